@@ -8,16 +8,26 @@ const units: Units = [
   ["B", 1],
 ];
 
+/** Units that are read and never written: the decimal ones, and Kubernetes' names of the binary ones. */
+const otherUnits: Units = [
+  ["TB", 1e12],
+  ["GB", 1e9],
+  ["MB", 1e6],
+  ["kB", 1e3],
+  ["KB", 1e3],
+  ...units.slice(0, -1).map(([name, size]) => [name.slice(0, 2), size] as const),
+];
+
 /**
- * Reads a size: a whole number with `TiB`, `GiB`, `MiB`, `KiB` or `B`, or a bare whole number of bytes. Decimal
- * units (`MB`) are refused, because half of their readers mean the binary ones.
+ * Reads a size: a number with a binary unit (`4MiB`, `1.5Gi`), a decimal one (`128MB` is 128,000,000 bytes) or `B`, or
+ * a bare whole number of bytes.
  *
- * @returns bytes, or undefined when `text` is no size or is beyond 2⁵³ − 1 bytes
+ * @returns bytes, or undefined when `text` is no size, no whole number of bytes, or beyond 2⁵³ − 1 bytes
  * @example
  * parseBytes("4MiB") === 4_194_304
  */
 export function parseBytes(text: string): number | undefined {
-  return parseQuantity(text, units);
+  return parseQuantity(text, [...units, ...otherUnits], 1);
 }
 
 /** Writes whole bytes in the largest unit that divides them: `4_194_304` is `4MiB`, `1_500` is `1500B`. */

@@ -45,12 +45,20 @@ export function integer(bounds: Bounds): ValueType<number> {
 
 /** A duration within `bounds`, which are milliseconds, as is the value: `7d`, `500ms`, or whole milliseconds. */
 export function duration(bounds: Bounds): ValueType<number> {
-  return quantity("duration", bounds, { parse: parseDuration, format: formatDuration });
+  return quantity("duration", bounds, {
+    parse: parseDuration,
+    format: formatDuration,
+    forms: "500ms, 30s, 36h30m, 7d or 4w",
+  });
 }
 
 /** A size within `bounds`, which are bytes, as is the value: `4MiB`, `512B`, or whole bytes. */
 export function bytes(bounds: Bounds): ValueType<number> {
-  return quantity("size", bounds, { parse: parseBytes, format: formatBytes });
+  return quantity("size", bounds, {
+    parse: parseBytes,
+    format: formatBytes,
+    forms: "512B, 128MB, 4MiB or 1.5GiB",
+  });
 }
 
 /** `true` or `false`. */
@@ -141,17 +149,26 @@ export function list<T>(item: z.ZodType<T>, options: ListOptions): ValueType<rea
   };
 }
 
-function boundedInteger(bounds: Bounds, expected: string): z.ZodType<number> {
+function boundedInteger(
+  bounds: Bounds,
+  expected: string,
+  expectedOfText: string = expected,
+): z.ZodType<number> {
   const error = { error: expected };
-  return z.int(error).min(bounds.min, error).max(bounds.max, error);
+  return z
+    .int({ error: ({ input }) => (typeof input === "string" ? expectedOfText : expected) })
+    .min(bounds.min, error)
+    .max(bounds.max, error);
 }
 
 interface QuantityText {
   parse(text: string): number | undefined;
   format(value: number): string;
+  /** Examples for the writer of a text that cannot be read. */
+  readonly forms: string;
 }
 
-function quantity(name: string, bounds: Bounds, { parse, format }: QuantityText): ValueType<number> {
+function quantity(name: string, bounds: Bounds, { parse, format, forms }: QuantityText): ValueType<number> {
   const range = `${format(bounds.min)} to ${format(bounds.max)}`;
   const expected = `a ${name} from ${range}`;
   const fromRaw = (raw: unknown) => (typeof raw === "string" ? (parse(raw) ?? raw) : raw);
@@ -159,7 +176,7 @@ function quantity(name: string, bounds: Bounds, { parse, format }: QuantityText)
     name,
     range,
     expected,
-    check: z.preprocess(fromRaw, boundedInteger(bounds, expected)),
+    check: z.preprocess(fromRaw, boundedInteger(bounds, expected, `${expected}, written like ${forms}`)),
     structured: false,
     fromText: (text) => text,
     toFile: (value) => (value === 0 ? 0 : format(value)),

@@ -77,7 +77,7 @@ function badValues(key: KeyDescription): readonly BadValue[] {
         ...scalar,
         ...notNumber,
         ...outside(key),
-        { kind: "a decimal unit", yaml: "4MB", text: "4MB" },
+        { kind: "an unknown unit", yaml: "4M", text: "4M" },
       ];
     case "boolean":
     case "word":

@@ -51,7 +51,7 @@ describe.each(kinds)("a $kind", ({ parse, format, sizes }) => {
   });
 
   test("of any other text is nothing", () => {
-    const shape = new RegExp(`^\\d{1,16}(${Object.keys(sizes).join("|")})?$`);
+    const shape = /^\d+$|^(\d+(\.\d+)? ?([ywdhms]|ms|[kKMGT]?B|[KMGT]iB?) ?)+$/;
     const near = fc.stringMatching(/^[-+ ]?[0-9._e]{0,5} ?[a-zA-Z]{0,4}$/);
     fc.assert(
       fc.property(fc.oneof(fc.string(), near), (text) => {
@@ -79,4 +79,28 @@ test.each([
 ])("the size %s is %d bytes", (text, bytes) => {
   expect(parseBytes(text)).toBe(bytes);
   expect(formatBytes(bytes)).toBe(text);
+});
+
+test.each<readonly [string, number | undefined]>([
+  ["36h30m", 131_400_000],
+  ["1h 30m", 5_400_000],
+  ["4w", 2_419_200_000],
+  ["1y1w1d1h1m1s1ms", 32_230_861_001],
+  ["1.1s", 1_100],
+  ...["30m1h", "1h1h", "1h30", "0.5ms", "1M", "1,5h", "1h ", "7 days"].map(
+    (text) => [text, undefined] as const,
+  ),
+])("reads the duration %j as %s", (text, ms) => {
+  expect(parseDuration(text)).toBe(ms);
+});
+
+test.each<readonly [string, number | undefined]>([
+  ["128MB", 128_000_000],
+  ["128 MB", 128_000_000],
+  ["64kB", 64_000],
+  ["128Mi", 134_217_728],
+  ["1.5GiB", 1_610_612_736],
+  ...["128M", "128mb", "128Mb", "0.1KiB", "1GiB1MiB"].map((text) => [text, undefined] as const),
+])("reads the size %j as %s", (text, bytes) => {
+  expect(parseBytes(text)).toBe(bytes);
 });
