@@ -1,6 +1,6 @@
 import type { ProblemList } from "./errors.ts";
 import type { Given } from "./given.ts";
-import { isEntry, type Schema, type SchemaGroup } from "./schema.ts";
+import { isEntry, type Schema, type SchemaEntry, type SchemaGroup } from "./schema.ts";
 import { oneLine, shownKind } from "./shown-value.ts";
 import { unknownPath } from "./unknown-key.ts";
 import { joined, nearestNode, plainValue, readYaml, writtenAt, type YamlNode } from "./yaml-document.ts";
@@ -29,7 +29,7 @@ export function givenByFile<C>(schema: Schema<C>, file: ConfigFile, problems: Pr
       return;
     }
     for (const [childName, childNode] of node.content as ReadonlyMap<string, YamlNode>) {
-      const child = group.children.get(childName);
+      const child = memberAt(group, childName);
       if (child === undefined) {
         problems.add(unknownPath(schema, joined(group.path, childName), place(childNode.line)));
       } else if (isEntry(child)) {
@@ -55,4 +55,14 @@ export function givenByFile<C>(schema: Schema<C>, file: ConfigFile, problems: Pr
   }
   if (root !== undefined) takeGroup(schema.root, root);
   return given;
+}
+
+/** The member of `group` that a name in a file stands for. Dots in the name lead through groups. */
+function memberAt(group: SchemaGroup, name: string): SchemaGroup | SchemaEntry | undefined {
+  let member: SchemaGroup | SchemaEntry | undefined = group;
+  for (const step of name.split(".")) {
+    if (member === undefined || isEntry(member)) return undefined;
+    member = member.children.get(step);
+  }
+  return member;
 }

@@ -111,9 +111,68 @@ describe("loading", () => {
     ["zebra: 1", undefined],
     ["logLevel: info", "log.level"],
     ["intake: { sampleMax: 5 }", "query.samplesMax"],
+    ["listen: { port: 1 }", "listen.httpPort or listen.grpcPort"],
+    ["lsiten.port: 1", "listen.httpPort or listen.grpcPort or cluster.listenPort"],
+    ["listen.host: a", "listen.address"],
+    ["cluster.port: 1", "cluster.listenPort"],
+    ["cluster.replicas: 3", "cluster.copies"],
+    ["cluster.peers: a", "cluster.join or cluster.peersFile"],
+    ["cluster.weight: 1", "cluster.weightPercent"],
+    ["tls.cert: a", "tls.certFile"],
+    ["tls.key: a", "tls.keyFile"],
+    ["tls.ca: a", "tls.clientCaFile"],
+    ["access.token: a", "access.adminToken"],
+    ["limits.maxLabels: 1", "limits.labelsMax"],
+    ["query.timeout: 1s", "query.timeoutMs"],
+    ["store.type: redis", "store.kind"],
+    ["store.url: a", "store.redis.url"],
+    ["store.level.cacheSize: 1", "store.level.cacheBytes"],
+    ["storage: {}", "store"],
+    ["retention: 7d", "store.retentionMs"],
+    ["dataDirectory: a", "dataDir"],
+    ["log.format: json", undefined],
+    ["store.redis.db: 1", undefined],
   ])("for the unknown key of %j suggests %s", (text, suggested) => {
     const [problem] = configErrorOf(() => loadYaml(text)).problems;
     expect(problem?.hint).toBe(suggested && `did you mean ${suggested}?`);
+  });
+
+  test("takes dots in a name for nesting, at any depth and beside nested keys", () => {
+    const text = [
+      "store.retentionMs: 4w",
+      "store:",
+      "  level.cacheBytes: 128MB",
+      "store.level:",
+      "  generationAgeMs: 1h30m",
+    ];
+    const { config, settings } = loadYaml(text.join("\n"));
+    expect(config.store).toMatchObject({
+      retentionMs: 2_419_200_000,
+      level: { cacheBytes: 128_000_000, generationAgeMs: 5_400_000 },
+    });
+    expect(settings.get("store.level.cacheBytes")?.source).toBe("mon.yaml:3");
+  });
+
+  test("names both lines of a key that is given dotted and nested", () => {
+    expect(configErrorOf(() => loadYaml("store.retentionMs: 1d\nstore:\n  retentionMs: 2d")).message).toBe(
+      "store.retentionMs: expected one value, and mon.yaml:1 gives one, got another (mon.yaml:3)",
+    );
+  });
+
+  test.each(["store.", ".store", "store..kind", "store.kind.x", "store.__proto__"])(
+    "refuses the name %s",
+    (name) => {
+      expect(configErrorOf(() => loadYaml(`${name}: level`)).problems).toMatchObject([
+        { value: "an unknown key" },
+      ]);
+    },
+  );
+
+  test.each([
+    ["store.retentionMs: 7 days", 'written like 500ms, 30s, 36h30m, 7d or 4w, got "7 days"'],
+    ["query.cacheBytesMax: 128M", 'written like 512B, 128MB, 4MiB or 1.5GiB, got "128M"'],
+  ])("names the forms that it reads for %j", (text, words) => {
+    expect(configErrorOf(() => loadYaml(text)).message).toContain(words);
   });
 
   test("suggests the variable that was meant", () => {
