@@ -18,6 +18,7 @@ export { describeSchema, type KeyDescription, renderMarkdown } from "./describe.
 export { formatDuration, parseDuration } from "./duration.ts";
 export type { Environment } from "./environment-layer.ts";
 export { ConfigError, type ConfigErrorCode, type ConfigProblem, fileProblem } from "./errors.ts";
+export { exampleConfig } from "./example.ts";
 export type { ConfigFile } from "./file-layer.ts";
 export { type Flag, type FlagInput, listFlags } from "./flag-layer.ts";
 export { type Absence, Key, type KeyOptions, key } from "./key.ts";

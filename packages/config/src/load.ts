@@ -64,7 +64,7 @@ export function loadConfig<C>(schema: Schema<C>, input: ConfigInput = {}): Loade
     place(config, path, settled.value);
     const value =
       schemaKey.key.options.secret === true && settled.value !== undefined ? redacted : settled.value;
-    settings.set(path, Object.freeze({ path, value, origin: settled.origin, source: settled.source }));
+    settings.set(path, Object.freeze({ path, ...settled, value }));
   }
 
   // The tree of keys has the shape of C (`Keys<C>`), and each value was validated or is a validated default.
@@ -122,7 +122,8 @@ function valid(one: Given, input: ConfigInput, problems: ProblemList): Settled |
     return undefined;
   }
   const { entry, origin, sourceAt } = one;
-  return checked({ entry, raw: secret, origin, sourceAt }, problems);
+  const settled = checked({ entry, raw: secret, origin, sourceAt }, problems);
+  return settled && { ...settled, secretFile: file };
 }
 
 function absent(schemaKey: SchemaKey, input: ConfigInput, problems: ProblemList): Settled {

@@ -13,4 +13,6 @@ export interface Setting {
   readonly origin: Origin;
   /** Where exactly: `--listen`, `--set listen.address`, `MON_LISTEN_ADDRESS`, `mon.yaml:12`, `default`. */
   readonly source: string;
+  /** The file that a secret was read from; absent for all other values. */
+  readonly secretFile?: string;
 }

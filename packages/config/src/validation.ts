@@ -5,7 +5,7 @@ import { redacted, shownName, shownValue } from "./shown-value.ts";
 import type { ValueType } from "./value-type.ts";
 
 /** A validated value and where it came from. */
-export type Settled = Pick<Setting, "value" | "origin" | "source">;
+export type Settled = Omit<Setting, "path">;
 
 /**
  * Validates what a layer gives for a key; each issue becomes a problem at its own path and line.

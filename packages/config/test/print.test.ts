@@ -2,6 +2,7 @@ import {
   brokerSchema,
   defineSchema,
   describeSchema,
+  exampleConfig,
   key,
   list,
   listFlags,
@@ -108,6 +109,76 @@ describe("printing", () => {
   test("keeps a file name that would break the line within its comment", () => {
     const loaded = load({ file: { path: "a\ninsecure: true", text: "dataDir: x" } });
     expect(loadYaml(printConfig(loaded, { origins: true })).config).toEqual(loaded.config);
+  });
+});
+
+describe("printing with references to secrets", () => {
+  const secrets = describeSchema(brokerSchema).filter(({ secret }) => secret);
+  const token = `mon_0123456789abcdef_${"x".repeat(43)}`;
+  const set = [
+    "alerts.email.username=mon",
+    "alerts.email.server=smtp://127.0.0.1:25",
+    "alerts.email.from=mon@example.org",
+    "alerts.email.to=ops@example.org",
+  ];
+  const options = { origins: true, secretReferences: true };
+  const file = (text: string) => ({ path: "mon.yaml", text });
+
+  test("names the file of each, and loads back to the same configuration", () => {
+    const env = Object.fromEntries(
+      secrets.map(({ path, variable }) => [`${variable}_FILE`, `/run/# ${path}`]),
+    );
+    const readSecret = (path: string) => (path.startsWith("/run/# ") ? token : "");
+    const loaded = load({ env, set, readSecret });
+    const printed = printConfig(loaded, options);
+    expect(printed).not.toContain(token);
+    expect(load({ file: file(printed), readSecret }).config).toEqual(loaded.config);
+  });
+
+  test("names the variable of each, and loads back with these variables", () => {
+    const env = Object.fromEntries(secrets.map(({ variable }) => [variable, token]));
+    const loaded = load({ env, set });
+    const printed = printConfig(loaded, options);
+    expect(printed).not.toContain(token);
+    for (const { variable } of secrets) expect(printed).toContain(`a secret from ${variable};`);
+    expect(load({ file: file(printed), env }).config).toEqual(loaded.config);
+  });
+
+  test("does not drop a secret that stood in the file itself", () => {
+    const printed = printConfig(loadYaml(`access.adminToken: ${token}`), options);
+    expect(printed).toContain("adminToken: <redacted> # copy it from mon.yaml:1, or set adminTokenFile");
+    expect(() => loadYaml(printed)).toThrow("access.adminToken");
+  });
+});
+
+test("a printed file leaves the defaults that the program adjusts unset", () => {
+  const adjusted = ["cluster.copies", "cluster.weightPercent"];
+  const { settings } = loadYaml(printConfig(load({ set: ["cluster.copies=3"] }), { adjusted }));
+  expect(adjusted.map((path) => settings.get(path)?.origin)).toEqual(["file", "default"]);
+});
+
+describe("the example", () => {
+  const example = exampleConfig(brokerSchema);
+
+  test("is valid, and sets nothing", () => {
+    expect(loadYaml(example).settings).toEqual(load().settings);
+  });
+
+  test("has a line for each key, which sets the default once its # is removed", () => {
+    expect(example.match(/^ *#\w+:/gm)).toHaveLength(brokerSchema.keys.length);
+    const { config, settings } = loadYaml(
+      example.replaceAll(/^( *)#(\w+: | {2}- |\w+:\n(?= *# {2}- ))/gm, "$1$2"),
+    );
+    expect(config).toEqual(load().config);
+    for (const { path, key } of brokerSchema.keys) {
+      expect(settings.get(path)?.origin, path).toBe(key.absence.kind === "default" ? "file" : "default");
+    }
+  });
+
+  test("explains a key above it", () => {
+    expect(example).toMatch(
+      /\n {2}# Port of HTTP, [^:]*: any free one\. Takes an integer[\s#\w.]*\n {2}#httpPort: 7480\n/,
+    );
   });
 });
 
