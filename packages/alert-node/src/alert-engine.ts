@@ -17,8 +17,8 @@ import { type Logger, Recurring } from "@mon/runtime";
 import type { Registry } from "prom-client";
 import type { AlertAgreement } from "./agreement.ts";
 import { GroupRunner } from "./group-runner.ts";
-import type { Delivery, Receiver } from "./notifiers/receiver.ts";
-import { createReceivers } from "./notifiers/receivers.ts";
+import type { Delivery } from "./notifiers/receiver.ts";
+import { Receivers } from "./notifiers/receivers.ts";
 import { OwnMetrics } from "./own-metrics.ts";
 import { type LoadedFile, RuleFiles } from "./rule-files.ts";
 import { ruleMessage } from "./rule-group-message.ts";
@@ -42,7 +42,6 @@ export interface AlertEngineDeps {
 interface Running {
   readonly file: string;
   readonly group: RuleGroup;
-  readonly intervalMs: number;
   readonly runner: GroupRunner;
   /** Whether this broker tells of the group's alerts, and lists them. */
   readonly speaks: () => boolean;
@@ -53,35 +52,33 @@ type Scope = "broker" | "cluster" | "data";
 type ScopedFile = LoadedFile & { readonly scope: Scope };
 
 const notifyEveryMs = 1_000;
-const deliveriesMax = 1_000;
 
 /** Evaluates this broker's share of all groups, and notifies receivers of their alerts. */
 export class AlertEngine {
   readonly #deps: AlertEngineDeps;
   readonly #own: OwnMetrics;
   readonly #files: RuleFiles;
-  readonly #receivers: readonly { readonly receiver: Receiver; busy: Promise<void> | undefined }[];
+  readonly #receivers: Receivers;
   readonly #notifying: Recurring;
-  readonly #stopped = new AbortController();
+  #config: AlertsConfig;
+  #isStopped = false;
   /** By file, group and its content, so that a group that has not changed goes on. */
   #running = new Map<string, Running>();
-  readonly #starter: ScopedFile[] = [];
+  /** Parsed when they are first wanted. */
+  readonly #starter = new Map<keyof typeof starterRules, ScopedFile>();
   #loaded: readonly LoadedFile[] = [];
   #agreedProblems: readonly string[] = [];
-  #deliveries: readonly Delivery[] = [];
 
   constructor(deps: AlertEngineDeps) {
     this.#deps = deps;
+    this.#config = deps.config;
     this.#own = new OwnMetrics(deps.metrics, deps.nodeId);
     const loaded = (files: readonly LoadedFile[]): void => {
       this.#loaded = files;
       this.#follow();
     };
     this.#files = new RuleFiles(deps.config.ruleFiles, loaded, deps.logger);
-    this.#receivers = createReceivers(deps.config, deps.logger).map((receiver) => ({
-      receiver,
-      busy: undefined,
-    }));
+    this.#receivers = new Receivers(deps.config, deps.logger, () => this.#noteNotified());
     this.#notifying = new Recurring(async () => this.#notify(), notifyEveryMs);
   }
 
@@ -92,14 +89,14 @@ export class AlertEngine {
 
   /** The last ones, the newest first. */
   get deliveries(): readonly Delivery[] {
-    return this.#deliveries;
+    return this.#receivers.deliveries;
   }
 
   /** The groups that this broker speaks for. */
   get groups(): MessageInitShape<typeof RuleGroupSchema>[] {
     const isSilenced = this.#silencer();
-    return [...this.#running.values()].flatMap(({ file, group, intervalMs, runner, speaks }) => {
-      const { evaluator } = runner;
+    return [...this.#running.values()].flatMap(({ file, group, runner, speaks }) => {
+      const { evaluator, intervalMs } = runner;
       if (evaluator === undefined || !speaks()) return [];
       const rules = evaluator.rules.map((rule) => ruleMessage(rule, isSilenced));
       const { name, limit } = group;
@@ -108,39 +105,60 @@ export class AlertEngine {
   }
 
   async start(): Promise<void> {
-    if (this.#deps.config.starterRules) await this.#loadStarterRules();
-    if (this.#stopped.signal.aborted) return;
+    // One at a time, so that callers are answered in between.
+    for (const name of this.#starterNames()) {
+      this.#starterFile(name);
+      await nextTurn();
+    }
+    if (this.#isStopped) return;
     this.#deps.agreement.subscribe(() => this.#follow());
     this.#files.start();
     this.#notifying.wake();
   }
 
-  /** Breaks off what is under way. */
-  async stop(): Promise<void> {
-    this.#stopped.abort();
-    await this.#files.stop();
-    await this.#notifying.stop();
-    await Promise.all([...this.#running.values()].map(({ runner }) => runner.stop()));
-    await Promise.all(this.#receivers.map(({ busy }) => busy));
+  /** Puts other settings in force. Groups that stay keep their alerts, and receivers that stay are not told of them again. */
+  configure(config: AlertsConfig): void {
+    if (this.#isStopped) return;
+    this.#config = config;
+    this.#receivers.configure(config);
+    this.#files.setPatterns(config.ruleFiles);
+    this.#follow();
+    this.#notifying.wake();
   }
 
-  async #loadStarterRules(): Promise<void> {
-    for (const name of ["broker", "cluster", "hosts"] as const) {
-      const { groups } = parseRuleFile(starterRules[name]);
-      this.#starter.push({ file: "starter", groups, scope: name === "hosts" ? "data" : name });
-      await nextTurn();
-    }
+  /** Breaks off what is under way. */
+  async stop(): Promise<void> {
+    this.#isStopped = true;
+    await this.#notifying.stop();
+    await this.#receivers.stop();
+    await this.#files.stop();
+    await Promise.all([...this.#running.values()].map(({ runner }) => runner.stop()));
+  }
+
+  #starterNames(): readonly (keyof typeof starterRules)[] {
+    return this.#config.starterRules ? ["broker", "cluster", "hosts"] : [];
+  }
+
+  #starterFile(name: keyof typeof starterRules): ScopedFile {
+    const file = this.#starter.get(name) ?? {
+      file: "starter",
+      groups: parseRuleFile(starterRules[name]).groups,
+      scope: name === "hosts" ? "data" : name,
+    };
+    this.#starter.set(name, file);
+    return file;
   }
 
   /** Starts groups that are new or have changed, and stops those that are gone. */
   #follow(): void {
-    if (this.#stopped.signal.aborted) return;
+    if (this.#isStopped) return;
     const before = this.#running;
     this.#running = new Map();
     for (const { file, groups, scope } of this.#sources()) {
       for (const group of groups) {
         const key = JSON.stringify([file, group]);
         const running = before.get(key) ?? this.#run(file, group, scope);
+        running.runner.setInterval(this.#intervalOf(group));
         this.#running.set(key, running);
         before.delete(key);
       }
@@ -159,17 +177,26 @@ export class AlertEngine {
     });
     this.#agreedProblems = problems;
     const files = this.#loaded.map(({ file, groups }) => ({ file, groups, scope: "data" as const }));
-    return [...this.#starter, ...files, ...agreed];
+    return [...this.#starterNames().map((name) => this.#starterFile(name)), ...files, ...agreed];
+  }
+
+  #intervalOf({ intervalMs }: RuleGroup): number {
+    return intervalMs ?? this.#config.everyMs;
   }
 
   #run(file: string, group: RuleGroup, scope: Scope): Running {
-    const { config, store, isOwn, clock, logger } = this.#deps;
+    const { store, isOwn, clock, logger } = this.#deps;
     // Brokers may have the same file at different places.
     const key = group.name;
-    const intervalMs = group.intervalMs ?? config.everyMs;
-    const settings = { externalLabels: Labels.empty, externalUrl: config.externalUrl ?? "" };
+    const config = (): AlertsConfig => this.#config;
+    const settings = {
+      externalLabels: Labels.empty,
+      get externalUrl(): string {
+        return config().externalUrl ?? "";
+      },
+    };
     const runner = new GroupRunner({
-      ...{ key, intervalMs, clock, logger },
+      ...{ key, intervalMs: this.#intervalOf(group), clock, logger },
       create: () =>
         new GroupEvaluator(group, {
           store: scope === "data" ? store : this.#ownStore(),
@@ -180,7 +207,7 @@ export class AlertEngine {
       changed: () => this.#notifying.wake(),
     });
     runner.start();
-    return { file, group, intervalMs, runner, speaks: () => scope === "broker" || isOwn(key) };
+    return { file, group, runner, speaks: () => scope === "broker" || isOwn(key) };
   }
 
   /** This broker's metrics, taken again for each evaluation. */
@@ -200,20 +227,12 @@ export class AlertEngine {
     return createSilencer(this.#deps.agreement.machine.silences, this.#deps.clock.now());
   }
 
-  /** Has each receiver that is free take what is due. One that is slow holds no other up. */
   #notify(): void {
     const nowMs = this.#deps.clock.now();
     const alerts = [...this.#running.values()].flatMap(({ runner, speaks }) =>
       speaks() ? (runner.evaluator?.alerts ?? []) : [],
     );
-    const snapshot = { alerts, isSilenced: this.#silencer(), nowMs, signal: this.#stopped.signal };
-    for (const each of this.#receivers) {
-      each.busy ??= each.receiver.notify(snapshot).then((deliveries) => {
-        each.busy = undefined;
-        this.#note(deliveries);
-        if (deliveries.length > 0) this.#noteNotified();
-      });
-    }
+    this.#receivers.notify({ alerts, isSilenced: this.#silencer(), nowMs });
   }
 
   /** Stores of which alerts all receivers know, so that a broker that takes over does not repeat them. */
@@ -222,18 +241,8 @@ export class AlertEngine {
     for (const { runner } of this.#running.values()) {
       for (const alert of runner.evaluator?.alerts ?? []) {
         if (alert.state !== "firing" || alert.notifiedAtMs !== undefined) continue;
-        if (this.#receivers.every(({ receiver }) => receiver.hasTold(alert)))
-          runner.evaluator?.notified(alert, nowMs);
+        if (this.#receivers.haveTold(alert)) runner.evaluator?.notified(alert, nowMs);
       }
     }
-  }
-
-  #note(deliveries: readonly Delivery[]): void {
-    if (deliveries.length === 0) return;
-    for (const { delivered, receiver, answer } of deliveries) {
-      if (!delivered)
-        this.#deps.logger.warn({ receiver, reason: answer }, "could not notify of alerts: trying again");
-    }
-    this.#deliveries = [...deliveries.toReversed(), ...this.#deliveries].slice(0, deliveriesMax);
   }
 }

@@ -1,6 +1,7 @@
 import { setTimeout as delay, setImmediate as nextTurn } from "node:timers/promises";
+import { isDeepStrictEqual } from "node:util";
 import type { ConnectRouter, HandlerContext, ServiceImpl } from "@connectrpc/connect";
-import type { BrokerConfig } from "@mon/config";
+import type { AlertsConfig, BrokerConfig } from "@mon/config";
 import type { Clock, Timer } from "@mon/intake";
 import { AlertPeerService, type AlertService } from "@mon/proto";
 import type { Route, Routes } from "@mon/rpc";
@@ -11,6 +12,7 @@ import type { AlertCluster } from "./alert-cluster.ts";
 import { type AllAlerts, collectAlerts, type OwnAlerts } from "./alert-directory.ts";
 import type { AlertEngine } from "./alert-engine.ts";
 import { createAlertService } from "./alert-service.ts";
+import { checkAlertsConfig } from "./check-config.ts";
 import { type FiringAlert, firingAlertsOf } from "./firing-alerts.ts";
 import { GroupOwners } from "./group-owners.ts";
 import type { HostStates } from "./host-states.ts";
@@ -57,12 +59,15 @@ export class AlertNode {
   readonly #all: () => Promise<AllAlerts>;
   #firing: readonly FiringAlert[] = [];
   #asking: Promise<void> | undefined;
-  #timer: Timer | undefined;
+  #config: AlertsConfig;
+  /** Set from the start until the rules are loaded. */
+  #loading: { readonly startedAtMs: number; readonly timer: Timer } | undefined;
   #engine: AlertEngine | undefined;
   #isStopped = false;
 
   constructor(deps: AlertNodeDeps) {
     this.#deps = deps;
+    this.#config = deps.config.alerts;
     const now = (): number => deps.clock.now();
     this.#own = new OwnAgreement(deps.file, now);
     this.#all = (): Promise<AllAlerts> => collectAlerts(deps.config.nodeId, this.#ownAlerts(), deps.cluster);
@@ -93,16 +98,29 @@ export class AlertNode {
   }
 
   async start(): Promise<void> {
-    const { config, clock, logger, cluster } = this.#deps;
+    const { clock, logger, cluster } = this.#deps;
     if (cluster === undefined) await this.#own.open(logger);
-    const { everyMs, ruleFiles } = config.alerts;
-    const intervals = startIntervals[ruleFiles.length > 0 ? "ownRules" : "starterRules"];
-    this.#timer = clock.setTimeout(() => void this.#load(), intervals * everyMs);
+    this.#loadLater(clock.now());
+  }
+
+  /**
+   * Puts all keys `alerts.*` in force, before or after {@link start}. Alerts keep their states, and a receiver that stays is not told of
+   * them again; one that is added is told of all that fires. Does nothing when the keys are the same.
+   *
+   * @throws {ConfigError} as {@link checkAlertsConfig}; then nothing has changed
+   */
+  configure(config: Pick<BrokerConfig, "alerts">): void {
+    if (isDeepStrictEqual(config.alerts, this.#config)) return;
+    checkAlertsConfig(config);
+    this.#config = config.alerts;
+    this.#engine?.configure(config.alerts);
+    if (this.#loading !== undefined) this.#loadLater(this.#loading.startedAtMs);
   }
 
   async stop(): Promise<void> {
     this.#isStopped = true;
-    this.#timer?.cancel();
+    this.#loading?.timer.cancel();
+    this.#loading = undefined;
     await this.#engine?.stop();
   }
 
@@ -117,9 +135,19 @@ export class AlertNode {
     });
   }
 
+  #loadLater(startedAtMs: number): void {
+    const { clock } = this.#deps;
+    const { everyMs, ruleFiles } = this.#config;
+    const atMs = startedAtMs + everyMs * startIntervals[ruleFiles.length > 0 ? "ownRules" : "starterRules"];
+    this.#loading?.timer.cancel();
+    const timer = clock.setTimeout(() => void this.#load(), Math.max(0, atMs - clock.now()));
+    this.#loading = { startedAtMs, timer };
+  }
+
   async #load(): Promise<void> {
+    this.#loading = undefined;
     const { config, cluster, series, hostStates, submit, metrics, clock, draining, logger } = this.#deps;
-    const { nodeId, alerts, query } = config;
+    const { nodeId, query } = config;
     // Piece by piece, so that callers and other brokers are answered in between.
     await import("@mon/promql");
     await nextTurn();
@@ -136,7 +164,7 @@ export class AlertNode {
         isDown: (id) => cluster.healthOf(id) === "down",
       });
     this.#engine = new AlertEngine({
-      ...{ nodeId, config: alerts, metrics, clock, logger },
+      ...{ nodeId, config: this.#config, metrics, clock, logger },
       store: new StoredRuleStore({
         series: async () => withHostStates(await series(), hostStates, clock.now()),
         submit,

@@ -25,10 +25,26 @@ export class GroupRunner {
   #evaluator: GroupEvaluator | undefined;
   #timer: Timer | undefined;
   #running: Promise<void> = Promise.resolve();
+  #intervalMs: number;
   #isStopped = false;
 
   constructor(deps: GroupRunnerDeps) {
     this.#deps = deps;
+    this.#intervalMs = deps.intervalMs;
+  }
+
+  get intervalMs(): number {
+    return this.#intervalMs;
+  }
+
+  /** Goes on at another interval, with the states that it has. */
+  setInterval(intervalMs: number): void {
+    if (intervalMs === this.#intervalMs) return;
+    this.#intervalMs = intervalMs;
+    // An evaluation that is under way sets the next timer itself.
+    if (this.#timer === undefined) return;
+    this.#timer.cancel();
+    this.#arm();
   }
 
   /** The group with its states; undefined while it is another broker's. */
@@ -54,9 +70,10 @@ export class GroupRunner {
 
   #arm(): void {
     if (this.#isStopped) return;
-    const { clock, intervalMs } = this.#deps;
-    const next = this.#lastInstant() + intervalMs;
+    const { clock } = this.#deps;
+    const next = this.#lastInstant() + this.#intervalMs;
     this.#timer = clock.setTimeout(() => {
+      this.#timer = undefined;
       // A process that stood still goes on with the present.
       this.#running = this.#run(Math.max(next, this.#lastInstant())).finally(() => this.#arm());
     }, next - clock.now());
@@ -64,8 +81,7 @@ export class GroupRunner {
 
   /** The last instant at which the group was due: the same for all groups, so that their queries share what they read. */
   #lastInstant(): number {
-    const { clock, intervalMs } = this.#deps;
-    return Math.floor(clock.now() / intervalMs) * intervalMs;
+    return Math.floor(this.#deps.clock.now() / this.#intervalMs) * this.#intervalMs;
   }
 
   async #run(atMs: number): Promise<void> {

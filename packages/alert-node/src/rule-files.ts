@@ -1,4 +1,5 @@
 import { glob, readFile } from "node:fs/promises";
+import { isDeepStrictEqual } from "node:util";
 import { parseRuleFile, type RuleGroup } from "@mon/alerts";
 import { type Logger, Recurring } from "@mon/runtime";
 
@@ -20,7 +21,7 @@ interface Known extends LoadedFile {
 
 /** Reads rule files again and again. One with a problem leaves its last valid rules in force. */
 export class RuleFiles {
-  readonly #patterns: readonly string[];
+  #patterns: readonly string[];
   readonly #changed: (files: readonly LoadedFile[]) => void;
   readonly #logger: Logger;
   readonly #reading: Recurring;
@@ -45,6 +46,13 @@ export class RuleFiles {
 
   start(): void {
     if (this.#patterns.length > 0) this.#reading.wake();
+  }
+
+  /** Reads other files from now on. Those that stay keep their rules. */
+  setPatterns(patterns: readonly string[]): void {
+    if (isDeepStrictEqual(patterns, this.#patterns)) return;
+    this.#patterns = patterns;
+    this.#reading.wake();
   }
 
   async stop(): Promise<void> {

@@ -1,4 +1,5 @@
 import { type Alert, AlertFeed } from "@mon/alerts";
+import type { AlertsConfig } from "@mon/config";
 import { type AlertSnapshot, assertOk, type Delivery, type Receiver } from "./receiver.ts";
 
 /** As Prometheus does: an Alertmanager hears each minute of what fires, and takes it for ended after four without. */
@@ -13,14 +14,18 @@ const retryMsMax = 60_000;
 /** An Alertmanager, by version 2 of its API. Silences, grouping and routing are its own. */
 export class Alertmanager implements Receiver {
   readonly #url: string;
-  readonly #externalUrl: string;
+  #externalUrl = "";
   readonly #feed = new AlertFeed(repeatMs);
   #retryAtMs = 0;
   #retryMs = retryMsMin;
 
-  /** @param url - without the path of the API @param externalUrl - where people reach this broker's page */
-  constructor(url: string, externalUrl: string) {
+  /** @param url - without the path of the API */
+  constructor(url: string, config: AlertsConfig) {
     this.#url = url;
+    this.configure(config);
+  }
+
+  configure({ externalUrl = "" }: AlertsConfig): void {
     this.#externalUrl = externalUrl;
   }
 

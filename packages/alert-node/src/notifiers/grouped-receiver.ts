@@ -5,6 +5,7 @@ import {
   NotificationGroups,
   notificationText,
 } from "@mon/alerts";
+import type { AlertsConfig } from "@mon/config";
 import type { AlertSnapshot, Delivery, Receiver } from "./receiver.ts";
 
 /** Sends one message. @returns the answer, for people @throws when it was not accepted */
@@ -13,13 +14,22 @@ export type SendMessage = (notification: Notification, signal: AbortSignal) => P
 /** Gets alerts in groups, as people read them: by webhook, by e-mail, or in the log. */
 export class GroupedReceiver implements Receiver {
   readonly #name: string;
-  readonly #send: SendMessage;
+  readonly #sendOf: (config: AlertsConfig) => SendMessage;
   readonly #groups: NotificationGroups;
+  #send: SendMessage;
+  /** Waits for the next call of {@link notify}: a message that is under way belongs to the groups as they are. */
+  #nextGrouping: GroupingOptions | undefined;
 
-  constructor(name: string, options: GroupingOptions, send: SendMessage) {
+  constructor(name: string, config: AlertsConfig, sendOf: (config: AlertsConfig) => SendMessage) {
     this.#name = name;
-    this.#send = send;
-    this.#groups = new NotificationGroups(options);
+    this.#sendOf = sendOf;
+    this.#send = sendOf(config);
+    this.#groups = new NotificationGroups(config);
+  }
+
+  configure(config: AlertsConfig): void {
+    this.#send = this.#sendOf(config);
+    this.#nextGrouping = config;
   }
 
   hasTold(alert: Alert): boolean {
@@ -27,6 +37,8 @@ export class GroupedReceiver implements Receiver {
   }
 
   async notify({ alerts, isSilenced, nowMs, signal }: AlertSnapshot): Promise<readonly Delivery[]> {
+    if (this.#nextGrouping !== undefined) this.#groups.configure(this.#nextGrouping);
+    this.#nextGrouping = undefined;
     const deliveries: Delivery[] = [];
     for (const notification of this.#groups.plan(alerts.filter(isForPeople), isSilenced, nowMs)) {
       const of = { atMs: nowMs, receiver: this.#name, summary: notificationText(notification).title };

@@ -1,4 +1,5 @@
 import type { Alert, createSilencer } from "@mon/alerts";
+import type { AlertsConfig } from "@mon/config";
 
 /** What a receiver said of a message. */
 export interface Delivery {
@@ -26,6 +27,8 @@ export interface Receiver {
   notify(snapshot: AlertSnapshot): Promise<readonly Delivery[]>;
   /** Whether it has accepted that an alert fires. */
   hasTold(alert: Alert): boolean;
+  /** Takes other settings, and keeps what it was told. */
+  configure(config: AlertsConfig): void;
 }
 
 /** An answer that is not the expected one. */

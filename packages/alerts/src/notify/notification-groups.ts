@@ -43,7 +43,12 @@ interface Group {
   /** Alerts of whose end people have to hear: they were told that these fire, here or by another broker. */
   readonly known: Set<string>;
   toldAtMs: number | undefined;
-  dueAtMs: number;
+  /** When its first alert came. */
+  begunAtMs: number;
+  /** When the last message was taken here; {@link toldAtMs} may be another broker's. */
+  takenAtMs: number | undefined;
+  /** When a message that was not taken is tried again. */
+  retryAtMs: number | undefined;
   retryMs: number;
 }
 
@@ -52,13 +57,35 @@ interface Group {
  * not taken stays due, so that no alert is missed; a receiver that takes a message without saying so gets it twice.
  */
 export class NotificationGroups {
-  readonly #options: GroupingOptions;
-  readonly #names: ReadonlySet<string>;
-  readonly #groups = new Map<string, Group>();
+  #options: GroupingOptions;
+  #names: ReadonlySet<string>;
+  #groups = new Map<string, Group>();
 
   constructor(options: GroupingOptions) {
     this.#options = options;
     this.#names = new Set(options.groupBy);
+  }
+
+  /**
+   * Goes on with other options. What was told stays told, in whichever group an alert is now; a message that was not taken is due at once.
+   * Call it when no message of {@link plan} is under way.
+   */
+  configure(options: GroupingOptions): void {
+    const before = this.#groups;
+    this.#options = options;
+    this.#names = new Set(options.groupBy);
+    this.#groups = new Map();
+    for (const old of before.values()) {
+      for (const [key, alert] of old.alerts) {
+        const group = this.#groupOf(alert, old.begunAtMs);
+        group.alerts.set(key, alert);
+        if (old.told.has(key)) group.told.add(key);
+        if (old.known.has(key)) group.known.add(key);
+        group.begunAtMs = Math.min(group.begunAtMs, old.begunAtMs);
+        group.toldAtMs = earlierOf(group.toldAtMs, old.toldAtMs);
+        group.takenAtMs = earlierOf(group.takenAtMs, old.takenAtMs);
+      }
+    }
   }
 
   /**
@@ -92,11 +119,7 @@ export class NotificationGroups {
       group.known.delete(labels.key);
       if (group.alerts.get(labels.key)?.state === "resolved") group.alerts.delete(labels.key);
     }
-    Object.assign(group, {
-      toldAtMs: nowMs,
-      dueAtMs: nowMs + this.#options.groupIntervalMs,
-      retryMs: retryMsMin,
-    });
+    Object.assign(group, { toldAtMs: nowMs, takenAtMs: nowMs, retryAtMs: undefined, retryMs: retryMsMin });
   }
 
   /** Whether the last message that was taken said that an alert fires. */
@@ -108,7 +131,7 @@ export class NotificationGroups {
   refused({ groupLabels }: Notification, nowMs: number): void {
     const group = this.#groups.get(groupLabels.key);
     if (group === undefined) return;
-    group.dueAtMs = nowMs + group.retryMs;
+    group.retryAtMs = nowMs + group.retryMs;
     group.retryMs = Math.min(2 * group.retryMs, retryMsMax);
   }
 
@@ -151,11 +174,19 @@ export class NotificationGroups {
     const groupLabels = labels.only(this.#names);
     let group = this.#groups.get(groupLabels.key);
     if (group === undefined) {
-      const times = { toldAtMs: undefined, dueAtMs: nowMs + this.#options.groupWaitMs, retryMs: retryMsMin };
-      group = { labels: groupLabels, alerts: new Map(), told: new Set(), known: new Set(), ...times };
+      group = {
+        ...{ labels: groupLabels, alerts: new Map(), told: new Set(), known: new Set() },
+        ...{ begunAtMs: nowMs, toldAtMs: undefined, takenAtMs: undefined },
+        ...{ retryAtMs: undefined, retryMs: retryMsMin },
+      };
       this.#groups.set(groupLabels.key, group);
     }
     return group;
+  }
+
+  #dueAtMs({ begunAtMs, takenAtMs, retryAtMs }: Group): number {
+    const { groupWaitMs, groupIntervalMs } = this.#options;
+    return retryAtMs ?? (takenAtMs === undefined ? begunAtMs + groupWaitMs : takenAtMs + groupIntervalMs);
   }
 
   #notificationOf(
@@ -163,7 +194,7 @@ export class NotificationGroups {
     isSilenced: (labels: Labels) => boolean,
     nowMs: number,
   ): Notification | undefined {
-    if (nowMs < group.dueAtMs) return undefined;
+    if (nowMs < this.#dueAtMs(group)) return undefined;
     const shown = [...group.alerts.values()].filter(({ labels }) => !isSilenced(labels));
     const firing = shown.filter(({ state }) => state === "firing");
     const resolved = shown.filter(({ state }) => state === "resolved");
@@ -177,6 +208,10 @@ export class NotificationGroups {
       alerts: [...firing, ...resolved],
     };
   }
+}
+
+function earlierOf(a: number | undefined, b: number | undefined): number | undefined {
+  return a === undefined || b === undefined ? (a ?? b) : Math.min(a, b);
 }
 
 /** The names and values that all of some labels have. */

@@ -1,0 +1,146 @@
+import { mkdtemp, rm, writeFile } from "node:fs/promises";
+import { createServer, type IncomingHttpHeaders, type Server } from "node:http";
+import type { AddressInfo } from "node:net";
+import os from "node:os";
+import path from "node:path";
+import { type Client, createClient, createRouterTransport } from "@connectrpc/connect";
+import { MemoryRuleStore } from "@mon/alerts";
+import { type BrokerConfig, brokerSchema, loadConfig } from "@mon/config";
+import type { Outcome, PlainReport } from "@mon/intake";
+import { Labels } from "@mon/promql";
+import { AlertService, type RuleGroup } from "@mon/proto";
+import { noInstance } from "@mon/store";
+import { pino } from "pino";
+import { Registry } from "prom-client";
+import { expect, vi } from "vitest";
+import { AlertNode, type AlertNodeDeps } from "../../src/index.ts";
+import { ManualClock } from "./manual-clock.ts";
+
+/** Keys below `alerts`, as a file has them. */
+export type Settings = Readonly<Record<string, unknown>>;
+
+export interface Request {
+  readonly path: string;
+  readonly headers: IncomingHttpHeaders;
+  readonly body: string;
+}
+
+/** An {@link AlertNode} on series in memory and a clock that the test moves, with a server that takes all requests. */
+export class TestNode {
+  readonly clock: ManualClock = new ManualClock();
+  readonly store: MemoryRuleStore = new MemoryRuleStore();
+  readonly metrics: Registry = new Registry();
+  readonly requests: Request[] = [];
+  readonly logged: string[] = [];
+  readonly node: AlertNode;
+  readonly client: Client<typeof AlertService>;
+  readonly #folder: string;
+  readonly #server: Server;
+  #settings: Settings = {
+    starterRules: false,
+    log: false,
+    everyMs: "1s",
+    groupWaitMs: 0,
+    groupIntervalMs: 0,
+  };
+
+  private constructor(folder: string, deps: Partial<AlertNodeDeps>) {
+    this.#folder = folder;
+    this.#server = createServer(async (request, response) => {
+      const body = Buffer.concat(await request.toArray()).toString();
+      this.requests.push({ path: request.url!, headers: request.headers, body });
+      response.writeHead(request.url === "/wrong" ? 404 : 200).end();
+    });
+    this.node = new AlertNode({
+      ...{ config: configOf(this.#settings), cluster: undefined, file: undefined },
+      ...{ metrics: this.metrics, clock: this.clock, draining: new AbortController().signal },
+      logger: pino({}, { write: (line) => this.logged.push(JSON.parse(line).msg) }),
+      series: async () => ({ source: this.store, missing: () => [] }),
+      submit: async (reports) => this.#store(reports),
+      hostStates: () => [],
+      ...deps,
+    });
+    this.client = createClient(
+      AlertService,
+      createRouterTransport((router) => router.service(AlertService, this.node.service)),
+    );
+  }
+
+  static async start(deps: Partial<AlertNodeDeps> = {}): Promise<TestNode> {
+    const test = new TestNode(await mkdtemp(path.join(os.tmpdir(), "mon-alert-node-")), deps);
+    await new Promise<void>((resolve) => test.#server.listen(0, "127.0.0.1", resolve));
+    await test.node.start();
+    return test;
+  }
+
+  /** The address of a path at the server. It refuses `/wrong`. */
+  url(name: string): string {
+    return `http://127.0.0.1:${(this.#server.address() as AddressInfo).port}/${name}`;
+  }
+
+  /** The bodies that a path got, parsed. */
+  bodies<Body>(name: string): Body[] {
+    return this.requests.filter((one) => one.path === `/${name}`).map(({ body }) => JSON.parse(body));
+  }
+
+  /** @returns its path */
+  async file(name: string, text: string): Promise<string> {
+    await writeFile(path.join(this.#folder, name), text);
+    return path.join(this.#folder, name);
+  }
+
+  /** Changes some keys; undefined takes one away. */
+  set(settings: Settings): void {
+    this.node.configure(configOf({ ...this.#settings, ...settings }));
+    this.#settings = { ...this.#settings, ...settings };
+  }
+
+  async groups(): Promise<RuleGroup[]> {
+    return (await this.client.listRuleGroups({})).groups;
+  }
+
+  /** Moves the clock in steps until something is so. */
+  async until(check: () => unknown, stepMs = 1_000): Promise<void> {
+    const step = async (): Promise<void> => {
+      this.clock.move(stepMs);
+      await check();
+    };
+    await vi.waitFor(step, { timeout: 60_000, interval: 5 });
+  }
+
+  /** Lets a time pass, and waits until all groups were evaluated after it. */
+  async pass(ms: number): Promise<void> {
+    const endMs = this.clock.nowMs + ms;
+    this.clock.move(ms);
+    await this.until(async () => {
+      const times = (await this.groups()).flatMap(({ rules }) => rules.map((rule) => rule.evaluatedAtMs));
+      expect(times.length > 0 && times.every((atMs) => atMs > endMs)).toBe(true);
+    });
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.node.stop();
+    this.#server.close();
+    await rm(this.#folder, { recursive: true });
+  }
+
+  #store(reports: readonly PlainReport[]): Outcome {
+    for (const { timestampMs, samples } of reports) {
+      for (const { name, labels = [], value } of samples) {
+        const pairs = labels.map((label) => [String(label.name), String(label.value)] as const);
+        const all = Labels.from([
+          ["__name__", String(name)],
+          ...pairs.filter(([, text]) => text !== noInstance),
+        ]);
+        this.store.add(all, Number(timestampMs), Number.isNaN(value) ? undefined : Number(value));
+      }
+    }
+    // The rules read no more of it.
+    return { refusals: [], rejections: [] } as unknown as Outcome;
+  }
+}
+
+function configOf(alerts: Settings): BrokerConfig {
+  const file = { path: "mon.yaml", text: JSON.stringify({ nodeId: "b1", dataDir: "/unused", alerts }) };
+  return loadConfig(brokerSchema, { file }).config;
+}
