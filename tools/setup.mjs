@@ -56,7 +56,8 @@ const systemPackages = {
 
 /**
  * Programs that are unpacked into the repository's `.mon`: Debian's packages of servers would also start them, and some
- * programs are on conda-forge alone. The first file is the program.
+ * programs are on conda-forge alone. The first file is the program. `shared` is a folder below `/usr` that the program
+ * names in its code: the unpacked one looks for it in the folder that it runs in.
  */
 const unpackedPrograms = {
   /** Checks metrics and alert rules; queries are compared with the Prometheus beside it. */
@@ -70,6 +71,14 @@ const unpackedPrograms = {
     conda: [],
   },
   vmagent: { files: ["bin/vmagent", "bin/vmalert"], apt: ["victoria-metrics"], conda: [] },
+  alertmanager: {
+    files: ["bin/prometheus-alertmanager", "share/prometheus/alertmanager/default.tmpl"],
+    apt: ["prometheus-alertmanager"],
+    conda: [],
+    shared: "share/prometheus/alertmanager",
+  },
+  /** Postfix's mail server for tests. */
+  "smtp-sink": { files: ["sbin/smtp-sink"], apt: ["postfix"], conda: [] },
   "kube-apiserver": {
     files: ["bin/kube-apiserver", "bin/kube-controller-manager", "bin/etcd"],
     apt: [],
@@ -213,7 +222,7 @@ export async function ensureProgram(name) {
 
 /** Installs programs that tests run beside mon. Where that is not possible they are skipped, and CI fails. */
 export async function ensureNeighbours() {
-  for (const name of ["helm", "haproxy", "nginx", "node-exporter", "vmagent"]) {
+  for (const name of ["helm", "haproxy", "nginx", "node-exporter", "vmagent", "alertmanager"]) {
     try {
       await ensureProgram(name);
     } catch (error) {
@@ -253,9 +262,15 @@ async function unpackProgram(apt, name) {
     console.log(output);
     return;
   }
-  const unpack =
-    "for file in *.deb; do dpkg-deb --fsys-tarfile $file | tar -x --strip-components=2 --exclude=./usr/share ./usr; done";
-  await runQuietly(`unpacking ${name}`, ["sh", "-c", `${unpack}; rm -rf *.deb lock partial`], cwd);
+  const { files, shared } = unpackedPrograms[name];
+  const wanted = shared === undefined ? "--exclude=./usr/share ./usr" : "./usr";
+  const script = [
+    `for file in *.deb; do dpkg-deb --fsys-tarfile $file | tar -x --strip-components=2 ${wanted}; done`,
+    // A path of the same length, so that nothing in the program moves.
+    ...(shared === undefined ? [] : [`LC_ALL=C sed -i 's,/usr/${shared},././/${shared},g' ${files[0]}`]),
+    "rm -rf *.deb lock partial",
+  ];
+  await runQuietly(`unpacking ${name}`, ["sh", "-c", script.join("; ")], cwd);
 }
 
 function findConda() {

@@ -72,7 +72,11 @@ export class AlertNode {
     this.#own = new OwnAgreement(deps.file, now);
     this.#all = (): Promise<AllAlerts> => collectAlerts(deps.config.nodeId, this.#ownAlerts(), deps.cluster);
     const agreement = deps.cluster?.alerts ?? this.#own;
-    this.service = createAlertService({ all: this.#all, agreement, now, problems: () => this.problems });
+    this.service = createAlertService({
+      ...{ all: this.#all, agreement, now },
+      problems: () => this.problems,
+      alertmanagers: () => this.#config.alertmanagers,
+    });
     const answering =
       (endpoint: "alerts" | "rules"): Route =>
       async (request, response) => {

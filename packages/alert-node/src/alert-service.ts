@@ -3,17 +3,16 @@ import type { MessageInitShape } from "@bufbuild/protobuf";
 import { Code, ConnectError, type ServiceImpl } from "@connectrpc/connect";
 import type { Silence } from "@mon/alerts/agreed";
 import type { AlertService, SilenceSchema } from "@mon/proto";
-import { compileMatchers, type Matcher, StoreError } from "@mon/store";
-import type { AlertAgreement } from "./agreement.ts";
+import type { Matcher } from "@mon/store";
 import type { AllAlerts } from "./alert-directory.ts";
+import { refusing } from "./refusing.ts";
+import { Silences, type SilencesDeps } from "./silences.ts";
 
 /** What the service works with. */
-export interface AlertServiceDeps {
+export interface AlertServiceDeps extends SilencesDeps {
   readonly all: () => Promise<AllAlerts>;
   /** What is wrong with this broker's rules. */
   readonly problems: () => readonly string[];
-  readonly agreement: AlertAgreement;
-  readonly now: () => number;
 }
 
 /** `mon.v1.AlertService`. */
@@ -21,12 +20,10 @@ export function createAlertService({
   all,
   problems,
   agreement,
+  alertmanagers,
   now,
 }: AlertServiceDeps): ServiceImpl<typeof AlertService> {
-  const messageOf = (id: string): MessageInitShape<typeof SilenceSchema> | undefined => {
-    const silence = agreement.machine.silences.find((each) => each.id === id);
-    return silence && silenceMessage(silence);
-  };
+  const silences = new Silences({ agreement, alertmanagers, now });
   return {
     async listRuleGroups() {
       const { groups, missingBrokerIds } = await all();
@@ -39,29 +36,24 @@ export function createAlertService({
     },
 
     async listSilences() {
-      const silences = agreement.machine.silences.toSorted((a, b) => b.endsAtMs - a.endsAtMs);
-      return { silences: silences.map(silenceMessage) };
+      const listed = await silences.list();
+      return { silences: listed.value.map(silenceMessage), problems: listed.problems };
     },
 
     async createSilence({ silence }) {
       const { matchers = [], startsAtMs = 0n, endsAtMs = 0n, createdBy = "", comment = "" } = silence ?? {};
-      const id = randomUUID();
-      const created: Silence = {
-        ...{ id, createdBy, comment },
+      const created = await silences.create({
+        ...{ id: randomUUID(), createdBy, comment },
         matchers: matchers.map(({ label, type, value }) => ({ label, type: type as Matcher["type"], value })),
         startsAtMs: Number(startsAtMs) || now(),
         endsAtMs: Number(endsAtMs),
-      };
-      await refusing(Code.InvalidArgument, async () => {
-        compileMatchers(created.matchers);
-        await agreement.propose({ type: "putSilence", silence: created });
       });
-      return { silence: messageOf(id) ?? silenceMessage(created) };
+      return { silence: silenceMessage(created.value), problems: created.problems };
     },
 
     async endSilence({ id }) {
-      await refusing(Code.NotFound, () => agreement.propose({ type: "endSilence", id }));
-      return { silence: messageOf(id) ?? { id } };
+      const ended = await silences.end(id);
+      return { silence: ended.value ? silenceMessage(ended.value) : { id }, problems: ended.problems };
     },
 
     async applyRules({ name, text }) {
@@ -81,18 +73,6 @@ export function createAlertService({
       return {};
     },
   };
-}
-
-/** Runs a change, and says by a code why it was refused. */
-async function refusing(code: Code, change: () => Promise<void>): Promise<void> {
-  try {
-    await change();
-  } catch (error) {
-    if (error instanceof RangeError || error instanceof StoreError)
-      throw new ConnectError(error.message, code);
-    const reason = error instanceof Error ? error.message : String(error);
-    throw new ConnectError(`the brokers could not agree on it: ${reason}`, Code.Unavailable);
-  }
 }
 
 function silenceMessage({

@@ -17,7 +17,7 @@ export function addSilence(alert: Command, choose: Choose): void {
     .summary("hold back notifications for a time")
     .description(
       "Holds back the notifications of alerts whose labels match all of some conditions, such as instance=db-7 or 'instance=~db-.*'. " +
-        "Alertmanagers have silences of their own: use theirs where brokers send alerts to one.",
+        "The broker passes the silence on to its Alertmanagers.",
     )
     .option("--for <duration>", "how long", "1h")
     .option("--comment <text>", "why", "")
@@ -39,21 +39,22 @@ export function addSilence(alert: Command, choose: Choose): void {
             createdBy: userName(),
             comment: options.comment,
           };
-          const { silence: created } = await alerts.createSilence({ silence }, call);
-          return silencesView([created!]);
+          const { silence: created, problems } = await alerts.createSilence({ silence }, call);
+          return silencesView([created!], problems);
         }),
       ),
     );
   alert
     .command("silences")
     .summary("silences in force, to come, and of the last day")
-    .description("Lists silences; the one that ends last is first.")
+    .description("Lists silences, also those of the broker's Alertmanagers; the one that ends last is first.")
     .addHelpText("after", examples("monctl alert silences", "monctl alert silences --json"))
     .action(() =>
       choose(commonFormats, (context) =>
         showOnce(context, async () => {
           const { alerts, call } = await context.broker();
-          return silencesView((await alerts.listSilences({}, call)).silences);
+          const { silences, problems } = await alerts.listSilences({}, call);
+          return silencesView(silences, problems);
         }),
       ),
     );
@@ -66,7 +67,8 @@ export function addSilence(alert: Command, choose: Choose): void {
       choose(commonFormats, (context) =>
         showOnce(context, async () => {
           const { alerts, call } = await context.broker();
-          return silencesView([(await alerts.endSilence({ id }, call)).silence!]);
+          const { silence, problems } = await alerts.endSilence({ id }, call);
+          return silencesView([silence!], problems);
         }),
       ),
     );
@@ -89,7 +91,7 @@ function userName(): string {
   }
 }
 
-function silencesView(silences: readonly Silence[]): View {
+function silencesView(silences: readonly Silence[], problems: readonly string[]): View {
   const rows = silences.map(({ id, matchers, startsAtMs, endsAtMs, createdBy, comment }) => ({
     ...{
       id,
@@ -100,10 +102,10 @@ function silencesView(silences: readonly Silence[]): View {
     ...{ startsAtMs: jsonInteger(startsAtMs), endsAtMs: jsonInteger(endsAtMs) },
   }));
   return {
-    document: { silences: rows },
+    document: { silences: rows, ...(problems.length > 0 && { problems }) },
     rows,
     ids: rows.map(({ id }) => id),
-    notes: rows.length === 0 ? ["no silences"] : [],
+    notes: [...(rows.length === 0 ? ["no silences"] : []), ...problems.map(printable)],
     table: ({ headers, style }) =>
       formatTable(
         [{ title: "ID" }, { title: "ALERTS" }, { title: "UNTIL" }, { title: "BY" }, { title: "COMMENT" }],

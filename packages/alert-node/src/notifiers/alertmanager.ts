@@ -1,6 +1,7 @@
 import { type Alert, AlertFeed } from "@mon/alerts";
 import type { AlertsConfig } from "@mon/config";
-import { type AlertSnapshot, assertOk, type Delivery, type Receiver } from "./receiver.ts";
+import { callAlertmanager } from "./alertmanager-api.ts";
+import { type AlertSnapshot, type Delivery, type Receiver, reasonOf } from "./receiver.ts";
 
 /** As Prometheus does: an Alertmanager hears each minute of what fires, and takes it for ended after four without. */
 const repeatMs = 60_000;
@@ -63,18 +64,10 @@ export class Alertmanager implements Receiver {
       endsAt: new Date(resolvedAtMs ?? nowMs + validMs).toISOString(),
       generatorURL: this.#externalUrl,
     }));
-    const response = await fetch(new URL("api/v2/alerts", this.#url.replace(/\/?$/, "/")), {
-      method: "POST",
-      headers: { "content-type": "application/json" },
-      body: JSON.stringify(body),
+    const { status } = await callAlertmanager(this.#url, {
+      ...{ method: "POST", path: "alerts", body },
       signal: AbortSignal.any([signal, AbortSignal.timeout(timeoutMs)]),
     });
-    return await assertOk(response);
+    return `HTTP ${status}`;
   }
-}
-
-/** `fetch` says why in the cause. */
-function reasonOf(error: unknown): string {
-  if (!(error instanceof Error)) return String(error);
-  return error.cause instanceof Error ? `${error.message}: ${error.cause.message}` : error.message;
 }

@@ -6,7 +6,7 @@ import {
   notificationText,
 } from "@mon/alerts";
 import type { AlertsConfig } from "@mon/config";
-import type { AlertSnapshot, Delivery, Receiver } from "./receiver.ts";
+import { type AlertSnapshot, type Delivery, type Receiver, reasonOf } from "./receiver.ts";
 
 /** Sends one message. @returns the answer, for people @throws when it was not accepted */
 export type SendMessage = (notification: Notification, signal: AbortSignal) => Promise<string>;
@@ -48,11 +48,7 @@ export class GroupedReceiver implements Receiver {
         deliveries.push({ ...of, delivered: true, answer });
       } catch (error) {
         this.#groups.refused(notification, nowMs);
-        deliveries.push({
-          ...of,
-          delivered: false,
-          answer: error instanceof Error ? error.message : String(error),
-        });
+        deliveries.push({ ...of, delivered: false, answer: reasonOf(error) });
       }
     }
     return deliveries;

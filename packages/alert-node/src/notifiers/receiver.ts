@@ -37,3 +37,9 @@ export async function assertOk(response: Response): Promise<string> {
   if (!response.ok) throw new Error(`HTTP ${response.status}${text === "" ? "" : `: ${text}`}`);
   return `HTTP ${response.status}`;
 }
+
+/** Why a call failed: `fetch` says it in the cause. */
+export function reasonOf(error: unknown): string {
+  if (!(error instanceof Error)) return String(error);
+  return error.cause instanceof Error ? `${error.message}: ${error.cause.message}` : error.message;
+}

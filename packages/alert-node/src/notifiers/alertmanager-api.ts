@@ -1,0 +1,26 @@
+import { assertOk } from "./receiver.ts";
+
+export interface AlertmanagerCall {
+  readonly method: "DELETE" | "GET" | "POST";
+  /** Below `/api/v2/`. */
+  readonly path: string;
+  /** Sent as JSON. */
+  readonly body?: unknown;
+  readonly signal: AbortSignal;
+}
+
+/** Calls version 2 of an Alertmanager's API. @param url - without the path of the API @throws where it does not answer, or refuses */
+export async function callAlertmanager(
+  url: string,
+  { method, path, body, signal }: AlertmanagerCall,
+): Promise<{ readonly status: number; readonly text: string }> {
+  const response = await fetch(new URL(`api/v2/${path}`, url.replace(/\/?$/, "/")), {
+    ...{ method, signal },
+    ...(body !== undefined && {
+      headers: { "content-type": "application/json" },
+      body: JSON.stringify(body),
+    }),
+  });
+  if (!response.ok) await assertOk(response);
+  return { status: response.status, text: await response.text() };
+}
