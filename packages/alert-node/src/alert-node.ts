@@ -16,6 +16,7 @@ import { checkAlertsConfig } from "./check-config.ts";
 import { type FiringAlert, firingAlertsOf } from "./firing-alerts.ts";
 import { GroupOwners } from "./group-owners.ts";
 import type { HostStates } from "./host-states.ts";
+import type { Recorder } from "./recorder.ts";
 import type { StoredRuleStoreDeps } from "./stored-rule-store.ts";
 
 /** What alerts need of the broker that they run in. */
@@ -63,6 +64,7 @@ export class AlertNode {
   /** Set from the start until the rules are loaded. */
   #loading: { readonly startedAtMs: number; readonly timer: Timer } | undefined;
   #engine: AlertEngine | undefined;
+  #recorder: Recorder | undefined;
   #isStopped = false;
 
   constructor(deps: AlertNodeDeps) {
@@ -118,6 +120,7 @@ export class AlertNode {
     checkAlertsConfig(config);
     this.#config = config.alerts;
     this.#engine?.configure(config.alerts);
+    this.#recorder?.setInterval(config.alerts.everyMs);
     if (this.#loading !== undefined) this.#loadLater(this.#loading.startedAtMs);
   }
 
@@ -125,7 +128,7 @@ export class AlertNode {
     this.#isStopped = true;
     this.#loading?.timer.cancel();
     this.#loading = undefined;
-    await this.#engine?.stop();
+    await Promise.all([this.#engine?.stop(), this.#recorder?.stop()]);
   }
 
   /** Adds what other brokers ask to the peer port. */
@@ -157,8 +160,7 @@ export class AlertNode {
     await nextTurn();
     await import("@mon/alerts");
     await nextTurn();
-    const { AlertEngine, StoredRuleStore } = await import("./loaded-later.ts");
-    const { withHostStates } = await import("./host-states.ts");
+    const { AlertEngine, Recorder, StoredRuleStore, withHostStates } = await import("./loaded-later.ts");
     if (this.#isStopped) return;
     const owners =
       cluster &&
@@ -167,17 +169,21 @@ export class AlertNode {
         state: () => cluster.state,
         isDown: (id) => cluster.healthOf(id) === "down",
       });
+    const isOwn = (key: string): boolean => owners?.isOwn(key) ?? true;
+    const stored = { submit, samplesMax: query.samplesMax, timeoutMs: query.timeoutMs, signal: draining };
+    this.#recorder = new Recorder({
+      ...{ nodeId, metrics, hostStates, isOwn, clock, logger, everyMs: this.#config.everyMs },
+      store: new StoredRuleStore({ ...stored, series, writer: "recorder" }),
+    });
+    this.#recorder.start();
     this.#engine = new AlertEngine({
-      ...{ nodeId, config: this.#config, metrics, clock, logger },
+      ...{ nodeId, config: this.#config, metrics, isOwn, clock, logger },
       store: new StoredRuleStore({
         series: async () => withHostStates(await series(), hostStates, clock.now()),
-        submit,
-        samplesMax: query.samplesMax,
-        timeoutMs: query.timeoutMs,
-        signal: draining,
+        ...stored,
+        writer: "rules",
       }),
       agreement: cluster?.alerts ?? this.#own,
-      isOwn: (key) => owners?.isOwn(key) ?? true,
     });
     await this.#engine.start();
   }

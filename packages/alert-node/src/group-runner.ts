@@ -2,12 +2,15 @@ import type { GroupEvaluator } from "@mon/alerts";
 import type { Clock, Timer } from "@mon/intake";
 import type { Logger } from "@mon/runtime";
 
+/** A group of rules, or anything else that goes on from what is stored. */
+export type Evaluated = Pick<GroupEvaluator, "evaluate" | "restore">;
+
 /** What a group is evaluated with, and when. */
-export interface GroupRunnerDeps {
+export interface GroupRunnerDeps<Evaluator extends Evaluated> {
   /** The group's name, which is the same at every broker. */
   readonly key: string;
   readonly intervalMs: number;
-  readonly create: () => GroupEvaluator;
+  readonly create: () => Evaluator;
   /** Whether this broker evaluates the group now. */
   readonly isOwn: () => boolean;
   /** Called after each evaluation, and when alerts were taken over. */
@@ -20,15 +23,16 @@ export interface GroupRunnerDeps {
  * Evaluates a group at each interval while it is this broker's, at the same instants as any other broker would. When the group becomes
  * this broker's, it goes on from the states that are stored.
  */
-export class GroupRunner {
-  readonly #deps: GroupRunnerDeps;
-  #evaluator: GroupEvaluator | undefined;
+export class GroupRunner<Evaluator extends Evaluated = GroupEvaluator> {
+  readonly #deps: GroupRunnerDeps<Evaluator>;
+  #evaluator: Evaluator | undefined;
   #timer: Timer | undefined;
   #running: Promise<void> = Promise.resolve();
   #intervalMs: number;
+  #isFailing = false;
   #isStopped = false;
 
-  constructor(deps: GroupRunnerDeps) {
+  constructor(deps: GroupRunnerDeps<Evaluator>) {
     this.#deps = deps;
     this.#intervalMs = deps.intervalMs;
   }
@@ -41,14 +45,14 @@ export class GroupRunner {
   setInterval(intervalMs: number): void {
     if (intervalMs === this.#intervalMs) return;
     this.#intervalMs = intervalMs;
-    // An evaluation that is under way sets the next timer itself.
+    // The start, or the evaluation that is under way, sets the next timer.
     if (this.#timer === undefined) return;
     this.#timer.cancel();
     this.#arm();
   }
 
   /** The group with its states; undefined while it is another broker's. */
-  get evaluator(): GroupEvaluator | undefined {
+  get evaluator(): Evaluator | undefined {
     return this.#evaluator;
   }
 
@@ -75,7 +79,7 @@ export class GroupRunner {
     this.#timer = clock.setTimeout(() => {
       this.#timer = undefined;
       // A process that stood still goes on with the present.
-      this.#running = this.#run(Math.max(next, this.#lastInstant())).finally(() => this.#arm());
+      this.#running = this.#tryRun(Math.max(next, this.#lastInstant())).finally(() => this.#arm());
     }, next - clock.now());
   }
 
@@ -84,23 +88,31 @@ export class GroupRunner {
     return Math.floor(this.#deps.clock.now() / this.#intervalMs) * this.#intervalMs;
   }
 
+  /** Logs the first of several failures in a row. */
+  async #tryRun(atMs: number): Promise<void> {
+    const { logger, key } = this.#deps;
+    try {
+      await this.#run(atMs);
+      this.#isFailing = false;
+    } catch (error) {
+      if (!this.#isFailing && !this.#isStopped)
+        logger.warn(
+          { group: key, err: error },
+          "could not read or write the series of a group: trying again at each interval",
+        );
+      this.#isFailing = true;
+    }
+  }
+
   async #run(atMs: number): Promise<void> {
-    const { create, isOwn, changed, logger, key } = this.#deps;
+    const { create, isOwn, changed } = this.#deps;
     if (!isOwn()) {
       this.#evaluator = undefined;
       return;
     }
     if (this.#evaluator === undefined) {
       const evaluator = create();
-      try {
-        await evaluator.restore(atMs);
-      } catch (error) {
-        logger.warn(
-          { group: key, err: error },
-          "could not read the states of alerts: trying again at the next interval",
-        );
-        return;
-      }
+      await evaluator.restore(atMs);
       this.#evaluator = evaluator;
       // Those who are told of alerts see what fired before, and so what ends now.
       changed();

@@ -1,4 +1,6 @@
 /** What a broker loads once it serves, in one piece: without it a broker starts faster. */
 export { AlertEngine } from "./alert-engine.ts";
 export { answerAlerts } from "./alert-routes.ts";
+export { withHostStates } from "./host-states.ts";
+export { Recorder } from "./recorder.ts";
 export { StoredRuleStore } from "./stored-rule-store.ts";

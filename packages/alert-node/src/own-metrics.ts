@@ -1,12 +1,10 @@
-import { MemoryRuleStore } from "@mon/alerts";
+import { MemoryRuleStore, type RuleSample } from "@mon/alerts";
 import { Labels } from "@mon/promql";
 import type { Registry } from "prom-client";
+import { hostUpName } from "./host-states.ts";
 
 /** How long its values are kept: the starter rules look back 40 minutes. */
 const keptMs = 3_600_000;
-
-/** Has a series for each host, which rules have of all hosts elsewhere. */
-const hostMetric = "mon_host_up";
 
 /**
  * The metrics of this broker as series, for rules about the broker itself. They are kept in memory, so that an alert about the store
@@ -16,6 +14,7 @@ export class OwnMetrics {
   readonly store: MemoryRuleStore = new MemoryRuleStore();
   readonly #registry: Pick<Registry, "getMetricsAsJSON">;
   readonly #instance: string;
+  #last = { atMs: Number.NEGATIVE_INFINITY, done: Promise.resolve() };
 
   /** @param instance - the broker's id, which its series have as `instance` */
   constructor(registry: Pick<Registry, "getMetricsAsJSON">, instance: string) {
@@ -23,23 +22,34 @@ export class OwnMetrics {
     this.#instance = instance;
   }
 
-  /** Takes the values that there are now. */
+  /** Takes the values that there are now, once for each instant: all rules ask. */
   async sample(atMs: number): Promise<void> {
-    const metrics = await this.#registry.getMetricsAsJSON();
-    for (const { name, values } of metrics) {
-      // Those of the runtime are many, and no rule reads them.
-      if (!name.startsWith("mon_") || name === hostMetric) continue;
-      for (const value of values) {
-        const metricName =
-          "metricName" in value && typeof value.metricName === "string" ? value.metricName : name;
-        const labels = Object.entries(value.labels).map(([label, text]) => [label, String(text)] as const);
-        this.store.add(
-          Labels.from([["__name__", metricName], ["instance", this.#instance], ...labels]),
-          atMs,
-          value.value,
-        );
-      }
-    }
+    if (atMs > this.#last.atMs) this.#last = { atMs, done: this.#sample(atMs) };
+    await this.#last.done;
+  }
+
+  async #sample(atMs: number): Promise<void> {
+    await this.store.write(await samplesOfMetrics(this.#registry, this.#instance), atMs);
     this.store.forgetBefore(atMs - keptMs);
   }
+}
+
+/** The present values of a broker's metrics. @param instance - the broker's id */
+export async function samplesOfMetrics(
+  registry: Pick<Registry, "getMetricsAsJSON">,
+  instance: string,
+): Promise<RuleSample[]> {
+  return (await registry.getMetricsAsJSON()).flatMap(({ name, values }) => {
+    // Those of the runtime are many, and no rule reads them. Rules have the states of all hosts elsewhere.
+    if (!name.startsWith("mon_") || name === hostUpName) return [];
+    return values.map((sample) => {
+      const metricName =
+        "metricName" in sample && typeof sample.metricName === "string" ? sample.metricName : name;
+      const labels = Object.entries(sample.labels).map(([label, text]) => [label, String(text)] as const);
+      return {
+        labels: Labels.from([["__name__", metricName], ["instance", instance], ...labels]),
+        value: sample.value,
+      };
+    });
+  });
 }

@@ -18,15 +18,19 @@ export interface StoredRuleStoreDeps {
   readonly series: () => Promise<StoredSeries>;
   /** Stores reports as they are: NaN and the infinities pass. */
   readonly submit: (reports: readonly PlainReport[]) => Promise<Outcome>;
+  /** Whose series it writes. Each has ids of its own, so that the series of many hosts leave room for those of alerts. */
+  readonly writer: keyof typeof periods;
   readonly samplesMax: number;
   readonly timeoutMs: number;
   /** Ends queries that are under way. */
   readonly signal: AbortSignal;
 }
 
+/** The part of an id that tells writers apart. */
+const periods = { rules: "0000-00-00T00", recorder: "0000-00-00T01" } as const;
 /** Hosts that the series of rules are stored under: each may have so many series. */
 const parts = 8;
-const samplesPerReport = 1_000;
+const samplesPerBatch = 1_000;
 /** Prometheus's stale marker. */
 const stale = { high: 0x7ff0_0000, low: 2 };
 
@@ -58,22 +62,27 @@ export class StoredRuleStore implements RuleStore {
   }
 
   async write(samples: readonly RuleSample[], timestampMs: number): Promise<void> {
-    const reports: PlainReport[] = [];
-    for (const [hostId, ofHost] of Map.groupBy(samples, hostIdOf)) {
-      for (let start = 0; start < ofHost.length; start += samplesPerReport) {
-        const part = ofHost.slice(start, start + samplesPerReport);
-        reports.push({ hostId, timestampMs, samples: part.map(plainSample) });
-      }
+    const { submit, writer } = this.#deps;
+    const problems: { readonly message: string }[] = [];
+    // Batch by batch: the intake limits the samples of each, and other work goes on in between.
+    for (let start = 0; start < samples.length; start += samplesPerBatch) {
+      const byHost = Map.groupBy(samples.slice(start, start + samplesPerBatch), (one) =>
+        hostIdOf(writer, one),
+      );
+      const { refusals, rejections } = await submit(
+        Array.from(byHost, ([hostId, ofHost]) => ({ hostId, timestampMs, samples: ofHost.map(plainSample) })),
+      );
+      problems.push(...[...refusals, ...rejections].slice(0, 1));
+      if (refusals.length > 0) break;
     }
-    const { refusals, rejections } = await this.#deps.submit(reports);
     this.#reads.stored(new Set(samples.map(({ labels }) => labels.get("__name__"))));
-    const [problem] = [...refusals, ...rejections];
+    const [problem] = problems;
     if (problem !== undefined) throw new Error(`could not store the result: ${problem.message}`);
   }
 }
 
-function hostIdOf({ labels }: RuleSample): string {
-  return `${ruleHostPrefix}0000-00-00T00-${murmur3(Buffer.from(labels.key)).low % parts}`;
+function hostIdOf(writer: keyof typeof periods, { labels }: RuleSample): string {
+  return `${ruleHostPrefix}${periods[writer]}-${murmur3(Buffer.from(labels.key)).low % parts}`;
 }
 
 function plainSample({ labels, value }: RuleSample): PlainSample {

@@ -125,6 +125,8 @@ export class TestNode {
   }
 
   #store(reports: readonly PlainReport[]): Outcome {
+    if (reports.flatMap(({ samples }) => samples).length > 10_000)
+      throw new Error("too many samples in a batch");
     for (const { timestampMs, samples } of reports) {
       for (const { name, labels = [], value } of samples) {
         const pairs = labels.map((label) => [String(label.name), String(label.value)] as const);

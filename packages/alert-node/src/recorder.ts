@@ -1,0 +1,67 @@
+import type { RuleStore } from "@mon/alerts";
+import type { Clock } from "@mon/intake";
+import type { Logger } from "@mon/runtime";
+import type { Registry } from "prom-client";
+import { type Evaluated, GroupRunner } from "./group-runner.ts";
+import { HostHistory, repeatMs } from "./host-history.ts";
+import type { HostStates } from "./host-states.ts";
+import { samplesOfMetrics } from "./own-metrics.ts";
+
+/** What is recorded, and where. */
+export interface RecorderDeps {
+  readonly nodeId: string;
+  readonly store: Pick<RuleStore, "select" | "write">;
+  readonly metrics: Pick<Registry, "getMetricsAsJSON">;
+  readonly hostStates: HostStates;
+  /** Whether this broker evaluates the group with a key. */
+  readonly isOwn: (key: string) => boolean;
+  /** The interval of rules. */
+  readonly everyMs: number;
+  readonly clock: Clock;
+  readonly logger: Logger;
+}
+
+/** Stores what brokers know as series, for queries and rules: each broker its own metrics, and one of them the states of hosts. */
+export class Recorder {
+  readonly #deps: RecorderDeps;
+  readonly #hosts: GroupRunner<Evaluated>;
+  readonly #own: GroupRunner<Evaluated>;
+
+  constructor(deps: RecorderDeps) {
+    const { nodeId, store, metrics, hostStates, isOwn, everyMs } = deps;
+    this.#deps = deps;
+    this.#hosts = this.#runner("states of hosts", isOwn, () => new HostHistory(store, hostStates));
+    this.#own = this.#runner(
+      "metrics of the broker",
+      () => true,
+      () => ({
+        restore: async () => {},
+        evaluate: async (atMs) => await store.write(await samplesOfMetrics(metrics, nodeId), atMs),
+      }),
+    );
+    this.setInterval(everyMs);
+  }
+
+  /** Has changes of hosts stored as often as rules are evaluated. */
+  setInterval(everyMs: number): void {
+    this.#hosts.setInterval(Math.min(everyMs, repeatMs));
+  }
+
+  start(): void {
+    this.#hosts.start();
+    this.#own.start();
+  }
+
+  async stop(): Promise<void> {
+    await Promise.all([this.#hosts.stop(), this.#own.stop()]);
+  }
+
+  #runner(key: string, isOwn: (key: string) => boolean, create: () => Evaluated): GroupRunner<Evaluated> {
+    const { clock, logger } = this.#deps;
+    return new GroupRunner({
+      ...{ key, create, clock, logger, intervalMs: repeatMs },
+      isOwn: () => isOwn(key),
+      changed: () => {},
+    });
+  }
+}
