@@ -229,10 +229,18 @@ export class AlertEngine {
 
   #notify(): void {
     const nowMs = this.#deps.clock.now();
-    const alerts = [...this.#running.values()].flatMap(({ runner, speaks }) =>
-      speaks() ? (runner.evaluator?.alerts ?? []) : [],
+    const rules = [...this.#running.values()].flatMap(({ runner, speaks }) =>
+      speaks() ? (runner.evaluator?.rules ?? []) : [],
     );
-    this.#receivers.notify({ alerts, isSilenced: this.#silencer(), nowMs });
+    const restored = new Set(
+      rules.flatMap(({ health, alerts }) =>
+        health === "unknown" ? alerts.map(({ labels }) => labels.key) : [],
+      ),
+    );
+    this.#receivers.notify({
+      ...{ alerts: rules.flatMap(({ alerts }) => alerts), isSilenced: this.#silencer(), nowMs },
+      isRestored: ({ key }) => restored.has(key),
+    });
   }
 
   /** Stores of which alerts all receivers know, so that a broker that takes over does not repeat them. */

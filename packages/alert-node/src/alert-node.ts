@@ -142,10 +142,15 @@ export class AlertNode {
     });
   }
 
+  /** How long after the start rules are loaded. */
+  #startMs(): number {
+    const { everyMs, ruleFiles } = this.#config;
+    return everyMs * startIntervals[ruleFiles.length > 0 ? "ownRules" : "starterRules"];
+  }
+
   #loadLater(startedAtMs: number): void {
     const { clock } = this.#deps;
-    const { everyMs, ruleFiles } = this.#config;
-    const atMs = startedAtMs + everyMs * startIntervals[ruleFiles.length > 0 ? "ownRules" : "starterRules"];
+    const atMs = startedAtMs + this.#startMs();
     this.#loading?.timer.cancel();
     const timer = clock.setTimeout(() => void this.#load(), Math.max(0, atMs - clock.now()));
     this.#loading = { startedAtMs, timer };
@@ -168,6 +173,8 @@ export class AlertNode {
         nodeId,
         state: () => cluster.state,
         isDown: (id) => cluster.healthOf(id) === "down",
+        startMs: () => this.#startMs(),
+        now: () => clock.now(),
       });
     const isOwn = (key: string): boolean => owners?.isOwn(key) ?? true;
     const stored = { submit, samplesMax: query.samplesMax, timeoutMs: query.timeoutMs, signal: draining };

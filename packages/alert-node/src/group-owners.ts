@@ -7,6 +7,9 @@ export interface GroupOwnersDeps {
   readonly state: () => ClusterState;
   /** Whether another member has been silent for so long that it counts as down here. */
   readonly isDown: (nodeId: string) => boolean;
+  /** How long after its start a broker begins to evaluate. */
+  readonly startMs: () => number;
+  readonly now: () => number;
 }
 
 /**
@@ -18,16 +21,18 @@ export class GroupOwners {
   #ring: HashRing | undefined;
   /** What the ring was made of. */
   #made = "";
+  /** When members that were down will evaluate again, if they have returned since. */
+  readonly #readyAtMs = new Map<string, number>();
 
   constructor(deps: GroupOwnersDeps) {
     this.#deps = deps;
   }
 
   isOwn(key: string): boolean {
-    const { nodeId, state, isDown } = this.#deps;
+    const { nodeId, state } = this.#deps;
     const { ring, members } = state();
     const answering = ring.members.filter(
-      ({ id }) => members.get(id)?.state === "active" && (id === nodeId || !isDown(id)),
+      ({ id }) => members.get(id)?.state === "active" && (id === nodeId || this.#evaluates(id)),
     );
     // A broker without a share evaluates nothing, unless it is the only one that is left.
     if (answering.length === 0) return true;
@@ -37,5 +42,17 @@ export class GroupOwners {
       this.#made = made;
     }
     return this.#ring!.owner(key) === nodeId;
+  }
+
+  /** A broker that returns answers before it has loaded its rules: until then its groups stay where they are. */
+  #evaluates(id: string): boolean {
+    const { isDown, startMs, now } = this.#deps;
+    if (isDown(id)) {
+      this.#readyAtMs.set(id, now() + startMs());
+      return false;
+    }
+    if (now() < (this.#readyAtMs.get(id) ?? 0)) return false;
+    this.#readyAtMs.delete(id);
+    return true;
   }
 }

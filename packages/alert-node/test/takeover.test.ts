@@ -6,6 +6,7 @@ import { expect, it } from "vitest";
 import { GroupOwners } from "../src/group-owners.ts";
 import { GroupRunner } from "../src/group-runner.ts";
 import { ManualClock } from "./support/manual-clock.ts";
+import { TestNode } from "./support/test-node.ts";
 
 const ids = ["a", "b", "c"];
 const state = {
@@ -21,7 +22,9 @@ const state = {
 function ownersOf(key: string, dead: ReadonlySet<string>): string[] {
   const isDown = (id: string): boolean => dead.has(id);
   return ids.filter(
-    (nodeId) => !dead.has(nodeId) && new GroupOwners({ nodeId, state: () => state, isDown }).isOwn(key),
+    (nodeId) =>
+      !dead.has(nodeId) &&
+      new GroupOwners({ nodeId, state: () => state, isDown, startMs: () => 0, now: () => 0 }).isOwn(key),
   );
 }
 
@@ -36,6 +39,21 @@ it("each group is one broker's, and another one's when it dies", () => {
     expect(ownersOf(key, new Set(ids.filter((id) => id !== owner)))).toEqual([owner]);
   }
   expect(new Set(keys.flatMap((key) => ownersOf(key, new Set()))).size).toBe(3);
+});
+
+it("a group stays where it is until its broker, which has returned, has loaded its rules", () => {
+  const [owner] = ownersOf("g", new Set());
+  const [nodeId] = ownersOf("g", new Set([owner!]));
+  let nowMs = 0;
+  const owners = new GroupOwners({
+    ...{ nodeId: nodeId!, state: () => state, startMs: () => 60_000, now: () => nowMs },
+    isDown: (id) => id === owner && nowMs <= 10_000,
+  });
+  const isOwnAt = (atMs: number): boolean => {
+    nowMs = atMs;
+    return owners.isOwn("g");
+  };
+  expect([0, 10_000, 69_999, 70_000].map(isOwnAt)).toEqual([true, true, true, false]);
 });
 
 it("a takeover does not begin `for` again", async () => {
@@ -66,4 +84,16 @@ it("a takeover does not begin `for` again", async () => {
   }
   expect([owner, firedMs]).toEqual(["b", 21_000]);
   await Promise.all(runners.map((runner) => runner.stop()));
+});
+
+it("an alert that is taken over is sent with its annotations", async () => {
+  await using test = await TestNode.start();
+  for (const stored of [{ __name__: "ALERTS", alertstate: "firing" }, { __name__: "ALERTS_FOR_STATE" }])
+    test.store.add(Labels.from(Object.entries({ ...stored, alertname: "A" })), test.clock.nowMs, 1);
+  const rules = "groups: [{name: g, rules: [{alert: A, expr: vector(1), annotations: {summary: text}}]}]";
+  test.set({ ruleFiles: [await test.file("rules.yaml", rules)], alertmanagers: [test.url("am")] });
+  test.set({ webhook: { url: test.url("hook") } });
+  await test.until(() => expect(new Set(test.requests.map(({ path }) => path)).size).toBe(2));
+  const alerts = [{ startsAt: new Date(1_000).toISOString(), annotations: { summary: "text" } }];
+  expect([test.bodies("am/api/v2/alerts")[0], test.bodies("hook")[0]]).toMatchObject([alerts, { alerts }]);
 });

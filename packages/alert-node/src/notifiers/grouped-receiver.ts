@@ -36,11 +36,13 @@ export class GroupedReceiver implements Receiver {
     return !isForPeople(alert) || this.#groups.hasTold(alert);
   }
 
-  async notify({ alerts, isSilenced, nowMs, signal }: AlertSnapshot): Promise<readonly Delivery[]> {
+  async notify(snapshot: AlertSnapshot): Promise<readonly Delivery[]> {
+    const { alerts, isSilenced, isRestored, nowMs, signal } = snapshot;
+    const isHeld = (labels: Alert["labels"]): boolean => isRestored(labels) || isSilenced(labels);
     if (this.#nextGrouping !== undefined) this.#groups.configure(this.#nextGrouping);
     this.#nextGrouping = undefined;
     const deliveries: Delivery[] = [];
-    for (const notification of this.#groups.plan(alerts.filter(isForPeople), isSilenced, nowMs)) {
+    for (const notification of this.#groups.plan(alerts.filter(isForPeople), isHeld, nowMs)) {
       const of = { atMs: nowMs, receiver: this.#name, summary: notificationText(notification).title };
       try {
         const answer = await this.#send(notification, signal);

@@ -154,6 +154,7 @@ export class NotificationGroups {
         if (nowMs - firedAtMs! > this.#options.groupWaitMs) group.known.add(key);
         if (notifiedAtMs !== undefined) {
           group.told.add(key);
+          group.known.add(key);
           group.toldAtMs ??= notifiedAtMs;
         }
       }
