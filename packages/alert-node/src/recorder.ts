@@ -42,9 +42,10 @@ export class Recorder {
     this.setInterval(everyMs);
   }
 
-  /** Has changes of hosts stored as often as rules are evaluated. */
+  /** Has changes of hosts stored at each evaluation of rules, and metrics at every fourth; both once a minute at least. */
   setInterval(everyMs: number): void {
     this.#hosts.setInterval(Math.min(everyMs, repeatMs));
+    this.#own.setInterval(Math.min(4 * everyMs, repeatMs));
   }
 
   start(): void {
