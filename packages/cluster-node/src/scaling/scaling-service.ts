@@ -46,7 +46,8 @@ export function createScalingService({
   cluster,
   scaling,
 }: ScalingServiceDeps): ServiceImpl<typeof ScalingService> {
-  const { provider, minBrokers, maxBrokers } = config.scaling;
+  const { provider } = config.scaling;
+  const settings = (): BrokerConfig["scaling"] => scaling?.settings ?? config.scaling;
   const assertOn = (): ClusterNode => {
     const member = memberOf(cluster);
     if (scaling?.isOn === true) return member;
@@ -59,6 +60,7 @@ export function createScalingService({
     async getScaling() {
       const member = memberOf(cluster);
       const { pause, manual, actions, decisions } = scalingOf(member).machine.state;
+      const { minBrokers, maxBrokers } = settings();
       const last = decisions.at(-1);
       const share = member.state.ring.members.map(({ id }) => id);
       return {
@@ -77,6 +79,7 @@ export function createScalingService({
 
     async setBrokers({ brokers }) {
       const member = assertOn();
+      const { minBrokers, maxBrokers } = settings();
       if (brokers !== 0 && (brokers < minBrokers || brokers > maxBrokers)) {
         throw new ConnectError(
           `brokers: expected ${minBrokers} to ${maxBrokers}, or 0, got ${brokers}`,

@@ -37,6 +37,7 @@ export class Scaling {
   readonly #members: ScalingMembers;
   readonly #provider: BrokerProvider | undefined;
   readonly #stopped = new AbortController();
+  #config: BrokerConfig;
   #scaler: ClusterScaler | undefined;
   /** That this broker scales in, or begins to. */
   #term: number | undefined;
@@ -45,6 +46,7 @@ export class Scaling {
 
   constructor(deps: ScalingDeps) {
     this.#deps = deps;
+    this.#config = deps.config;
     this.#agreed = deps.cluster.part(replicatedParts.scaling);
     this.#members = scaledMembers(deps.cluster);
     this.#provider = deps.provider;
@@ -53,6 +55,20 @@ export class Scaling {
   /** Whether anything adds and removes brokers. */
   get isOn(): boolean {
     return this.#provider !== undefined;
+  }
+
+  /** The settings in force. */
+  get settings(): BrokerConfig["scaling"] {
+    return this.#config.scaling;
+  }
+
+  /**
+   * Puts in force the numbers of `scaling` and `cluster.replaceAfterMs`; the provider stays. The history of the windows and running
+   * actions are kept. Does not throw for a configuration that the schema accepts.
+   */
+  configure(config: BrokerConfig): void {
+    this.#scaler?.configure(scalingOptionsOf(config.scaling));
+    this.#config = config;
   }
 
   /** Brokers that the provider has and the cluster does not know. @throws what the provider says instead */
@@ -100,11 +116,11 @@ export class Scaling {
   }
 
   #createScaler(provider: BrokerProvider): ClusterScaler {
-    const { config, cluster, logger } = this.#deps;
+    const { cluster, logger } = this.#deps;
     return new ClusterScaler(
       {
         ...{ clock: systemClock, provider, members: this.#members },
-        cluster: () => scaledCluster(cluster, config.cluster.replaceAfterMs),
+        cluster: () => scaledCluster(cluster, this.#config.cluster.replaceAfterMs),
         state: () => this.#agreed.machine.state,
         propose: async (command, options) => {
           await this.#agreed.propose(command, options);
@@ -122,7 +138,7 @@ export class Scaling {
         onFault: (error, action) =>
           logger.warn({ err: error, nodeId: action?.nodeId }, "scaling action failed"),
       },
-      scalingOptionsOf(config.scaling),
+      scalingOptionsOf(this.#config.scaling),
     );
   }
 }

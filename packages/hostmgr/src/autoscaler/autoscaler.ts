@@ -20,13 +20,21 @@ interface Recommendation {
  * all limits for removing.
  */
 export class Autoscaler {
-  readonly #options: ScalingOptions;
+  #options: ScalingOptions;
   /** Those of the longer window, in order of time. */
   #recommendations: Recommendation[] = [];
-  #sinceMs: number | undefined;
 
   /** @throws {RangeError} naming the option that is out of range */
   constructor(options: Partial<ScalingOptions> = {}) {
+    this.#options = resolveScalingOptions(options);
+  }
+
+  /**
+   * Replaces the options, and keeps the recommendations. A window that is longer than those has to fill before it allows a change.
+   *
+   * @throws {RangeError} naming the option that is out of range; then the old options stay
+   */
+  configure(options: Partial<ScalingOptions>): void {
     this.#options = resolveScalingOptions(options);
   }
 
@@ -89,7 +97,6 @@ export class Autoscaler {
   }
 
   #note(recommendation: Recommendation): void {
-    this.#sinceMs ??= recommendation.atMs;
     this.#recommendations.push(recommendation);
     const { outWindowMs, inWindowMs } = this.#options;
     const oldestMs = recommendation.atMs - Math.max(outWindowMs, inWindowMs);
@@ -101,15 +108,16 @@ export class Autoscaler {
   /** The number that was recommended throughout a window. */
   #stabilised(wanted: number, current: number, nowMs: number, reasons: ScalingReason[]): number {
     const { outWindowMs, inWindowMs } = this.#options;
+    const rememberedMs = nowMs - this.#recommendations[0]!.atMs;
     if (wanted > current) {
       const least = Math.min(...this.#recommendedSince(nowMs - outWindowMs));
-      const seen = nowMs - this.#sinceMs! >= outWindowMs ? least : Math.min(least, current);
+      const seen = rememberedMs >= outWindowMs ? least : Math.min(least, current);
       if (seen < wanted) reasons.push("StabilizedOut");
       return Math.max(current, seen);
     }
     if (wanted < current) {
       const most = Math.max(...this.#recommendedSince(nowMs - inWindowMs));
-      const seen = nowMs - this.#sinceMs! >= inWindowMs ? most : Math.max(most, current);
+      const seen = rememberedMs >= inWindowMs ? most : Math.max(most, current);
       if (seen > wanted) reasons.push("StabilizedIn");
       return Math.min(current, seen);
     }

@@ -69,9 +69,7 @@ export interface ClusterScalerOptions extends ScalingOptions, ScalingRunnerOptio
  */
 export class ClusterScaler {
   readonly #deps: ClusterScalerDeps;
-  readonly #everyMs: number;
-  readonly #timeoutMs: number;
-  readonly #minBrokers: number;
+  #options: OwnOptions;
   readonly #autoscaler: Autoscaler;
   readonly #runner: ScalingRunner;
   readonly #stopped = new AbortController();
@@ -81,9 +79,7 @@ export class ClusterScaler {
   /** @throws {RangeError} naming the option that is out of range */
   constructor(deps: ClusterScalerDeps, options: Partial<ClusterScalerOptions> = {}) {
     this.#deps = deps;
-    this.#everyMs = options.everyMs ?? 15_000;
-    this.#timeoutMs = options.callTimeoutMs ?? defaultScalingRunnerOptions.callTimeoutMs;
-    this.#minBrokers = resolveScalingOptions(options).minBrokers;
+    this.#options = ownOptionsOf(options);
     this.#autoscaler = new Autoscaler(options);
     const { clock, provider, members, state, propose, onFault } = deps;
     this.#runner = new ScalingRunner(
@@ -95,6 +91,20 @@ export class ClusterScaler {
       },
       options,
     );
+  }
+
+  /**
+   * Replaces the options. The history of the windows and running actions stay.
+   *
+   * @throws {RangeError} naming the option that is out of range; then the old options stay
+   */
+  configure(options: Partial<ClusterScalerOptions>): void {
+    const { everyMs } = this.#options;
+    this.#options = ownOptionsOf(options);
+    this.#autoscaler.configure(options);
+    this.#runner.configure(options);
+    // A running decision schedules the next one itself.
+    if (this.#options.everyMs !== everyMs && this.#pause !== undefined) this.#schedule();
   }
 
   /** Idempotent. */
@@ -116,14 +126,18 @@ export class ClusterScaler {
   }
 
   #begin(): void {
+    this.#pause = undefined;
     this.#deciding = this.#decide()
       .catch((error: unknown) => {
         if (!this.#stopped.signal.aborted) this.#deps.onFault?.(error);
       })
-      .then(() => {
-        if (this.#stopped.signal.aborted) return;
-        this.#pause = this.#deps.clock.setTimeout(() => this.#begin(), this.#everyMs);
-      });
+      .then(() => this.#schedule());
+  }
+
+  #schedule(): void {
+    if (this.#stopped.signal.aborted) return;
+    this.#pause?.cancel();
+    this.#pause = this.#deps.clock.setTimeout(() => this.#begin(), this.#options.everyMs);
   }
 
   async #decide(): Promise<void> {
@@ -134,7 +148,7 @@ export class ClusterScaler {
     const { brokers, replicationFactor, voters } = cluster();
     const settled = brokers.filter(({ nodeId }) => !busy.has(nodeId));
     // An administrator starts the first brokers of a cluster, and some may still be starting.
-    if (decisions.length === 0 && manual === undefined && settled.length < this.#minBrokers) return;
+    if (decisions.length === 0 && manual === undefined && settled.length < this.#options.minBrokers) return;
     const nowMs = clock.now();
     let decision = this.#autoscaler.decide({
       ...{ nowMs, loads: settled, replicationFactor, voters, pause, manual },
@@ -195,8 +209,19 @@ export class ClusterScaler {
 
   #within<T>(call: (options: ProviderCallOptions) => Promise<T>): Promise<T> {
     const { clock } = this.#deps;
-    return answerWithin({ timeoutMs: this.#timeoutMs, clock, signal: this.#stopped.signal }, call);
+    return answerWithin(
+      { timeoutMs: this.#options.callTimeoutMs, clock, signal: this.#stopped.signal },
+      call,
+    );
   }
+}
+
+/** The options that the scaler uses itself. */
+type OwnOptions = Pick<ClusterScalerOptions, "everyMs" | "callTimeoutMs" | "minBrokers">;
+
+function ownOptionsOf(options: Partial<ClusterScalerOptions>): OwnOptions {
+  const { everyMs = 15_000, callTimeoutMs = defaultScalingRunnerOptions.callTimeoutMs } = options;
+  return { everyMs, callTimeoutMs, minBrokers: resolveScalingOptions(options).minBrokers };
 }
 
 function withoutVictim(decision: ScalingDecision): ScalingDecision {

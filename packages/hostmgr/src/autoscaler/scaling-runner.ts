@@ -63,7 +63,7 @@ const changesMs = 250;
  */
 export class ScalingRunner {
   readonly #deps: ScalingRunnerDeps;
-  readonly #options: ScalingRunnerOptions;
+  #options: ScalingRunnerOptions;
   readonly #stopped = new AbortController();
   #round: Promise<void> | undefined;
   #pause: Timer | undefined;
@@ -74,6 +74,13 @@ export class ScalingRunner {
   constructor(deps: ScalingRunnerDeps, options: Partial<ScalingRunnerOptions> = {}) {
     this.#deps = deps;
     this.#options = { ...defaultScalingRunnerOptions, ...options };
+  }
+
+  /** Replaces the options. Running actions continue, with the new timeouts. */
+  configure(options: Partial<ScalingRunnerOptions>): void {
+    const { pauseMs } = this.#options;
+    this.#options = { ...defaultScalingRunnerOptions, ...options };
+    if (this.#options.pauseMs !== pauseMs) this.#reschedule();
   }
 
   /** Idempotent. */
@@ -110,7 +117,11 @@ export class ScalingRunner {
   hurry(): void {
     if (this.#isChanged) return;
     this.#isChanged = true;
-    // While a round is running, the pause after it will be short.
+    this.#reschedule();
+  }
+
+  #reschedule(): void {
+    // A running round schedules the next one itself.
     if (this.#pause === undefined) return;
     this.#pause.cancel();
     this.#schedule();

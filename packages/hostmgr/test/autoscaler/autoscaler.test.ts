@@ -1,6 +1,12 @@
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { Autoscaler, type BrokerLoad, type ScalingChange, type ScalingObservation } from "../../src/index.ts";
+import {
+  Autoscaler,
+  type BrokerLoad,
+  type ScalingChange,
+  type ScalingObservation,
+  type ScalingOptions,
+} from "../../src/index.ts";
 
 const minute = 60_000;
 
@@ -299,4 +305,48 @@ it("rejects invalid options with their values", () => {
     "expected minBrokers to be at most maxBrokers, 9, got 12",
   );
   expect(() => new Autoscaler({ tolerance: Number.NaN })).toThrow("got NaN");
+});
+
+describe("options that change", () => {
+  const idle = { loads: loads(5, { cpu: 0.1, memory: 0.1, agentConnections: 1 }) };
+
+  it("keep the history of the windows", () => {
+    const scaler = new Autoscaler();
+    expect(watch(scaler, 4 * minute, idle).desired).toBe(5);
+    scaler.configure({ inWindowMs: 3 * minute });
+    expect(scaler.decide(observation(4 * minute, idle)).desired).toBe(4);
+  });
+
+  it("wait until a longer window is full", () => {
+    const scaler = new Autoscaler({ inWindowMs: minute });
+    watch(scaler, 10 * minute, { loads: loads(5) });
+    watch(scaler, 2 * minute, idle, 10 * minute);
+    scaler.configure({ inWindowMs: 5 * minute });
+    expect(scaler.decide(observation(12 * minute, idle)).desired).toBe(5);
+    expect(watch(scaler, 5 * minute, idle, 12 * minute).desired).toBe(4);
+  });
+
+  const busy = { loads: loads(4, { cpu: 1 }) };
+  const changed = (brokers: number) => ({ changes: [{ atMs: 9.9 * minute, brokers }] });
+  it.each<[Partial<ScalingOptions>, Partial<ScalingObservation>, before: number, after: number]>([
+    [{ minBrokers: 4 }, {}, 3, 4],
+    [{ maxBrokers: 5 }, busy, 6, 5],
+    [{ targetCpu: 0.6 }, {}, 3, 4],
+    [{ targetMemory: 0.6 }, {}, 3, 4],
+    [{ targetConnections: 4_000 }, {}, 3, 4],
+    [{ ackP95MsMax: 10 }, {}, 3, 4],
+    [{ tolerance: 0.5 }, busy, 6, 4],
+    [{ warmUpMs: 120 * minute }, busy, 6, 4],
+    [{ outWindowMs: 20 * minute }, busy, 6, 4],
+    [{ outStepBrokers: 3 }, { ...busy, ...changed(2) }, 4, 5],
+    [{ outStepShare: 2 }, { ...busy, ...changed(2) }, 4, 6],
+    [{ outPeriodMs: 1_000 }, { ...busy, ...changed(2) }, 4, 6],
+    [{ inPeriodMs: 1_000 }, { ...idle, ...changed(-1) }, 5, 4],
+    [{ inAfterOutMs: 1_000 }, { ...idle, ...changed(1) }, 5, 4],
+  ])("apply to the next decisions: %o", (options, seen, before, after) => {
+    const scaler = new Autoscaler();
+    expect(watch(scaler, 10 * minute, seen).desired).toBe(before);
+    scaler.configure(options);
+    expect(watch(scaler, 30_000, seen, 10 * minute).desired).toBe(after);
+  });
 });

@@ -212,3 +212,48 @@ describe("leaders that die", () => {
       }),
     ));
 });
+
+describe("options that change", () => {
+  it("shorten the waits for the next decision and the next step", async () => {
+    const cluster = new ScaledTestCluster();
+    const slow = { everyMs: 600_000, pauseMs: 600_000 };
+    await using scaler = scalerOf(cluster, undefined, {}, {}, slow);
+    scaler.start();
+    await live(cluster, 10_000);
+    scaler.configure({ ...slow, everyMs: 5_000, minBrokers: 4 });
+    await live(cluster, 60_000);
+    expect(cluster.actions.map(isOver)).toEqual([false]);
+    scaler.configure({ pauseMs: 5_000, minBrokers: 4 });
+    await live(cluster, 60_000);
+    expect(cluster.actions.map(({ state }) => state)).toEqual(["active"]);
+  });
+
+  it("apply to an addition that is running", async () => {
+    const cluster = new ScaledTestCluster();
+    await using scaler = scalerOf(cluster);
+    cluster.apply({ kind: "set", brokers: 4 });
+    scaler.start();
+    await settle();
+    // The new broker never starts.
+    await cluster.clock.advance(20_000);
+    expect(cluster.actions[0]).toMatchObject({ state: "creating", attempts: 1 });
+    scaler.configure({ provisionTimeoutMs: 1_000, retryDelayMs: 0, attemptsMax: 2 });
+    await cluster.clock.advance(20_000);
+    expect(cluster.actions[0]).toMatchObject({ state: "failed", attempts: 2 });
+  });
+
+  it("apply to a removal that is running", async () => {
+    const cluster = new ScaledTestCluster();
+    await using scaler = scalerOf(cluster);
+    cluster.apply({ kind: "set", brokers: 4 });
+    scaler.start();
+    await live(cluster, 60_000);
+    cluster.apply({ kind: "set", brokers: 3 });
+    // The broker never hands over its data.
+    await cluster.clock.advance(40_000);
+    expect(isOver(cluster.actions[1]!)).toBe(false);
+    scaler.configure({ drainTimeoutMs: 1_000 });
+    await cluster.clock.advance(15_000);
+    expect(cluster.actions[1]?.state).toBe("kept");
+  });
+});
