@@ -19,7 +19,7 @@ export interface AgentVerification {
 
 /** What a verifier works with. */
 export interface AgentVerifierDeps {
-  readonly addresses: AddressChooser;
+  readonly addresses: Pick<AddressChooser, "choose">;
   readonly dialer: Pick<ScanDialer, "identify">;
   /** Of the broker's cluster; empty for a standalone broker. */
   readonly clusterId: () => string;

@@ -14,7 +14,7 @@ import { HostRegistrar } from "./host-registrar.ts";
 import type { HostWatch } from "./host-watch.ts";
 import { createScanPeerService } from "./scan-peer-service.ts";
 import { ScanSchedule } from "./scan-schedule.ts";
-import { Scans } from "./scans.ts";
+import { type ScanLimits, Scans } from "./scans.ts";
 import { SharedScans } from "./shared-scans.ts";
 
 /** What finds hosts. */
@@ -25,7 +25,7 @@ export interface DiscoveryDeps {
   /** Gets the hosts that are found. */
   readonly hosts: HostWatch;
   /** Knows which addresses may be connected to. */
-  readonly addresses: AddressChooser;
+  readonly addresses: Pick<AddressChooser, "choose">;
   readonly agents: AgentVerifier;
   /** Undefined for a standalone broker. */
   readonly cluster: HostCluster | undefined;
@@ -50,12 +50,11 @@ export class Discovery {
   constructor({ config, version, hosts, addresses, agents, cluster, clock, logger }: DiscoveryDeps) {
     const { nodeId } = config;
     const { scan, multicast } = config.hosts;
-    const ranges = config.hosts.ranges.length === 0 ? undefined : config.hosts.ranges;
     const found = hosts.note.bind(hosts);
     this.#nodeId = nodeId;
     this.registrar = new HostRegistrar({ hosts, addresses, agents, clock });
     this.#own = new Scans({
-      ...{ nodeId, allowed: ranges, excludes: scan.excludes, probesPerSecond: scan.probesPerSecond },
+      ...{ nodeId, ...scanLimitsOf(config.hosts) },
       ...{
         clusterId: () => cluster?.state.clusterId ?? "",
         dialer: createScanDialer(),
@@ -82,6 +81,12 @@ export class Discovery {
       secret === undefined
         ? undefined
         : new Beacons({ ...multicast, secret, self, agents, clock, logger, found });
+  }
+
+  /** Replaces the settings of scans. */
+  configure(hosts: Pick<BrokerConfig["hosts"], "ranges" | "scan">): void {
+    this.#own.configure(scanLimitsOf(hosts));
+    this.#schedule.configure(hosts.scan);
   }
 
   /** Begins to receive beacons: a broker may have to find a cluster before it can {@link start}. */
@@ -114,4 +119,9 @@ export class Discovery {
     this.#schedule.stop();
     await Promise.all([this.#beacons?.stop(), this.#own.stop()]);
   }
+}
+
+function scanLimitsOf({ ranges, scan }: Pick<BrokerConfig["hosts"], "ranges" | "scan">): ScanLimits {
+  const { excludes, probesPerSecond } = scan;
+  return { allowed: ranges.length === 0 ? undefined : ranges, excludes, probesPerSecond };
 }

@@ -1,6 +1,7 @@
+import { isDeepStrictEqual } from "node:util";
 import type { ServiceImpl } from "@connectrpc/connect";
 import type { BrokerConfig } from "@mon/config";
-import { AddressChooser, createScanDialer } from "@mon/hostmgr-node";
+import { createScanDialer } from "@mon/hostmgr-node";
 import type { Clock, Intake } from "@mon/intake";
 import type { HostService } from "@mon/proto";
 import type { QuerySource } from "@mon/query";
@@ -9,6 +10,7 @@ import type { Logger } from "@mon/runtime";
 import type { MetricStore } from "@mon/store";
 import type { Registry } from "prom-client";
 import { AgentVerifier } from "./agent-verifier.ts";
+import { AllowedAddresses } from "./allowed-addresses.ts";
 import { Discovery } from "./discovery.ts";
 import type { HostCluster } from "./host-cluster.ts";
 import { HostHistoryReader } from "./host-history-reader.ts";
@@ -18,6 +20,7 @@ import { createHostService } from "./host-service.ts";
 import { HostWatch } from "./host-watch.ts";
 import { OwnHosts } from "./own-hosts.ts";
 import { hostRoutes } from "./rest/host-routes.ts";
+import { assertScanRanges } from "./scan-ranges.ts";
 
 /** What the watching of hosts needs of the broker that it runs in. */
 export interface HostNodeDeps {
@@ -47,13 +50,14 @@ export class HostNode {
   readonly service: ServiceImpl<typeof HostService>;
   readonly routes: Routes;
   readonly #history: HostHistoryWriter;
+  #config: Pick<BrokerConfig, "hosts" | "agents">;
 
   /** @throws {RangeError} for an invalid range */
   constructor(deps: HostNodeDeps) {
     const { config, version, cluster, store, source, liveness, clock, draining, logger } = deps;
     const { nodeId } = config;
-    const { ranges } = config.hosts;
-    const addresses = new AddressChooser({ ranges: ranges.length === 0 ? undefined : ranges });
+    this.#config = config;
+    const addresses = new AllowedAddresses(config.hosts.ranges, config.hosts.scriptFolders);
     const agents = new AgentVerifier({
       addresses,
       dialer: createScanDialer(),
@@ -61,7 +65,17 @@ export class HostNode {
     });
     this.#history = new HostHistoryWriter({ nodeId, intake: deps.intake, source: () => source, logger });
     this.watch = new HostWatch({
-      ...{ nodeId, cluster, store, config: config.hosts, agents, history: this.#history, clock, logger },
+      ...{
+        nodeId,
+        cluster,
+        store,
+        config: config.hosts,
+        addresses,
+        agents,
+        history: this.#history,
+        clock,
+        logger,
+      },
       own: new OwnHosts({ file: deps.file, logger }),
       heartbeatMs: config.agents.heartbeatIntervalMs,
       lastHeartbeatMs: (hostId) => liveness.lastHeartbeatMs(hostId),
@@ -82,6 +96,20 @@ export class HostNode {
       ...{ version, source, liveness, watch: this.watch, registrar },
       bodyBytesMax: config.limits.httpBodyBytesMax,
     });
+  }
+
+  /**
+   * Puts in force `hosts.checks`, `hosts.ranges`, `hosts.shortLivedMs`, `hosts.scan` and `agents.heartbeatIntervalMs`. Checks that
+   * are the same keep running. A running scan is cancelled when it has addresses that are no longer allowed.
+   *
+   * @throws {ConfigError} for an invalid check, or ranges that may not be scanned; then nothing has changed
+   */
+  configure({ hosts, agents }: Pick<BrokerConfig, "hosts" | "agents">): void {
+    if (isDeepStrictEqual([hosts, agents], [this.#config.hosts, this.#config.agents])) return;
+    assertScanRanges(hosts, { origin: "default", source: "default" });
+    this.watch.configure(hosts, agents.heartbeatIntervalMs);
+    this.discovery.configure(hosts);
+    this.#config = { hosts, agents };
   }
 
   addMetrics(registry: Registry): void {

@@ -25,7 +25,9 @@ export interface HostOwnersDeps {
 export class HostOwners {
   readonly #deps: HostOwnersDeps;
   readonly #outbox: HostOutbox;
-  readonly #flushing: Recurring;
+  #flushing: Recurring;
+  #sendEveryMs: number;
+  #isRunning = false;
 
   constructor(deps: HostOwnersDeps) {
     this.#deps = deps;
@@ -35,14 +37,25 @@ export class HostOwners {
       now: deps.now,
     });
     this.#flushing = new Recurring(() => this.#outbox.flush(), deps.sendEveryMs);
+    this.#sendEveryMs = deps.sendEveryMs;
+  }
+
+  setSendEveryMs(sendEveryMs: number): void {
+    if (sendEveryMs === this.#sendEveryMs) return;
+    this.#sendEveryMs = sendEveryMs;
+    const stopped = this.#flushing.stop();
+    this.#flushing = new Recurring(() => stopped.then(() => this.#outbox.flush()), sendEveryMs);
+    if (this.#isRunning) this.#flushing.wake();
   }
 
   start(): void {
+    this.#isRunning = true;
     this.#flushing.wake();
   }
 
   /** Drops pending events. Idempotent. */
   async stop(): Promise<void> {
+    this.#isRunning = false;
     await this.#flushing.stop();
   }
 

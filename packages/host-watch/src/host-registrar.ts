@@ -16,7 +16,7 @@ export interface HostRegistrarDeps {
     relabel(key: string, labels: ReadonlyMap<string, string>): Promise<boolean>;
   };
   /** Knows which addresses may be connected to. */
-  readonly addresses: AddressChooser;
+  readonly addresses: Pick<AddressChooser, "choose">;
   readonly agents: Pick<AgentVerifier, "verify">;
   readonly clock: Clock;
 }

@@ -16,13 +16,14 @@ import {
   outagesOf,
   type WatchOptions,
 } from "@mon/hostmgr/hosts";
-import { AddressChooser, createNodeProbes, type LoopLag, watchLoopLag } from "@mon/hostmgr-node";
+import { type LoopLag, watchLoopLag } from "@mon/hostmgr-node";
 import { type Clock, monotonicNow } from "@mon/intake";
 import { HostPeerService } from "@mon/proto";
 import { peerMessageBytesMax } from "@mon/rpc";
 import { type Logger, pause } from "@mon/runtime";
 import type { Fragment, MetricStore } from "@mon/store";
 import type { AgentVerifier } from "./agent-verifier.ts";
+import type { AllowedAddresses } from "./allowed-addresses.ts";
 import { CheckRules } from "./check-rules.ts";
 import { isHistoryId } from "./history-ids.ts";
 import type { HostCluster, MemberGate } from "./host-cluster.ts";
@@ -53,6 +54,7 @@ export interface HostWatchDeps {
     BrokerConfig["hosts"],
     "file" | "ranges" | "checks" | "scriptFolders" | "shortLivedMs"
   >;
+  readonly addresses: AllowedAddresses;
   readonly agents: Pick<AgentVerifier, "verify">;
   /** Stores results of checks and changes of state. */
   readonly history: Pick<HostHistoryWriter, "checked" | "changed">;
@@ -102,6 +104,7 @@ export class HostWatch {
   readonly #peers: HostPeers | undefined;
   readonly #owners: HostOwners;
   #checks: CheckRules;
+  #heartbeatMs: number;
   readonly #listed: ListedHosts | undefined;
   #lag: LoopLag | undefined;
   readonly #listener: ReportListener;
@@ -114,9 +117,9 @@ export class HostWatch {
   /** @throws {RangeError} for an invalid range */
   constructor(deps: HostWatchDeps) {
     this.#deps = deps;
-    const { nodeId, cluster, own, config, heartbeatMs, agents, history, clock, logger } = deps;
-    const { file, scriptFolders } = config;
-    const ranges = config.ranges.length === 0 ? undefined : config.ranges;
+    const { nodeId, cluster, own, config, heartbeatMs, addresses, agents, history, clock, logger } = deps;
+    const { file } = config;
+    this.#heartbeatMs = heartbeatMs;
     this.#checks = new CheckRules(config);
     const now = (): number => clock.now();
     this.#peers = cluster && new HostPeers({ nodeId, hostPeerOf: (id) => cluster.hostPeerOf(id), now });
@@ -124,12 +127,12 @@ export class HostWatch {
       ...{ nodeId, peers: this.#peers, now: () => monotonicNow(clock) },
       apply: (event) => this.#apply(event),
       host: (key) => this.#monitor.host(key),
-      sendEveryMs: Math.min(sendEveryMs, heartbeatMs / 4),
+      sendEveryMs: sendPeriodMs(heartbeatMs),
     });
     this.#monitor = new HostMonitor(
       {
         clock,
-        probes: createNodeProbes({ ranges, scriptFolders }),
+        probes: addresses.probes,
         self: nodeId,
         ownerOf: (key) => this.#owners.ownerOf(key),
         checksOf: (host) => this.#checks.of(host),
@@ -172,7 +175,7 @@ export class HostWatch {
       file === undefined
         ? undefined
         : new ListedHosts({
-            ...{ file, agents, clock, logger, addresses: new AddressChooser({ ranges }) },
+            ...{ file, agents, clock, logger, addresses },
             // A list may name very many hosts.
             seen: (sighting) => this.#owners.enqueue(this.#sightingEvent(sighting)),
             gone: (host) =>
@@ -180,9 +183,16 @@ export class HostWatch {
           });
   }
 
-  /** Replaces the checks. @throws {ConfigError} for an invalid rule; then the old checks stay */
-  configure(config: Pick<BrokerConfig["hosts"], "checks">): void {
-    this.#checks = new CheckRules({ ...this.#deps.config, checks: config.checks });
+  /** Replaces the settings that can change. @throws {ConfigError} for an invalid check; then nothing has changed */
+  configure(
+    { checks, ranges, shortLivedMs }: Pick<BrokerConfig["hosts"], "checks" | "ranges" | "shortLivedMs">,
+    heartbeatMs: number = this.#heartbeatMs,
+  ): void {
+    this.#checks = new CheckRules({ ...this.#deps.config, checks, ranges });
+    if (this.#deps.addresses.configure(ranges)) this.#listed?.readAgain();
+    this.#heartbeatMs = heartbeatMs;
+    this.#owners.setSendEveryMs(sendPeriodMs(heartbeatMs));
+    this.#monitor.configure({ heartbeatMs, shortLivedMs });
     this.#monitor.reconfigure();
   }
 
@@ -435,7 +445,8 @@ export class HostWatch {
 
   /** Whether a host is alive as this broker finds it; undefined when it cannot tell. */
   async #look(key: string, signal: AbortSignal): Promise<boolean | undefined> {
-    const { clock, heartbeatMs, lastHeartbeatMs } = this.#deps;
+    const { clock, lastHeartbeatMs } = this.#deps;
+    const heartbeatMs = this.#monitor.host(key)?.formerHeartbeatMs ?? this.#heartbeatMs;
     const silentMs = clock.now() - lastHeartbeatMs(key);
     if (silentMs < heartbeatMs * defaultVerdictOptions.heartbeatsMissedMax) return true;
     return await this.#monitor.look(key, signal);
@@ -453,4 +464,8 @@ export class HostWatch {
       else if (from === "down") logger.info({ hostId, state: to, reason }, "a host is no longer down");
     }
   }
+}
+
+function sendPeriodMs(heartbeatMs: number): number {
+  return Math.min(sendEveryMs, heartbeatMs / 4);
 }

@@ -30,7 +30,8 @@ const describedMax = 3;
 export class ListedHosts {
   readonly #deps: ListedHostsDeps;
   readonly #list = new HostList();
-  readonly #file: HostFile;
+  #file: HostFile;
+  #restarting: Promise<unknown> = Promise.resolve();
   readonly #agents: ListedAgents;
   #listed: readonly ListedHost[] = [];
   #reading: HostFileReading | undefined;
@@ -38,28 +39,13 @@ export class ListedHosts {
 
   constructor(deps: ListedHostsDeps) {
     this.#deps = deps;
-    const { file, addresses, agents, clock, logger, seen } = deps;
+    const { agents, clock, logger, seen } = deps;
     this.#agents = new ListedAgents({
       ...{ agents, logger },
       identified: ({ address, labels }, { hostId, version: agentVersion }) =>
         seen({ source: "file", address, labels, hostId, agentVersion, leaseMs, atMs: clock.now() }),
     });
-    this.#file = new HostFile({
-      file,
-      refusalOf: (host) => addresses.refusalOf(host),
-      onHosts: (hosts, reading) => {
-        this.#read(hosts, reading.problemCount === 0);
-        this.#agents.replace(hosts);
-        this.#reading = reading;
-        this.#logProblems(reading);
-        logger.info({ file, hosts: hosts.length }, "read the list of hosts");
-      },
-      onFault: ({ message }) =>
-        logger.error(
-          { file, reason: message },
-          "the list of hosts is invalid: the last valid list stays in use",
-        ),
-    });
+    this.#file = this.#createFile();
   }
 
   /** Problems of the file, for people: the first few invalid entries, and how many others there are. */
@@ -86,10 +72,39 @@ export class ListedHosts {
     await this.#file.start();
   }
 
+  /** Reads the file again although it is the same, since other addresses are allowed now. Does nothing unless it is started. */
+  readAgain(): void {
+    if (this.#timer === undefined) return;
+    const before = this.#file;
+    this.#file = this.#createFile();
+    this.#restarting = Promise.all([this.#restarting, before.stop(), this.#file.start()]);
+  }
+
   async stop(): Promise<void> {
     clearInterval(this.#timer);
-    await this.#file.stop();
+    this.#timer = undefined;
+    await Promise.all([this.#file.stop(), this.#restarting]);
     await this.#agents.stop();
+  }
+
+  #createFile(): HostFile {
+    const { file, addresses, logger } = this.#deps;
+    return new HostFile({
+      file,
+      refusalOf: (host) => addresses.refusalOf(host),
+      onHosts: (hosts, reading) => {
+        this.#read(hosts, reading.problemCount === 0);
+        this.#agents.replace(hosts);
+        this.#reading = reading;
+        this.#logProblems(reading);
+        logger.info({ file, hosts: hosts.length }, "read the list of hosts");
+      },
+      onFault: ({ message }) =>
+        logger.error(
+          { file, reason: message },
+          "the list of hosts is invalid: the last valid list stays in use",
+        ),
+    });
   }
 
   #logProblems({ problems, problemCount }: HostFileReading): void {

@@ -1,14 +1,19 @@
-import type { Clock, Timer } from "@mon/intake";
+import { isDeepStrictEqual } from "node:util";
+import { type Clock, monotonicNow, type Timer } from "@mon/intake";
 import type { Logger } from "@mon/runtime";
 import { HostRequestError } from "./host-request-error.ts";
 import type { ScanRequest } from "./scans.ts";
 import type { SharedScans } from "./shared-scans.ts";
 
-/** What to scan, how often, and what does it. */
-export interface ScanScheduleDeps {
+/** What to scan, and how often. */
+export interface ScanPlan {
   readonly ranges: readonly string[];
   readonly port: number;
   readonly intervalMs: number;
+}
+
+/** The first plan, and what runs the scans. */
+export interface ScanScheduleDeps extends ScanPlan {
   readonly scans: Pick<SharedScans, "isOwn" | "begin">;
   readonly clock: Clock;
   readonly logger: Logger;
@@ -22,38 +27,58 @@ const retryMs = 10_000;
 /** Scans the same ranges at intervals, while this broker is the one that runs the scans. */
 export class ScanSchedule {
   readonly #deps: ScanScheduleDeps;
-  readonly #request: ScanRequest;
+  #plan: ScanPlan;
+  #isRunning = false;
+  /** When the last scan of the plan's ranges was due, by the monotonic clock; undefined before the first. */
+  #dueMs: number | undefined;
   #timer: Timer | undefined;
 
   constructor(deps: ScanScheduleDeps) {
     this.#deps = deps;
-    // Ranges in the configuration are meant to be scanned, even large ones.
-    const usual = { excludes: [], probesPerSecond: 0, allowLarge: true };
-    this.#request = { ranges: deps.ranges, port: deps.port, ...usual };
+    this.#plan = deps;
+  }
+
+  /** Other ranges or another port are scanned soon, as after the start. Another interval counts from the last scan. */
+  configure(plan: ScanPlan): void {
+    const { ranges, port, intervalMs } = this.#plan;
+    this.#plan = plan;
+    if (!this.#isRunning) return;
+    if (plan.port !== port || !isDeepStrictEqual(plan.ranges, ranges)) {
+      this.stop();
+      this.start();
+    } else if (plan.intervalMs !== intervalMs && this.#dueMs !== undefined)
+      this.#arm(Math.max(0, this.#dueMs + plan.intervalMs - monotonicNow(this.#deps.clock)));
   }
 
   start(): void {
-    if (this.#deps.ranges.length > 0) this.#arm(firstMs);
+    this.#isRunning = true;
+    if (this.#plan.ranges.length > 0) this.#arm(firstMs);
   }
 
   stop(): void {
+    this.#isRunning = false;
+    this.#dueMs = undefined;
     this.#timer?.cancel();
     this.#timer = undefined;
   }
 
   #arm(waitMs: number): void {
-    const { clock, intervalMs } = this.#deps;
+    const { clock } = this.#deps;
     this.#timer?.cancel();
     this.#timer = clock.setTimeout(() => {
-      this.#arm(intervalMs);
+      this.#dueMs = monotonicNow(clock);
+      this.#arm(this.#plan.intervalMs);
       void this.#begin();
     }, waitMs);
   }
 
   async #begin(): Promise<void> {
-    const { scans, logger, ranges } = this.#deps;
+    const { scans, logger } = this.#deps;
+    const { ranges, port } = this.#plan;
+    // Ranges in the configuration are meant to be scanned, even large ones.
+    const request: ScanRequest = { ranges, port, excludes: [], probesPerSecond: 0, allowLarge: true };
     try {
-      if (scans.isOwn) await scans.begin(this.#request);
+      if (scans.isOwn) await scans.begin(request);
     } catch (error) {
       if (!(error instanceof HostRequestError))
         logger.error({ ranges, err: error }, "could not start a scheduled scan");

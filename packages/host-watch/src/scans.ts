@@ -2,6 +2,7 @@ import { randomUUID } from "node:crypto";
 import {
   type HostSighting,
   type IpRange,
+  overlaps,
   parseRange,
   rangeRefusalOf,
   Scan,
@@ -39,15 +40,19 @@ export interface ScanReport {
   readonly problem: string;
 }
 
-/** What scans work with. */
-export interface ScansDeps {
-  readonly nodeId: string;
+/** What all scans of a broker keep to. */
+export interface ScanLimits {
   /** The only ranges that may be scanned; undefined for all but loopback, link-local and the like. */
   readonly allowed: readonly string[] | undefined;
   /** Ranges that no scan touches. */
   readonly excludes: readonly string[];
   /** Probes a second of a scan that does not set them. */
   readonly probesPerSecond: number;
+}
+
+/** What scans work with. */
+export interface ScansDeps extends ScanLimits {
+  readonly nodeId: string;
   /** Of the broker's cluster; empty for a standalone broker. */
   readonly clusterId: () => string;
   readonly dialer: ScanDialer;
@@ -77,8 +82,8 @@ interface Entry {
 
 /** The scans of one broker. */
 export class Scans {
-  readonly #deps: ScansDeps;
-  readonly #allowed: readonly IpRange[] | undefined;
+  #deps: ScansDeps;
+  #allowed: readonly IpRange[] | undefined;
   /** The newest at the end. */
   #entries: readonly Entry[] = [];
 
@@ -87,6 +92,20 @@ export class Scans {
     this.#deps = deps;
     this.#allowed = deps.allowed?.map(parseRange);
     deps.excludes.forEach(parseRange);
+  }
+
+  /** Replaces the limits, and cancels running scans with addresses that these no longer allow. Others keep their rate. */
+  configure(limits: ScanLimits): void {
+    const added = limits.excludes.filter((range) => !this.#deps.excludes.includes(range)).map(parseRange);
+    this.#allowed = limits.allowed?.map(parseRange);
+    this.#deps = { ...this.#deps, ...limits };
+    const isRefused = (range: IpRange): boolean =>
+      rangeRefusalOf(range, this.#allowed) !== undefined || added.some((each) => overlaps(each, range));
+    for (const entry of this.#entries.filter(isRunning)) {
+      if (!entry.ranges.map(parseRange).some(isRefused)) continue;
+      entry.problem = "hosts.ranges or hosts.scan.excludes changed, and no longer allow all its addresses";
+      entry.cancelling.abort();
+    }
   }
 
   /**

@@ -301,6 +301,18 @@ export class HostMonitor {
     return true;
   }
 
+  /** Changes two options while it runs; see {@link HostRegistry.setHeartbeatMs} and {@link SilenceDetectorOptions.shortLivedMs}. */
+  configure({
+    heartbeatMs,
+    shortLivedMs,
+  }: {
+    readonly heartbeatMs: number;
+    readonly shortLivedMs: number;
+  }): void {
+    this.#registry.setHeartbeatMs(heartbeatMs);
+    this.#silence.setShortLivedMs(shortLivedMs);
+  }
+
   /** Applies new checks to all hosts after `checksOf` changed. Unchanged checks keep running. */
   reconfigure(): void {
     for (const key of this.#share.hostKeys) {

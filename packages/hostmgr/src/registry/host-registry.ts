@@ -29,6 +29,8 @@ export interface HostRegistryOptions extends Partial<VerdictOptions>, Partial<Ch
 
 /** A 64th of the hosts is removed at a time, so that not each new host starts a search. */
 const spareParts = 64;
+/** Heartbeats that are at most so many intervals apart follow the interval. */
+const followingIntervals = 1.25;
 
 /** A transition, with the host. */
 export interface RegistryTransition extends HostTransition {
@@ -41,7 +43,7 @@ export interface RegistryTransition extends HostTransition {
  * results and times that it is given.
  */
 export class HostRegistry {
-  readonly #verdictOptions: VerdictOptions;
+  #verdictOptions: VerdictOptions;
   readonly #thresholds: CheckThresholds;
   readonly #hostsMax: number;
   readonly #hosts = new Map<string, Host>();
@@ -64,6 +66,21 @@ export class HostRegistry {
 
   get verdictOptions(): VerdictOptions {
     return this.#verdictOptions;
+  }
+
+  /**
+   * Changes how often hosts send heartbeats. An agent learns the interval when it registers, so a known host is judged by a longer
+   * former interval until its heartbeats follow the new one. A host that is down stays so until its next heartbeat. O(hosts).
+   */
+  setHeartbeatMs(heartbeatMs: number): void {
+    const beforeMs = this.#verdictOptions.heartbeatMs;
+    if (heartbeatMs === beforeMs) return;
+    this.#verdictOptions = { ...this.#verdictOptions, heartbeatMs };
+    for (const [key, host] of this.#hosts) {
+      const formerMs = host.formerHeartbeatMs ?? beforeMs;
+      const isKept = formerMs > heartbeatMs || host.state === "down";
+      this.#hosts.set(key, { ...host, formerHeartbeatMs: isKept ? formerMs : undefined });
+    }
   }
 
   /** The key of the host that an address belongs to. */
@@ -174,7 +191,16 @@ export class HostRegistry {
 
   /** Records a heartbeat of a known host. One that is older than the last is ignored. */
   heartbeat(key: string, atMs: number): void {
-    this.#change(key, (host) => ({ ...host, lastHeartbeatMs: Math.max(host.lastHeartbeatMs ?? atMs, atMs) }));
+    const { heartbeatMs } = this.#verdictOptions;
+    this.#change(key, (host) => {
+      const { lastHeartbeatMs: beforeMs = atMs, formerHeartbeatMs } = host;
+      const beaten = { ...host, lastHeartbeatMs: Math.max(beforeMs, atMs) };
+      if (formerHeartbeatMs === undefined) return beaten;
+      const isFollowing = atMs > beforeMs && atMs - beforeMs <= heartbeatMs * followingIntervals;
+      return isFollowing || formerHeartbeatMs <= heartbeatMs
+        ? { ...beaten, formerHeartbeatMs: undefined }
+        : beaten;
+    });
   }
 
   /** Records whether the reports of a host come as usual. */

@@ -79,6 +79,8 @@ export interface Host {
   readonly lastReportMs: number | undefined;
   /** Undefined for a host without heartbeats, whose silence does not count. */
   readonly lastHeartbeatMs: number | undefined;
+  /** The interval of its heartbeats from before a change of the setting, until it follows the new one. */
+  readonly formerHeartbeatMs?: number | undefined;
   /** Whether its reports come as usual. Only its owner knows this; undefined while the usual interval is not known. */
   readonly reporting?: Reporting | undefined;
   readonly checks: ReadonlyMap<string, CheckState>;

@@ -37,7 +37,8 @@ export function takenOver(
     }),
   );
   // A host that went down by missing heartbeats had sent none for this long.
-  const expectedMs = host.state === "down" ? host.sinceMs - heartbeatMs * heartbeatsMissedMax : nowMs;
+  const overdueMs = (host.formerHeartbeatMs ?? heartbeatMs) * heartbeatsMissedMax;
+  const expectedMs = host.state === "down" ? host.sinceMs - overdueMs : nowMs;
   const lastHeartbeatMs =
     latest(host.lastHeartbeatMs, handedOver?.lastHeartbeatMs) ?? (record?.isBeating ? expectedMs : undefined);
   const sources = new Map(

@@ -115,11 +115,12 @@ function byChecks({ checks }: Host): Verdict | undefined {
 }
 
 function byHeartbeat(
-  { lastHeartbeatMs }: Host,
+  { lastHeartbeatMs, formerHeartbeatMs }: Host,
   nowMs: number,
-  { heartbeatMs, heartbeatsMissedMax }: VerdictOptions,
+  { heartbeatMs: usualMs, heartbeatsMissedMax }: VerdictOptions,
 ): Verdict | undefined {
   if (lastHeartbeatMs === undefined) return undefined;
+  const heartbeatMs = formerHeartbeatMs ?? usualMs;
   const silentMs = nowMs - lastHeartbeatMs;
   const isOverdue = silentMs >= heartbeatMs * heartbeatsMissedMax;
   if (!isOverdue && silentMs <= heartbeatMs * lateAfterIntervals) return beats;

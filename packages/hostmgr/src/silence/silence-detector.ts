@@ -69,7 +69,7 @@ const awayMs = 3_600_000;
  * once, the network of this broker is the likelier cause, and none is called silent; see {@link cutOffOf}.
  */
 export class SilenceDetector {
-  readonly #options: SilenceDetectorOptions;
+  #options: SilenceDetectorOptions;
   readonly #time: ListeningTime;
   readonly #hosts = new Map<string, Listened>();
   readonly #shortLived = new ShortLivedKinds();
@@ -78,6 +78,11 @@ export class SilenceDetector {
   constructor(nowMs: number, options: Partial<SilenceDetectorOptions> = {}) {
     this.#options = { ...defaultSilenceDetectorOptions, ...options };
     this.#time = new ListeningTime(nowMs, this.#options.scanMs);
+  }
+
+  /** Changes {@link SilenceDetectorOptions.shortLivedMs} for hosts that stop from now on. */
+  setShortLivedMs(shortLivedMs: number): void {
+    this.#options = { ...this.#options, shortLivedMs };
   }
 
   /** Hosts that are listened for. */

@@ -77,6 +77,9 @@ it("short-lived hosts end quietly when others of their kind have", () => {
   const found = hosts.pass(minute, ["web-1"]);
   expect(found).toEqual(expect.arrayContaining(["job-4 ended", "db-1 silent"]));
   expect(found).not.toContain("job-4 silent");
+  hosts.detector.setShortLivedMs(minute);
+  hosts.pass(2 * minute, ["job-5", "web-1"]);
+  expect(hosts.pass(minute, ["web-1"])).toContain("job-5 silent");
 });
 
 it("a host that another broker knows is known at once", () => {
