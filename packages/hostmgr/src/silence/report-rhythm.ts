@@ -15,6 +15,14 @@ const scanMs = 250;
 /** More deviation than this, as a part of the interval, is no rhythm; then a host may be silent for many intervals. */
 const deviationMax = 0.35;
 const irregularIntervals = 10;
+/** With less deviation a host is regular: a gap of more than so many intervals is a lost report, and no longer interval. */
+const regularDeviation = 0.2;
+const lostIntervals = 1.5;
+/** Gaps that differ by less than this factor are alike. */
+const alikeFactor = 1.4;
+/** So many gaps that are alike, and last for so many intervals together, are a new rhythm. */
+const runGapsMin = 6;
+const runIntervalsMin = 2;
 /** How long a host may be silent while its interval is unknown, in milliseconds: three times the longest usual one. */
 const unknownSilentMs = 900_000;
 /** A report that is this much older than usual belongs to a backlog, in milliseconds, beside two intervals. */
@@ -36,6 +44,7 @@ export interface KnownRhythm {
  *
  * The interval is a mean of the gaps between arrivals, weighted by their length. Reports that arrive together, in a batch or after
  * an outage, take next to no time, and so hardly count. The mean is that of logarithms, so that one long gap changes little.
+ * Several gaps in a row that are alike, and unlike the mean, replace it at once.
  */
 export class ReportRhythm {
   #firstMs = 0;
@@ -45,6 +54,9 @@ export class ReportRhythm {
   #deviation = 0;
   #weight = 0;
   #gaps = 0;
+  /** The last gaps, while they are alike and unlike the interval: how many, and their sum. */
+  #runGaps = 0;
+  #runMs = 0;
   /** The last gap for which the host was silent, and when it ended. */
   #silentGapMs = 0;
   #returnedMs = Number.NEGATIVE_INFINITY;
@@ -108,7 +120,7 @@ export class ReportRhythm {
     const isBacklog = delayMs - this.#delayMs > 2 * Math.max(gapMs, this.#intervalMs) + backlogMs;
     this.#delayMs = Math.min(delayMs, this.#delayMs + Math.min(gapMs, this.#intervalMs) * delayDrift);
     const wasSilent = gapMs > this.silentAfterMs;
-    const isRepeated = this.#lastMs - this.#returnedMs < this.#silentGapMs;
+    const isRepeated = this.#lastMs - this.#returnedMs < Math.min(gapMs, this.#silentGapMs) / 2;
     // The time from the last timestamp to this one.
     const advanceMs = gapMs + this.#lastDelayMs - delayMs;
     this.#lastMs = atMs;
@@ -119,12 +131,30 @@ export class ReportRhythm {
     if (wasSilent) {
       this.#silentGapMs = gapMs;
       this.#returnedMs = atMs;
-      // An outage says nothing of the rhythm, and two of them, soon after each other, are a new one.
+      // An outage says nothing of the rhythm, and two of them with only a short time between them are a new one.
       if (!isRepeated) return;
       this.#weight = 0;
       this.#gaps = 0;
     }
     this.#learn(gapMs);
+    this.#followRun(gapMs);
+  }
+
+  /** Replaces the interval by that of a run of gaps. The run has to outlast the interval, which a burst of reports does not. */
+  #followRun(gapMs: number): void {
+    const continues = this.#runGaps > 0 && areAlike(gapMs, this.#runMs / this.#runGaps);
+    if (!continues) {
+      this.#runGaps = 0;
+      this.#runMs = 0;
+    }
+    if (!continues && areAlike(gapMs, this.#intervalMs)) return;
+    this.#runGaps++;
+    this.#runMs += gapMs;
+    if (this.#runGaps < runGapsMin || this.#runMs < runIntervalsMin * this.#intervalMs) return;
+    this.#intervalMs = this.#runMs / this.#runGaps;
+    this.#deviation = 0;
+    this.#weight = Math.min(memory, this.#runGaps);
+    this.#runGaps = 0;
   }
 
   #learn(gapMs: number): void {
@@ -139,8 +169,13 @@ export class ReportRhythm {
     }
     const share = weight / (this.#weight + weight);
     const difference = Math.log(weight);
-    this.#intervalMs *= Math.exp(share * difference);
+    const isLost = weight > lostIntervals && this.#weight > gapsMin && this.#deviation < regularDeviation;
+    if (!isLost) this.#intervalMs *= Math.exp(share * difference);
     this.#deviation += share * (Math.abs(difference) - this.#deviation);
     this.#weight = Math.min(memory, this.#weight + weight);
   }
+}
+
+function areAlike(aMs: number, bMs: number): boolean {
+  return aMs < bMs * alikeFactor && bMs < aMs * alikeFactor;
 }

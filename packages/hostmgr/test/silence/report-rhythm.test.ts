@@ -95,3 +95,28 @@ it("a host without a rhythm may be silent for long", () => {
   const rhythm = rhythmOf(seconds.map((second) => [second * 1_000] as const));
   expect(rhythm.silentAfterMs).toBeGreaterThan(600_000);
 });
+
+/** A host whose reports arrive after these gaps, each so many times. */
+function rhythmAfter(...runs: readonly (readonly [gapMs: number, times: number])[]): ReportRhythm {
+  const rhythm = new ReportRhythm(0);
+  for (const [gapMs, times] of runs) for (let i = 0; i < times; i++) rhythm.heard(rhythm.lastMs + gapMs);
+  return rhythm;
+}
+
+it("two outages with regular reports between them are no new rhythm", () => {
+  const rhythm = rhythmAfter([60_000, 30], [5_000_000, 1], [60_000, 60], [1_800_000, 1], [60_000, 1]);
+  expect(rhythm.silentAfterMs).toBeLessThan(180_000);
+});
+
+it("an interval that was learned from outages is soon replaced", () => {
+  expect(rhythmAfter([60_000, 30], [1_800_000, 2], [60_000, 30]).silentAfterMs).toBeLessThan(180_000);
+});
+
+it("a lost report does not lengthen the interval", () => {
+  expect(rhythmAfter([60_000, 10], [120_000, 1]).intervalMs).toBeCloseTo(60_000);
+});
+
+it("regular reports within bursts are no rhythm", () => {
+  const bursts = Array.from({ length: 10 }, () => [[58_000, 1] as const, [200, 10] as const]).flat();
+  expect(rhythmAfter(...bursts).silentAfterMs).toBeGreaterThan(116_000);
+});
