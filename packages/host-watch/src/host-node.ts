@@ -1,3 +1,4 @@
+import { dirname, join } from "node:path";
 import { isDeepStrictEqual } from "node:util";
 import type { ServiceImpl } from "@connectrpc/connect";
 import type { BrokerConfig } from "@mon/config";
@@ -29,7 +30,7 @@ export interface HostNodeDeps {
   readonly version: string;
   /** Undefined for a standalone broker. */
   readonly cluster: HostCluster | undefined;
-  /** Where a standalone broker keeps its hosts; undefined to keep them in memory. */
+  /** Where a standalone broker keeps its hosts, and beside it their rhythms; undefined to keep them in memory. */
   readonly file: string | undefined;
   readonly store: Pick<MetricStore, "hosts">;
   /** Stores the history of the hosts. */
@@ -77,6 +78,7 @@ export class HostNode {
         logger,
       },
       own: new OwnHosts({ file: deps.file, logger }),
+      rhythmFile: deps.file && join(dirname(deps.file), "host-rhythms.json"),
       heartbeatMs: config.agents.heartbeatIntervalMs,
       lastHeartbeatMs: (hostId) => liveness.lastHeartbeatMs(hostId),
     });

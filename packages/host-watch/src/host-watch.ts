@@ -38,6 +38,7 @@ import { HostPeers } from "./host-peers.ts";
 import { ListedHosts } from "./listed-hosts.ts";
 import type { OwnHosts } from "./own-hosts.ts";
 import { ReportListener } from "./report-listener.ts";
+import { RhythmFile } from "./rhythm-file.ts";
 import { watchedHostsMax } from "./watched-hosts-max.ts";
 
 /** What a host watch works with. */
@@ -47,6 +48,8 @@ export interface HostWatchDeps {
   readonly cluster: Pick<HostCluster, "hosts" | "proposeHosts" | "hostPeerOf"> | undefined;
   /** The hosts of a standalone broker. When it joins a cluster, they are imported there. */
   readonly own: OwnHosts;
+  /** Where the rhythms of hosts are kept for the next start; undefined to keep none. */
+  readonly rhythmFile: string | undefined;
   /** Has the hosts that reported before this broker started. */
   readonly store: Pick<MetricStore, "hosts">;
   /** The file that lists hosts, the checks, and the addresses that checks may connect to. */
@@ -106,6 +109,7 @@ export class HostWatch {
   #checks: CheckRules;
   #heartbeatMs: number;
   readonly #listed: ListedHosts | undefined;
+  readonly #rhythms: RhythmFile | undefined;
   #lag: LoopLag | undefined;
   readonly #listener: ReportListener;
   #silence: { readonly atMs: number; readonly found: HostSilence } | undefined;
@@ -129,6 +133,10 @@ export class HostWatch {
       host: (key) => this.#monitor.host(key),
       sendEveryMs: sendPeriodMs(heartbeatMs),
     });
+    this.#rhythms =
+      deps.rhythmFile === undefined
+        ? undefined
+        : new RhythmFile({ file: deps.rhythmFile, rhythms: () => this.#monitor.rhythms(), now, logger });
     this.#monitor = new HostMonitor(
       {
         clock,
@@ -146,6 +154,7 @@ export class HostWatch {
           else await cluster.proposeHosts(command, { signal: AbortSignal.timeout(commitMsMax) });
         },
         confirmer: this.#peers,
+        formerRhythm: (key) => this.#rhythms?.take(key),
         checked: (key, result) => history.checked(key, result),
         loopLagMs: () => this.#lag?.read() ?? 0,
         canHear: () => this.#peers?.isConnected ?? true,
@@ -310,7 +319,8 @@ export class HostWatch {
 
   async start(): Promise<void> {
     this.#lag = watchLoopLag();
-    await this.#deps.own.open();
+    await Promise.all([this.#deps.own.open(), this.#rhythms?.open()]);
+    this.#rhythms?.start();
     // In a cluster the monitor starts with the first state of the cluster: see agreedOn.
     if (this.#peers === undefined) {
       this.#monitor.start();
@@ -327,6 +337,7 @@ export class HostWatch {
     await this.#listed?.stop();
     await this.#owners.stop();
     await this.#monitor.stop();
+    await this.#rhythms?.stop();
     await this.#logging;
     await this.#importing;
     await this.#loading;

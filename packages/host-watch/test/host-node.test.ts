@@ -1,5 +1,5 @@
 import { once } from "node:events";
-import { writeFile } from "node:fs/promises";
+import { readFile, writeFile } from "node:fs/promises";
 import { type AddressInfo, createServer } from "node:net";
 import { join } from "node:path";
 import { type BrokerConfig, brokerSchema, ConfigError, loadConfig } from "@mon/config";
@@ -7,7 +7,7 @@ import type { Clock, Intake } from "@mon/intake";
 import { ScanState } from "@mon/proto";
 import { StoreSource } from "@mon/query";
 import { createLogger } from "@mon/runtime";
-import { MemoryStore } from "@mon/store";
+import { fragmentFromSamples, Kind, MemoryStore } from "@mon/store";
 import { afterEach, beforeEach, expect, it, onTestFinished, vi } from "vitest";
 import { TempDirectory } from "../../../tools/testing/temp-directory.ts";
 import { HostNode } from "../src/index.ts";
@@ -31,11 +31,15 @@ function configOf(...set: string[]): BrokerConfig {
   return loadConfig(brokerSchema, { set, defaults: { nodeId: "b1" } }).config;
 }
 
-async function started(...set: string[]): Promise<HostNode> {
+function started(...set: string[]): Promise<HostNode> {
+  return startedOn(undefined, set);
+}
+
+async function startedOn(file: string | undefined, set: readonly string[] = []): Promise<HostNode> {
   const store = new MemoryStore();
   await store.open();
   const node = new HostNode({
-    ...{ config: configOf(...set), version: "0.1.0", cluster: undefined, file: undefined, store, clock },
+    ...{ config: configOf(...set), version: "0.1.0", cluster: undefined, file, store, clock },
     // The history of hosts is not looked at here.
     intake: () => ({ submit: async () => ({ refusals: [], rejections: [] }) }) as unknown as Intake,
     source: new StoreSource(store),
@@ -177,4 +181,33 @@ it("agents.heartbeatIntervalMs applies to a host when its agent follows it", asy
   expect(await stateOf(node, "web")).toBe("down");
   node.watch.heartbeat("web", Date.now());
   await beat("web", 60_000);
+});
+
+it.each([
+  ["for a moment", 1_000, 30_000],
+  ["for long, so that senders wait before they connect", 3_600_000, 140_000],
+])("after the broker was away %s, it names a host that died meanwhile", async (_, awayMs, namedMs) => {
+  await using temp = await TempDirectory.create();
+  const file = join(temp.path, "hosts.jsonl");
+  const samples = [{ name: "load", labels: [], kind: Kind.gauge, value: 1, flags: 0 }];
+  const report = async (node: HostNode, hostIds: readonly string[], forMs: number): Promise<void> => {
+    for (let ms = 0; ms < forMs; ms += 10_000) {
+      await vi.advanceTimersByTimeAsync(10_000);
+      node.watch.received(hostIds.map((hostId) => fragmentFromSamples(hostId, Date.now(), samples)));
+    }
+  };
+  const before = await startedOn(file);
+  await report(before, ["alive", "dead"], 60_000);
+  const lastMs = Date.now();
+  await vi.waitFor(async () => expect(await readFile(file, "utf8")).toContain("healthy"), waiting);
+  await before.stop();
+  vi.setSystemTime(Date.now() + awayMs);
+
+  const node = await startedOn(file);
+  await vi.advanceTimersByTimeAsync(namedMs - 20_000);
+  expect(await stateOf(node, "alive")).not.toBe("down");
+  await report(node, ["alive"], 20_000);
+  expect(await node.watch.find("dead")).toMatchObject({ state: "down", sinceMs: lastMs });
+  await report(node, ["alive"], 10_000);
+  expect(await stateOf(node, "alive")).toBe("healthy");
 });

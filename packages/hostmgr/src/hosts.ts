@@ -179,7 +179,9 @@ export { type Outage, outagesOf } from "./silence/outage.ts";
 export { type KnownRhythm, ReportRhythm } from "./silence/report-rhythm.ts";
 export {
   defaultSilenceDetectorOptions,
+  type FormerRhythm,
   type HeardReport,
+  type KeptRhythm,
   type Reporting,
   SilenceDetector,
   type SilenceDetectorOptions,

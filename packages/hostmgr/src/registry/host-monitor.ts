@@ -13,7 +13,9 @@ import { type Confirmer, type SecondOpinionOptions, SecondOpinions } from "../ch
 import { type Clock, monotonicNow, type Timer } from "../clock.ts";
 import {
   defaultSilenceDetectorOptions,
+  type FormerRhythm,
   type HeardReport,
+  type KeptRhythm,
   SilenceDetector,
   type SilenceDetectorOptions,
 } from "../silence/silence-detector.ts";
@@ -48,6 +50,8 @@ export interface HostMonitorDeps {
   readonly loopLagMs?: (() => number) | undefined;
   /** Whether this broker reaches all others that hosts may report to. Without it, it does. */
   readonly canHear?: (() => boolean) | undefined;
+  /** A host's rhythm from before this broker's restart, see {@link HostMonitor.rhythms}. */
+  readonly formerRhythm?: ((key: string) => FormerRhythm | undefined) | undefined;
   /** Called with each result of a check. Must not throw. */
   readonly checked?: ((key: string, result: CheckResult) => void) | undefined;
   /** Sends what is known of a host to the broker that watches it from now on. Must not throw. */
@@ -399,6 +403,12 @@ export class HostMonitor {
     return this.#registry.hosts;
   }
 
+  /** The rhythms of the hosts that this broker watches, to keep for its next start. Their times are those of the clock. */
+  *rhythms(): Generator<readonly [key: string, rhythm: KeptRhythm]> {
+    for (const [key, rhythm] of this.#silence.rhythms())
+      yield [key, { ...rhythm, lastMs: this.#timeOf(rhythm.lastMs) }];
+  }
+
   /** The key of the host that an address belongs to. */
   keyAt(address: string): string | undefined {
     return this.#registry.keyAt(address);
@@ -607,9 +617,11 @@ export class HostMonitor {
       checkIds,
       nowMs: clock.now(),
     });
-    if (record !== undefined && isByReports(record)) {
-      const agoMs = Math.max(0, clock.now() - record.sinceMs);
-      this.#silence.expect(key, monotonicNow(clock) - agoMs, record.state === "down");
+    const former = this.#deps.formerRhythm?.(key);
+    if (record !== undefined && (former !== undefined || isByReports(record))) {
+      const agoMs = Math.max(0, clock.now() - Math.max(record.sinceMs, former?.lastMs ?? 0));
+      const isSilent = record.state === "down" && isByReports(record);
+      this.#silence.expect(key, monotonicNow(clock) - agoMs, isSilent, former);
       this.#followReports(key);
     }
     this.#schedule(host);

@@ -56,7 +56,9 @@ export function verdictOn(
     return { state: "suspect", reason: `${worst.reason}; not confirmed`, evidence: worst.evidence };
   }
   const isExpected = host.sources.has("file") || host.sources.has("api");
-  if (host.state === "down" && !isExpected && nowMs - host.sinceMs >= options.forgetAfterMs) {
+  // A new owner may know only a much earlier report of a silent host.
+  const downMs = isSilent ? (host.transitions.at(-1)?.atMs ?? host.sinceMs) : host.sinceMs;
+  if (host.state === "down" && !isExpected && nowMs - downMs >= options.forgetAfterMs) {
     return { state: "forgotten", reason: "down for long", evidence: worst.evidence };
   }
   return worst;

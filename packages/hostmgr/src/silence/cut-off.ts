@@ -1,5 +1,3 @@
-import type { ReportRhythm } from "./report-rhythm.ts";
-
 export interface CutOffOptions {
   /** With fewer hosts that fall silent at once each is called silent, 5. */
   readonly silentHostsMin: number;
@@ -27,7 +25,7 @@ export interface CutOff {
 
 interface HeardHost {
   readonly is: string;
-  readonly rhythm: Pick<ReportRhythm, "intervalMs">;
+  readonly intervalMs: number | undefined;
   readonly lastMs: number;
 }
 
@@ -54,18 +52,18 @@ export function cutOffOf(
   let dueMs = Number.NEGATIVE_INFINITY;
   let sinceMs = Number.NEGATIVE_INFINITY;
   for (const key of overdue) {
-    const { lastMs, rhythm } = hosts.get(key)!;
+    const { lastMs, intervalMs } = hosts.get(key)!;
     sinceMs = Math.max(sinceMs, lastMs);
-    dueMs = Math.max(dueMs, lastMs + (rhythm.intervalMs ?? 0));
+    dueMs = Math.max(dueMs, lastMs + (intervalMs ?? 0));
   }
   const silent = new Set(overdue);
   let others = 0;
   let expected = 0;
   let heard = 0;
-  for (const [key, { is, lastMs, rhythm }] of hosts) {
+  for (const [key, { is, lastMs, intervalMs }] of hosts) {
     if (is === "silent" || silent.has(key) || localHosts.includes(key)) continue;
     others++;
-    expected += Math.min(1, (nowMs - dueMs) / (rhythm.intervalMs ?? Number.POSITIVE_INFINITY));
+    expected += Math.min(1, (nowMs - dueMs) / (intervalMs ?? Number.POSITIVE_INFINITY));
     if (lastMs > dueMs) heard++;
   }
   const isKnown = heard > 0 || expected >= expectedMin;

@@ -5,6 +5,11 @@ const closingMs = 2_000;
 /** Senders wait longer, the longer they could not connect: about as long again, and this at most, in milliseconds. */
 const returnMsMax = 120_000;
 
+/** How long senders may take to connect again after a broker was away. */
+export function returnTimeMs(awayMs: number): number {
+  return Math.min(awayMs, returnMsMax);
+}
+
 /**
  * A clock that runs only while a broker can hear its hosts. It stands still while the event loop does, while other brokers that
  * hosts report to cannot be reached, and afterwards until senders have had time to return. A silence that is measured by it is one
@@ -56,6 +61,6 @@ export class ListeningTime {
   }
 
   #returnAfter(nowMs: number, awayMs: number): void {
-    this.#returnedMs = Math.max(this.#returnedMs, nowMs + Math.min(awayMs, returnMsMax));
+    this.#returnedMs = Math.max(this.#returnedMs, nowMs + returnTimeMs(awayMs));
   }
 }

@@ -1,5 +1,5 @@
 import { type CutOff, type CutOffOptions, cutOffOf, defaultCutOffOptions } from "./cut-off.ts";
-import { ListeningTime } from "./listening-time.ts";
+import { ListeningTime, returnTimeMs } from "./listening-time.ts";
 import { type KnownRhythm, ReportRhythm } from "./report-rhythm.ts";
 import { ShortLivedKinds } from "./short-lived.ts";
 
@@ -27,6 +27,20 @@ export interface HeardReport {
   readonly known?: KnownRhythm | undefined;
   /** Whether its sender announces that no more will follow. */
   readonly isLast?: boolean | undefined;
+}
+
+/** What a broker keeps of a host's rhythm for its next start. */
+export interface KeptRhythm {
+  readonly intervalMs: number;
+  readonly silentAfterMs: number;
+  /** When the last report arrived. */
+  readonly lastMs: number;
+}
+
+/** A rhythm from before a restart. */
+export interface FormerRhythm extends KeptRhythm {
+  /** For how long the broker was away, at most. */
+  readonly awayMs: number;
 }
 
 export interface SilenceDetectorOptions extends CutOffOptions {
@@ -61,6 +75,8 @@ const lateShare = 0.7;
 const lateMsMin = 5_000;
 /** After this time a host that stopped early is not expected to return, in milliseconds. */
 const awayMs = 3_600_000;
+/** A sender that can connect again reports within so many intervals. */
+const returnedIntervals = 1.5;
 
 /**
  * Finds hosts that have stopped reporting, each by its own interval. Pure: it is given all times, by a monotonic clock.
@@ -74,6 +90,8 @@ export class SilenceDetector {
   readonly #hosts = new Map<string, Listened>();
   readonly #shortLived = new ShortLivedKinds();
   #cutOff: CutOff | undefined;
+  /** Before this listening time a scan finds nothing. */
+  #dueMs = Number.NEGATIVE_INFINITY;
 
   constructor(nowMs: number, options: Partial<SilenceDetectorOptions> = {}) {
     this.#options = { ...defaultSilenceDetectorOptions, ...options };
@@ -99,8 +117,14 @@ export class SilenceDetector {
   reporting(key: string): Reporting | undefined {
     const host = this.#hosts.get(key);
     return host?.isKnown === true
-      ? { is: host.is, lastMs: host.lastMs, intervalMs: host.rhythm.intervalMs }
+      ? { is: host.is, lastMs: host.lastMs, intervalMs: host.intervalMs }
       : undefined;
+  }
+
+  /** The rhythms that are known, by key. */
+  *rhythms(): Generator<readonly [key: string, rhythm: KeptRhythm]> {
+    for (const [key, { intervalMs, silentAfterMs, lastMs }] of this.#hosts)
+      if (intervalMs !== undefined) yield [key, { intervalMs, silentAfterMs, lastMs }];
   }
 
   /** Counts a report. O(1). @returns whether the host was late, silent or not known until now */
@@ -109,6 +133,7 @@ export class SilenceDetector {
     const timestampMs = atMs - delayMs;
     if (isLast) {
       if (host !== undefined) host.endMs = timestampMs;
+      this.#dueMs = Number.NEGATIVE_INFINITY;
       return false;
     }
     const listenedMs = this.#time.at(atMs);
@@ -116,15 +141,20 @@ export class SilenceDetector {
       const rhythm = new ReportRhythm(listenedMs, delayMs, known);
       const heard = new Listened(rhythm, atMs, false);
       this.#hosts.set(key, heard);
+      this.#dueMs = Math.min(this.#dueMs, heard.lateMs);
       return heard.isKnown;
     }
     const wasKnown = host.isKnown;
-    if (known !== undefined && host.rhythm.intervalMs === undefined)
+    // The host has another rhythm than before the restart.
+    if (host.is === "silent" && !host.isExpected) host.former = undefined;
+    if (host.isExpected || (known !== undefined && host.rhythm.intervalMs === undefined))
       host.rhythm = new ReportRhythm(listenedMs, delayMs, known);
     else host.rhythm.heard(listenedMs, delayMs);
     if (atMs > host.lastMs) host.lastMs = atMs;
     if (timestampMs > host.endMs) host.endMs = Number.POSITIVE_INFINITY;
+    host.isExpected = false;
     host.judgeAgain();
+    this.#dueMs = Math.min(this.#dueMs, host.lateMs);
     // News of a report from before the silence does not end it.
     if (host.is === "regular" || this.#time.now >= host.lateMs) return host.isKnown !== wasKnown;
     host.is = "regular";
@@ -132,11 +162,12 @@ export class SilenceDetector {
   }
 
   /**
-   * Listens for a host that reported before this broker began to: its interval is not known yet.
+   * Listens for a host that reported before this broker began to.
    *
    * @param isSilent - whether it was silent already
+   * @param former - applies until the rhythm is learned again. Without it the host may be silent for 15 minutes
    */
-  expect(key: string, lastMs: number, isSilent: boolean): void {
+  expect(key: string, lastMs: number, isSilent: boolean, former?: FormerRhythm): void {
     const known = this.#hosts.get(key);
     if (known !== undefined) {
       known.isSettled = true;
@@ -144,6 +175,10 @@ export class SilenceDetector {
     }
     const host = new Listened(new ReportRhythm(this.#time.now), lastMs, true);
     if (isSilent) host.is = "silent";
+    host.isExpected = true;
+    host.former = former;
+    host.judgeAgain();
+    this.#dueMs = Math.min(this.#dueMs, host.lateMs);
     this.#hosts.set(key, host);
   }
 
@@ -152,7 +187,7 @@ export class SilenceDetector {
   }
 
   /**
-   * Finds the hosts that are late or silent now. O(hosts), with one comparison for those that are not late.
+   * Finds the hosts that are late or silent now. O(hosts), and O(1) until the first of them can be late.
    *
    * @param canHear - whether all that hosts report to other brokers reaches this one
    * @param isForced - whether to call hosts silent however many they are
@@ -162,9 +197,12 @@ export class SilenceDetector {
     const listenedMs = this.#time.now - this.#options.newsDelayMs;
     const changed: string[] = [];
     const ended: string[] = [];
+    if (listenedMs < this.#dueMs) return { changed, ended };
+    this.#dueMs = Number.POSITIVE_INFINITY;
     const overdue: string[] = [];
     const away: string[] = [];
     for (const [key, host] of this.#hosts) {
+      this.#dueMs = Math.min(this.#dueMs, host.dueMs);
       if (listenedMs < host.lateMs) continue;
       if (host.is === "silent") {
         // The announcement may come late.
@@ -181,6 +219,8 @@ export class SilenceDetector {
     }
     if (away.length > 0) ended.push(...this.#shortLived.learn(away));
     for (const key of ended) this.#hosts.delete(key);
+    // A broker that is cut off has to notice when hosts return, and its listening time stands still.
+    if (overdue.length > 0) this.#dueMs = Number.NEGATIVE_INFINITY;
     this.#cutOff = isForced ? undefined : cutOffOf(this.#hosts, overdue, nowMs, this.#options, this.#cutOff);
     const is = isForced || (this.#cutOff === undefined && this.#time.isRunning) ? "silent" : "late";
     for (const key of overdue) {
@@ -202,6 +242,9 @@ class Listened {
   isSettled: boolean;
   /** The timestamp of the report that announced the end; infinite while there is none. */
   endMs: number = Number.POSITIVE_INFINITY;
+  /** Whether it is known from before this broker listened, and has not reported since. */
+  isExpected = false;
+  former: FormerRhythm | undefined;
   lateMs = 0;
   silentMs = 0;
 
@@ -217,13 +260,31 @@ class Listened {
     return this.isSettled || this.rhythm.intervalMs !== undefined;
   }
 
+  get intervalMs(): number | undefined {
+    return this.rhythm.intervalMs ?? this.former?.intervalMs;
+  }
+
+  get silentAfterMs(): number {
+    const { rhythm, former } = this;
+    return (rhythm.intervalMs === undefined ? (former ?? rhythm) : rhythm).silentAfterMs;
+  }
+
+  /** From when on a scan may find something new about it. */
+  get dueMs(): number {
+    if (this.is !== "silent" || this.hasEnded) return this.is === "late" ? this.silentMs : this.lateMs;
+    return this.isSettled ? Number.POSITIVE_INFINITY : this.silentMs + awayMs;
+  }
+
   get hasEnded(): boolean {
     return this.endMs !== Number.POSITIVE_INFINITY;
   }
 
   /** Follows the rhythm after a report. */
   judgeAgain(): void {
-    const { lastMs, silentAfterMs } = this.rhythm;
+    const { lastMs } = this.rhythm;
+    const former = this.isExpected ? this.former : undefined;
+    const returnedMs = former ? returnTimeMs(former.awayMs) + returnedIntervals * former.intervalMs : 0;
+    const silentAfterMs = Math.max(this.silentAfterMs, returnedMs);
     this.silentMs = lastMs + silentAfterMs;
     this.lateMs = lastMs + Math.max(silentAfterMs * lateShare, Math.min(silentAfterMs, lateMsMin));
   }

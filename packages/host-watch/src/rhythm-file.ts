@@ -1,0 +1,113 @@
+import { readFile, rename, writeFile } from "node:fs/promises";
+import type { FormerRhythm, KeptRhythm } from "@mon/hostmgr/hosts";
+import { type Logger, Recurring } from "@mon/runtime";
+import { z } from "zod";
+
+/** What the file works with. */
+export interface RhythmFileDeps {
+  readonly file: string;
+  /** The rhythms of the hosts that the broker watches now. */
+  readonly rhythms: () => Iterable<readonly [key: string, rhythm: KeptRhythm]>;
+  /** Milliseconds since the Unix epoch. */
+  readonly now: () => number;
+  readonly logger: Logger;
+}
+
+/** How often the file is written, in milliseconds: for each host in it the next write waits a little longer. */
+const writeEveryMs = 5_000;
+const waitMsPerHost = 2;
+/** How long after the start a rhythm from the file is used, in milliseconds: a broker gets its share of the hosts sooner. */
+const usedMs = 600_000;
+
+const length = z.number().nonnegative();
+const contentSchema = z.object({
+  version: z.literal(1),
+  atMs: z.number(),
+  /** Key, interval, allowed silence, and time of the last report. */
+  hosts: z.array(z.tuple([z.string(), length, length, z.number()])),
+});
+
+/**
+ * How often each host reports, in a file that survives a restart: so the broker notices soon which hosts stopped meanwhile. The
+ * file is only a hint, and is not flushed to disk. Without it rhythms are learned again.
+ *
+ * created → open → running → stopped
+ */
+export class RhythmFile {
+  readonly #deps: RhythmFileDeps;
+  readonly #former = new Map<string, KeptRhythm>();
+  readonly #writing: Recurring;
+  #formerAtMs = 0;
+  /** Undefined unless it is running. */
+  #startedMs: number | undefined;
+  #written = { atMs: 0, hosts: 0 };
+  #hasFailed = false;
+
+  constructor(deps: RhythmFileDeps) {
+    this.#deps = deps;
+    this.#writing = new Recurring(() => this.#writeIfDue(), writeEveryMs);
+  }
+
+  /** Reads the file. One that is missing or invalid has no rhythms. */
+  async open(): Promise<void> {
+    const { file, logger } = this.#deps;
+    try {
+      const { atMs, hosts } = contentSchema.parse(JSON.parse(await readFile(file, "utf8")));
+      this.#formerAtMs = atMs;
+      this.#written = { atMs: 0, hosts: hosts.length };
+      for (const [key, intervalMs, silentAfterMs, lastMs] of hosts)
+        this.#former.set(key, { intervalMs, silentAfterMs, lastMs });
+    } catch (error) {
+      if ((error as NodeJS.ErrnoException).code !== "ENOENT")
+        logger.warn({ file, err: error }, "could not read how often hosts report: learning it again");
+    }
+  }
+
+  /** The rhythm of a host from before the restart. Each is given once. */
+  take(key: string): FormerRhythm | undefined {
+    const rhythm = this.#former.get(key);
+    this.#former.delete(key);
+    return rhythm && { ...rhythm, awayMs: Math.max(0, this.#deps.now() - this.#formerAtMs) };
+  }
+
+  /** Begins to write the file. Rhythms that have not been taken stay in it for ten minutes. */
+  start(): void {
+    this.#startedMs = this.#deps.now();
+    this.#written.atMs = this.#startedMs;
+    this.#writing.wake();
+  }
+
+  /** Writes the file a last time. Idempotent, and safe before the start. */
+  async stop(): Promise<void> {
+    await this.#writing.stop();
+    if (this.#startedMs === undefined) return;
+    this.#startedMs = undefined;
+    await this.#write();
+  }
+
+  async #writeIfDue(): Promise<void> {
+    const nowMs = this.#deps.now();
+    if (nowMs - this.#startedMs! > usedMs) this.#former.clear();
+    // The clock may have been set back.
+    if (Math.abs(nowMs - this.#written.atMs) >= this.#written.hosts * waitMsPerHost) await this.#write();
+  }
+
+  async #write(): Promise<void> {
+    const { file, rhythms, now, logger } = this.#deps;
+    const hosts = Array.from(new Map([...this.#former, ...rhythms()]), ([key, rhythm]) => [
+      key,
+      ...[rhythm.intervalMs, rhythm.silentAfterMs, rhythm.lastMs].map(Math.round),
+    ]);
+    if (hosts.length === 0 && this.#written.hosts === 0) return;
+    const atMs = now();
+    this.#written = { atMs, hosts: hosts.length };
+    try {
+      await writeFile(`${file}.next`, JSON.stringify({ version: 1, atMs, hosts }));
+      await rename(`${file}.next`, file);
+      this.#hasFailed = false;
+    } catch (error) {
+      if (!this.#hasFailed) logger.warn({ file, err: error }, "could not save how often hosts report");
+      this.#hasFailed = true;
+    }
+  }
+}
