@@ -34,7 +34,7 @@ export {
 export { isIntact, type Piece, type PieceName } from "./piece.ts";
 export { SampleFrame } from "./sample-frame.ts";
 export { SampleReader, type SampleVisitor } from "./sample-reader.ts";
-export { hasInstance, limitReason, type SeriesLimits } from "./series-limits.ts";
+export { hasInstance, limitReason, type SeriesLimits, SeriesRoom } from "./series-limits.ts";
 export { comparePartitions } from "./store.ts";
 export { tag } from "./tag.ts";
 export { WordBuffer } from "./word-buffer.ts";

@@ -1,6 +1,6 @@
 import type { Series } from "./sample.ts";
 
-/** How many series a host may have before new ones are refused. */
+/** How many series a host may have before new ones are refused. The two kinds are counted apart. */
 export interface SeriesLimits {
   /** For series of mon's own agents and clients. */
   readonly maxSeriesPerHost: number;
@@ -15,6 +15,42 @@ export const defaultSeriesLimits: SeriesLimits = Object.freeze({
 
 export function hasInstance({ labels }: Pick<Series, "labels">): boolean {
   return labels.some(({ name }) => name === "instance");
+}
+
+/** How many series a host has. */
+export interface SeriesCounts {
+  readonly size: number;
+  /** Those of them with a label `instance`. */
+  readonly withInstance: number;
+}
+
+/** The room that a host has left for new series of each kind. */
+export class SeriesRoom {
+  #own: number;
+  #withInstance: number;
+
+  constructor({ size, withInstance }: SeriesCounts, limits: SeriesLimits) {
+    this.#own = limits.maxSeriesPerHost - (size - withInstance);
+    this.#withInstance = limits.maxSeriesPerSource - withInstance;
+  }
+
+  /** So many series fit, whatever their kinds. */
+  get least(): number {
+    return Math.min(this.#own, this.#withInstance);
+  }
+
+  /** Series that the host has beyond its limits. */
+  get excess(): number {
+    return Math.max(0, -this.#own) + Math.max(0, -this.#withInstance);
+  }
+
+  /** Takes the room for one new series. @returns whether there was some */
+  take(hasInstance: boolean): boolean {
+    if ((hasInstance ? this.#withInstance : this.#own) <= 0) return false;
+    if (hasInstance) this.#withInstance--;
+    else this.#own--;
+    return true;
+  }
 }
 
 /** Why samples are refused, as text. */

@@ -29,6 +29,20 @@ export function seriesOfEntry(value: Uint8Array): Series {
   return { name, labels, kind };
 }
 
+/** The name field of a label `instance`, as canonical bytes have it. */
+const instanceField = Buffer.from("\x0a\x08instance\x12");
+
+/** Whether the series of a stored entry has a label `instance`; not for one that is damaged, or of a newer version. */
+export function entryHasInstance(value: Uint8Array): boolean {
+  if (!Buffer.from(value.buffer, value.byteOffset, value.length).includes(instanceField)) return false;
+  try {
+    return hasInstance(seriesOfEntry(value));
+  } catch {
+    // Readers report the entry; it must not keep the host from being written to.
+    return false;
+  }
+}
+
 /** The 64-bit hash of some bytes, as eight characters of Latin-1. */
 function idText(bytes: Uint8Array): string {
   const { high, low } = murmur3(bytes);

@@ -10,16 +10,23 @@ const successorsMax = 64;
  * to have the same series in the same way share it.
  */
 export class KnownSeries {
-  static readonly none: KnownSeries = new KnownSeries(new Map());
+  static readonly none: KnownSeries = new KnownSeries(0, new Map());
   readonly #kinds: ReadonlyMap<string, Kind>;
   /** Those that came since, or have a smaller kind by now. Each successor copies them, so they are few: at most the root of all. */
   readonly #recent: ReadonlyMap<string, Kind>;
   readonly size: number;
+  /** How many of them have a label `instance`. */
+  readonly withInstance: number;
   readonly #covered = new WeakSet<KnownSeriesList>();
   readonly #successors = new Map<KnownSeriesList, WeakRef<KnownSeries>>();
 
   /** @param kinds - by id; kept, as is `recent`, which goes before it */
-  constructor(kinds: ReadonlyMap<string, Kind>, recent: ReadonlyMap<string, Kind> = new Map()) {
+  constructor(
+    withInstance: number,
+    kinds: ReadonlyMap<string, Kind>,
+    recent: ReadonlyMap<string, Kind> = new Map(),
+  ) {
+    this.withInstance = withInstance;
     this.#kinds = kinds;
     this.#recent = recent;
     let { size } = kinds;
@@ -49,11 +56,15 @@ export class KnownSeries {
     const known = this.#successors.get(seriesList)?.deref();
     if (known !== undefined) return known;
     const recent = new Map(this.#recent);
-    for (const { id, kind } of this.missing(seriesList)) recent.set(id, kind);
+    let { withInstance } = this;
+    for (const { id, kind, hasInstance } of this.missing(seriesList)) {
+      if (hasInstance && !this.has(id)) withInstance++;
+      recent.set(id, kind);
+    }
     const isFew = recent.size ** 2 <= this.#kinds.size;
     const successor = isFew
-      ? new KnownSeries(this.#kinds, recent)
-      : new KnownSeries(joined(this.#kinds, recent));
+      ? new KnownSeries(withInstance, this.#kinds, recent)
+      : new KnownSeries(withInstance, joined(this.#kinds, recent));
     if (this.#successors.size === successorsMax) this.#successors.clear();
     this.#successors.set(seriesList, new WeakRef(successor));
     return successor;

@@ -1,5 +1,6 @@
 import type { Fragment, Kind, StoreError } from "@mon/store";
 import type { KeySpace } from "../keys/key-space.ts";
+import { entryHasInstance } from "../keys/series-entry.ts";
 import { askEach, bytesOf, numberOf, textOf } from "../read/ask.ts";
 import type { KnownSeriesLists } from "../series-lists/known-series-lists.ts";
 import type { Servers } from "../servers/servers.ts";
@@ -140,7 +141,8 @@ export class WriterHosts {
     const text = kinds.map(([id, kind]) => `${id}${kind}`).join("");
     const known = this.#shared.get(text)?.deref();
     if (known !== undefined) return known;
-    const series = new KnownSeries(new Map(kinds));
+    const withInstance = entries.filter((value, i) => i % 2 === 1 && entryHasInstance(value)).length;
+    const series = new KnownSeries(withInstance, new Map(kinds));
     if (text.length > sharedTextMax) return series;
     if (this.#shared.size === sharedMax) this.#shared.clear();
     this.#shared.set(text, new WeakRef(series));

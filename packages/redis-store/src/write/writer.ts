@@ -6,7 +6,7 @@ import {
   StoreError,
   type WriteFate,
 } from "@mon/store";
-import { limitReason, type SeriesLimits } from "@mon/store/driver";
+import { limitReason, type SeriesLimits, SeriesRoom } from "@mon/store/driver";
 import { isHostId } from "../keys/key-space.ts";
 import type { SeriesEntry } from "../keys/series-entry.ts";
 import type { KnownLayout, KnownSeriesList } from "../series-lists/known-series-list.ts";
@@ -179,27 +179,19 @@ export class Writer {
   }
 
   #exceeds(writerHost: WriterHost, newSeries: readonly SeriesEntry[]): boolean {
-    let { size } = writerHost.series;
-    for (const entry of newSeries)
-      if (!writerHost.series.has(entry.id) && ++size > this.#limitFor(entry)) return true;
-    return false;
+    const room = new SeriesRoom(writerHost.series, this.limits);
+    return newSeries.some(({ id, hasInstance }) => !writerHost.series.has(id) && !room.take(hasInstance));
   }
 
   /** Places of samples for whose series a host has no room. */
   #refused(writerHost: WriterHost, seriesList: KnownSeriesList): number[] {
-    let { size } = writerHost.series;
+    const room = new SeriesRoom(writerHost.series, this.limits);
     const refused: number[] = [];
     for (const [place, entry] of seriesList.entries.entries()) {
       if (writerHost.series.has(entry.id)) continue;
-      if (size < this.#limitFor(entry)) size++;
-      else refused.push(place);
+      if (!room.take(entry.hasInstance)) refused.push(place);
     }
     return refused;
-  }
-
-  /** How many series a host may have with this one. */
-  #limitFor({ hasInstance }: SeriesEntry): number {
-    return hasInstance ? this.limits.maxSeriesPerSource : this.limits.maxSeriesPerHost;
   }
 
   /** @returns places that have to be written again, because their host has changed */

@@ -4,12 +4,17 @@ import { type Fragment, fragmentFromSamples } from "../fragment.ts";
 import { Layouts } from "../layout.ts";
 import type { ValueLocation } from "../newest-fragment.ts";
 import { type Sample, type Series, seriesKey } from "../sample.ts";
-import { defaultSeriesLimits, hasInstance, limitReason, type SeriesLimits } from "../series-limits.ts";
+import {
+  defaultSeriesLimits,
+  hasInstance,
+  limitReason,
+  type SeriesLimits,
+  SeriesRoom,
+} from "../series-limits.ts";
 import { EvictedHosts } from "./evicted-hosts.ts";
 import { HostSeriesList, HostState } from "./host-state.ts";
 import { OrderedIds } from "./ordered-ids.ts";
 import { type Postings, withPosting } from "./postings.ts";
-import type { SeriesSet } from "./series-set.ts";
 import { SeriesTable } from "./series-table.ts";
 import { keySteps, lookSteps, Pace, turnSteps } from "./turns.ts";
 
@@ -143,12 +148,8 @@ export class Catalogue {
 
   /** Series that hosts have beyond their limit. O(hosts). */
   get seriesOverLimit(): number {
-    const { maxSeriesPerHost, maxSeriesPerSource } = this.#limits;
     let over = this.evicted.seriesOver(this.#limits);
-    for (const { series } of this.#hosts.values()) {
-      if (series.size <= maxSeriesPerHost) continue;
-      over += Math.max(0, series.size - (isSource(series) ? maxSeriesPerSource : maxSeriesPerHost));
-    }
+    for (const { series } of this.#hosts.values()) over += new SeriesRoom(series, this.#limits).excess;
     return over;
   }
 
@@ -262,14 +263,12 @@ export class Catalogue {
 
   /** Places of samples for whose series a host has no room. */
   #beyondLimit(host: HostState | undefined, samples: readonly Sample[]): readonly number[] {
-    const { maxSeriesPerHost, maxSeriesPerSource } = this.#limits;
-    let size = host?.series.size ?? 0;
-    if (size + samples.length <= Math.min(maxSeriesPerHost, maxSeriesPerSource)) return noSamples;
+    const room = new SeriesRoom(host?.series ?? { size: 0, withInstance: 0 }, this.#limits);
+    if (samples.length <= room.least) return noSamples;
     const beyond: number[] = [];
     for (const [place, sample] of samples.entries()) {
       if (host?.series.has(sample) === true) continue;
-      if (size < (hasInstance(sample) ? maxSeriesPerSource : maxSeriesPerHost)) size++;
-      else beyond.push(place);
+      if (!room.take(hasInstance(sample))) beyond.push(place);
     }
     return beyond;
   }
@@ -462,12 +461,6 @@ class Removal implements Trimmed {
     for (const number of dropped) this.losers.set(number, withPosting(this.losers.get(number), series.host));
     this.count += dropped.length;
   }
-}
-
-/** Whether some of a host's series came by other protocols. */
-function isSource(series: SeriesSet): boolean {
-  for (const one of series.all()) if (hasInstance(one)) return true;
-  return false;
 }
 
 /** The times that a `Date` can hold, in milliseconds to either side of the epoch. */

@@ -1,5 +1,5 @@
 import type { Series } from "../sample.ts";
-import { hasInstance, type SeriesLimits } from "../series-limits.ts";
+import { hasInstance, type SeriesLimits, SeriesRoom } from "../series-limits.ts";
 import type { TimeRange } from "../store.ts";
 import { MetricTally } from "./metric-tally.ts";
 import { OrderedIds } from "./ordered-ids.ts";
@@ -37,8 +37,8 @@ export class EvictedHosts {
   /** By place: numbers that {@link metrics} counts a host's series with, each followed by how many. Hosts that are alike share it. */
   readonly #counted: Int32Array[] = [];
   readonly #lists = new SharedLists();
-  /** Places of hosts of which some series have a label `instance`, see {@link SeriesLimits}. */
-  readonly #sources = new Set<number>();
+  /** By place: how many series have a label `instance`, where some have; see {@link SeriesLimits}. */
+  readonly #withInstance = new Map<number, number>();
   #lastSeenMs = new Float64Array(capacityMin);
   #firstSeenMs = new Float64Array(capacityMin);
   #oldestMs = new Float64Array(capacityMin);
@@ -88,7 +88,7 @@ export class EvictedHosts {
   #count(place: number, series: Iterable<Series>): Int32Array {
     const counts = new Map<number, number>();
     for (const one of series) {
-      if (hasInstance(one)) this.#sources.add(place);
+      if (hasInstance(one)) this.#withInstance.set(place, (this.#withInstance.get(place) ?? 0) + 1);
       const number = this.metrics.add(one, 1);
       counts.set(number, (counts.get(number) ?? 0) + 1);
     }
@@ -141,7 +141,7 @@ export class EvictedHosts {
     const counted = this.#counted[place] ?? nothing;
     for (let i = 0; i < counted.length; i += 2) this.metrics.subtract(counted[i]!, counted[i + 1]!);
     this.#counted[place] = nothing;
-    this.#sources.delete(place);
+    this.#withInstance.delete(place);
     this.#places.delete(hostId);
     this.#ordered.drop();
     this.#ids[place] = undefined;
@@ -179,11 +179,11 @@ export class EvictedHosts {
   }
 
   /** Series that hosts have beyond their limit. */
-  seriesOver({ maxSeriesPerHost, maxSeriesPerSource }: SeriesLimits): number {
+  seriesOver(limits: SeriesLimits): number {
     let over = 0;
     for (const place of this.#places.values()) {
-      const limit = this.#sources.has(place) ? maxSeriesPerSource : maxSeriesPerHost;
-      over += Math.max(0, this.#seriesCounts[place]! - limit);
+      const counts = { size: this.#seriesCounts[place]!, withInstance: this.#withInstance.get(place) ?? 0 };
+      over += new SeriesRoom(counts, limits).excess;
     }
     return over;
   }

@@ -1,4 +1,5 @@
 import { type Kind, type Series, seriesKey } from "../sample.ts";
+import { hasInstance } from "../series-limits.ts";
 import type { SeriesTable } from "./series-table.ts";
 import { type InTurns, keySteps, type Pace, sorted } from "./turns.ts";
 
@@ -16,6 +17,7 @@ export class SeriesSet implements Iterable<Series> {
   /** Those beyond the size are room to grow. Without room once in order, and never written to: others may share it. */
   #numbers: Int32Array = new Int32Array(0);
   #size = 0;
+  #withInstance = 0;
   #isOrdered = true;
   /** Series whose kind is not the table's, by number; hardly ever any. */
   #otherKinds: Map<number, Series> | undefined;
@@ -28,6 +30,11 @@ export class SeriesSet implements Iterable<Series> {
 
   get size(): number {
     return this.#size;
+  }
+
+  /** How many of them have a label `instance`. */
+  get withInstance(): number {
+    return this.#withInstance;
   }
 
   /** The host's number. */
@@ -72,6 +79,7 @@ export class SeriesSet implements Iterable<Series> {
     if (isNew) {
       this.#table.addHost(number, this.#host);
       this.#push(number);
+      if (hasInstance(series)) this.#withInstance++;
     } else {
       const { kind } = this.at(number);
       if (kind !== series.kind) this.#hasMixedKinds = true;
@@ -174,7 +182,10 @@ export class SeriesSet implements Iterable<Series> {
     if (stale.length === 0) return stale;
     this.#numbers = kept;
     this.#size = kept.length;
-    for (const number of stale) this.#forgetKind(number);
+    for (const number of stale) {
+      if (hasInstance(this.#table.at(number))) this.#withInstance--;
+      this.#forgetKind(number);
+    }
     return stale;
   }
 

@@ -225,11 +225,22 @@ function limitClaims(subject: Subject): void {
       ...[..."defgh"].map((name) => gauge(name, 1, { instance: "ksm:8080" })),
     ];
     const [fate] = await store.write([report("h", t0, ...samples)]);
-    expect(fate).toMatchObject({ status: "stored", refusedSamples: [2, 5, 6, 7] });
-    expect(await store.stats()).toMatchObject({ series: 4, seriesOverLimit: 0 });
+    expect(fate).toMatchObject({ status: "stored", refusedSamples: [2, 7] });
+    expect(await store.stats()).toMatchObject({ series: 6, seriesOverLimit: 0 });
     expect(await store.write([report("h", t0 + 1, ...named("abc", 2))])).toMatchObject([
       { refusedSamples: [2] },
     ]);
+  });
+
+  it("takes the series of a host's own agent, however many with a label instance the host has", async () => {
+    const store = await subject.open({ maxSeriesPerHost: 2, maxSeriesPerSource: 4 });
+    await store.write([
+      report("h", t0, ...[..."defg"].map((name) => gauge(name, 1, { instance: "h:9100" }))),
+    ]);
+    const [fate] = await store.write([report("h", t0 + 1, ...named("abc", 1))]);
+    expect(fate).toMatchObject({ status: "stored", refusedSamples: [2] });
+    store.configure({ maxSeriesPerHost: 1, maxSeriesPerSource: 1 });
+    expect(await store.stats()).toMatchObject({ series: 6, seriesOverLimit: 4 });
   });
 
   it("takes known series of a host at its limit, rejects a fragment of new ones only, and leaves its batch alone", async () => {
