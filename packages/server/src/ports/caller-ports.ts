@@ -39,7 +39,7 @@ export interface CallerServices {
   /** Operators' calls that only the gRPC port answers: they stream, or their messages are large. */
   readonly adminByGrpc: Handlers<typeof AdminService>;
   readonly enroll: Handlers<typeof EnrollService>;
-  /** Adds services of other protocols, which only the gRPC port answers. */
+  /** Adds OpenTelemetry's services, which only the gRPC ports answer. */
   readonly others: (router: ConnectRouter) => void;
 }
 
@@ -68,6 +68,16 @@ export interface CallerPortsDeps {
   readonly logger: Logger;
 }
 
+/** The numbers of the ports; to {@link CallerPorts.listen}, 0 is any free one. */
+export interface CallerPortNumbers {
+  readonly grpcPort: number;
+  readonly httpPort: number;
+  /** Ports that take OpenTelemetry's metrics and nothing else; undefined for one that is closed. */
+  readonly otlpGrpcPort?: number | undefined;
+  readonly otlpHttpPort?: number | undefined;
+}
+
+const otlpRoute = "POST /v1/metrics";
 const reportPath = `/${MonitorService.typeName}/${MonitorService.method.report.name}`;
 const pushPath = `/${MonitorService.typeName}/${MonitorService.method.push.name}`;
 
@@ -91,10 +101,16 @@ const smallServices = [QueryService, HostService, ScalingService, AlertService, 
 /** Backups are compressed already. */
 const uncompressed = { compressMinBytes: 0xffff_ffff };
 
-/** The two ports that agents, programs, people and browsers call: gRPC, and HTTP with the web page. */
+/**
+ * The ports that agents, programs, people and browsers call: gRPC, and HTTP with the web page. Two optional ones take only OTLP,
+ * with the same certificates, tokens and limits.
+ */
 export class CallerPorts {
   readonly #grpc: GrpcServer;
   readonly #http: HttpServer;
+  readonly #otlpGrpc: GrpcServer;
+  readonly #otlpHttp: HttpServer;
+  readonly #servers: readonly (GrpcServer | HttpServer)[];
   /** Aborted when calls that still run must end. */
   readonly #closed = new AbortController();
 
@@ -140,38 +156,52 @@ export class CallerPorts {
     const { page, routes, hostNames } = deps;
     this.#grpc = new GrpcServer(byGrpc, limits, tls);
     this.#http = new HttpServer({ rpc: byHttp, page, routes, admit, hostNames, logger }, limits, tls);
+    const only = (services: RpcOptions["routes"]): RpcHandler =>
+      new RpcHandler({ ...options, routes: services, twinRoutes: () => {} });
+    this.#otlpGrpc = new GrpcServer(only(deps.services.others), limits, tls);
+    this.#otlpHttp = new HttpServer(
+      {
+        ...{ rpc: only(() => {}), page: { serve: () => false }, admit, hostNames, logger },
+        routes: Object.fromEntries(Object.entries(routes).filter(([operation]) => operation === otlpRoute)),
+      },
+      limits,
+      tls,
+    );
+    this.#servers = [this.#grpc, this.#http, this.#otlpGrpc, this.#otlpHttp];
   }
 
-  /** Connections to the gRPC port that are open. */
+  /** Connections to the gRPC ports that are open. */
   get connections(): number {
-    return this.#grpc.connections;
+    return this.#grpc.connections + this.#otlpGrpc.connections;
   }
 
   /** @returns the ports. @throws what `listen` says, EADDRINUSE and its like; {@link close} closes what is open then */
   async listen(
     address: string,
-    ports: { readonly grpcPort: number; readonly httpPort: number },
-  ): Promise<{ readonly grpcPort: number; readonly httpPort: number }> {
+    { grpcPort, httpPort, otlpGrpcPort, otlpHttpPort }: CallerPortNumbers,
+  ): Promise<CallerPortNumbers> {
     return {
-      grpcPort: await this.#grpc.listen(address, ports.grpcPort),
-      httpPort: await this.#http.listen(address, ports.httpPort),
+      grpcPort: await this.#grpc.listen(address, grpcPort),
+      httpPort: await this.#http.listen(address, httpPort),
+      ...(otlpGrpcPort !== undefined && { otlpGrpcPort: await this.#otlpGrpc.listen(address, otlpGrpcPort) }),
+      ...(otlpHttpPort !== undefined && { otlpHttpPort: await this.#otlpHttp.listen(address, otlpHttpPort) }),
     };
   }
 
   /** Shows other certificates from the next connection on. */
   renewTls(tls: TlsFiles): void {
-    this.#grpc.renewTls(tls);
-    this.#http.renewTls(tls);
+    for (const server of this.#servers) server.renewTls(tls);
   }
 
   /** Takes requests by further names from now on: those of proxies and services. */
   setHostNames(names: readonly string[]): void {
     this.#http.setHostNames(names);
+    this.#otlpHttp.setHostNames(names);
   }
 
   /** Takes no more connections; resolves when those there are have ended. */
   async close(): Promise<void> {
-    await Promise.all([this.#grpc.close(), this.#http.close()]);
+    await Promise.all(this.#servers.map((server) => server.close()));
   }
 
   /** Ends the calls that still run. */
@@ -182,8 +212,7 @@ export class CallerPorts {
   /** Ends every call and every connection now. */
   destroy(): void {
     this.endCalls();
-    this.#grpc.destroy();
-    this.#http.destroy();
+    for (const server of this.#servers) server.destroy();
   }
 }
 

@@ -22,7 +22,7 @@ import { renewCertificates, type TlsFiles, tlsServerOptions } from "./server-tls
 /** What the HTTP port serves. */
 export interface HttpServerDeps {
   readonly rpc: RpcHandler;
-  readonly page: Page;
+  readonly page: Pick<Page, "serve">;
   /** Plain requests. */
   readonly routes: Routes;
   /** Checks who makes a plain request, and whether it may call the route. */
@@ -47,7 +47,7 @@ const wayIn = "names of proxies and services go into listen.hostNames";
 /** How long idle connections stay open when the server closes, in milliseconds: the answer to a request then ends its connection. */
 const noticeMs = 1_000;
 
-/** The server of the HTTP port, 7480: the page, health, metrics, and the services as Connect over HTTP/1.1. */
+/** The server of an HTTP port. On 7480: the page, health, metrics, and the services as Connect over HTTP/1.1. */
 export class HttpServer {
   readonly #deps: HttpServerDeps;
   readonly #server: Server;
