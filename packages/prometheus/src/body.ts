@@ -1,8 +1,8 @@
 import type { IncomingMessage } from "node:http";
 import type { ByteBudget } from "@mon/intake";
 import { readBody } from "@mon/rpc";
-import snappy from "snappyjs";
 import { Refusal } from "./refusal.ts";
+import { decompress, decompressedSize } from "./snappy.ts";
 
 /** A request's body, whose memory counts as under way until it is disposed. */
 export interface Body extends AsyncDisposable {
@@ -11,6 +11,8 @@ export interface Body extends AsyncDisposable {
 
 /** How long a request waits for room, in milliseconds. */
 const patienceMs = 5_000;
+/** Before a body is read, room is reserved for so many times its size: most need less after decompression. */
+const expectedRatio = 16;
 
 /**
  * Reads a body that is compressed with Snappy.
@@ -26,20 +28,26 @@ export async function readSnappy(
   const declared = Number(request.headers["content-length"] ?? bytesMax);
   if (declared > bytesMax) throw tooLarge(declared, bytesMax);
   let reserved = 0;
+  /** Holds so many bytes in all. It holds none while it waits, or requests that wait would keep each other from going on. */
   const reserve = async (bytes: number): Promise<void> => {
-    await budget.acquire(bytes, AbortSignal.timeout(patienceMs)).catch(() => {
-      throw new Refusal(503, "too many bytes are under way, try again shortly");
-    });
-    reserved += bytes;
+    if (bytes <= reserved) budget.release(reserved - bytes);
+    else if (!budget.tryAcquire(bytes - reserved)) {
+      budget.release(reserved);
+      reserved = 0;
+      await budget.acquire(bytes, AbortSignal.timeout(patienceMs)).catch(() => {
+        throw new Refusal(503, "too many bytes are under way, try again shortly");
+      });
+    }
+    reserved = bytes;
   };
   try {
-    await reserve(declared);
+    await reserve(Math.min(declared * expectedRatio, bytesMax));
     const compressed = await readBody(request, bytesMax);
     if (compressed === undefined) throw tooLarge("more", bytesMax);
-    const size = sizeOf(compressed);
+    const size = decompressedSize(compressed);
     if (size > bytesMax) throw tooLarge(size, bytesMax);
-    await reserve(size);
-    const bytes = decompress(compressed, size);
+    await reserve(compressed.length + size);
+    const bytes = decompressBody(compressed);
     return {
       bytes,
       async [Symbol.asyncDispose]() {
@@ -56,21 +64,9 @@ function tooLarge(bytes: number | "more", bytesMax: number): Refusal {
   return new Refusal(413, `expected at most ${bytesMax} bytes, got ${bytes}: send smaller requests`);
 }
 
-/** The size after decompression, which stands first. */
-function sizeOf(compressed: Buffer): number {
-  let size = 0;
-  for (let i = 0; i < 5; i++) {
-    const byte = compressed[i] ?? 0;
-    size += (byte & 0x7f) * 128 ** i;
-    if (byte < 0x80) return size;
-  }
-  return Number.POSITIVE_INFINITY;
-}
-
-function decompress(compressed: Buffer, size: number): Buffer {
+function decompressBody(compressed: Buffer): Buffer {
   try {
-    const bytes = snappy.uncompress(compressed, size);
-    return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
+    return decompress(compressed);
   } catch (cause) {
     throw new Refusal(400, `the body is not compressed with Snappy: ${(cause as Error).message}`);
   }

@@ -1,33 +1,103 @@
-import type { PlainReport, PlainSample } from "@mon/intake";
+import { tag } from "@mon/store/driver";
+import { copyBytes, Memory } from "./copy-bytes.ts";
+import type { SentSeries } from "./sent-series.ts";
 
 /** A part of a request. */
 export interface WritePart {
-  readonly reports: readonly PlainReport[];
+  /** As the intake takes them: host, time, and the samples in the form that is stored. */
+  readonly reports: readonly Uint8Array[];
+  /** By report. */
+  readonly sampleCounts: readonly number[];
   readonly samples: number;
 }
 
 /** A report that samples are added to. */
-interface OpenReport extends PlainReport {
-  readonly samples: PlainSample[];
+interface OpenReport {
+  readonly hostId: string;
+  readonly timestampMs: number;
+  samples: number;
+  /** Start and end of each run of its samples in the buffer. */
+  readonly runs: number[];
 }
 
-/** Gathers samples that come series by series into one report for each host and instant. */
+/** Two tags, the length of the host id, and the time. */
+const headBytes = 11;
+
+/** Gathers samples that come series by series into one report for each host and instant. Creates no object for a sample. */
 export class HostReports {
-  #reports = new Map<string, Map<number, OpenReport>>();
+  readonly #reports = new Map<string, Map<number, OpenReport>>();
+  #last: OpenReport | undefined;
+  #buffer: Memory;
   #samples = 0;
   #bytes = 0;
+
+  /** @param expectedBytes - of the largest part */
+  constructor(expectedBytes: number) {
+    this.#buffer = new Memory(Buffer.allocUnsafe(expectedBytes));
+  }
 
   /** Samples since the last {@link take}. */
   get samples(): number {
     return this.#samples;
   }
 
-  /** Their size once they are stored, about: samples of one series share their texts until then. */
+  /** Their size. */
   get bytes(): number {
     return this.#bytes;
   }
 
-  add(hostId: string, timestampMs: number, sample: PlainSample, bytes: number): void {
+  /** Of the last sample. */
+  get lastHostId(): string | undefined {
+    return this.#last?.hostId;
+  }
+
+  /** @param valueAt - see {@link SentSeries.writeSample} */
+  add(hostId: string, timestampMs: number, series: SentSeries, valueAt: number): void {
+    const start = this.#bytes;
+    const needed = start + series.sampleBytesMax;
+    if (needed > this.#buffer.bytes.length) {
+      const larger = new Memory(Buffer.allocUnsafe(2 * needed));
+      copyBytes(this.#buffer, 0, larger, 0, start);
+      this.#buffer = larger;
+    }
+    this.#bytes = series.writeSample(this.#buffer, start, valueAt);
+    this.#samples++;
+    let report = this.#last;
+    if (report?.hostId === hostId && report.timestampMs === timestampMs)
+      report.runs[report.runs.length - 1] = this.#bytes;
+    else {
+      report = this.#reportOf(hostId, timestampMs);
+      report.runs.push(start, this.#bytes);
+      this.#last = report;
+    }
+    report.samples++;
+  }
+
+  /** Takes the reports of all samples since the last call. */
+  take(): WritePart {
+    const open = [...this.#reports.values()].flatMap((ofHost) => [...ofHost.values()]);
+    const size = open.reduce((sum, { hostId }) => sum + headBytes + hostId.length, this.#bytes);
+    const target = new Memory(Buffer.allocUnsafe(size));
+    let at = 0;
+    const reports = open.map(({ hostId, timestampMs, runs }) => {
+      const start = at;
+      at = writeHead(target, at, hostId, timestampMs);
+      for (let i = 0; i < runs.length; i += 2) {
+        const length = runs[i + 1]! - runs[i]!;
+        copyBytes(this.#buffer, runs[i]!, target, at, length);
+        at += length;
+      }
+      return target.bytes.subarray(start, at);
+    });
+    const part = { reports, sampleCounts: open.map(({ samples }) => samples), samples: this.#samples };
+    this.#reports.clear();
+    this.#last = undefined;
+    this.#samples = 0;
+    this.#bytes = 0;
+    return part;
+  }
+
+  #reportOf(hostId: string, timestampMs: number): OpenReport {
     let ofHost = this.#reports.get(hostId);
     if (ofHost === undefined) {
       ofHost = new Map();
@@ -35,23 +105,23 @@ export class HostReports {
     }
     let report = ofHost.get(timestampMs);
     if (report === undefined) {
-      // Of finer units than milliseconds, which the intake converts, numbers have lost the last digits.
-      const time = Number.isSafeInteger(timestampMs) ? timestampMs : BigInt(timestampMs);
-      report = { hostId, timestampMs: time, samples: [] };
+      report = { hostId, timestampMs, samples: 0, runs: [] };
       ofHost.set(timestampMs, report);
     }
-    report.samples.push(sample);
-    this.#samples++;
-    this.#bytes += bytes;
+    return report;
   }
+}
 
-  /** Takes the reports of all samples since the last call. */
-  take(): WritePart {
-    const reports = [...this.#reports.values()].flatMap((ofHost) => [...ofHost.values()]);
-    const samples = this.#samples;
-    this.#reports = new Map();
-    this.#samples = 0;
-    this.#bytes = 0;
-    return { reports, samples };
-  }
+/** @param hostId - ASCII, and shorter than 128. @returns where the samples begin */
+function writeHead({ bytes, view }: Memory, start: number, hostId: string, timestampMs: number): number {
+  let at = start;
+  bytes[at++] = tag.hostId;
+  bytes[at++] = hostId.length;
+  for (let i = 0; i < hostId.length; i++) bytes[at++] = hostId.charCodeAt(i);
+  bytes[at++] = tag.timestampMs;
+  // A report has no time before 1970: the earliest one is rejected as too old, too.
+  const time = timestampMs < 0 ? 1 : timestampMs;
+  view.setUint32(at, time % 2 ** 32, true);
+  view.setUint32(at + 4, time / 2 ** 32, true);
+  return at + 8;
 }

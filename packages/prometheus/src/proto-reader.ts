@@ -21,6 +21,13 @@ export class ProtoReader {
 
   /** An unsigned varint as a number; of more than 53 bits the lowest are lost. */
   varint(): number {
+    const first = this.bytes[this.position]!;
+    if (first >= 0x80 || this.position >= this.end) return this.#longVarint();
+    this.position++;
+    return first;
+  }
+
+  #longVarint(): number {
     let value = 0;
     let factor = 1;
     for (let i = 0; i < 10; i++) {
@@ -49,6 +56,13 @@ export class ProtoReader {
   /** Steps over a text, a list or a message. @returns where it begins; it ends at the position */
   block(): number {
     return this.skip(this.varint());
+  }
+
+  /** Steps over a message, and has another reader read it. @returns that reader */
+  enter(inner: ProtoReader): ProtoReader {
+    inner.position = this.block();
+    inner.end = this.position;
+    return inner;
   }
 
   /** Steps over a field that is not needed. */

@@ -2,6 +2,7 @@ import type { IncomingMessage } from "node:http";
 import { type ByteBudget, HostNames, type Outcome, type ProtocolIntake } from "@mon/intake";
 import { type Route, stopping } from "@mon/rpc";
 import { readSnappy } from "./body.ts";
+import type { WritePart } from "./host-reports.ts";
 import { MalformedRequest } from "./proto-reader.ts";
 import { Refusal } from "./refusal.ts";
 import { WriteRequest, type WriteVersion } from "./write-request.ts";
@@ -16,6 +17,8 @@ export interface RemoteWriteDeps {
   readonly budget: ByteBudget;
   /** Of a request, before and after decompression. */
   readonly bodyBytesMax: number;
+  /** The most samples that may be submitted at a time; by default 5,000. */
+  readonly samplesMax?: () => number;
   /** Aborted when the broker stops. */
   readonly draining: AbortSignal;
 }
@@ -50,8 +53,8 @@ export function createRemoteWrite(deps: RemoteWriteDeps): Route {
       if (deps.draining.aborted) throw new Refusal(503, stopping().rawMessage);
       await using body = await readSnappy(request, deps.bodyBytesMax, deps.budget);
       const write = new WriteRequest(body.bytes, version, hosts, hosts.idOf(caller.name));
-      for (const { reports, samples } of write.parts())
-        tally.add(samples, await deps.submit(reports, caller.mayReportFor));
+      for (const part of write.parts(deps.samplesMax?.()))
+        tally.add(part, await deps.submit(part.reports, caller.mayReportFor));
       if (write.histograms > 0) deps.rejected("native_histogram", write.histograms);
       problem = tally.problemWith(write.histograms);
       if (problem !== "") status = 400;
@@ -84,12 +87,14 @@ class Tally {
   readonly #reasons: string[] = [];
 
   /** @throws {Refusal} 503 when some of it can be stored later */
-  add(samples: number, { refusals, rejections }: Outcome): void {
+  add({ samples, sampleCounts }: WritePart, { refusals, rejections }: Outcome): void {
     const [refusal] = refusals;
     if (refusal !== undefined) throw new Refusal(503, refusal.message);
-    // A report that is rejected as a whole counts as one sample: the outcome does not say how many it had.
-    this.#rejected += rejections.length;
-    this.written += Math.max(0, samples - rejections.length);
+    let rejected = 0;
+    for (const { reportIndex, sampleIndex } of rejections)
+      rejected += sampleIndex === undefined ? sampleCounts[reportIndex]! : 1;
+    this.#rejected += Math.min(samples, rejected);
+    this.written += Math.max(0, samples - rejected);
     for (const { hostId, name, message } of rejections.slice(0, namedMax - this.#reasons.length))
       this.#reasons.push(`${name || "all"} of ${hostId}: ${message}`);
   }

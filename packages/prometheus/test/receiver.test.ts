@@ -25,7 +25,7 @@ beforeAll(async () => {
   const intake = new Intake({ store: current, clock }, { dedupBytesMax: 0 });
   const { submit } = intake.forProtocol({ nan: "keep", infinite: "keep" });
   const route = createRemoteWrite({
-    ...{ submit, budget: new ByteBudget(1_000_000), bodyBytesMax: 100_000 },
+    ...{ submit, budget: new ByteBudget(50_000), bodyBytesMax: 100_000 },
     draining: new AbortController().signal,
     rejected: (reason, count) => void rejected.set(reason, count),
   });
@@ -107,6 +107,16 @@ describe.each([
     expect(written).toBe(version === "2.0" ? "3" : null);
   });
 
+  it("counts each sample of a report that is rejected as a whole", async () => {
+    const old = ["a", "b", "c"].map(
+      (name): SentSeries => ({ labels: { ...labels, __name__: name }, samples: [[-5, 1]] }),
+    );
+    const response = await send([...old, up(labels)]);
+    expect(await response.text()).toMatch(/^3 samples rejected/);
+    if (version === "2.0")
+      expect(response.headers.get("x-prometheus-remote-write-samples-written")).toBe("1");
+  });
+
   it("takes samples out of order, and again", async () => {
     for (const timestampMs of [nowMs, nowMs - 60_000, nowMs])
       expect((await send([{ labels, samples: [[timestampMs, 1]] }])).status).toBe(204);
@@ -148,4 +158,13 @@ it.each([
 ])("answers 400 to a body that %s", async (_, body) => {
   expect((await post(body)).status).toBe(400);
   expect(rejected).toEqual(new Map([["malformed", 1]]));
+});
+
+it("takes many requests at once, although each needs more room than the budget has", async () => {
+  const series = Array.from({ length: 400 }, (_, i) => up({ ...labels, path: `${"x".repeat(100)}${i}` }));
+  const body = snappy.compress(encodeWrite(series));
+  const answers = await Promise.all(
+    Array.from({ length: 20 }, () => post(body, { "content-type": "application/x-protobuf" })),
+  );
+  expect(answers.map(({ status }) => status)).toEqual(Array(20).fill(204));
 });

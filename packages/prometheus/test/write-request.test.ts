@@ -1,5 +1,6 @@
 import { BatchReader, defaultRules, HostNames } from "@mon/intake";
 import { decodeSamples } from "@mon/store";
+import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { WriteRequest } from "../src/write-request.ts";
 import { encodeWrite, encodeWrite2, type SentSeries } from "./support/encode-write.ts";
@@ -82,6 +83,43 @@ describe.each([
     ]);
     expect([...request.parts()].map(({ samples }) => samples)).toEqual([5_000, 5_000, 2_001]);
     expect(request.histograms).toBe(1);
+  });
+
+  it("keeps the series of a host in one part, and a part within the limit of samples", () => {
+    const series = ["a", "b", "c", "d"].flatMap((instance) =>
+      Array.from({ length: 30 }, (_, i) => ({ ...up, labels: { __name__: `m${i}`, instance } })),
+    );
+    const countsOf = (samplesMax: number) =>
+      [...read(series).parts(samplesMax)].map((part) => part.sampleCounts);
+    expect(countsOf(100)).toEqual([
+      [30, 30],
+      [30, 30],
+    ]);
+    expect(countsOf(20).flat()).toEqual([20, 10, 20, 10, 20, 10, 20, 10]);
+  });
+
+  it("has the texts and values of any series, in any order of hosts", () => {
+    const one = fc.record({
+      instance: fc.constantFrom("a:1", "b:1", "long-name:1"),
+      path: fc.string({ unit: "grapheme-ascii", minLength: 1, maxLength: 400, size: "max" }),
+      value: fc.double({ noNaN: true, noDefaultInfinity: true }),
+    });
+    fc.assert(
+      fc.property(fc.array(one), (all) => {
+        const series = all.map(({ value, ...labels }, i) => ({
+          labels: { __name__: `m${i}`, ...labels },
+          samples: [[atMs, value] as const],
+        }));
+        const found = reportsOf(read(series)).flatMap(({ hostId, samples }) =>
+          samples.map(({ name, labels, value }) => [name, [hostId, labels[1]?.value, value]]),
+        );
+        const sent = all.map(({ instance, path, value }, i) => [
+          `m${i}`,
+          [instance.slice(0, -2), path, value],
+        ]);
+        expect(Object.fromEntries(found)).toEqual(Object.fromEntries(sent));
+      }),
+    );
   });
 
   it("says where it is broken", () => {

@@ -1,0 +1,60 @@
+import { copyBytes, Memory } from "./copy-bytes.ts";
+import { MalformedRequest } from "./proto-reader.ts";
+
+/** The size after decompression, which stands first; infinite when it is no varint of 32 bits. */
+export function decompressedSize(compressed: Uint8Array): number {
+  let size = 0;
+  for (let i = 0; i < 5; i++) {
+    const byte = compressed[i] ?? 0;
+    size += (byte & 0x7f) * 128 ** i;
+    if (byte < 0x80) return size;
+  }
+  return Number.POSITIVE_INFINITY;
+}
+
+/**
+ * Decompresses a block of Snappy, copying words and not bytes. The caller checks {@link decompressedSize} first.
+ *
+ * @throws {MalformedRequest}
+ * @see https://github.com/google/snappy/blob/main/format_description.txt
+ */
+export function decompress(compressed: Uint8Array): Buffer {
+  const size = decompressedSize(compressed);
+  const output = Buffer.allocUnsafe(size);
+  const source = new Memory(compressed);
+  const target = new Memory(output);
+  const end = compressed.length;
+  let from = compressed.findIndex((byte) => byte < 0x80) + 1;
+  let to = 0;
+  while (from < end) {
+    const tag = compressed[from++]!;
+    const kind = tag & 3;
+    let length = (tag >>> 2) + 1;
+    // A long literal has its length in the next bytes, and a copy its distance.
+    const extraBytes = kind === 0 ? Math.max(0, length - 60) : kind === 3 ? 4 : kind;
+    if (from + extraBytes > end) throw malformed(from, "it ends in the middle of an element");
+    let extra = 0;
+    for (let i = extraBytes - 1; i >= 0; i--) extra = extra * 256 + compressed[from + i]!;
+    from += extraBytes;
+    if (kind === 0) {
+      if (extraBytes > 0) length = extra + 1;
+      if (from + length > end || to + length > size) throw malformed(from, "a literal is too long");
+      copyBytes(source, from, target, to, length);
+      from += length;
+    } else {
+      const distance = kind === 1 ? extra + ((tag >>> 5) << 8) : extra;
+      if (kind === 1) length = ((tag >>> 2) & 7) + 4;
+      if (distance === 0 || distance > to || to + length > size)
+        throw malformed(from, "a copy is out of range");
+      if (distance >= 4) copyBytes(target, to - distance, target, to, length);
+      else for (let i = to; i < to + length; i++) output[i] = output[i - distance]!;
+    }
+    to += length;
+  }
+  if (to < size) throw malformed(from, `it has ${to} of ${size} bytes`);
+  return output;
+}
+
+function malformed(position: number, reason: string): MalformedRequest {
+  return new MalformedRequest(`byte ${position}: ${reason}`);
+}
