@@ -14,6 +14,7 @@ import { type MemoryVisit, measureMemory } from "./memory.ts";
 import { type BenchOptions, help, readOptions, UsageError } from "./options.ts";
 import { profileBroker } from "./profile.ts";
 import { runQueries } from "./queries/main.ts";
+import { runRemoteWrite } from "./remote-write/main.ts";
 import type { BenchResults, CaseResult } from "./results.ts";
 import { targets } from "./server.ts";
 import { renderResults } from "./table.ts";
@@ -33,6 +34,7 @@ onStopSignal(() => {
 try {
   const [command, ...rest] = process.argv.slice(2);
   if (command === "queries") await runQueries(rest);
+  else if (command === "remote-write") await runRemoteWrite(rest);
   else {
     const options = readOptions(process.argv.slice(2));
     if (options === undefined) console.log(help);

@@ -26,6 +26,7 @@ export const help = `Measures reports from end to end on this machine: the broke
 
 usage: npm run bench -- [options]
        npm run bench -- queries [options]   mon, Prometheus and VictoriaMetrics asked the same; queries --help says more
+       npm run bench -- remote-write [options]   mon and VictoriaMetrics sent the same; remote-write --help says more
 
   --corpus <name>   what a report holds: compact (545 bytes, default) or agent (as the reference agent reports)
   --only <regexp>   cases to run, by name:

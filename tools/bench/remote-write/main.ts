@@ -1,0 +1,159 @@
+/** `npm run bench -- remote-write`: the same requests of remote write, to mon and to VictoriaMetrics. */
+import fs from "node:fs";
+import { mkdtemp, rm } from "node:fs/promises";
+import os from "node:os";
+import path from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
+import { parseArgs } from "node:util";
+import { root } from "../../setup.mjs";
+import { cpuSeconds } from "../cpu-time.ts";
+import { twoDigits, whole } from "../figures.ts";
+import { describeMachine, machineDoubts, machineLine } from "../machine.ts";
+import { UsageError } from "../options.ts";
+import { type QueryTarget, queryTargets } from "../queries/servers.ts";
+import { describeVictoriaMetrics, findVictoriaMetrics } from "../victoria-metrics.ts";
+import { createRequests, hostsPerRequest, intervalMs, seriesPerHost } from "./requests.ts";
+
+const help = `Sends mon and VictoriaMetrics the same scrapes by remote write, 1,000 series a host, as fast as each accepts them.
+
+usage: npm run bench -- remote-write [options]
+
+  --hosts <n>       hosts, a multiple of 10 (default 500)
+  --scrapes <n>     scrapes after the first, which creates the series (default 20); they end after 45 s
+  --only <names>    servers, with commas: mon,victoria-metrics
+  --write           writes docs/benchmarks/remote-write.md, too
+  --help            shows this
+
+Needs Debian's victoria-metrics. The temporary directory (TMPDIR) holds the data.`;
+
+const resultFile = path.join(root, "docs", "benchmarks", "remote-write.md");
+/** Requests under way at a time, as vmagent has on two cores. */
+const concurrency = 4;
+const sendingMsMax = 45_000;
+/** Both servers write some of the samples after they have answered: the processor time of so long counts too. */
+const settlingMs = 3_000;
+
+interface Result {
+  readonly newSeriesPerSecond: number;
+  readonly samplesPerSecond: number;
+  readonly cpuSecondsPerSample: number;
+  /** The most resident memory, less that after the start. */
+  readonly bytesPerSeries: number;
+}
+
+export async function runRemoteWrite(argv: readonly string[]): Promise<void> {
+  const { values } = parseArgs({
+    args: [...argv],
+    options: {
+      hosts: { type: "string", default: "500" },
+      scrapes: { type: "string", default: "20" },
+      only: { type: "string", default: "mon,victoria-metrics" },
+      write: { type: "boolean", default: false },
+      help: { type: "boolean", default: false },
+    },
+  });
+  if (values.help) {
+    console.log(help);
+    return;
+  }
+  const [hosts, scrapes] = [Number(values.hosts), Number(values.scrapes)];
+  if (!(hosts > 0 && hosts % hostsPerRequest === 0))
+    throw new UsageError(`--hosts: expected a multiple of ${hostsPerRequest}, got ${values.hosts}`);
+  if (!(Number.isInteger(scrapes) && scrapes >= 1))
+    throw new UsageError(`--scrapes: expected an integer from 1, got ${values.scrapes}`);
+  const names = values.only.split(",");
+  const targets = queryTargets.filter(({ name }) => name !== "prometheus" && names.includes(name));
+  if (targets.length !== names.length)
+    throw new UsageError(`--only: expected names of servers, got ${values.only}`);
+  const hasVictoria = names.includes("victoria-metrics");
+  if (hasVictoria) findVictoriaMetrics();
+  const machine = describeMachine();
+  for (const doubt of machineDoubts(machine)) console.error(`bench: ${doubt}`);
+
+  const requests = createRequests(hosts, scrapes + 1, Date.now() - (scrapes + 1) * intervalMs);
+  const results = new Map<string, Result>();
+  for (const target of targets) {
+    console.error(`bench: sending to ${target.name}`);
+    results.set(
+      hasVictoria && target.name !== "mon" ? describeVictoriaMetrics() : target.name,
+      await measure(target, requests),
+    );
+  }
+  const page = pageOf(machineLine(machine), hosts, results);
+  console.log(page);
+  if (values.write) fs.writeFileSync(resultFile, page);
+}
+
+async function measure(target: QueryTarget, [first, ...others]: readonly Uint8Array[][]): Promise<Result> {
+  const folder = await mkdtemp(path.join(os.tmpdir(), "mon-remote-write-"));
+  try {
+    await using server = await target.start(folder);
+    const startBytes = memoryBytes(server.pid, "VmRSS");
+    const created = await send(server.port, first!, Number.POSITIVE_INFINITY);
+    await sleep(settlingMs);
+    const cpu = cpuSeconds(server.pid);
+    const sent = await send(server.port, others.flat(), sendingMsMax);
+    await sleep(settlingMs);
+    return {
+      newSeriesPerSecond: created.samples / created.seconds,
+      samplesPerSecond: sent.samples / sent.seconds,
+      cpuSecondsPerSample: (cpuSeconds(server.pid) - cpu) / sent.samples,
+      bytesPerSeries: (memoryBytes(server.pid, "VmHWM") - startBytes) / created.samples,
+    };
+  } finally {
+    await rm(folder, { recursive: true });
+  }
+}
+
+/** Sends requests until all are accepted, or the time is over. @throws when one is rejected */
+async function send(
+  port: number,
+  bodies: readonly Uint8Array[],
+  forMs: number,
+): Promise<{ readonly samples: number; readonly seconds: number }> {
+  const headers = { "content-type": "application/x-protobuf", "content-encoding": "snappy" };
+  const startMs = performance.now();
+  let next = 0;
+  const post = async (body: Uint8Array): Promise<void> => {
+    const response = await fetch(`http://127.0.0.1:${port}/api/v1/write`, { method: "POST", headers, body });
+    const text = await response.text();
+    if (response.ok) return;
+    if (response.status !== 503 || performance.now() - startMs > 2 * sendingMsMax)
+      throw new Error(`the server answered a write with ${response.status}: ${text}`);
+    await sleep(100);
+    await post(body);
+  };
+  const work = async (): Promise<void> => {
+    while (next < bodies.length && performance.now() - startMs < forMs) await post(bodies[next++]!);
+  };
+  await Promise.all(Array.from({ length: concurrency }, work));
+  return { samples: next * hostsPerRequest * seriesPerHost, seconds: (performance.now() - startMs) / 1_000 };
+}
+
+function memoryBytes(pid: number, field: "VmRSS" | "VmHWM"): number {
+  const status = fs.readFileSync(`/proc/${pid}/status`, "latin1");
+  return Number(new RegExp(`^${field}:\\s+(\\d+) kB$`, "m").exec(status)![1]) * 1_024;
+}
+
+function pageOf(machine: string, hosts: number, results: ReadonlyMap<string, Result>): string {
+  const rows = [...results].map(([name, result]) => [
+    name,
+    whole(result.samplesPerSecond),
+    whole(result.newSeriesPerSecond),
+    twoDigits((result.cpuSecondsPerSample * 1e6) / (intervalMs / 1_000)),
+    whole((result.bytesPerSeries * 1e6) / 2 ** 20),
+  ]);
+  const head = ["server", "samples/s", "new series/s", "cores", "MiB"];
+  const table = [head, ["---", "---:", "---:", "---:", "---:"], ...rows].map(
+    (row) => `| ${row.join(" | ")} |`,
+  );
+  return `# Remote write
+
+\`npm run bench -- remote-write --write\`, ${machine}
+
+One sender, ${whole(hosts)} hosts of 1,000 series. Cores and peak memory are scaled to a million series scraped every 15 s. Only
+mon answers after storing.
+
+${table.join("\n")}
+`;
+}
