@@ -243,13 +243,14 @@ export class AlertEngine {
     });
   }
 
-  /** Stores of which alerts all receivers know, so that a broker that takes over does not repeat them. */
+  /** Stores of which alerts all receivers know, so that a broker that takes over neither repeats them nor leaves out their end. */
   #noteNotified(): void {
     const nowMs = this.#deps.clock.now();
     for (const { runner } of this.#running.values()) {
       for (const alert of runner.evaluator?.alerts ?? []) {
-        if (alert.state !== "firing" || alert.notifiedAtMs !== undefined) continue;
-        if (this.#receivers.haveTold(alert)) runner.evaluator?.notified(alert, nowMs);
+        const awaited = alert.notifiedAtMs === undefined ? "firing" : "resolved";
+        if (alert.state === awaited && this.#receivers.haveTold(alert))
+          runner.evaluator?.notified(alert, nowMs);
       }
     }
   }

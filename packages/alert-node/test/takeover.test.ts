@@ -97,3 +97,37 @@ it("an alert that is taken over is sent with its annotations", async () => {
   const alerts = [{ startsAt: new Date(1_000).toISOString(), annotations: { summary: "text" } }];
   expect([test.bodies("am/api/v2/alerts")[0], test.bodies("hook")[0]]).toMatchObject([alerts, { alerts }]);
 });
+
+it("the next broker sends the notice of an end that was still waiting, and the one after it does not", async () => {
+  const store = new MemoryRuleStore();
+  const up = Labels.from(Object.entries({ __name__: "up", instance: "a" }));
+  const rules = `groups: [{name: g, rules: [
+    {alert: A, expr: "last_over_time(up[1d]) == 0", annotations: {summary: "{{ $labels.instance }} is down"}}]}]`;
+  let nowMs = new ManualClock().nowMs;
+  /** Runs a broker until it has done something, and gives what its webhook got. */
+  const run = async (work: (test: TestNode) => Promise<void>): Promise<unknown[]> => {
+    await using test = await TestNode.start({}, store);
+    test.clock.nowMs = nowMs;
+    const ruleFiles = [await test.file("rules.yaml", rules)];
+    test.set({ ruleFiles, groupIntervalMs: "1d", webhook: { url: test.url("hook") } });
+    await work(test);
+    // The next evaluations store what has been sent.
+    await test.pass(0);
+    await test.pass(0);
+    nowMs = test.clock.nowMs;
+    return test.bodies("hook");
+  };
+  const delivered = (test: TestNode): Promise<void> =>
+    test.until(async () => expect((await test.client.listDeliveries({})).deliveries).toHaveLength(1));
+
+  store.add(up, nowMs, 0);
+  const first = await run(async (test) => {
+    await delivered(test);
+    store.add(up, test.clock.nowMs, 1);
+  });
+  expect([first, await run(delivered), await run(async () => {})]).toMatchObject([
+    [{ status: "firing" }],
+    [{ status: "resolved", commonAnnotations: { summary: "a is down" } }],
+    [],
+  ]);
+});

@@ -27,7 +27,7 @@ export interface AlertSnapshot {
 export interface Receiver {
   /** Sends what is due, and tries again at a later call what was not taken. Never rejects. */
   notify(snapshot: AlertSnapshot): Promise<readonly Delivery[]>;
-  /** Whether it has accepted that an alert fires. */
+  /** Whether it has accepted that an alert fires or, of a resolved one, that it has ended. */
   hasTold(alert: Alert): boolean;
   /** Takes other settings, and keeps what it was told. */
   configure(config: AlertsConfig): void;

@@ -61,7 +61,7 @@ export class Receivers {
     }
   }
 
-  /** Whether all have accepted that an alert fires. */
+  /** Whether all have accepted that an alert fires, or that it has ended. */
   haveTold(alert: Alert): boolean {
     return [...this.#active.values()].every(({ receiver }) => receiver.hasTold(alert));
   }
@@ -80,9 +80,7 @@ export class Receivers {
   async #notify(active: Active, snapshot: Omit<AlertSnapshot, "signal">): Promise<void> {
     const { receiver, removed, isNew } = active;
     active.isNew = false;
-    const alerts = isNew
-      ? snapshot.alerts.map((alert) => ({ ...alert, notifiedAtMs: undefined }))
-      : snapshot.alerts;
+    const alerts = isNew ? snapshot.alerts.map(asUntold) : snapshot.alerts;
     const deliveries = await receiver.notify({ ...snapshot, alerts, signal: removed.signal });
     this.#busy.delete(active);
     if (deliveries.length === 0) return;
@@ -93,6 +91,11 @@ export class Receivers {
     this.#deliveries = [...deliveries.toReversed(), ...this.#deliveries].slice(0, deliveriesMax);
     this.#answered();
   }
+}
+
+/** An alert for a receiver that no broker has told of it: it hears of one that fires, and not of one that has ended. */
+function asUntold(alert: Alert): Alert {
+  return { ...alert, notifiedAtMs: undefined, ...(alert.state === "resolved" && { firedAtMs: undefined }) };
 }
 
 /** How to create each receiver of a configuration, by its name. */

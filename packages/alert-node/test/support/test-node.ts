@@ -28,7 +28,7 @@ export interface Request {
 /** An {@link AlertNode} on series in memory and a clock that the test moves, with a server that takes all requests. */
 export class TestNode {
   readonly clock: ManualClock = new ManualClock();
-  readonly store: MemoryRuleStore = new MemoryRuleStore();
+  readonly store: MemoryRuleStore;
   readonly metrics: Registry = new Registry();
   readonly requests: Request[] = [];
   readonly logged: string[] = [];
@@ -44,7 +44,8 @@ export class TestNode {
     groupIntervalMs: 0,
   };
 
-  private constructor(folder: string, deps: Partial<AlertNodeDeps>) {
+  private constructor(folder: string, deps: Partial<AlertNodeDeps>, store: MemoryRuleStore) {
+    this.store = store;
     this.#folder = folder;
     this.#server = createServer(async (request, response) => {
       const body = Buffer.concat(await request.toArray()).toString();
@@ -66,8 +67,11 @@ export class TestNode {
     );
   }
 
-  static async start(deps: Partial<AlertNodeDeps> = {}): Promise<TestNode> {
-    const test = new TestNode(await mkdtemp(path.join(os.tmpdir(), "mon-alert-node-")), deps);
+  static async start(
+    deps: Partial<AlertNodeDeps> = {},
+    store: MemoryRuleStore = new MemoryRuleStore(),
+  ): Promise<TestNode> {
+    const test = new TestNode(await mkdtemp(path.join(os.tmpdir(), "mon-alert-node-")), deps, store);
     await new Promise<void>((resolve) => test.#server.listen(0, "127.0.0.1", resolve));
     await test.node.start();
     return test;

@@ -13,7 +13,10 @@ const series = {
   active: "ALERTS_FOR_STATE",
   /** Since when that series is gone, where `keep_firing_for` keeps the alert; the same unit. */
   kept: "mon_alert_kept_since_seconds",
-  /** When all receivers had been told that it fires, so that another broker does not tell them again; the same unit. */
+  /**
+   * When all receivers had been told that it fires, so that another broker does not tell them again; the same unit. It outlasts the
+   * others until they were told of its end, so that another broker does tell them that.
+   */
   notified: "mon_alert_notified_seconds",
 } as const;
 
@@ -22,16 +25,17 @@ export const alertSeriesNames: ReadonlySet<string> = new Set(Object.values(serie
 /** The series that an alert has in the store, from which another process goes on. */
 export function samplesOfAlert(alert: Alert): RuleSample[] {
   const { labels, state, activeAtMs, keepFiringSinceMs, notifiedAtMs } = alert;
-  if (state === "resolved") return [];
   const sample = (name: string, value: number): RuleSample => ({
     labels: labels.with("__name__", name),
     value,
   });
+  const notified = notifiedAtMs === undefined ? [] : [sample(series.notified, notifiedAtMs / 1_000)];
+  if (state === "resolved") return notified;
   return [
     { labels: labels.with("__name__", series.state).with("alertstate", state), value: 1 },
     sample(series.active, activeAtMs / 1_000),
     ...(keepFiringSinceMs === undefined ? [] : [sample(series.kept, keepFiringSinceMs / 1_000)]),
-    ...(notifiedAtMs === undefined ? [] : [sample(series.notified, notifiedAtMs / 1_000)]),
+    ...notified,
   ];
 }
 
@@ -79,7 +83,13 @@ export async function restoreAlerts(
         alert.state = stored.get("alertstate") === "firing" ? "firing" : "pending";
     }
   }
-  return [...found.values()].flatMap(({ labels, state, activeAtMs, keptSinceMs, notifiedAtMs }) => {
+  return [...found.values()].flatMap(({ labels, state, activeAtMs, keptSinceMs, notifiedAtMs }): Alert[] => {
+    // The first evaluation gives it its value and its annotations, unless it has ended meanwhile.
+    const unknown = { annotations: new Map<string, string>(), value: Number.NaN };
+    if (state === undefined && notifiedAtMs !== undefined) {
+      const times = { activeAtMs: notifiedAtMs, firedAtMs: notifiedAtMs, notifiedAtMs, resolvedAtMs: atMs };
+      return [{ labels, state: "resolved", keepFiringSinceMs: undefined, ...unknown, ...times }];
+    }
     if (state === undefined || activeAtMs === undefined) return [];
     const firedAtMs = state === "firing" ? activeAtMs + rule.forMs : undefined;
     const times = {
@@ -89,8 +99,7 @@ export async function restoreAlerts(
       resolvedAtMs: undefined,
       notifiedAtMs,
     };
-    // The first evaluation gives it its value and its annotations, unless it has ended meanwhile.
-    return [{ labels, annotations: new Map(), value: Number.NaN, state, ...times }];
+    return [{ labels, state, ...unknown, ...times }];
   });
 }
 

@@ -51,10 +51,11 @@ export class AlertStates {
     }
   }
 
-  /** Notes that all receivers were told that an alert fires. @param key - of its labels */
+  /** Notes that all receivers were told that an alert fires, or that it has ended. @param key - of its labels */
   notified(key: string, atMs: number): void {
     const alert = this.#alerts.get(key);
     if (alert?.state === "firing") this.#alerts.set(key, { ...alert, notifiedAtMs: atMs });
+    if (alert?.state === "resolved") this.#alerts.set(key, { ...alert, notifiedAtMs: undefined });
   }
 
   clear(): void {

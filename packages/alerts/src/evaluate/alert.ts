@@ -17,7 +17,7 @@ export interface Alert {
   /** Since when the series is gone, where the alert goes on firing because of `keep_firing_for`. */
   readonly keepFiringSinceMs: number | undefined;
   readonly resolvedAtMs: number | undefined;
-  /** When the last receiver was told that it fires; undefined before. */
+  /** When the last receiver was told that it fires; undefined before, and again once all were told of its end. */
   readonly notifiedAtMs: number | undefined;
 }
 

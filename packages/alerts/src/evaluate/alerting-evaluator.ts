@@ -24,7 +24,16 @@ export class AlertingEvaluator extends RuleEvaluator<AlertingRule> {
 
   override async restore(atMs: number): Promise<void> {
     const alerts = await restoreAlerts(this.deps.store, this.rule, atMs);
-    this.#states.restore(alerts);
+    // For the notice of an end that comes before any evaluation has seen the alert. Its value is not stored.
+    const known = this.#annotations.filter(
+      (_, i) => !/\$value|\.Value|query/.test(this.rule.annotations[i]![1]),
+    );
+    const annotated: Alert[] = [];
+    for (const [i, alert] of alerts.entries()) {
+      if (i % alertsPerTurn === alertsPerTurn - 1) await this.deps.breathe?.();
+      annotated.push({ ...alert, annotations: new Map(await this.#expand(known, alert, atMs)) });
+    }
+    this.#states.restore(annotated);
     this.noteStored(alerts.flatMap(samplesOfAlert));
   }
 
@@ -50,29 +59,35 @@ export class AlertingEvaluator extends RuleEvaluator<AlertingRule> {
       this.#states.clear();
       throw new Error(`exceeded limit of ${this.limit} with ${active.length} alerts`);
     }
-    await this.write(active.flatMap(samplesOfAlert), readMs);
+    await this.write(this.#states.alerts.flatMap(samplesOfAlert), readMs);
     return missing;
   }
 
-  async #findingOf({ labels, value }: VectorSample, readMs: number): Promise<Finding> {
+  async #findingOf(sample: VectorSample, readMs: number): Promise<Finding> {
+    const own = withLabels(
+      sample.labels.with("__name__", ""),
+      await this.#expand(this.#labels, sample, readMs),
+    );
+    return {
+      labels: own.with("alertname", this.rule.name),
+      annotations: new Map(await this.#expand(this.#annotations, sample, readMs)),
+      value: sample.value,
+    };
+  }
+
+  async #expand(
+    templates: readonly (readonly [string, AlertTemplate])[],
+    { labels, value }: Pick<VectorSample, "labels" | "value">,
+    readMs: number,
+  ): Promise<[string, string][]> {
     const data = { ...this.deps.settings, labels, value };
     const query = async (text: string): Promise<readonly VectorSample[]> =>
       (await this.deps.store.query(text, readMs)).samples;
-    const texts = async (
-      templates: readonly (readonly [string, AlertTemplate])[],
-    ): Promise<[string, string][]> => {
-      const expanded: [string, string][] = [];
-      for (const [name, template] of templates) {
-        const text = template.expand(data, query);
-        expanded.push([name, typeof text === "string" ? text : await text]);
-      }
-      return expanded;
-    };
-    const own = withLabels(labels.with("__name__", ""), await texts(this.#labels));
-    return {
-      labels: own.with("alertname", this.rule.name),
-      annotations: new Map(await texts(this.#annotations)),
-      value,
-    };
+    const expanded: [string, string][] = [];
+    for (const [name, template] of templates) {
+      const text = template.expand(data, query);
+      expanded.push([name, typeof text === "string" ? text : await text]);
+    }
+    return expanded;
   }
 }

@@ -35,7 +35,7 @@ export class GroupEvaluator {
     for (const rule of this.#rules) await rule.restore(atMs);
   }
 
-  /** Notes that all receivers were told that an alert fires, for those who go on from its states. */
+  /** Notes that all receivers were told that an alert fires or has ended, for those who go on from its states. */
   notified({ labels }: Alert, atMs: number): void {
     for (const rule of this.#rules) rule.notified(labels.key, atMs);
   }

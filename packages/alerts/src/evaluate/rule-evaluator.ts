@@ -69,7 +69,7 @@ export abstract class RuleEvaluator<Kind extends Rule = Rule> {
 
   async restore(_atMs: number): Promise<void> {}
 
-  /** Notes that all receivers were told that an alert fires. @param _key - of its labels */
+  /** Notes that all receivers were told that an alert fires, or that it has ended. @param _key - of its labels */
   notified(_key: string, _atMs: number): void {}
 
   protected get alerts(): readonly Alert[] {

@@ -34,9 +34,9 @@ export class AlertFeed {
     });
   }
 
-  /** Whether it was sent that an alert fires. */
-  hasTold({ labels }: Alert): boolean {
-    return this.#sent.get(labels.key)?.state === "firing";
+  /** Whether it was sent that an alert fires or, of a resolved one, that it has ended. */
+  hasTold({ labels, state }: Alert): boolean {
+    return this.#sent.get(labels.key)?.state === state;
   }
 
   /** Notes alerts of {@link due} that were taken. */

@@ -60,6 +60,8 @@ export class NotificationGroups {
   #options: GroupingOptions;
   #names: ReadonlySet<string>;
   #groups = new Map<string, Group>();
+  /** The states of the alerts that the last plan had, but pending ones, by the key of their labels. */
+  #seen = new Map<string, Alert["state"]>();
 
   constructor(options: GroupingOptions) {
     this.#options = options;
@@ -122,9 +124,11 @@ export class NotificationGroups {
     Object.assign(group, { toldAtMs: nowMs, takenAtMs: nowMs, retryAtMs: undefined, retryMs: retryMsMin });
   }
 
-  /** Whether the last message that was taken said that an alert fires. */
-  hasTold({ labels }: Alert): boolean {
-    return this.#groups.get(labels.only(this.#names).key)?.told.has(labels.key) ?? false;
+  /** Whether the last message that was taken said that an alert fires; of a resolved one, whether no message is owed. */
+  hasTold({ labels, state }: Alert): boolean {
+    const group = this.#groups.get(labels.only(this.#names).key);
+    if (state !== "resolved") return group?.told.has(labels.key) ?? false;
+    return this.#seen.get(labels.key) === "resolved" && group?.alerts.has(labels.key) !== true;
   }
 
   /** Notes that a message of {@link plan} was not taken: it is due again after a while, each time a longer one. */
@@ -136,13 +140,16 @@ export class NotificationGroups {
   }
 
   #take(alerts: readonly Alert[], nowMs: number): void {
-    const present = new Set<string>();
+    const present = new Map<string, Alert["state"]>();
     for (const alert of alerts) {
-      const { state, firedAtMs, notifiedAtMs } = alert;
+      const { state, notifiedAtMs } = alert;
       if (state === "pending") continue;
       const { key } = alert.labels;
-      present.add(key);
+      present.set(key, state);
       if (state === "resolved") {
+        // It may have ended as soon as this broker took it over.
+        if (!this.#seen.has(key) && this.#mayBeKnown(alert, nowMs))
+          this.#groupOf(alert, nowMs).known.add(key);
         const group = this.#groups.get(alert.labels.only(this.#names).key);
         if (group?.known.has(key)) group.alerts.set(key, alert);
         else group?.alerts.delete(key);
@@ -150,16 +157,15 @@ export class NotificationGroups {
       }
       const group = this.#groupOf(alert, nowMs);
       if (!group.alerts.has(key)) {
-        // What has fired for longer than a group waits, another broker may have told.
-        if (nowMs - firedAtMs! > this.#options.groupWaitMs) group.known.add(key);
+        if (this.#mayBeKnown(alert, nowMs)) group.known.add(key);
         if (notifiedAtMs !== undefined) {
           group.told.add(key);
-          group.known.add(key);
           group.toldAtMs ??= notifiedAtMs;
         }
       }
       group.alerts.set(key, alert);
     }
+    this.#seen = present;
     for (const { alerts: own, told, known } of this.#groups.values()) {
       for (const [key, { state }] of own) {
         // Its rule is gone, or evaluated by another broker: that broker knows of its end.
@@ -169,6 +175,12 @@ export class NotificationGroups {
         known.delete(key);
       }
     }
+  }
+
+  /** Whether another broker may have told that an alert fires: it did, or the alert has fired for longer than a group waits. */
+  #mayBeKnown({ firedAtMs, resolvedAtMs, notifiedAtMs }: Alert, nowMs: number): boolean {
+    if (notifiedAtMs !== undefined) return true;
+    return firedAtMs !== undefined && (resolvedAtMs ?? nowMs) - firedAtMs > this.#options.groupWaitMs;
   }
 
   #groupOf({ labels }: Alert, nowMs: number): Group {
