@@ -1,4 +1,4 @@
-import { frameHeadBytes } from "@mon/rpc/grpc";
+import { FrameReader } from "@mon/proto/frames";
 
 /** Field tags of `mon.v1.ReportResponse` and of its `Outcome`. */
 const sequenceTag = 0x08;
@@ -9,8 +9,8 @@ const durabilityTag = 0x18;
 const copiesTag = 0x20;
 
 /**
- * Takes answers out of what arrives on a gRPC stream, however it is cut. The fields hold the answer that {@link next}
- * found, until the next one.
+ * Takes answers out of what arrives on a gRPC stream, however it is cut. The fields hold the answer that {@link read}
+ * found last.
  */
 export class AckReader {
   /** 0 in an answer of no bytes. */
@@ -24,35 +24,25 @@ export class AckReader {
 
   #bytes: Uint8Array = new Uint8Array(0);
   #position = 0;
+  readonly #frames = new FrameReader({ messageBytesMax: 4 << 20 });
 
-  /** Takes over what has arrived; call {@link next} until it finds no more. */
-  push(chunk: Uint8Array): void {
-    const rest = this.#bytes.subarray(this.#position);
-    this.#bytes = rest.length === 0 ? chunk : Buffer.concat([rest, chunk]);
-    this.#position = 0;
+  /** Calls `use` for each answer that the chunk completes. @throws {Error} when the bytes are no answer */
+  read(chunk: Uint8Array, use: () => void): void {
+    this.#frames.read(chunk, (message) => {
+      this.#readResponse(message);
+      use();
+    });
   }
 
-  /** @returns whether there was a whole answer. @throws {Error} when the bytes are no answer */
-  next(): boolean {
-    const bytes = this.#bytes;
-    const start = this.#position + frameHeadBytes;
-    if (start > bytes.length) return false;
-    const at = this.#position;
-    const length =
-      ((bytes[at + 1]! << 24) | (bytes[at + 2]! << 16) | (bytes[at + 3]! << 8) | bytes[at + 4]!) >>> 0;
-    if (bytes[at] !== 0) throw new Error(`the answer is compressed: flags ${bytes[at]}`);
-    if (start + length > bytes.length) return false;
+  #readResponse(message: Uint8Array): void {
     this.sequence = 0;
     this.reportsStored = 0;
     this.samplesStored = 0;
     this.durability = 0;
     this.hasFaults = false;
-    this.#position = start;
-    this.#readResponse(start + length);
-    return true;
-  }
-
-  #readResponse(end: number): void {
+    this.#bytes = message;
+    this.#position = 0;
+    const end = message.length;
     while (this.#position < end) {
       const fieldTag = this.#bytes[this.#position++]!;
       if (fieldTag === sequenceTag) this.sequence = this.#varint(end);

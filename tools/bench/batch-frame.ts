@@ -1,4 +1,4 @@
-import { frameHeadBytes, grpcFrame } from "@mon/rpc/grpc";
+import { frameHeadBytes, grpcFrame } from "@mon/proto/frames";
 import { hostDigits, type ReportTemplate, valueRows } from "./corpus.ts";
 import type { HostCycle } from "./host-cycle.ts";
 import type { Batch } from "./lane.ts";

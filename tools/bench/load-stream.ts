@@ -98,10 +98,9 @@ class LoadStream implements Lane {
   }
 
   #take(chunk: Buffer): void {
-    this.#reader.push(chunk);
     this.#stream.cork();
     try {
-      while (this.#reader.next()) this.#settle();
+      this.#reader.read(chunk, () => this.#settle());
     } catch (error) {
       this.#failed(error instanceof Error ? error : new Error(String(error)));
     }

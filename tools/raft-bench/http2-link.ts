@@ -1,5 +1,5 @@
 import { connect, type Socket } from "node:net";
-import { grpcFrame } from "@mon/rpc/grpc";
+import { grpcFrame } from "@mon/proto/frames";
 
 const frameHeaderBytes = 9;
 const [typeData, typeHeaders, typeReset, typeSettings, typePing, typeGoAway, typeWindow] = [

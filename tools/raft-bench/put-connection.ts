@@ -1,4 +1,4 @@
-import { GrpcFrames } from "@mon/rpc/grpc";
+import { FrameReader } from "@mon/proto/frames";
 import { decodeAnswers, encodeRequest } from "../raft-service/wire.ts";
 import { Http2Link, requestHead } from "./http2-link.ts";
 
@@ -53,7 +53,7 @@ export async function openUnaryConnection(
 export async function openStreamConnection(port: number): Promise<PutConnection> {
   const link = await Http2Link.open(port);
   const waiting = new Map<number, (ok: boolean) => void>();
-  const frames = new GrpcFrames({ messageBytesMax: 16 << 20 });
+  const frames = new FrameReader({ messageBytesMax: 16 << 20 });
   let requests: Uint8Array[] = [];
   let lastNumber = 0;
   const takeAnswers = (message: Uint8Array): void => {

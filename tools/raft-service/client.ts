@@ -1,5 +1,5 @@
 import { type ClientHttp2Session, type ClientHttp2Stream, connect } from "node:http2";
-import { GrpcFrames, grpcFrame } from "@mon/rpc/grpc";
+import { FrameReader, grpcFrame } from "@mon/proto/frames";
 import {
   type Answer,
   type Call,
@@ -43,7 +43,7 @@ export class KeyValueClient {
       { ...requestHeaders, ":path": `${path}Exchange` },
       { endStream: false },
     );
-    const frames = new GrpcFrames({ messageBytesMax });
+    const frames = new FrameReader({ messageBytesMax });
     const takeAnswers = (message: Uint8Array): void => {
       for (const answer of decodeAnswers(message)) {
         this.#pending.get(answer.number)?.resolve(answer);
@@ -119,7 +119,7 @@ export async function operate(
   try {
     session.on("error", reject);
     const stream = session.request({ ...requestHeaders, ":path": `${path}${method}` });
-    const frames = new GrpcFrames({ messageBytesMax });
+    const frames = new FrameReader({ messageBytesMax });
     stream.on("response", trailersOf);
     stream.on("trailers", trailersOf);
     stream.on("error", reject);

@@ -6,8 +6,8 @@ import {
   type ServerHttp2Session,
   type ServerHttp2Stream,
 } from "node:http2";
+import { FrameReader, grpcFrame } from "@mon/proto/frames";
 import { RaftError } from "@mon/raft";
-import { GrpcFrames, grpcFrame } from "@mon/rpc/grpc";
 import type { WriteOutcome } from "./key-value-machine.ts";
 import { FieldWriter } from "./protobuf.ts";
 import type { Service } from "./service.ts";
@@ -80,7 +80,7 @@ function reply(stream: ServerHttp2Stream, message: Uint8Array): void {
 
 /** Calls back with the one message of a unary call. */
 function receive(stream: ServerHttp2Stream, then: (message: Uint8Array) => void): void {
-  const frames = new GrpcFrames({ messageBytesMax });
+  const frames = new FrameReader({ messageBytesMax });
   let asked = false;
   stream.on("data", (chunk: Buffer) => {
     try {
@@ -132,7 +132,7 @@ function serveExchange(stream: ServerHttp2Stream, service: Service): void {
   stream.respond(responseHeaders, { waitForTrailers: true });
   stream.once("wantTrailers", () => stream.sendTrailers({ "grpc-status": status.ok }));
   const answers = new AnswerStream(stream);
-  const frames = new GrpcFrames({ messageBytesMax });
+  const frames = new FrameReader({ messageBytesMax });
   const accept = (message: Uint8Array): void => {
     for (const { call, field, kind, number } of decodeRequests(message)) {
       const { key } = decodeCall(kind, call);

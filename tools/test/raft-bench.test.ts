@@ -1,6 +1,6 @@
 import { createServer, type ServerHttp2Stream } from "node:http2";
 import type { AddressInfo } from "node:net";
-import { GrpcFrames, grpcFrame } from "@mon/rpc/grpc";
+import { FrameReader, grpcFrame } from "@mon/proto/frames";
 import { afterEach, describe, expect, it } from "vitest";
 import { Http2Link, requestHead } from "../raft-bench/http2-link.ts";
 import { putRequest, runLoad, valueBytes } from "../raft-bench/load.ts";
@@ -80,7 +80,7 @@ describe("the client of npm run bench:raft", () => {
     const received = Promise.withResolvers<number>();
     const port = await serve((stream) => {
       stream.respond({ ":status": 200 });
-      const frames = new GrpcFrames({ messageBytesMax: 2 * bytes });
+      const frames = new FrameReader({ messageBytesMax: 2 * bytes });
       stream.on("data", (chunk: Buffer) => frames.read(chunk, ({ length }) => received.resolve(length)));
     });
     const link = await Http2Link.open(port);
@@ -94,7 +94,7 @@ describe("the client of npm run bench:raft", () => {
     const counts: number[] = [];
     const port = await serve((stream) => {
       stream.respond({ ":status": 200 });
-      const frames = new GrpcFrames({ messageBytesMax: 1 << 20 });
+      const frames = new FrameReader({ messageBytesMax: 1 << 20 });
       const answer = (message: Uint8Array): void => {
         const requests = decodeRequests(message);
         counts.push(requests.length);

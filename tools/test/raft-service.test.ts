@@ -4,7 +4,7 @@ import { connect } from "node:http2";
 import type { AddressInfo } from "node:net";
 import os from "node:os";
 import path from "node:path";
-import { GrpcFrames, grpcFrame } from "@mon/rpc/grpc";
+import { FrameReader, grpcFrame } from "@mon/proto/frames";
 import fc from "fast-check";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { KeyValueClient, operate } from "../raft-service/client.ts";
@@ -170,7 +170,7 @@ describe("a member of its own", () => {
     const session = connect(authority);
     const headers = { ":method": "POST", ":path": `/mon.tools.keyvalue.v1.KeyValue/${method}` };
     const stream = session.request(headers);
-    const frames = new GrpcFrames({ messageBytesMax: 1_000_000 });
+    const frames = new FrameReader({ messageBytesMax: 1_000_000 });
     const answers: Uint8Array[] = [];
     let status: unknown;
     stream.on("response", (got) => (status = got["grpc-status"]));

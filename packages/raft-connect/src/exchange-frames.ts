@@ -5,8 +5,8 @@
 import { create, fromBinary, toBinary } from "@bufbuild/protobuf";
 import { type ExchangeRequest, ExchangeRequestSchema, type RaftPeer, RaftService } from "@mon/proto";
 import { checkBinary } from "@mon/proto/check";
+import { frameHeadBytes, grpcFrame, writeFrameHead } from "@mon/proto/frames";
 import { type Identity, type Message, RaftError } from "@mon/raft";
-import { frameHeadBytes, grpcFrame, writeFrameHead } from "@mon/rpc/grpc";
 import { encodeBatch, formatVersion } from "./batch.ts";
 import { peerFromIdentity } from "./identity.ts";
 

@@ -1,8 +1,8 @@
 import type { Http2ServerRequest, Http2ServerResponse } from "node:http2";
 import type { ConnectError } from "@connectrpc/connect";
 import type { ExchangeRequest } from "@mon/proto";
+import { type FrameReader, grpcFrame } from "@mon/proto/frames";
 import { type Clock, type NodeId, RaftError, type Timer } from "@mon/raft";
-import { type GrpcFrames, grpcFrame } from "@mon/rpc/grpc";
 import { batchOf, decodeRequest, senderField } from "./exchange-frames.ts";
 import { codeTrailer } from "./failure.ts";
 import { framesOfPeer } from "./peer-frames.ts";
@@ -38,7 +38,7 @@ export class PlainExchange implements OpenCall {
   readonly #request: Http2ServerRequest;
   readonly #response: Http2ServerResponse;
   readonly #taker: ExchangeTaker;
-  readonly #frames: GrpcFrames;
+  readonly #frames: FrameReader;
   /** What every request of the caller begins with; undefined until the first came. */
   #sender: Uint8Array | undefined;
   #timer: Timer | undefined;

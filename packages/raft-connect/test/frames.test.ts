@@ -1,6 +1,6 @@
 import { create, fromBinary, toBinary } from "@bufbuild/protobuf";
 import { ExchangeRequestSchema } from "@mon/proto";
-import { frameHeadBytes, grpcFrame } from "@mon/rpc/grpc";
+import { frameHeadBytes, grpcFrame } from "@mon/proto/frames";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { encodeBatch } from "../src/batch.ts";

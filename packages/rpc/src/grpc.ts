@@ -3,11 +3,6 @@
  *
  * @packageDocumentation
  */
-export {
-  frameHeadBytes,
-  GrpcFrames,
-  type GrpcFramesOptions,
-  grpcFrame,
-  writeFrameHead,
-} from "./grpc-frames.ts";
+export { grpcFrame } from "@mon/proto/frames";
+export { GrpcFrames } from "./grpc-frames.ts";
 export { isPlainGrpc } from "./plain-grpc.ts";

@@ -1,7 +1,8 @@
 import { Code } from "@connectrpc/connect";
+import { grpcFrame } from "@mon/proto/frames";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { GrpcFrames, grpcFrame } from "../src/grpc-frames.ts";
+import { GrpcFrames } from "../src/grpc-frames.ts";
 import { MessageBuffers } from "../src/message-buffers.ts";
 
 const seed = Number(process.env.SEED ?? 20261123);

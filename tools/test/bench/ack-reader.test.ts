@@ -1,6 +1,6 @@
 import { create, type MessageInitShape, toBinary } from "@bufbuild/protobuf";
 import { Durability, Reason, ReportResponseSchema } from "@mon/proto";
-import { grpcFrame } from "@mon/rpc/grpc";
+import { grpcFrame } from "@mon/proto/frames";
 import fc from "fast-check";
 import { expect, test } from "vitest";
 import { AckReader } from "../../bench/ack-reader.ts";
@@ -17,11 +17,10 @@ function readAll(reader: AckReader, chunk: Uint8Array) {
     AckReader,
     "sequence" | "reportsStored" | "samplesStored" | "durability" | "hasFaults"
   >[] = [];
-  reader.push(chunk);
-  while (reader.next()) {
+  reader.read(chunk, () => {
     const { sequence, reportsStored, samplesStored, durability, hasFaults } = reader;
     answers.push({ sequence, reportsStored, samplesStored, durability, hasFaults });
-  }
+  });
   return answers;
 }
 
@@ -63,5 +62,5 @@ test("bytes that are no answer, or a compressed one, are refused", () => {
   expect(() => readAll(new AckReader(), Buffer.from([0, 0, 0, 0, 1, 0x1a]))).toThrow(
     "expected sequence or outcome",
   );
-  expect(() => readAll(new AckReader(), Buffer.from([1, 0, 0, 0, 0]))).toThrow("the answer is compressed");
+  expect(() => readAll(new AckReader(), Buffer.from([1, 0, 0, 0, 0]))).toThrow("the message is compressed");
 });

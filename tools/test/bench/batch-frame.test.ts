@@ -1,8 +1,8 @@
 import { fromBinary } from "@bufbuild/protobuf";
 import { BatchReader, defaultRules } from "@mon/intake";
 import { type ReportRequest, ReportRequestSchema, ReportSchema } from "@mon/proto";
+import { frameHeadBytes } from "@mon/proto/frames";
 import { ReportBatchSchema } from "@mon/proto/wire";
-import { frameHeadBytes } from "@mon/rpc/grpc";
 import { fragmentId } from "@mon/store";
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";

@@ -1,6 +1,6 @@
 import { fromBinary } from "@bufbuild/protobuf";
 import { ReportRequestSchema } from "@mon/proto";
-import { frameHeadBytes } from "@mon/rpc/grpc";
+import { frameHeadBytes } from "@mon/proto/frames";
 import fc from "fast-check";
 import { expect, test } from "vitest";
 import { BatchFrame } from "../../bench/batch-frame.ts";

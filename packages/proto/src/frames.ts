@@ -1,0 +1,12 @@
+/**
+ * The frames of gRPC's messages, without a gRPC library.
+ *
+ * @packageDocumentation
+ */
+export {
+  FrameReader,
+  type FrameReaderOptions,
+  frameHeadBytes,
+  grpcFrame,
+  writeFrameHead,
+} from "./frame-reader.ts";
