@@ -4,7 +4,7 @@
  *
  * @packageDocumentation
  */
-export { type Alert, fingerprintOf } from "./evaluate/alert.ts";
+export type { Alert } from "./evaluate/alert.ts";
 export { GroupEvaluator } from "./evaluate/group-evaluator.ts";
 export type { RuleEvaluatorDeps, RuleStatus } from "./evaluate/rule-evaluator.ts";
 export { queryVector, type RuleAnswer, type RuleSample, type RuleStore } from "./evaluate/rule-store.ts";
@@ -12,7 +12,6 @@ export { MemoryRuleStore } from "./memory-rule-store.ts";
 export { AlertFeed } from "./notify/alert-feed.ts";
 export {
   type GroupingOptions,
-  groupingDefaults,
   type Notification,
   NotificationGroups,
 } from "./notify/notification-groups.ts";

@@ -26,7 +26,6 @@ export { typeOf } from "./syntax/check-types.ts";
 export type * from "./syntax/expression.ts";
 export { format } from "./syntax/format.ts";
 export {
-  formatDuration,
   formatNumber,
   isLabelName,
   parseDuration,

@@ -8,4 +8,3 @@ export { Migrations } from "./migrations.ts";
 export { redisServersOptions } from "./redis-options.ts";
 export { Retention } from "./retention.ts";
 export { StoreNode } from "./store-node.ts";
-export { Upkeep } from "./upkeep.ts";

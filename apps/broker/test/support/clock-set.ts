@@ -1,5 +1,4 @@
 import { readFileSync } from "node:fs";
-import { Upkeep } from "@mon/store-node";
 
 /**
  * Preloaded into a broker: its wall clock is off by as many milliseconds as the file says that `CLOCK_FILE` names, as if an operator
@@ -8,11 +7,8 @@ import { Upkeep } from "@mon/store-node";
 const now = Date.now;
 Date.now = () => now() + Number(readFileSync(process.env.CLOCK_FILE!, "utf8"));
 
-const { start } = Upkeep.prototype;
-Upkeep.prototype.start = function (this: Upkeep): void {
-  const { setTimeout: later } = globalThis;
-  globalThis.setTimeout = ((callback: () => void, ms: number) =>
-    later(callback, ms === 10_000 ? 0 : ms)) as typeof setTimeout;
-  start.call(this);
-  globalThis.setTimeout = later;
-};
+const { setTimeout: later } = globalThis;
+globalThis.setTimeout = ((callback: () => void, ms: number, ...args: []) => {
+  const isFirstTrim = ms === 10_000 && new Error().stack!.includes("Upkeep.start");
+  return later(callback, isFirstTrim ? 0 : ms, ...args);
+}) as typeof setTimeout;
