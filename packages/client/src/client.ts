@@ -12,7 +12,7 @@ import { type ClientOptions, type ResolvedOptions, resolveOptions } from "./opti
 import { Placement } from "./placement.ts";
 import { Presence, type PresenceCalls, type Registration } from "./presence.ts";
 import { RefusalPatience } from "./refusal-patience.ts";
-import { type ReportInput, reportBytes } from "./report-bytes.ts";
+import { type AnySampleInput, type ReportInput, reportBytes } from "./report-bytes.ts";
 import { type DropReason, type Mark, type PushResult, ReportSession } from "./session.ts";
 import type { Settlement } from "./settlement.ts";
 
@@ -147,7 +147,7 @@ export class MonClient extends EventEmitter<MonClientEvents> implements AsyncDis
    *   it is larger than a message, all of the buffer is in flight, or the client is stopped
    * @throws {TypeError | RangeError} with the invalid field; the report is not counted then
    */
-  report(report: ReportInput): PushResult {
+  report(report: ReportInput<AnySampleInput>): PushResult {
     const encoded = reportBytes(report, this.#clock.now());
     if (this.#state === "stopping" || this.#state === "stopped") {
       this.#session.turnAway(encoded.samples);

@@ -27,5 +27,5 @@ export {
   resolveOptions,
 } from "./options.ts";
 export type { Registration } from "./presence.ts";
-export type { ReportInput, SampleInput, SampleKind } from "./report-bytes.ts";
+export type { AnySampleInput, ReportInput, SampleInput, SampleKind } from "./report-bytes.ts";
 export type { DropReason, PushResult } from "./session.ts";

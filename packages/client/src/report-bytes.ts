@@ -16,22 +16,36 @@ export interface SampleInput {
   readonly kind?: SampleKind | undefined;
 }
 
+/** A sample whose labels and kind may also have the form of `@mon/proto` and `@mon/store`: a list, and a number of `Kind`. */
+export interface AnySampleInput extends Pick<SampleInput, "name" | "value"> {
+  readonly labels?: SampleInput["labels"] | readonly { readonly name: string; readonly value: string }[];
+  readonly kind?: SampleInput["kind"] | 0 | 1 | 2;
+}
+
 /** The samples of one host at one time. */
-export interface ReportInput {
+export interface ReportInput<Sample extends AnySampleInput = SampleInput> {
   /** The host, `[A-Za-z0-9][A-Za-z0-9._-]{0,127}`. */
   readonly hostId: string;
   /** Milliseconds since the Unix epoch, truncated to an integer, or a Date. Default: now. */
   readonly timestampMs?: number | Date | undefined;
   /** At least one; a series may appear once. */
-  readonly samples: readonly SampleInput[];
+  readonly samples: readonly Sample[];
 }
 
-const kinds: Readonly<Record<SampleKind, number>> = { gauge: 1, counter: 2 };
+const kinds: ReadonlyMap<AnySampleInput["kind"], number> = new Map<AnySampleInput["kind"], number>([
+  [undefined, 0],
+  ["gauge", 1],
+  ["counter", 2],
+  [0, 0],
+  [1, 1],
+  [2, 2],
+]);
 
 type LabelEntry = readonly [name: string, value: string];
 
 interface SortableSample {
-  readonly sample: SampleInput;
+  readonly sample: AnySampleInput;
+  readonly kind: number;
   readonly labels: readonly LabelEntry[];
 }
 
@@ -44,7 +58,7 @@ interface SortableSample {
  * @throws {TypeError} that names the field, when a value has the wrong type
  * @throws {RangeError} when the timestamp is not a number that a report can hold
  */
-export function reportBytes(report: ReportInput, nowMs: number): EncodedReport {
+export function reportBytes(report: ReportInput<AnySampleInput>, nowMs: number): EncodedReport {
   if (typeof report?.hostId !== "string") throw wrongType("hostId", "a string", report?.hostId);
   if (!Array.isArray(report.samples)) throw wrongType("samples", "an array", report.samples);
 
@@ -52,7 +66,7 @@ export function reportBytes(report: ReportInput, nowMs: number): EncodedReport {
   if (report.hostId !== "") writer.tag(1, WireType.LengthDelimited).string(report.hostId);
   const timestampMs = timestampMsOf(report.timestampMs, nowMs);
   if (timestampMs !== 0n) writer.tag(2, WireType.Bit64).fixed64(timestampMs);
-  const samples = report.samples.map((sample: SampleInput, index) => sortableSample(sample, index));
+  const samples = report.samples.map((sample: AnySampleInput, index) => sortableSample(sample, index));
   for (const sample of sorted(samples, compareSamples)) writeSample(writer, sample);
   return { bytes: writer.finish(), samples: samples.length };
 }
@@ -68,20 +82,24 @@ function timestampMsOf(timestamp: number | Date | undefined, nowMs: number): big
   return BigInt(milliseconds);
 }
 
-function sortableSample(sample: SampleInput, index: number): SortableSample {
+function sortableSample(sample: AnySampleInput, index: number): SortableSample {
   if (typeof sample?.name !== "string") throw wrongType(`samples[${index}].name`, "a string", sample?.name);
   if (typeof sample.value !== "number") throw wrongType(`samples[${index}].value`, "a number", sample.value);
-  if (sample.kind !== undefined && !Object.hasOwn(kinds, sample.kind)) {
-    throw wrongType(`samples[${index}].kind`, `"gauge" or "counter"`, sample.kind);
-  }
-  const labels: LabelEntry[] = sample.labels === undefined ? [] : Object.entries(sample.labels);
+  const kind = kinds.get(sample.kind);
+  if (kind === undefined) throw wrongType(`samples[${index}].kind`, `"gauge" or "counter"`, sample.kind);
+  const labels = labelEntries(sample.labels ?? {});
   for (const [name, value] of labels) {
+    if (typeof name !== "string") throw wrongType(`a name in samples[${index}].labels`, "a string", name);
     if (typeof value !== "string") throw wrongType(`samples[${index}].labels.${name}`, "a string", value);
   }
-  return { sample, labels: sorted(labels, compareLabelNames) };
+  return { sample, kind, labels: sorted(labels, compareLabelNames) };
 }
 
-function writeSample(writer: BinaryWriter, { sample, labels }: SortableSample): void {
+function labelEntries(labels: NonNullable<AnySampleInput["labels"]>): LabelEntry[] {
+  return Array.isArray(labels) ? labels.map((label) => [label?.name, label?.value]) : Object.entries(labels);
+}
+
+function writeSample(writer: BinaryWriter, { sample, kind, labels }: SortableSample): void {
   writer.tag(3, WireType.LengthDelimited).fork();
   if (sample.name !== "") writer.tag(1, WireType.LengthDelimited).string(sample.name);
   // Minus zero is encoded; only plus zero is the default.
@@ -92,7 +110,7 @@ function writeSample(writer: BinaryWriter, { sample, labels }: SortableSample): 
     if (value !== "") writer.tag(2, WireType.LengthDelimited).string(value);
     writer.join();
   }
-  if (sample.kind !== undefined) writer.tag(4, WireType.Varint).uint32(kinds[sample.kind]);
+  if (kind !== 0) writer.tag(4, WireType.Varint).uint32(kind);
   writer.join();
 }
 

@@ -2,7 +2,7 @@ import { create, fromBinary, toBinary } from "@bufbuild/protobuf";
 import { Kind, ReportSchema } from "@mon/proto";
 import fc from "fast-check";
 import { expect, test } from "vitest";
-import { type ReportInput, reportBytes, type SampleInput } from "../src/report-bytes.ts";
+import { type AnySampleInput, type ReportInput, reportBytes, type SampleInput } from "../src/report-bytes.ts";
 
 const seed = Number(process.env.SEED ?? 20261123);
 
@@ -115,4 +115,20 @@ test.each([
   ],
 ])("a value of a wrong type is named: case %#", (input, message) => {
   expect(() => reportBytes(input as unknown as ReportInput, 0)).toThrow(message);
+});
+
+test("labels as a list and the kind as a number give the same bytes as an object and a word", () => {
+  const bytesOf = (sample: Pick<AnySampleInput, "labels" | "kind">): Uint8Array =>
+    reportBytes({ hostId: "web-1", samples: [{ name: "up", value: 1, ...sample }] }, 1_000).bytes;
+  const labels = [
+    { name: "b", value: "2" },
+    { name: "a", value: "1" },
+  ];
+  expect(bytesOf({ labels, kind: Kind.COUNTER })).toEqual(
+    bytesOf({ labels: { a: "1", b: "2" }, kind: "counter" }),
+  );
+  expect(bytesOf({ labels: [], kind: Kind.UNSPECIFIED })).toEqual(bytesOf({}));
+  expect(() => bytesOf({ labels: ["a"] as never })).toThrow(
+    "expected a name in samples[0].labels to be a string",
+  );
 });

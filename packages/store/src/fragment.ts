@@ -1,7 +1,7 @@
 import { encodeSamples } from "./encode-samples.ts";
 import type { Layout } from "./layout.ts";
 import { murmur3 } from "./murmur3.ts";
-import type { Sample } from "./sample.ts";
+import { Kind, type Label, type Sample } from "./sample.ts";
 
 /**
  * What one program said of one host at one instant: the canonical bytes of its samples, named by their hash (R1 to R3).
@@ -23,15 +23,35 @@ export interface Fragment {
   readonly layout?: Layout | undefined;
 }
 
+/** A sample whose labels and kind may also have the form of `@mon/client`: an object, and a word. By default it has neither. */
+export interface SampleInput extends Omit<Sample, "labels" | "kind" | "flags"> {
+  readonly labels?: readonly Label[] | Readonly<Record<string, string>> | undefined;
+  readonly kind?: Kind | keyof typeof Kind | undefined;
+  readonly flags?: number | undefined;
+}
+
 /** Makes the fragment of samples in any order. @throws {RangeError} as {@link encodeSamples} does */
 export function fragmentFromSamples(
   hostId: string,
   timestampMs: number,
-  samples: readonly Sample[],
+  samples: readonly SampleInput[],
 ): Fragment {
-  const bytes = encodeSamples(samples);
+  const bytes = encodeSamples(samples.every(isSample) ? samples : samples.map(sampleFrom));
   const id = murmur3(bytes);
   return { hostId, timestampMs, idHigh: id.high, idLow: id.low, bytes };
+}
+
+function isSample(input: SampleInput): input is Sample {
+  return Array.isArray(input.labels) && typeof input.kind === "number" && input.flags !== undefined;
+}
+
+function sampleFrom({ labels = [], kind = Kind.unspecified, flags = 0, ...rest }: SampleInput): Sample {
+  return {
+    ...rest,
+    labels: Array.isArray(labels) ? labels : Object.entries(labels).map(([name, value]) => ({ name, value })),
+    kind: typeof kind === "string" ? Kind[kind] : kind,
+    flags,
+  };
 }
 
 /** A fragment's id as 16 hexadecimal digits. */

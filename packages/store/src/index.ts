@@ -21,7 +21,7 @@ export { encodeSamples } from "./encode-samples.ts";
 export { StoreError, type StoreErrorCode } from "./errors.ts";
 export { compareBits, compareSamples, type ValueBits, valueBits } from "./fold.ts";
 export { FoldedSum } from "./folded-sum.ts";
-export { type Fragment, fragmentFromSamples, fragmentId } from "./fragment.ts";
+export { type Fragment, fragmentFromSamples, fragmentId, type SampleInput } from "./fragment.ts";
 export {
   type CompiledMatchers,
   type Condition,
