@@ -1,10 +1,10 @@
 /**
  * `npm run sim`: runs clusters of `@mon/raft` in virtual time, one from each seed, until one breaks an invariant.
  */
-import { execFileSync } from "node:child_process";
 import path from "node:path";
 import { parseArgs } from "node:util";
 import { simulate } from "@mon/raft/testing";
+import { currentCommit } from "../chaos/current-commit.ts";
 import { main, root, SetupError } from "../setup.mjs";
 import { reportFailure } from "./failure.ts";
 import { type SimulatedRun, startFleet } from "./fleet.ts";
@@ -72,7 +72,7 @@ await main(async () => {
   const seconds = values.seconds === undefined ? undefined : integer("--seconds", values.seconds, 1);
 
   // What runs is what was there at the beginning.
-  const [commit, sources] = [currentCommit(), digestOf(path.join(packageFolder, "src"))];
+  const [commit, sources] = [currentCommit(["packages/raft/src"]), digestOf(path.join(packageFolder, "src"))];
   const total = { seeds: 0, steps: 0, virtualMs: 0, violations: 0 };
   const failed: SimulatedRun[] = [];
   const startedAt = performance.now();
@@ -145,14 +145,6 @@ function progress(
     `${total.seeds} seeds, ${total.steps.toLocaleString("en")} steps, ${rate} steps/s, ` +
     `${hours} cluster hours, ${total.violations} violations`
   );
-}
-
-/** The commit, with a plus when the package differs from it. */
-function currentCommit(): string {
-  const git = (...args: string[]): string =>
-    execFileSync("git", args, { cwd: root, encoding: "utf8" }).trim();
-  const changed = git("status", "--porcelain", "--", "packages/raft/src");
-  return `${git("rev-parse", "--short=12", "HEAD")}${changed === "" ? "" : "+"}`;
 }
 
 function integer(name: string, text: string, least: number): number {

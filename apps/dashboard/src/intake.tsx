@@ -1,11 +1,19 @@
-import type { StatusResponse } from "@mon/proto";
+import { Durability, type StatusResponse } from "@mon/proto";
 import type { VNode } from "preact";
-import { DURABILITY_NAMES } from "./durability.ts";
 import { Fact, Facts } from "./facts.tsx";
 import { HistoryChart } from "./history-chart.tsx";
 import type { IntakePoint } from "./intake-history.ts";
 import { Rejections } from "./rejections.tsx";
 import { formatCount, formatDuration, formatValue } from "./unit.ts";
+
+/** What an acknowledgement of a store outlives, in a few words, by durability. */
+const DURABILITY_NAMES: Readonly<Record<number, string>> = {
+  [Durability.UNSPECIFIED]: "",
+  [Durability.QUEUED]: "queued",
+  [Durability.MEMORY]: "in memory",
+  [Durability.PROCESS]: "outlives its process",
+  [Durability.FSYNC]: "on stable storage",
+};
 
 interface IntakeProps {
   readonly status: StatusResponse;

@@ -2,7 +2,6 @@ import { defaultFailureDetectorOptions, type IdleSetting } from "@mon/cluster";
 import { lengthOfTime } from "@mon/runtime";
 import type { ClusterFacts, MemberFacts } from "./facts.ts";
 import type { Finding, FindingKind, Severity } from "./finding.ts";
-import { brokersText, shareText } from "./words.ts";
 
 const { heartbeatMs, missedMax, downAfterMs } = defaultFailureDetectorOptions;
 /** How long a member may be silent before that is a finding, in milliseconds. */
@@ -163,4 +162,21 @@ function about(
   texts: Pick<Finding, "summary" | "meaning" | "remedy">,
 ): Finding {
   return { kind, severity, ...texts, brokerIds };
+}
+
+/** Names that are listed; further ones are counted. */
+const namesMax = 5;
+
+/** Brokers as the subject of a sentence: `broker a`, `brokers a, b and c`, `brokers a, b, c, d and 9 others`. */
+function brokersText(ids: readonly string[]): string {
+  const shown = ids.length > namesMax ? ids.slice(0, namesMax - 1) : ids;
+  const more = ids.length - shown.length;
+  const parts = more === 0 ? [...shown] : [...shown, `${more} others`];
+  const last = parts.pop();
+  return parts.length === 0 ? `broker ${last}` : `brokers ${parts.join(", ")} and ${last}`;
+}
+
+/** A share as a whole percentage of at least 1, or `all`. */
+function shareText(share: number): string {
+  return share > 0.995 ? "all" : `${Math.max(1, Math.round(share * 100))} % of the`;
 }
