@@ -36,6 +36,8 @@ it("plants at least 18 bugs", () => {
 });
 
 describe("the simulator finds", () => {
+  const soundSeeds = new Set<number>();
+
   it.each(plantedBugs.map((bug) => [bug.name, bug] as const))(
     "%s",
     { timeout: REWRITE ? 3_600_000 : 60_000 },
@@ -45,7 +47,9 @@ describe("the simulator finds", () => {
       }
       const { seed, by } = found[name] ?? expect.fail(`expected one of ${maxSeeds} seeds to find it`);
       expect((await runWith(bug, seed)).violation?.invariant).toBe(by);
-      expect((await simulate({ seed, steps })).violation).toBeUndefined();
+      // A seed that fails anyhow shows nothing. Many bugs share a seed.
+      if (!soundSeeds.has(seed)) expect((await simulate({ seed, steps })).violation).toBeUndefined();
+      soundSeeds.add(seed);
     },
   );
 });

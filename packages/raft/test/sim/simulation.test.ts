@@ -1,6 +1,5 @@
 import { readFileSync } from "node:fs";
-import os from "node:os";
-import { describe, expect, it, onTestFinished } from "vitest";
+import { describe, expect, it } from "vitest";
 import type { Entry, FSM } from "../../src/index.ts";
 import {
   drawFaults,
@@ -19,28 +18,15 @@ const regressions = JSON.parse(
   readFileSync(new URL("regressions.json", import.meta.url), "utf8"),
 ) as readonly (SimulationOptions & { readonly seed: number })[];
 
-/** Leaves the processor to tests that have others wait for them, until the test is over. */
-function standBack(): void {
-  const before = os.getPriority();
-  os.setPriority(os.constants.priority.PRIORITY_BELOW_NORMAL);
-  onTestFinished(() => {
-    try {
-      os.setPriority(before);
-    } catch {
-      // Only root may; then the few tests after it stand back as well.
-    }
-  });
-}
-
 describe("a simulated cluster", () => {
   it("keeps every invariant and recovers, from many seeds (P4)", { timeout: 3_600_000 }, async () => {
-    standBack();
     const first = SEED === undefined ? 1 : Number(SEED) % 1_000_000_000;
-    const wallMs = 1000 * Number(MON_SIM_SECONDS ?? 90);
+    const wallMs = 1000 * Number(MON_SIM_SECONDS ?? (full ? 90 : 0));
+    const seedsMin = 200;
     const startedAt = performance.now();
     const sum = { recoveries: 0, committed: 0, elections: 0, queries: 0 };
     let seed = first;
-    for (; performance.now() - startedAt < wallMs; seed++) {
+    for (; seed < first + seedsMin || performance.now() - startedAt < wallMs; seed++) {
       const nodes = [3, 5, 5, 7][seed % 4]!;
       const { counts, violation } = await simulate({ seed, steps: 4000, nodes });
       expect(violation, `npm run sim -- --seed ${seed} --steps 4000 --nodes ${nodes}`).toBeUndefined();
