@@ -215,7 +215,7 @@ describe.concurrent("a broker on Redis", { timeout }, () => {
     await using broker = await brokerOn(deployment, "store.redis.copies=2");
     expect(await readiness(broker)).toEqual([
       503,
-      expect.stringMatching(/OOM|1 replicas in sync for 2 copies/),
+      expect.stringMatching(/OOM|replicas are in sync, but 2 copies need 1/),
     ]);
     expect(await report(broker, "web-1", 1)).toMatchObject(refused);
   });

@@ -38,7 +38,7 @@ export function publicKeyOf(publicKey: Uint8Array): KeyObject {
   try {
     key = createPublicKey({ key: Buffer.from(publicKey), format: "der", type: "spki" });
   } catch (cause) {
-    throw new RangeError("expected a public key in DER, got other bytes", { cause });
+    throw new RangeError("the bytes are not a public key in DER", { cause });
   }
   assertP256(key);
   return key;

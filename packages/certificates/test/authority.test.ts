@@ -100,7 +100,7 @@ describe("an authority", () => {
       expect(() => issued({ hosts: [host] })).toThrow("expected a host name or an address");
     for (const uri of ["a", 'spiffe://mon/"', "spiffe://mon/a, DNS:b", "spiffe://mon/\n"])
       expect(() => issued({ uri })).toThrow("expected a URI");
-    expect(() => issued({ publicKey: Buffer.from("nothing") })).toThrow("expected a public key in DER");
+    expect(() => issued({ publicKey: Buffer.from("nothing") })).toThrow("not a public key in DER");
     const { publicKey } = generateKeyPairSync("ed25519");
     const other = publicKey.export({ type: "spki", format: "der" });
     expect(() => issued({ publicKey: other })).toThrow("expected a key on P-256, got one of ed25519");

@@ -143,7 +143,7 @@ export class Link {
     const settlement =
       outcome === undefined ? undefined : session.settle(sequence, outcome, monotonicNow(clock));
     if (settlement === undefined) {
-      const text = `expected the outcome of a batch in flight, got ${outcome ? "one" : "none"} for number ${sequence}`;
+      const text = `the broker answered batch ${sequence}, which is not in flight or has no outcome`;
       throw new ClientError("CLIENT_PROTOCOL", text, { broker });
     }
     this.#deps.onSettled(settlement);

@@ -366,7 +366,7 @@ test("an outcome for a batch that is not under way ends the stream", async () =>
   client.start();
   expect((await told).error).toMatchObject({
     code: "CLIENT_PROTOCOL",
-    message: "expected the outcome of a batch in flight, got one for number 8",
+    message: "the broker answered batch 8, which is not in flight or has no outcome",
   });
   await client.flush();
   expect(client.ledger.reports.acked).toBe(1);

@@ -25,7 +25,7 @@ export function deserializeRing(
   if (typeof fingerprint !== "string") throw malformed(`expected a fingerprint, got ${typeof fingerprint}`);
   const ring = rebuild(parameters, members, hashes);
   if (ring.fingerprint !== fingerprint) {
-    const message = `expected a ring with fingerprint ${fingerprint}, got ${ring.fingerprint}`;
+    const message = `the ring is damaged: it names the fingerprint ${fingerprint}, but its content has ${ring.fingerprint}`;
     throw new RingError("RING_FINGERPRINT_MISMATCH", message);
   }
   return ring;

@@ -72,7 +72,7 @@ export function* decodeBlock(
   for (let begin = 0; begin < unknown.length; begin += seriesPerStep) {
     const series = unknown.slice(begin, begin + seriesPerStep);
     const numbers = yield { kind: "unknown", series };
-    if (numbers === undefined) throw new Error("expected the numbers of series");
+    if (numbers === undefined) throw new Error("the series numbers of the block are missing");
     known.learn(series, numbers);
   }
   const options = { wants: (one: Series) => known.numberOf(one) >= 0, maxSliceSamples, onDamage };

@@ -6,7 +6,7 @@ import { type PackOutcome, pack } from "./packing.ts";
 import type { WorkerAnswer, WorkerRequest } from "./worker-messages.ts";
 import { takePlace } from "./worker-thread.ts";
 
-if (parentPort === null) throw new Error("expected to run in a worker thread");
+if (parentPort === null) throw new Error("this file runs only in a worker thread");
 const port = parentPort;
 takePlace(workerData);
 
@@ -42,7 +42,7 @@ function answer(request: WorkerRequest): void {
 }
 
 function sendNextBatch(): void {
-  if (batches === undefined) throw new Error("expected a generation before the next batch");
+  if (batches === undefined) throw new Error("a batch was requested before a generation was sent");
   const next = batches.next();
   if (next.done === true) {
     batches = undefined;

@@ -5,7 +5,7 @@ import { type DecodingStep, decodeBlock, KnownSeries } from "./block-decoding.ts
 import type { DecodeAnswer, DecodeRequest } from "./decode-messages.ts";
 import { takePlace } from "./worker-thread.ts";
 
-if (parentPort === null) throw new Error("expected to run in a worker thread");
+if (parentPort === null) throw new Error("this file runs only in a worker thread");
 const port = parentPort;
 takePlace(workerData);
 
@@ -59,7 +59,7 @@ port.on("message", (message: DecodeRequest) => {
 function advance(request: number, numbers: Int32Array | undefined): void {
   attempt(request, () => {
     const step = decodings.get(request)?.steps.next(numbers);
-    if (step === undefined || step.done === true) throw new Error("expected a block that is being decoded");
+    if (step === undefined || step.done === true) throw new Error("no block is being decoded");
     send(request, step.value);
   });
 }

@@ -61,7 +61,8 @@ async function examineTables(
     const path = `${files.path}/${name}`;
     const file = await files.open(name);
     try {
-      if (file.bytes !== bytes) throw new LevelDbError(path, `expected ${bytes} bytes, got ${file.bytes}`);
+      if (file.bytes !== bytes)
+        throw new LevelDbError(path, `the file has ${file.bytes} bytes, but the manifest says ${bytes}`);
       await assertSoundTable(file, path, (size) => files.turn(size));
     } finally {
       await file.close();

@@ -25,7 +25,7 @@ export function unsnappy(input: Uint8Array): Buffer {
     if ((tag & 3) === 0) {
       const short = tag >>> 2;
       const bytes = 1 + (short < 60 ? short : littleEndian(short - 59));
-      if (written + bytes > length) throw new RangeError("expected fewer bytes after decompression");
+      if (written + bytes > length) throw new RangeError("a Snappy literal runs past the declared length");
       output.set(reader.take(bytes), written);
       written += bytes;
       continue;
@@ -34,12 +34,12 @@ export function unsnappy(input: Uint8Array): Buffer {
     const offset =
       (tag & 3) === 1 ? (tag >>> 5) * 256 + littleEndian(1) : littleEndian((tag & 3) === 2 ? 2 : 4);
     if (offset === 0 || offset > written || written + bytes > length) {
-      throw new RangeError("expected a copy of what came before");
+      throw new RangeError("a Snappy copy points outside the output");
     }
     // Byte by byte: a copy may reach into itself.
     for (let i = 0; i < bytes; i++, written++) output[written] = output[written - offset]!;
   }
   if (written !== length)
-    throw new RangeError(`expected ${length} bytes after decompression, got ${written}`);
+    throw new RangeError(`the Snappy block declares ${length} bytes, but holds ${written}`);
   return output;
 }

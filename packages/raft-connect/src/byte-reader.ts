@@ -73,7 +73,10 @@ export class ByteReader {
     const from = this.#at;
     const left = this.#bytes.byteLength - from;
     if (count > left) {
-      throw new RaftError("RAFT_MALFORMED", `expected ${count} more bytes, got ${left}`);
+      throw new RaftError(
+        "RAFT_MALFORMED",
+        `the message ends early: ${count} more bytes are needed, ${left} are left`,
+      );
     }
     this.#at = from + count;
     return from;

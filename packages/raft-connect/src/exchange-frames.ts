@@ -80,6 +80,6 @@ export function decodeRequest(bytes: Uint8Array): ExchangeRequest {
     checkBinary(ExchangeRequestSchema, bytes, elementsMax);
     return fromBinary(ExchangeRequestSchema, bytes, { readUnknownFields: false });
   } catch (cause) {
-    throw new RaftError("RAFT_MALFORMED", "expected a request of an exchange, got other bytes", { cause });
+    throw new RaftError("RAFT_MALFORMED", "the bytes are not a valid exchange request", { cause });
   }
 }

@@ -87,7 +87,7 @@ function refusalOf(headers: IncomingHttpHeaders & IncomingHttpStatusHeader): Con
   const { ":status": http, "content-type": type = "none" } = headers;
   if (http === 200 && type.startsWith("application/grpc")) return undefined;
   return new ConnectError(
-    `expected an answer of gRPC, got HTTP ${http} with content type ${type}`,
+    `the peer does not speak gRPC: it answered HTTP ${http} with content type ${type}`,
     Code.Unavailable,
   );
 }

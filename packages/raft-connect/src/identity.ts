@@ -14,7 +14,7 @@ export function identityFromPeer(peer: RaftPeer | undefined): Identity {
   if (peer === undefined) throw new RaftError("RAFT_MALFORMED", "the message names no sender");
   const { nodeId, clusterId, incarnation } = peer;
   if (nodeId === "" || clusterId === "") {
-    throw new RaftError("RAFT_MALFORMED", "expected a node id and a cluster id, got empty text");
+    throw new RaftError("RAFT_MALFORMED", "the peer's node id or cluster id is empty");
   }
   if (incarnation < 1n || incarnation > incarnationMax) {
     throw new RaftError("RAFT_MALFORMED", `expected an incarnation from 1 to 2^48 − 1, got ${incarnation}`);
@@ -29,7 +29,10 @@ export function identityFromPeer(peer: RaftPeer | undefined): Identity {
  */
 export function assertSameCluster(own: Identity, peer: Identity): void {
   if (peer.clusterId === own.clusterId) return;
-  throw new RaftError("RAFT_WRONG_CLUSTER", `expected cluster ${own.clusterId}, got ${peer.clusterId}`);
+  throw new RaftError(
+    "RAFT_WRONG_CLUSTER",
+    `the peer belongs to cluster ${peer.clusterId}, not to ${own.clusterId}`,
+  );
 }
 
 /** @throws {RaftError} RAFT_WRONG_NODE when the sender is not the one that opened the stream; RAFT_MALFORMED without a sender */
@@ -40,5 +43,8 @@ export function assertSamePeer(opener: Identity, speaker: RaftPeer | undefined):
   }
   const expected = `${opener.nodeId} of ${opener.clusterId}, incarnation ${opener.incarnation}`;
   const got = `${nodeId} of ${clusterId}, incarnation ${incarnation}`;
-  throw new RaftError("RAFT_WRONG_NODE", `expected ${expected}, which opened the stream, got ${got}`);
+  throw new RaftError(
+    "RAFT_WRONG_NODE",
+    `${expected} opened the stream, but a message on it comes from ${got}`,
+  );
 }

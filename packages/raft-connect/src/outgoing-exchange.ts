@@ -122,7 +122,7 @@ export class OutgoingExchange {
     const answered = identityFromPeer(receiver);
     assertSameCluster(identity, answered);
     if (answered.nodeId !== peer) {
-      throw new RaftError("RAFT_WRONG_NODE", `expected ${peer} to answer, got ${answered.nodeId}`);
+      throw new RaftError("RAFT_WRONG_NODE", `${answered.nodeId} answered at the address of ${peer}`);
     }
     this.#state = "open";
     this.#openedAtMs = clock.now();

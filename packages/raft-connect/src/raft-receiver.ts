@@ -152,7 +152,10 @@ export class RaftReceiver {
       const handler = this.#begin(call);
       const first = await call.next(options.connectTimeoutMs);
       if (first?.part.case !== "header") {
-        throw new RaftError("RAFT_MALFORMED", `expected a header, got ${first?.part.case ?? "nothing"}`);
+        throw new RaftError(
+          "RAFT_MALFORMED",
+          `the snapshot begins with ${first?.part.case ?? "nothing"} instead of a header`,
+        );
       }
       const header = first.part.value;
       const peer = this.#admit(call, header, handler.identity, values.get(certificateKey));
@@ -177,7 +180,10 @@ export class RaftReceiver {
     certificate: X509Certificate | undefined,
   ): Exchange {
     if (opening?.content.case !== "opening") {
-      throw new RaftError("RAFT_MALFORMED", `expected an opening, got ${opening?.content.case ?? "nothing"}`);
+      throw new RaftError(
+        "RAFT_MALFORMED",
+        `the stream begins with ${opening?.content.case ?? "nothing"} instead of an opening`,
+      );
     }
     const handler = this.#opened();
     const claim = { sender: opening.sender, ...opening.content.value };
@@ -223,7 +229,7 @@ export class RaftReceiver {
     if (claim.receiverNodeId !== own.nodeId) {
       throw new RaftError(
         "RAFT_WRONG_NODE",
-        `expected a call to ${own.nodeId}, got one to ${claim.receiverNodeId}`,
+        `the call is for ${claim.receiverNodeId}, but this node is ${own.nodeId}`,
       );
     }
     if (peer.nodeId === own.nodeId) {
@@ -251,7 +257,10 @@ export class RaftReceiver {
 function take({ sender, content }: ExchangeRequest, exchange: Exchange): void {
   assertSamePeer(exchange.peer, sender);
   if (content.case !== "batch") {
-    throw new RaftError("RAFT_MALFORMED", `expected a batch, got ${content.case ?? "nothing"}`);
+    throw new RaftError(
+      "RAFT_MALFORMED",
+      `the stream continues with ${content.case ?? "nothing"} instead of a batch`,
+    );
   }
   deliver(content.value, exchange);
 }
@@ -267,7 +276,7 @@ function deliver(batch: Uint8Array, { handler, peer }: Exchange): void {
 function snapshotMessage(batch: Uint8Array, from: NodeId, to: NodeId): SnapshotMessage {
   const [message, ...others] = decodeBatch(batch, from, to);
   if (message?.type === "snapshot" && others.length === 0) return message;
-  throw new RaftError("RAFT_MALFORMED", "expected a header with the message of a snapshot, and nothing else");
+  throw new RaftError("RAFT_MALFORMED", "the header does not hold exactly one snapshot message");
 }
 
 /**
@@ -294,9 +303,15 @@ async function* chunksOf(
       }
       case "end":
         if (part.value.sizeBytes === offset) return;
-        throw new RaftError("RAFT_SNAPSHOT_CORRUPT", `expected ${part.value.sizeBytes} bytes, got ${offset}`);
+        throw new RaftError(
+          "RAFT_SNAPSHOT_CORRUPT",
+          `the sender declares a snapshot of ${part.value.sizeBytes} bytes, but ${offset} arrived`,
+        );
       default:
-        throw new RaftError("RAFT_MALFORMED", `expected a chunk or the end, got ${part?.case ?? "nothing"}`);
+        throw new RaftError(
+          "RAFT_MALFORMED",
+          `the snapshot continues with ${part?.case ?? "nothing"} instead of a chunk or its end`,
+        );
     }
   }
 }

@@ -186,7 +186,7 @@ describe("a peer that is foreign", () => {
     a.transport.send("b", [readIndex("a", "b", 1)]);
     await a.handler.until(() => a.handler.lost.includes("b"));
     expect(a.errors).toMatchObject([
-      { code: "RAFT_WRONG_CLUSTER", peer: "b", message: "b: expected cluster test, got other" },
+      { code: "RAFT_WRONG_CLUSTER", peer: "b", message: "b: the peer belongs to cluster other, not to test" },
     ]);
     expect(b.errors).toMatchObject([{ code: "RAFT_WRONG_CLUSTER", peer: "a" }]);
     expect(b.handler.received).toEqual([]);

@@ -93,7 +93,10 @@ async function fittingView({
     if (head.base.index <= (meta?.index ?? 0)) return { snapshot: view.snapshot, head, meta };
     await view.snapshot.close();
   }
-  throw new RaftError("RAFT_BUSY", `expected no new snapshot during the copy, got ${maxAttempts} in a row`);
+  throw new RaftError(
+    "RAFT_BUSY",
+    `a new snapshot interrupted the copy ${maxAttempts} times in a row: try again`,
+  );
 }
 
 async function copyLog(

@@ -269,7 +269,7 @@ async function readHead(level: BinaryLevel, highWater: HighWaterFile, directory:
   const head = value === undefined ? initialHead : decodeHead(value, highWater.mark, directory);
   if (head.sequence < highWater.sequence) {
     throw corrupt(
-      `${directory}: expected the log to end with batch ${highWater.sequence} or a later one, got ${head.sequence}`,
+      `${directory}: the log ends with batch ${head.sequence}, but batch ${highWater.sequence} was written`,
     );
   }
   return head;

@@ -96,7 +96,7 @@ export class LevelLogStore implements LogStore {
       invariant(
         hardState.commit <= last.index && hardState.term >= last.term,
         () =>
-          `expected commit ≤ ${last.index} and term ≥ ${last.term}, got ${hardState.commit} and ${hardState.term}`,
+          `the hard state (commit ${hardState.commit}, term ${hardState.term}) does not fit a log that ends at entry ${last.index} of term ${last.term}`,
       );
       // Otherwise old entries after the new last one would look like part of the log.
       const dropFrom = reset === undefined ? last.index + 1 : this.#floor;
@@ -113,13 +113,12 @@ export class LevelLogStore implements LogStore {
     for (const entry of entries) {
       invariant(
         entry.index === index + 1 && entry.term >= term,
-        () =>
-          `expected entry ${index + 1} of term ${term} or later, got ${entry.index} of term ${entry.term}`,
+        () => `entry ${entry.index} of term ${entry.term} cannot follow entry ${index} of term ${term}`,
         entry.index,
       );
       invariant(
         entry.index <= MAX_INDEX && Number.isSafeInteger(entry.term),
-        () => `expected integers up to 2^53 − 1, got entry ${entry.index} of term ${entry.term}`,
+        () => `the index or term of entry ${entry.index} of term ${entry.term} is not a safe integer`,
         entry.index,
       );
       if (entry.data.length > this.#maxEntryBytes) {
@@ -175,14 +174,15 @@ export class LevelLogStore implements LogStore {
       if (base.index <= head.base.index) return head;
       invariant(
         base.index <= head.last.index,
-        () => `expected to compact up to ${head.last.index} at most, got ${base.index}`,
+        () => `cannot compact up to entry ${base.index}: the log ends at ${head.last.index}`,
         base.index,
       );
       const found =
         base.index === head.last.index ? head.last : await positionAt(database, head.base, base.index);
       invariant(
         found.term === base.term,
-        () => `expected entry ${base.index} of term ${base.term}, got ${found.term}`,
+        () =>
+          `cannot compact up to entry ${base.index} of term ${base.term}: the log has it with term ${found.term}`,
         base.index,
       );
       return { ...head, base: found };
@@ -262,17 +262,19 @@ async function positionAt(database: Database, base: ChainPosition, index: LogInd
 function assertHardState(next: HardState, before: HardState | undefined): void {
   invariant(
     Number.isSafeInteger(next.term) && Number.isSafeInteger(next.commit) && next.commit >= 0,
-    () => `expected term and commit to be integers, got ${next.term} and ${next.commit}`,
+    () => `term ${next.term} or commit index ${next.commit} is not a valid integer`,
   );
   if (before === undefined) return;
   invariant(
     next.term > before.term ||
       (next.term === before.term && (before.votedFor === undefined || next.votedFor === before.votedFor)),
     () =>
-      `expected no term before ${before.term} and no other vote than ${before.votedFor}, got term ${next.term} and vote ${next.votedFor}`,
+      `term ${next.term} with vote ${next.votedFor} would take back term ${before.term} with vote ${before.votedFor}`,
   );
 }
 
 function compacted(base: LogIndex, from: LogIndex): RaftError {
-  return new RaftError("RAFT_LOG_COMPACTED", `expected an index above ${base}, got ${from}`, { index: from });
+  return new RaftError("RAFT_LOG_COMPACTED", `entry ${from} is compacted: the log begins after ${base}`, {
+    index: from,
+  });
 }

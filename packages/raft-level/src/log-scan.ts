@@ -47,7 +47,7 @@ export async function scanLog(
       if (index <= base.index) continue;
       const { entry, crc32 } = decodeStored(at.index + 1, key, value, at.crc32);
       if (entry.term < at.term) {
-        throw corrupt(`expected entry ${index} of term ${at.term} or later, got ${entry.term}`, index);
+        throw corrupt(`the term falls from ${at.term} to ${entry.term} at entry ${index}`, index);
       }
       if (terms.at(-1)?.term !== entry.term) terms.push({ index, term: entry.term });
       if (entry.type === "config") configs.push(entry);
@@ -58,7 +58,7 @@ export async function scanLog(
   }
   if (at.index !== last.index || at.term !== last.term || at.crc32 !== last.crc32) {
     throw corrupt(
-      `expected the log to end at ${last.index} of term ${last.term}, got ${at.index} of term ${at.term}`,
+      `the log's last entry, ${at.index} of term ${at.term}, is not the one that its head names, ${last.index} of term ${last.term}`,
       at.index + 1,
     );
   }
@@ -88,7 +88,7 @@ export function decodeStored(
   previousCrc32?: number,
 ): StoredEntry {
   const found = indexOfKey(key);
-  if (found !== index) throw corrupt(`expected entry ${index}, got ${found}`, index);
+  if (found !== index) throw corrupt(`entry ${index} is missing: the next key is ${found}`, index);
   const stored = decodeEntry(index, key, value);
   if (stored === undefined) throw corrupt(`the checksum of entry ${index} is wrong`, index);
   if (previousCrc32 !== undefined && stored.previousCrc32 !== previousCrc32) {

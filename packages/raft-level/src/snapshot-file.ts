@@ -107,7 +107,11 @@ export class SnapshotFile {
         throw damaged(path, position, "the checksum of the end is wrong");
       }
       if (start + sizeBytes + tailBytes !== size) {
-        throw damaged(path, position, `expected ${start + sizeBytes + tailBytes} bytes, got ${size}`);
+        throw damaged(
+          path,
+          position,
+          `the file has ${size} bytes, but declares ${start + sizeBytes + tailBytes}`,
+        );
       }
       const view = viewOf(head);
       const meta: SnapshotMeta = {
@@ -119,7 +123,7 @@ export class SnapshotFile {
         crc32: checksum,
       };
       if (meta.index !== position.index || meta.term !== position.term) {
-        throw damaged(path, position, `expected its position, got ${meta.index} of term ${meta.term}`);
+        throw damaged(path, position, `the file holds another snapshot, ${meta.index} of term ${meta.term}`);
       }
       return new SnapshotFile(path, file, meta, start);
     } catch (error) {

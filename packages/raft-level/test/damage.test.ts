@@ -138,7 +138,7 @@ it("refuses a log that lost its last batches whole, once they were noted", async
   await writeFile(path!, bytes.subarray(0, size));
   await expect(allOf(directory)).rejects.toMatchObject({
     code: "RAFT_LOG_CORRUPT",
-    message: expect.stringMatching(/expected the log to end with batch 2 or a later one, got 1/),
+    message: expect.stringMatching(/the log ends with batch 1, but batch 2 was written/),
   });
 });
 

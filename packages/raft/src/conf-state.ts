@@ -69,7 +69,7 @@ export function decodeConfState(bytes: Uint8Array): ConfState {
   try {
     value = JSON.parse(decoder.decode(bytes));
   } catch (cause) {
-    throw new RaftError("RAFT_MALFORMED", "expected a membership in JSON", { cause });
+    throw new RaftError("RAFT_MALFORMED", "the membership is not valid JSON", { cause });
   }
   if (typeof value !== "object" || value === null || (value as { version?: unknown }).version !== 1) {
     throw new RaftError("RAFT_MALFORMED", "expected a membership of version 1");

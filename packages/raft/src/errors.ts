@@ -81,7 +81,7 @@ export class RaftError extends Error {
       return error;
     }
     const { message } = error instanceof Error ? error : new Error(String(error));
-    return new RaftError("RAFT_INVARIANT", `expected a coded error, got ${message}`, { cause: error });
+    return new RaftError("RAFT_INVARIANT", `unexpected error: ${message}`, { cause: error });
   }
 }
 

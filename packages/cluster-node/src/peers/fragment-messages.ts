@@ -59,7 +59,7 @@ function fateMessage(fate: WriteFate): MessageInitShape<typeof ForwardedFateSche
 /** The fates of `count` fragments that another broker was sent. @throws {RangeError} when it answered for more or fewer */
 export function fatesFromMessages(messages: readonly ForwardedFate[], count: number): WriteFate[] {
   if (messages.length !== count && messages.length !== 1)
-    throw new RangeError(`expected ${count} fates, got ${messages.length}`);
+    throw new RangeError(`the peer answered ${count} fragments with ${messages.length} results`);
   return Array.from({ length: count }, (_, i) => fateFromMessage(messages[messages.length === 1 ? 0 : i]!));
 }
 

@@ -57,7 +57,7 @@ export function handleSnapshot(raft: Raft, message: SnapshotMessage): void {
     } else {
       invariant(
         snapshot.index > log.committed,
-        `expected term ${log.term(snapshot.index)} at committed entry ${snapshot.index}, got ${snapshot.term}`,
+        `the snapshot has term ${snapshot.term} at committed entry ${snapshot.index}, but the log has term ${log.term(snapshot.index)}`,
       );
       log.reset(snapshot);
       raft.restoring = snapshot;

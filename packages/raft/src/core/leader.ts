@@ -79,7 +79,7 @@ export class Leader {
    */
   propose(proposals: readonly Proposal[]): LogPosition {
     if (proposals.length === 0) {
-      throw new RangeError("expected at least one proposal");
+      throw new RangeError("the list of proposals is empty");
     }
     this.#refuseDuringTransfer();
     const { maxEntryBytes } = this.#raft.options;
@@ -143,7 +143,7 @@ export class Leader {
     if (able.length <= voters.length / 2) {
       throw new RaftError(
         "RAFT_CHANGE_REFUSED",
-        `expected a majority of the voters ${voters} to be new or to have caught up once, got ${able}`,
+        `the voters ${voters} would have no majority: only [${able}] are new or have caught up once`,
       );
     }
   }
@@ -159,7 +159,9 @@ export class Leader {
     if (target === id || !log.conf.conf.voters.includes(target)) {
       throw new RaftError(
         "RAFT_TRANSFER_REFUSED",
-        target === id ? "expected another voter than the leader itself" : `expected a voter, got ${target}`,
+        target === id
+          ? "the target is the leader itself: choose another voter"
+          : `${target} is not a voter, so it cannot lead`,
       );
     }
     if (this.#transfer !== undefined) {
@@ -216,7 +218,7 @@ export class Leader {
     if (message.index > log.lastIndex) {
       throw new RaftError(
         "RAFT_MALFORMED",
-        `expected an answer about entries up to ${log.lastIndex}, got ${message.index}`,
+        `a follower answers about entry ${message.index}, but the log ends at ${log.lastIndex}`,
       );
     }
     progress.recentlyActive = true;

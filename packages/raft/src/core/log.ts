@@ -54,7 +54,7 @@ export class RaftLog {
     if (this.#committed > state.lastIndex) {
       throw new RaftError(
         "RAFT_LOG_CORRUPT",
-        `expected the log to reach its commit index ${this.#committed}, got ${state.lastIndex}`,
+        `the log ends at ${state.lastIndex}, before its commit index ${this.#committed}`,
         { index: state.lastIndex + 1 },
       );
     }
@@ -175,7 +175,7 @@ export class RaftLog {
     if (index <= this.lastIndex) {
       invariant(
         index > this.#committed,
-        `expected no conflict up to commit index ${this.#committed}, got one at ${index}`,
+        `entry ${index} conflicts with the log, which is committed up to ${this.#committed}`,
       );
       this.#truncate(index);
     }
@@ -187,7 +187,7 @@ export class RaftLog {
   /** Raises the commit index. */
   commitTo(index: LogIndex): void {
     if (index > this.#committed) {
-      invariant(index <= this.lastIndex, `expected to commit at most ${this.lastIndex}, got ${index}`);
+      invariant(index <= this.lastIndex, `cannot commit entry ${index}: the log ends at ${this.lastIndex}`);
       this.#committed = index;
     }
   }
@@ -200,7 +200,10 @@ export class RaftLog {
   /** Records the start of a write of everything pending. */
   beginWrite(): { reset: LogPosition | undefined; entries: readonly Entry[] } {
     const entries = this.#tail.slice(this.#stable + 1, this.lastIndex + 1, Number.POSITIVE_INFINITY);
-    invariant(entries !== undefined, `expected entries from ${this.#stable + 1} on to be in memory`);
+    invariant(
+      entries !== undefined,
+      `the entries from ${this.#stable + 1} on are neither durable nor in memory`,
+    );
     this.#writing = this.lastIndex;
     this.#resetWriting = this.#reset !== undefined;
     return { reset: this.#reset, entries };
@@ -223,7 +226,7 @@ export class RaftLog {
   appliedTo(index: LogIndex): void {
     invariant(
       index >= this.#applied && index <= this.#committed,
-      `expected to have applied ${this.#applied} to ${this.#committed}, got ${index}`,
+      `cannot mark entry ${index} as applied: ${this.#applied} is applied and ${this.#committed} is committed`,
     );
     this.#applied = index;
   }
@@ -235,7 +238,7 @@ export class RaftLog {
     }
     invariant(
       index <= this.#applied && index <= this.#stable,
-      `expected to compact at most ${Math.min(this.#applied, this.#stable)}, got ${index}`,
+      `cannot compact up to entry ${index}: only ${Math.min(this.#applied, this.#stable)} is both applied and durable`,
     );
     this.#confs.compact(index);
     this.#terms.compact(index);

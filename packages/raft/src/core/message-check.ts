@@ -10,7 +10,7 @@ import type { Message } from "../message.ts";
  */
 export function assertMessage(message: Message, self: NodeId): void {
   if (message.to !== self) {
-    throw new RaftError("RAFT_WRONG_NODE", `expected a message to ${self}, got one to ${message.to}`);
+    throw new RaftError("RAFT_WRONG_NODE", `the message is for ${message.to}, but this node is ${self}`);
   }
   assertIndex("term", message.term);
   switch (message.type) {
@@ -40,10 +40,7 @@ export function assertMessage(message: Message, self: NodeId): void {
       assertIndex("snapshot.index", message.snapshot.index);
       assertIndex("snapshot.term", message.snapshot.term);
       if (message.snapshot.index === 0 || message.snapshot.term > message.term) {
-        throw new RaftError(
-          "RAFT_MALFORMED",
-          "expected a snapshot of an entry of the sender's term or before",
-        );
+        throw new RaftError("RAFT_MALFORMED", "the snapshot has index 0 or a later term than its sender");
       }
       return;
     case "readIndexResponse":
@@ -66,7 +63,7 @@ function assertEntries({ prevIndex, prevTerm, term, entries }: Extract<Message, 
     if (entry.index !== index || entry.term < entryTerm || entry.term > term) {
       throw new RaftError(
         "RAFT_MALFORMED",
-        `expected entry ${index} of term ${entryTerm} to ${term}, got entry ${entry.index} of term ${entry.term}`,
+        `entry ${entry.index} of term ${entry.term} is out of order: entry ${index} of term ${entryTerm} to ${term} comes next`,
       );
     }
     entryTerm = entry.term;

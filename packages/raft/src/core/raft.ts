@@ -207,7 +207,7 @@ export class Raft {
 
   /** Becomes the leader of the current term. */
   becomeLeader(): void {
-    invariant(this.role.kind === "candidate", `expected a candidate to be elected, got a ${this.role.kind}`);
+    invariant(this.role.kind === "candidate", `a ${this.role.kind} cannot become leader`);
     const leader = new Leader(this);
     this.role = leader;
     this.leaderId = this.id;
@@ -341,7 +341,7 @@ export class Raft {
   #follow(from: NodeId): void {
     invariant(
       this.role.kind !== "leader" && (this.leaderId === undefined || this.leaderId === from),
-      `expected one leader in term ${this.term}, got ${this.leaderId} and ${from}`,
+      `term ${this.term} has two leaders, ${this.leaderId} and ${from}`,
     );
     if (this.role.kind === "follower" && this.leaderId === from) {
       this.electionElapsed = 0;
@@ -364,7 +364,7 @@ export class Raft {
     ) {
       throw new RaftError(
         "RAFT_TERM_FAR_AHEAD",
-        `expected a term near ${this.term} from ${from}, which is no member, got ${term}`,
+        `${from} is not a member, and its term ${term} is too far ahead of ${this.term}`,
       );
     }
   }

@@ -52,7 +52,7 @@ export class RawNode {
     if (logState.base.index > (snapshot?.index ?? 0)) {
       throw new RaftError(
         "RAFT_SNAPSHOT_MISSING",
-        `expected a snapshot from index ${logState.base.index} on, got ${snapshot?.index ?? "none"}`,
+        `the log is compacted up to ${logState.base.index}, but the newest snapshot is at ${snapshot?.index ?? "none"}`,
         { index: logState.base.index },
       );
     }
@@ -230,7 +230,7 @@ export class RawNode {
    */
   appended(): void {
     const raft = this.#raft;
-    invariant(this.#writing !== undefined, "expected an append to be under way");
+    invariant(this.#writing !== undefined, "no append is in progress");
     raft.durable = this.#writing;
     this.#writing = undefined;
     raft.log.endWrite();
@@ -245,7 +245,7 @@ export class RawNode {
     const raft = this.#raft;
     invariant(
       this.#applying !== 0 && index === this.#applying,
-      `expected to have applied ${this.#applying}, got ${index}`,
+      `entry ${index} is reported as applied, but the batch in progress ends at ${this.#applying}`,
     );
     this.#applying = 0;
     if (raft.restoring?.index === index) {
@@ -393,7 +393,7 @@ export class RawNode {
       } else {
         throw new RaftError(
           "RAFT_LOG_CORRUPT",
-          `expected term ${snapshot.term} at committed entry ${snapshot.index}, got ${log.term(snapshot.index)}`,
+          `the snapshot has term ${snapshot.term} at committed entry ${snapshot.index}, but the log has term ${log.term(snapshot.index)}`,
           { index: snapshot.index },
         );
       }
@@ -404,7 +404,7 @@ export class RawNode {
     if (applied > log.committed) {
       throw new RaftError(
         "RAFT_LOG_CORRUPT",
-        `expected a state machine of at most index ${log.committed}, got ${applied}`,
+        `the state machine is at entry ${applied}, beyond the commit index ${log.committed}`,
         { index: applied },
       );
     }

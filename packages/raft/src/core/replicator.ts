@@ -197,7 +197,7 @@ export class Replicator {
     const prevIndex = progress.next - 1;
     invariant(
       entries.length === 0 || entries[0]!.index === progress.next,
-      `expected to send entry ${progress.next} to ${progress.id}, got ${entries[0]?.index}`,
+      `${progress.id} needs entry ${progress.next}, but the log returned ${entries[0]?.index}`,
     );
     outbox.send({
       type: "append",
@@ -250,7 +250,7 @@ export class Replicator {
     }
     invariant(
       snapshot !== undefined && snapshot.index >= log.base.index,
-      `expected a snapshot from ${log.base.index} on, got ${snapshot?.index}`,
+      `the log is compacted up to ${log.base.index}, but the newest snapshot is at ${snapshot?.index}`,
     );
     outbox.send({ type: "snapshot", from: id, to: progress.id, term, session: progress.session, snapshot });
     progress.becomeSnapshot(snapshot.index);

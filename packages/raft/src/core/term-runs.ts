@@ -23,7 +23,7 @@ export class TermRuns {
       if (!follows || run.index > lastIndex) {
         throw new RaftError(
           "RAFT_LOG_CORRUPT",
-          `expected terms to rise after ${index}, got term ${run.term} at ${run.index}`,
+          `term ${run.term} at entry ${run.index} is out of order after entry ${index}`,
           {
             index: run.index,
           },
@@ -32,7 +32,10 @@ export class TermRuns {
       ({ index, term } = run);
     }
     if (lastIndex < base.index || lastIndex > base.index !== runs.length > 0) {
-      throw new RaftError("RAFT_LOG_CORRUPT", `expected terms for entries ${base.index + 1} to ${lastIndex}`);
+      throw new RaftError(
+        "RAFT_LOG_CORRUPT",
+        `the stored terms do not cover entries ${base.index + 1} to ${lastIndex}`,
+      );
     }
   }
 

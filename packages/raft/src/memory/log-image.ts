@@ -44,9 +44,13 @@ export class LogImage {
   /** @throws {RaftError} RAFT_LOG_COMPACTED when `from` is compacted */
   read(from: LogIndex, to: LogIndex, maxBytes: number): Entry[] {
     if (from <= this.base.index) {
-      throw new RaftError("RAFT_LOG_COMPACTED", `expected an index above ${this.base.index}, got ${from}`, {
-        index: from,
-      });
+      throw new RaftError(
+        "RAFT_LOG_COMPACTED",
+        `entry ${from} is compacted: the log begins after ${this.base.index}`,
+        {
+          index: from,
+        },
+      );
     }
     const found: Entry[] = [];
     let bytes = 0;

@@ -53,9 +53,13 @@ export class MemorySnapshotStore implements SnapshotStore {
       );
     }
     if (crc32(found.bytes) !== found.meta.crc32) {
-      throw new RaftError("RAFT_SNAPSHOT_CORRUPT", `expected checksum ${found.meta.crc32}`, {
-        index: position.index,
-      });
+      throw new RaftError(
+        "RAFT_SNAPSHOT_CORRUPT",
+        `the snapshot does not match its checksum ${found.meta.crc32}`,
+        {
+          index: position.index,
+        },
+      );
     }
     yield found.bytes;
   }

@@ -36,7 +36,10 @@ export class KnownPeers {
   admit({ clusterId, incarnation, nodeId }: Identity, newest: ConfAt, onError: OnError): boolean {
     const { identity, saving } = this.#record;
     if (clusterId !== identity.clusterId) {
-      throw new RaftError("RAFT_WRONG_CLUSTER", `expected cluster ${identity.clusterId}, got ${clusterId}`);
+      throw new RaftError(
+        "RAFT_WRONG_CLUSTER",
+        `the peer belongs to cluster ${clusterId}, not to ${identity.clusterId}`,
+      );
     }
     if (nodeId === identity.nodeId) {
       throw new RaftError(

@@ -16,7 +16,7 @@ export async function minimise(
 ): Promise<{ options: SimulationOptions; result: SimulationResult }> {
   const { violation } = failing;
   if (violation === undefined) {
-    throw new TypeError("expected the result of a run that broke an invariant");
+    throw new TypeError("the run broke no invariant: there is nothing to minimise");
   }
   // What happens after the violation cannot matter.
   let faults: readonly Fault[] = failing.faults.filter(({ atMs }) => atMs <= failing.virtualMs);

@@ -37,7 +37,7 @@ export class ObservedFsm<Result> implements FSM<Result> {
     const results = await this.#fsm.apply(entries);
     for (const [at, entry] of entries.entries()) {
       if (entry.index <= this.index) {
-        this.#observer.broken(`expected an entry after ${this.index} to be applied, got ${entry.index}`);
+        this.#observer.broken(`entry ${entry.index} is applied after entry ${this.index}`);
       }
       const result = results[at];
       const hash = new TraceHash();
@@ -73,7 +73,7 @@ export class ObservedFsm<Result> implements FSM<Result> {
     const bytes = Buffer.concat(read);
     const end = bytes.indexOf(NEW_LINE);
     if (end < 0) {
-      throw new RaftError("RAFT_SNAPSHOT_CORRUPT", "expected a first line, got the end");
+      throw new RaftError("RAFT_SNAPSHOT_CORRUPT", "the snapshot ends before its first line");
     }
     const header = JSON.parse(bytes.toString("utf8", 0, end)) as {
       index: number;
@@ -86,7 +86,7 @@ export class ObservedFsm<Result> implements FSM<Result> {
     this.#observer.restored(this.index, this.chain);
     const hash = this.#fsm.hash?.() ?? "";
     if (hash !== header.hash) {
-      this.#observer.broken(`expected the restored state to be ${header.hash}, got ${hash}`);
+      this.#observer.broken(`the restored state has hash ${hash}, but the snapshot says ${header.hash}`);
     }
   }
 

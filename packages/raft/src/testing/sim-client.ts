@@ -154,7 +154,7 @@ export class SimClient {
       hold(
         result.kind === "applied",
         "each request once",
-        () => `expected ${request} to be applied, got ${result.kind}`,
+        () => `${request} was not applied: ${result.kind}`,
       );
     });
     if (result.kind === "applied") {

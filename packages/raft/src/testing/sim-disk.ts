@@ -75,12 +75,8 @@ export class SimDisk {
         this.#pending.delete(file);
         if (this.state === "full" || this.state === "failing") {
           this.#tails.set(file, this.#damage(write.encode()));
-          const cause = this.state === "full" ? "room on the disk" : "the sync to succeed";
-          this.#loop.schedule(
-            0,
-            () => reject(new RaftError("RAFT_STORAGE_FAILED", `expected ${cause}`)),
-            user,
-          );
+          const cause = this.state === "full" ? "the disk is full" : "the sync failed";
+          this.#loop.schedule(0, () => reject(new RaftError("RAFT_STORAGE_FAILED", cause)), user);
           return;
         }
         write.sync();

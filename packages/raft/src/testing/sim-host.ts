@@ -138,10 +138,7 @@ export class SimHost {
     node.on("snapshotTaken", (meta) => referee.later(() => referee.snapshotSeen(meta)));
     node.on("diverged", ({ index, ids }) =>
       referee.later(() => {
-        throw new Violation(
-          "state machine safety",
-          `expected equal machines at ${index}, got others on ${ids}`,
-        );
+        throw new Violation("state machine safety", `the machines of ${ids} differ at ${index}`);
       }),
     );
     process.setImmediate(() => {
@@ -200,7 +197,7 @@ export class SimHost {
           hold(
             referee.commits.term(entry.index) === entry.term,
             "state machine safety",
-            () => `expected ${this.id} to apply a committed entry, got ${entry.index}/${entry.term}`,
+            () => `${this.id} applied ${entry.index}/${entry.term}, which is not committed`,
           );
           referee.machines.applied(entry, chain, request);
         });
@@ -223,7 +220,7 @@ export class SimHost {
       referee.later(() => {
         throw new Violation(
           "no internal failure",
-          `expected ${this.id} to run, got ${error.code}: ${error.message}`,
+          `${this.id} stopped with ${error.code}: ${error.message}`,
           {
             cause: error,
           },

@@ -261,7 +261,11 @@ class Simulation {
   async #runFor(ms: number): Promise<void> {
     await this.#loop.run(this.#loop.now + ms, (process) => {
       this.#afterStep(process);
-      hold(this.#step < this.#steps * 20 + 1_000_000, "liveness", () => "expected peace to be quiet");
+      hold(
+        this.#step < this.#steps * 20 + 1_000_000,
+        "liveness",
+        () => "the cluster is not quiet although the faults have ended",
+      );
       return true;
     });
   }
@@ -309,12 +313,8 @@ class Simulation {
     const chains = new Set(
       this.#cluster.members.map(({ state: { chain, revision } }) => `${revision} ${chain}`),
     );
-    hold(
-      chains.size === 1,
-      "state machine safety",
-      () => `expected equal machines, got ${[...chains].join("; ")}`,
-    );
-    hold(commits.last > 1, "liveness", () => "expected something to be committed");
+    hold(chains.size === 1, "state machine safety", () => `the machines differ: ${[...chains].join("; ")}`);
+    hold(commits.last > 1, "liveness", () => "nothing was committed");
     const wrong = this.#workload.judge?.([...this.#clients.flatMap((client) => client.calls), ...this.#last]);
     hold(wrong === undefined, "reads are linearizable", () => wrong ?? "");
   }
@@ -332,7 +332,7 @@ class Simulation {
     }
     // Who is down only now, by what its disk did before, comes back; and then it shows what memberships there are.
     await this.#runFor(ELECTION_TIMEOUT_MS);
-    await this.#await(10, "everybody to run", () =>
+    await this.#await(10, "all nodes to run", () =>
       hosts.every(({ node, used }) => node !== undefined || !used),
     );
   }
@@ -348,7 +348,7 @@ class Simulation {
     while (!isDone()) {
       hold(this.#loop.now < until, "liveness", () => {
         const states = this.#cluster.hosts.map((host) => summary(host)).join("; ");
-        return `expected ${what} within ${timeouts} election timeouts, got ${states}`;
+        return `waited ${timeouts} election timeouts for ${what}: ${states}`;
       });
       await this.#runFor(50);
     }

@@ -78,7 +78,7 @@ export class RegisterWorkload implements SimulationWorkload<RegisterMachine> {
     for (const [key, history] of histories) {
       const verdict = checkLinearizability(history, registerModel);
       if (verdict !== "linearizable") {
-        return `expected the history of register ${key} to be linearizable, got ${verdict}`;
+        return `the history of register ${key} is not linearizable: ${verdict}`;
       }
     }
     return undefined;

@@ -527,7 +527,7 @@ describe("the referee", () => {
     const write = entry(2, 2, JSON.stringify({ key: "x", value: "1" }));
     await fsm.apply([write]);
     await fsm.apply([write]);
-    expect(broken).toEqual(["expected an entry after 2 to be applied, got 2"]);
+    expect(broken).toEqual(["entry 2 is applied after entry 2"]);
   });
 
   it("liveness: notices a cluster that does not recover", async () => {

@@ -176,7 +176,7 @@ export class Cleaner {
     const { prefix } = this.#deps.keys;
     const match = `${escaped(prefix)}:*`;
     const reply = await call(primary, "SCAN", cursor, "MATCH", match, "COUNT", String(keysPerStep));
-    if (!Array.isArray(reply)) throw new StoreError("STORE_CORRUPT", "expected SCAN to answer an array");
+    if (!Array.isArray(reply)) throw new StoreError("STORE_CORRUPT", "the reply to SCAN is not an array");
     const [next, names] = reply as readonly Reply[];
     const found = bytesOf(names).flatMap((name) => {
       const key = textOf(name)!;

@@ -99,7 +99,7 @@ function answerOf(replies: readonly Reply[]): Answer {
 /** A reply that is an array of bytes, as lists, hashes and sets of members come. */
 export function bytesOf(reply: Reply | undefined): readonly Uint8Array[] {
   if (!Array.isArray(reply) || !reply.every((item) => item instanceof Uint8Array))
-    throw new StoreError("STORE_CORRUPT", "expected an array of bulk strings, got another reply");
+    throw new StoreError("STORE_CORRUPT", "the reply is not an array of bulk strings");
   return reply;
 }
 

@@ -256,7 +256,7 @@ export class StoreMarks {
     if (reply === null) return undefined;
     const text = reply instanceof Uint8Array ? Buffer.from(reply).toString() : "";
     if (reply instanceof ReplyError)
-      throw new StoreError("STORE_UNUSABLE", `expected ${key} to be a string, got: ${reply.message}`);
+      throw new StoreError("STORE_UNUSABLE", `cannot read ${key} as a string: ${reply.message}`);
     const mark = parsed(text);
     if (mark === undefined)
       throw new StoreError(

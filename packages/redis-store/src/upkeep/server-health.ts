@@ -118,7 +118,7 @@ export class ServerHealthWatch {
   #tooFew({ name, replicas }: Pick<ServerHealth, "name" | "replicas">): string | undefined {
     const { copies } = this.#deps;
     if (copies <= 1 + replicas) return undefined;
-    return named(name, `expected ${copies - 1} replicas in sync for ${copies} copies, got ${replicas}`);
+    return named(name, `${replicas} replicas are in sync, but ${copies} copies need ${copies - 1}`);
   }
 }
 

@@ -27,7 +27,7 @@ export function commandUnits(commands: Uint8Array): CommandUnit[] {
     position = parts.next;
     let name = "";
     for (let part = 0; part < parts.value; part++) {
-      if (bytes[position] !== dollar) throw new RangeError(`expected an argument at byte ${position}`);
+      if (bytes[position] !== dollar) throw new RangeError(`the command has no argument at byte ${position}`);
       const argument = lineAt(bytes, position);
       if (part === 0)
         name = bytes.toString("latin1", argument.next, argument.next + argument.value).toUpperCase();
@@ -51,5 +51,5 @@ function lineAt(bytes: Buffer, position: number): { readonly value: number; read
     if (digit >= 0 && digit <= 9) value = value * 10 + digit;
     else return { value, next: at + 2 };
   }
-  throw new RangeError(`expected a line at byte ${position}`);
+  throw new RangeError(`the command has no line end after byte ${position}`);
 }

@@ -95,7 +95,7 @@ export class ReplyParser {
     const end = rest.indexOf(lineFeed, this.#position);
     if (end < 0) {
       if (rest.length - this.#position > lineBytesMax)
-        throw new ProtocolError(`expected a line of at most ${lineBytesMax} bytes`);
+        throw new ProtocolError(`a line of the reply is longer than ${lineBytesMax} bytes`);
       return undefined;
     }
     const start = this.#position + 1;
@@ -160,7 +160,8 @@ export class ReplyParser {
         `expected an array of at most ${this.#limits.elementsMax} elements, got ${size}`,
       );
     if (size === 0) return [];
-    if (this.#arrays.length === depthMax) throw new ProtocolError(`expected arrays at most ${depthMax} deep`);
+    if (this.#arrays.length === depthMax)
+      throw new ProtocolError(`the reply nests arrays deeper than ${depthMax}`);
     const array = { elements: [], size };
     this.#arrays.push(array);
     return array;

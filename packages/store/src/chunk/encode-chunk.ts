@@ -101,7 +101,7 @@ function assertLengths({ series, timestampsMs, values, flags }: SeriesColumn): v
   const { length } = timestampsMs;
   if (values.length === length && flags.length === length) return;
   throw new RangeError(
-    `expected ${length} values and flags of ${series.name}, as instants, got ${values.length} and ${flags.length}`,
+    `${series.name} has ${length} instants, but ${values.length} values and ${flags.length} flags`,
   );
 }
 

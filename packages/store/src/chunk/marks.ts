@@ -26,7 +26,7 @@ export function readMarks(reader: ByteReader, length: number, from: number, to: 
     const run = reader.varint();
     if (mark > 0xffff_ffff || run === 0 || run > length - start) {
       throw chunkInvalid(
-        `expected a run of at most ${length - start} marks of 32 bits, got ${run} of ${mark}`,
+        `a run of ${run} marks ${mark} is invalid: ${length - start} samples are left, and a mark has 32 bits`,
       );
     }
     const end = start + run;

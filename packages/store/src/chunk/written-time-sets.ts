@@ -30,7 +30,8 @@ export class WrittenTimeSets {
   static read(reader: ByteReader, startMs: number, endMs: number): WrittenTimeSets {
     const count = reader.count(2);
     const longest = reader.varint();
-    if (longest >= count) throw chunkInvalid(`expected ${count} sets of instants, got number ${longest}`);
+    if (longest >= count)
+      throw chunkInvalid(`the header refers to set ${longest} of instants, but has only ${count}`);
     const written: WrittenSet[] = [];
     for (let i = 0; i < count; i++) {
       const length = reader.varint();
@@ -73,7 +74,7 @@ export class WrittenTimeSets {
     for (let i = 0; i < length; i++) {
       const instant = set[i]! + this.#startMs;
       if (!(instant > last && instant <= this.#endMs && Number.isInteger(instant))) {
-        throw chunkInvalid(`expected instants that rise up to ${this.#endMs}, got ${instant} after ${last}`);
+        throw chunkInvalid(`the instant ${instant} does not lie after ${last} and up to ${this.#endMs}`);
       }
       set[i] = instant;
       last = instant;

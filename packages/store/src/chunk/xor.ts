@@ -73,7 +73,7 @@ export function readXor(reader: ByteReader, words: Uint32Array, length: number, 
         width = 1 + (window >>> 5);
         trailing = 64 - (window & leadingMax) - width;
       }
-      if (trailing < 0 || width === 0) throw chunkInvalid("expected a window of at most 64 bits, got none");
+      if (trailing < 0 || width === 0) throw chunkInvalid("an XOR window is empty or wider than 64 bits");
       const lower = bits.takeWord(Math.min(width, 32));
       const upper = width > 32 ? bits.takeWord(width - 32) : 0;
       if (trailing >= 32) high ^= lower << (trailing - 32);

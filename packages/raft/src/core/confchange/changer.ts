@@ -24,11 +24,11 @@ export function applyChange(conf: ConfState, change: ConfChange): ConfState {
       throw new RangeError(`expected a node id of 1 to 128 characters, got ${JSON.stringify(id)}`);
     }
     if (named.has(id)) {
-      throw new RaftError("RAFT_CHANGE_REFUSED", `expected each node once, got ${id} twice`);
+      throw new RaftError("RAFT_CHANGE_REFUSED", `the change names ${id} twice`);
     }
     named.add(id);
     if (kind === "remove" && !isMember(target, id)) {
-      throw new RaftError("RAFT_CHANGE_REFUSED", `expected a member to remove, got ${id}`);
+      throw new RaftError("RAFT_CHANGE_REFUSED", `cannot remove ${id}: it is not a member`);
     }
     voters.delete(id);
     learners.delete(id);

@@ -70,14 +70,14 @@ export class CommitHistory {
     let at = index;
     let entryTerm: Term | undefined = term;
     for (; at > this.last; at--) {
-      hold(entryTerm !== undefined, "log matching", () => `expected to know the entry before ${at + 1}`);
+      hold(entryTerm !== undefined, "log matching", () => `the entry before ${at + 1} is unknown`);
       chain.push(entryTerm);
       entryTerm = this.#entries.find(at, entryTerm)?.prevTerm;
     }
     hold(
       entryTerm === undefined || this.#terms[at] === entryTerm,
       "state machine safety",
-      () => `expected committed entry ${at} to stay of term ${this.#terms[at]}, got ${entryTerm}`,
+      () => `committed entry ${at} changed from term ${this.#terms[at]} to ${entryTerm}`,
     );
     for (const each of chain.reverse()) {
       const next = this.#terms.push(each) - 1;

@@ -26,7 +26,7 @@ export class ElectionHistory {
     hold(
       before === undefined || before === id,
       "one leader a term",
-      () => `expected ${before} to be the only leader of term ${term}, got ${id}`,
+      () => `term ${term} has two leaders, ${before} and ${id}`,
     );
     this.#leaders.set(term, id);
     return before === undefined;
@@ -44,7 +44,7 @@ export class ElectionHistory {
     hold(
       before === undefined || before === candidate,
       "one vote a term",
-      () => `expected ${voter} to vote once in term ${term}, got ${before} and ${candidate}`,
+      () => `${voter} voted twice in term ${term}, for ${before} and ${candidate}`,
     );
     this.#votes.set(key, candidate);
   }

@@ -32,12 +32,13 @@ export class EntryHistory {
       hold(
         fact.entry === entry || isSame(fact.entry, entry),
         "log matching",
-        () => `expected one entry ${entry.index} of term ${entry.term}, got two`,
+        () => `two different entries have index ${entry.index} and term ${entry.term}`,
       );
       hold(
         prevTerm === undefined || fact.prevTerm === undefined || fact.prevTerm === prevTerm,
         "log matching",
-        () => `expected term ${fact.prevTerm} before entry ${entry.index}/${entry.term}, got ${prevTerm}`,
+        () =>
+          `entry ${entry.index}/${entry.term} follows term ${fact.prevTerm} in one log and term ${prevTerm} in another`,
       );
       fact.prevTerm ??= prevTerm;
       return fact;

@@ -23,7 +23,7 @@ export class MachineHistory {
         hold(
           before === undefined,
           "each request once",
-          () => `expected request ${request} to take effect once, got ${before} and ${index}`,
+          () => `request ${request} took effect twice, at ${before} and ${index}`,
         );
         this.#requests.set(request, index);
       }
@@ -32,7 +32,7 @@ export class MachineHistory {
     hold(
       this.#chains[index] === chain,
       "state machine safety",
-      () => `expected all machines to have the same history up to ${index}`,
+      () => `the machines' histories differ up to ${index}`,
     );
   }
 
@@ -42,7 +42,7 @@ export class MachineHistory {
     hold(
       known === undefined || known === chain,
       "a snapshot is its log",
-      () => `expected a snapshot with the history up to ${index}`,
+      () => `a snapshot differs from the history up to ${index}`,
     );
   }
 

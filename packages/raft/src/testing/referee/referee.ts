@@ -133,7 +133,7 @@ export class Referee {
       hold(
         this.commits.term(index) === term,
         "acknowledged is committed",
-        () => `expected entry ${index}/${term} to be committed when it is acknowledged`,
+        () => `entry ${index}/${term} was acknowledged before it was committed`,
       );
       this.#acknowledged = Math.max(this.#acknowledged, index);
     });
@@ -150,7 +150,7 @@ export class Referee {
       hold(
         revision >= floor,
         "reads are linearizable",
-        () => `expected a read to see entry ${floor}, got a state of ${revision}`,
+        () => `a read saw the state at ${revision} and missed entry ${floor}`,
       );
       this.#acknowledged = Math.max(this.#acknowledged, revision);
     });
@@ -161,14 +161,14 @@ export class Referee {
     hold(
       this.commits.term(point.index) === point.term,
       "a snapshot is its log",
-      () => `expected a snapshot of a committed entry, got ${point.index}/${point.term}`,
+      () => `a snapshot ends at ${point.index}/${point.term}, which is not committed`,
     );
     const conf = this.commits.confAt(point.index)?.conf;
     hold(
       conf !== undefined && sameConf(conf, point.conf),
       "a snapshot is its log",
       () =>
-        `expected the membership as of ${point.index}, ${JSON.stringify(conf)}, got ${JSON.stringify(point.conf)}`,
+        `the snapshot at ${point.index} has the membership ${JSON.stringify(point.conf)} instead of ${JSON.stringify(conf)}`,
     );
   }
 
@@ -223,12 +223,12 @@ export class Referee {
       for (const entry of image.entries) {
         const fact = this.entries.find(entry.index, entry.term);
         if (fact === undefined || (fact.entry !== entry && !isSame(fact.entry, entry))) {
-          violate("log matching", `expected ${id} to hold a known entry at ${entry.index}/${entry.term}`);
+          violate("log matching", `${id} holds an unknown entry at ${entry.index}/${entry.term}`);
         }
         if (entry.index <= commit && entry.term !== this.commits.term(entry.index)) {
           violate(
             "state machine safety",
-            `expected ${id} to hold ${entry.index}/${this.commits.term(entry.index)}, got ${entry.term}`,
+            `${id} holds term ${entry.term} instead of the committed ${entry.index}/${this.commits.term(entry.index)}`,
           );
         }
       }
@@ -246,7 +246,7 @@ export class Referee {
     ) {
       violate(
         "bounds",
-        `expected ${id} to hold its bounds, got ${inboxMessagesMax} messages, ${pendingProposalsMax} proposals ` +
+        `${id} exceeds its bounds: ${inboxMessagesMax} messages, ${pendingProposalsMax} proposals ` +
           `of ${pendingBytesMax} bytes`,
       );
     }
@@ -286,13 +286,12 @@ export class Referee {
       term > before.term ||
         (term === before.term && (before.votedFor === undefined || votedFor === before.votedFor)),
       "term, vote and commit never go back",
-      () => `expected ${id} to keep ${before.term}/${before.votedFor}, got ${term}/${votedFor}`,
+      () => `${id} went from term and vote ${before.term}/${before.votedFor} to ${term}/${votedFor}`,
     );
     hold(
       commit >= before.commit && commit <= this.commits.last,
       "term, vote and commit never go back",
-      () =>
-        `expected ${id} to write a commit index from ${before.commit} to ${this.commits.last}, got ${commit}`,
+      () => `${id} wrote the commit index ${commit}, outside ${before.commit} to ${this.commits.last}`,
     );
     this.#checkOverwritten(view, batch);
     for (const entry of batch.entries) {
@@ -314,13 +313,14 @@ export class Referee {
     hold(
       this.elections.leader(hardState.term) !== id || (reset === undefined && from > image.lastIndex),
       "leaders only append",
-      () => `expected leader ${id} of term ${hardState.term} to append after ${image.lastIndex}, got ${from}`,
+      () =>
+        `leader ${id} of term ${hardState.term} overwrote its log from ${from}; it ended at ${image.lastIndex}`,
     );
     if (reset !== undefined) {
       hold(
         this.commits.term(reset.index) === reset.term,
         "a snapshot is its log",
-        () => `expected ${id} to reset its log to a committed entry, got ${reset.index}/${reset.term}`,
+        () => `${id} reset its log to ${reset.index}/${reset.term}, which is not committed`,
       );
     }
     const last = Math.min(image.lastIndex, this.commits.last);
@@ -336,7 +336,7 @@ export class Referee {
       hold(
         now === committed || Math.max(termBefore, newTerm) < this.commits.leaderTerm(index)!,
         "state machine safety",
-        () => `expected ${id} to keep committed entry ${index}/${committed}, got ${now}`,
+        () => `${id} replaced committed entry ${index}/${committed} by ${now}`,
       );
     }
   }
@@ -355,7 +355,7 @@ export class Referee {
       this.commits.hasCommitted(entry.term),
       "one change of membership at a time",
       () =>
-        `expected the leader of term ${entry.term} to commit an entry of its term before it changes the ` +
+        `the leader of term ${entry.term} had committed no entry of its term when it changed the ` +
         `membership at ${entry.index}`,
     );
     const before =
@@ -371,13 +371,12 @@ export class Referee {
     hold(
       previous.index <= this.commits.last,
       "one change of membership at a time",
-      () =>
-        `expected ${previous.index} to be committed before ${id} changes the membership at ${entry.index}`,
+      () => `${id} changed the membership at ${entry.index} before ${previous.index} was committed`,
     );
     hold(
       follows(previous.conf, fact.conf!),
       "one change of membership at a time",
-      () => `expected a membership after ${JSON.stringify(previous.conf)}, got ${JSON.stringify(fact.conf)}`,
+      () => `the membership ${JSON.stringify(fact.conf)} cannot follow ${JSON.stringify(previous.conf)}`,
     );
   }
 
@@ -405,8 +404,8 @@ export class Referee {
     ) {
       violate(
         "term, vote and commit never go back",
-        `expected ${view.id} to stay at term ${view.term}, commit ${view.committed}, applied ${view.applied}, ` +
-          `got ${term}, ${committed}, ${applied}`,
+        `${view.id} went back from term ${view.term}, commit ${view.committed}, applied ${view.applied} ` +
+          `to ${term}, ${committed}, ${applied}`,
       );
     }
     this.#checkConf(view, status);
@@ -420,7 +419,7 @@ export class Referee {
     if (committed > this.commits.last) {
       violate(
         "commit by a quorum of the term",
-        `expected ${view.id} to know of commits up to ${this.commits.last}, got ${committed}`,
+        `${view.id} has the commit index ${committed}, but only ${this.commits.last} is committed`,
       );
     }
     this.#checkApplied(view, status);
@@ -443,7 +442,7 @@ export class Referee {
     if (fact?.conf === undefined || !sameConf(fact.conf, conf)) {
       violate(
         "one change of membership at a time",
-        `expected ${id} to follow the membership at ${confIndex}, got ${JSON.stringify(conf)}`,
+        `${id} uses ${JSON.stringify(conf)} instead of the membership at ${confIndex}`,
       );
     }
   }
@@ -453,7 +452,7 @@ export class Referee {
     hold(
       image.base.index >= last || termIn(image, last) === this.commits.term(last),
       "leader completeness",
-      () => `expected leader ${id} of term ${term} to have entry ${last}/${this.commits.term(last)}`,
+      () => `leader ${id} of term ${term} lacks committed entry ${last}/${this.commits.term(last)}`,
     );
   }
 
@@ -461,14 +460,14 @@ export class Referee {
     hold(
       this.entries.find(committed, term) !== undefined,
       "commit by a quorum of the term",
-      () => `expected leader ${view.id} of term ${term} to commit an entry of its term, got ${committed}`,
+      () => `leader ${view.id} of term ${term} committed entry ${committed}, which is of another term`,
     );
     // In one turn a leader may commit under one membership and append the next.
     hold(
       (conf !== undefined && this.#isDurable(conf, committed, term)) ||
         (view.conf !== undefined && this.#isDurable(view.conf, committed, term)),
       "commit by a quorum of the term",
-      () => `expected entry ${committed}/${term} to be durable on a quorum of ${JSON.stringify(conf)}`,
+      () => `committed entry ${committed}/${term} is not durable on a quorum of ${JSON.stringify(conf)}`,
     );
     this.commits.commit(committed, term);
   }
@@ -489,10 +488,7 @@ export class Referee {
 
   #checkApplied({ applied: before, id, image }: View, { applied, base, committed }: Status): void {
     if (applied > committed && applied >= base.index) {
-      violate(
-        "state machine safety",
-        `expected ${id} to apply what is committed, ${committed}, got ${applied}`,
-      );
+      violate("state machine safety", `${id} applied entry ${applied}, beyond its commit index ${committed}`);
     }
     // Up to its base a snapshot speaks for the log, which may not say so durably yet.
     for (let index = Math.max(before, image.base.index, base.index) + 1; index <= applied; index++) {
@@ -500,7 +496,7 @@ export class Referee {
       if (term === undefined || term !== this.commits.term(index)) {
         violate(
           "state machine safety",
-          `expected ${id} to apply ${index}/${this.commits.term(index)}, got ${term}`,
+          `${id} applied term ${term} instead of the committed ${index}/${this.commits.term(index)}`,
         );
       }
     }
@@ -510,10 +506,7 @@ export class Referee {
     const { maxEntryBytes, maxInflightMessages, maxPendingReads, maxUncommittedBytes } = this.#limits;
     const { maxInflightBytes, maxMessageBytes } = this.#limits;
     if (uncommittedBytes > Math.max(maxUncommittedBytes, maxEntryBytes) || pendingReads > maxPendingReads) {
-      violate(
-        "bounds",
-        `expected ${id} to hold its bounds, got ${uncommittedBytes} bytes and ${pendingReads} reads`,
-      );
+      violate("bounds", `${id} exceeds its bounds: ${uncommittedBytes} bytes and ${pendingReads} reads`);
     }
     // The last message may go over the bytes, and an entry over those of a message.
     const maxBytes = maxInflightBytes + Math.max(maxMessageBytes, maxEntryBytes + ENTRY_OVERHEAD_BYTES);
@@ -521,7 +514,7 @@ export class Referee {
       if (inflightMessages > maxInflightMessages || inflightBytes > maxBytes || match >= next) {
         violate(
           "bounds",
-          `expected ${id} to hold its window, got ${inflightMessages} messages of ${inflightBytes} bytes, ` +
+          `${id} exceeds its window: ${inflightMessages} messages of ${inflightBytes} bytes, ` +
             `${match} to ${next}`,
         );
       }
@@ -538,7 +531,7 @@ export class Referee {
     if (durable.term < term && type !== "preVote" && type !== "preVoteResponse" && type !== "stateHash") {
       violate(
         "sent is durable",
-        `expected term ${term} to be durable before ${id} sends ${type}, got ${durable.term}`,
+        `${id} sent ${type} in term ${term} while only term ${durable.term} was durable`,
       );
     }
     switch (message.type) {
@@ -579,8 +572,7 @@ export class Referee {
     hold(
       durable.term !== term || durable.votedFor === candidate,
       "sent is durable",
-      () =>
-        `expected the vote of ${id} in term ${term} to be durable before ${type}, got ${durable.votedFor}`,
+      () => `${id} sent ${type} in term ${term} while its durable vote was ${durable.votedFor}`,
     );
   }
 
@@ -589,7 +581,7 @@ export class Referee {
       hold(
         image.lastIndex >= index,
         "sent is durable",
-        () => `expected entry ${index} to be durable before ${id} acknowledges it, got ${image.lastIndex}`,
+        () => `${id} acknowledged entry ${index} while its durable log ended at ${image.lastIndex}`,
       );
     }
   }
