@@ -5,6 +5,7 @@ import { toBinary } from "@bufbuild/protobuf";
 import { Durability, Kind, Reason, ReportSchema } from "@mon/proto";
 import { expect, test } from "vitest";
 import { TestAuthority } from "../../../tools/build/certificate.ts";
+import manifest from "../package.json" with { type: "json" };
 import { AgentProcess } from "./agent-process.ts";
 import { TestBroker } from "./broker.ts";
 import { reportBytesOf } from "./report-bytes-of.ts";
@@ -142,7 +143,7 @@ test("it registers, reports at its interval, and at SIGTERM sends what is left a
   expect(broker.registrations[0]).toMatchObject({
     hostId: "web-1",
     agentName: "mon-agent",
-    agentVersion: "0.1.0",
+    agentVersion: manifest.version,
   });
   const times = broker.reports.map(({ timestampMs }) => Number(timestampMs));
   for (let index = 1; index < times.length; index += 1)
