@@ -4,32 +4,47 @@
  *     npm run release                         shows what would happen, changes nothing
  *     npm run release -- --publish            does it; meant for the release workflow, which can prove provenance
  *     npm run release -- --first-release      takes the versions and changelogs that are there already
+ *     npm run release -- --prepare 0.2.0      only writes this version and the changelogs of all packages into the files
+ *
+ * Changelogs begin at a package's last tag, or at `--from <commit>`.
  *
  * Apps get versions, changelogs and tags as well; being private, they are not published.
  */
 import { execFileSync } from "node:child_process";
-import { readFileSync, writeFileSync } from "node:fs";
+import { globSync, readFileSync, writeFileSync } from "node:fs";
 import path from "node:path";
 import { parseArgs } from "node:util";
 import { releaseChangelog, releasePublish, releaseVersion } from "nx/release/index.js";
-import { readWorkspaces } from "./checks/workspace.ts";
+import { readManifest, readWorkspaces } from "./checks/workspace.ts";
 import { root } from "./setup.mjs";
 
 const { values } = parseArgs({
   options: {
     publish: { type: "boolean", default: false },
     "first-release": { type: "boolean", default: false },
+    prepare: { type: "string" },
+    from: { type: "string" },
   },
 });
 process.chdir(root);
 
-const dryRun = !values.publish;
+if (values.publish && values.prepare !== undefined)
+  throw new Error("--prepare publishes nothing: commit what it writes, then use --publish --first-release");
+const dryRun = !values.publish && values.prepare === undefined;
+const from = values.from === undefined ? {} : { from: values.from };
 if (dryRun) console.log("dry run: nothing is written, tagged or published (--publish does)\n");
 
 const nx = path.join(root, "node_modules", ".bin", "nx");
-execFileSync(nx, ["run-many", "-t", "build,check", "--parallel=2"], { stdio: "inherit" });
+if (values.prepare === undefined)
+  execFileSync(nx, ["run-many", "-t", "build,check", "--parallel=2"], { stdio: "inherit" });
 
-if (values["first-release"]) {
+if (values.prepare !== undefined) {
+  const local = { gitCommit: false, gitTag: false, gitPush: false, stageChanges: false, firstRelease: true };
+  const { projectsVersionData, releaseGraph } = await releaseVersion({ ...local, specifier: values.prepare });
+  writeVersions();
+  await releaseChangelog({ ...local, ...from, versionData: projectsVersionData, releaseGraph });
+  tidyChangelogs();
+} else if (values["first-release"]) {
   const tags = readWorkspaces(root).map(({ manifest }) => `${manifest.name}@${manifest.version}`);
   for (const tag of tags) {
     if (dryRun) console.log(`would tag ${tag}`);
@@ -45,18 +60,41 @@ if (values["first-release"]) {
   if (Object.values(projectsVersionData).every(({ newVersion }) => newVersion === null)) {
     console.log("nothing to release");
   } else {
-    updateChart(projectsVersionData["@mon/broker"]?.newVersion);
-    await releaseChangelog({ dryRun, versionData: projectsVersionData, releaseGraph });
+    if (!dryRun) execFileSync("git", ["add", ...writeVersions()]);
+    await releaseChangelog({ dryRun, ...from, versionData: projectsVersionData, releaseGraph });
     await publish({ versionData: projectsVersionData, releaseGraph });
   }
 }
 
-/** The Helm chart takes the image of its own version. */
-function updateChart(version: string | null | undefined): void {
-  if (!version || dryRun) return;
-  const file = path.join("deploy", "helm", "mon", "Chart.yaml");
-  writeFileSync(file, readFileSync(file, "utf8").replace(/^(version|appVersion): .*$/gm, `$1: ${version}`));
-  execFileSync("git", ["add", file]);
+/**
+ * Copies the manifests' versions into the Helm chart, the manual and the lockfile. npm would also add packages of other
+ * platforms to the lockfile, without their checksums where a mirror lacks them.
+ *
+ * @returns the files
+ */
+function writeVersions(): string[] {
+  const workspaces = readWorkspaces(root);
+  const { version } = readManifest(path.join(root, "apps", "broker"));
+  const chart = path.join("deploy", "helm", "mon", "Chart.yaml");
+  const page = path.join("docs", "install.md");
+  rewrite(chart, (text) => text.replace(/^(version|appVersion): .*$/gm, `$1: ${version}`));
+  rewrite(page, (text) => text.replace(/\b(mon-(?:broker-)?)\d+\.\d+\.\d+/g, `$1${version}`));
+  rewrite("package-lock.json", (text) => {
+    const lock = JSON.parse(text);
+    for (const { folder, manifest } of workspaces) lock.packages[folder].version = manifest.version;
+    return `${JSON.stringify(lock, null, 2)}\n`;
+  });
+  return [chart, page, "package-lock.json"];
+}
+
+/** nx puts a new entry above the title. */
+function tidyChangelogs(): void {
+  for (const file of globSync("{packages,apps}/*/CHANGELOG.md"))
+    rewrite(file, (text) => `# Changelog\n\n${text.replace(/^# Changelog\n+/m, "").trim()}\n`);
+}
+
+function rewrite(file: string, change: (text: string) => string): void {
+  writeFileSync(file, change(readFileSync(file, "utf8")));
 }
 
 async function publish(released: Partial<Parameters<typeof releasePublish>[0]> = {}): Promise<void> {
