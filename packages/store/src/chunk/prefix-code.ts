@@ -22,6 +22,8 @@ export class PrefixCode {
   readonly #order: Float64Array;
   /** Work space: counts, then depths. */
   readonly #weights: Float64Array;
+  /** Work space: by length, one further, first how many codes have it, then the code that is next. */
+  readonly #next = new Uint16Array(codeLengthMax + 2);
 
   /** @param classCount - at most 256 */
   constructor(classCount: number) {
@@ -45,7 +47,7 @@ export class PrefixCode {
 
   /** Writes the code that was made, and makes its {@link codes}. */
   write(out: ByteWriter): void {
-    this.#makeCodes();
+    this.#makeCodes(this.#classCount);
     out.byte(Math.ceil(this.#nibbleCount / 2));
     const nibbles = this.#nibbles;
     for (let i = 0; i < this.#nibbleCount; i += 2) out.byte(nibbles[i]! | (nibbles[i + 1]! << 4));
@@ -58,16 +60,16 @@ export class PrefixCode {
    * @throws {StoreError} STORE_CHUNK_INVALID
    */
   read(reader: ByteReader): number {
-    this.#readLengths(reader);
-    if (!this.#makeCodes())
+    const classCount = this.#readLengths(reader);
+    if (!this.#makeCodes(classCount))
       throw chunkInvalid("the lengths of a code are too short for the number of classes");
     const { codes, table } = this;
     const lengths = this.#lengths;
     let longest = 1;
-    for (let i = 0; i < this.#classCount; i++) if (lengths[i]! > longest) longest = lengths[i]!;
+    for (let i = 0; i < classCount; i++) if (lengths[i]! > longest) longest = lengths[i]!;
     const mask = (1 << longest) - 1;
     table.fill(0, 0, mask + 1);
-    for (let i = 0; i < this.#classCount; i++) {
+    for (let i = 0; i < classCount; i++) {
       const length = lengths[i]!;
       if (length === 0) continue;
       const entry = i * 16 + length;
@@ -130,31 +132,34 @@ export class PrefixCode {
     this.#nibbleCount = count;
   }
 
-  #readLengths(reader: ByteReader): void {
+  /** @returns the number of classes up to the last that occurs */
+  #readLengths(reader: ByteReader): number {
     const lengths = this.#lengths;
     lengths.fill(0);
-    const bytes = reader.take(reader.byte());
-    const count = 2 * bytes.length;
-    const nibbleAt = (index: number): number => (bytes[index >>> 1]! >>> (index % 2 === 0 ? 0 : 4)) & 15;
+    const { bytes } = reader;
+    const size = reader.byte();
+    const first = 2 * reader.skip(size);
+    const end = first + 2 * size;
     let found = 0;
-    for (let i = 0; i < count; i++) {
-      const length = nibbleAt(i);
+    for (let i = first; i < end; i++) {
+      const length = nibbleAt(bytes, i);
       if (length === 0) {
-        if (i + 1 < count) found += nibbleAt(++i) + 1;
+        if (i + 1 < end) found += nibbleAt(bytes, ++i) + 1;
       } else if (length > codeLengthMax || found >= this.#classCount) {
         throw chunkInvalid(
           `expected ${this.#classCount} lengths of at most ${codeLengthMax} bits, got others`,
         );
       } else lengths[found++] = length;
     }
+    return Math.min(found, this.#classCount);
   }
 
   /** Makes canonical codes, in order of length, then class. @returns false when the lengths are no code */
-  #makeCodes(): boolean {
+  #makeCodes(classCount: number): boolean {
     const lengths = this.#lengths;
-    // By length, one further: first how many, then the code that is next.
-    const next = new Uint16Array(codeLengthMax + 2);
-    for (let i = 0; i < this.#classCount; i++) next[lengths[i]! + 1]!++;
+    const next = this.#next;
+    for (let i = 0; i < next.length; i++) next[i] = 0;
+    for (let i = 0; i < classCount; i++) next[lengths[i]! + 1]!++;
     next[1] = 0;
     for (let length = 1; length <= codeLengthMax; length++) {
       const first = 2 * next[length]!;
@@ -163,7 +168,7 @@ export class PrefixCode {
       next[length] = first;
       next[length + 1] = first + used;
     }
-    for (let i = 0; i < this.#classCount; i++) {
+    for (let i = 0; i < classCount; i++) {
       const length = lengths[i]!;
       if (length > 0) this.codes[i] = (reversed(next[length]!++, length) << 4) | length;
     }
@@ -171,10 +176,17 @@ export class PrefixCode {
   }
 }
 
+function nibbleAt(bytes: Uint8Array, index: number): number {
+  return (bytes[index >>> 1]! >>> ((index & 1) << 2)) & 15;
+}
+
+/** By code of the greatest length: its bits in the opposite order. */
+const mirrored = new Uint16Array(1 << codeLengthMax);
+for (let i = 1; i < mirrored.length; i++)
+  mirrored[i] = (mirrored[i >>> 1]! >>> 1) | ((i & 1) << (codeLengthMax - 1));
+
 function reversed(code: number, length: number): number {
-  let result = 0;
-  for (let i = 0; i < length; i++) result |= ((code >>> i) & 1) << (length - 1 - i);
-  return result;
+  return mirrored[code]! >>> (codeLengthMax - length);
 }
 
 /**

@@ -39,6 +39,15 @@ function extraBitsOf(rangeClass: number): number {
   return ((rangeClass - literals) >>> 1) + literalBits - 1;
 }
 
+/** A window has 25 bits, of which a code takes at most 11. */
+const windowExtraBitsMax = 14;
+/** Classes whose numbers are read from the window of their code, all in one way: which comes next cannot be foreseen. */
+const shortClasses = literals + 2 * (windowExtraBitsMax - literalBits + 2);
+/** By such a class: its least number × 16 + how many bits follow its code. */
+const shortNumbers = Int32Array.from({ length: shortClasses }, (_, found) =>
+  found < literals ? found << 4 : ((2 + (found & 1)) << (extraBitsOf(found) + 4)) | extraBitsOf(found),
+);
+
 /**
  * Makes the code for residuals; {@link writePrefixed} then writes them in it. O(residuals).
  *
@@ -136,16 +145,15 @@ export function readPrefixed(reader: ByteReader, values: Float64Array, length: n
     const found = entry >>> 4;
     if (codeLength === 0) throw chunkInvalid("the bits are not a code");
     position += codeLength;
-    if (found < literals) values[i++] = found;
-    else if (found < runs) {
+    if (found < shortClasses) {
+      const short = shortNumbers[found]!;
+      const extra = short & 15;
+      values[i++] = (short >> 4) + ((window >>> codeLength) & ((1 << extra) - 1));
+      position += extra;
+    } else if (found < runs) {
       const extra = extraBitsOf(found);
-      const base = (2 + (found & 1)) * powersOfTwo[extra]!;
-      // A window has 25 bits, of which the code took at most 11.
-      if (extra <= 14) values[i++] = base + ((window >>> codeLength) & ((1 << extra) - 1));
-      else {
-        bits.position = position;
-        values[i++] = base + bits.takeLong(extra);
-      }
+      bits.position = position;
+      values[i++] = (2 + (found & 1)) * powersOfTwo[extra]! + bits.takeLong(extra);
       position += extra;
     } else {
       const log = found - runs + 1;
