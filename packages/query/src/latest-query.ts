@@ -38,8 +38,11 @@ export const pageSizeMax = 10_000;
 /** What of the cost of conditions is as much work as a sample. */
 const costPerSample = 4;
 
-/** Hosts whose latest values are read at a time, which bounds memory. */
-const hostsPerLookup = 16;
+/** Hosts whose latest values are read at a time, at first and at most. In a cluster each look-up is a round trip. */
+const hostsPerLookupMin = 16;
+const hostsPerLookupMax = 512;
+/** Samples that a look-up is to give, which bounds memory. */
+const samplesPerLookup = 4_096;
 
 /**
  * The last value of each series that matches, as it was stored, a page of hosts at a time. A page ends at `pageSize`
@@ -62,8 +65,9 @@ export async function queryLatest(
   const { hostIds, hasMore } = await hostsOfPage(store, request);
   const hosts: HostLatest[] = [];
   let samples = 0;
-  for (let start = 0; start < hostIds.length; start += hostsPerLookup) {
-    const looked = hostIds.slice(start, start + hostsPerLookup);
+  for (let start = 0, count = hostsPerLookupMin; start < hostIds.length; ) {
+    const looked = hostIds.slice(start, start + count);
+    let given = 0;
     const chosen: string[] = [];
     for (const hostId of looked) {
       if (compiled.matchesHost(hostId)) chosen.push(hostId);
@@ -75,12 +79,18 @@ export async function queryLatest(
         if (compiled.matchesSeries(sample)) matching.push(sample);
         if (pace.isSpent(1 + compiled.lastCost / costPerSample)) await pace.breathe();
       }
+      given += host.samples.length;
       samples += matching.length;
       if (matching.length > 0) hosts.push({ ...host, samples: matching });
     }
     const last = looked.at(-1)!;
     if (samples >= samplesPerPage && (hasMore || last !== hostIds.at(-1))) return { hosts, next: last };
     pace.assertNotCancelled();
+    start += count;
+    // Hosts that were not asked for say nothing about the size of others.
+    const fitting =
+      (Math.min(samplesPerLookup, samplesPerPage - samples) * chosen.length) / Math.max(given, 1);
+    count = Math.max(hostsPerLookupMin, Math.min(Math.floor(fitting), 4 * count, hostsPerLookupMax));
   }
   return hasMore ? { hosts, next: hostIds.at(-1)! } : { hosts };
 }

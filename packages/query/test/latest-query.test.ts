@@ -1,5 +1,5 @@
 import { fragmentFromSamples, MemoryStore } from "@mon/store";
-import { describe, expect, it } from "vitest";
+import { describe, expect, it, vi } from "vitest";
 import { type LatestRequest, queryLatest } from "../src/index.ts";
 
 function sample(name: string, value: number, device = "") {
@@ -116,4 +116,15 @@ describe("a latest query", () => {
       cause: "enough",
     });
   });
+});
+
+it("asks for more hosts at a time while they have few samples", async () => {
+  const store = new MemoryStore();
+  await store.open();
+  const hostIds = Array.from({ length: 1_000 }, (_, i) => `h${1_000 + i}`);
+  await store.write(hostIds.map((hostId) => fragmentFromSamples(hostId, 1, [sample("up", 1)])));
+  const latest = vi.spyOn(store, "latest");
+  const { hosts } = await queryLatest(store, {});
+  expect(hosts.map(({ hostId }) => hostId)).toEqual(hostIds);
+  expect(latest.mock.calls.map(([asked]) => asked.length)).toEqual([16, 64, 256, 512, 152]);
 });

@@ -62,11 +62,13 @@ export class NewestFragment {
     return this.#newest.runWith(this.#memory, this.#start);
   }
 
-  /** Visits the samples in order. O(samples), no allocation. */
-  visit(visitor: ValueVisitor): void {
+  /** Visits the samples in order, all or those at some places. O(samples visited), no allocation. */
+  visit(visitor: ValueVisitor, places?: readonly number[]): void {
     const { values, flags } = this.#newest.places;
     const memory = this.#memory;
-    for (let place = 0; place < values.length; place++) {
+    const { length } = places ?? values;
+    for (let i = 0; i < length; i++) {
+      const place = places === undefined ? i : places[i]!;
       const value = values[place]!;
       if (value < 0) visitor(place, 0, 0, flags[place]!);
       else {

@@ -6,7 +6,9 @@ import {
   listMetricsInTurns,
   selectSeriesInTurns,
 } from "@mon/store/driver";
-import { beforeEach, expect, it } from "vitest";
+import { beforeEach, expect, it, onTestFinished, vi } from "vitest";
+import { createRandom } from "../../../tools/bench/random.ts";
+import { SeriesFilter } from "../src/catalogue/series-filter.ts";
 
 const hostCount = 1_000;
 const breathe = async (): Promise<void> => {};
@@ -98,4 +100,34 @@ it("ends with the signal, however many hosts are left", async () => {
     "too late",
   );
   expect(looked.length).toBeLessThan(hostCount / 2);
+});
+
+it("gives with matchers the last values that match of all, and looks at no others of hosts that share their series", async () => {
+  const seed = Number(process.env.SEED ?? 1);
+  const random = createRandom(seed);
+  const own = new Catalogue();
+  const hostIds = Array.from({ length: 12 }, (_, i) => `h${i}`);
+  const matchers = compileMatchers([{ label: "__name__", type: "=", value: "m1" }]);
+  const report = (hostId: string, timestampMs: number, series: number, share: number): void => {
+    const samples = Array.from({ length: series }, (_, i) => ({
+      ...{ name: `m${i % 5}`, labels: [{ name: "n", value: `${i}` }], kind: 1 as const, flags: 0 },
+      value: Math.floor(3 * random()),
+    })).filter((_, i) => i === 0 || random() < share);
+    own.observe(fragmentFromSamples(hostId, timestampMs, samples));
+  };
+  for (const hostId of hostIds) report(hostId, 1, 40, 1);
+  const passes = vi.spyOn(SeriesFilter.prototype, "passes");
+  onTestFinished(() => passes.mockRestore());
+  await latestOfHosts(own, hostIds, breathe, archive, matchers);
+  expect(passes.mock.calls.length).toBeLessThanOrEqual(2 * 40);
+  passes.mockRestore();
+  for (let round = 2; round < 8; round++) {
+    for (const hostId of hostIds)
+      report(hostId, round - Math.floor(3 * random()), hostId === "h0" ? 1_500 : 50, 0.5);
+    if (round === 5) own.trim(3);
+    const all = await latestOfHosts(own, hostIds, breathe, archive);
+    expect(await latestOfHosts(own, hostIds, breathe, archive, matchers), `SEED=${seed}`).toEqual(
+      all.map((host) => ({ ...host, samples: host.samples.filter(({ name }) => name === "m1") })),
+    );
+  }
 });

@@ -66,12 +66,7 @@ export class HostState {
    */
   latest(filter?: SeriesFilter): HostLatest {
     const newest = this.#newest(filter);
-    const samples: LatestSample[] = [];
-    if (newest.size === 0) return { hostId: this.hostId, lastSeenMs: this.lastSeenMs, samples };
-    for (const number of this.series.numbers()) {
-      const sample = newest.get(number);
-      if (sample !== undefined) samples.push(sample);
-    }
+    const samples = newest.size === 0 ? [] : this.#inOrder(newest, this.series.numbers(), filter);
     return { hostId: this.hostId, lastSeenMs: this.lastSeenMs, samples };
   }
 
@@ -107,9 +102,17 @@ export class HostState {
     }
     const numbers = yield* this.series.numbersInTurns(pace);
     if (numbers === undefined || hasChanged()) return undefined;
+    return this.#inOrder(newest, numbers, filter);
+  }
+
+  #inOrder(
+    newest: ReadonlyMap<number, LatestSample>,
+    numbers: Int32Array,
+    filter: SeriesFilter | undefined,
+  ): LatestSample[] {
     const samples: LatestSample[] = [];
-    for (const number of numbers) {
-      const sample = newest.get(number);
+    for (const place of filter?.placesIn(this.#table, numbers) ?? numbers.keys()) {
+      const sample = newest.get(numbers[place]!);
       if (sample !== undefined) samples.push(sample);
     }
     return samples;
@@ -138,13 +141,13 @@ export class HostState {
     filter: SeriesFilter | undefined,
   ): void {
     const { numbers, timestampMs } = seriesList;
+    const places = filter?.placesIn(this.#table, numbers);
     seriesList.visit((place, high, low, flags) => {
       const number = numbers[place]!;
-      if (filter?.passes(this.#table, number) === false) return;
       const known = newest.get(number);
       if (known !== undefined && !isNewer(timestampMs, high, low, flags, known)) return;
       newest.set(number, this.#sample(number, timestampMs, high, low, flags));
-    });
+    }, places);
   }
 
   #sample(number: number, timestampMs: number, high: number, low: number, flags: number): LatestSample {

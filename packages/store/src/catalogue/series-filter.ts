@@ -2,6 +2,9 @@ import type { CompiledMatchers, Condition } from "../matcher.ts";
 import { textOf } from "../matcher.ts";
 import type { SeriesTable } from "./series-table.ts";
 
+/** Lists whose places are remembered; beyond it all are forgotten. */
+const listsMax = 256;
+
 /** The conditions on series that only compare texts, each series of a table asked once. Others take too long for one turn. */
 export class SeriesFilter {
   readonly #conditions: readonly Condition[];
@@ -9,6 +12,8 @@ export class SeriesFilter {
   #generation = -1;
   /** By number: 1 for those that pass, 2 for others, 0 where that is not known. */
   #known: Uint8Array = new Uint8Array(0);
+  /** By list of numbers, which hosts that run the same program share. */
+  readonly #places = new Map<Int32Array, readonly number[]>();
 
   private constructor(conditions: readonly Condition[]) {
     this.#conditions = conditions;
@@ -22,14 +27,32 @@ export class SeriesFilter {
 
   /** Whether a series may match. */
   passes(table: SeriesTable, number: number): boolean {
-    if (table !== this.#table || table.generation !== this.#generation) {
-      this.#table = table;
-      this.#generation = table.generation;
-      this.#known = new Uint8Array(0);
-    }
+    this.#follow(table);
     if (number >= this.#known.length) this.#grow(number + 1);
     if (this.#known[number] === 0) this.#known[number] = this.#asks(table, number) ? 1 : 2;
     return this.#known[number] === 1;
+  }
+
+  /** Where in a list of numbers, which never changes, those are that pass. O(1) for a list that was asked for lately. */
+  placesIn(table: SeriesTable, numbers: Int32Array): readonly number[] {
+    this.#follow(table);
+    const known = this.#places.get(numbers);
+    if (known !== undefined) return known;
+    const places: number[] = [];
+    for (let place = 0; place < numbers.length; place++)
+      if (this.passes(table, numbers[place]!)) places.push(place);
+    if (this.#places.size === listsMax) this.#places.clear();
+    this.#places.set(numbers, places);
+    return places;
+  }
+
+  /** Forgets what is known when numbers mean other series. */
+  #follow(table: SeriesTable): void {
+    if (table === this.#table && table.generation === this.#generation) return;
+    this.#table = table;
+    this.#generation = table.generation;
+    this.#known = new Uint8Array(0);
+    this.#places.clear();
   }
 
   #asks(table: SeriesTable, number: number): boolean {
