@@ -1,19 +1,10 @@
-import {
-  type CompiledMatchers,
-  compileMatchers,
-  type Matcher,
-  type Series,
-  StoreError,
-  seriesKey,
-  type TimeRange,
-} from "@mon/store";
-import { BlockColumns, Plans } from "./block-columns.ts";
+import { Chunk, type Matcher, StoreError, type TimeRange } from "@mon/store";
 import { FragmentList, type FragmentPlaces } from "./fragment-list.ts";
+import { addFragmentRuns } from "./fragment-runs.ts";
 import { type JoinedRecords, recordsOf } from "./joined-records.ts";
-import { viewOf } from "./key.ts";
-import { type HostRun, type PackedRuns, packRuns } from "./packed-runs.ts";
-import { storedChunk } from "./stored-chunk.ts";
-import { fragmentAt, placeNumbers } from "./written-fragment.ts";
+import { type PackedRuns, RunPacker } from "./packed-runs.ts";
+import { describeChunk, storedChunk } from "./stored-chunk.ts";
+import { WantedSeries } from "./wanted-series.ts";
 
 /** What a selection means of each host that it has. */
 export interface BatchSelection {
@@ -36,6 +27,8 @@ export interface HostFragments {
 
 /** What a batch has of a selection. */
 export interface DecodedBatch extends PackedRuns {
+  /** The series that no earlier batch of its decoding had, which get the next numbers; see `seriesFromName`. */
+  readonly newSeries: readonly string[];
   /** What could not be read. */
   readonly damage: readonly string[];
 }
@@ -43,58 +36,47 @@ export interface DecodedBatch extends PackedRuns {
 /** Decodes the series of a selection, and nothing else of what it is given. */
 export class BatchDecoding {
   readonly #range: TimeRange;
-  readonly #compiled: CompiledMatchers;
-  readonly #plans: Plans = new Plans();
-  /** Hosts that run the same program have the same list of series, which chunks share. */
-  #lastList: readonly Series[] = [];
-  #lastWanted: readonly number[] = [];
+  readonly #wanted: WantedSeries;
+  readonly #packer = new RunPacker();
 
   constructor({ matchers, range }: BatchSelection) {
     this.#range = range;
-    this.#compiled = compileMatchers(matchers);
+    this.#wanted = new WantedSeries(matchers);
   }
 
   decode({ records, heads }: BlockBatch): DecodedBatch {
+    const { startMs, endMs } = this.#range;
     const damage: string[] = [];
-    const runs: HostRun[] = [];
-    for (const [key, value] of recordsOf(records)) this.#addChunk(key, value, runs, damage);
-    for (const { hostId, places } of heads) this.#addFragments(hostId, places, runs);
-    return { ...packRuns(runs), damage };
+    for (const [key, value] of recordsOf(records)) this.#addChunk(key, value, damage);
+    for (const { hostId, places } of heads) {
+      this.#packer.beginHost(hostId);
+      addFragmentRuns(new FragmentList(places).within(startMs, endMs), this.#wanted, this.#packer);
+    }
+    return { ...this.#packer.take(), newSeries: this.#wanted.takeNew(), damage };
   }
 
-  #addChunk(key: Uint8Array, value: Uint8Array, runs: HostRun[], damage: string[]): void {
-    const stored = storedChunk(key, value, (reason) => damage.push(reason));
+  #addChunk(key: Uint8Array, value: Uint8Array, damage: string[]): void {
+    const stored = storedChunk(key, value, (reason) => damage.push(reason), Chunk.parseLazily);
     if (stored === undefined) return;
     const { chunk, partition } = stored;
-    for (const index of this.#wantedOf(chunk.series)) {
-      try {
-        const run = chunk.run(index, this.#range);
-        if (run.values.length > 0) runs.push({ hostId: partition.hostId, run });
-      } catch (error) {
-        if (!(error instanceof StoreError)) throw error;
-        damage.push(`${seriesKey(chunk.series[index]!)}: ${error.message}`);
+    if (chunk.startMs > this.#range.endMs || chunk.endMs < this.#range.startMs) return;
+    const packer = this.#packer;
+    packer.beginHost(partition.hostId);
+    const note = (subject: string, error: unknown): void => {
+      if (!(error instanceof StoreError && error.code === "STORE_CHUNK_INVALID")) throw error;
+      damage.push(`${subject}: ${error.message}`);
+    };
+    try {
+      for (const { index, number, kind } of this.#wanted.inChunk(chunk)) {
+        try {
+          const timestampsMs = chunk.readInto(index, this.#range, packer.reserve);
+          if (timestampsMs.length > 0) packer.add(number, kind, timestampsMs);
+        } catch (error) {
+          note(this.#wanted.keyOf(number), error);
+        }
       }
+    } catch (error) {
+      note(describeChunk(partition), error);
     }
-  }
-
-  #wantedOf(list: readonly Series[]): readonly number[] {
-    if (list !== this.#lastList) {
-      this.#lastList = list;
-      this.#lastWanted = [...list.keys()].filter((index) => this.#compiled.matchesSeries(list[index]!));
-    }
-    return this.#lastWanted;
-  }
-
-  #addFragments(hostId: string, places: FragmentPlaces, runs: HostRun[]): void {
-    const { startMs, endMs } = this.#range;
-    const fragments = new FragmentList(places).within(startMs, endMs);
-    const views = fragments.buffers.map(viewOf);
-    const columns = new BlockColumns(this.#plans);
-    for (let i = 0; i < fragments.length; i++) {
-      const view = views[fragments.places[placeNumbers * i]!]!;
-      columns.add(fragments.timestampsMs[i]!, { view, ...fragmentAt(fragments.places, i) }, 0);
-    }
-    for (const run of columns.columns((series) => this.#compiled.matchesSeries(series)))
-      runs.push({ hostId, run });
   }
 }

@@ -4,7 +4,9 @@ import { type Series, StoreError, seriesKey } from "@mon/store";
 import { BatchDecoding, type BatchSelection, type BlockBatch, type DecodedBatch } from "./batch-decoding.ts";
 import type { Stretch } from "./block-reader.ts";
 import type { DecodeAnswer, DecodeRequest, StoredBlock } from "./decode-messages.ts";
-import { memoryOf, sizeOfRecords } from "./joined-records.ts";
+import { decodingCost } from "./decoding-cost.ts";
+import { FragmentList } from "./fragment-list.ts";
+import { memoryOf } from "./joined-records.ts";
 import { unpackColumns } from "./packed-columns.ts";
 import { startWorker } from "./worker-thread.ts";
 
@@ -102,6 +104,12 @@ interface BatchDecoderDeps {
   readonly nextThread: () => DecodeThread;
 }
 
+/** A decoded batch, and the names of the series that its runs have the numbers of. */
+export interface NamedBatch extends DecodedBatch {
+  /** By number; later batches add to it. */
+  readonly names: readonly string[];
+}
+
 /** Decodes batches of blocks for one selection, each in the thread that has the least to do. */
 export class BatchDecoder {
   /** Batches that are worth having under way: as one is decoded, the next is there. */
@@ -109,6 +117,8 @@ export class BatchDecoder {
   readonly #deps: BatchDecoderDeps;
   /** The number of the read in each thread that takes part. */
   readonly #reads = new Map<DecodeThread, number>();
+  /** The series that each decoding has numbered. */
+  readonly #names = new Map<DecodeThread | BatchDecoding, string[]>();
   #inline: BatchDecoding | undefined;
 
   /** Use {@link BlockDecoder.beginBatches}. */
@@ -123,11 +133,11 @@ export class BatchDecoder {
    * @param batch - its memory goes with it, but for what threads share
    * @throws {StoreError} STORE_UNAVAILABLE, when the thread cannot start, or dies
    */
-  async decode(batch: BlockBatch): Promise<DecodedBatch> {
-    const { selection, signal, inlineBytesMax, nextThread } = this.#deps;
-    if (batch.heads.length === 0 && sizeOfRecords(batch.records) <= inlineBytesMax) {
+  async decode(batch: BlockBatch): Promise<NamedBatch> {
+    const { selection, signal, nextThread } = this.#deps;
+    if (this.#isSmall(batch)) {
       this.#inline ??= new BatchDecoding(selection);
-      return this.#inline.decode(batch);
+      return this.#named(this.#inline, this.#inline.decode(batch));
     }
     const thread = nextThread();
     const read = this.#reads.get(thread) ?? thread.beginRead();
@@ -137,7 +147,22 @@ export class BatchDecoder {
     const answer = await thread.ask(message, memoryOf(batch.records), signal);
     if (answer.kind === "failed") throw decoderFailure(answer.reason);
     if (answer.kind !== "batch") throw decoderFailure(`expected a batch, got ${answer.kind}`);
-    return answer.batch;
+    return this.#named(thread, answer.batch);
+  }
+
+  #isSmall({ records, heads }: BlockBatch): boolean {
+    // A regular expression may take long for few bytes.
+    if (this.#deps.selection.matchers.some(({ type }) => type === "=~" || type === "!~")) return false;
+    const lists = heads.map(({ places }) => new FragmentList(places));
+    return decodingCost(records, lists) <= this.#deps.inlineBytesMax;
+  }
+
+  /** A thread answers in the order in which it numbers series. */
+  #named(source: DecodeThread | BatchDecoding, batch: DecodedBatch): NamedBatch {
+    const names = this.#names.get(source) ?? [];
+    this.#names.set(source, names);
+    for (const name of batch.newSeries) names.push(name);
+    return { ...batch, names };
   }
 
   /** Lets the threads forget it. Idempotent. */

@@ -151,8 +151,12 @@ function samplesOf(columns: readonly SeriesColumn[]): number {
 
 /** The last instant up to which there are at most so many samples; the first instant when it has more. */
 function cutAfter(columns: readonly SeriesColumn[], maxSamples: number): number {
-  let low = Math.min(...columns.map(({ timestampsMs }) => timestampsMs[0]!));
-  let high = Math.max(...columns.map(({ timestampsMs }) => timestampsMs.at(-1)!));
+  let low = Number.POSITIVE_INFINITY;
+  let high = Number.NEGATIVE_INFINITY;
+  for (const { timestampsMs } of columns) {
+    low = Math.min(low, timestampsMs[0]!);
+    high = Math.max(high, timestampsMs.at(-1)!);
+  }
   while (low < high) {
     const middle = Math.ceil((low + high) / 2);
     let samples = 0;

@@ -1,16 +1,17 @@
-import { blockMs, type HostRuns, type SampleSelector, type SeriesRun, seriesKey } from "@mon/store";
-import { joinRuns } from "@mon/store/driver";
-import type { BlockBatch, DecodedBatch, HostFragments } from "./batch-decoding.ts";
+import { blockMs, type HostRuns, type SampleSelector } from "@mon/store";
+import type { BlockBatch, HostFragments } from "./batch-decoding.ts";
 import type { BatchDecoder } from "./block-decoder.ts";
+import { BlockWalk } from "./block-walk.ts";
 import { firstKeyOfBlock, parseChunkKey } from "./chunk-key.ts";
 import { describeLoss, touches } from "./damage.ts";
 import type { Entry, Snapshot } from "./database.ts";
+import { GatheredHosts } from "./gathered-hosts.ts";
 import type { PinnedHead } from "./head.ts";
-import { maxInstantMs } from "./key.ts";
-import { free, freeOwn } from "./memory.ts";
-import { unpackRuns } from "./packed-runs.ts";
+import { HostBlocks } from "./host-blocks.ts";
+import { maxInstantMs, space } from "./key.ts";
+import { freeOwn } from "./memory.ts";
 import type { ReadDeps } from "./reader.ts";
-import { joinOwn } from "./stored-block.ts";
+import { entriesOfPartition, joinOwn } from "./stored-block.ts";
 
 /**
  * Instants and values that are held at a time, by samples that a slice may have: 64 MB of them by default. When hosts have more,
@@ -24,17 +25,34 @@ const leastProgress = 1 / 16;
 /** Fragments in memory that are decoded at once, in bytes. */
 const headBatchBytes = 256 * 1024;
 
+/** Chunks that were looked up and are decoded at once, in bytes. */
+const chunkBatchBytes = 64 * 1024;
+
+/** Blocks of a host that are looked up at the same time, at most. */
+const blocksAtOnce = 8;
+
+/** Finding the blocks of one host costs as much as scanning those of so many. */
+const hostsPerSeek = 16;
+
+/** Records of chunks, and which part of all that is to be read has come by then. */
+interface FoundChunks {
+  readonly entries: readonly Entry[];
+  readonly progress: number;
+}
+
 /**
- * Reads what many hosts have of a selection, by one scan over the blocks of all hosts, which are stored by time: for hosts that
- * are a good part of all, this takes far less than finding the blocks of each. From one snapshot, and what is in memory at the
- * same moment, as `readColumns` does.
+ * Reads what hosts have of a selection. A good part of all hosts is read by one scan over the blocks of all, which are stored by
+ * time: that takes far less than finding the blocks of each. From one snapshot, and what is in memory at the same moment, as
+ * `readColumns` does.
  *
  * @param hostIds - in order; each is answered, also when it has no samples
+ * @param hostsTotal - hosts that the store has
  */
 export async function* selectHosts(
   deps: ReadDeps,
   hostIds: readonly string[],
   selector: SampleSelector,
+  hostsTotal: number,
 ): AsyncGenerator<HostRuns> {
   const selection = new HostSelection(deps, selector);
   const { numbersHeldMax } = selection;
@@ -42,7 +60,7 @@ export async function* selectHosts(
     for (let begin = 0, count = hostIds.length; begin < hostIds.length; ) {
       const gathered = new GatheredHosts(hostIds.slice(begin, begin + count));
       try {
-        const expected = await selection.gather(gathered);
+        const expected = await selection.gather(gathered, gathered.size * hostsPerSeek < hostsTotal);
         if (expected > numbersHeldMax && gathered.size > 1) {
           count = Math.max(1, Math.floor((0.9 * gathered.size * numbersHeldMax) / expected));
           continue;
@@ -55,63 +73,6 @@ export async function* selectHosts(
     }
   } finally {
     await selection.close();
-  }
-}
-
-/** What was decoded of some hosts. */
-class GatheredHosts {
-  /** By host, and in each by series key. */
-  readonly #parts: Map<string, Map<string, SeriesRun[]>>;
-  readonly #missing = new Set<string>();
-  readonly #memory: ArrayBuffer[] = [];
-  /** Instants and values. */
-  numbers = 0;
-
-  constructor(hostIds: readonly string[]) {
-    this.#parts = new Map(hostIds.map((hostId) => [hostId, new Map()]));
-  }
-
-  get size(): number {
-    return this.#parts.size;
-  }
-
-  has(hostId: string): boolean {
-    return this.#parts.has(hostId);
-  }
-
-  hostIds(): Iterable<string> {
-    return this.#parts.keys();
-  }
-
-  add(batch: DecodedBatch): void {
-    this.numbers += batch.numbers.length;
-    this.#memory.push(batch.numbers.buffer);
-    const keys = new Map(batch.series.map((series) => [series, seriesKey(series)]));
-    for (const { hostId, run } of unpackRuns(batch)) {
-      const series = this.#parts.get(hostId)!;
-      const key = keys.get(run.series)!;
-      const known = series.get(key);
-      if (known === undefined) series.set(key, [run]);
-      else known.push(run);
-    }
-  }
-
-  miss(reason: string): void {
-    this.#missing.add(reason);
-  }
-
-  /** Each host; the first also has what is missing of any. */
-  *take(): Generator<HostRuns> {
-    let missing = [...this.#missing];
-    for (const [hostId, series] of this.#parts) {
-      yield { hostId, runs: joinRuns(series.values()), missing };
-      missing = [];
-    }
-  }
-
-  /** Frees what was decoded. */
-  release(): void {
-    for (const memory of this.#memory) free(memory);
   }
 }
 
@@ -142,9 +103,10 @@ class HostSelection {
   /**
    * Reads hosts, until it seems that they have more than may be held.
    *
+   * @param areFew - whether their blocks are looked up, instead of scanned for
    * @returns how many numbers they have, estimated when that is too many
    */
-  async gather(hosts: GatheredHosts): Promise<number> {
+  async gather(hosts: GatheredHosts, areFew: boolean): Promise<number> {
     if (!(this.#startMs <= this.#endMs)) return 0;
     for (const loss of this.#deps.losses) {
       if (touches(loss, this.#startMs, this.#endMs)) hosts.miss(describeLoss(loss));
@@ -168,7 +130,7 @@ class HostSelection {
     };
     let expected = 0;
     try {
-      for await (const { batch, progress } of this.#batches(hosts)) {
+      for await (const { batch, progress } of this.#batches(hosts, areFew)) {
         this.#signal?.throwIfAborted();
         await decode(batch);
         expected = hosts.numbers / Math.max(progress, leastProgress);
@@ -182,7 +144,62 @@ class HostSelection {
   }
 
   /** What hosts have, and which part of it all has come by then. */
-  async *#batches(hosts: GatheredHosts): AsyncGenerator<{ batch: BlockBatch; progress: number }> {
+  async *#batches(
+    hosts: GatheredHosts,
+    areFew: boolean,
+  ): AsyncGenerator<{ batch: BlockBatch; progress: number }> {
+    for await (const { entries, progress } of areFew ? this.#lookUp(hosts) : this.#scan(hosts))
+      yield { batch: { records: joinOwn(entries), heads: [] }, progress };
+    for (const heads of this.#heads(hosts)) yield { batch: { records: joinOwn([]), heads }, progress: 1 };
+  }
+
+  async *#lookUp(hosts: GatheredHosts): AsyncGenerator<FoundChunks> {
+    let entries: Entry[] = [];
+    let bytes = 0;
+    let begun = 0;
+    for (const hostId of hosts.hostIds()) {
+      begun++;
+      for await (const found of this.#chunksOf(hostId, (reason) => this.#note(reason, hosts))) {
+        for (const entry of found) {
+          entries.push(entry);
+          bytes += entry[1].length;
+          if (bytes < chunkBatchBytes) continue;
+          yield { entries, progress: begun / hosts.size };
+          entries = [];
+          bytes = 0;
+        }
+      }
+    }
+    if (entries.length > 0) yield { entries, progress: 1 };
+  }
+
+  async *#chunksOf(hostId: string, onDamage: (reason: string) => void): AsyncGenerator<Entry[]> {
+    const { database } = this.#deps;
+    const snapshot = this.#snapshot;
+    const deps = { database, snapshot, blocks: new HostBlocks(hostId), headMs: new Float64Array(0) };
+    const walk = new BlockWalk(deps, this.#startMs, this.#endMs);
+    let count = 2;
+    for (let firstMs = walk.first(); firstMs !== undefined; ) {
+      this.#signal?.throwIfAborted();
+      const starts: number[] = [];
+      for (let ms = firstMs; ms <= walk.endMs && starts.length < count; ms += blockMs) starts.push(ms);
+      const reads = starts.map((blockStartMs) =>
+        entriesOfPartition(database, { hostId, blockStartMs }, space.chunk, onDamage, snapshot),
+      );
+      // All of them use the snapshot, also when one fails.
+      await Promise.allSettled(reads);
+      const blocks = await Promise.all(reads);
+      const entries = blocks.flat();
+      const isLarge = entries.some(([, value]) => value.length > chunkBatchBytes);
+      count = isLarge || entries.length === 0 ? 1 : blocksAtOnce;
+      yield entries;
+      const { blockStartMs, unreadable } = await walk.after(starts.at(-1)!, blocks.at(-1)!.length === 0);
+      if (unreadable !== undefined) onDamage(unreadable);
+      firstMs = blockStartMs;
+    }
+  }
+
+  async *#scan(hosts: GatheredHosts): AsyncGenerator<FoundChunks> {
     // The first block may begin this long before the range.
     const firstMs = this.#startMs - blockMs + 1;
     const range = { gte: firstKeyOfBlock(firstMs), lt: firstKeyOfBlock(this.#endMs + 1) };
@@ -202,9 +219,8 @@ class HostSelection {
       }
       if (wanted.length === 0) continue;
       const progress = (lastMs - firstMs) / (this.#endMs - firstMs + 1);
-      yield { batch: { records: joinOwn(wanted), heads: [] }, progress };
+      yield { entries: wanted, progress };
     }
-    for (const heads of this.#heads(hosts)) yield { batch: { records: joinOwn([]), heads }, progress: 1 };
   }
 
   *#heads(hosts: GatheredHosts): Generator<HostFragments[]> {

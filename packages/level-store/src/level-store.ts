@@ -21,7 +21,6 @@ import {
   StoreError,
   type StoreLimits,
   type StoreStats,
-  selectByHost,
   type TrimResult,
   type VerifyOptions,
   type VerifyResult,
@@ -77,9 +76,6 @@ const importFragments = 500;
 
 /** What a verification reads in a second unless told otherwise: a tenth of what a slow disk gives. */
 const verifyBytesPerSecond = 8 * 1024 * 1024;
-
-/** Finding the blocks of one host costs as much as scanning those of so many. */
-const hostsPerSeek = 16;
 
 /** How long the size of the directory is remembered. */
 const sizeAgeMsMax = 10_000;
@@ -257,19 +253,17 @@ export class LevelStore implements MetricStore {
 
   /**
    * The samples of all series that match, host by host. A good part of all hosts is read by a scan over the blocks of all of
-   * them, fewer hosts one by one.
+   * them; those of fewer hosts are looked up.
    */
   async *select(selector: SampleSelector): AsyncGenerator<HostRuns> {
     const contents = this.#readable();
     const hostIds: string[] = [];
     for await (const { hostId } of this.series(selector)) hostIds.push(hostId);
-    if (hostIds.length * hostsPerSeek < contents.catalogue.hosts) {
-      yield* selectByHost(this, selector);
-      return;
-    }
+    if (hostIds.length === 0) return;
     this.#assertOpen();
+    const { hosts: hostsTotal } = contents.catalogue;
     try {
-      for await (const host of selectHosts(this.#readDeps(contents), hostIds, selector)) {
+      for await (const host of selectHosts(this.#readDeps(contents), hostIds, selector, hostsTotal)) {
         this.#assertOpen();
         selector.signal?.throwIfAborted();
         yield host;

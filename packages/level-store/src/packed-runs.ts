@@ -1,90 +1,87 @@
-import type { Series, SeriesRun } from "@mon/store";
-
-/** Samples of one series of one host. */
-export interface HostRun {
-  readonly hostId: string;
-  readonly run: SeriesRun;
-}
-
 /** Runs of many hosts, their numbers in one piece of memory, so that it can be handed to another thread. */
 export interface PackedRuns {
+  /** The hosts in the order of their runs; one may come again. */
   readonly hostIds: readonly string[];
-  readonly series: readonly Series[];
+  /** For each of them, where its runs end in `heads`. */
+  readonly hostEnds: Uint32Array;
   /**
-   * Of each run {@link headNumbers}: its host and its series, as indices; where its instants begin among all numbers, where its
+   * Of each run {@link headNumbers}: the number of its series, and its kind; where its instants begin among all numbers, where its
    * values do, and how many it has.
    */
   readonly heads: Uint32Array;
   readonly numbers: Float64Array<ArrayBuffer>;
 }
 
-const headNumbers = 5;
+export const headNumbers = 5;
 
-/** Puts runs into one piece of memory. Instants that follow themselves are stored once. */
-export function packRuns(runs: readonly HostRun[]): PackedRuns {
-  const hosts = new Numbering<string>();
-  const series = new Numbering<Series>();
-  const heads = new Uint32Array(headNumbers * runs.length);
-  let length = 0;
-  let last: Float64Array | undefined;
-  let instantsAt = 0;
-  for (const [index, { hostId, run }] of runs.entries()) {
-    const { timestampsMs, values } = run;
-    if (last === undefined || !isSameMemory(last, timestampsMs)) {
-      instantsAt = length;
-      length += timestampsMs.length;
-      last = timestampsMs;
+/** Packs runs, whose values are decoded into its memory. Instants that follow themselves are stored once. */
+export class RunPacker {
+  #hostIds: string[] = [];
+  #hostEnds: number[] = [];
+  #heads: number[] = [];
+  #numbers = new Float64Array(512);
+  #length = 0;
+  #lastInstants: ArrayLike<number> = [];
+  #lastInstantsAt = 0;
+
+  /** The runs that follow are this host's. */
+  beginHost(hostId: string): void {
+    if (this.#hostIds.at(-1) === hostId) return;
+    this.#hostIds.push(hostId);
+    this.#hostEnds.push(this.#heads.length);
+  }
+
+  /** The memory for the values of the next run; it holds anything. */
+  readonly reserve = (length: number): Float64Array => {
+    const needed = this.#length + 2 * length;
+    if (needed > this.#numbers.length) {
+      const grown = new Float64Array(2 * needed);
+      grown.set(this.#numbers.subarray(0, this.#length));
+      this.#numbers = grown;
     }
-    heads.set(
-      [hosts.of(hostId), series.of(run.series), instantsAt, length, values.length],
-      headNumbers * index,
+    return this.#numbers.subarray(this.#length, this.#length + length);
+  };
+
+  /** Adds the run whose values were reserved last, as many as it has instants. */
+  add(series: number, kind: number, timestampsMs: ArrayLike<number>): void {
+    const { length } = timestampsMs;
+    const valuesAt = this.#length;
+    this.#length += length;
+    if (!areEqual(timestampsMs, this.#lastInstants)) {
+      this.#numbers.set(timestampsMs, this.#length);
+      this.#lastInstantsAt = this.#length;
+      this.#length += length;
+    }
+    this.#lastInstants = timestampsMs;
+    this.#hostEnds[this.#hostEnds.length - 1] = this.#heads.push(
+      series,
+      kind,
+      this.#lastInstantsAt,
+      valuesAt,
+      length,
     );
-    length += values.length;
   }
-  const numbers = new Float64Array(length);
-  for (const [index, { run }] of runs.entries()) {
-    const [timestampsAt, valuesAt] = [heads[headNumbers * index + 2]!, heads[headNumbers * index + 3]!];
-    // Those that were stored before are there already.
-    if (timestampsAt + run.timestampsMs.length === valuesAt) numbers.set(run.timestampsMs, timestampsAt);
-    numbers.set(run.values, valuesAt);
-  }
-  return { hostIds: hosts.all, series: series.all, heads, numbers };
-}
 
-/** The runs of {@link packRuns}: views. */
-export function* unpackRuns({ hostIds, series, heads, numbers }: PackedRuns): Generator<HostRun> {
-  let timestampsMs = numbers.subarray(0, 0);
-  let instantsAt = -1;
-  for (let i = 0; i < heads.length; i += headNumbers) {
-    const [valuesAt, length] = [heads[i + 3]!, heads[i + 4]!];
-    if (heads[i + 2] !== instantsAt) {
-      instantsAt = heads[i + 2]!;
-      timestampsMs = numbers.subarray(instantsAt, instantsAt + length);
-    }
-    const run = {
-      series: series[heads[i + 1]!]!,
-      timestampsMs,
-      values: numbers.subarray(valuesAt, valuesAt + length),
+  /** Takes the runs since the last call. */
+  take(): PackedRuns {
+    const runs = {
+      hostIds: this.#hostIds,
+      hostEnds: new Uint32Array(this.#hostEnds),
+      heads: new Uint32Array(this.#heads),
+      numbers: this.#numbers.slice(0, this.#length),
     };
-    yield { hostId: hostIds[heads[i]!]!, run };
+    this.#hostIds = [];
+    this.#hostEnds = [];
+    this.#heads = [];
+    this.#length = 0;
+    this.#lastInstants = [];
+    return runs;
   }
 }
 
-function isSameMemory(a: Float64Array, b: Float64Array): boolean {
-  return a.buffer === b.buffer && a.byteOffset === b.byteOffset && a.length === b.length;
-}
-
-/** Gives things numbers in the order in which they come. */
-class Numbering<Thing> {
-  readonly all: Thing[] = [];
-  readonly #numbers = new Map<Thing, number>();
-
-  of(thing: Thing): number {
-    let number = this.#numbers.get(thing);
-    if (number === undefined) {
-      number = this.all.push(thing) - 1;
-      this.#numbers.set(thing, number);
-    }
-    return number;
-  }
+function areEqual(a: ArrayLike<number>, b: ArrayLike<number>): boolean {
+  if (a === b) return true;
+  if (a.length !== b.length) return false;
+  for (let i = 0; i < a.length; i++) if (a[i] !== b[i]) return false;
+  return true;
 }

@@ -3,8 +3,9 @@ import type { BlockDecoder, DecodedRead, ReadStretch } from "./block-decoder.ts"
 import { readBlock } from "./block-reader.ts";
 import { partitionRange } from "./chunk-key.ts";
 import type { Database, Entry, Snapshot } from "./database.ts";
+import { decodingCost } from "./decoding-cost.ts";
 import type { FragmentList } from "./fragment-list.ts";
-import { type JoinedRecords, joinRecords, recordsOf, sizeOfRecords } from "./joined-records.ts";
+import { type JoinedRecords, joinRecords, recordsOf } from "./joined-records.ts";
 import { space } from "./key.ts";
 import { freeOwn } from "./memory.ts";
 import { storedChunk } from "./stored-chunk.ts";
@@ -22,9 +23,6 @@ export interface BlockReadsDeps {
   readonly maxSliceSamples: number;
   readonly signal?: AbortSignal | undefined;
 }
-
-/** What a byte of a chunk costs to decode, in bytes of fragments. */
-const chunkByteCost = 8;
 
 /** All chunks of a partition as they are in LevelDB, in a snapshot or now. */
 export async function recordsOfPartition(
@@ -78,7 +76,7 @@ export class BlockReads {
   read(parts: BlockParts, range: TimeRange): Iterable<ReadStretch> | AsyncIterable<ReadStretch> {
     const head = parts.head.within(range.startMs, range.endMs);
     const { decoder, wants, maxSliceSamples, signal } = this.#deps;
-    if (sizeOf({ ...parts, head }) <= decoder.inlineBytesMax)
+    if (decodingCost(parts.records, [head]) <= decoder.inlineBytesMax)
       return this.#readHere({ ...parts, head }, range);
     this.#decoded ??= decoder.begin(wants, signal);
     return this.#decoded.decode({ records: parts.records, head: head.toPlaces(), range, maxSliceSamples });
@@ -102,11 +100,4 @@ export class BlockReads {
   close(): void {
     this.#decoded?.close();
   }
-}
-
-/** Bytes of chunks, and of fragments what they cost in such. */
-function sizeOf({ records, head }: BlockParts): number {
-  let headBytes = 0;
-  for (let i = 0; i < head.length; i++) headBytes += head.lengthAt(i);
-  return sizeOfRecords(records) + headBytes / chunkByteCost;
 }

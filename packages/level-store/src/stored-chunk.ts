@@ -38,6 +38,7 @@ export function storedChunk(
   key: Uint8Array,
   value: Uint8Array,
   onDamage: (reason: string) => void,
+  parse: (bytes: Uint8Array) => Chunk = Chunk.parse,
 ): StoredChunk | undefined {
   const partition = parseChunkKey(key);
   const payload = unseal(key, value);
@@ -46,7 +47,7 @@ export function storedChunk(
     return undefined;
   }
   try {
-    return { key, value, partition, chunk: Chunk.parse(payload) };
+    return { key, value, partition, chunk: parse(payload) };
   } catch (error) {
     if (!(error instanceof StoreError)) throw error;
     onDamage(`${describeChunk(partition)}: ${error.message}`);

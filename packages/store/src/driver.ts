@@ -22,7 +22,6 @@ export { fragmentsOfColumns } from "./column-fragments.ts";
 export { ColumnBuilder } from "./columns.ts";
 export { findsExpression } from "./expression.ts";
 export { HostRecords, hostHash } from "./host-records.ts";
-export { joinRuns } from "./join-runs.ts";
 export { Layout, Layouts } from "./layout.ts";
 export { type Hash64, murmur3, murmur3Of } from "./murmur3.ts";
 export {
@@ -32,8 +31,12 @@ export {
   type ValueLocation,
 } from "./newest-fragment.ts";
 export { isIntact, type Piece, type PieceName } from "./piece.ts";
+export { RunJoiner } from "./run-joiner.ts";
+export { type FoundSamples, SampleFinder } from "./sample-finder.ts";
 export { SampleFrame } from "./sample-frame.ts";
 export { SampleReader, type SampleVisitor } from "./sample-reader.ts";
+export { readRuns } from "./select-by-host.ts";
+export { type BatchReader, selectInBatches } from "./select-in-batches.ts";
 export { hasInstance, limitReason, type SeriesLimits, SeriesRoom } from "./series-limits.ts";
 export { comparePartitions } from "./store.ts";
 export { tag } from "./tag.ts";

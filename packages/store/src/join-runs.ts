@@ -1,3 +1,4 @@
+import { Buffer } from "node:buffer";
 import { mergeColumns } from "./chunk/merge-columns.ts";
 import type { Series } from "./sample.ts";
 import type { SeriesRun } from "./store.ts";
@@ -30,7 +31,7 @@ export function joinRuns(partsOfSeries: Iterable<readonly SeriesRun[]>): SeriesR
       parts,
       parts.map((part) => part.values),
     );
-    runs.push({ series: leastKind(parts), timestampsMs: last.timestampsMs, values });
+    runs.push({ series: leastKind(found), timestampsMs: last.timestampsMs, values });
   }
   return runs;
 }
@@ -86,11 +87,22 @@ function haveSameInstants(a: readonly SeriesRun[], b: readonly SeriesRun[]): boo
 
 /** Flags decide between equal values only, so that they are not needed. */
 function folded(parts: readonly SeriesRun[]): SeriesRun {
-  if (parts.length === 1) return parts[0]!;
+  // Copies of brokers are mostly equal, but for the newest samples.
+  const longest = parts.reduce((most, part) => (part.values.length > most.values.length ? part : most));
+  if (parts.every((part) => part === longest || beginsWith(longest, part))) return longest;
   const { column } = mergeColumns(
     parts.map((part) => ({ ...part, flags: new Uint32Array(part.values.length) })),
   );
   return { series: column.series, timestampsMs: column.timestampsMs, values: column.values };
+}
+
+/** Whether the samples of a run are the first of another, bit for bit. */
+function beginsWith(run: SeriesRun, { timestampsMs, values }: SeriesRun): boolean {
+  const begins = (whole: Float64Array, { buffer, byteOffset, byteLength }: Float64Array): boolean =>
+    Buffer.from(buffer, byteOffset, byteLength).equals(
+      new Uint8Array(whole.buffer, whole.byteOffset, byteLength),
+    );
+  return begins(run.timestampsMs, timestampsMs) && begins(run.values, values);
 }
 
 function leastKind(parts: readonly SeriesRun[]): Series {

@@ -42,6 +42,8 @@ export interface Condition {
 
 /** Matchers ready to be asked. */
 export interface CompiledMatchers {
+  /** What they were compiled from, for another process to compile. */
+  readonly source?: readonly Matcher[];
   /** What a host's id must meet. */
   readonly onHost: readonly Condition[];
   /** What a series must meet; the label `__name__` is its name. */
@@ -89,6 +91,7 @@ export function compileMatchers(matchers: readonly Matcher[]): CompiledMatchers 
     });
   };
   return {
+    source: matchers,
     onHost,
     onSeries,
     get lastCost() {

@@ -26,7 +26,7 @@ export async function* selectByHost(
   const ahead: Promise<HostRuns>[] = [];
   try {
     for await (const host of store.series(selector)) {
-      const read = readHost(store, host, selector);
+      const read = readRuns(store, host, selector);
       // It is awaited in its turn.
       read.catch(() => {});
       ahead.push(read);
@@ -38,7 +38,8 @@ export async function* selectByHost(
   }
 }
 
-async function readHost(
+/** What one read gives of the listed series of a host. @throws what the store does */
+export async function readRuns(
   store: Pick<MetricStore, "read">,
   { hostId, series }: HostSeries,
   { range, signal }: SampleSelector,
@@ -47,7 +48,7 @@ async function readHost(
   const wants = (one: HostSeries["series"][number]): boolean => parts.has(seriesKey(one));
   const missing: string[] = [];
   for await (const slice of store.read({ hostId, ...range, wants, ...(signal && { signal }) })) {
-    missing.push(...slice.missing);
+    for (const reason of slice.missing) missing.push(reason);
     for (const column of slice.columns) parts.get(seriesKey(column.series))?.push(column);
   }
   return { hostId, runs: joinRuns([...parts.values()].filter(({ length }) => length > 0)), missing };

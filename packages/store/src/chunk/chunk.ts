@@ -2,11 +2,11 @@ import { crc32, zstdDecompressSync } from "node:zlib";
 import type { SeriesColumn } from "../columns.ts";
 import { StoreError } from "../errors.ts";
 import type { Series } from "../sample.ts";
-import type { SeriesRun, TimeRange } from "../store.ts";
+import type { TimeRange } from "../store.ts";
 import { ByteReader, chunkInvalid } from "./byte-reader.ts";
 import { headerBytesMax, headerFlag, inlineBytesMax, version } from "./format.ts";
-import { readColumn } from "./read-column.ts";
-import { readSeriesList } from "./series-list.ts";
+import { readColumn, readValuesInto } from "./read-column.ts";
+import { readSeriesList, visitSeriesList } from "./series-list.ts";
 import { WrittenTimeSets } from "./written-time-sets.ts";
 
 /** Where a column is. */
@@ -24,8 +24,8 @@ interface ColumnEntry {
  * Keeps a view of the bytes it was made of, which must not change.
  */
 export class Chunk {
-  /** In the order in which the columns were given. Chunks with equal lists may share one. */
-  readonly series: readonly Series[];
+  /** The list of series as it is stored: equal bytes mean equal lists. A view. */
+  readonly seriesBytes: Uint8Array;
   /** The first instant of any column. */
   readonly startMs: number;
   /** The last instant of any column. */
@@ -36,6 +36,7 @@ export class Chunk {
   readonly #entries: readonly ColumnEntry[];
   readonly #timeSets: WrittenTimeSets;
   readonly #fetch: (index: number) => Uint8Array;
+  #series: readonly Series[] | undefined;
 
   private constructor({ body, isNegative }: Header, fetch: (index: number) => Uint8Array) {
     this.#fetch = fetch;
@@ -49,7 +50,7 @@ export class Chunk {
     this.#timeSets = WrittenTimeSets.read(reader, this.startMs, this.endMs);
     const count = reader.count(2);
     this.#entries = readEntries(reader, count, this.#timeSets.count);
-    this.series = readSeriesList(reader, count);
+    this.seriesBytes = reader.take(reader.remaining);
     this.#body = body;
     let samples = 0;
     for (const { setIndex } of this.#entries) samples += this.#timeSets.lengthOf(setIndex);
@@ -62,6 +63,17 @@ export class Chunk {
    * @throws {StoreError} STORE_CHUNK_INVALID; STORE_VERSION_UNKNOWN when a newer version wrote it
    */
   static parse(bytes: Uint8Array): Chunk {
+    const chunk = Chunk.parseLazily(bytes);
+    chunk.#readSeries();
+    return chunk;
+  }
+
+  /**
+   * As {@link Chunk.parse}, but the list of series, which is most of a header, is read when it is first asked for.
+   *
+   * @throws {StoreError} as {@link Chunk.parse} does
+   */
+  static parseLazily(bytes: Uint8Array): Chunk {
     const header = readHeader(bytes);
     const starts: number[] = [];
     const chunk = new Chunk(header, (index) => {
@@ -87,7 +99,28 @@ export class Chunk {
     if (parsed.length !== header.length) {
       throw chunkInvalid(`expected a header of ${parsed.length} bytes, got ${header.length}`);
     }
-    return new Chunk(parsed, fetch);
+    const chunk = new Chunk(parsed, fetch);
+    chunk.#readSeries();
+    return chunk;
+  }
+
+  /**
+   * In the order in which the columns were given. Chunks with equal lists may share one.
+   *
+   * @throws {StoreError} STORE_CHUNK_INVALID, after {@link Chunk.parseLazily} only
+   */
+  get series(): readonly Series[] {
+    return this.#series ?? this.#readSeries();
+  }
+
+  /** Calls back with each of {@link series} and keeps none: a list may have a million. @throws as {@link series} does */
+  visitSeries(visit: (series: Series, index: number) => void): void {
+    visitSeriesList(this.seriesBytes, this.#entries.length, visit);
+  }
+
+  #readSeries(): readonly Series[] {
+    this.#series = readSeriesList(this.seriesBytes, this.#entries.length);
+    return this.#series;
   }
 
   /** Whether a column is stored outside the header. */
@@ -112,17 +145,19 @@ export class Chunk {
   }
 
   /**
-   * As {@link column}, without flags, and with instants that are a view: series that have the same ones share them.
+   * As {@link column}, without flags, and into the caller's memory.
    *
+   * @param reserve - gives the memory for so many values; not called when there are none
+   * @returns their instants, which are not to be changed: series that have the same ones share them
    * @throws {StoreError} as {@link column} does
    */
-  run(index: number, range: TimeRange): SeriesRun {
+  readInto(index: number, range: TimeRange, reserve: (length: number) => Float64Array): Float64Array {
     const entry = this.#entry(index);
     const instants = this.#timeSets.get(entry.setIndex);
     const from = firstFrom(instants, range.startMs);
     const to = Math.max(from, firstFrom(instants, range.endMs + 1));
-    const { values } = readColumn(this.#reader(entry, index), instants.length, from, to);
-    return { series: this.series[index]!, timestampsMs: instants.subarray(from, to), values };
+    if (to > from) readValuesInto(this.#reader(entry, index), instants.length, from, reserve(to - from));
+    return to - from === instants.length ? instants : instants.subarray(from, to);
   }
 
   /** All columns, whole, one after another. @throws {StoreError} as {@link column} does */

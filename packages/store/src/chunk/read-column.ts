@@ -26,17 +26,35 @@ export interface ColumnValues {
  */
 export function readColumn(column: ByteReader, length: number, from: number, to: number): ColumnValues {
   const values = new Float64Array(to - from);
-  if (column.remaining === 0) return { values, flags: new Uint32Array(to - from) };
+  const flags = readValuesInto(column, length, from, values);
+  return { values, flags: flags ?? new Uint32Array(to - from) };
+}
+
+/**
+ * As {@link readColumn}, for as many samples as `values` has room for.
+ *
+ * @returns their flags; undefined when the column has none
+ */
+export function readValuesInto(
+  column: ByteReader,
+  length: number,
+  from: number,
+  values: Float64Array,
+): Uint32Array | undefined {
+  if (column.remaining === 0) {
+    values.fill(0);
+    return undefined;
+  }
+  const to = from + values.length;
   const first = column.byte();
   if (first > (methodMask | columnFlag.zstd | columnFlag.marked)) {
     throw chunkInvalid(`expected a known encoding, got a column that begins with ${first}`);
   }
   const reader = (first & columnFlag.zstd) === 0 ? column : inflated(column, length);
-  const isPlain = (first & columnFlag.marked) === 0;
-  const flags = isPlain ? new Uint32Array(to - from) : readMarks(reader, length, from, to);
+  const flags = (first & columnFlag.marked) === 0 ? undefined : readMarks(reader, length, from, to);
   scratch.hold(length);
   if (to > from) readValues(reader, first & methodMask, length, from, to, values);
-  return { values, flags };
+  return flags;
 }
 
 /** The body of a column without zstd. */
@@ -79,7 +97,7 @@ function readValues(
       break;
     }
     case method.constantBits: {
-      const words = new Uint32Array(values.buffer);
+      const words = wordsOf(values);
       words[0] = reader.word();
       words[1] = reader.word();
       for (let i = 2; i < words.length; i++) words[i] = words[i - 2]!;
@@ -102,6 +120,10 @@ function readValues(
       return;
   }
   reader.assertEnd();
+}
+
+function wordsOf({ buffer, byteOffset, length }: Float64Array): Uint32Array {
+  return new Uint32Array(buffer, byteOffset, 2 * length);
 }
 
 /** Copies from the scratch as bytes, not as numbers. */
@@ -135,7 +157,7 @@ function readDecimals(
 }
 
 function putExceptions({ indices, words }: Exceptions, from: number, to: number, values: Float64Array): void {
-  const bits = new Uint32Array(values.buffer);
+  const bits = wordsOf(values);
   for (const [i, index] of indices.entries()) {
     if (index < from || index >= to) continue;
     bits[2 * (index - from)] = words[2 * i]!;

@@ -159,18 +159,23 @@ let lastRead: { readonly bytes: Uint8Array; readonly list: readonly Series[] } =
  *
  * @throws {StoreError} STORE_CHUNK_INVALID
  */
-export function readSeriesList(reader: ByteReader, count: number): readonly Series[] {
-  const bytes = reader.take(reader.remaining);
+export function readSeriesList(bytes: Uint8Array, count: number): readonly Series[] {
   if (lastRead.list.length === count && Buffer.compare(bytes, lastRead.bytes) === 0) return lastRead.list;
-  const list = readEach(new ByteReader(bytes), count);
+  const list: Series[] = [];
+  visitSeriesList(bytes, count, (series) => list.push(series));
   // A copy: the owner of the bytes may use them for something else. (A Buffer's `slice` would not copy.)
   if (bytes.length <= keptBytesMax) lastRead = { bytes: new Uint8Array(bytes), list };
   return list;
 }
 
-function readEach(reader: ByteReader, count: number): Series[] {
+/** Reads what {@link writeSeriesList} wrote, and keeps none of it. @throws {StoreError} STORE_CHUNK_INVALID */
+export function visitSeriesList(
+  bytes: Uint8Array,
+  count: number,
+  visit: (series: Series, index: number) => void,
+): void {
+  const reader = new ByteReader(bytes);
   const texts = new TextReader(reader);
-  const list: Series[] = [];
   for (let i = 0; i < count; i++) {
     const head = reader.varint();
     const labelCount = Math.floor(head / 4);
@@ -183,8 +188,7 @@ function readEach(reader: ByteReader, count: number): Series[] {
     for (let j = 0; j < labelCount; j++) {
       labels.push({ name: texts.read(role.labelName), value: texts.read(role.labelValue) });
     }
-    list.push({ name, labels, kind: kind as Kind });
+    visit({ name, labels, kind: kind as Kind }, i);
   }
   reader.assertEnd();
-  return list;
 }

@@ -1,0 +1,58 @@
+import { compareBits } from "@mon/store";
+import type { FragmentList } from "./fragment-list.ts";
+import { viewOf } from "./key.ts";
+import type { RunPacker } from "./packed-runs.ts";
+import type { WantedSeries } from "./wanted-series.ts";
+import { fragmentAt, placeNumbers } from "./written-fragment.ts";
+
+/** The samples of a series so far. */
+interface GrowingRun {
+  kind: number;
+  readonly timestampsMs: number[];
+  /** The bits of its values, the lower half first: a number may lose the payload of a NaN. */
+  readonly words: number[];
+}
+
+/** Adds a run for each wanted series of the fragments of one host, folded (R4). O(bytes), however series are spread over them. */
+export function addFragmentRuns(fragments: FragmentList, wanted: WantedSeries, packer: RunPacker): void {
+  const views = fragments.buffers.map(viewOf);
+  const runs = new Map<number, GrowingRun>();
+  for (let i = 0; i < fragments.length; i++) {
+    const view = views[fragments.places[placeNumbers * i]!]!;
+    const { offset: start, whole } = fragmentAt(fragments.places, i);
+    const timestampMs = fragments.timestampsMs[i]!;
+    for (const { number, kind, offset, offsetAlone } of wanted.inFragment(fragments.bytesLike(i))) {
+      let run = runs.get(number);
+      if (run === undefined) {
+        run = { kind, timestampsMs: [], words: [] };
+        runs.set(number, run);
+      } else if (kind < run.kind) run.kind = kind;
+      const at = start + (whole === start ? offset : offsetAlone);
+      if (offset < 0) addSample(run, timestampMs, 0, 0);
+      else addSample(run, timestampMs, view.getInt32(at + 4, true), view.getInt32(at, true));
+    }
+  }
+  for (const [number, { kind, timestampsMs, words }] of runs) {
+    const { buffer, byteOffset } = packer.reserve(timestampsMs.length);
+    new Int32Array(buffer, byteOffset, words.length).set(words);
+    packer.add(number, kind, timestampsMs);
+  }
+}
+
+function addSample(
+  { timestampsMs, words }: GrowingRun,
+  timestampMs: number,
+  high: number,
+  low: number,
+): void {
+  if (timestampsMs.at(-1) !== timestampMs) {
+    timestampsMs.push(timestampMs);
+    words.push(low, high);
+    return;
+  }
+  const last = words.length - 2;
+  // Flags decide between equal values only, so that they are not needed.
+  if (compareBits(high >>> 0, low >>> 0, 0, words[last + 1]! >>> 0, words[last]! >>> 0, 0) <= 0) return;
+  words[last] = low;
+  words[last + 1] = high;
+}

@@ -1,0 +1,57 @@
+import { joinRuns } from "./join-runs.ts";
+import { seriesKey } from "./sample.ts";
+import type { SeriesRun } from "./store.ts";
+
+/** What is sorted or joined in one turn of the event loop, in samples: a few milliseconds. */
+const samplesPerTurn = 1_048_576;
+/** What a run costs however short it is, in samples. */
+const samplesPerRun = 256;
+/** What a series key costs, in samples. */
+const samplesPerKey = 512;
+
+/** Joins the runs of hosts as `joinRuns` does, and lets others run meanwhile: a host may have a million series. */
+export class RunJoiner {
+  readonly #breathe: () => Promise<void>;
+  #work = 0;
+
+  /** @param breathe - resolves when others have run */
+  constructor(breathe: () => Promise<void>) {
+    this.#breathe = breathe;
+  }
+
+  /** Joins runs of any series of one host, in any order. */
+  async joinAny(runs: Iterable<SeriesRun>): Promise<SeriesRun[]> {
+    const parts = new Map<string, SeriesRun[]>();
+    for (const run of runs) {
+      const key = seriesKey(run.series);
+      const known = parts.get(key);
+      if (known === undefined) parts.set(key, [run]);
+      else known.push(run);
+      if (this.#isSpent(samplesPerKey)) await this.#breathe();
+    }
+    return await this.join(parts.values());
+  }
+
+  /** Joins the parts of each series of one host. */
+  async join(partsOfSeries: Iterable<readonly SeriesRun[]>): Promise<SeriesRun[]> {
+    const runs: SeriesRun[] = [];
+    let pending: (readonly SeriesRun[])[] = [];
+    for (const parts of partsOfSeries) {
+      pending.push(parts);
+      let work = samplesPerRun;
+      for (const { values } of parts) work += samplesPerRun + values.length;
+      if (!this.#isSpent(work)) continue;
+      for (const run of joinRuns(pending)) runs.push(run);
+      pending = [];
+      await this.#breathe();
+    }
+    return runs.concat(joinRuns(pending));
+  }
+
+  #isSpent(work: number): boolean {
+    this.#work += work;
+    if (this.#work < samplesPerTurn) return false;
+    this.#work = 0;
+    return true;
+  }
+}

@@ -1,0 +1,114 @@
+import { Buffer } from "node:buffer";
+import { decodeSamples } from "./decode-samples.ts";
+import { type Layout, Layouts } from "./layout.ts";
+import type { Kind, Series } from "./sample.ts";
+import { tag } from "./tag.ts";
+import { fieldEnd, varintEnd } from "./wire-walk.ts";
+
+/** A wanted sample of a fragment. */
+interface FoundSample {
+  /** What the finder's user calls its series. */
+  readonly number: number;
+  readonly kind: Kind;
+  /** Where its value stands in the fragment; −1 when it is left out: +0. */
+  readonly offset: number;
+  /** Where it stands among the values alone, in bytes; −1 likewise. */
+  readonly offsetAlone: number;
+}
+
+/** The wanted samples of a fragment, in its order. */
+export type FoundSamples = readonly FoundSample[];
+
+/** What is wanted. */
+export interface SampleFinderDeps {
+  /** Whether a series of this name may be wanted. */
+  readonly wantsName: (name: string) => boolean;
+  /** The number of a series; −1 when it is not wanted. */
+  readonly numberOf: (series: Series) => number;
+}
+
+/** Series that are remembered; beyond it all are forgotten. */
+const seriesMax = 1_000_000;
+
+/**
+ * Finds the wanted samples of canonical fragments. A series is decoded once, however its sender cuts it into fragments, and
+ * not at all when its name is not wanted. A fragment with a known layout costs one comparison.
+ */
+export class SampleFinder {
+  readonly #deps: SampleFinderDeps;
+  readonly #layouts = new Layouts();
+  readonly #found = new WeakMap<Layout, FoundSamples>();
+  /** By the bytes of a name. */
+  readonly #names = new Map<string, boolean>();
+  /** By all bytes of a sample but its value. */
+  readonly #series = new Map<string, Pick<FoundSample, "number" | "kind">>();
+
+  constructor(deps: SampleFinderDeps) {
+    this.#deps = deps;
+  }
+
+  /** O(bytes). Fragments with one layout get the same list. */
+  find(bytes: Uint8Array): FoundSamples {
+    const layout = this.#layouts.of(bytes);
+    let found = this.#found.get(layout);
+    if (found === undefined) {
+      found = this.#walk(Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length));
+      this.#found.set(layout, found);
+    }
+    return found;
+  }
+
+  #walk(bytes: Buffer): FoundSamples {
+    if (this.#series.size + this.#names.size > seriesMax) {
+      this.#series.clear();
+      this.#names.clear();
+    }
+    const found: FoundSample[] = [];
+    let values = 0;
+    let name = "";
+    let isNameWanted = false;
+    for (let start = 0, end = 0; start < bytes.length; start = end) {
+      end = fieldEnd(bytes, start);
+      const nameStart = varintEnd(bytes, start + 1);
+      const nameEnd = fieldEnd(bytes, nameStart);
+      const hasValue = nameEnd < end && bytes[nameEnd] === tag.value;
+      if (hasValue) values++;
+      // Samples are in order of name.
+      if (!hasText(bytes, nameStart, nameEnd, name)) {
+        name = bytes.toString("latin1", nameStart, nameEnd);
+        isNameWanted = this.#wantsName(name, bytes, start, end);
+      }
+      if (!isNameWanted) continue;
+      const identity = name + bytes.toString("latin1", hasValue ? nameEnd + 9 : nameEnd, end);
+      const { number, kind } =
+        this.#series.get(identity) ?? this.#learn(identity, bytes.subarray(start, end));
+      if (number < 0) continue;
+      if (hasValue) found.push({ number, kind, offset: nameEnd + 1, offsetAlone: 8 * (values - 1) });
+      else found.push({ number, kind, offset: -1, offsetAlone: -1 });
+    }
+    return found;
+  }
+
+  #wantsName(name: string, bytes: Uint8Array, start: number, end: number): boolean {
+    let isWanted = this.#names.get(name);
+    if (isWanted === undefined) {
+      isWanted = this.#deps.wantsName(decodeSamples(bytes.subarray(start, end))[0]!.name);
+      this.#names.set(name, isWanted);
+    }
+    return isWanted;
+  }
+
+  #learn(identity: string, sample: Uint8Array): Pick<FoundSample, "number" | "kind"> {
+    const series = decodeSamples(sample)[0]!;
+    const known = { number: this.#deps.numberOf(series), kind: series.kind };
+    this.#series.set(identity, known);
+    return known;
+  }
+}
+
+/** Whether some bytes are a text in Latin-1. */
+function hasText(bytes: Uint8Array, start: number, end: number, text: string): boolean {
+  if (end - start !== text.length) return false;
+  for (let i = 0; i < text.length; i++) if (bytes[start + i] !== text.charCodeAt(i)) return false;
+  return true;
+}

@@ -1,0 +1,109 @@
+import { RunJoiner } from "./run-joiner.ts";
+import type { HostRuns, HostSeries, TimeRange } from "./store.ts";
+
+/** Reads several hosts at a time. */
+export interface BatchReader {
+  /** Samples that one read is to give, about. */
+  readonly samplesPerRead: number;
+  /** Resolves when others have run. */
+  readonly breathe: () => Promise<void>;
+  /** How much of a batch a host takes however few samples it has: from 0, not included, to 1. */
+  shareOf(host: HostSeries): number;
+  /** What hosts have of a range, one answer for each, in their order. */
+  read(hosts: readonly HostSeries[], range: TimeRange): Promise<readonly HostRuns[]>;
+}
+
+/** The times that a `Date` can hold, in milliseconds to either side of the epoch. */
+const instantMsMax = 8.64e15;
+
+/** Samples of a series in a millisecond that are expected before any were read: one each 15 s. */
+const firstDensity = 1 / 15_000;
+
+/** By how much one read may lower what is expected: the next may meet samples where this one met none. */
+const densityFallMax = 4;
+
+/**
+ * Reads hosts in batches that are sized by what earlier ones gave; a host that has more than a batch may is read in stretches of
+ * time. The next batch is read while one is used, so that two are held.
+ *
+ * @throws what `hosts` and the reader do
+ */
+export async function* selectInBatches(
+  hosts: AsyncIterable<HostSeries>,
+  range: TimeRange,
+  reader: BatchReader,
+): AsyncGenerator<HostRuns> {
+  const batches = new Batches(range, reader).read(hosts);
+  let next = batches.next();
+  try {
+    for (let batch = await next; batch.done !== true; batch = await next) {
+      next = batches.next();
+      // It is awaited in its turn.
+      next.catch(() => {});
+      yield* batch.value;
+    }
+  } finally {
+    await batches.return();
+  }
+}
+
+class Batches {
+  readonly #startMs: number;
+  readonly #endMs: number;
+  readonly #reader: BatchReader;
+  #density = firstDensity;
+
+  constructor({ startMs, endMs }: TimeRange, reader: BatchReader) {
+    this.#startMs = Math.max(Math.ceil(startMs), -instantMsMax);
+    this.#endMs = Math.min(Math.floor(endMs), instantMsMax);
+    this.#reader = reader;
+  }
+
+  async *read(hosts: AsyncIterable<HostSeries>): AsyncGenerator<readonly HostRuns[], void> {
+    if (!(this.#startMs <= this.#endMs)) return;
+    let batch: HostSeries[] = [];
+    let series = 0;
+    let share = 0;
+    for await (const host of hosts) {
+      const own = this.#reader.shareOf(host);
+      const fits =
+        share + own <= 1 && this.#lengthMs(series + host.series.length) > this.#endMs - this.#startMs;
+      if (!fits && batch.length > 0) {
+        yield await this.#readBatch(batch, series);
+        [batch, series, share] = [[], 0, 0];
+      }
+      batch.push(host);
+      series += host.series.length;
+      share += own;
+    }
+    if (batch.length > 0) yield await this.#readBatch(batch, series);
+  }
+
+  /** How long a stretch of so many series may be. */
+  #lengthMs(series: number): number {
+    return Math.ceil(this.#reader.samplesPerRead / (series * this.#density));
+  }
+
+  async #readBatch(hosts: readonly HostSeries[], series: number): Promise<readonly HostRuns[]> {
+    const stretches: (readonly HostRuns[])[] = [];
+    for (let startMs = this.#startMs; startMs <= this.#endMs; ) {
+      const endMs = Math.min(startMs + this.#lengthMs(series) - 1, this.#endMs);
+      const found = await this.#reader.read(hosts, { startMs, endMs });
+      let samples = 0;
+      for (const { runs } of found) for (const { values } of runs) samples += values.length;
+      const density = samples / (Math.max(series, 1) * (endMs - startMs + 1));
+      this.#density = Math.max(density, this.#density / densityFallMax, Number.MIN_VALUE);
+      stretches.push(found);
+      startMs = endMs + 1;
+    }
+    if (stretches.length === 1) return stretches[0]!;
+    const joiner = new RunJoiner(this.#reader.breathe);
+    const joined: HostRuns[] = [];
+    for (const [index, { hostId }] of hosts.entries()) {
+      const parts = stretches.map((found) => found[index]!);
+      const missing = [...new Set(parts.flatMap((part) => part.missing))];
+      joined.push({ hostId, runs: await joiner.joinAny(parts.flatMap(({ runs }) => runs)), missing });
+    }
+    return joined;
+  }
+}
