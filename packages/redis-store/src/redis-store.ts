@@ -7,6 +7,7 @@ import {
   type Fragment,
   type HostEntry,
   type HostLatest,
+  type HostRuns,
   type HostSeries,
   type HostsRequest,
   type ImportReceipt,
@@ -15,6 +16,7 @@ import {
   type PackResult,
   type Partition,
   type ReadRequest,
+  type SampleSelector,
   type SeriesSelector,
   StoreError,
   type StoreLimits,
@@ -39,10 +41,12 @@ import * as queueScripts from "./queue/queue-scripts.ts";
 import { ReportQueue, type ReportQueueOptions } from "./queue/report-queue.ts";
 import { ask, bytesOf, textOf } from "./read/ask.ts";
 import { ChunkCache } from "./read/chunk-cache.ts";
+import type { DecodeTurns } from "./read/decode-turns.ts";
+import { selectHostBatches } from "./read/host-batches.ts";
 import { readHost } from "./read/host-reader.ts";
 import { Mirror } from "./read/mirror.ts";
 import { exportPartition } from "./read/partition-export.ts";
-import { ReplicaView } from "./read/replica-view.ts";
+import { type ReadServers, ReplicaView } from "./read/replica-view.ts";
 import { KnownSeriesLists } from "./series-lists/known-series-lists.ts";
 import { warningsOf } from "./servers/facts.ts";
 import { openServers } from "./servers/redis-servers.ts";
@@ -378,27 +382,40 @@ export class RedisStore implements MetricStore {
   }
 
   async *read(request: ReadRequest): AsyncGenerator<ColumnSlice> {
-    const { servers, writeMarks } = this.#usable();
-    const { ageMsMax = 0, hostId, signal } = request;
+    const { servers } = this.#usable();
+    const { ageMsMax = 0 } = request;
+    const view = ageMsMax > 0 ? new ReplicaView(servers, ageMsMax) : undefined;
+    for await (const slice of this.#read(request, view ?? servers)) {
+      const { ageMs } = view ?? newest;
+      yield ageMs > 0 ? { ...slice, ageMs } : slice;
+    }
+  }
+
+  /** Up to 128 hosts at a time, in as many round trips as one takes. */
+  async *select(selector: SampleSelector): AsyncGenerator<HostRuns> {
+    const { servers, mirror } = this.#usable();
+    const { catalogue } = mirror;
+    const seriesOf = (hostId: string): number =>
+      catalogue.host(hostId)?.series.size ?? catalogue.evicted.get(hostId)?.series ?? 0;
+    const deps = { servers, seriesOf, read: this.#read.bind(this) };
+    yield* selectHostBatches(deps, this.series(selector), selector);
+  }
+
+  async *#read(request: ReadRequest, servers: ReadServers, turns?: DecodeTurns): AsyncGenerator<ColumnSlice> {
+    const { writeMarks } = this.#usable();
+    const { hostId, signal } = request;
     signal?.throwIfAborted();
     if (!isHostId(hostId)) return;
-    const view = ageMsMax > 0 ? new ReplicaView(servers, ageMsMax) : undefined;
-    const deps = {
-      servers: view ?? servers,
-      keys: this.#keys,
-      seriesLists: this.#seriesLists,
-      cache: this.#chunkCache,
-    };
+    const deps = { servers, keys: this.#keys, seriesLists: this.#seriesLists, cache: this.#chunkCache };
     const keptFromMs = this.#deps.now() - this.#options.retentionMs(hostId);
     let lost = writeMarks.gaps
       .filter((gap) => gap.endMs >= keptFromMs && touches(gap, slotOf(hostId), request))
       .map(describeGap);
-    for await (const slice of readHost(deps, request)) {
+    for await (const slice of readHost(deps, request, turns)) {
       this.#conflicts += slice.conflicts;
-      const { ageMs } = view ?? newest;
       const whole = lost.length === 0 ? slice : { ...slice, missing: [...slice.missing, ...lost] };
       lost = [];
-      yield ageMs > 0 ? { ...whole, ageMs } : whole;
+      yield whole;
     }
     const { startMs, endMs } = request;
     if (lost.length > 0) yield { startMs, endMs, columns: [], conflicts: 0, missing: lost };

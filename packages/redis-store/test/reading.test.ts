@@ -1,11 +1,21 @@
-import { blockMs, blockStart, type ColumnSlice, type Fragment, fragmentFromSamples, Kind } from "@mon/store";
-import { afterAll, beforeAll, expect, it, onTestFinished } from "vitest";
+import {
+  blockMs,
+  blockStart,
+  type ColumnSlice,
+  type Fragment,
+  fragmentFromSamples,
+  type HostRuns,
+  Kind,
+  selectByHost,
+} from "@mon/store";
+import { afterAll, beforeAll, expect, it, onTestFinished, vi } from "vitest";
 import { type RedisDeployment, startDeployment } from "../../../tools/redis/deployment.ts";
 import { RedisStore, type RedisStoreOptions } from "../src/index.ts";
 import { ChunkCache } from "../src/read/chunk-cache.ts";
 import { ReplicaView } from "../src/read/replica-view.ts";
 import { slotOf } from "../src/servers/slot.ts";
 import type { Reply } from "../src/wire/reply.ts";
+import { createRandom } from "./support/random.ts";
 import { batch, optionsOf, until } from "./support/servers.ts";
 
 let standalone: RedisDeployment;
@@ -102,6 +112,46 @@ it("reads a month of reports a megabyte or so at a time, packed or not", async (
   meter.most = 0;
   expect(samplesOf(await slicesOf(store))).toBe(10 * count);
   expect(meter.most).toBeLessThan(1_000_000);
+});
+
+it("selects many hosts in as many round trips as one takes, and gives what reads of each do (R15)", async () => {
+  const seed = Number(process.env.SEED ?? 1);
+  const random = createRandom(seed);
+  const store = await open(standalone, { chunkCacheBytesMax: 0 });
+  const write = (count: number) =>
+    store.write(
+      Array.from({ length: 40 * count }, (_, i) => {
+        const samples = ["a", "b", "c"].map((name) => ({
+          name,
+          labels: [],
+          kind: Kind.gauge,
+          value: random(),
+          flags: 0,
+        }));
+        return fragmentFromSamples(`h${i % 40}`, start + Math.floor(60 * random()) * (blockMs / 20), samples);
+      }),
+    );
+  await write(30);
+  await store.pack(start + 2 * blockMs);
+  await write(5);
+  const gather = async (hosts: AsyncIterable<HostRuns>) => {
+    const all = [];
+    for await (const { runs, ...host } of hosts)
+      all.push({
+        ...host,
+        runs: runs.map((run) => `${run.series.name} ${run.timestampsMs} ${run.values}`).sort(),
+      });
+    return all;
+  };
+  const selector = {
+    matchers: [{ label: "__name__", type: "!=", value: "b" } as const],
+    range: { startMs: start + blockMs / 2, endMs: start + 3 * blockMs },
+  };
+  const expected = await gather(selectByHost(store, selector));
+  const reads = vi.spyOn(store.servers!, "read");
+  expect(await gather(store.select(selector)), `SEED=${seed}`).toEqual(expected);
+  expect(expected.flatMap(({ runs }) => runs)).toHaveLength(80);
+  expect(reads.mock.calls.length).toBeLessThan(20);
 });
 
 it("fetches a packed block once, and again when it was packed again (R20)", async () => {

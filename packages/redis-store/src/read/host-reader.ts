@@ -1,4 +1,3 @@
-import { setImmediate as nextTurn } from "node:timers/promises";
 import {
   blockMs,
   type Chunk,
@@ -17,6 +16,7 @@ import { HostBuckets } from "../keys/host-buckets.ts";
 import { slotOf } from "../servers/slot.ts";
 import { type ChunkPlace, ChunkReader } from "./chunk-reader.ts";
 import { cutColumns } from "./cut-columns.ts";
+import { DecodeTurns } from "./decode-turns.ts";
 import { type FragmentPlace, FragmentReader } from "./fragment-reader.ts";
 import type { HostReadDeps } from "./host-read-deps.ts";
 import type { ReadServers } from "./replica-view.ts";
@@ -29,8 +29,8 @@ const blocksPerWindow = 24;
 const bucketsPerWindow = 4_096;
 /** Fragments fetched and decoded at once, but for those of one instant. */
 const fragmentsPerStretch = 1_024;
-/** Samples decoded in one turn of the event loop. */
-const samplesPerTurn = 8_192;
+/** Bytes of a sample in a fragment, about: all are walked, wanted or not. */
+const bytesPerSample = 32;
 
 /** A stretch of time, and what has to be read for it. */
 interface Stretch extends TimeRange {
@@ -47,7 +47,11 @@ interface Stretch extends TimeRange {
  * asked for has been packed, and the chunk that has it is listed afterwards; a chunk that is gone has been packed with
  * others, and its stretch is read again.
  */
-export async function* readHost(deps: HostReadDeps, request: ReadRequest): AsyncGenerator<ColumnSlice> {
+export async function* readHost(
+  deps: HostReadDeps,
+  request: ReadRequest,
+  turns: DecodeTurns = new DecodeTurns(),
+): AsyncGenerator<ColumnSlice> {
   const { hostId, signal } = request;
   const startMs = Math.max(Math.ceil(request.startMs), -timeMsMax);
   const endMs = Math.min(Math.floor(request.endMs), timeMsMax);
@@ -68,7 +72,7 @@ export async function* readHost(deps: HostReadDeps, request: ReadRequest): Async
     for (const part of stretchesOf(places, window.blocks, range)) {
       const stretch: Stretch = { ...part, buckets: window.buckets, incarnation };
       const { columns, conflicts, missing } = await readStretch(
-        { servers: deps.servers, slot, fragments, chunks },
+        { servers: deps.servers, slot, fragments, chunks, turns },
         stretch,
         wanted,
         signal,
@@ -87,14 +91,17 @@ export async function* readHost(deps: HostReadDeps, request: ReadRequest): Async
   }
 }
 
-/** Asks once for each series. */
-function remembering(wants: (series: Series) => boolean): (key: string, series: Series) => boolean {
-  const answers = new Map<string, boolean>();
-  return (key, series) => {
-    let answer = answers.get(key);
+/** Asks once for each series. Chunks with equal lists share the objects of their series, which then need no key. */
+function remembering(wants: (series: Series) => boolean): (series: Series) => boolean {
+  const byKey = new Map<string, boolean>();
+  const byObject = new WeakMap<Series, boolean>();
+  return (series) => {
+    let answer = byObject.get(series);
     if (answer === undefined) {
-      answer = wants(series);
-      answers.set(key, answer);
+      const key = seriesKey(series);
+      answer = byKey.get(key) ?? wants(series);
+      byKey.set(key, answer);
+      byObject.set(series, answer);
     }
     return answer;
   };
@@ -165,15 +172,15 @@ interface StretchReaders {
   readonly slot: number;
   readonly fragments: FragmentReader;
   readonly chunks: ChunkReader;
+  readonly turns: DecodeTurns;
 }
 
 async function readStretch(
-  { servers, slot, fragments, chunks }: StretchReaders,
+  { servers, slot, fragments, chunks, turns }: StretchReaders,
   stretch: Stretch,
-  wanted: (key: string, series: Series) => boolean,
+  wants: (series: Series) => boolean,
   signal: AbortSignal | undefined,
 ): Promise<StretchColumns> {
-  const wants = (series: Series): boolean => wanted(seriesKey(series), series);
   let listed = stretch.fragments;
   const { bodies, found, missing } = await stableRead(
     servers,
@@ -190,11 +197,13 @@ async function readStretch(
     },
     stretch.incarnation,
   );
-  return decodeStretch({ ...stretch, fragments: listed }, bodies, found, { wanted, missing, signal });
+  const options = { wants, missing, signal, turns };
+  return turns.run(() => decodeStretch({ ...stretch, fragments: listed }, bodies, found, options));
 }
 
 interface DecodeOptions {
-  readonly wanted: (key: string, series: Series) => boolean;
+  readonly wants: (series: Series) => boolean;
+  readonly turns: DecodeTurns;
   /** What is missing already; what cannot be decoded is added. */
   readonly missing: string[];
   readonly signal: AbortSignal | undefined;
@@ -204,7 +213,7 @@ async function decodeStretch(
   stretch: Stretch,
   bodies: readonly (Uint8Array | undefined)[],
   chunks: readonly { readonly place: ChunkPlace; readonly chunk: Chunk }[],
-  { wanted, missing, signal }: DecodeOptions,
+  { wants, missing, signal, turns }: DecodeOptions,
 ): Promise<StretchColumns> {
   const parts = new Map<string, SeriesColumn[]>();
   const add = (column: SeriesColumn): void => {
@@ -214,28 +223,22 @@ async function decodeStretch(
     if (known === undefined) parts.set(key, [column]);
     else known.push(column);
   };
-  let turnSamples = 0;
-  const rest = async (): Promise<void> => {
-    turnSamples = 0;
-    await nextTurn();
-    signal?.throwIfAborted();
-  };
   for (const { chunk, place } of chunks) {
     for (const [index, series] of chunk.series.entries()) {
-      if (!wanted(seriesKey(series), series)) continue;
+      if (!wants(series)) continue;
+      let samples = 64;
       try {
         const column = chunk.column(index, stretch);
-        turnSamples += 64 + column.timestampsMs.length;
+        samples += column.timestampsMs.length;
         add(column);
       } catch (error) {
         if (!(error instanceof StoreError)) throw error;
         missing.push(`${seriesKey(series)} in the block at ${place.blockStartMs}: ${error.message}`);
       }
-      if (turnSamples >= samplesPerTurn) await rest();
+      if (turns.isSpent(samples)) await turns.rest(signal);
     }
   }
-  const builder = new ColumnBuilder((series) => wanted(seriesKey(series), series));
-  let next = builder.samples + samplesPerTurn - turnSamples;
+  const builder = new ColumnBuilder(wants);
   for (const [i, { timestampMs }] of stretch.fragments.entries()) {
     const bytes = bodies[i];
     if (bytes === undefined) continue;
@@ -245,9 +248,7 @@ async function decodeStretch(
       if (!(error instanceof StoreError)) throw error;
       missing.push(`a fragment at ${timestampMs}: ${error.message}`);
     }
-    if (builder.samples < next) continue;
-    await rest();
-    next = builder.samples + samplesPerTurn;
+    if (turns.isSpent(bytes.length / bytesPerSample)) await turns.rest(signal);
   }
   for (const column of builder.take()) add(column);
   let { conflicts } = builder;
