@@ -11,8 +11,16 @@ import { ByteBudget } from "@mon/intake";
 import { ReplicaService } from "@mon/proto";
 import { queryRange } from "@mon/query";
 import { WatchHub } from "@mon/rpc";
-import { fragmentFromSamples, Kind, MemoryStore } from "@mon/store";
-import { expect, it } from "vitest";
+import {
+  compileMatchers,
+  fragmentFromSamples,
+  type HostRuns,
+  Kind,
+  MemoryStore,
+  type MetricStore,
+  selectByHost,
+} from "@mon/store";
+import { expect, it, vi } from "vitest";
 import { QueryReads } from "../src/copies/query-reads.ts";
 import { Replication } from "../src/copies/replication.ts";
 import { PeerGate } from "../src/peers/peer-gate.ts";
@@ -33,10 +41,14 @@ const state: ClusterState = {
 };
 const gate = new PeerGate({ state: () => state, isSecure: false, audit: { refused: () => {} } });
 
+class SelectingStore extends MemoryStore {
+  readonly select: NonNullable<MetricStore["select"]> = (selector) => selectByHost(this, selector);
+}
+
 /** Two brokers, each with a store of its own; calls are noted by name. */
 class Pair implements AsyncDisposable {
   readonly calls: string[] = [];
-  readonly stores = { a: new MemoryStore(), b: new MemoryStore() };
+  readonly stores = { a: new SelectingStore(), b: new SelectingStore() };
   readonly brokers = { a: this.#broker("a", "b"), b: this.#broker("b", "a") };
 
   async start(): Promise<void> {
@@ -111,6 +123,63 @@ it("a query over a thousand hosts costs one call for its samples to each other b
   }
   expect([found.size, view.missing.size]).toEqual([hosts, 0]);
   expect(pair.calls.filter((name) => name === "ReadReplicas")).toHaveLength(1);
+});
+
+it("a selection of many hosts is one request to each other broker, and gives what reads of each host do", async () => {
+  await using pair = new Pair();
+  await pair.start();
+  const stale = { value: Number.NaN, nan: { high: 0x7ff0_0000, low: 2 } };
+  for (let host = 0; host < 300; host++) {
+    for (let i = 0; i < 3; i++) {
+      const samples = ["up", "down", "other"].map((name, n) => ({
+        ...{ name, labels: [{ name: "x".repeat(1_000), value: "y" }], kind: Kind.gauge, flags: 0 },
+        ...(n === i ? stale : { value: host + i + n }),
+      }));
+      const store = pair.stores[(host + i) % 3 === 0 ? "a" : "b"];
+      await store.write([fragmentFromSamples(`web-${host}`, startMs + (host >> 2) + i, samples)]);
+    }
+  }
+  const bitsOf = async (selected: AsyncIterable<HostRuns>): Promise<string[]> => {
+    const all: string[] = [];
+    for await (const { hostId, runs, missing } of selected) {
+      for (const { series, timestampsMs, values } of runs)
+        all.push(
+          `${hostId} ${series.name} ${timestampsMs} ${new BigUint64Array(values.slice().buffer)} ${missing}`,
+        );
+    }
+    return all.sort();
+  };
+  const matchers = [{ label: "__name__", type: "!=", value: "other" } as const];
+  const selector = { matchers, range: { startMs, endMs: startMs + 1_000 } };
+  const selects = vi.spyOn(pair.stores.b, "select");
+  const view = pair.brokers.a.view();
+  const selected = await bitsOf(view.select!(selector));
+  expect([selected.length, view.missing.size, selects.mock.calls.length]).toEqual([600, 0, 1]);
+  expect(pair.calls.filter((name) => name === "ReadReplicas")).toHaveLength(1);
+  expect(selected).toEqual(await bitsOf(selectByHost(pair.brokers.a.view(), selector)));
+
+  const latest = vi.spyOn(pair.stores.b, "latest");
+  await view.latest(["web-1"], compileMatchers(matchers));
+  expect(latest).toHaveBeenCalledWith(["web-1"], expect.objectContaining({ source: matchers }));
+});
+
+it("a broker of the released version is seen not to have read a selection", async () => {
+  const transport = createRouterTransport(({ rpc }) => {
+    rpc(ReplicaService.method.readReplicas, async function* (requests) {
+      for await (const _ of requests) yield { status: { epoch: 1n } };
+    });
+  });
+  const peer = new QueryReads("a", () => createClient(ReplicaService, transport)).of("b");
+  const { signal } = new AbortController();
+  const reply = await peer.select!({
+    epoch: 1,
+    hostIds: ["web-1"],
+    startMs: 0,
+    endMs: 1,
+    matchers: [],
+    signal,
+  });
+  expect(reply).toEqual({ status: "ok", epoch: 1, value: undefined });
 });
 
 it("a broker whose call broke off is asked again on another", async () => {

@@ -5,7 +5,7 @@ import { Kind, type SeriesColumn } from "@mon/store";
 import { expect, it } from "vitest";
 import {
   ColumnDecoder,
-  columnMessages,
+  ColumnEncoder,
   decodeIds,
   encodeIds,
   hostLatestMessage,
@@ -32,7 +32,7 @@ function travelled({ timestampsMs, values, flags, ...rest }: ReturnType<typeof s
 }
 
 function sent(of: SeriesColumn) {
-  return [...columnMessages(of)];
+  return [...new ColumnEncoder().encode(of)];
 }
 
 it("columns come as they went, NaNs bit for bit, in pieces of bounded size", () => {

@@ -1,4 +1,4 @@
-import type { HostEntry, HostLatest, HostSeries, HostsRequest, SeriesSelector } from "@mon/store";
+import type { HostEntry, HostLatest, HostSeries, HostsRequest, Matcher, SeriesSelector } from "@mon/store";
 import type { OfEpoch, PeerReply } from "./peer.ts";
 
 /** Which series a member is asked for. */
@@ -9,6 +9,8 @@ export interface PeerSeriesRequest extends OfEpoch {
 /** Hosts whose last values are wanted. */
 export interface PeerLatestRequest extends OfEpoch {
   readonly hostIds: readonly string[];
+  /** Series that do not match may be left out. */
+  readonly matchers?: readonly Matcher[];
 }
 
 /** Which hosts to list. */

@@ -1,4 +1,4 @@
-import type { HostLatest, HostSeries, MetricStore } from "@mon/store";
+import { compileMatchers, type HostLatest, type HostSeries, type MetricStore } from "@mon/store";
 import type {
   CataloguePeer,
   HostPage,
@@ -28,9 +28,9 @@ export class CatalogueServer implements CataloguePeer {
     return server.answer(epoch, async () => store.series(selector));
   }
 
-  latest({ epoch, hostIds }: PeerLatestRequest): Promise<PeerReply<readonly HostLatest[]>> {
+  latest({ epoch, hostIds, matchers = [] }: PeerLatestRequest): Promise<PeerReply<readonly HostLatest[]>> {
     const { server, store } = this.#deps;
-    return server.answer(epoch, () => store.latest(hostIds));
+    return server.answer(epoch, () => store.latest(hostIds, compileMatchers(matchers)));
   }
 
   hosts({ epoch, request }: PeerHostsRequest): Promise<PeerReply<HostPage>> {

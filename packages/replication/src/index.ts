@@ -53,6 +53,8 @@ export type {
   PeerColumns,
   PeerReadRequest,
   PeerReply,
+  PeerRuns,
+  PeerSelectRequest,
   PeersById,
   PulledPart,
   ReadPeer,

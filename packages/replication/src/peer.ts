@@ -1,4 +1,4 @@
-import type { Fragment, Matcher, Partition, SeriesColumn, TimeRange, WriteFate } from "@mon/store";
+import type { Fragment, HostRuns, Matcher, Partition, SeriesColumn, TimeRange, WriteFate } from "@mon/store";
 import type { Piece } from "@mon/store/driver";
 import type { ContentId } from "./content.ts";
 import type { Rings } from "./rings.ts";
@@ -26,6 +26,22 @@ export interface PeerColumns {
   /** Several of one series do not overlap. */
   readonly columns: readonly SeriesColumn[];
   readonly conflicts: number;
+  /** What the member knows to be lost, for people. */
+  readonly missing: readonly string[];
+}
+
+/** A stretch of many hosts; what it covers is bounded by the reader. */
+export interface PeerSelectRequest extends OfEpoch, TimeRange {
+  readonly hostIds: readonly string[];
+  readonly matchers: readonly Matcher[];
+  /** Aborted when the answer is no longer wanted. */
+  readonly signal: AbortSignal;
+}
+
+/** What one member holds of many hosts. */
+export interface PeerRuns {
+  /** A host may come several times, and a series of it; their samples do not overlap. */
+  readonly hosts: readonly Pick<HostRuns, "hostId" | "runs">[];
   /** What the member knows to be lost, for people. */
   readonly missing: readonly string[];
 }
@@ -99,6 +115,8 @@ export type PeerReply<Value> = OfEpoch &
 /** A broker as readers see it. Rejects when no reply came. */
 export interface ReadPeer {
   read(request: PeerReadRequest): Promise<PeerReply<PeerColumns>>;
+  /** The value is undefined when the broker cannot answer such a request, or finds it too large: then `read` is to be used. */
+  select?(request: PeerSelectRequest): Promise<PeerReply<PeerRuns | undefined>>;
 }
 
 /**

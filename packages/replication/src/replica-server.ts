@@ -1,4 +1,11 @@
-import { blockMs, compileMatchers, type Partition, type SeriesColumn, type WriteFate } from "@mon/store";
+import {
+  blockMs,
+  compileMatchers,
+  type HostRuns,
+  type Partition,
+  type SeriesColumn,
+  type WriteFate,
+} from "@mon/store";
 import type { Piece } from "@mon/store/driver";
 import { partitionChecksum } from "./checksum.ts";
 import type { Clock } from "./clock.ts";
@@ -13,6 +20,8 @@ import type {
   PeerColumns,
   PeerReadRequest,
   PeerReply,
+  PeerRuns,
+  PeerSelectRequest,
   PulledPart,
   ReadPeer,
   Receipt,
@@ -38,6 +47,9 @@ export interface ReplicaServerOptions {
   /** Requests that wait for that at a time; more are refused. Default 1,024. */
   readonly waitersMax?: number;
 }
+
+/** Samples in the answer for many hosts, at most: four times what a reader aims at. */
+const selectedSamplesMax = 8_388_608;
 
 /**
  * A broker's answers to the others: stores what it is sent, reads what it holds, and serves the making of copies. It never forwards
@@ -109,6 +121,12 @@ export class ReplicaServer implements Peer, ReadPeer {
 
   async read(request: PeerReadRequest): Promise<PeerReply<PeerColumns>> {
     return this.answer(request.epoch, () => this.#columns(request));
+  }
+
+  async select(request: PeerSelectRequest): Promise<PeerReply<PeerRuns | undefined>> {
+    const reply = await this.answer(request.epoch, () => this.#runs(request));
+    // Under a newer epoch, copies may have been handed over and removed before they were read.
+    return reply.status === "ok" && reply.epoch !== request.epoch ? this.#wrongEpoch() : reply;
   }
 
   async partitions(request: PartitionsRequest): Promise<PeerReply<readonly HeldPartition[]>> {
@@ -238,11 +256,29 @@ export class ReplicaServer implements Peer, ReadPeer {
     const missing: string[] = [];
     let conflicts = 0;
     for await (const slice of this.#store.read({ hostId, startMs, endMs, ...wants })) {
-      columns.push(...slice.columns);
+      for (const column of slice.columns) columns.push(column);
       missing.push(...slice.missing);
       conflicts += slice.conflicts;
     }
     return { columns, conflicts, missing };
+  }
+
+  async #runs({
+    hostIds,
+    startMs,
+    endMs,
+    matchers,
+    signal,
+  }: PeerSelectRequest): Promise<PeerRuns | undefined> {
+    if (this.#store.select === undefined) return undefined;
+    const hosts: HostRuns[] = [];
+    let samples = 0;
+    for await (const host of this.#store.select({ hostIds, matchers, range: { startMs, endMs }, signal })) {
+      hosts.push(host);
+      for (const { values } of host.runs) samples += values.length;
+      if (samples > selectedSamplesMax) return undefined;
+    }
+    return { hosts, missing: hosts.flatMap(({ missing }) => missing) };
   }
 
   #ok<Value>(value: Value): PeerReply<Value> {

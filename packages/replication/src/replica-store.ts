@@ -9,7 +9,7 @@ export interface Removal {
 }
 
 /** What a broker's own store has to be able to do. */
-export interface ReplicaStore extends Pick<MetricStore, "write" | "read"> {
+export interface ReplicaStore extends Pick<MetricStore, "write" | "read" | "select"> {
   /** Partitions that have data, in the order of `comparePartitions`; when one is given, only those after it. */
   partitions(after?: Partition): AsyncIterable<Partition>;
   /**

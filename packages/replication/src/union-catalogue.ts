@@ -5,6 +5,7 @@ import {
   type HostSeries,
   type HostsRequest,
   type LatestSample,
+  type Matcher,
   type SeriesSelector,
   seriesKey,
 } from "@mon/store";
@@ -78,10 +79,14 @@ export class UnionCatalogue {
     if (lost.length >= quorum) complain(lost);
   }
 
-  /** The last values of hosts, in the order asked (R19). */
-  async latest(hostIds: readonly string[], complain: Complain): Promise<readonly HostLatest[]> {
+  /** The last values of hosts, in the order asked (R19). @param matchers - series that do not match may be left out */
+  async latest(
+    hostIds: readonly string[],
+    complain: Complain,
+    matchers: readonly Matcher[] = [],
+  ): Promise<readonly HostLatest[]> {
     if (hostIds.length === 0) return [];
-    const answers = await this.#ask((peer, epoch) => peer.latest({ epoch, hostIds }));
+    const answers = await this.#ask((peer, epoch) => peer.latest({ epoch, hostIds, matchers }));
     this.#complain(answers, complain);
     const byHost = new Map<string, HostLatest[]>();
     for (const { value } of answers.values) {

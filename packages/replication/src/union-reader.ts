@@ -1,19 +1,24 @@
 import { bucketStart } from "@mon/hashring";
 import {
   type ColumnSlice,
+  type HostRuns,
+  type HostSeries,
   type Matcher,
   mergeColumns,
   type ReadRequest,
+  type SampleSelector,
   type SeriesColumn,
   seriesKey,
   type TimeRange,
 } from "@mon/store";
+import { readRuns, selectInBatches } from "@mon/store/driver";
 import { callWithin } from "./call.ts";
 import type { Clock } from "./clock.ts";
 import { ReplicationError } from "./errors.ts";
 import type { PeerColumns, PeerReply, ReadPeer } from "./peer.ts";
 import type { RingView } from "./ring-view.ts";
 import type { Holders } from "./topology.ts";
+import { UnionSelection } from "./union-selection.ts";
 
 export interface UnionReaderDeps {
   readonly book: RingView;
@@ -28,6 +33,8 @@ export interface UnionReaderOptions {
   readonly stretchesAhead?: number;
   /** Samples that a stretch is to have, about, and so how many buckets are asked for at once. Default 131,072. */
   readonly stretchSamples?: number;
+  /** Samples that a member is asked for at once by {@link UnionReader.select}, about. Default 2,097,152: up to 32 MiB. */
+  readonly batchSamples?: number;
   /** Tries under newer and newer epochs. Default 3. */
   readonly roundsMax?: number;
   /**
@@ -57,6 +64,7 @@ export class UnionReader {
   readonly #timeoutMs: number;
   readonly #stretchesAhead: number;
   readonly #stretchSamples: number;
+  readonly #batchSamples: number;
   readonly #roundsMax: number;
   readonly #keptFromMs: () => number;
 
@@ -65,6 +73,7 @@ export class UnionReader {
     this.#timeoutMs = options.timeoutMs ?? 5_000;
     this.#stretchesAhead = options.stretchesAhead ?? 2;
     this.#stretchSamples = options.stretchSamples ?? 131_072;
+    this.#batchSamples = options.batchSamples ?? 2_097_152;
     this.#roundsMax = options.roundsMax ?? 3;
     this.#keptFromMs = options.keptFromMs ?? (() => Number.NEGATIVE_INFINITY);
   }
@@ -97,6 +106,33 @@ export class UnionReader {
       request.signal?.throwIfAborted();
       if (slice.columns.length > 0 || slice.missing.length > 0) yield slice;
     }
+  }
+
+  /**
+   * What a {@link read} of each host gives, for a fraction of the calls: members are asked for many hosts at once.
+   *
+   * @param hosts - those that have series that match, with these series
+   * @param breathe - resolves when others have run
+   */
+  select(
+    hosts: AsyncIterable<HostSeries>,
+    selector: SampleSelector,
+    breathe: () => Promise<void>,
+  ): AsyncIterable<HostRuns> {
+    const { matchers = [], range, signal } = selector;
+    const source = { read: (request: ReadRequest) => this.read({ ...request, matchers }) };
+    const selection = new UnionSelection(this.#deps, {
+      ...{ matchers, breathe, ...(signal && { signal }) },
+      timeoutMs: this.#timeoutMs,
+      roundsMax: this.#roundsMax,
+      samplesPerRead: this.#batchSamples,
+      readHost: (host, stretch) => readRuns(source, host, { ...selector, range: stretch }),
+    });
+    return selectInBatches(
+      hosts,
+      { ...range, startMs: Math.max(range.startMs, this.#keptFromMs()) },
+      selection,
+    );
   }
 
   async #readStretch(request: UnionReadRequest, buckets: readonly TimeRange[]): Promise<ColumnSlice> {

@@ -2,8 +2,9 @@ import type { Client } from "@connectrpc/connect";
 import type { ReplicaService } from "@mon/proto";
 import type { ReadPeer } from "@mon/replication";
 import { ReadStream } from "./read-stream.ts";
+import { selectOf } from "./selections.ts";
 
-/** What one query reads of other brokers: on one call to each of them, however many hosts it is about. */
+/** What one query reads of other brokers: single hosts on one call to each of them, a batch of hosts on a call of its own. */
 export class QueryReads {
   readonly #nodeId: string;
   readonly #replicasOf: (nodeId: string) => Client<typeof ReplicaService>;
@@ -21,6 +22,13 @@ export class QueryReads {
   /** Where a broker is read from. @throws what `replicasOf` does */
   of(nodeId: string): ReadPeer {
     const client = this.#replicasOf(nodeId);
+    return {
+      read: (request) => this.#streamTo(nodeId, client).read(request),
+      select: (request) => selectOf(client, this.#nodeId, request),
+    };
+  }
+
+  #streamTo(nodeId: string, client: Client<typeof ReplicaService>): ReadStream {
     const known = this.#streams.get(nodeId);
     if (known?.isBroken === false) return known;
     const stream = new ReadStream(client, this.#nodeId);

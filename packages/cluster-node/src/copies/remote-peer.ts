@@ -137,9 +137,9 @@ export class RemotePeer implements Peer, CataloguePeer {
     return replyOf(status, hosts);
   }
 
-  async latest({ epoch, hostIds }: PeerLatestRequest): Promise<PeerReply<readonly HostLatest[]>> {
+  async latest({ epoch, hostIds, matchers }: PeerLatestRequest): Promise<PeerReply<readonly HostLatest[]>> {
     const { status, hosts } = await this.#client.getLatest(
-      { caller: this.#caller(epoch), hosts: [...hostIds] },
+      { caller: this.#caller(epoch), hosts: [...hostIds], matchers: matcherMessages(matchers) },
       { timeoutMs },
     );
     return replyOf(status, () =>

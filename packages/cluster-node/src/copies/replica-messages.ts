@@ -3,7 +3,6 @@ import { decodeState, emptyClusterState, encodeState } from "@mon/cluster";
 import type {
   CopyProgressSchema,
   ReplicaColumn,
-  ReplicaColumnSchema,
   ReplicaHostLatestSchema,
   ReplicaHostSeriesSchema,
   ReplicaPartition,
@@ -17,11 +16,13 @@ import type { ContentId, HandOverProgress, HeldPartition, PeerReply, Rings } fro
 import type {
   HostLatest,
   HostSeries,
+  Label,
   LatestSample,
   Partition,
   Piece,
   Series,
   SeriesColumn,
+  SeriesRun,
 } from "@mon/store";
 
 /** Whether a request was answered, for the wire. */
@@ -127,26 +128,7 @@ export function heldPartitionOf(message: ReplicaPartition): HeldPartition {
 /** Samples of a column that go into one message. */
 const samplesPerPiece = 65_536;
 
-/** A column for the wire, in pieces of bounded size. They share its memory. */
-export function* columnMessages({
-  series,
-  timestampsMs,
-  values,
-  flags,
-}: SeriesColumn): Generator<MessageInitShape<typeof ReplicaColumnSchema>> {
-  for (let start = 0; start < timestampsMs.length; start += samplesPerPiece) {
-    const end = start + samplesPerPiece;
-    const marks = flags.subarray(start, end);
-    yield {
-      ...seriesMessage(series),
-      timestampsMs: bytesOf(timestampsMs.subarray(start, end)),
-      values: bytesOf(values.subarray(start, end)),
-      flags: marks.some((mark) => mark !== 0) ? bytesOf(marks) : new Uint8Array(0),
-    };
-  }
-}
-
-function seriesMessage({ name, labels, kind }: Series) {
+function seriesMessage({ name, labels, kind }: Series): Omit<Series, "labels"> & { labels: Label[] } {
   return { name, labels: [...labels], kind };
 }
 
@@ -155,9 +137,41 @@ function bytesOf({ buffer, byteOffset, byteLength }: Float64Array | Uint32Array)
   return new Uint8Array(buffer, byteOffset, byteLength);
 }
 
-/** Whether a column has the instants of the one before, so that they need not travel. */
-export function sameBytes(a: Uint8Array, b: Uint8Array): boolean {
-  return a.length === b.length && Buffer.compare(a, b) === 0;
+/** Columns for the wire, in their order: instants that are those of the column before do not travel. */
+export class ColumnEncoder {
+  #timestamps: Uint8Array = new Uint8Array(0);
+
+  /** A column in pieces of bounded size. They share its memory. */
+  *encode(column: SeriesRun & Partial<SeriesColumn>): Generator<ColumnMessage> {
+    const { series, timestampsMs, values, flags } = column;
+    for (let start = 0; start < timestampsMs.length; start += samplesPerPiece) {
+      const end = start + samplesPerPiece;
+      const marks = flags?.subarray(start, end);
+      const timestamps = bytesOf(timestampsMs.subarray(start, end));
+      const isSame = Buffer.compare(timestamps, this.#timestamps) === 0;
+      this.#timestamps = timestamps;
+      yield {
+        ...seriesMessage(series),
+        timestampsMs: isSame ? new Uint8Array(0) : timestamps,
+        values: bytesOf(values.subarray(start, end)),
+        flags: marks?.some((mark) => mark !== 0) ? bytesOf(marks) : new Uint8Array(0),
+      };
+    }
+  }
+}
+
+/** A column that is to be sent. */
+export type ColumnMessage = Pick<ReplicaColumn, "timestampsMs" | "values" | "flags"> &
+  ReturnType<typeof seriesMessage>;
+
+/** Of columns that go into one message, about. */
+export const messageBytes = 262_144;
+
+/** What a column takes of a message, about; a label counts as the bytes that take as long to encode. */
+export function columnBytes({ name, labels, values }: ColumnMessage): number {
+  let bytes = 128 + name.length + 2 * values.length;
+  for (const label of labels) bytes += 64 + label.name.length + label.value.length;
+  return bytes;
 }
 
 /**
@@ -166,24 +180,34 @@ export function sameBytes(a: Uint8Array, b: Uint8Array): boolean {
  * @throws {RangeError} when their lengths differ
  */
 export class ColumnDecoder {
-  #timestamps: Uint8Array = new Uint8Array(0);
+  #timestampsMs: Float64Array = new Float64Array(0);
 
+  /** With memory of its own. */
   decode(column: ReplicaColumn): SeriesColumn {
+    const { series, timestampsMs, values } = this.decodeRun(column);
+    const { flags } = column;
+    return {
+      ...{ series, timestampsMs: timestampsMs.slice(), values },
+      flags: flags.length > 0 ? new Uint32Array(copyOf(flags)) : new Uint32Array(values.length),
+    };
+  }
+
+  /** Without flags; runs share instants that came once. */
+  decodeRun(column: ReplicaColumn): SeriesRun {
     const { timestampsMs, values, flags } = column;
-    if (timestampsMs.length > 0) this.#timestamps = timestampsMs;
-    const times = this.#timestamps;
+    const timeBytes = timestampsMs.length > 0 ? timestampsMs.length : this.#timestampsMs.byteLength;
     const samples = values.length / 8;
     const hasFlags = flags.length > 0;
-    if (times.length !== values.length || samples % 1 !== 0 || (hasFlags && flags.length !== samples * 4)) {
+    if (timeBytes !== values.length || samples % 1 !== 0 || (hasFlags && flags.length !== samples * 4)) {
       throw new RangeError(
-        `expected columns of one length, got ${times.length}, ${values.length} and ${flags.length} bytes`,
+        `expected columns of one length, got ${timeBytes}, ${values.length} and ${flags.length} bytes`,
       );
     }
+    if (timestampsMs.length > 0) this.#timestampsMs = new Float64Array(copyOf(timestampsMs));
     return {
       series: seriesOf(column),
-      timestampsMs: new Float64Array(copyOf(times)),
+      timestampsMs: this.#timestampsMs,
       values: new Float64Array(copyOf(values)),
-      flags: hasFlags ? new Uint32Array(copyOf(flags)) : new Uint32Array(samples),
     };
   }
 }

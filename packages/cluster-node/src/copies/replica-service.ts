@@ -24,18 +24,20 @@ import type { Piece } from "@mon/store/driver";
 import { fateMessages, fragmentFromMessage, sizeOf } from "../peers/fragment-messages.ts";
 import { callerIdOf, createWatchService, type WatchedDeps } from "../watches/peer-watch.ts";
 import {
-  columnMessages,
+  ColumnEncoder,
+  columnBytes,
   decodeIds,
   encodeIds,
   hostLatestMessage,
   hostSeriesMessage,
+  messageBytes,
   partitionMessage,
   partitionOf,
   pieceMessage,
   pieceOf,
-  sameBytes,
   statusMessage,
 } from "./replica-messages.ts";
+import { selectedMessages } from "./selections.ts";
 
 /** What the service works with. */
 export interface ReplicaServiceDeps extends WatchedDeps {
@@ -46,8 +48,6 @@ export interface ReplicaServiceDeps extends WatchedDeps {
   readonly budget: ByteBudget;
 }
 
-/** Of columns that go into one message, about. */
-const messageBytes = 262_144;
 /** Of pieces that go into one message at most, whatever is asked for. */
 const answerBytesMax = 4_194_304;
 /** Series that go into one message, about. */
@@ -58,10 +58,19 @@ export function createReplicaService(deps: ReplicaServiceDeps): ServiceImpl<type
   const { server, catalogue, store, budget, gate } = deps;
   return {
     async *readReplicas(requests, context) {
-      for await (const { caller, hostId, startMs, endMs, matchers } of requests) {
-        const epoch = epochOf(caller, gate, context);
-        const range = { startMs: Number(startMs), endMs: Number(endMs) };
-        yield* readMessages(await server.read({ epoch, hostId, ...range, matchers: matchersOf(matchers) }));
+      for await (const { caller, hostId, selection, matchers, ...own } of requests) {
+        const { startMs, endMs } = selection ?? own;
+        const asked = {
+          epoch: epochOf(caller, gate, context),
+          startMs: Number(startMs),
+          endMs: Number(endMs),
+          matchers: matchersOf(matchers),
+        };
+        if (selection === undefined) yield* readMessages(await server.read({ ...asked, hostId }));
+        else {
+          const { signal } = context;
+          yield* selectedMessages(await server.select({ ...asked, hostIds: selection.hosts, signal }));
+        }
       }
     },
 
@@ -131,8 +140,9 @@ export function createReplicaService(deps: ReplicaServiceDeps): ServiceImpl<type
       yield { hosts: batch };
     },
 
-    async getLatest({ caller, hosts }, context) {
-      const reply = await catalogue.latest({ epoch: epochOf(caller, gate, context), hostIds: hosts });
+    async getLatest({ caller, hosts, matchers }, context) {
+      const epoch = epochOf(caller, gate, context);
+      const reply = await catalogue.latest({ epoch, hostIds: hosts, matchers: matchersOf(matchers) });
       const status = statusMessage(reply);
       return reply.status === "ok" ? { status, hosts: reply.value.map(hostLatestMessage) } : { status };
     },
@@ -176,14 +186,11 @@ function* readMessages(
   const { columns, conflicts, missing } = reply.value;
   let batch = [];
   let bytes = 0;
-  let before = new Uint8Array(0);
+  const encoder = new ColumnEncoder();
   for (const column of columns) {
-    for (const message of columnMessages(column)) {
-      const times = message.timestampsMs as Uint8Array<ArrayBuffer>;
-      const isSame = sameBytes(times, before);
-      before = times;
-      batch.push(isSame ? { ...message, timestampsMs: new Uint8Array(0) } : message);
-      bytes += times.length * 2;
+    for (const message of encoder.encode(column)) {
+      batch.push(message);
+      bytes += columnBytes(message);
       if (bytes < messageBytes) continue;
       yield { columns: batch };
       batch = [];

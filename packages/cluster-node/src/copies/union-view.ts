@@ -1,14 +1,18 @@
+import { setImmediate as nextTurn } from "node:timers/promises";
 import type { HostsPage, QueryView } from "@mon/query";
 import type { UnionCatalogue, UnionReader } from "@mon/replication";
 import type {
   ColumnSlice,
+  CompiledMatchers,
   HostEntry,
   HostLatest,
+  HostRuns,
   HostSeries,
   HostsRequest,
   Matcher,
   MetricEntry,
   ReadRequest,
+  SampleSelector,
   SeriesSelector,
 } from "@mon/store";
 
@@ -49,9 +53,20 @@ export class UnionView implements QueryView {
     yield* this.#deps.reader.read({ ...request, ...matchers });
   }
 
-  async latest(hostIds: readonly string[]): Promise<readonly HostLatest[]> {
+  async *select(selector: SampleSelector): AsyncGenerator<HostRuns> {
+    const { catalogue, reader, readAll } = this.#deps;
     this.#look();
-    return this.#deps.catalogue.latest(hostIds, this.#complain);
+    try {
+      yield* reader.select(catalogue.series(selector, this.#complain), selector, nextTurn);
+      this.#look();
+    } finally {
+      readAll();
+    }
+  }
+
+  async latest(hostIds: readonly string[], matchers?: CompiledMatchers): Promise<readonly HostLatest[]> {
+    this.#look();
+    return this.#deps.catalogue.latest(hostIds, this.#complain, matchers?.source);
   }
 
   async hosts(request: HostsRequest): Promise<readonly HostEntry[]> {

@@ -16,7 +16,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file mon/v1/replica.proto.
  */
 export const file_mon_v1_replica: GenFile = /*@__PURE__*/
-  fileDesc("ChRtb24vdjEvcmVwbGljYS5wcm90bxIGbW9uLnYxIi8KDVJlcGxpY2FDYWxsZXISDwoHbm9kZV9pZBgBIAEoCRINCgVlcG9jaBgCIAEoBCJaCg1SZXBsaWNhU3RhdHVzEg0KBWVwb2NoGAEgASgEEg0KBXJpbmdzGAIgASgMEhMKC3VuYXZhaWxhYmxlGAMgASgJEhYKDnJldHJ5X2RlbGF5X21zGAQgASgEIk0KEFJlcGxpY2FQYXJ0aXRpb24SDwoHaG9zdF9pZBgBIAEoCRIWCg5ibG9ja19zdGFydF9tcxgCIAEoAxIQCghjaGVja3N1bRgDIAEoCSJrChRXcml0ZVJlcGxpY2FzUmVxdWVzdBIlCgZjYWxsZXIYASABKAsyFS5tb24udjEuUmVwbGljYUNhbGxlchIsCglmcmFnbWVudHMYAiADKAsyGS5tb24udjEuRm9yd2FyZGVkRnJhZ21lbnQiZAoVV3JpdGVSZXBsaWNhc1Jlc3BvbnNlEiUKBnN0YXR1cxgBIAEoCzIVLm1vbi52MS5SZXBsaWNhU3RhdHVzEiQKBWZhdGVzGAIgAygLMhUubW9uLnYxLkZvcndhcmRlZEZhdGUikgEKE1JlYWRSZXBsaWNhc1JlcXVlc3QSJQoGY2FsbGVyGAEgASgLMhUubW9uLnYxLlJlcGxpY2FDYWxsZXISDwoHaG9zdF9pZBgCIAEoCRIQCghzdGFydF9tcxgDIAEoAxIOCgZlbmRfbXMYBCABKAMSIQoIbWF0Y2hlcnMYBSADKAsyDy5tb24udjEuTWF0Y2hlciKJAQoUUmVhZFJlcGxpY2FzUmVzcG9uc2USJQoGc3RhdHVzGAEgASgLMhUubW9uLnYxLlJlcGxpY2FTdGF0dXMSJgoHY29sdW1ucxgCIAMoCzIVLm1vbi52MS5SZXBsaWNhQ29sdW1uEhEKCWNvbmZsaWN0cxgDIAEoBBIPCgdtaXNzaW5nGAQgAygJIo4BCg1SZXBsaWNhQ29sdW1uEgwKBG5hbWUYASABKAkSHQoGbGFiZWxzGAIgAygLMg0ubW9uLnYxLkxhYmVsEhoKBGtpbmQYAyABKA4yDC5tb24udjEuS2luZBIVCg10aW1lc3RhbXBzX21zGAQgASgMEg4KBnZhbHVlcxgFIAEoDBINCgVmbGFncxgGIAEoDCLXAQoVTGlzdFBhcnRpdGlvbnNSZXF1ZXN0EiUKBmNhbGxlchgBIAEoCzIVLm1vbi52MS5SZXBsaWNhQ2FsbGVyEhUKDW93bmVyX25vZGVfaWQYAiABKAkSFAoMa2VwdF9mcm9tX21zGAMgASgDEh0KEGNsb3NlZF9iZWZvcmVfbXMYBCABKANIAIgBARInCgVhZnRlchgFIAEoCzIYLm1vbi52MS5SZXBsaWNhUGFydGl0aW9uEg0KBWxpbWl0GAYgASgNQhMKEV9jbG9zZWRfYmVmb3JlX21zIm0KFkxpc3RQYXJ0aXRpb25zUmVzcG9uc2USJQoGc3RhdHVzGAEgASgLMhUubW9uLnYxLlJlcGxpY2FTdGF0dXMSLAoKcGFydGl0aW9ucxgCIAMoCzIYLm1vbi52MS5SZXBsaWNhUGFydGl0aW9uInsKDFJlcGxpY2FQaWVjZRIQCghpc19jaHVuaxgBIAEoCBIUCgx0aW1lc3RhbXBfbXMYAiABKAMSDwoHaWRfaGlnaBgDIAEoBxIOCgZpZF9sb3cYBCABKAcSDwoHY29udGVudBgFIAEoDBIRCglpc19wYWNrZWQYBiABKAgiRwoLUmVwbGljYVBhcnQSKwoJcGFydGl0aW9uGAEgASgLMhgubW9uLnYxLlJlcGxpY2FQYXJ0aXRpb24SCwoDaWRzGAIgASgMInAKEFB1bGxQYXJ0c1JlcXVlc3QSJQoGY2FsbGVyGAEgASgLMhUubW9uLnYxLlJlcGxpY2FDYWxsZXISIgoFcGFydHMYAiADKAsyEy5tb24udjEuUmVwbGljYVBhcnQSEQoJYnl0ZXNfbWF4GAMgASgNIl0KEVB1bGxQYXJ0c1Jlc3BvbnNlEiUKBnN0YXR1cxgBIAEoCzIVLm1vbi52MS5SZXBsaWNhU3RhdHVzEiEKBXBhcnRzGAIgAygLMhIubW9uLnYxLlB1bGxlZFBhcnQiRAoKUHVsbGVkUGFydBIQCghtYW5pZmVzdBgBIAEoDBIkCgZwaWVjZXMYAiADKAsyFC5tb24udjEuUmVwbGljYVBpZWNlInIKEkdldFJlY2VpcHRzUmVxdWVzdBIlCgZjYWxsZXIYASABKAsyFS5tb24udjEuUmVwbGljYUNhbGxlchIiCgVwYXJ0cxgCIAMoCzITLm1vbi52MS5SZXBsaWNhUGFydBIRCglieXRlc19tYXgYAyABKA0iUgoOUmVwbGljYVJlY2VpcHQSDAoEaGVsZBgBIAEoDRIQCghzdW1faGlnaBgCIAEoBxIPCgdzdW1fbG93GAMgASgHEg8KB2xhY2tpbmcYBCABKAwiZgoTR2V0UmVjZWlwdHNSZXNwb25zZRIlCgZzdGF0dXMYASABKAsyFS5tb24udjEuUmVwbGljYVN0YXR1cxIoCghyZWNlaXB0cxgCIAMoCzIWLm1vbi52MS5SZXBsaWNhUmVjZWlwdCKNAQoRR2l2ZVBpZWNlc1JlcXVlc3QSJQoGY2FsbGVyGAEgASgLMhUubW9uLnYxLlJlcGxpY2FDYWxsZXISKwoJcGFydGl0aW9uGAIgASgLMhgubW9uLnYxLlJlcGxpY2FQYXJ0aXRpb24SJAoGcGllY2VzGAMgAygLMhQubW9uLnYxLlJlcGxpY2FQaWVjZSJkChJHaXZlUGllY2VzUmVzcG9uc2USJQoGc3RhdHVzGAEgASgLMhUubW9uLnYxLlJlcGxpY2FTdGF0dXMSJwoHcmVjZWlwdBgCIAEoCzIWLm1vbi52MS5SZXBsaWNhUmVjZWlwdCKwAQoRTGlzdFNlcmllc1JlcXVlc3QSJQoGY2FsbGVyGAEgASgLMhUubW9uLnYxLlJlcGxpY2FDYWxsZXISDQoFaG9zdHMYAiADKAkSIQoIbWF0Y2hlcnMYAyADKAsyDy5tb24udjEuTWF0Y2hlchIVCghzdGFydF9tcxgEIAEoA0gAiAEBEhMKBmVuZF9tcxgFIAEoA0gBiAEBQgsKCV9zdGFydF9tc0IJCgdfZW5kX21zImUKEkxpc3RTZXJpZXNSZXNwb25zZRIlCgZzdGF0dXMYASABKAsyFS5tb24udjEuUmVwbGljYVN0YXR1cxIoCgVob3N0cxgCIAMoCzIZLm1vbi52MS5SZXBsaWNhSG9zdFNlcmllcyJLChFSZXBsaWNhSG9zdFNlcmllcxIPCgdob3N0X2lkGAEgASgJEiUKBnNlcmllcxgCIAMoCzIVLm1vbi52MS5SZXBsaWNhQ29sdW1uIkgKEEdldExhdGVzdFJlcXVlc3QSJQoGY2FsbGVyGAEgASgLMhUubW9uLnYxLlJlcGxpY2FDYWxsZXISDQoFaG9zdHMYAiADKAkiZAoRR2V0TGF0ZXN0UmVzcG9uc2USJQoGc3RhdHVzGAEgASgLMhUubW9uLnYxLlJlcGxpY2FTdGF0dXMSKAoFaG9zdHMYAiADKAsyGS5tb24udjEuUmVwbGljYUhvc3RMYXRlc3QiYgoRUmVwbGljYUhvc3RMYXRlc3QSDwoHaG9zdF9pZBgBIAEoCRIUCgxsYXN0X3NlZW5fbXMYAiABKAMSJgoHc2FtcGxlcxgDIAMoCzIVLm1vbi52MS5SZXBsaWNhQ29sdW1uIm4KF0xpc3RSZXBsaWNhSG9zdHNSZXF1ZXN0EiUKBmNhbGxlchgBIAEoCzIVLm1vbi52MS5SZXBsaWNhQ2FsbGVyEg4KBnByZWZpeBgCIAEoCRINCgVhZnRlchgDIAEoCRINCgVsaW1pdBgEIAEoDSJzChhMaXN0UmVwbGljYUhvc3RzUmVzcG9uc2USJQoGc3RhdHVzGAEgASgLMhUubW9uLnYxLlJlcGxpY2FTdGF0dXMSGwoFaG9zdHMYAiADKAsyDC5tb24udjEuSG9zdBITCgtob3N0c190b3RhbBgDIAEoBCLBAQoWU2V0SG9zdE1ldGFkYXRhUmVxdWVzdBIlCgZjYWxsZXIYASABKAsyFS5tb24udjEuUmVwbGljYUNhbGxlchIPCgdob3N0X2lkGAIgASgJEj4KCG1ldGFkYXRhGAMgAygLMiwubW9uLnYxLlNldEhvc3RNZXRhZGF0YVJlcXVlc3QuTWV0YWRhdGFFbnRyeRovCg1NZXRhZGF0YUVudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCToCOAEiQAoXU2V0SG9zdE1ldGFkYXRhUmVzcG9uc2USJQoGc3RhdHVzGAEgASgLMhUubW9uLnYxLlJlcGxpY2FTdGF0dXMiYwoUV2F0Y2hSZXBsaWNhc1JlcXVlc3QSJQoGY2FsbGVyGAEgASgLMhUubW9uLnYxLlJlcGxpY2FDYWxsZXISJAoGd2FudGVkGAIgASgLMhQubW9uLnYxLldhdGNoUmVxdWVzdCJQChVXYXRjaFJlcGxpY2FzUmVzcG9uc2USHwoHcmVwb3J0cxgBIAMoCzIOLm1vbi52MS5SZXBvcnQSFgoOcmVwb3J0c19taXNzZWQYAiABKA0ygwYKDlJlcGxpY2FTZXJ2aWNlEk0KDFJlYWRSZXBsaWNhcxIbLm1vbi52MS5SZWFkUmVwbGljYXNSZXF1ZXN0GhwubW9uLnYxLlJlYWRSZXBsaWNhc1Jlc3BvbnNlKAEwARJPCg5MaXN0UGFydGl0aW9ucxIdLm1vbi52MS5MaXN0UGFydGl0aW9uc1JlcXVlc3QaHi5tb24udjEuTGlzdFBhcnRpdGlvbnNSZXNwb25zZRJACglQdWxsUGFydHMSGC5tb24udjEuUHVsbFBhcnRzUmVxdWVzdBoZLm1vbi52MS5QdWxsUGFydHNSZXNwb25zZRJGCgtHZXRSZWNlaXB0cxIaLm1vbi52MS5HZXRSZWNlaXB0c1JlcXVlc3QaGy5tb24udjEuR2V0UmVjZWlwdHNSZXNwb25zZRJDCgpHaXZlUGllY2VzEhkubW9uLnYxLkdpdmVQaWVjZXNSZXF1ZXN0GhoubW9uLnYxLkdpdmVQaWVjZXNSZXNwb25zZRJFCgpMaXN0U2VyaWVzEhkubW9uLnYxLkxpc3RTZXJpZXNSZXF1ZXN0GhoubW9uLnYxLkxpc3RTZXJpZXNSZXNwb25zZTABEkAKCUdldExhdGVzdBIYLm1vbi52MS5HZXRMYXRlc3RSZXF1ZXN0GhkubW9uLnYxLkdldExhdGVzdFJlc3BvbnNlElUKEExpc3RSZXBsaWNhSG9zdHMSHy5tb24udjEuTGlzdFJlcGxpY2FIb3N0c1JlcXVlc3QaIC5tb24udjEuTGlzdFJlcGxpY2FIb3N0c1Jlc3BvbnNlElIKD1NldEhvc3RNZXRhZGF0YRIeLm1vbi52MS5TZXRIb3N0TWV0YWRhdGFSZXF1ZXN0Gh8ubW9uLnYxLlNldEhvc3RNZXRhZGF0YVJlc3BvbnNlEk4KDVdhdGNoUmVwbGljYXMSHC5tb24udjEuV2F0Y2hSZXBsaWNhc1JlcXVlc3QaHS5tb24udjEuV2F0Y2hSZXBsaWNhc1Jlc3BvbnNlMAFiBnByb3RvMw", [file_mon_v1_peer, file_mon_v1_query, file_mon_v1_report]);
+  fileDesc("ChRtb24vdjEvcmVwbGljYS5wcm90bxIGbW9uLnYxIi8KDVJlcGxpY2FDYWxsZXISDwoHbm9kZV9pZBgBIAEoCRINCgVlcG9jaBgCIAEoBCJaCg1SZXBsaWNhU3RhdHVzEg0KBWVwb2NoGAEgASgEEg0KBXJpbmdzGAIgASgMEhMKC3VuYXZhaWxhYmxlGAMgASgJEhYKDnJldHJ5X2RlbGF5X21zGAQgASgEIk0KEFJlcGxpY2FQYXJ0aXRpb24SDwoHaG9zdF9pZBgBIAEoCRIWCg5ibG9ja19zdGFydF9tcxgCIAEoAxIQCghjaGVja3N1bRgDIAEoCSJrChRXcml0ZVJlcGxpY2FzUmVxdWVzdBIlCgZjYWxsZXIYASABKAsyFS5tb24udjEuUmVwbGljYUNhbGxlchIsCglmcmFnbWVudHMYAiADKAsyGS5tb24udjEuRm9yd2FyZGVkRnJhZ21lbnQiZAoVV3JpdGVSZXBsaWNhc1Jlc3BvbnNlEiUKBnN0YXR1cxgBIAEoCzIVLm1vbi52MS5SZXBsaWNhU3RhdHVzEiQKBWZhdGVzGAIgAygLMhUubW9uLnYxLkZvcndhcmRlZEZhdGUivwEKE1JlYWRSZXBsaWNhc1JlcXVlc3QSJQoGY2FsbGVyGAEgASgLMhUubW9uLnYxLlJlcGxpY2FDYWxsZXISDwoHaG9zdF9pZBgCIAEoCRIQCghzdGFydF9tcxgDIAEoAxIOCgZlbmRfbXMYBCABKAMSIQoIbWF0Y2hlcnMYBSADKAsyDy5tb24udjEuTWF0Y2hlchIrCglzZWxlY3Rpb24YBiABKAsyGC5tb24udjEuUmVwbGljYVNlbGVjdGlvbiJDChBSZXBsaWNhU2VsZWN0aW9uEg0KBWhvc3RzGAEgAygJEhAKCHN0YXJ0X21zGAIgASgDEg4KBmVuZF9tcxgDIAEoAyI7Cg9SZXBsaWNhU2VsZWN0ZWQSKAoFaG9zdHMYASADKAsyGS5tb24udjEuUmVwbGljYUhvc3RTZXJpZXMitAEKFFJlYWRSZXBsaWNhc1Jlc3BvbnNlEiUKBnN0YXR1cxgBIAEoCzIVLm1vbi52MS5SZXBsaWNhU3RhdHVzEiYKB2NvbHVtbnMYAiADKAsyFS5tb24udjEuUmVwbGljYUNvbHVtbhIRCgljb25mbGljdHMYAyABKAQSDwoHbWlzc2luZxgEIAMoCRIpCghzZWxlY3RlZBgFIAEoCzIXLm1vbi52MS5SZXBsaWNhU2VsZWN0ZWQijgEKDVJlcGxpY2FDb2x1bW4SDAoEbmFtZRgBIAEoCRIdCgZsYWJlbHMYAiADKAsyDS5tb24udjEuTGFiZWwSGgoEa2luZBgDIAEoDjIMLm1vbi52MS5LaW5kEhUKDXRpbWVzdGFtcHNfbXMYBCABKAwSDgoGdmFsdWVzGAUgASgMEg0KBWZsYWdzGAYgASgMItcBChVMaXN0UGFydGl0aW9uc1JlcXVlc3QSJQoGY2FsbGVyGAEgASgLMhUubW9uLnYxLlJlcGxpY2FDYWxsZXISFQoNb3duZXJfbm9kZV9pZBgCIAEoCRIUCgxrZXB0X2Zyb21fbXMYAyABKAMSHQoQY2xvc2VkX2JlZm9yZV9tcxgEIAEoA0gAiAEBEicKBWFmdGVyGAUgASgLMhgubW9uLnYxLlJlcGxpY2FQYXJ0aXRpb24SDQoFbGltaXQYBiABKA1CEwoRX2Nsb3NlZF9iZWZvcmVfbXMibQoWTGlzdFBhcnRpdGlvbnNSZXNwb25zZRIlCgZzdGF0dXMYASABKAsyFS5tb24udjEuUmVwbGljYVN0YXR1cxIsCgpwYXJ0aXRpb25zGAIgAygLMhgubW9uLnYxLlJlcGxpY2FQYXJ0aXRpb24iewoMUmVwbGljYVBpZWNlEhAKCGlzX2NodW5rGAEgASgIEhQKDHRpbWVzdGFtcF9tcxgCIAEoAxIPCgdpZF9oaWdoGAMgASgHEg4KBmlkX2xvdxgEIAEoBxIPCgdjb250ZW50GAUgASgMEhEKCWlzX3BhY2tlZBgGIAEoCCJHCgtSZXBsaWNhUGFydBIrCglwYXJ0aXRpb24YASABKAsyGC5tb24udjEuUmVwbGljYVBhcnRpdGlvbhILCgNpZHMYAiABKAwicAoQUHVsbFBhcnRzUmVxdWVzdBIlCgZjYWxsZXIYASABKAsyFS5tb24udjEuUmVwbGljYUNhbGxlchIiCgVwYXJ0cxgCIAMoCzITLm1vbi52MS5SZXBsaWNhUGFydBIRCglieXRlc19tYXgYAyABKA0iXQoRUHVsbFBhcnRzUmVzcG9uc2USJQoGc3RhdHVzGAEgASgLMhUubW9uLnYxLlJlcGxpY2FTdGF0dXMSIQoFcGFydHMYAiADKAsyEi5tb24udjEuUHVsbGVkUGFydCJECgpQdWxsZWRQYXJ0EhAKCG1hbmlmZXN0GAEgASgMEiQKBnBpZWNlcxgCIAMoCzIULm1vbi52MS5SZXBsaWNhUGllY2UicgoSR2V0UmVjZWlwdHNSZXF1ZXN0EiUKBmNhbGxlchgBIAEoCzIVLm1vbi52MS5SZXBsaWNhQ2FsbGVyEiIKBXBhcnRzGAIgAygLMhMubW9uLnYxLlJlcGxpY2FQYXJ0EhEKCWJ5dGVzX21heBgDIAEoDSJSCg5SZXBsaWNhUmVjZWlwdBIMCgRoZWxkGAEgASgNEhAKCHN1bV9oaWdoGAIgASgHEg8KB3N1bV9sb3cYAyABKAcSDwoHbGFja2luZxgEIAEoDCJmChNHZXRSZWNlaXB0c1Jlc3BvbnNlEiUKBnN0YXR1cxgBIAEoCzIVLm1vbi52MS5SZXBsaWNhU3RhdHVzEigKCHJlY2VpcHRzGAIgAygLMhYubW9uLnYxLlJlcGxpY2FSZWNlaXB0Io0BChFHaXZlUGllY2VzUmVxdWVzdBIlCgZjYWxsZXIYASABKAsyFS5tb24udjEuUmVwbGljYUNhbGxlchIrCglwYXJ0aXRpb24YAiABKAsyGC5tb24udjEuUmVwbGljYVBhcnRpdGlvbhIkCgZwaWVjZXMYAyADKAsyFC5tb24udjEuUmVwbGljYVBpZWNlImQKEkdpdmVQaWVjZXNSZXNwb25zZRIlCgZzdGF0dXMYASABKAsyFS5tb24udjEuUmVwbGljYVN0YXR1cxInCgdyZWNlaXB0GAIgASgLMhYubW9uLnYxLlJlcGxpY2FSZWNlaXB0IrABChFMaXN0U2VyaWVzUmVxdWVzdBIlCgZjYWxsZXIYASABKAsyFS5tb24udjEuUmVwbGljYUNhbGxlchINCgVob3N0cxgCIAMoCRIhCghtYXRjaGVycxgDIAMoCzIPLm1vbi52MS5NYXRjaGVyEhUKCHN0YXJ0X21zGAQgASgDSACIAQESEwoGZW5kX21zGAUgASgDSAGIAQFCCwoJX3N0YXJ0X21zQgkKB19lbmRfbXMiZQoSTGlzdFNlcmllc1Jlc3BvbnNlEiUKBnN0YXR1cxgBIAEoCzIVLm1vbi52MS5SZXBsaWNhU3RhdHVzEigKBWhvc3RzGAIgAygLMhkubW9uLnYxLlJlcGxpY2FIb3N0U2VyaWVzIksKEVJlcGxpY2FIb3N0U2VyaWVzEg8KB2hvc3RfaWQYASABKAkSJQoGc2VyaWVzGAIgAygLMhUubW9uLnYxLlJlcGxpY2FDb2x1bW4iawoQR2V0TGF0ZXN0UmVxdWVzdBIlCgZjYWxsZXIYASABKAsyFS5tb24udjEuUmVwbGljYUNhbGxlchINCgVob3N0cxgCIAMoCRIhCghtYXRjaGVycxgDIAMoCzIPLm1vbi52MS5NYXRjaGVyImQKEUdldExhdGVzdFJlc3BvbnNlEiUKBnN0YXR1cxgBIAEoCzIVLm1vbi52MS5SZXBsaWNhU3RhdHVzEigKBWhvc3RzGAIgAygLMhkubW9uLnYxLlJlcGxpY2FIb3N0TGF0ZXN0ImIKEVJlcGxpY2FIb3N0TGF0ZXN0Eg8KB2hvc3RfaWQYASABKAkSFAoMbGFzdF9zZWVuX21zGAIgASgDEiYKB3NhbXBsZXMYAyADKAsyFS5tb24udjEuUmVwbGljYUNvbHVtbiJuChdMaXN0UmVwbGljYUhvc3RzUmVxdWVzdBIlCgZjYWxsZXIYASABKAsyFS5tb24udjEuUmVwbGljYUNhbGxlchIOCgZwcmVmaXgYAiABKAkSDQoFYWZ0ZXIYAyABKAkSDQoFbGltaXQYBCABKA0icwoYTGlzdFJlcGxpY2FIb3N0c1Jlc3BvbnNlEiUKBnN0YXR1cxgBIAEoCzIVLm1vbi52MS5SZXBsaWNhU3RhdHVzEhsKBWhvc3RzGAIgAygLMgwubW9uLnYxLkhvc3QSEwoLaG9zdHNfdG90YWwYAyABKAQiwQEKFlNldEhvc3RNZXRhZGF0YVJlcXVlc3QSJQoGY2FsbGVyGAEgASgLMhUubW9uLnYxLlJlcGxpY2FDYWxsZXISDwoHaG9zdF9pZBgCIAEoCRI+CghtZXRhZGF0YRgDIAMoCzIsLm1vbi52MS5TZXRIb3N0TWV0YWRhdGFSZXF1ZXN0Lk1ldGFkYXRhRW50cnkaLwoNTWV0YWRhdGFFbnRyeRILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAk6AjgBIkAKF1NldEhvc3RNZXRhZGF0YVJlc3BvbnNlEiUKBnN0YXR1cxgBIAEoCzIVLm1vbi52MS5SZXBsaWNhU3RhdHVzImMKFFdhdGNoUmVwbGljYXNSZXF1ZXN0EiUKBmNhbGxlchgBIAEoCzIVLm1vbi52MS5SZXBsaWNhQ2FsbGVyEiQKBndhbnRlZBgCIAEoCzIULm1vbi52MS5XYXRjaFJlcXVlc3QiUAoVV2F0Y2hSZXBsaWNhc1Jlc3BvbnNlEh8KB3JlcG9ydHMYASADKAsyDi5tb24udjEuUmVwb3J0EhYKDnJlcG9ydHNfbWlzc2VkGAIgASgNMoMGCg5SZXBsaWNhU2VydmljZRJNCgxSZWFkUmVwbGljYXMSGy5tb24udjEuUmVhZFJlcGxpY2FzUmVxdWVzdBocLm1vbi52MS5SZWFkUmVwbGljYXNSZXNwb25zZSgBMAESTwoOTGlzdFBhcnRpdGlvbnMSHS5tb24udjEuTGlzdFBhcnRpdGlvbnNSZXF1ZXN0Gh4ubW9uLnYxLkxpc3RQYXJ0aXRpb25zUmVzcG9uc2USQAoJUHVsbFBhcnRzEhgubW9uLnYxLlB1bGxQYXJ0c1JlcXVlc3QaGS5tb24udjEuUHVsbFBhcnRzUmVzcG9uc2USRgoLR2V0UmVjZWlwdHMSGi5tb24udjEuR2V0UmVjZWlwdHNSZXF1ZXN0GhsubW9uLnYxLkdldFJlY2VpcHRzUmVzcG9uc2USQwoKR2l2ZVBpZWNlcxIZLm1vbi52MS5HaXZlUGllY2VzUmVxdWVzdBoaLm1vbi52MS5HaXZlUGllY2VzUmVzcG9uc2USRQoKTGlzdFNlcmllcxIZLm1vbi52MS5MaXN0U2VyaWVzUmVxdWVzdBoaLm1vbi52MS5MaXN0U2VyaWVzUmVzcG9uc2UwARJACglHZXRMYXRlc3QSGC5tb24udjEuR2V0TGF0ZXN0UmVxdWVzdBoZLm1vbi52MS5HZXRMYXRlc3RSZXNwb25zZRJVChBMaXN0UmVwbGljYUhvc3RzEh8ubW9uLnYxLkxpc3RSZXBsaWNhSG9zdHNSZXF1ZXN0GiAubW9uLnYxLkxpc3RSZXBsaWNhSG9zdHNSZXNwb25zZRJSCg9TZXRIb3N0TWV0YWRhdGESHi5tb24udjEuU2V0SG9zdE1ldGFkYXRhUmVxdWVzdBofLm1vbi52MS5TZXRIb3N0TWV0YWRhdGFSZXNwb25zZRJOCg1XYXRjaFJlcGxpY2FzEhwubW9uLnYxLldhdGNoUmVwbGljYXNSZXF1ZXN0Gh0ubW9uLnYxLldhdGNoUmVwbGljYXNSZXNwb25zZTABYgZwcm90bzM", [file_mon_v1_peer, file_mon_v1_query, file_mon_v1_report]);
 
 /**
  * The caller.
@@ -219,6 +219,13 @@ export type ReadReplicasRequest = Message<"mon.v1.ReadReplicasRequest"> & {
    * @generated from field: repeated mon.v1.Matcher matchers = 5;
    */
   matchers: Matcher[];
+
+  /**
+   * When set, this is read instead of the host and the range above. A broker that does not know this field reads those.
+   *
+   * @generated from field: mon.v1.ReplicaSelection selection = 6;
+   */
+  selection?: ReplicaSelection | undefined;
 };
 
 /**
@@ -227,6 +234,62 @@ export type ReadReplicasRequest = Message<"mon.v1.ReadReplicasRequest"> & {
  */
 export const ReadReplicasRequestSchema: GenMessage<ReadReplicasRequest> = /*@__PURE__*/
   messageDesc(file_mon_v1_replica, 5);
+
+/**
+ * A time range of many hosts.
+ *
+ * @generated from message mon.v1.ReplicaSelection
+ */
+export type ReplicaSelection = Message<"mon.v1.ReplicaSelection"> & {
+  /**
+   * Hosts by id.
+   *
+   * @generated from field: repeated string hosts = 1;
+   */
+  hosts: string[];
+
+  /**
+   * The start, in milliseconds since the Unix epoch.
+   *
+   * @generated from field: int64 start_ms = 2;
+   */
+  startMs: bigint;
+
+  /**
+   * The end (inclusive), in milliseconds since the Unix epoch.
+   *
+   * @generated from field: int64 end_ms = 3;
+   */
+  endMs: bigint;
+};
+
+/**
+ * Describes the message mon.v1.ReplicaSelection.
+ * Use `create(ReplicaSelectionSchema)` to create a new message.
+ */
+export const ReplicaSelectionSchema: GenMessage<ReplicaSelection> = /*@__PURE__*/
+  messageDesc(file_mon_v1_replica, 6);
+
+/**
+ * A part of the samples of a selection.
+ *
+ * @generated from message mon.v1.ReplicaSelected
+ */
+export type ReplicaSelected = Message<"mon.v1.ReplicaSelected"> & {
+  /**
+   * Columns without flags, by host; later ones may have later samples of the same series.
+   *
+   * @generated from field: repeated mon.v1.ReplicaHostSeries hosts = 1;
+   */
+  hosts: ReplicaHostSeries[];
+};
+
+/**
+ * Describes the message mon.v1.ReplicaSelected.
+ * Use `create(ReplicaSelectedSchema)` to create a new message.
+ */
+export const ReplicaSelectedSchema: GenMessage<ReplicaSelected> = /*@__PURE__*/
+  messageDesc(file_mon_v1_replica, 7);
 
 /**
  * A part of the result.
@@ -261,6 +324,13 @@ export type ReadReplicasResponse = Message<"mon.v1.ReadReplicasResponse"> & {
    * @generated from field: repeated string missing = 4;
    */
   missing: string[];
+
+  /**
+   * In each message of the answer to a selection; absent when the broker did not read it.
+   *
+   * @generated from field: mon.v1.ReplicaSelected selected = 5;
+   */
+  selected?: ReplicaSelected | undefined;
 };
 
 /**
@@ -268,7 +338,7 @@ export type ReadReplicasResponse = Message<"mon.v1.ReadReplicasResponse"> & {
  * Use `create(ReadReplicasResponseSchema)` to create a new message.
  */
 export const ReadReplicasResponseSchema: GenMessage<ReadReplicasResponse> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 6);
+  messageDesc(file_mon_v1_replica, 8);
 
 /**
  * Samples of one series. Numbers are little-endian bytes, which preserves NaNs.
@@ -324,7 +394,7 @@ export type ReplicaColumn = Message<"mon.v1.ReplicaColumn"> & {
  * Use `create(ReplicaColumnSchema)` to create a new message.
  */
 export const ReplicaColumnSchema: GenMessage<ReplicaColumn> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 7);
+  messageDesc(file_mon_v1_replica, 9);
 
 /**
  * Which partitions to list.
@@ -380,7 +450,7 @@ export type ListPartitionsRequest = Message<"mon.v1.ListPartitionsRequest"> & {
  * Use `create(ListPartitionsRequestSchema)` to create a new message.
  */
 export const ListPartitionsRequestSchema: GenMessage<ListPartitionsRequest> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 8);
+  messageDesc(file_mon_v1_replica, 10);
 
 /**
  * Partitions.
@@ -408,7 +478,7 @@ export type ListPartitionsResponse = Message<"mon.v1.ListPartitionsResponse"> & 
  * Use `create(ListPartitionsResponseSchema)` to create a new message.
  */
 export const ListPartitionsResponseSchema: GenMessage<ListPartitionsResponse> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 9);
+  messageDesc(file_mon_v1_replica, 11);
 
 /**
  * A piece of a partition.
@@ -464,7 +534,7 @@ export type ReplicaPiece = Message<"mon.v1.ReplicaPiece"> & {
  * Use `create(ReplicaPieceSchema)` to create a new message.
  */
 export const ReplicaPieceSchema: GenMessage<ReplicaPiece> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 10);
+  messageDesc(file_mon_v1_replica, 12);
 
 /**
  * The ids of pieces of a partition.
@@ -492,7 +562,7 @@ export type ReplicaPart = Message<"mon.v1.ReplicaPart"> & {
  * Use `create(ReplicaPartSchema)` to create a new message.
  */
 export const ReplicaPartSchema: GenMessage<ReplicaPart> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 11);
+  messageDesc(file_mon_v1_replica, 13);
 
 /**
  * A request for missing pieces.
@@ -527,7 +597,7 @@ export type PullPartsRequest = Message<"mon.v1.PullPartsRequest"> & {
  * Use `create(PullPartsRequestSchema)` to create a new message.
  */
 export const PullPartsRequestSchema: GenMessage<PullPartsRequest> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 12);
+  messageDesc(file_mon_v1_replica, 14);
 
 /**
  * The missing pieces.
@@ -555,7 +625,7 @@ export type PullPartsResponse = Message<"mon.v1.PullPartsResponse"> & {
  * Use `create(PullPartsResponseSchema)` to create a new message.
  */
 export const PullPartsResponseSchema: GenMessage<PullPartsResponse> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 13);
+  messageDesc(file_mon_v1_replica, 15);
 
 /**
  * The pieces of a partition.
@@ -583,7 +653,7 @@ export type PulledPart = Message<"mon.v1.PulledPart"> & {
  * Use `create(PulledPartSchema)` to create a new message.
  */
 export const PulledPartSchema: GenMessage<PulledPart> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 14);
+  messageDesc(file_mon_v1_replica, 16);
 
 /**
  * A request to check pieces.
@@ -618,7 +688,7 @@ export type GetReceiptsRequest = Message<"mon.v1.GetReceiptsRequest"> & {
  * Use `create(GetReceiptsRequestSchema)` to create a new message.
  */
 export const GetReceiptsRequestSchema: GenMessage<GetReceiptsRequest> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 15);
+  messageDesc(file_mon_v1_replica, 17);
 
 /**
  * Which of the listed pieces are on disk.
@@ -660,7 +730,7 @@ export type ReplicaReceipt = Message<"mon.v1.ReplicaReceipt"> & {
  * Use `create(ReplicaReceiptSchema)` to create a new message.
  */
 export const ReplicaReceiptSchema: GenMessage<ReplicaReceipt> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 16);
+  messageDesc(file_mon_v1_replica, 18);
 
 /**
  * The checked pieces.
@@ -688,7 +758,7 @@ export type GetReceiptsResponse = Message<"mon.v1.GetReceiptsResponse"> & {
  * Use `create(GetReceiptsResponseSchema)` to create a new message.
  */
 export const GetReceiptsResponseSchema: GenMessage<GetReceiptsResponse> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 17);
+  messageDesc(file_mon_v1_replica, 19);
 
 /**
  * Pieces to store.
@@ -723,7 +793,7 @@ export type GivePiecesRequest = Message<"mon.v1.GivePiecesRequest"> & {
  * Use `create(GivePiecesRequestSchema)` to create a new message.
  */
 export const GivePiecesRequestSchema: GenMessage<GivePiecesRequest> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 18);
+  messageDesc(file_mon_v1_replica, 20);
 
 /**
  * The stored pieces.
@@ -751,7 +821,7 @@ export type GivePiecesResponse = Message<"mon.v1.GivePiecesResponse"> & {
  * Use `create(GivePiecesResponseSchema)` to create a new message.
  */
 export const GivePiecesResponseSchema: GenMessage<GivePiecesResponse> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 19);
+  messageDesc(file_mon_v1_replica, 21);
 
 /**
  * A selection of series.
@@ -800,7 +870,7 @@ export type ListSeriesRequest = Message<"mon.v1.ListSeriesRequest"> & {
  * Use `create(ListSeriesRequestSchema)` to create a new message.
  */
 export const ListSeriesRequestSchema: GenMessage<ListSeriesRequest> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 20);
+  messageDesc(file_mon_v1_replica, 22);
 
 /**
  * Series of some hosts.
@@ -828,7 +898,7 @@ export type ListSeriesResponse = Message<"mon.v1.ListSeriesResponse"> & {
  * Use `create(ListSeriesResponseSchema)` to create a new message.
  */
 export const ListSeriesResponseSchema: GenMessage<ListSeriesResponse> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 21);
+  messageDesc(file_mon_v1_replica, 23);
 
 /**
  * Series of one host.
@@ -844,7 +914,7 @@ export type ReplicaHostSeries = Message<"mon.v1.ReplicaHostSeries"> & {
   hostId: string;
 
   /**
-   * Its series; a column each, without samples.
+   * Its series; a column each, without samples in a list of series.
    *
    * @generated from field: repeated mon.v1.ReplicaColumn series = 2;
    */
@@ -856,7 +926,7 @@ export type ReplicaHostSeries = Message<"mon.v1.ReplicaHostSeries"> & {
  * Use `create(ReplicaHostSeriesSchema)` to create a new message.
  */
 export const ReplicaHostSeriesSchema: GenMessage<ReplicaHostSeries> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 22);
+  messageDesc(file_mon_v1_replica, 24);
 
 /**
  * A request for last values.
@@ -877,6 +947,13 @@ export type GetLatestRequest = Message<"mon.v1.GetLatestRequest"> & {
    * @generated from field: repeated string hosts = 2;
    */
   hosts: string[];
+
+  /**
+   * Series that do not match all of these may be left out.
+   *
+   * @generated from field: repeated mon.v1.Matcher matchers = 3;
+   */
+  matchers: Matcher[];
 };
 
 /**
@@ -884,7 +961,7 @@ export type GetLatestRequest = Message<"mon.v1.GetLatestRequest"> & {
  * Use `create(GetLatestRequestSchema)` to create a new message.
  */
 export const GetLatestRequestSchema: GenMessage<GetLatestRequest> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 23);
+  messageDesc(file_mon_v1_replica, 25);
 
 /**
  * Last values.
@@ -912,7 +989,7 @@ export type GetLatestResponse = Message<"mon.v1.GetLatestResponse"> & {
  * Use `create(GetLatestResponseSchema)` to create a new message.
  */
 export const GetLatestResponseSchema: GenMessage<GetLatestResponse> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 24);
+  messageDesc(file_mon_v1_replica, 26);
 
 /**
  * Last values of one host: a column of one sample for each series.
@@ -947,7 +1024,7 @@ export type ReplicaHostLatest = Message<"mon.v1.ReplicaHostLatest"> & {
  * Use `create(ReplicaHostLatestSchema)` to create a new message.
  */
 export const ReplicaHostLatestSchema: GenMessage<ReplicaHostLatest> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 25);
+  messageDesc(file_mon_v1_replica, 27);
 
 /**
  * Which hosts to list.
@@ -989,7 +1066,7 @@ export type ListReplicaHostsRequest = Message<"mon.v1.ListReplicaHostsRequest"> 
  * Use `create(ListReplicaHostsRequestSchema)` to create a new message.
  */
 export const ListReplicaHostsRequestSchema: GenMessage<ListReplicaHostsRequest> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 26);
+  messageDesc(file_mon_v1_replica, 28);
 
 /**
  * Hosts.
@@ -1024,7 +1101,7 @@ export type ListReplicaHostsResponse = Message<"mon.v1.ListReplicaHostsResponse"
  * Use `create(ListReplicaHostsResponseSchema)` to create a new message.
  */
 export const ListReplicaHostsResponseSchema: GenMessage<ListReplicaHostsResponse> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 27);
+  messageDesc(file_mon_v1_replica, 29);
 
 /**
  * Metadata of a host.
@@ -1059,7 +1136,7 @@ export type SetHostMetadataRequest = Message<"mon.v1.SetHostMetadataRequest"> & 
  * Use `create(SetHostMetadataRequestSchema)` to create a new message.
  */
 export const SetHostMetadataRequestSchema: GenMessage<SetHostMetadataRequest> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 28);
+  messageDesc(file_mon_v1_replica, 30);
 
 /**
  * The metadata is stored.
@@ -1080,7 +1157,7 @@ export type SetHostMetadataResponse = Message<"mon.v1.SetHostMetadataResponse"> 
  * Use `create(SetHostMetadataResponseSchema)` to create a new message.
  */
 export const SetHostMetadataResponseSchema: GenMessage<SetHostMetadataResponse> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 29);
+  messageDesc(file_mon_v1_replica, 31);
 
 /**
  * A subscription to reports.
@@ -1108,7 +1185,7 @@ export type WatchReplicasRequest = Message<"mon.v1.WatchReplicasRequest"> & {
  * Use `create(WatchReplicasRequestSchema)` to create a new message.
  */
 export const WatchReplicasRequestSchema: GenMessage<WatchReplicasRequest> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 30);
+  messageDesc(file_mon_v1_replica, 32);
 
 /**
  * Reports since the previous message.
@@ -1136,7 +1213,7 @@ export type WatchReplicasResponse = Message<"mon.v1.WatchReplicasResponse"> & {
  * Use `create(WatchReplicasResponseSchema)` to create a new message.
  */
 export const WatchReplicasResponseSchema: GenMessage<WatchReplicasResponse> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 31);
+  messageDesc(file_mon_v1_replica, 33);
 
 /**
  * Reads and transfers data between brokers that each have their own store; `FlushService` stores copies. No call deletes

@@ -1,0 +1,73 @@
+import type { MessageInitShape } from "@bufbuild/protobuf";
+import { type Client, ConnectError } from "@connectrpc/connect";
+import type { ReadReplicasResponseSchema, ReplicaService } from "@mon/proto";
+import type { PeerReply, PeerRuns, PeerSelectRequest } from "@mon/replication";
+import { matcherMessages } from "@mon/rpc";
+import {
+  ColumnDecoder,
+  ColumnEncoder,
+  type ColumnMessage,
+  columnBytes,
+  messageBytes,
+  replyOf,
+  statusMessage,
+} from "./replica-messages.ts";
+
+/**
+ * Reads many hosts of another broker, on a call of its own.
+ *
+ * @param nodeId - who asks
+ */
+export async function selectOf(
+  client: Client<typeof ReplicaService>,
+  nodeId: string,
+  { epoch, hostIds, startMs, endMs, matchers, signal }: PeerSelectRequest,
+): Promise<PeerReply<PeerRuns | undefined>> {
+  async function* request() {
+    yield {
+      caller: { nodeId, epoch: BigInt(epoch) },
+      // A broker of an older version reads one instant of this host, and answers without `selected`.
+      hostId: hostIds[0] ?? "",
+      matchers: matcherMessages(matchers),
+      selection: { hosts: [...hostIds], startMs: BigInt(startMs), endMs: BigInt(endMs) },
+    };
+  }
+  const decoder = new ColumnDecoder();
+  const hosts: PeerRuns["hosts"][number][] = [];
+  let reply: PeerReply<PeerRuns | undefined> | undefined;
+  for await (const { status, selected, missing } of client.readReplicas(request(), { signal })) {
+    for (const { hostId, series } of selected?.hosts ?? [])
+      hosts.push({ hostId, runs: series.map((column) => decoder.decodeRun(column)) });
+    if (status !== undefined) reply = replyOf(status, () => selected && { hosts, missing });
+  }
+  if (reply === undefined) throw new ConnectError("the broker ended the answer before all columns had come");
+  return reply;
+}
+
+/** What was read of many hosts, in messages of bounded size; the last has the status. */
+export function* selectedMessages(
+  reply: PeerReply<PeerRuns | undefined>,
+): Generator<MessageInitShape<typeof ReadReplicasResponseSchema>> {
+  const status = statusMessage(reply);
+  if (reply.status !== "ok" || reply.value === undefined) {
+    yield { status };
+    return;
+  }
+  const encoder = new ColumnEncoder();
+  let hosts: { hostId: string; series: ColumnMessage[] }[] = [];
+  let bytes = 0;
+  for (const { hostId, runs } of reply.value.hosts) {
+    for (const run of runs) {
+      for (const message of encoder.encode(run)) {
+        if (hosts.at(-1)?.hostId !== hostId) hosts.push({ hostId, series: [] });
+        hosts.at(-1)!.series.push(message);
+        bytes += columnBytes(message);
+        if (bytes < messageBytes) continue;
+        yield { selected: { hosts } };
+        hosts = [];
+        bytes = 0;
+      }
+    }
+  }
+  yield { selected: { hosts }, status, missing: [...reply.value.missing] };
+}

@@ -1,0 +1,111 @@
+import type { HostRuns, HostSeries, SampleSelector, TimeRange } from "@mon/store";
+import { type BatchReader, RunJoiner } from "@mon/store/driver";
+import { callWithin, valueIn } from "./call.ts";
+import type { PeerRuns } from "./peer.ts";
+import type { UnionReaderDeps } from "./union-reader.ts";
+
+/** How one selection is read. */
+export interface UnionSelectionOptions extends Omit<SampleSelector, "range" | "hostIds"> {
+  readonly timeoutMs: number;
+  readonly roundsMax: number;
+  readonly samplesPerRead: number;
+  readonly breathe: () => Promise<void>;
+  /** Reads one host by its buckets. */
+  readonly readHost: (host: HostSeries, range: TimeRange) => Promise<HostRuns>;
+}
+
+/** Hosts that a member is asked for at once, at most, and their series. */
+const hostsPerRead = 1_024;
+const seriesPerRead = 16_384;
+/** Hosts that are read by their buckets at the same time. */
+const hostsAtOnce = 8;
+
+/**
+ * Asks all members for many hosts at once, and folds what they have (R23). It gives only answers that are complete. When too many
+ * members are absent, or one cannot answer such a request, this batch and all later ones are read host by host and bucket by
+ * bucket, which finds out what is missing.
+ */
+export class UnionSelection implements BatchReader {
+  readonly samplesPerRead: number;
+  readonly breathe: () => Promise<void>;
+  readonly #deps: UnionReaderDeps;
+  readonly #options: UnionSelectionOptions;
+  #isByHost = false;
+
+  constructor(deps: UnionReaderDeps, options: UnionSelectionOptions) {
+    this.#deps = deps;
+    this.#options = options;
+    this.samplesPerRead = options.samplesPerRead;
+    this.breathe = options.breathe;
+  }
+
+  shareOf({ series }: HostSeries): number {
+    return Math.min(1, Math.max(1 / hostsPerRead, series.length / seriesPerRead));
+  }
+
+  async read(hosts: readonly HostSeries[], range: TimeRange): Promise<readonly HostRuns[]> {
+    const hostIds = hosts.map(({ hostId }) => hostId);
+    const answers = this.#isByHost ? undefined : await this.#askAll(hostIds, range);
+    if (answers !== undefined) return await this.#fold(hostIds, answers);
+    this.#isByHost = true;
+    const found: HostRuns[] = [];
+    for (let begin = 0; begin < hosts.length; begin += hostsAtOnce) {
+      const some = hosts.slice(begin, begin + hostsAtOnce);
+      found.push(...(await Promise.all(some.map((host) => this.#options.readHost(host, range)))));
+    }
+    return found;
+  }
+
+  /** The answers of members; undefined unless they are known to be complete. */
+  async #askAll(hostIds: readonly string[], range: TimeRange): Promise<readonly PeerRuns[] | undefined> {
+    const { book } = this.#deps;
+    for (let round = 1; round <= this.#options.roundsMax; round++) {
+      const { epoch, topology } = book;
+      const { nodeIds, quorum } = topology.allHolders();
+      const answers = await Promise.all(nodeIds.map((nodeId) => this.#ask(nodeId, epoch, hostIds, range)));
+      this.#options.signal?.throwIfAborted();
+      if (book.epoch > epoch) continue;
+      if (answers.includes("unable")) return undefined;
+      const given = answers.filter((answer) => typeof answer === "object");
+      // A member that has lost something counts as one that did not answer; what it has is folded in nevertheless.
+      const absent = nodeIds.length - given.filter(({ missing }) => missing.length === 0).length;
+      return absent < quorum ? given : undefined;
+    }
+    return undefined;
+  }
+
+  async #ask(
+    nodeId: string,
+    epoch: number,
+    hostIds: readonly string[],
+    range: TimeRange,
+  ): Promise<PeerRuns | "unable" | "absent"> {
+    const { book, clock, peers } = this.#deps;
+    const { matchers = [], timeoutMs, signal: outer } = this.#options;
+    const given = new AbortController();
+    const signal = outer === undefined ? given.signal : AbortSignal.any([given.signal, outer]);
+    try {
+      const request = { epoch, hostIds, ...range, matchers, signal };
+      const reply = await callWithin(clock, timeoutMs, async () => peers(nodeId).select?.(request));
+      return (reply && valueIn(reply, book)) ?? "unable";
+    } catch {
+      // Reads by host name the reason, should it matter.
+      given.abort();
+      return "absent";
+    }
+  }
+
+  async #fold(hostIds: readonly string[], answers: readonly PeerRuns[]): Promise<HostRuns[]> {
+    const parts = Map.groupBy(
+      answers.flatMap(({ hosts }) => hosts),
+      ({ hostId }) => hostId,
+    );
+    const found: HostRuns[] = [];
+    const joiner = new RunJoiner(this.breathe);
+    for (const hostId of hostIds) {
+      const runs = parts.get(hostId)?.flatMap((host) => host.runs) ?? [];
+      found.push({ hostId, runs: await joiner.joinAny(runs), missing: [] });
+    }
+    return found;
+  }
+}

@@ -1,0 +1,135 @@
+import { blockMs, type HostRuns, MemoryStore, type MetricStore, selectByHost } from "@mon/store";
+import { expect, it } from "vitest";
+import { createRandom } from "../../../tools/bench/random.ts";
+import { type ReadPeer, ReplicaServer, RingView, UnionReader } from "../src/index.ts";
+import { atMs, Bench, report, ringsOf, silence } from "./support.ts";
+
+const selector = { range: { startMs: atMs, endMs: atMs + 3 * blockMs } };
+const hostIds = Array.from({ length: 30 }, (_, i) => `web-${10 + i}`);
+
+class SelectingStore extends MemoryStore {
+  readonly select: NonNullable<MetricStore["select"]> = (wanted) => selectByHost(this, wanted);
+}
+
+/** Three members, of which each report is at two; the third may have another value. */
+async function cluster(seed = 1) {
+  const random = createRandom(seed);
+  const rings = ringsOf("abc", 1, 3);
+  const bench = new Bench("a", rings);
+  const { clock, book } = bench.broker("a");
+  const members = [..."abc"].map((nodeId) => {
+    const [store, view] = [new SelectingStore(), new RingView(rings)];
+    const server = new ReplicaServer({ store, book: view, clock });
+    server.serve();
+    return { nodeId, store, view, server };
+  });
+  for (const { store } of members) await store.open();
+  for (const hostId of hostIds) {
+    const isEqual = random() < 0.5;
+    for (let i = 0; i < 12; i++) {
+      const odd = isEqual && i < 11 ? -1 : Math.floor(3 * random());
+      for (const [index, { store }] of members.entries()) {
+        const value = index === odd ? 20 * random() : i;
+        if (index !== odd || random() < 0.3)
+          await store.write([report(hostId, atMs + i * (blockMs / 4), value)]);
+      }
+    }
+  }
+  const calls: string[] = [];
+  const instead = new Map<string, Partial<ReadPeer>>();
+  const peers = (nodeId: string): ReadPeer => {
+    const { server } = members.find((member) => member.nodeId === nodeId)!;
+    const own = {
+      read: server.read.bind(server),
+      select: server.select.bind(server),
+      ...instead.get(nodeId),
+    };
+    const noted = <Answer>(name: string, answer: Answer): Answer => {
+      calls.push(name);
+      return answer;
+    };
+    return {
+      read: (request) => noted("read", own.read(request)),
+      select: (request) => noted("select", own.select(request)),
+    };
+  };
+  const series = () => members[0]!.store.series({});
+  const gather = async (hosts: AsyncIterable<HostRuns>): Promise<HostRuns[]> => {
+    const all: HostRuns[] = [];
+    for await (const host of hosts) all.push({ ...host, missing: [...new Set(host.missing)].sort() });
+    return all;
+  };
+  return {
+    ...{ members, calls, instead, book },
+    select(batchSamples?: number): Promise<HostRuns[]> {
+      const reader = new UnionReader(
+        { book, peers, clock },
+        batchSamples === undefined ? {} : { batchSamples },
+      );
+      return bench.settle(gather(reader.select(series(), selector, async () => {})), 600_000);
+    },
+    byHost(): Promise<HostRuns[]> {
+      const reader = new UnionReader({ book, peers, clock });
+      return bench.settle(
+        gather(selectByHost({ series, read: (one) => reader.read(one) }, selector)),
+        600_000,
+      );
+    },
+  };
+}
+
+it("R23: many hosts are read by one call to each member, and are what reads of each give", async () => {
+  const seed = Number(process.env.SEED ?? 1);
+  const { select, byHost, calls } = await cluster(seed);
+  const selected = await select();
+  expect(calls).toEqual(["select", "select", "select"]);
+  expect(selected, `SEED=${seed}`).toEqual(await byHost());
+  expect(selected.map(({ runs }) => runs[0]!.values.length)).toEqual(hostIds.map(() => 12));
+  for (const batchSamples of [5, 100]) expect(await select(batchSamples), `SEED=${seed}`).toEqual(selected);
+});
+
+it("R23: one absent member does no harm to a selection; two are named (P5)", async () => {
+  const { select, byHost, calls, instead } = await cluster();
+  instead.set("b", { read: silence, select: silence });
+  const whole = await select();
+  expect([calls.includes("read"), whole.flatMap(({ missing }) => missing)]).toEqual([false, []]);
+  expect(whole).toEqual(await byHost());
+  const lost = { status: "ok", epoch: 1 } as const;
+  instead.set("c", {
+    read: async () => ({ ...lost, value: { columns: [], conflicts: 0, missing: ["table 7 is torn"] } }),
+    select: async () => ({ ...lost, value: { hosts: [], missing: ["table 7 is torn"] } }),
+  });
+  const partial = await select();
+  expect(partial[0]!.missing).toEqual(["b: no reply within 5000 ms", "c: table 7 is torn"]);
+  expect(partial).toEqual(await byHost());
+});
+
+it("R23: a member that cannot answer for many hosts is read host by host, and asked only once", async () => {
+  const { select, calls, instead } = await cluster();
+  const expected = await select();
+  calls.length = 0;
+  instead.set("b", { select: async () => ({ status: "ok", epoch: 1, value: undefined }) });
+  expect(await select(1_000)).toEqual(expected);
+  expect(calls.filter((name) => name === "select")).toHaveLength(3);
+});
+
+it("R22: a selection is read again under an epoch that a member learnt before it, or while it read", async () => {
+  for (const isWhileRead of [false, true]) {
+    const { select, members, book, calls } = await cluster();
+    const expected = await select();
+    const follow = (): void => {
+      for (const { view } of members) view.follow(ringsOf("abc", 2, 3));
+    };
+    const { store } = members[2]!;
+    const read = store.read.bind(store);
+    if (isWhileRead) {
+      store.read = (request) => {
+        follow();
+        return read(request);
+      };
+    } else follow();
+    calls.length = 0;
+    expect(await select()).toEqual(expected);
+    expect([book.epoch, calls]).toEqual([2, Array(6).fill("select")]);
+  }
+});
