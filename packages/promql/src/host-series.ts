@@ -7,13 +7,14 @@ import type { LabelMatcher } from "./syntax/expression.ts";
  * series has no such label. One that came without it from another program stays without.
  */
 export function hostLabels(hostId: string, { name, labels }: Pick<Series, "name" | "labels">): Labels {
-  const own = labels.find((label) => label.name === "instance")?.value ?? hostId;
-  const others = labels.filter((label) => label.name !== "instance");
-  return Labels.from([
-    ["__name__", name],
-    ["instance", own === noInstance ? "" : own],
-    ...others.map((label) => [label.name, label.value] as const),
-  ]);
+  const all = [{ name: "__name__", value: name }];
+  let instance = hostId;
+  for (const label of labels) {
+    if (label.name === "instance") instance = label.value;
+    else all.push(label);
+  }
+  if (instance !== noInstance) all.push({ name: "instance", value: instance });
+  return Labels.of(all);
 }
 
 /**

@@ -11,14 +11,22 @@ export class Labels {
 
   /** @param labels - names and values in any order, each name once; an empty value is the same as no label */
   static from(labels: Iterable<readonly [name: string, value: string]>): Labels {
-    const kept = [...labels].filter(([, value]) => value !== "");
-    kept.sort(([a], [b]) => compareTexts(a, b));
-    return new Labels(kept.flat());
+    const pairs: string[] = [];
+    for (const [name, value] of labels) insert(pairs, name, value);
+    return new Labels(pairs);
+  }
+
+  /** As {@link Labels.from}, for labels as stores have them. */
+  static of(labels: readonly { readonly name: string; readonly value: string }[]): Labels {
+    const pairs: string[] = [];
+    for (const { name, value } of labels) insert(pairs, name, value);
+    return new Labels(pairs);
   }
 
   /** Orders series as Prometheus does: label by label. */
   static compare(a: Labels, b: Labels): number {
-    const [left, right] = [a.#pairs, b.#pairs];
+    const left = a.#pairs;
+    const right = b.#pairs;
     const shared = Math.min(left.length, right.length);
     for (let i = 0; i < shared; i++) if (left[i] !== right[i]) return compareTexts(left[i]!, right[i]!);
     return left.length - right.length;
@@ -57,6 +65,15 @@ export class Labels {
     for (let i = 0; i < this.#pairs.length; i += 2) yield [this.#pairs[i]!, this.#pairs[i + 1]!];
   }
 
+  /** As a JSON object of names and values. */
+  toJsonText(): string {
+    const pairs = this.#pairs;
+    let text = "{";
+    for (let i = 0; i < pairs.length; i += 2)
+      text += `${i === 0 ? "" : ","}${JSON.stringify(pairs[i])}:${JSON.stringify(pairs[i + 1])}`;
+    return `${text}}`;
+  }
+
   /** As Prometheus writes a series in errors: `{__name__="up", job="api"}`. */
   toString(): string {
     return `{${[...this].map(([name, value]) => `${name}=${JSON.stringify(value)}`).join(", ")}}`;
@@ -76,6 +93,18 @@ const metricName: ReadonlySet<string> = new Set(["__name__"]);
 /** What is left of a series' labels when its values are no longer those of its metric. */
 export function withoutName(labels: Labels): Labels {
   return labels.without(metricName);
+}
+
+/** Puts a label in its place, unless it is empty. Labels mostly come in order. */
+function insert(pairs: string[], name: string, value: string): void {
+  if (value === "") return;
+  let at = pairs.push(name, value) - 2;
+  for (; at > 0 && pairs[at - 2]! > name; at -= 2) {
+    pairs[at] = pairs[at - 2]!;
+    pairs[at + 1] = pairs[at - 1]!;
+  }
+  pairs[at] = name;
+  pairs[at + 1] = value;
 }
 
 function compareTexts(a: string, b: string): number {

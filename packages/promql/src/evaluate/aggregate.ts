@@ -152,7 +152,7 @@ export async function aggregate(
       }
       const results: SteppedSeries[] = [];
       for (const { labels, series } of groups.values()) {
-        results.push(...(await wholeGroups[operator](labels, series, context)));
+        for (const one of await wholeGroups[operator](labels, series, context)) results.push(one);
       }
       return results;
     }
@@ -249,7 +249,8 @@ async function choose(
   for (let i = 0; i < count; i++) {
     const size = sizeOf(parameter[i]!);
     const order = (a: SteppedSeries, b: SteppedSeries): number => {
-      const [left, right] = [a.values[i]!, b.values[i]!];
+      const left = a.values[i]!;
+      const right = b.values[i]!;
       const isLast = Number(Number.isNaN(left)) - Number(Number.isNaN(right));
       return isLast || (Number.isNaN(left) ? 0 : compare(left, right)) || Labels.compare(a.labels, b.labels);
     };

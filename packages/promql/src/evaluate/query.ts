@@ -77,12 +77,12 @@ export async function queryInstant(
       case "string":
         return { type: "string", value: inner.kind === "string" ? inner.value : "" };
       case "vector": {
-        const series = await evaluator.collect(inner, grid);
-        if (!ordersSeries(inner)) sort(series);
-        return {
-          type: "vector",
-          samples: series.map(({ labels, values }) => ({ labels, value: values[0]! })),
-        };
+        const samples: VectorSample[] = [];
+        for await (const batch of evaluator.vector(inner, grid)) {
+          for (const { labels, values, present } of batch)
+            if (present[0] === 1) samples.push({ labels, value: values[0]! });
+        }
+        return { type: "vector", samples: ordersSeries(inner) ? samples : sort(samples) };
       }
       case "matrix":
         // Nothing else has this type.
@@ -168,7 +168,7 @@ function ordersSeries(expression: Expression): boolean {
     : expression.kind === "aggregation" && ["bottomk", "topk"].includes(expression.operator);
 }
 
-function sort(series: SteppedSeries[]): SteppedSeries[] {
+function sort<Series extends { readonly labels: Labels }>(series: Series[]): Series[] {
   return series.sort((a, b) => Labels.compare(a.labels, b.labels));
 }
 
@@ -192,5 +192,5 @@ async function rangeVector(
       if (kept.values.length > 0) series.push({ labels, ...kept });
     }
   }
-  return series.sort((a, b) => Labels.compare(a.labels, b.labels));
+  return sort(series);
 }

@@ -2,6 +2,7 @@ import { isStaleMarker, withoutStaleMarkers } from "@mon/query";
 import type { Budget } from "../budget.ts";
 import type { SelectRequest, SeriesSamples, SeriesSource } from "../source.ts";
 import type { LabelMatcher } from "../syntax/expression.ts";
+import { Cursor } from "./cursor.ts";
 import { endOf, type Grid, instantAt } from "./grid.ts";
 import { emptySeries, put, type SteppedSeries } from "./series.ts";
 import type { WindowFunction } from "./window-functions.ts";
@@ -47,10 +48,10 @@ export function lastValues(
   }: { readonly backMs: number; readonly budget: Budget; readonly isTimestamp: boolean },
 ): SteppedSeries {
   const result = emptySeries(labels, instants.count, budget);
-  let last = -1;
+  const cursor = new Cursor(timestampsMs);
   for (let i = 0; i < instants.count; i++) {
     const instantMs = instantAt(instants, i);
-    while (last + 1 < timestampsMs.length && timestampsMs[last + 1]! <= instantMs) last++;
+    const last = cursor.firstAfter(instantMs) - 1;
     if (last < 0 || timestampsMs[last]! <= instantMs - backMs || isStaleMarker(values, last)) continue;
     put(result, i, isTimestamp ? timestampsMs[last]! / 1_000 : values[last]!);
   }
@@ -71,23 +72,31 @@ export interface Windows {
 /** Applies a function to the samples of a series before each instant. */
 export async function applyToWindows(
   apply: WindowFunction,
-  { labels, ...samples }: SeriesSamples,
+  samples: SeriesSamples,
   { grid, ends, rangeMs, parameters }: Windows,
   budget: Budget,
 ): Promise<SteppedSeries> {
   const { timestampsMs, values } = withoutStaleMarkers(samples);
-  const result = emptySeries(labels, grid.count, budget);
+  const result = emptySeries(samples.labels, grid.count, budget);
   // One for all instants: most functions take no longer than making another would.
   const window = {
-    ...{ timestampsMs, values, start: 0, end: 0, fromMs: 0, toMs: 0, instantMs: 0 },
+    timestampsMs,
+    values,
+    start: 0,
+    end: 0,
+    fromMs: Number.NaN,
+    toMs: Number.NaN,
+    instantMs: Number.NaN,
     parameters: parameters.map(() => 0),
   };
+  const starts = new Cursor(timestampsMs);
+  const stops = new Cursor(timestampsMs);
   for (let i = 0; i < grid.count; i++) {
     window.toMs = instantAt(ends, i);
     window.fromMs = window.toMs - rangeMs;
-    while (window.end < timestampsMs.length && timestampsMs[window.end]! <= window.toMs) window.end++;
-    while (window.start < window.end && timestampsMs[window.start]! <= window.fromMs) window.start++;
-    if (window.start === window.end) continue;
+    window.start = starts.firstAfter(window.fromMs);
+    window.end = stops.firstAfter(window.toMs);
+    if (window.start >= window.end) continue;
     window.instantMs = instantAt(grid, i);
     for (let j = 0; j < parameters.length; j++) window.parameters[j] = parameters[j]![i]!;
     const value = apply(window);

@@ -17,10 +17,21 @@ export class Sums {
     const total = sum + value;
     this.#sums[column] = total;
     if (!Number.isFinite(total)) this.#compensations[column] = 0;
-    else {
-      this.#compensations[column]! +=
-        Math.abs(sum) >= Math.abs(value) ? sum - total + value : value - total + sum;
+    else this.#compensations[column]! += lostOf(sum, value, total);
+  }
+
+  /** The same as {@link Sums.reset}, and {@link Sums.add} of each value from `start` to before `end`. */
+  setToSumOf(column: number, values: Float64Array, start: number, end: number): void {
+    let sum = 0;
+    let compensation = 0;
+    for (let i = start; i < end; i++) {
+      const total = sum + values[i]!;
+      compensation += lostOf(sum, values[i]!, total);
+      sum = total;
     }
+    this.#sums[column] = sum;
+    // A sum that is not finite stays so.
+    this.#compensations[column] = Number.isFinite(sum) ? compensation : 0;
   }
 
   at(column: number): number {
@@ -47,6 +58,11 @@ export class Sums {
     this.#sums[column] = 0;
     this.#compensations[column] = 0;
   }
+}
+
+/** What rounding took from the total of two numbers. */
+function lostOf(a: number, b: number, total: number): number {
+  return Math.abs(a) >= Math.abs(b) ? a - total + b : b - total + a;
 }
 
 /** Means of many columns: sums divided at the end, as long as these do not overflow. */

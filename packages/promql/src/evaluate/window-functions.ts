@@ -59,12 +59,15 @@ const sums = new Sums(4);
 const means = new Means(1);
 
 function sum({ values, start, end }: Window): number {
-  sums.reset(0);
-  for (let i = start; i < end; i++) sums.add(0, values[i]!);
+  sums.setToSumOf(0, values, start, end);
   return sums.at(0);
 }
 
 function mean({ values, start, end }: Window): number {
+  sums.setToSumOf(0, values, start, end);
+  const quotient = sums.quotient(0, end - start);
+  if (Number.isFinite(quotient)) return quotient;
+  // The sum may have overflowed where the mean does not.
   means.reset(0);
   for (let i = start; i < end; i++) means.add(0, values[i]!);
   return means.at(0);

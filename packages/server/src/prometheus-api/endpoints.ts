@@ -78,7 +78,7 @@ export const endpoints: Readonly<Record<Endpoint, (call: Call) => Promise<Answer
     for await (const { hostId, series } of eachHost(call)) {
       for (const one of series) {
         const labels = hostLabels(hostId, one);
-        if (!found.has(labels.key)) found.set(labels.key, JSON.stringify(Object.fromEntries(labels)));
+        if (!found.has(labels.key)) found.set(labels.key, labels.toJsonText());
       }
       if (found.size > limit) break;
     }

@@ -17,7 +17,7 @@ import {
   type TimeRange,
 } from "@mon/store";
 
-/** Last values that are handed on at once: the query lets others run in between. */
+/** Series that are handed on at once: the query lets others run in between. */
 const seriesAtOnce = 1_000;
 
 /**
@@ -41,7 +41,7 @@ export class HostSeriesSource implements SeriesSource {
       if (request.lastOnly) yield* this.#selectLast(matchers, request);
       else {
         for await (const host of selectSamples(this.#view, this.#selectorOf(matchers, request)))
-          yield this.#samplesOf(host);
+          yield* this.#samplesOf(host);
       }
     }
   }
@@ -94,7 +94,7 @@ export class HostSeriesSource implements SeriesSource {
     for await (const host of selectSamples(this.#view, { ...selector, hostIds: [...newer.keys()] })) {
       const keys = newer.get(host.hostId);
       const runs = host.runs.filter(({ series }) => keys?.has(seriesKey(series)));
-      yield this.#samplesOf({ ...host, runs });
+      yield* this.#samplesOf({ ...host, runs });
     }
   }
 
@@ -105,13 +105,15 @@ export class HostSeriesSource implements SeriesSource {
     return { matchers, range: rangeOf(afterMs, untilMs), ...(signal && { signal }) };
   }
 
-  #samplesOf({ hostId, runs, missing }: HostRuns): SeriesSamples[] {
+  *#samplesOf({ hostId, runs, missing }: HostRuns): Generator<SeriesSamples[]> {
     for (const reason of missing) this.#missing.add(reason);
-    return runs.map(({ series, timestampsMs, values }) => ({
-      labels: hostLabels(hostId, series),
-      timestampsMs,
-      values,
-    }));
+    for (let begin = 0; begin < runs.length; begin += seriesAtOnce) {
+      yield runs.slice(begin, begin + seriesAtOnce).map(({ series, timestampsMs, values }) => ({
+        labels: hostLabels(hostId, series),
+        timestampsMs,
+        values,
+      }));
+    }
   }
 }
 

@@ -1,4 +1,4 @@
-import { formatNumber, type Labels, type QueryResult, type SeriesValues } from "@mon/promql";
+import { formatNumber, type QueryResult, type SeriesValues } from "@mon/promql";
 
 /** Characters of an answer that are written at once: a millisecond of work. */
 const pieceLength = 65_536;
@@ -14,10 +14,11 @@ export function* resultText(result: QueryResult, timeMs: number, limit: number):
       yield `{"resultType":"string","result":[${at},${JSON.stringify(result.value)}]}`;
       return;
     case "vector": {
+      const head = `,"value":[${at},"`;
       yield `{"resultType":"vector","result":[`;
-      yield* pieces(result.samples.slice(0, limit), function* ({ labels, value }) {
-        yield `{"metric":${labelsText(labels)},"value":[${at},"${formatNumber(value)}"]}`;
-      });
+      yield* pieces(result.samples.slice(0, limit), ({ labels, value }) => [
+        `{"metric":${labels.toJsonText()}${head}${formatNumber(value)}"]}`,
+      ]);
       yield "]}";
       return;
     }
@@ -37,7 +38,7 @@ function seriesTexts(): (series: SeriesValues) => Iterable<string> {
       last = timestampsMs;
       heads = Array.from(timestampsMs, (ms, i) => `${i === 0 ? "" : ","}[${ms / 1_000},"`);
     }
-    let text = `{"metric":${labelsText(labels)},"values":[`;
+    let text = `{"metric":${labels.toJsonText()},"values":[`;
     for (let i = 0; i < values.length; i++) {
       text += `${heads[i]}${formatNumber(values[i]!)}"]`;
       if (text.length < pieceLength) continue;
@@ -64,8 +65,4 @@ function* pieces<Entry>(
     }
   }
   yield piece;
-}
-
-function labelsText(labels: Labels): string {
-  return JSON.stringify(Object.fromEntries(labels));
 }
