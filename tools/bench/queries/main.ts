@@ -4,13 +4,15 @@ import { mkdtemp, rm } from "node:fs/promises";
 import os from "node:os";
 import path from "node:path";
 import { parseArgs } from "node:util";
+import { root } from "../../setup.mjs";
 import { cpuSeconds } from "../cpu-time.ts";
 import { describeMachine, machineDoubts } from "../machine.ts";
 import { UsageError } from "../options.ts";
 import { describeVictoriaMetrics, findVictoriaMetrics } from "../victoria-metrics.ts";
 import { intervalMs } from "./corpus.ts";
 import type { QueryData } from "./data.ts";
-import { type Question, questionsOf } from "./questions.ts";
+import { type Answer, type Cost, renderQueries } from "./page.ts";
+import { questionsOf } from "./questions.ts";
 import { type QueryServer, type QueryTarget, queryTargets } from "./servers.ts";
 
 const queriesHelp = `Asks mon, Prometheus and VictoriaMetrics the same over the same data, a host of 20 series every 15 s: first for ranges that
@@ -22,6 +24,7 @@ usage: npm run bench -- queries [options]
   --hours <n>       how long they have reported (default 24)
   --only <names>    servers, with commas: mon,prometheus,victoria-metrics
   --rounds <n>      times that each server is started, of which the medians count (default 3)
+  --write           also writes docs/benchmarks/queries.md
   --help            shows this
 
 Needs Debian's victoria-metrics; Prometheus is set up. The temporary directory (TMPDIR) holds the data.`;
@@ -31,16 +34,10 @@ const repeats = 5;
 /** Ranges before these, for which the server gets ready: its code, its threads and its files. */
 const warmUps = 3;
 
-interface Cost {
-  readonly ms: number;
-  readonly cpuMs: number;
-}
+/** How far the ranges are apart: all together less than the shortest step, so that no server has a result for any of their instants. */
+const shiftMs = 1_000;
 
-/** What a query took of one server. */
-interface Answer {
-  readonly first: Cost;
-  readonly again: Cost;
-}
+const pageFile = path.join(root, "docs", "benchmarks", "queries.md");
 
 export async function runQueries(argv: readonly string[]): Promise<void> {
   const { values } = parseArgs({
@@ -50,6 +47,7 @@ export async function runQueries(argv: readonly string[]): Promise<void> {
       hours: { type: "string", default: "24" },
       only: { type: "string", default: queryTargets.map(({ name }) => name).join(",") },
       rounds: { type: "string", default: "3" },
+      write: { type: "boolean", default: false },
       help: { type: "boolean", default: false },
     },
   });
@@ -62,8 +60,8 @@ export async function runQueries(argv: readonly string[]): Promise<void> {
     number,
     number,
   ];
-  if (!(hosts >= 8 && hours >= 1 && rounds >= 1))
-    throw new UsageError("queries: expected at least 8 hosts, 1 hour and 1 round");
+  if (!(hosts >= 8 && hours >= 0.1 && rounds >= 1))
+    throw new UsageError("queries: expected at least 8 hosts, 0.1 hours and 1 round");
   const names = values.only.split(",");
   const targets = queryTargets.filter(({ name }) => names.includes(name));
   if (targets.length !== names.length)
@@ -74,10 +72,10 @@ export async function runQueries(argv: readonly string[]): Promise<void> {
   for (const doubt of machineDoubts(machine)) progress(doubt);
 
   const endMs = Math.floor(Date.now() / intervalMs) * intervalMs;
-  const data = { hosts, startMs: endMs - hours * 3_600_000, endMs };
+  const data = { hosts, startMs: endMs - Math.round(hours * 240) * intervalMs, endMs };
   const parent = await mkdtemp(path.join(os.tmpdir(), "mon-queries-"));
   try {
-    const answers = new Map<QueryTarget, Answer[]>();
+    const answers = new Map<string, Answer[]>();
     for (const target of targets) {
       const folder = path.join(parent, target.name);
       fs.mkdirSync(folder);
@@ -85,11 +83,19 @@ export async function runQueries(argv: readonly string[]): Promise<void> {
       await target.fill(folder, data);
     }
     for (const target of targets)
-      answers.set(target, await ask(target, path.join(parent, target.name), data, rounds));
-    console.log(
-      `${hosts} hosts, ${hours} h; ${machine.processor}, ${machine.cores} cores, ${machine.commit}\n`,
+      answers.set(target.name, await ask(target, path.join(parent, target.name), data, rounds));
+    const text = renderQueries({
+      ...{ machine, answers },
+      data: `${hosts} hosts of 20 series, every 15 s for ${hours} h`,
+      questions: questionsOf(data).map(({ name }) => name),
+    });
+    console.log(text);
+    if (!values.write) return;
+    fs.writeFileSync(
+      pageFile,
+      `# Queries\n\nWritten by \`npm run bench -- queries ${argv.join(" ")}\`.\n\n${text}\n`,
     );
-    console.log(table(questionsOf(data), answers));
+    progress(`written to ${path.relative(root, pageFile)}`);
   } finally {
     await rm(parent, { recursive: true });
   }
@@ -104,7 +110,7 @@ async function ask(target: QueryTarget, folder: string, data: QueryData, rounds:
     for (const [number, { first, again }] of costs.entries()) {
       const ranges = Array.from(
         { length: warmUps + repeats },
-        (_, i) => questionsOf(data, i * intervalMs)[number]!,
+        (_, i) => questionsOf(data, i * shiftMs)[number]!,
       );
       for (const [i, { path: question }] of ranges.reverse().entries()) {
         const cost = await costOf(server, `${question}&nocache=1`);
@@ -114,7 +120,7 @@ async function ask(target: QueryTarget, folder: string, data: QueryData, rounds:
     }
     progress(`${target.name}: round ${round + 1} of ${rounds} done`);
   }
-  return costs.map(({ first, again }) => ({ first: median(first), again: median(again) }));
+  return costs.map(({ first, again }) => ({ cold: summary(first), cached: summary(again) }));
 }
 
 async function costOf({ port, pid }: QueryServer, question: string): Promise<Cost> {
@@ -127,21 +133,12 @@ async function costOf({ port, pid }: QueryServer, question: string): Promise<Cos
   return { ms, cpuMs: 1_000 * (cpuSeconds(pid) - cpu) };
 }
 
-function median(costs: readonly Cost[]): Cost {
-  const middle = (of: (cost: Cost) => number): number =>
-    costs.map(of).sort((a, b) => a - b)[costs.length >> 1]!;
-  return { ms: middle(({ ms }) => ms), cpuMs: middle(({ cpuMs }) => cpuMs) };
-}
-
-function table(questions: readonly Question[], answers: ReadonlyMap<QueryTarget, readonly Answer[]>): string {
-  const cell = ({ ms, cpuMs }: Cost): string => `${ms.toFixed(0)} (${cpuMs.toFixed(0)})`;
-  const names = [...answers.keys()].flatMap(({ name }) => [name, `${name} again`]);
-  const rows = questions.map(({ name }, i) => [
-    name,
-    ...[...answers.values()].flatMap((all) => [cell(all[i]!.first), cell(all[i]!.again)]),
-  ]);
-  const lines = [["ms (processor time)", ...names], ["---", ...names.map(() => "---:")], ...rows];
-  return lines.map((cells) => `| ${cells.join(" | ")} |`).join("\n");
+/** The system counts processor time in steps of 10 ms, so that its median would say little. */
+function summary(costs: readonly Cost[]): Cost {
+  return {
+    ms: costs.map(({ ms }) => ms).sort((a, b) => a - b)[costs.length >> 1]!,
+    cpuMs: costs.reduce((sum, { cpuMs }) => sum + cpuMs, 0) / costs.length,
+  };
 }
 
 function progress(text: string): void {

@@ -1,0 +1,42 @@
+import { type Machine, machineLine } from "../machine.ts";
+import { markdownTable } from "../table.ts";
+
+export interface Cost {
+  readonly ms: number;
+  readonly cpuMs: number;
+}
+
+/** What a query took of one server. */
+export interface Answer {
+  readonly cold: Cost;
+  readonly cached: Cost;
+}
+
+/** One run of the benchmark. */
+export interface QueryResults {
+  readonly machine: Machine;
+  /** What the servers held, for people. */
+  readonly data: string;
+  readonly questions: readonly string[];
+  /** By server; one for each question. */
+  readonly answers: ReadonlyMap<string, readonly Answer[]>;
+}
+
+/** The results as Markdown, for terminals and for the record. */
+export function renderQueries({ machine, data, questions, answers }: QueryResults): string {
+  const cell = ({ ms, cpuMs }: Cost): string => `${ms.toFixed(0)} (${cpuMs.toFixed(0)})`;
+  const names = [...answers.keys()].flatMap((name) => [name, `${name}, cached`]);
+  const rows = questions.map((question, i) => [
+    question,
+    ...[...answers.values()].flatMap((all) => [cell(all[i]!.cold), cell(all[i]!.cached)]),
+  ]);
+  const rivals = machine.libraries.filter((name) => name.startsWith("victoria-metrics"));
+  return [
+    machineLine(machine),
+    `${[data, ...rivals].join("; ")}.`,
+    "",
+    markdownTable(["median ms (mean CPU ms)", ...names], rows),
+    "",
+    "Servers are warmed up first; only `cached` may use earlier results.",
+  ].join("\n");
+}
