@@ -9,6 +9,7 @@ import {
   selectByHost,
   seriesKey,
 } from "@mon/store";
+import { Level } from "level";
 import { expect, it, onTestFinished, vi } from "vitest";
 import { createRandom } from "../../../tools/bench/random.ts";
 import { WantedSeries } from "../src/wanted-series.ts";
@@ -139,4 +140,27 @@ it("names a series once to the thread that reads, and reads equal lists of serie
     expect(wanted.takeNew()).toHaveLength(i === 0 ? 10 : 0);
   }
   expect(visits).toHaveBeenCalledTimes(2);
+});
+
+it("names a damaged chunk in a selection, whether it scans or looks up, and gives all others (P5)", async () => {
+  const directory = await temporaryDirectory();
+  const hostIds = Array.from({ length: 20 }, (_, i) => `h${10 + i}`);
+  const written = await openStore(directory);
+  for (const atMs of [t0, t0 + 2 * hourMs])
+    await written.write(hostIds.map((hostId) => report(hostId, atMs, { a: 1 })));
+  await written.pack(t0 + 5 * hourMs);
+  await written.close();
+  const level = new Level<Buffer, Buffer>(directory, { keyEncoding: "buffer", valueEncoding: "buffer" });
+  const chunks = await level.iterator({ gte: Buffer.from("k"), lt: Buffer.from("l") }).all();
+  const [key, value] = chunks.find(([name]) => name.includes("h17\0"))!;
+  await level.put(key, value.fill(0, 0, 4));
+  await level.close();
+  const store = await openStore(directory);
+  for (const asked of [hostIds, ["h17"]]) {
+    const hosts = plain(await collect(store.select({ range: { ...range, startMs: t0 }, hostIds: asked })));
+    expect(hosts.flatMap(({ missing }) => missing)).toEqual([expect.stringMatching(/^a chunk of h17 from /)]);
+    expect(hosts.map(({ runs }) => runs[0]![2])).toEqual(
+      asked.map((hostId) => (hostId === "h17" ? [1] : [1, 1])),
+    );
+  }
 });
