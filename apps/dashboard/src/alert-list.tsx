@@ -6,6 +6,7 @@ import type { Alerts, FiringAlert } from "./alerts.ts";
 import { Icon } from "./icon.tsx";
 import { Missing } from "./missing.tsx";
 import { usePageTools } from "./page-context.ts";
+import { SilenceList } from "./silence-list.tsx";
 import { formatCount, formatValue } from "./unit.ts";
 
 /** Alerts that are listed; further ones are counted. */
@@ -17,10 +18,15 @@ const SILENCES = [
   ["1 week", 604_800_000],
 ] as const;
 
-/** The alerts that fire, each with a way to silence it; nothing while none does. */
+/** The alerts that fire, each with a way to silence it, and the silences; nothing while none does. */
 export function AlertList({ alerts: { firing, missing } }: { readonly alerts: Alerts }): VNode | null {
   const [problem, setProblem] = useState("");
+  const { broker } = usePageTools();
   if (firing.length === 0) return null;
+  const showOutcome = async (change: Promise<readonly string[]>): Promise<void> => {
+    const problems = await change.catch((error) => [ConnectError.from(error).rawMessage]);
+    setProblem(problems.length === 0 ? "" : `The broker says: ${problems.join("; ")}.`);
+  };
   const more = firing.length - SHOWN_MAX;
   return (
     <section id="alerts" aria-labelledby="alerts-title">
@@ -47,34 +53,31 @@ export function AlertList({ alerts: { firing, missing } }: { readonly alerts: Al
           </thead>
           <tbody>
             {firing.slice(0, SHOWN_MAX).map((alert) => (
-              <AlertRow key={JSON.stringify(alert.labels)} alert={alert} onProblem={setProblem} />
+              <AlertRow key={JSON.stringify(alert.labels)} alert={alert} onChange={showOutcome} />
             ))}
           </tbody>
         </table>
         {more > 0 && <p class="nothing">{formatCount(more)} more.</p>}
       </div>
+      <SilenceList onEnd={(id) => void showOutcome(broker.endSilence(id))} />
     </section>
   );
 }
 
 interface AlertRowProps {
   readonly alert: FiringAlert;
-  readonly onProblem: (problem: string) => void;
+  /** Gets the call that makes a silence. */
+  readonly onChange: (change: Promise<readonly string[]>) => Promise<void>;
 }
 
-function AlertRow({ alert, onProblem }: AlertRowProps): VNode {
+function AlertRow({ alert, onChange }: AlertRowProps): VNode {
   const { name, severity, level, summary, sinceMs, value, labels, isSilenced, runbookUrl } = alert;
   const { broker, clock } = usePageTools();
   const others = Object.entries(labels).filter(([label]) => label !== "alertname" && label !== "severity");
   const silence = async (select: HTMLSelectElement): Promise<void> => {
     const forMs = Number(select.value);
     select.value = "";
-    try {
-      await broker.silence(labels, clock.now() + forMs);
-      onProblem("");
-    } catch (error) {
-      onProblem(`The broker says: ${ConnectError.from(error).rawMessage}.`);
-    }
+    await onChange(broker.silence(labels, clock.now() + forMs));
   };
   return (
     <tr class={isSilenced ? "muted" : ""}>

@@ -18,6 +18,7 @@ import {
   HostService,
   type ListMembersResponse,
   type ListRuleGroupsResponse,
+  type ListSilencesResponse,
   MatchType,
   type Metric,
   QueryService,
@@ -103,11 +104,21 @@ export class Broker {
     return this.#alerts.listRuleGroups({}, { signal });
   }
 
-  /** Holds back notifications of alerts with these labels. */
-  async silence(labels: Readonly<Record<string, string>>, endsAtMs: number): Promise<void> {
+  /** Holds back notifications of alerts with these labels. @returns where it is not in force, for people */
+  async silence(labels: Readonly<Record<string, string>>, endsAtMs: number): Promise<string[]> {
     const matchers = Object.entries(labels).map(([label, value]) => ({ label, type: "=", value }));
     const silence = { matchers, endsAtMs: BigInt(Math.round(endsAtMs)), createdBy: "the page" };
-    await this.#alerts.createSilence({ silence });
+    return (await this.#alerts.createSilence({ silence })).problems;
+  }
+
+  /** Those of the brokers and of their Alertmanagers. */
+  silences(signal: AbortSignal): Promise<ListSilencesResponse> {
+    return this.#alerts.listSilences({}, { signal });
+  }
+
+  /** @returns where it may still be in force, for people */
+  async endSilence(id: string): Promise<string[]> {
+    return (await this.#alerts.endSilence({ id })).problems;
   }
 
   /** The cluster, also while there is no majority. A broker that is alone refuses it. */

@@ -146,7 +146,7 @@ describe("a broker with hosts", () => {
     await expect.poll(() => headline.textContent()).toBe("95.0\u00a0%");
   }, 40_000);
 
-  it("lists an alert, begins with it, and silences it", async () => {
+  it("lists an alert, begins with it, silences it, and ends the silence", async () => {
     const rule = `{alert: Hot, expr: vector(31), labels: {severity: critical, instance: alpha},
       annotations: {summary: "alpha is hot"}}`;
     await broker.alerts.applyRules({ name: "shop", text: `groups: [{name: shop, rules: [${rule}]}]` });
@@ -164,6 +164,11 @@ describe("a broker with hosts", () => {
         "instance",
         "severity",
       ]);
+      await page
+        .getByRole("region", { name: "Silences" })
+        .getByRole("button", { name: "End silence" })
+        .click();
+      await page.getByLabel("Silence Hot").waitFor();
     } finally {
       await broker.alerts.removeRules({ name: "shop" });
     }
