@@ -1,11 +1,13 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
 import type { MessageInitShape } from "@bufbuild/protobuf";
 import {
+  type Alert,
   createSilencer,
   GroupEvaluator,
   parseRuleFile,
   type RuleAnswer,
   type RuleGroup,
+  type RuleStatus,
   type RuleStore,
   starterRules,
 } from "@mon/alerts";
@@ -21,7 +23,7 @@ import type { Delivery } from "./notifiers/receiver.ts";
 import { Receivers } from "./notifiers/receivers.ts";
 import { OwnMetrics } from "./own-metrics.ts";
 import { type LoadedFile, RuleFiles } from "./rule-files.ts";
-import { ruleMessage } from "./rule-group-message.ts";
+import { ruleMessage, withLateness } from "./rule-group-message.ts";
 
 /** What rules are evaluated with. */
 export interface AlertEngineDeps {
@@ -52,6 +54,8 @@ type Scope = "broker" | "cluster" | "data";
 type ScopedFile = LoadedFile & { readonly scope: Scope };
 
 const notifyEveryMs = 1_000;
+/** How long the first message about an alert waits for a store that is slow. */
+const storedMsMax = 5_000;
 
 /** Evaluates this broker's share of all groups, and notifies receivers of their alerts. */
 export class AlertEngine {
@@ -95,10 +99,13 @@ export class AlertEngine {
   /** The groups that this broker speaks for. */
   get groups(): MessageInitShape<typeof RuleGroupSchema>[] {
     const isSilenced = this.#silencer();
+    const nowMs = this.#deps.clock.now();
     return [...this.#running.values()].flatMap(({ file, group, runner, speaks }) => {
       const { evaluator, intervalMs } = runner;
       if (evaluator === undefined || !speaks()) return [];
-      const rules = evaluator.rules.map((rule) => ruleMessage(rule, isSilenced));
+      const rules = evaluator.rules.map((rule) =>
+        ruleMessage(withLateness(rule, intervalMs, nowMs), isSilenced),
+      );
       const { name, limit } = group;
       return [{ name, file, limit, rules, intervalMs: BigInt(intervalMs), brokerId: this.#deps.nodeId }];
     });
@@ -232,14 +239,12 @@ export class AlertEngine {
     const rules = [...this.#running.values()].flatMap(({ runner, speaks }) =>
       speaks() ? (runner.evaluator?.rules ?? []) : [],
     );
-    const restored = new Set(
-      rules.flatMap(({ health, alerts }) =>
-        health === "unknown" ? alerts.map(({ labels }) => labels.key) : [],
-      ),
+    const unready = new Set(
+      rules.flatMap((rule) => unreadyAlertsOf(rule, nowMs)).map(({ labels }) => labels.key),
     );
     this.#receivers.notify({
       ...{ alerts: rules.flatMap(({ alerts }) => alerts), isSilenced: this.#silencer(), nowMs },
-      isRestored: ({ key }) => restored.has(key),
+      isUnready: ({ key }) => unready.has(key),
     });
   }
 
@@ -254,4 +259,13 @@ export class AlertEngine {
       }
     }
   }
+}
+
+/**
+ * Alerts that were restored get their annotations from the first evaluation. Those that begin to fire are stored first: else the next
+ * broker would not know that people wait for their end.
+ */
+function unreadyAlertsOf({ health, evaluatedAtMs, alerts }: RuleStatus, nowMs: number): readonly Alert[] {
+  if (health === "unknown") return alerts;
+  return alerts.filter(({ firedAtMs = 0 }) => firedAtMs > evaluatedAtMs && nowMs - firedAtMs < storedMsMax);
 }

@@ -1,5 +1,6 @@
 import type { MessageInitShape } from "@bufbuild/protobuf";
 import type { Alert, RuleStatus } from "@mon/alerts";
+import { formatDuration } from "@mon/config";
 import type { Labels } from "@mon/promql";
 import { type AlertRuleSchema, type AlertSchema, AlertState, RuleKind } from "@mon/proto";
 
@@ -8,6 +9,14 @@ const states = {
   firing: AlertState.FIRING,
   resolved: AlertState.RESOLVED,
 } as const;
+
+/** Says in the status of a rule that it has missed an evaluation. Its alerts stay as they were meanwhile. */
+export function withLateness(status: RuleStatus, intervalMs: number, nowMs: number): RuleStatus {
+  const ageMs = nowMs - status.evaluatedAtMs;
+  if (status.health === "unknown" || ageMs <= 2 * intervalMs) return status;
+  const late = `its group is late: the last result is ${formatDuration(ageMs - (ageMs % 1_000))} old`;
+  return { ...status, lastError: status.lastError === "" ? late : `${late}; ${status.lastError}` };
+}
 
 /** A rule as the API has it. */
 export function ruleMessage(

@@ -12,6 +12,7 @@ import { OwnAgreement } from "../src/agreement.ts";
 import { AlertEngine } from "../src/alert-engine.ts";
 import { RuleFiles } from "../src/rule-files.ts";
 import { ManualClock } from "./support/manual-clock.ts";
+import { TestNode } from "./support/test-node.ts";
 
 let folder: string;
 let server: Server;
@@ -113,4 +114,23 @@ it("keeps the last valid rules of a file that has a problem, and says where it i
   await writeFile(file, "groups: [{name: b}]");
   await files.read();
   expect([loaded, files.problems]).toEqual([[["a"], ["b"]], []]);
+});
+
+it("a group that is late keeps its alerts, and says so", async () => {
+  const store = new MemoryRuleStore();
+  let readable = Promise.resolve();
+  const series = async () => await readable.then(() => ({ source: store, missing: () => [] }));
+  await using test = await TestNode.start({ series }, store);
+  const text = "groups: [{name: g, rules: [{alert: A, expr: vector(1)}]}]";
+  await test.client.applyRules({ name: "shop", text });
+  await test.pass(0);
+  const { promise, resolve } = Promise.withResolvers<void>();
+  readable = promise;
+  const late = {
+    lastError: expect.stringMatching(/^its group is late: the last result is \w+ old$/),
+    alerts: [{}],
+  };
+  await test
+    .until(async () => expect(await test.groups()).toMatchObject([{ rules: [late] }]))
+    .finally(resolve);
 });

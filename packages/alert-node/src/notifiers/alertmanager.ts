@@ -34,9 +34,9 @@ export class Alertmanager implements Receiver {
     return this.#feed.hasTold(alert);
   }
 
-  async notify({ alerts, isRestored, nowMs, signal }: AlertSnapshot): Promise<readonly Delivery[]> {
+  async notify({ alerts, isUnready, nowMs, signal }: AlertSnapshot): Promise<readonly Delivery[]> {
     if (nowMs < this.#retryAtMs) return [];
-    const due = this.#feed.due(alerts, nowMs).filter(({ labels }) => !isRestored(labels));
+    const due = this.#feed.due(alerts, nowMs).filter(({ labels }) => !isUnready(labels));
     const deliveries: Delivery[] = [];
     for (let start = 0; start < due.length; start += alertsPerRequest) {
       const part = due.slice(start, start + alertsPerRequest);

@@ -37,8 +37,8 @@ export class GroupedReceiver implements Receiver {
   }
 
   async notify(snapshot: AlertSnapshot): Promise<readonly Delivery[]> {
-    const { alerts, isSilenced, isRestored, nowMs, signal } = snapshot;
-    const isHeld = (labels: Alert["labels"]): boolean => isRestored(labels) || isSilenced(labels);
+    const { alerts, isSilenced, isUnready, nowMs, signal } = snapshot;
+    const isHeld = (labels: Alert["labels"]): boolean => isUnready(labels) || isSilenced(labels);
     if (this.#nextGrouping !== undefined) this.#groups.configure(this.#nextGrouping);
     this.#nextGrouping = undefined;
     const deliveries: Delivery[] = [];

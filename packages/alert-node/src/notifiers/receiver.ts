@@ -17,8 +17,8 @@ export interface AlertSnapshot {
   /** All alerts that this broker speaks for: also pending ones, and those that ended of late. */
   readonly alerts: readonly Alert[];
   readonly isSilenced: ReturnType<typeof createSilencer>;
-  /** Whether an alert was read from the store and awaits its first evaluation, which gives it its annotations. It is not sent yet. */
-  readonly isRestored: (labels: Alert["labels"]) => boolean;
+  /** Whether an alert waits for the end of an evaluation, and is not sent yet. */
+  readonly isUnready: (labels: Alert["labels"]) => boolean;
   readonly nowMs: number;
   readonly signal: AbortSignal;
 }
