@@ -1,3 +1,7 @@
+import { execFileSync } from "node:child_process";
+import fs from "node:fs";
+import os from "node:os";
+import path from "node:path";
 import { defineConfig, type Options } from "tsup";
 
 const shared = {
@@ -16,17 +20,37 @@ const shared = {
  * @param entry - source files, one for each subpath in the package's `exports`
  */
 export function definePackage(entry: string[] = ["src/index.ts"]): ReturnType<typeof defineConfig> {
-  return defineConfig({
-    ...shared,
-    entry,
-    dts: {
-      compilerOptions: {
-        noEmit: false,
-        rewriteRelativeImportExtensions: false,
-        allowImportingTsExtensions: true,
-        // tsup sets `baseUrl`, which TypeScript 6 deprecates.
-        ignoreDeprecations: "6.0",
-      },
+  return defineConfig(
+    (): Options => ({
+      ...shared,
+      entry,
+      // tsup sets `baseUrl`, which TypeScript 6 deprecates.
+      dts: { entry: emitDeclarations(entry), compilerOptions: { ignoreDeprecations: "6.0" } },
+    }),
+  );
+}
+
+/**
+ * Lets the native compiler write the declarations, so that tsup only bundles them. From sources tsup would check the package
+ * and all that it imports with TypeScript 6, which repeats `typecheck` at several times its cost.
+ *
+ * @returns the declaration file of each entry, by the name of its output
+ */
+function emitDeclarations(entry: readonly string[]): Record<string, string> {
+  const outDir = fs.mkdtempSync(path.join(os.tmpdir(), "mon-declarations-"));
+  process.once("exit", () => fs.rmSync(outDir, { recursive: true, force: true }));
+  const modules = path.resolve("../../node_modules");
+  const project = {
+    extends: path.resolve("tsconfig.json"),
+    compilerOptions: {
+      ...{ noEmit: false, noCheck: true, emitDeclarationOnly: true },
+      ...{ outDir, rootDir: path.resolve("src"), typeRoots: [path.join(modules, "@types")] },
     },
-  } satisfies Options);
+    files: entry.map((file) => path.resolve(file)),
+    include: [path.resolve("src/**/*.d.ts")],
+  };
+  fs.writeFileSync(path.join(outDir, "tsconfig.json"), JSON.stringify(project));
+  execFileSync(path.join(modules, ".bin", "tsc"), ["-p", outDir], { stdio: "inherit" });
+  const names = entry.map((file) => path.basename(file, ".ts"));
+  return Object.fromEntries(names.map((name) => [name, path.join(outDir, `${name}.d.ts`)]));
 }
