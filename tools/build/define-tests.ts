@@ -1,3 +1,4 @@
+import path from "node:path";
 import { defaultServerConditions } from "vite";
 import { defineConfig, type ViteUserConfig } from "vitest/config";
 import { reportsTo } from "./test-report.ts";
@@ -23,6 +24,7 @@ export function defineTests(test: ViteUserConfig["test"] = {}): ViteUserConfig {
     test: {
       include: ["test/**/*.test.ts"],
       environment: "node",
+      setupFiles: [path.join(import.meta.dirname, "equal-bytes.ts")],
       // Files share what they import: loading it again for each took as long as the tests.
       isolate: false,
       // Ends a test that hangs. Nothing is to be read out of how long one takes: a busy machine needs several times as long.
