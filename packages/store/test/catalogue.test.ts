@@ -13,7 +13,7 @@ import {
   seriesKey,
 } from "../src/index.ts";
 import { arbitraryBits, arbitraryEdits, valueOfBits } from "./support/arbitrary-samples.ts";
-import { check } from "./support/check.ts";
+import { check, nightly } from "./support/check.ts";
 
 /** A host of the model: every fragment since the last trim that it outlived, folded at each question. */
 interface ModelHost {
@@ -173,7 +173,7 @@ describe("a catalogue", () => {
           expect(catalogue.series).toBe(sizes.reduce((sum, size) => sum + size, 0));
         }
       }),
-      150,
+      nightly(150),
     );
   });
 
@@ -272,7 +272,7 @@ describe("a catalogue", () => {
       fc.property(histories, ([history, shuffled]) => {
         expect(latestAfter(shuffled)).toEqual(latestAfter(history));
       }),
-      150,
+      nightly(150),
     );
   });
 
@@ -366,9 +366,9 @@ describe("a catalogue", () => {
         expect(catalogue.hostIds()).toEqual(["h"]);
         expect(catalogue.host("h")!.latest()).toEqual(before);
       }),
-      1_000,
+      nightly(1_000),
     );
-    expect(refused).toBeGreaterThan(300);
+    expect(refused).toBeGreaterThan(nightly(300));
   });
 
   it("admits what is left of a fragment as one of its own, with the id of what it holds", () => {

@@ -3,7 +3,7 @@ import { RE2JS } from "re2js";
 import { describe, expect, it } from "vitest";
 import { compileExpression, findsExpression } from "../src/expression.ts";
 import { expressionSize } from "../src/expression-size.ts";
-import { check } from "./support/check.ts";
+import { check, nightly } from "./support/check.ts";
 
 const pieces = [
   "a",
@@ -87,9 +87,9 @@ describe("an expression", () => {
           if (compiled.literals !== undefined) expect(compiled.literals.has(one)).toBe(pattern.matches(one));
         }
       }),
-      3_000,
+      nightly(3_000),
     );
-    expect(compared).toBeGreaterThan(3_000);
+    expect(compared).toBeGreaterThan(nightly(3_000));
   });
 
   it("may repeat what stands before its flags", () => {
@@ -108,7 +108,7 @@ describe("an expression", () => {
         }
         for (const one of texts) expect([one, findsExpression(given, one)]).toEqual([one, pattern.test(one)]);
       }),
-      2_000,
+      nightly(2_000),
     );
     expect(() => findsExpression("(a?){1000}b", "a".repeat(4_096))).toThrow("more than 1000000 steps");
   });
@@ -178,7 +178,7 @@ describe("an expression", () => {
         if (pattern !== undefined)
           expect(2 * expressionSize(repeated) + 8).toBeGreaterThan(pattern.programSize());
       }),
-      2_000,
+      nightly(2_000),
     );
   });
 });

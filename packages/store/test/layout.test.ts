@@ -9,7 +9,7 @@ import {
   type Sample,
 } from "../src/index.ts";
 import { arbitraryBits, arbitraryEdits, arbitrarySamples, valueOfBits } from "./support/arbitrary-samples.ts";
-import { check } from "./support/check.ts";
+import { check, nightly } from "./support/check.ts";
 
 /** The same samples with other values. */
 function revalued(samples: readonly Sample[]): fc.Arbitrary<Sample[]> {
@@ -61,9 +61,9 @@ describe("a layout", () => {
         fitting += expected ? 1 : 0;
         expect(layout.fits(other)).toBe(expected);
       }),
-      2_000,
+      nightly(2_000),
     );
-    expect(fitting).toBeGreaterThan(200);
+    expect(fitting).toBeGreaterThan(nightly(200));
   });
 
   it("is looked up at any place in memory, and after longer bytes lay on the same desk", () => {

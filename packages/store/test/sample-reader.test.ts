@@ -147,7 +147,7 @@ describe("a sample reader", () => {
         }
         if (isFragment(view)) expect(visits).toEqual(expectedVisits(decodeSamples(view)));
       }),
-      isFull ? 1_000_000 : 5_000,
+      isFull ? 1_000_000 : 1_250,
     );
   });
 });
@@ -187,9 +187,9 @@ describe("sameShape", () => {
         same++;
         expect(haveOneShape(decodeSamples(a), decodeSamples(b))).toBe(true);
       }),
-      isFull ? 1_000_000 : 10_000,
+      isFull ? 1_000_000 : 2_500,
     );
-    expect(same).toBeGreaterThan(100);
+    expect(same).toBeGreaterThan(25);
   });
 
   it("does not hold for a fragment that is cut or goes on", () => {
@@ -217,7 +217,7 @@ describe("sameShape", () => {
       fc.property(fc.oneof(arbitraryBytes, edited), fc.oneof(arbitraryBytes, edited), (a, b) => {
         expect(typeof haveSameSeries(a, b)).toBe("boolean");
       }),
-      isFull ? 1_000_000 : 5_000,
+      isFull ? 1_000_000 : 1_250,
     );
   });
 });

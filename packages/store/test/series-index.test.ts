@@ -15,7 +15,7 @@ import {
   type SeriesSelector,
   seriesKey,
 } from "../src/index.ts";
-import { check } from "./support/check.ts";
+import { check, nightly } from "./support/check.ts";
 
 /** Series of hosts by id and key, as a list that is gone through for each question. */
 class Model {
@@ -183,7 +183,7 @@ describe("the index of series", () => {
           const keys = new Set([...model.hosts.values()].flatMap((host) => [...host.keys()]));
           expect(catalogue.table.size).toBe(keys.size);
         }),
-        others > 0 ? 60 : 200,
+        nightly(others > 0 ? 60 : 200),
       );
     },
   );

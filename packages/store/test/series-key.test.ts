@@ -1,7 +1,7 @@
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { type Label, seriesKey } from "../src/index.ts";
-import { check } from "./support/check.ts";
+import { check, nightly } from "./support/check.ts";
 
 /** Values that try to look like the text around them. */
 const hostileValue = fc.oneof(
@@ -70,7 +70,7 @@ describe("a series key", () => {
         expect(seriesKey(a) === seriesKey(b)).toBe(JSON.stringify(a) === JSON.stringify(b));
         expect(seriesKey(structuredClone(a))).toBe(seriesKey(a));
       }),
-      5_000,
+      nightly(5_000),
     );
   });
 });

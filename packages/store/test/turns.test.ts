@@ -1,4 +1,4 @@
-import { afterEach, beforeAll, describe, expect, it, vi } from "vitest";
+import { beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import { SeriesTable } from "../src/catalogue/series-table.ts";
 import { turnSteps } from "../src/catalogue/turns.ts";
 import {
@@ -33,12 +33,9 @@ function catalogueOfMany(seriesOfHost: number): Catalogue {
   return catalogue;
 }
 
-afterEach(() => {
-  vi.restoreAllMocks();
-});
-
 /** Counts looks at series, and the most of them between two breaths. */
 class Watch {
+  readonly #originals = new Map<string, unknown>();
   #since = 0;
   most = 0;
   breaths = 0;
@@ -47,15 +44,19 @@ class Watch {
     for (const method of ["at", "has", "hostCount", "hasHost"] as const) {
       const original = SeriesTable.prototype[method] as (...parameters: number[]) => never;
       const watch = this;
-      vi.spyOn(SeriesTable.prototype, method).mockImplementation(function (
-        this: SeriesTable,
-        ...parameters: number[]
-      ) {
+      // A spy of Vitest would record each of the millions of calls.
+      SeriesTable.prototype[method] = function (this: SeriesTable, ...parameters: number[]) {
         watch.#since++;
         watch.most = Math.max(watch.most, watch.#since);
         return original.apply(this, parameters);
-      });
+      };
+      this.#originals.set(method, original);
     }
+    onTestFinished(() => this.stop());
+  }
+
+  stop(): void {
+    Object.assign(SeriesTable.prototype, Object.fromEntries(this.#originals));
   }
 
   readonly breathe = async (): Promise<void> => {
@@ -105,7 +106,7 @@ describe("last values of a host that has many", () => {
     const catalogue = catalogueOfMany(8_000);
     const watch = new Watch();
     const latest = await latestInTurns(catalogue.hostsOf(["host-1", "unknown"]), watch.breathe);
-    vi.restoreAllMocks();
+    watch.stop();
     expect(latest).toEqual(expected(catalogue));
     expect(watch.breaths).toBeGreaterThan(1);
     expect(watch.most).toBeLessThan(looksMax);
@@ -152,7 +153,7 @@ describe("a question that many series have to do with", () => {
     const found = await collect(selectSeriesInTurns(catalogue, selector, watch.breathe));
     const breathsOfSeries = watch.breaths;
     const metrics = await listMetricsInTurns(catalogue, selector, watch.breathe);
-    vi.restoreAllMocks();
+    watch.stop();
     const expected = [...selectSeries(catalogue, selector)];
     expect(found.map(({ hostId, series }) => `${hostId} ${series.length}`)).toEqual(
       expected.map(({ hostId, series }) => `${hostId} ${series.length}`),

@@ -1,7 +1,12 @@
 import fc from "fast-check";
 
+/** The runs of a slow property: so many nightly, a quarter at each change. */
+export function nightly(numRuns: number): number {
+  return process.env.MON_TEST === "full" ? numRuns : Math.ceil(numRuns / 4);
+}
+
 /** Checks a property. A failure prints its seed; `SEED=… vitest run` repeats it. */
-export function check<T>(property: fc.IProperty<T>, numRuns = 300): void {
+export function check<T>(property: fc.IProperty<T>, numRuns: number = nightly(300)): void {
   const { SEED } = process.env;
   fc.assert(property, { numRuns, ...(SEED === undefined ? {} : { seed: Number(SEED) }) });
 }
