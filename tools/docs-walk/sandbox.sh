@@ -28,5 +28,5 @@ mount --bind "$DOCS_NODE" "$root/node"
 cp -a /etc/{passwd,group,nsswitch.conf,ld.so.cache,alternatives} "$root/etc" 2> /dev/null || true
 echo "127.0.0.1 localhost mon-1 mon-1.example.org" > "$root/etc/hosts"
 cp "$2" "$root/page.sh"
-exec chroot "$root" /usr/bin/env -i HOME=/home PATH=/source/tools/docs-walk/bin:/usr/local/bin:/usr/bin:/bin:/usr/sbin:/sbin \
+exec chroot "$root" /usr/bin/env -i HOME=/home NODE_COMPILE_CACHE=/tmp/compiled PATH=/source/tools/docs-walk/bin:/usr/local/bin:/usr/bin:/bin:/usr/sbin:/sbin \
   bash -c 'cd && exec bash /page.sh'
