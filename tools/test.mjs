@@ -23,6 +23,7 @@ import {
   SetupError,
   toolEnvironment,
 } from "./setup.mjs";
+import { runStaticChecks } from "./static-checks.mjs";
 import { filesToRepeat, tally } from "./tally.mjs";
 
 /** A test that spins for ever cannot be timed out from inside; a run of all tasks never takes this long. */
@@ -37,30 +38,22 @@ await main(async () => {
   if (unknownFlag !== undefined)
     throw new SetupError(`unknown option ${unknownFlag}: give names of projects`);
 
-  await section("set-up", async () => {
-    await ensureDependencies();
-    await ensureSystemPackages(["chromium", "redis", "openssl", "nmap"]);
-    await ensureValkey();
-    await ensureProgram("promtool");
-    await ensureNeighbours();
-  });
   const projects = foldersByProject(names);
-  const total = await section("typecheck, test, build", () => runTasks(projects, names));
-  const check = (title, tool, args) =>
-    section(title, () => {
-      const { status } = runTool(tool, args);
-      if (status === 0) total.passed += 1;
-      else {
-        total.failed += 1;
-        total.failures.push(tool);
-      }
-    });
-  // At once for all: most of the time it takes is for looking at the whole repository.
-  await check("formatted and lint-free", "biome", [
-    "check",
-    ...(names.length === 0 ? ["."] : projects.values()),
-  ]);
-  if (names.length === 0) await check("unused files, exports and dependencies", "knip", []);
+  await section("dependencies", ensureDependencies);
+  // Beside the set-up, which mostly waits for the network; before the tests, which leave sources in the projects for a moment.
+  const [checks] = await section("types, lint, unused code, and set-up", () =>
+    Promise.all([
+      runStaticChecks([...projects.values()], { isAll: names.length === 0, env: testEnvironment() }),
+      setUpPrograms(),
+    ]),
+  );
+  for (const { title, ok, output } of checks)
+    console.log(ok ? `ok  ${title}` : `FAILED  ${title}\n${output}`);
+  const total = await section("test, build", () => runTasks(projects, names));
+  const failedChecks = checks.filter(({ ok }) => !ok).map(({ title }) => title);
+  total.passed += checks.length - failedChecks.length;
+  total.failed += failedChecks.length;
+  total.failures.push(...failedChecks);
 
   console.log();
   for (const failure of total.failures) console.log(`failed: ${failure}`);
@@ -69,6 +62,13 @@ await main(async () => {
   console.log(`${total.passed} passed, ${total.failed} failed`);
   return total.failed === 0 && total.passed > 0 ? 0 : 1;
 });
+
+async function setUpPrograms() {
+  await ensureSystemPackages(["chromium", "redis", "openssl", "nmap"]);
+  await ensureValkey();
+  await ensureProgram("promtool");
+  await ensureNeighbours();
+}
 
 async function section(title, run) {
   console.log(`\n== ${title}`);
@@ -104,27 +104,19 @@ function runTasks(projects, names) {
     fs.rmSync(path.join(folder, ".reports"), { recursive: true, force: true });
   fs.rmSync(runFile, { force: true });
   const chosen = names.length === 0 ? [] : ["-p", [...projects.keys()].join(",")];
-  // More than there are cores in CI: tests of brokers mostly wait. The longest suites, of broker, monctl and tools, have to begin
-  // first, so their types are checked after them: nx begins with what others wait for.
+  // More than there are cores in CI: tests of brokers mostly wait. nx begins with what other tasks wait for, so the longest
+  // suites, of broker, monctl and tools, have the empty task `test-first` that waits for them.
   const options = ["--parallel=4", "--outputStyle=static-failures-only", ...chosen];
-  const runMany = (targets, ...more) =>
-    runTool("nx", ["run-many", "-t", targets, ...options, ...more], { timeout: tasksTimeoutMs });
-  const { error } = runMany("typecheck,test,build");
+  const { error } = runTool("nx", ["run-many", "-t", "test,build,test-first", ...options], {
+    timeout: tasksTimeoutMs,
+  });
   const failed = (reason) => ({ passed: 0, failed: 1, skipped: 0, failures: [reason], flaky: [] });
   if (error !== undefined) return failed(`the tasks did not end within ${tasksTimeoutMs / 60_000} minutes`);
   if (!fs.existsSync(runFile)) return failed("nx did not run");
-  const { tasks } = readJson(runFile);
+  const tasks = readJson(runFile).tasks.filter(({ target }) => target !== "test-first");
   const reports = new Map([...projects.keys()].map((name) => [name, readReport(projects, name)]));
   const reportOf = (name) => reports.get(name);
   const secondReports = repeat(projects, filesToRepeat({ tasks }, reportOf));
-  if (secondReports.size > 0) {
-    // nx has left out what waits for the tests that failed.
-    fs.rmSync(runFile);
-    runMany("typecheck,build", "--excludeTaskDependencies");
-    if (!fs.existsSync(runFile)) return failed("nx did not run again");
-    const done = new Set(tasks.map(({ taskId }) => taskId));
-    tasks.push(...readJson(runFile).tasks.filter(({ taskId }) => !done.has(taskId)));
-  }
   return tally({ tasks }, reportOf, (file) => secondReports.get(file));
 }
 
@@ -153,17 +145,21 @@ function readReport(projects, name) {
   return fs.existsSync(file) ? readJson(file) : undefined;
 }
 
-function runTool(name, args, options = {}) {
+function testEnvironment() {
   const env = toolEnvironment();
   if (env.CI === "true") Object.assign(env, { NO_COLOR: "1", FORCE_COLOR: "0" });
   // Warnings about the user's own npm configuration, once for each task, would bury what matters.
   env.npm_config_loglevel = "error";
   // One run is like another: a change is judged by what it changes. `npm run test:full` draws new seeds.
   env.SEED ??= "20261123";
+  return env;
+}
+
+function runTool(name, args, options = {}) {
   const result = spawnSync(path.join(root, "node_modules", ".bin", name), args, {
     cwd: root,
     stdio: "inherit",
-    env,
+    env: testEnvironment(),
     ...options,
   });
   if (result.error !== undefined && result.error.code !== "ETIMEDOUT") throw result.error;
