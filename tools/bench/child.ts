@@ -50,14 +50,14 @@ export class Child implements AsyncDisposable {
 
   get pid(): number {
     const { pid } = this.process;
-    if (pid === undefined) throw new Error(`expected ${this.#name} to start`);
+    if (pid === undefined) throw new Error(`${this.#name} did not start`);
     return pid;
   }
 
   /** Rejects when the process ends; never resolves. */
   async ended(): Promise<never> {
     const code = await this.#exited;
-    throw new Error(`expected ${this.#name} to run, it ended with ${code}`);
+    throw new Error(`${this.#name} ended with ${code}`);
   }
 
   /** The next message of the process. @throws when it ends instead */

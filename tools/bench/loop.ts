@@ -172,7 +172,7 @@ async function explain(
 
 async function tooLate(): Promise<never> {
   await sleep(packTimeoutMs, undefined, { ref: false });
-  throw new Error(`expected the week to be packed within ${packTimeoutMs} ms`);
+  throw new Error(`waited ${packTimeoutMs} ms for the week to be packed`);
 }
 
 async function watchWindow(
@@ -180,7 +180,7 @@ async function watchWindow(
   log: PackingLog,
   during: () => Promise<QueryTally | undefined>,
 ): Promise<LoopWindow> {
-  if (loopDelay === undefined) throw new Error("expected a broker whose loop is watched");
+  if (loopDelay === undefined) throw new Error("the broker's loop is not watched");
   const isPacking = log.isPacking(performance.now());
   await loopDelay.next();
   const startMs = performance.now();

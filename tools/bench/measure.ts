@@ -86,7 +86,7 @@ export async function visit(one: Case, shape: Shape, { warmMs, measureMs }: Dura
   await using client = new LoadProcess();
   const full = await client.run(jobOf(one, server, shape, { kind: "closed", warmMs, measureMs }));
   const batchesPerSecond = rateOf(full) / one.batchSize / 2;
-  if (batchesPerSecond === 0) throw new Error(`${one.name}: expected reports to be taken, none was`);
+  if (batchesPerSecond === 0) throw new Error(`${one.name}: no report was accepted`);
   await settle(server);
   const open = { kind: "open", batchesPerSecond, warmMs: warmMs / 2, measureMs } as const;
   const openShape = takesRequests(one) ? openRequestShape : openShapes[one.batchSize];

@@ -49,8 +49,7 @@ async function statusOf(port: number): Promise<Memory> {
   const admin = createClient(AdminService, createGrpcTransport({ baseUrl, sessionManager }));
   const { process, store } = await admin.status({});
   sessionManager.abort();
-  if (process === undefined || store === undefined)
-    throw new Error("expected a status with process and store");
+  if (process === undefined || store === undefined) throw new Error("the status lacks process or store");
   return {
     residentBytes: Number(process.residentBytes),
     heapBytes: Number(process.heapBytes),

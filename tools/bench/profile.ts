@@ -20,7 +20,7 @@ export async function profileBroker(one: Case, durations: Durations): Promise<st
     // The profile is written as the broker goes.
     const result = await loadUntilStopped(one, broker, durations);
     const [file] = (await readdir(directory)).filter((name) => name.endsWith(".cpuprofile"));
-    if (file === undefined) throw new Error(`expected the broker to leave a profile in ${directory}`);
+    if (file === undefined) throw new Error(`the broker left no profile in ${directory}`);
     return render(one, JSON.parse(await readFile(path.join(directory, file), "utf8")), result);
   } finally {
     await rm(directory, { recursive: true, force: true });

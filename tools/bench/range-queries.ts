@@ -84,7 +84,7 @@ export class RangeQueries implements Disposable {
     );
     for await (const { summary } of answers) {
       if (summary === undefined) continue;
-      if (summary.partial) throw new Error(`expected a whole answer, ${summary.missing.join(", ")}`);
+      if (summary.partial) throw new Error(`the answer is partial: ${summary.missing.join(", ")}`);
       return Number(summary.samplesRead);
     }
     throw new Error("the answer was cut off before its end");

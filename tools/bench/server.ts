@@ -186,7 +186,7 @@ async function withDataDirectory<Server extends object>(
 function grpcPortOf(child: Child, logged: (line: LogLine) => void): Promise<number> {
   const { promise, resolve } = Promise.withResolvers<number>();
   const output = child.process.stdout;
-  if (output === null) throw new Error("expected the broker's output");
+  if (output === null) throw new Error("the broker's output is not piped");
   createInterface({ input: output }).on("line", (line) => {
     if (!line.startsWith("{")) return;
     const parsed: LogLine & { grpcPort?: number } = JSON.parse(line);

@@ -51,7 +51,7 @@ export class StackSamples {
       if (error === null) profile = answer.profile as CpuProfile;
     });
     this.#session.disconnect();
-    if (profile === undefined) throw new Error("expected a profile");
+    if (profile === undefined) throw new Error("the profile is missing");
     const sampled = profile;
     // A profile has the machine's monotonic clock.
     const originUs = Number(process.hrtime.bigint()) / 1_000 - performance.now() * 1_000;

@@ -101,7 +101,7 @@ async function watchInPairs({
 /** Aborts when a process ends. */
 function endOf(child: ChildProcess): AbortSignal {
   const ended = new AbortController();
-  child.once("exit", (code) => ended.abort(new Error(`expected a reading, the watcher ended with ${code}`)));
+  child.once("exit", (code) => ended.abort(new Error(`the watcher ended with ${code}`)));
   return ended.signal;
 }
 

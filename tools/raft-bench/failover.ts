@@ -78,7 +78,7 @@ async function nextAcknowledgement(connections: readonly PutConnection[]): Promi
     resolve(performance.now());
   };
   while (!isAcknowledged) {
-    if (performance.now() > endMs) throw new Error(`expected a put to be acknowledged within ${giveUpMs} ms`);
+    if (performance.now() > endMs) throw new Error(`waited ${giveUpMs} ms for a put to be acknowledged`);
     for (const connection of connections) connection.put(put, done);
     await Promise.race([promise, delay(probeMs)]);
   }

@@ -54,7 +54,7 @@ export class Http2Link {
     socket.setNoDelay(true);
     socket.on("data", (chunk) => this.#receive(chunk));
     socket.on("error", (error) => this.#fail(error));
-    socket.on("close", () => this.#fail(new Error("expected the connection to stay, it was closed")));
+    socket.on("close", () => this.#fail(new Error("the connection was closed")));
     this.#out.push(
       Buffer.from("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"),
       settings(),
@@ -99,7 +99,7 @@ export class Http2Link {
   }
 
   close(): void {
-    this.#failure ??= new Error("expected an open link, it was closed");
+    this.#failure ??= new Error("the link is closed");
     this.#socket.destroy();
     this.#endAll();
   }
@@ -174,9 +174,7 @@ export class Http2Link {
         this.#widen(id, payload.readUInt32BE(0) & 0x7fffffff);
         return;
       case typeGoAway:
-        this.#fail(
-          new Error(`expected the connection to stay, it was closed with code ${payload.readUInt32BE(4)}`),
-        );
+        this.#fail(new Error(`the connection was closed with code ${payload.readUInt32BE(4)}`));
         return;
       default: // Continuations of headers, and priorities.
     }

@@ -65,7 +65,7 @@ export class Program implements AsyncDisposable {
 
   get pid(): number {
     const { pid } = this.#child;
-    if (pid === undefined) throw new Error(`expected ${this.#name} to start`);
+    if (pid === undefined) throw new Error(`${this.#name} did not start`);
     return pid;
   }
 
@@ -80,7 +80,7 @@ export class Program implements AsyncDisposable {
       if (end >= 0) resolve(text);
     });
     const ended = this.#exited.then((code): never => {
-      throw new Error(`expected ${this.#name} to run, it ended with ${code}`);
+      throw new Error(`${this.#name} ended with ${code}`);
     });
     return await Promise.race([promise, ended]);
   }
@@ -92,7 +92,7 @@ export class Program implements AsyncDisposable {
       let text = "";
       for await (const chunk of this.#child.stdout!) text += String(chunk);
       const code = await this.#exited;
-      if (code !== 0) throw new Error(`expected ${this.#name} to succeed, it ended with ${code}`);
+      if (code !== 0) throw new Error(`${this.#name} ended with ${code}`);
       return text
         .trimEnd()
         .split("\n")

@@ -109,7 +109,7 @@ export async function operate(
 ): Promise<unknown> {
   const session = connect(authority);
   const { promise, reject, resolve } = Promise.withResolvers<unknown>();
-  const timer = setTimeout(() => reject(new Error(`expected an answer within ${timeoutMs} ms`)), timeoutMs);
+  const timer = setTimeout(() => reject(new Error(`waited ${timeoutMs} ms for an answer`)), timeoutMs);
   const trailersOf = (headers: Record<string, unknown>): void => {
     const status = headers["grpc-status"];
     if (status !== undefined && status !== "0") {

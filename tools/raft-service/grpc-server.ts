@@ -94,7 +94,7 @@ function receive(stream: ServerHttp2Stream, then: (message: Uint8Array) => void)
     }
   });
   stream.once("end", () => {
-    if (!asked) refuse(stream, status.invalid, "expected a message, got none");
+    if (!asked) refuse(stream, status.invalid, "the call has no message");
   });
 }
 

@@ -208,5 +208,5 @@ async function until(
   } finally {
     redis.disconnect();
   }
-  throw new Error(`expected ${what} on port ${server.port} within ${settleTimeoutMs} ms`);
+  throw new Error(`waited ${settleTimeoutMs} ms for ${what} on port ${server.port}`);
 }

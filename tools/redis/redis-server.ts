@@ -74,7 +74,7 @@ export class RedisServer {
 
   get pid(): number {
     const pid = this.#child?.pid;
-    if (pid === undefined) throw new Error(`expected a running server on port ${this.port}`);
+    if (pid === undefined) throw new Error(`no server runs on port ${this.port}`);
     return pid;
   }
 

@@ -146,7 +146,8 @@ export class BatchDecoder {
     const message = { kind: "batch", request, read, selection, batch } as const;
     const answer = await thread.ask(message, memoryOf(batch.records), signal);
     if (answer.kind === "failed") throw decoderFailure(answer.reason);
-    if (answer.kind !== "batch") throw decoderFailure(`expected a batch, got ${answer.kind}`);
+    if (answer.kind !== "batch")
+      throw decoderFailure(`the decoding thread answered with ${answer.kind} instead of a batch`);
     return this.#named(thread, answer.batch);
   }
 
@@ -212,7 +213,8 @@ export class DecodedRead {
     let answer = await first;
     for (;;) {
       if (answer.kind === "failed") throw decoderFailure(answer.reason);
-      if (answer.kind === "batch") throw decoderFailure("expected a stretch, got a batch");
+      if (answer.kind === "batch")
+        throw decoderFailure("the decoding thread answered with a batch instead of a stretch");
       if (answer.kind === "unknown") {
         const numbers = Int32Array.from(answer.series, (series) => this.#numberOf(series));
         answer = await this.#ask({ kind: "numbers", request, numbers });

@@ -55,5 +55,5 @@ async function healthy(): Promise<void> {
     await sleep(checkMs);
   }
   server.kill("SIGKILL");
-  throw new Error(`expected VictoriaMetrics to be healthy within ${startTimeoutMs} ms`);
+  throw new Error(`waited ${startTimeoutMs} ms for VictoriaMetrics to be healthy`);
 }

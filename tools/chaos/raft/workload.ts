@@ -143,7 +143,7 @@ function outputOf({ kind }: RegisterInput, { refused, value }: Answer): Register
 async function within<Value>(ms: number, promise: Promise<Value>): Promise<Value> {
   let timer: NodeJS.Timeout | undefined;
   const late = new Promise<never>((_, reject) => {
-    timer = setTimeout(() => reject(new Error(`expected an answer within ${ms} ms`)), ms);
+    timer = setTimeout(() => reject(new Error(`waited ${ms} ms for an answer`)), ms);
   });
   try {
     return await Promise.race([promise, late]);

@@ -40,8 +40,7 @@ export async function killWhileMoving(
   const partitions = 1 + Math.floor(random() * 20);
   await until("a migration that copies", async () => {
     const { migration } = await admin.getMigration({});
-    if (migration!.phase !== MigrationPhase.COPYING)
-      throw new Error("expected a migration that copies for longer");
+    if (migration!.phase !== MigrationPhase.COPYING) throw new Error("the migration ended before the fault");
     return migration!.partitionsDone >= partitions;
   });
   await broker.kill();

@@ -40,8 +40,7 @@ export class SingleBroker implements AsyncDisposable {
     this.#child = child;
     this.#exited = exited;
     await until("a broker that serves", async () => {
-      if (child.exitCode !== null)
-        throw new Error(`expected a broker that serves, it ended with ${child.exitCode}`);
+      if (child.exitCode !== null) throw new Error(`the broker ended with ${child.exitCode}`);
       return await fetch(`http://127.0.0.1:${this.#httpPort}/readyz`).then(
         ({ ok }) => ok,
         () => false, // It does not listen yet.

@@ -8,7 +8,7 @@ export async function until(
 ): Promise<void> {
   const endMs = performance.now() + withinMs;
   while (!(await holds())) {
-    if (performance.now() > endMs) throw new Error(`expected ${what} within ${withinMs} ms`);
+    if (performance.now() > endMs) throw new Error(`waited ${withinMs} ms for ${what}`);
     await delay(20);
   }
 }

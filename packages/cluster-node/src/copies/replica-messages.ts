@@ -200,7 +200,7 @@ export class ColumnDecoder {
     const hasFlags = flags.length > 0;
     if (timeBytes !== values.length || samples % 1 !== 0 || (hasFlags && flags.length !== samples * 4)) {
       throw new RangeError(
-        `expected columns of one length, got ${timeBytes}, ${values.length} and ${flags.length} bytes`,
+        `the columns of a series differ in length: ${timeBytes}, ${values.length} and ${flags.length} bytes`,
       );
     }
     if (timestampsMs.length > 0) this.#timestampsMs = new Float64Array(copyOf(timestampsMs));
@@ -286,7 +286,7 @@ export function hostLatestMessage({
 export function latestSampleOf(column: ReplicaColumn): LatestSample {
   const { timestampsMs, values, flags } = column;
   if (timestampsMs.length !== 8 || values.length !== 8 || flags.length !== 4)
-    throw new RangeError("expected a last value, got another number of them");
+    throw new RangeError("the latest value of a series does not hold exactly one sample");
   const value = viewOf(values).getFloat64(0, true);
   const sample = {
     ...seriesOf(column),

@@ -48,7 +48,7 @@ export class ByteReader {
         return value;
       }
     }
-    throw chunkInvalid("expected a number of at most 53 bits, got a larger one");
+    throw chunkInvalid("a number has more than 53 bits");
   }
 
   /** A whole number from -2^52 to 2^52. */
@@ -60,7 +60,7 @@ export class ByteReader {
   count(size = 1): number {
     const count = this.varint();
     if (count * size > this.remaining) {
-      throw chunkInvalid(`expected at most ${this.remaining} bytes more, got a count of ${count}`);
+      throw chunkInvalid(`a count of ${count} does not fit the ${this.remaining} bytes that are left`);
     }
     return count;
   }
@@ -73,7 +73,8 @@ export class ByteReader {
 
   /** Passes over bytes. @returns where they begin */
   skip(count: number): number {
-    if (count > this.remaining) throw chunkInvalid(`expected ${count} bytes more, got ${this.remaining}`);
+    if (count > this.remaining)
+      throw chunkInvalid(`the chunk ends early: ${count} more bytes are needed, ${this.remaining} are left`);
     this.position += count;
     return this.position - count;
   }
@@ -88,7 +89,7 @@ export class ByteReader {
 
   /** @throws {StoreError} STORE_CHUNK_INVALID when something is left */
   assertEnd(): void {
-    if (this.remaining > 0) throw chunkInvalid(`expected the end, got ${this.remaining} bytes more`);
+    if (this.remaining > 0) throw chunkInvalid(`${this.remaining} bytes follow the end`);
   }
 }
 

@@ -45,7 +45,7 @@ export class Chunk {
     this.startMs = isNegative ? -magnitude : magnitude;
     this.endMs = this.startMs + reader.varint();
     if (!Number.isSafeInteger(this.startMs) || !Number.isSafeInteger(this.endMs)) {
-      throw chunkInvalid(`expected whole milliseconds, got ${this.startMs} to ${this.endMs}`);
+      throw chunkInvalid(`the time range ${this.startMs} to ${this.endMs} is not in whole milliseconds`);
     }
     this.#timeSets = WrittenTimeSets.read(reader, this.startMs, this.endMs);
     const count = reader.count(2);
@@ -85,7 +85,8 @@ export class Chunk {
       starts.push(end);
       if (inlineAt < 0) end += size;
     }
-    if (end !== bytes.length) throw chunkInvalid(`expected a chunk of ${end} bytes, got ${bytes.length}`);
+    if (end !== bytes.length)
+      throw chunkInvalid(`the chunk has ${bytes.length} bytes, but its header says ${end}`);
     return chunk;
   }
 
@@ -97,7 +98,7 @@ export class Chunk {
   static of(header: Uint8Array, fetch: (index: number) => Uint8Array): Chunk {
     const parsed = readHeader(header);
     if (parsed.length !== header.length) {
-      throw chunkInvalid(`expected a header of ${parsed.length} bytes, got ${header.length}`);
+      throw chunkInvalid(`the header has ${header.length} bytes, but its content takes ${parsed.length}`);
     }
     const chunk = new Chunk(parsed, fetch);
     chunk.#readSeries();
@@ -210,7 +211,7 @@ function readHeader(bytes: Uint8Array): Header {
   const flags = reader.byte();
   const isCompressed = (flags & headerFlag.zstd) !== 0;
   if (flags > (headerFlag.zstd | headerFlag.negativeStart)) {
-    throw chunkInvalid(`expected known flags of a header, got ${flags}`);
+    throw chunkInvalid(`the header has unknown flags: ${flags}`);
   }
   const plainLength = isCompressed ? reader.varint() : 0;
   const content = reader.take(reader.varint());
@@ -239,7 +240,8 @@ function inflate(content: Uint8Array, length: number): Uint8Array {
   } catch (cause) {
     throw chunkInvalid("the header cannot be decompressed", cause);
   }
-  if (body.length !== length) throw chunkInvalid(`expected a header of ${length} bytes, got ${body.length}`);
+  if (body.length !== length)
+    throw chunkInvalid(`the header has ${body.length} bytes, but declares ${length}`);
   return body;
 }
 

@@ -147,7 +147,7 @@ export class PrefixCode {
         if (i + 1 < end) found += nibbleAt(bytes, ++i) + 1;
       } else if (length > codeLengthMax || found >= this.#classCount) {
         throw chunkInvalid(
-          `expected ${this.#classCount} lengths of at most ${codeLengthMax} bits, got others`,
+          `the code table does not hold ${this.#classCount} lengths of at most ${codeLengthMax} bits`,
         );
       } else lengths[found++] = length;
     }

@@ -48,7 +48,7 @@ export function readValuesInto(
   const to = from + values.length;
   const first = column.byte();
   if (first > (methodMask | columnFlag.zstd | columnFlag.marked)) {
-    throw chunkInvalid(`expected a known encoding, got a column that begins with ${first}`);
+    throw chunkInvalid(`the column has the unknown encoding ${first}`);
   }
   const reader = (first & columnFlag.zstd) === 0 ? column : inflated(column, length);
   const flags = (first & columnFlag.marked) === 0 ? undefined : readMarks(reader, length, from, to);
@@ -62,7 +62,7 @@ function inflated(column: ByteReader, length: number): ByteReader {
   const rawLength = column.varint();
   // Marks take up to ten bytes each, values nine, an exception eighteen, the rest a few.
   if (rawLength > 64 + 40 * length) {
-    throw chunkInvalid(`expected a body of ${length} samples, got ${rawLength} bytes`);
+    throw chunkInvalid(`a body of ${rawLength} bytes is too large for ${length} samples`);
   }
   const frame = new Uint8Array(zstdMagic.length + column.remaining);
   frame.set(zstdMagic);
@@ -73,7 +73,8 @@ function inflated(column: ByteReader, length: number): ByteReader {
   } catch (cause) {
     throw chunkInvalid("the column cannot be decompressed", cause);
   }
-  if (body.length !== rawLength) throw chunkInvalid(`expected ${rawLength} bytes, got ${body.length}`);
+  if (body.length !== rawLength)
+    throw chunkInvalid(`the column has ${body.length} bytes, but declares ${rawLength}`);
   return new ByteReader(body);
 }
 

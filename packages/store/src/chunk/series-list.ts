@@ -31,7 +31,7 @@ class TextWriter {
     this.#numbers.set(text, this.#numbers.size + 1);
     this.#length += text.length;
     if (this.#length > headerBytesMax) {
-      throw new RangeError(`expected names and labels of at most ${headerBytesMax} characters, got more`);
+      throw new RangeError(`names and labels have more than ${headerBytesMax} characters`);
     }
     const shared = sharedPrefix(this.#last[as]!, text);
     this.#last[as] = text;
@@ -126,20 +126,20 @@ class TextReader {
     if (number > 0) {
       const known = this.#texts[number - 1];
       if (known === undefined) {
-        throw chunkInvalid(`expected one of ${this.#texts.length} texts, got number ${number}`);
+        throw chunkInvalid(`the series list refers to text ${number}, but has only ${this.#texts.length}`);
       }
       return known;
     }
     const last = this.#last[as]!;
     const shared = reader.varint();
     if (shared > last.length) {
-      throw chunkInvalid(`expected at most ${last.length} characters shared, got ${shared}`);
+      throw chunkInvalid(`a text shares ${shared} characters with one that has only ${last.length}`);
     }
     const text = last.slice(0, shared) + reader.text(reader.varint());
     // What is shared takes no bytes, so that their number is no bound.
     this.#length += text.length;
     if (this.#length > headerBytesMax) {
-      throw chunkInvalid(`expected texts of at most ${headerBytesMax} characters, got more`);
+      throw chunkInvalid(`the texts have more than ${headerBytesMax} characters`);
     }
     this.#texts.push(text);
     this.#last[as] = text;
@@ -181,7 +181,7 @@ export function visitSeriesList(
     const labelCount = Math.floor(head / 4);
     const kind = head % 4 === otherKind ? reader.varint() : head % 4;
     if (kind > 0xffff_ffff || 2 * labelCount > reader.remaining) {
-      throw chunkInvalid(`expected a kind and a number of labels, got ${kind} and ${labelCount}`);
+      throw chunkInvalid(`a series has an invalid kind (${kind}) or number of labels (${labelCount})`);
     }
     const name = texts.read(role.name);
     const labels: Label[] = [];
