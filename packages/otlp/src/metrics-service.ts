@@ -16,6 +16,8 @@ export interface OtlpDeps {
   readonly submit: ProtocolIntake["submit"];
   /** Called with what is turned away before it is submitted: data points, or requests. */
   readonly rejected: (reason: string, count: number) => void;
+  /** The most samples that may be submitted at a time; by default 5,000. */
+  readonly samplesMax?: () => number;
   /** Aborted when the broker stops. */
   readonly draining: AbortSignal;
 }
@@ -48,12 +50,14 @@ export class MetricsExport {
     const reasons = translation.reasons;
     let { rejected } = translation;
     for (const [reason, points] of translation.rejections) this.#deps.rejected(reason, points);
-    for (const reports of partsOf(translation.reports)) {
+    const samplesMax = Math.min(partSamplesMax, this.#deps.samplesMax?.() ?? partSamplesMax);
+    for (const reports of partsOf(translation.reports, samplesMax)) {
       const { refusals, rejections } = await this.#deps.submit(reports, caller?.mayReportFor);
       const [refusal] = refusals;
       if (refusal !== undefined)
         throw new ConnectError(refusal.message, Code.Unavailable, { "retry-after": "1" });
-      rejected += rejections.length;
+      for (const { reportIndex, sampleIndex } of rejections)
+        rejected += sampleIndex === undefined ? reports[reportIndex]!.samples.length : 1;
       for (const { name, message } of rejections) reasons.add(`${name || "report"}: ${message}`);
     }
     if (rejected === 0) return create(ExportMetricsServiceResponseSchema);
@@ -65,13 +69,13 @@ export class MetricsExport {
 }
 
 /** Reports in parts that an intake takes at once: some milliseconds of work. */
-function* partsOf(reports: readonly HostReport[]): Generator<HostReport[], void, void> {
+function* partsOf(reports: readonly HostReport[], samplesMax: number): Generator<HostReport[], void, void> {
   let part: HostReport[] = [];
   let size = 0;
   for (const { samples, ...report } of reports) {
-    for (let begin = 0; begin < samples.length; begin += partSamplesMax) {
-      const some = samples.slice(begin, begin + partSamplesMax);
-      if (size + some.length > partSamplesMax) {
+    for (let begin = 0; begin < samples.length; begin += samplesMax) {
+      const some = samples.slice(begin, begin + samplesMax);
+      if (size + some.length > samplesMax) {
         yield part;
         [part, size] = [[], 0];
       }
