@@ -317,6 +317,16 @@ function limitClaims(subject: Subject): void {
 
   if (!subject.canReopen) return;
 
+  it("counts series with a label instance apart after it was closed and opened", async () => {
+    const store = await subject.open({ maxSeriesPerHost: 2, maxSeriesPerSource: 3 });
+    const scraped = (names: string) => [...names].map((name) => gauge(name, 1, { instance: "h:9100" }));
+    await writeTo(store, [report("h", t0, ...scraped("def"))]);
+    const reopened = await subject.reopen(store);
+    reopened.configure({ maxSeriesPerHost: 2, maxSeriesPerSource: 3 });
+    const [fate] = await reopened.write([report("h", t0 + 1, ...named("ab", 1), ...scraped("g"))]);
+    expect(fate).toMatchObject({ status: "stored", refusedSamples: [2] });
+  });
+
   it("holds to the limit after it was closed and opened (R28)", async () => {
     const store = await subject.open({ maxSeriesPerHost: 2 });
     await writeTo(store, [report("h", t0, ...named("ab", 1))]);
