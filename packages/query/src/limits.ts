@@ -8,8 +8,8 @@ export interface QueryLimits {
   /** Samples that a query may read. Default 50,000,000; a query that would read more fails with `QUERY_TOO_LARGE`. */
   readonly samplesMax: number;
   /**
-   * Series of a host that are evaluated at once; a host that has more is read again for each such part. Default 2,000.
-   * More take more memory, fewer read the same blocks more often.
+   * Series of a host that are evaluated at once; a host that has more is read again for each such part. Default 100,000,
+   * at some 600 bytes each. With few the time grows with the square of a host's series.
    */
   readonly seriesPerPass: number;
   /**
@@ -29,7 +29,7 @@ export interface QueryLimits {
 export const defaultQueryLimits: QueryLimits = Object.freeze({
   valuesPerSeriesMax: 11_000,
   samplesMax: 50_000_000,
-  seriesPerPass: 2_000,
+  seriesPerPass: 100_000,
   bufferedValuesMax: 65_536,
   batchBytesMax: 65_536,
 });

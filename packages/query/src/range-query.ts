@@ -31,6 +31,9 @@ export interface QuerySummary {
 /** The fixed cost of a read, in samples. */
 const workPerRead = 1_000;
 
+/** The fixed cost of a series, or a column of it, in samples. */
+const workPerSeries = 16;
+
 /** The cost of encoding a value of the answer, in samples. */
 const workPerValue = 8;
 
@@ -93,14 +96,17 @@ class RangeQuery {
   async *#runHost({ hostId, series }: HostSeries): AsyncGenerator<SeriesSlice[], void, void> {
     const { seriesPerPass } = this.#limits;
     for (let start = 0; start < series.length; start += seriesPerPass) {
-      const ofPass = series.slice(start, start + seriesPerPass);
-      yield* this.#runPass(hostId, ofPass);
-      if (this.#pace.isSpent(workPerRead + ofPass.length)) await this.#pace.breathe();
+      yield* this.#runPass(hostId, series.slice(start, start + seriesPerPass));
+      if (this.#pace.isSpent(workPerRead)) await this.#pace.breathe();
     }
   }
 
   async *#runPass(hostId: string, series: readonly Series[]): AsyncGenerator<SeriesSlice[], void, void> {
-    const pass = new SeriesPass(hostId, series, this.#plan.createEvaluator);
+    const pass = new SeriesPass(hostId, this.#plan.createEvaluator);
+    for (const one of series) {
+      pass.include(one);
+      if (this.#pace.isSpent(workPerSeries)) await this.#pace.breathe();
+    }
     const { bufferedValuesMax } = this.#limits;
     const { signal } = this.#pace;
     const slices = this.#store.read({
@@ -117,13 +123,13 @@ class RangeQuery {
         this.#count(column);
         pass.add(column);
         if (pass.buffered >= bufferedValuesMax) yield* this.#handOut(pass);
-        if (this.#pace.isSpent(column.values.length + 1)) await this.#pace.breathe();
+        if (this.#pace.isSpent(column.values.length + workPerSeries)) await this.#pace.breathe();
       }
       freeAll(slice);
     }
     for (const finished of pass.finish()) {
       if (pass.buffered >= bufferedValuesMax) yield* this.#handOut(pass);
-      if (this.#pace.isSpent(finished)) await this.#pace.breathe();
+      if (this.#pace.isSpent(finished + 1)) await this.#pace.breathe();
     }
     yield* this.#handOut(pass);
     this.#series += pass.answered;

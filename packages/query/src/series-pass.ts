@@ -17,14 +17,20 @@ export class SeriesPass {
   readonly #states: Map<string, SeriesState> = new Map();
   /** The same states by series object, as stores use the same object in each slice. */
   readonly #statesByObject: WeakMap<Series, SeriesState> = new WeakMap();
+  readonly #hostId: string;
+  readonly #createEvaluator: (() => Evaluator) | undefined;
   #buffered = 0;
 
   /** @param createEvaluator - absent for samples as stored */
-  constructor(hostId: string, series: readonly Series[], createEvaluator: (() => Evaluator) | undefined) {
-    for (const one of series) {
-      const state = { buffer: new SeriesBuffer(hostId, one), evaluator: createEvaluator?.() };
-      this.#states.set(seriesKey(one), state);
-    }
+  constructor(hostId: string, createEvaluator: (() => Evaluator) | undefined) {
+    this.#hostId = hostId;
+    this.#createEvaluator = createEvaluator;
+  }
+
+  /** Makes a series one of this pass. */
+  include(series: Series): void {
+    const state = { buffer: new SeriesBuffer(this.#hostId, series), evaluator: this.#createEvaluator?.() };
+    this.#states.set(seriesKey(series), state);
   }
 
   /** Values that wait. */

@@ -1,5 +1,5 @@
 import { fragmentFromSamples, MemoryStore, type Series, type SeriesColumn, StoreError } from "@mon/store";
-import { describe, expect, it } from "vitest";
+import { describe, expect, it, vi } from "vitest";
 import { queryRange, type SampleSource } from "../src/index.ts";
 import { answerOf } from "./answer.ts";
 import { SlicedSource, type StoredSeries, stale, valuesOf } from "./sliced-source.ts";
@@ -351,4 +351,20 @@ describe("over a store in memory", () => {
     expect(points.get("web-1/up")).toEqual([[0, 2]]);
     expect(summary.conflicts).toBe(1);
   });
+});
+
+it("reads a source with thousands of series once", async () => {
+  const store = new MemoryStore();
+  await store.open();
+  const samples = Array.from({ length: 2_500 }, (_, pod) => ({
+    name: "restarts",
+    labels: [{ name: "pod", value: `${pod}` }],
+    kind: 2 as const,
+    value: pod,
+    flags: 0,
+  }));
+  await store.write([fragmentFromSamples("source", 1_000, samples)]);
+  const read = vi.spyOn(store, "read");
+  const { summary } = await answerOf(store, { name: "restarts", startMs: 0, endMs: 2_000, stepMs: 0 });
+  expect([summary.series, read.mock.calls.length]).toEqual([2_500, 1]);
 });
