@@ -11,11 +11,12 @@ export interface Tarball {
   readonly name: string;
   readonly filename: string;
   readonly size: number;
+  readonly unpackedSize: number;
   readonly entryCount: number;
 }
 
 /** Where the packages of programs are once they are built. */
-const programPackages = ["apps/mon/dist", "apps/agent/dist"];
+export const programPackages: readonly string[] = ["apps/mon/dist", "apps/agent/dist"];
 
 /** The folders of the libraries, from the repository's folder. */
 export function libraryFolders(): string[] {
@@ -32,8 +33,13 @@ export async function buildPackages(): Promise<boolean> {
 }
 
 /** Leaves the tarball of every library and program in a folder. @throws when one is not built */
-export async function packPackages(out: string): Promise<Tarball[]> {
-  const folders = [...libraryFolders(), ...programPackages].map((folder) => `./${folder}`);
+export function packPackages(out: string): Promise<Tarball[]> {
+  return packFolders([...libraryFolders(), ...programPackages], out);
+}
+
+/** Leaves the tarballs of some built packages in a folder, and lists them in the same order. */
+export async function packFolders(packages: readonly string[], out: string): Promise<Tarball[]> {
+  const folders = packages.map((folder) => `./${folder}`);
   // The repository's .npmrc turns scripts off, for the sake of dependencies; here `prepack` says what is not built.
   const options = ["--json", "--silent", "--no-ignore-scripts", "--pack-destination", path.resolve(out)];
   const { stdout } = await promisify(execFile)("npm", ["pack", ...options, ...folders], {
