@@ -8,7 +8,7 @@ const units: Units = [
   ["B", 1],
 ];
 
-/** Units that are read and never written: the decimal ones, and Kubernetes' names of the binary ones. */
+/** Further units: the decimal ones, and Kubernetes' names of the binary ones. */
 const otherUnits: Units = [
   ["TB", 1e12],
   ["GB", 1e9],
@@ -33,4 +33,9 @@ export function parseBytes(text: string): number | undefined {
 /** Writes whole bytes in the largest unit that divides them: `4_194_304` is `4MiB`, `1_500` is `1500B`. */
 export function formatBytes(bytes: number): string {
   return formatQuantity(bytes, units);
+}
+
+/** As {@link formatBytes}, but whole megabytes that are no whole mebibytes stay as an operator wrote them: `128MB`. */
+export function formatSetBytes(bytes: number): string {
+  return bytes % 1e6 === 0 && bytes % 2 ** 20 !== 0 ? formatQuantity(bytes, otherUnits) : formatBytes(bytes);
 }

@@ -1,5 +1,5 @@
 import { z } from "zod";
-import { formatBytes, parseBytes } from "./bytes.ts";
+import { formatSetBytes, parseBytes } from "./bytes.ts";
 import { formatDuration, parseDuration } from "./duration.ts";
 
 /** What a key's values may be, how they are read and how they are written. */
@@ -56,7 +56,7 @@ export function duration(bounds: Bounds): ValueType<number> {
 export function bytes(bounds: Bounds): ValueType<number> {
   return quantity("size", bounds, {
     parse: parseBytes,
-    format: formatBytes,
+    format: formatSetBytes,
     forms: "512B, 128MB, 4MiB or 1.5GiB",
   });
 }

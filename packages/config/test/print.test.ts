@@ -57,6 +57,10 @@ describe("printing", () => {
     expect(printConfig(loaded)).not.toContain("# mon.yaml");
   });
 
+  test.each(["128MB", "1GB", "128MiB", "1500B"])("writes the size %s as it was given", (size) => {
+    expect(printConfig(loadYaml(`query.cacheBytesMax: ${size}`))).toContain(`  cacheBytesMax: ${size}\n`);
+  });
+
   test("loads back to the same configuration", () => {
     fc.assert(
       fc.property(
