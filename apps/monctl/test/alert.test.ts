@@ -62,6 +62,13 @@ describe("alert", () => {
     });
   });
 
+  it("replays rules on the series that a broker stores itself", async () => {
+    const file = path.join(folder, "own.yaml");
+    await writeFile(file, "groups: [{name: a, rules: [{alert: Ready, expr: mon_ready == 1}]}]");
+    const replayed = async (): Promise<string> => (await alert("test", file, "--since", "-2m")).stdout;
+    await vi.waitFor(async () => expect(await replayed()).toMatch(/^Ready +1 /m), waiting);
+  });
+
   it.each([
     [["silence", "db-7"], 2, 'expected a condition such as instance=db-7, got "db-7"'],
     [["silence", "a=~("], 2, "a"],
