@@ -2,9 +2,10 @@ import { existsSync } from "node:fs";
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { startNeighbour } from "./neighbour.ts";
+import { programFolder } from "./programs.ts";
 import { TempDirectory } from "./temp-directory.ts";
 
-const folder = join(import.meta.dirname, "../../.mon/alertmanager");
+const folder = programFolder("alertmanager");
 const program = join(folder, "bin/prometheus-alertmanager");
 
 /** Whether the set-up has unpacked it. */
