@@ -42,10 +42,8 @@ export type Write = (fragments: readonly Fragment[]) => Promise<readonly WriteFa
 export class Batcher {
   readonly #write: Write;
   readonly #clock: Clock;
-  readonly #options: BatcherOptions;
+  #options: BatcherOptions;
   readonly #queue = new WriteQueue();
-  /** How long a fragment may wait for a flush, in milliseconds. */
-  readonly #waitMsMax: number;
   /** Refuses fragments that have waited too long; set while any wait. */
   #waitTimer: Timer | undefined;
   #inFlight = 0;
@@ -55,17 +53,26 @@ export class Batcher {
 
   /** @throws {RangeError} that names the option and the value it got */
   constructor(write: Write, clock: Clock, options: BatcherOptions) {
-    assertIntegers(options, {
-      batchReportsMax: [1, 1_000_000],
-      batchBytesMax: [1, 2 ** 30],
-      flushesInFlightMax: [1, 1_000],
-      lingerMs: [0, timerMsMax],
-      flushTimeoutMs: [1, timerMsMax],
-    });
+    assertOptions(options);
     this.#write = write;
     this.#clock = clock;
     this.#options = options;
-    this.#waitMsMax = Math.min(options.lingerMs + options.flushTimeoutMs, timerMsMax);
+  }
+
+  /** Uses other options, also for fragments that wait. @throws {RangeError} as the constructor; then nothing has changed */
+  configure(options: BatcherOptions): void {
+    assertOptions(options);
+    this.#options = options;
+    this.#lingerTimer?.cancel();
+    this.#lingerTimer = undefined;
+    this.#waitTimer?.cancel();
+    this.#waitTimer = undefined;
+    this.#pump();
+  }
+
+  /** How long a fragment may wait for a flush, in milliseconds. */
+  get #waitMsMax(): number {
+    return Math.min(this.#options.lingerMs + this.#options.flushTimeoutMs, timerMsMax);
   }
 
   /** Fragments that wait for a flush. */
@@ -182,6 +189,16 @@ export class Batcher {
       return retries(writes, error instanceof Error ? error.message : String(error));
     }
   }
+}
+
+function assertOptions(options: BatcherOptions): void {
+  assertIntegers(options, {
+    batchReportsMax: [1, 1_000_000],
+    batchBytesMax: [1, 2 ** 30],
+    flushesInFlightMax: [1, 1_000],
+    lingerMs: [0, timerMsMax],
+    flushTimeoutMs: [1, timerMsMax],
+  });
 }
 
 function retries(writes: readonly PendingWrite[], reason: string): readonly WriteFate[] {

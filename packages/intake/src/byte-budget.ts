@@ -8,14 +8,25 @@ interface Waiter {
  * A bound on the bytes under way. Requests beyond it wait in order, so that small ones cannot starve a large one.
  */
 export class ByteBudget {
-  readonly max: number;
+  #max = 1;
   #used = 0;
   readonly #line = new Set<Waiter>();
 
   /** @param max - bytes; at least 1 */
   constructor(max: number) {
+    this.resize(max);
+  }
+
+  /** The bound, in bytes. */
+  get max(): number {
+    return this.#max;
+  }
+
+  /** Sets another bound. Bytes that are under way stay so. */
+  resize(max: number): void {
     if (!(max >= 1)) throw new RangeError(`expected a budget of at least 1 byte, got ${max}`);
-    this.max = max;
+    this.#max = max;
+    this.#admitWaiting();
   }
 
   /** Bytes under way. */
@@ -67,7 +78,7 @@ export class ByteBudget {
   }
 
   #fits(bytes: number): boolean {
-    return this.#used === 0 || this.#used + bytes <= this.max;
+    return this.#used === 0 || this.#used + bytes <= this.#max;
   }
 
   #admitWaiting(): void {

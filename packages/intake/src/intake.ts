@@ -91,7 +91,7 @@ export class Intake {
   #batcher: Batcher;
   /** The same of stores that {@link writeTo} has replaced, while they have writes under way. */
   readonly #replaced = new Set<Batcher>();
-  readonly #batcherOptions: BatcherOptions;
+  #batcherOptions: BatcherOptions;
   readonly #routes: IntakeRoutes | undefined;
   readonly #refusal: () => string | undefined;
   readonly #stored: IntakeDeps["stored"];
@@ -156,6 +156,17 @@ export class Intake {
     this.#rules = rules;
     for (const protocol of this.#protocols.keys())
       this.#protocols.set(protocol, this.#readerOf(protocol.rules));
+  }
+
+  /**
+   * Changes how reports are gathered into flushes, also for those that wait.
+   *
+   * @throws {RangeError} and changes nothing when an option is out of range
+   */
+  configureBatching(options: Partial<BatcherOptions>): void {
+    const resolved = { ...defaultBatcherOptions, ...options };
+    for (const batcher of this.#batchers) batcher.configure(resolved);
+    this.#batcherOptions = resolved;
   }
 
   /**

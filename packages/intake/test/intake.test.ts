@@ -45,6 +45,17 @@ describe("an intake", () => {
     });
   });
 
+  it("flushes what waits once more flushes are allowed, and times new flushes out by a changed timeout", async () => {
+    const { store, clock, intake, report } = setUp({ flushesInFlightMax: 1 });
+    const [, second] = [intake.submit([report("a", 1)]), intake.submit([report("b", 1)])];
+    expect(() => intake.configureBatching({ flushesInFlightMax: 0 })).toThrow(RangeError);
+    expect(store.writes).toHaveLength(1);
+    intake.configureBatching({ flushesInFlightMax: 2, flushTimeoutMs: 100 });
+    expect(store.writes).toHaveLength(2);
+    await clock.advance(100);
+    expect((await second).refusals[0]!.message).toContain("within 100 ms");
+  });
+
   it("rejects reports of hosts that the sender may not report for, and stores the rest", async () => {
     const { store, intake, report } = setUp();
     const bad = encodeReport("", 1, [{ name: "a", value: 1 }]);
