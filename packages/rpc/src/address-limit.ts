@@ -2,18 +2,19 @@ import type { Socket } from "node:net";
 
 /** Limits the connections that a server accepts from one address. */
 export class AddressLimit {
-  readonly #max: number;
+  /** Connections of one address. A lower value closes none that are open. */
+  max: number;
   readonly #connections = new Map<string, number>();
 
   constructor(max: number) {
-    this.#max = max;
+    this.max = max;
   }
 
   /** Accepts a connection, or closes it if the address has too many. @returns whether it was accepted */
   admit(socket: Socket): boolean {
     const address = socket.remoteAddress ?? "";
     const connections = (this.#connections.get(address) ?? 0) + 1;
-    if (connections > this.#max) {
+    if (connections > this.max) {
       socket.destroy();
       return false;
     }

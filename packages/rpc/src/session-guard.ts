@@ -69,6 +69,11 @@ export class SessionGuard {
     return this.#sessions.size;
   }
 
+  /** Limits further connections of each address by another number. */
+  setConnectionsPerAddressMax(max: number): void {
+    this.#addresses.max = max;
+  }
+
   guard(server: Http2Server): void {
     server.on("connection", (socket) => this.#admit(socket));
     server.on("session", (session) => this.#watch(session));

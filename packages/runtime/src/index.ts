@@ -13,7 +13,7 @@ export {
   type LabelledValues,
 } from "./instruments.ts";
 export { lengthOfTime } from "./length-of-time.ts";
-export { auditLogger, createLogger, type Logger } from "./logger.ts";
+export { auditLogger, createLogger, type Logger, setLogLevel } from "./logger.ts";
 export { makeDataDirectory, makeDirectory } from "./make-directory.ts";
 export { memoryLimitBytes } from "./memory-limit.ts";
 export { assertUsable, readNamed, readPem } from "./named-file.ts";

@@ -6,7 +6,21 @@ export type Logger = Pick<PinoLogger, "debug" | "info" | "warn" | "error" | "fat
 
 /** A logger whose lines are written whatever the level of others, unless nothing is. */
 export function auditLogger(logger: PinoLogger): PinoLogger {
-  return logger.child({}, { level: logger.level === "silent" ? "silent" : "info" });
+  return logger.child({}, { level: auditLevelOf(logger.level) });
+}
+
+/** Changes the level of a logger, and of its {@link auditLogger}. */
+export function setLogLevel(
+  logger: PinoLogger,
+  audit: PinoLogger,
+  level: BrokerConfig["log"]["level"],
+): void {
+  logger.level = level;
+  audit.level = auditLevelOf(level);
+}
+
+function auditLevelOf(level: string): string {
+  return level === "silent" ? "silent" : "info";
 }
 
 /** @param name - the broker's id, in every line */

@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from "node:util";
 import type { DescMethodBiDiStreaming, DescMethodUnary, DescService } from "@bufbuild/protobuf";
 import type { ConnectRouter, ServiceImpl } from "@connectrpc/connect";
 import {
@@ -23,7 +24,7 @@ import { createReflectionServices } from "../services/reflection-service.ts";
 import { GrpcServer, type SocketLimits } from "./grpc-server.ts";
 import { HttpServer } from "./http-server.ts";
 import type { Page } from "./page.ts";
-import { RpcHandler, type RpcOptions } from "./rpc-handler.ts";
+import { RpcHandler, type RpcLimits, type RpcOptions } from "./rpc-handler.ts";
 import type { TlsFiles } from "./server-tls.ts";
 
 type Handlers<Service extends DescService> = Partial<ServiceImpl<Service>>;
@@ -111,6 +112,8 @@ export class CallerPorts {
   readonly #otlpGrpc: GrpcServer;
   readonly #otlpHttp: HttpServer;
   readonly #servers: readonly (GrpcServer | HttpServer)[];
+  readonly #handlers: Readonly<Record<"byGrpc" | "byHttp" | "byOtlp", RpcHandler>>;
+  #limits: CallerLimits;
   /** Aborted when calls that still run must end. */
   readonly #closed = new AbortController();
 
@@ -120,10 +123,9 @@ export class CallerPorts {
     const admit: RpcOptions["admit"] = (operation, request) => access.admit(operation, request);
     const options = {
       admit,
-      messageBytesMax: limits.messageBytesMax,
+      ...rpcLimits(limits),
       messageElementsMax: () => elementsMaxFor(deps.samplesMax()),
       twinDecoders: { [pushPath]: (...message) => monitor.pushFromJson(...message) },
-      connectionBytesMax: limits.connectionBytesInFlightMax,
       closed: this.#closed.signal,
       telemetry: deps.telemetry,
       logger,
@@ -142,9 +144,7 @@ export class CallerPorts {
     });
     const byHttp = new RpcHandler({
       ...options,
-      serviceBytesMax: Object.fromEntries(
-        smallServices.map(({ typeName }) => [typeName, limits.httpBodyBytesMax]),
-      ),
+      ...httpLimits(limits),
       routes: (router) => {
         addServices(router, deps.services);
         router.service(AdminService, deps.services.admin);
@@ -158,7 +158,10 @@ export class CallerPorts {
     this.#http = new HttpServer({ rpc: byHttp, page, routes, admit, hostNames, logger }, limits, tls);
     const only = (services: RpcOptions["routes"]): RpcHandler =>
       new RpcHandler({ ...options, routes: services, twinRoutes: () => {} });
-    this.#otlpGrpc = new GrpcServer(only(deps.services.others), limits, tls);
+    const byOtlp = only(deps.services.others);
+    this.#handlers = { byGrpc, byHttp, byOtlp };
+    this.#limits = limits;
+    this.#otlpGrpc = new GrpcServer(byOtlp, limits, tls);
     this.#otlpHttp = new HttpServer(
       {
         ...{ rpc: only(() => {}), page: { serve: () => false }, admit, hostNames, logger },
@@ -193,6 +196,16 @@ export class CallerPorts {
     for (const server of this.#servers) server.renewTls(tls);
   }
 
+  /** Uses other limits for new calls and new connections. */
+  setLimits(limits: CallerLimits): void {
+    if (isDeepStrictEqual(limits, this.#limits)) return;
+    this.#limits = limits;
+    const { byGrpc, byHttp, byOtlp } = this.#handlers;
+    for (const handler of [byGrpc, byOtlp]) handler.setLimits(rpcLimits(limits));
+    byHttp.setLimits(httpLimits(limits));
+    for (const server of this.#servers) server.setLimits(limits);
+  }
+
   /** Takes requests by further names from now on: those of proxies and services. */
   setHostNames(names: readonly string[]): void {
     this.#http.setHostNames(names);
@@ -214,6 +227,15 @@ export class CallerPorts {
     this.endCalls();
     for (const server of this.#servers) server.destroy();
   }
+}
+
+function rpcLimits({ messageBytesMax, connectionBytesInFlightMax }: CallerLimits): RpcLimits {
+  return { messageBytesMax, connectionBytesMax: connectionBytesInFlightMax };
+}
+
+function httpLimits(limits: CallerLimits): RpcLimits {
+  const small = smallServices.map(({ typeName }) => [typeName, limits.httpBodyBytesMax]);
+  return { ...rpcLimits(limits), serviceBytesMax: Object.fromEntries(small) };
 }
 
 /** What both ports answer. */

@@ -23,11 +23,7 @@ export class GrpcServer {
   constructor(rpc: RpcHandler, limits: SocketLimits, tls: TlsFiles | undefined) {
     this.#rpc = rpc;
     const options = withHeaderLimits({
-      settings: {
-        maxConcurrentStreams: limits.streamsPerConnectionMax,
-        initialWindowSize: streamWindowBytes,
-        enablePush: false,
-      },
+      settings: { initialWindowSize: streamWindowBytes, enablePush: false },
       maxSessionInvalidFrames: 100,
       maxSessionRejectedStreams: 50,
       maxOutstandingPings: 10,
@@ -47,13 +43,20 @@ export class GrpcServer {
       guardRequests((request, response) => rpc.handle(request, response), rpc.logger),
     );
     this.#server.on("session", (session) => session.setLocalWindowSize(sessionWindowBytes));
-    // Missing in Node's types, but every server has it.
-    Object.assign(this.#server, { maxConnections: limits.connectionsMax });
     this.#guard = new SessionGuard(
       { ...sessionLimits, connectionsPerAddressMax: limits.connectionsPerAddressMax },
       Math.random,
     );
     this.#guard.guard(this.#server);
+    this.setLimits(limits);
+  }
+
+  /** Uses other limits from the next connection on. */
+  setLimits({ streamsPerConnectionMax, connectionsMax, connectionsPerAddressMax }: SocketLimits): void {
+    this.#server.updateSettings({ maxConcurrentStreams: streamsPerConnectionMax });
+    // Missing in Node's types, but every server has it.
+    Object.assign(this.#server, { maxConnections: connectionsMax });
+    this.#guard.setConnectionsPerAddressMax(connectionsPerAddressMax);
   }
 
   /** Open connections. */

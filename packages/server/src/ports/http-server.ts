@@ -47,18 +47,17 @@ const wayIn = "names of proxies and services go into listen.hostNames";
 /** How long idle connections stay open when the server closes, in milliseconds: the answer to a request then ends its connection. */
 const noticeMs = 1_000;
 
+type ConnectionLimits = Readonly<Record<"connectionsMax" | "connectionsPerAddressMax", number>>;
+
 /** The server of an HTTP port. On 7480: the page, health, metrics, and the services as Connect over HTTP/1.1. */
 export class HttpServer {
   readonly #deps: HttpServerDeps;
   readonly #server: Server;
   readonly #names: OwnNames;
+  readonly #addresses: AddressLimit;
   #isClosing = false;
 
-  constructor(
-    deps: HttpServerDeps,
-    limits: { readonly connectionsMax: number; readonly connectionsPerAddressMax: number },
-    tls: TlsFiles | undefined,
-  ) {
+  constructor(deps: HttpServerDeps, limits: ConnectionLimits, tls: TlsFiles | undefined) {
     const unguarded = Object.keys(deps.routes).find((operation) => !audiences.has(operation));
     if (unguarded !== undefined)
       throw new Error(`the route ${unguarded} has no audience: add it to the audiences of @mon/cluster`);
@@ -90,8 +89,14 @@ export class HttpServer {
       deps.logger,
     );
     this.#server.on("checkExpectation", expectation);
-    const addresses = new AddressLimit(limits.connectionsPerAddressMax);
-    this.#server.on("connection", (socket) => void addresses.admit(socket));
+    this.#addresses = new AddressLimit(limits.connectionsPerAddressMax);
+    this.#server.on("connection", (socket) => void this.#addresses.admit(socket));
+  }
+
+  /** Uses other limits from the next connection on. */
+  setLimits({ connectionsMax, connectionsPerAddressMax }: ConnectionLimits): void {
+    this.#server.maxConnections = connectionsMax;
+    this.#addresses.max = connectionsPerAddressMax;
   }
 
   /** @returns the port. @throws the error of `listen`, such as EADDRINUSE */

@@ -60,6 +60,9 @@ export interface RpcOptions {
   readonly logger: Logger;
 }
 
+/** The options that can change while a port is open. */
+export type RpcLimits = Pick<RpcOptions, "messageBytesMax" | "serviceBytesMax" | "connectionBytesMax">;
+
 /** How often calls are checked for messages that stall, in milliseconds. */
 const sweepIntervalMs = 5_000;
 /** How long a request may go on after its answer, in milliseconds. */
@@ -76,14 +79,22 @@ const callPath = /^\/\w[\w.]*\.\w+\/\w+$/;
 
 /** Serves gRPC, gRPC-web and Connect calls to a Node server of either HTTP version. */
 export class RpcHandler {
-  readonly #options: RpcOptions;
-  readonly #handlers: ReturnType<typeof handlersByPath>;
-  readonly #twins: ReturnType<typeof handlersByPath>;
+  #options: RpcOptions;
+  #handlers: ReturnType<typeof handlersByPath>;
+  #twins: ReturnType<typeof handlersByPath>;
   readonly #budgets = new WeakMap<object, ByteBudget>();
   readonly #calls = new Map<MessageProgress, NodeResponse>();
   #sweep: NodeJS.Timeout | undefined;
 
   constructor(options: RpcOptions) {
+    this.#options = options;
+    this.#handlers = handlersByPath(options, options.routes);
+    this.#twins = handlersByPath(options, options.twinRoutes, options);
+  }
+
+  /** Uses other limits from the next call on; those of a connection from the next connection on. */
+  setLimits(limits: RpcLimits): void {
+    const options = { ...this.#options, ...limits };
     this.#options = options;
     this.#handlers = handlersByPath(options, options.routes);
     this.#twins = handlersByPath(options, options.twinRoutes, options);

@@ -43,13 +43,14 @@ const routes: readonly (readonly [path: string, Endpoint, methods: readonly ("GE
 
 /** Prometheus's query API, as Grafana and others use it. */
 export function prometheusRoutes(given: PrometheusRoutesDeps): Routes {
-  const deps = { ...given, results: given.results ?? new ResultCache() };
+  const results = given.results ?? new ResultCache();
   const answering =
     (endpoint: Endpoint): Route =>
     async (request, response, { key }) => {
       // The engine is loaded for the first query: a broker starts faster without it.
       const { answer } = await import("./answer.ts");
-      await answer(deps, { endpoint, request, response, key });
+      // Limits are read for each request: they can change.
+      await answer({ ...given, results }, { endpoint, request, response, key });
     };
   return Object.fromEntries(
     routes.flatMap(([path, endpoint, methods]) =>

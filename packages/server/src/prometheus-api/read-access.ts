@@ -11,10 +11,17 @@ export interface ReadAccess extends Pick<QueryDeps, "limiter" | "samplesMax" | "
 }
 
 /** Gives routes of other packages the series, limits and errors of this API. */
-export function readAccess({ source, limiter, samplesMax, timeoutMs, draining }: QueryDeps): ReadAccess {
+export function readAccess(deps: QueryDeps): ReadAccess {
+  const { source, limiter, draining } = deps;
   return {
-    ...{ limiter, samplesMax, timeoutMs, draining },
+    ...{ limiter, draining },
+    get samplesMax() {
+      return deps.samplesMax;
+    },
+    get timeoutMs() {
+      return deps.timeoutMs;
+    },
     open: () => openSeries(source),
-    refusalOf: (error) => ApiError.from(error, timeoutMs),
+    refusalOf: (error) => ApiError.from(error, deps.timeoutMs),
   };
 }

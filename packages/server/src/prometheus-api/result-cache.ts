@@ -21,7 +21,7 @@ const seriesBytes = 512;
  * so many bytes those go that were used longest ago.
  */
 export class ResultCache {
-  readonly #bytesMax: number;
+  #bytesMax: number;
   /** Used longest ago first. */
   readonly #results = new Map<string, { readonly result: KnownResult; readonly bytes: number }>();
   #bytes = 0;
@@ -48,6 +48,16 @@ export class ResultCache {
     if (bytes > this.#bytesMax / 4) return;
     this.#results.set(key, { result, bytes });
     this.#bytes += bytes;
+    this.#evict();
+  }
+
+  /** Sets another bound, and drops what is beyond it. */
+  resize(bytesMax: number): void {
+    this.#bytesMax = bytesMax;
+    this.#evict();
+  }
+
+  #evict(): void {
     for (const oldest of this.#results.keys()) {
       if (this.#bytes <= this.#bytesMax) return;
       this.#drop(oldest);
