@@ -2,11 +2,12 @@ import type { ClusterCommand, RingChange } from "@mon/cluster";
 import { bucketStart, movementAt, plan } from "@mon/hashring";
 import type { Partition } from "@mon/store";
 import { atOnce } from "./at-once.ts";
-import { type Clock, longestMs } from "./clock.ts";
+import type { Clock } from "./clock.ts";
 import type { Copier } from "./copier.ts";
 import { ReplicationError } from "./errors.ts";
 import { groupPartitions } from "./partition-groups.ts";
 import type { ReplicaServer } from "./replica-server.ts";
+import { retentionOf } from "./retention.ts";
 import type { RingView } from "./ring-view.ts";
 import type { Rings } from "./rings.ts";
 import { Placement } from "./topology.ts";
@@ -27,7 +28,7 @@ export interface HandOverDeps {
 
 export interface HandOverOptions {
   /** What is older than this is not copied, in milliseconds. Default: everything is. */
-  readonly retentionMs?: number;
+  readonly retentionMs?: number | (() => number);
   /** Partitions listed in one message. Default 1,000. */
   readonly pageSize?: number;
   /** Partitions that are asked for together. Default 64. */
@@ -77,7 +78,7 @@ export interface HandOverProgress {
  */
 export class HandOver {
   readonly #deps: HandOverDeps;
-  readonly #retentionMs: number;
+  readonly #retentionMs: () => number;
   readonly #pageSize: number;
   readonly #groupMax: number;
   readonly #groupsAtOnce: number;
@@ -86,7 +87,7 @@ export class HandOver {
 
   constructor(deps: HandOverDeps, options: HandOverOptions = {}) {
     this.#deps = deps;
-    this.#retentionMs = options.retentionMs ?? longestMs;
+    this.#retentionMs = retentionOf(options);
     this.#pageSize = options.pageSize ?? 1_000;
     this.#groupMax = options.groupMax ?? 64;
     this.#groupsAtOnce = options.groupsAtOnce ?? 4;
@@ -205,7 +206,7 @@ export class HandOver {
     const request = {
       epoch,
       owner: nodeId,
-      keptFromMs: clusterTimeMs() - this.#retentionMs,
+      keptFromMs: clusterTimeMs() - this.#retentionMs(),
       limit: this.#pageSize,
     };
     let after: Partition | undefined;

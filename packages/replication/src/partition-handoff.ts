@@ -1,6 +1,6 @@
 import { blockMs, type Partition, StoreError } from "@mon/store";
 import { atOnce } from "./at-once.ts";
-import { type Clock, longestMs, pause } from "./clock.ts";
+import { type Clock, pause } from "./clock.ts";
 import type { Copier } from "./copier.ts";
 import { ReplicationError } from "./errors.ts";
 import type { Propose } from "./hand-over.ts";
@@ -8,6 +8,7 @@ import { OwnPart } from "./own-part.ts";
 import { groupPartitions } from "./partition-groups.ts";
 import type { ReplicaServer } from "./replica-server.ts";
 import type { ReplicaStore } from "./replica-store.ts";
+import { retentionOf } from "./retention.ts";
 import type { RingView } from "./ring-view.ts";
 import type { Rings } from "./rings.ts";
 import type { Topology } from "./topology.ts";
@@ -26,7 +27,7 @@ export interface PartitionHandoffDeps {
 
 export interface PartitionHandoffOptions {
   /** What is older than this is left to the store's own trimming, in milliseconds. Default: everything is handed over. */
-  readonly retentionMs?: number;
+  readonly retentionMs?: number | (() => number);
   /**
    * Between the last receipt and the removal, in milliseconds. Default 10,000. It must be longer than a read may wait for a
    * member. Else a read can ask the new holder before the copy comes and this one after it is gone, and miss it.
@@ -64,7 +65,7 @@ const reasonsMax = 10;
  */
 export class PartitionHandoff {
   readonly #deps: PartitionHandoffDeps;
-  readonly #retentionMs: number;
+  readonly #retentionMs: () => number;
   readonly #graceMs: number;
   readonly #partitionsMax: number;
   readonly #groupMax: number;
@@ -73,7 +74,7 @@ export class PartitionHandoff {
 
   constructor(deps: PartitionHandoffDeps, options: PartitionHandoffOptions = {}) {
     this.#deps = deps;
-    this.#retentionMs = options.retentionMs ?? longestMs;
+    this.#retentionMs = retentionOf(options);
     this.#graceMs = options.graceMs ?? 10_000;
     this.#partitionsMax = options.partitionsMax ?? 1_000;
     this.#groupMax = options.groupMax ?? 64;
@@ -128,7 +129,7 @@ export class PartitionHandoff {
     const { nodeId, store, clusterTimeMs } = this.#deps;
     // Without owners nothing can be acknowledged.
     if (inForce.copies === 0) return [];
-    const keptFromMs = clusterTimeMs() - this.#retentionMs;
+    const keptFromMs = clusterTimeMs() - this.#retentionMs();
     const foreign: Partition[] = [];
     for await (const partition of store.partitions()) {
       const { hostId, blockStartMs } = partition;

@@ -1,9 +1,9 @@
 import type { Partition } from "@mon/store";
 import { partitionChecksum } from "./checksum.ts";
-import { longestMs } from "./clock.ts";
 import type { Copier } from "./copier.ts";
 import { ReplicationError } from "./errors.ts";
 import type { ReplicaStore } from "./replica-store.ts";
+import { retentionOf } from "./retention.ts";
 import type { RingView } from "./ring-view.ts";
 
 export interface RepairDeps {
@@ -19,7 +19,7 @@ export interface RepairDeps {
 
 export interface RepairOptions {
   /** What is older than this is not brought back, in milliseconds. Default: nothing is too old. */
-  readonly retentionMs?: number;
+  readonly retentionMs?: number | (() => number);
   /** How long after its end a block counts as closed, in milliseconds. Default 600,000: open ones always differ. */
   readonly closedAfterMs?: number;
   /** Partitions compared in one message. Default 20: their checksums are computed for it. */
@@ -44,13 +44,13 @@ export interface RepairResult {
  */
 export class Repair {
   readonly #deps: RepairDeps;
-  readonly #retentionMs: number;
+  readonly #retentionMs: () => number;
   readonly #closedAfterMs: number;
   readonly #pageSize: number;
 
   constructor(deps: RepairDeps, options: RepairOptions = {}) {
     this.#deps = deps;
-    this.#retentionMs = options.retentionMs ?? longestMs;
+    this.#retentionMs = retentionOf(options);
     this.#closedAfterMs = options.closedAfterMs ?? 600_000;
     this.#pageSize = options.pageSize ?? 20;
   }
@@ -84,7 +84,7 @@ export class Repair {
     const request = {
       epoch,
       owner: nodeId,
-      keptFromMs: nowMs - this.#retentionMs,
+      keptFromMs: nowMs - this.#retentionMs(),
       closedBeforeMs: nowMs - this.#closedAfterMs,
       limit: this.#pageSize,
     };
