@@ -47,6 +47,7 @@ const drivers: Readonly<Record<string, readonly string[]>> = {
   "@mon/otlp": ["@connectrpc/connect"],
   "@mon/prometheus": ["snappyjs"],
   "@mon/alert-node": ["@connectrpc/connect", "nodemailer", "prom-client"],
+  "@mon/config-node": ["@connectrpc/connect"],
   "@mon/rpc": ["@connectrpc/connect", "@connectrpc/connect-node"],
   "@mon/runtime": ["pino", "prom-client"],
   "@mon/store-node": ["@connectrpc/connect", "prom-client"],

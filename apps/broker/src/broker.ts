@@ -1,11 +1,9 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { createEnrollPeerService } from "@mon/cluster-node";
-import type { BrokerConfig } from "@mon/config";
 import { EnrollPeerService } from "@mon/proto";
 import { rehearseQuery } from "@mon/server";
 import type { Fragment, WriteFate } from "@mon/store";
 import { type BrokerDeps, type BrokerParts, composeBroker } from "./compose.ts";
-import { intakeRules } from "./intake-options.ts";
 
 /** Where a broker listens. */
 export interface Addresses {
@@ -28,7 +26,7 @@ export class Broker {
   /** Opens the store, then the ports, then joins its cluster if it has one. @throws what any of them throws, with nothing left open */
   async start(): Promise<Addresses> {
     const { created, cluster } = this.#deps;
-    const { telemetry, clockWatch, store, ports, hosts } = this.#parts;
+    const { telemetry, clockWatch, store, ports, hosts, configuration } = this.#parts;
     telemetry.start();
     await store.store.open();
     try {
@@ -37,6 +35,7 @@ export class Broker {
       const addresses = await this.#listen();
       // A broker that has just joined did not know its cluster when it opened the store.
       if (cluster !== undefined) await created.redis?.claim();
+      await configuration.start();
       this.#parts.load.start();
       store.start();
       this.#parts.replication?.start();
@@ -50,6 +49,7 @@ export class Broker {
     } catch (error) {
       telemetry.stop();
       clockWatch.stop();
+      configuration.stop();
       await Promise.all([ports.close(), hosts.discovery.stop(), cluster?.stop()]);
       await store.close();
       throw error;
@@ -61,10 +61,11 @@ export class Broker {
    * after `shutdown.drainTimeoutMs` are cut off.
    */
   async stop(): Promise<void> {
-    const { config, cluster, logger } = this.#deps;
-    const { lifecycle, hosts, alerts, intake, ports, store } = this.#parts;
-    const { drainTimeoutMs } = config.shutdown;
+    const { cluster, logger } = this.#deps;
+    const { inForce, configuration, lifecycle, hosts, alerts, intake, ports, store } = this.#parts;
+    const { drainTimeoutMs } = inForce.config.shutdown;
     lifecycle.drain();
+    configuration.stop();
     const cutOff = setTimeout(() => {
       logger.warn("cutting off calls that did not end in time");
       ports.destroy();
@@ -95,26 +96,9 @@ export class Broker {
     cluster?.renewTls();
   }
 
-  /**
-   * Puts in force what can change while the broker runs: from the next message on the rules for reports, the limits of samples and
-   * series, how hosts are checked, and, where the store is in Redis, how long data is kept. Calls that are under way end as they
-   * began.
-   *
-   * @throws {ConfigError | StoreError} for an invalid check, or a store that cannot be made; then nothing has changed
-   */
-  configure(config: BrokerConfig): void {
-    const { inForce, hosts, ports, store, intake } = this.#parts;
-    const configureStore = store.prepare(config);
-    hosts.watch.configure(config.hosts);
-    ports.setHostNames(config.listen.hostNames);
-    inForce.config = config;
-    configureStore();
-    intake.configure(intakeRules(config, store.retention));
-  }
-
-  /** Whether {@link configure} changes a key that can change while a broker runs: only stores in Redis change theirs. */
-  takesOver(path: string): boolean {
-    return !path.startsWith("store.") || this.#parts.store.redis !== undefined;
+  /** Reads the configuration file again. */
+  reload(): void {
+    this.#parts.configuration.reload();
   }
 
   /** Answers one query, so that the first caller need not wait for the code to be compiled. */
@@ -133,6 +117,8 @@ export class Broker {
     const { ports, portNames, hosts } = this.#parts;
     const open = await ports.listen(config.listen.address, config.listen);
     portNames.set(open.grpcPort, "grpc").set(open.httpPort, "http");
+    if (open.otlpGrpcPort !== undefined) portNames.set(open.otlpGrpcPort, "otlp_grpc");
+    if (open.otlpHttpPort !== undefined) portNames.set(open.otlpHttpPort, "otlp_http");
     await hosts.discovery.listen();
     if (cluster === undefined) return open;
     const peerPort = await this.#join(open.grpcPort);
@@ -141,7 +127,8 @@ export class Broker {
   }
 
   #join(agentPort: number): Promise<number> {
-    const { replication, sharedWatches, hosts, alerts, enrolment, readiness, load } = this.#parts;
+    const { replication, sharedWatches, hosts, alerts, configuration, enrolment, readiness, load } =
+      this.#parts;
     return this.#deps.cluster!.start({
       agentPort,
       take: (fragments, bytes) => this.#takeFromPeer(fragments, bytes),
@@ -149,6 +136,7 @@ export class Broker {
       hosts: hosts.watch,
       watches: sharedWatches,
       alerts: { routes: (router, gate) => alerts.peerRoutes(router, gate) },
+      config: configuration,
       certificates: {
         routes: (router, gate) =>
           void router.service(EnrollPeerService, createEnrollPeerService(enrolment, gate)),

@@ -1,4 +1,5 @@
 import { accessSync, constants } from "node:fs";
+import { checkAlertsConfig } from "@mon/alert-node";
 import { readPeerTls } from "@mon/cluster-node";
 import { type BrokerConfig, ConfigError, type ConfigProblem, type LoadedConfig } from "@mon/config";
 import { AddressChooser, type HostFileProblem, readHostFile } from "@mon/hostmgr-node";
@@ -24,6 +25,7 @@ export function checkFiles({ config, settings }: LoadedConfig<BrokerConfig>): vo
     () => readTlsFiles(config),
     () => readPeerTls(config),
     () => readAuthority(config),
+    () => checkAlertsConfig(config),
     () => store.kind === "redis" && redisServersOptions(store.redis),
     () => hosts.file !== undefined && assertHosts(hosts.file, hosts.ranges),
     ...hosts.checks.map((check, i) => () => check.kind === "script" && assertScript(i, check.path)),

@@ -1,19 +1,24 @@
 import { readFileSync } from "node:fs";
 import { hostname } from "node:os";
-import { type BrokerConfig, brokerSchema, type LoadedConfig, listFlags, loadConfig } from "@mon/config";
+import {
+  type BrokerConfig,
+  brokerSchema,
+  type ConfigInput,
+  type LoadedConfig,
+  listFlags,
+  loadConfig,
+} from "@mon/config";
 import { textOf } from "@mon/config/text";
 import { assertScanRanges, CheckRules } from "@mon/host-watch";
 import { readNamed } from "@mon/runtime";
 import { Command, type OptionValues } from "commander";
-import { checkFiles } from "./check-files.ts";
 import { ExitCode } from "./exit-code.ts";
 import { version } from "./version.ts";
 
 /** What the broker was told to do. */
 export interface Instruction {
-  readonly loaded: LoadedConfig<BrokerConfig>;
-  /** The file that was read; undefined when there is none. */
-  readonly file: string | undefined;
+  /** Flags, variables, and the file as it is now. @throws {ConfigError} when the file cannot be read */
+  readonly read: () => ConfigInput;
   readonly action: "run" | "check" | "print" | "recover";
   /** With `recover`. */
   readonly recovery: {
@@ -29,15 +34,11 @@ Examples:
   mon-broker                                     start on 127.0.0.1, data in ./data
   mon-broker --config /etc/mon/broker.yaml       start from a file
   mon-broker --check-config --config broker.yaml say whether a file is valid, and exit
-  mon-broker --print-config --grpc-port 7500     show what is in force and where it comes from
+  mon-broker --print-config --grpc-port 7500     show each value and where it comes from
   MON_STORE_RETENTION_MS=30d mon-broker          set any key by environment
   mon-broker --set store.retentionMs=30d         set any key by flag`;
 
-/**
- * Reads arguments, environment and file.
- *
- * @throws {ConfigError} when the configuration is invalid
- */
+/** Reads the arguments. */
 export function readCommandLine(argv: readonly string[], env: NodeJS.ProcessEnv): Instruction {
   const command = new Command("mon-broker")
     .description("The broker cluster that monitoring data flows through: one node of it.")
@@ -47,7 +48,10 @@ export function readCommandLine(argv: readonly string[], env: NodeJS.ProcessEnv)
       "--check-config",
       "check the configuration and the files that it names, and exit: 0 when they are valid, 78 when not",
     )
-    .option("--print-config", "print the configuration in force, with the origin of each value, and exit")
+    .option(
+      "--print-config",
+      "print what flags, variables, file and defaults say, with the origin of each value, and exit",
+    )
     .option(
       "--recover-cluster [backup]",
       "when a majority of the voters is lost: say how this broker would continue alone, from its own state or a backup of the cluster's, and exit",
@@ -61,7 +65,7 @@ export function readCommandLine(argv: readonly string[], env: NodeJS.ProcessEnv)
   command.parse(argv, { from: "user" });
   const options = command.opts();
   const file: string | undefined = options.config ?? (env.MON_CONFIG || undefined);
-  const loaded = loadConfig(brokerSchema, {
+  const read = (): ConfigInput => ({
     flags: options,
     set: options.set,
     env,
@@ -69,14 +73,19 @@ export function readCommandLine(argv: readonly string[], env: NodeJS.ProcessEnv)
     defaults: { nodeId: nodeIdFrom(hostname()) },
     readSecret: (path) => textOf(readFileSync(path)),
   });
+  const { recoverCluster, yes: isAgreed = false } = options;
+  const backup = typeof recoverCluster === "string" ? recoverCluster : undefined;
+  return { read, action: actionOf(options), recovery: { backup, isAgreed } };
+}
+
+/** @throws {ConfigError} when the configuration is invalid */
+export function loadBrokerConfig(input: ConfigInput): LoadedConfig<BrokerConfig> {
+  const loaded = loadConfig(brokerSchema, input);
   // The schema knows of what checks are made, not what makes one, nor where one may connect to.
   const { hosts } = loaded.config;
   new CheckRules(hosts, loaded.settings.get("hosts.checks"));
   assertScanRanges(hosts, loaded.settings.get("hosts.scan.ranges")!);
-  if (options.checkConfig) checkFiles(loaded);
-  const { recoverCluster, yes: isAgreed = false } = options;
-  const backup = typeof recoverCluster === "string" ? recoverCluster : undefined;
-  return { loaded, file, action: actionOf(options), recovery: { backup, isAgreed } };
+  return loaded;
 }
 
 function actionOf({ checkConfig, printConfig, recoverCluster }: OptionValues): Instruction["action"] {

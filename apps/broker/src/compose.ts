@@ -1,5 +1,4 @@
 import { join, resolve } from "node:path";
-import { getHeapStatistics } from "node:v8";
 import { AlertNode } from "@mon/alert-node";
 import type { Authority } from "@mon/certificates";
 import {
@@ -19,6 +18,7 @@ import {
   SharedWatches,
 } from "@mon/cluster-node";
 import { type BrokerConfig, isLoopback } from "@mon/config";
+import { ConfigNode, type LocalConfig } from "@mon/config-node";
 import { HostNode } from "@mon/host-watch";
 import type { BrokerProvider } from "@mon/hostmgr/scaling";
 import { ByteBudget, type Clock, Intake, storedOf } from "@mon/intake";
@@ -27,7 +27,7 @@ import { createRemoteRead, createRemoteWrite } from "@mon/prometheus";
 import { MetricsService } from "@mon/proto/otlp";
 import { StoreSource } from "@mon/query";
 import { type AuditLog, ConcurrencyLimiter, WatchHub } from "@mon/rpc";
-import { type Logger, steadyClock } from "@mon/runtime";
+import { type Logger, memoryLimitBytes, steadyClock } from "@mon/runtime";
 import {
   AccessControl,
   addProtocolMetrics,
@@ -57,13 +57,16 @@ import {
 import { openSeries, prometheusRoutes, ResultCache, readAccess } from "@mon/server/prometheus-api";
 import type { Fragment } from "@mon/store";
 import { type CreatedStore, type Migrations, StoreNode } from "@mon/store-node";
-import { intakeOptions, intakeRules } from "./intake-options.ts";
-import { memoryBoundsBytes } from "./memory.ts";
+import { batcherOptions, budgetsOf, intakeOptions, intakeRules } from "./intake-options.ts";
+import { fitToMemory, memoryBoundsBytes } from "./memory.ts";
 import { version } from "./version.ts";
 
 /** What a broker is made of; `main.ts` makes these. */
 export interface BrokerDeps {
+  /** As it is at the start. */
   readonly config: BrokerConfig;
+  readonly local: LocalConfig;
+  readonly setLogLevel: (level: BrokerConfig["log"]["level"]) => void;
   readonly created: CreatedStore;
   /** Moves of the store to another one; undefined for a broker in a cluster. */
   readonly migrations: Migrations | undefined;
@@ -88,6 +91,7 @@ export interface BrokerDeps {
 export interface BrokerParts {
   /** Some of the configuration can change while the broker runs. */
   readonly inForce: { config: BrokerConfig };
+  readonly configuration: ConfigNode;
   readonly lifecycle: Lifecycle;
   readonly readiness: Readiness;
   readonly availability: BrokerAvailability;
@@ -114,8 +118,6 @@ export interface BrokerParts {
   readonly scaling: Scaling | undefined;
 }
 
-/** Bytes of other brokers' reports that there is always room for: one message. */
-const peerBytesMin = 16_777_216;
 /** Of a request of another protocol, after decompression: senders such as vmagent repeat what is refused as too large for ever. */
 const writeBytesMax = 33_554_432;
 /** Objects that it may become. */
@@ -161,6 +163,7 @@ export function composeBroker(deps: BrokerDeps): BrokerParts {
       hostListProblems: hosts.watch.listProblems,
       silence: hosts.watch.silence,
       ruleProblems: alerts.problems,
+      config: configuration.facts,
       certificates: certificates(),
       cluster: cluster && clusterFactsOf(cluster, replication, knownNow()),
       nowMs: clock.now(),
@@ -176,8 +179,8 @@ export function composeBroker(deps: BrokerDeps): BrokerParts {
   });
 
   // Reports: from the intake to the store, or to the brokers whose they are.
-  const budget = new ByteBudget(config.intake.bytesInFlightMax || getHeapStatistics().heap_size_limit / 4);
-  const peerBudget = new ByteBudget(Math.max(peerBytesMin, budget.max / 4));
+  const budget = new ByteBudget(budgetsOf(config).agents);
+  const peerBudget = new ByteBudget(budgetsOf(config).peers);
   const watchHub = new WatchHub();
   const ages = new ReportAges();
   const stored = (fragments: readonly Fragment[]): void => {
@@ -199,7 +202,7 @@ export function composeBroker(deps: BrokerDeps): BrokerParts {
         draining,
         logger,
       },
-      retentionMs: config.store.retentionMs,
+      retentionMs: () => inForce.config.store.retentionMs,
       copyBytesPerSecondMax: config.cluster.copyBytesPerSecondMax,
       epochChanged: forgetRepeats,
     });
@@ -232,6 +235,7 @@ export function composeBroker(deps: BrokerDeps): BrokerParts {
     writeTo: (other) => intake.writeTo(other),
     take: (fragments) => intake.take(fragments),
     isRefusing: () => refusal() !== undefined,
+    isConfigSettled: () => configuration.isSettled,
     share: router,
     contentChanged: forgetRepeats,
     switched: () => {
@@ -290,21 +294,25 @@ export function composeBroker(deps: BrokerDeps): BrokerParts {
       samplesMax,
     },
     judgeOf: (address, bootId) => judges[senders.of(address, bootId)],
-    heartbeatIntervalMs: config.agents.heartbeatIntervalMs,
+    get heartbeatIntervalMs() {
+      return inForce.config.agents.heartbeatIntervalMs;
+    },
     brokerAddresses: cluster && (() => cluster.agentAddresses),
     ring: cluster && (() => cluster.reportRing),
     clusterId: cluster && (() => cluster.state.clusterId),
     registered: (hostId, agentVersion) => hosts.watch.registered(hostId, agentVersion),
-    messageBytesMax: limits.messageBytesMax,
+    get messageBytesMax() {
+      return inForce.config.limits.messageBytesMax;
+    },
   });
-  const queries: QueryDeps = {
-    ...{ source, liveness, watch: hosts.watch, clock: knownClock, clockProblem, draining },
+  const results = new ResultCache(config.query.cacheBytesMax);
+  const queries = {
+    ...{ source, liveness, watch: hosts.watch, clock: knownClock, clockProblem, draining, version, results },
     watchHub: replication?.watches ?? sharedWatches?.union ?? watchHub,
     limiter: new ConcurrencyLimiter(config.query.concurrencyMax, "queries"),
     samplesMax: config.query.samplesMax,
     timeoutMs: config.query.timeoutMs,
   };
-  const results = new ResultCache(config.query.cacheBytesMax);
   const admin = createAdminService({
     ...{ identity, lifecycle, availability, stored: storeNode, intake, budget, telemetry, clock },
     alerts: () => alerts.firing(),
@@ -316,7 +324,7 @@ export function composeBroker(deps: BrokerDeps): BrokerParts {
   const foreign = intake.forProtocol({ nan: "keep", infinite: "keep" });
   const protocols = { remote_write: new ProtocolActivity(), otlp: new ProtocolActivity() };
   const writesBy = ({ counters, rejected }: ProtocolActivity) => ({
-    ...{ rejected, draining, budget, bodyBytesMax: writeBytesMax },
+    ...{ rejected, draining, budget, samplesMax, bodyBytesMax: writeBytesMax },
     submit: (
       reports: Parameters<typeof foreign.submit>[0],
       mayReportFor: ((hostId: string) => boolean) | undefined,
@@ -347,6 +355,31 @@ export function composeBroker(deps: BrokerDeps): BrokerParts {
     submit: foreign.submit,
   });
 
+  // Live keys: calls that are under way end as they began. Parts that can refuse a value come first.
+  const configure = (changed: BrokerConfig): void => {
+    const configureStore = storeNode.prepare(changed);
+    for (const part of [hosts, alerts, scaling, cluster]) part?.configure(changed);
+    inForce.config = changed;
+    configureStore();
+    intake.configure(intakeRules(changed, storeNode.retention));
+    intake.configureBatching(batcherOptions(changed));
+    budget.resize(budgetsOf(changed).agents);
+    peerBudget.resize(budgetsOf(changed).peers);
+    replication?.setCopyRate(changed.cluster.copyBytesPerSecondMax);
+    ports.setLimits(changed.limits);
+    ports.setHostNames(changed.listen.hostNames);
+    queries.limiter.max = changed.query.concurrencyMax;
+    queries.samplesMax = changed.query.samplesMax;
+    queries.timeoutMs = changed.query.timeoutMs;
+    results.resize(changed.query.cacheBytesMax);
+    deps.setLogLevel(changed.log.level);
+  };
+  const configuration = new ConfigNode({
+    ...{ local: deps.local, cluster, now: knownNow, logger },
+    configure: (loaded) => configure(fitToMemory(loaded, memoryLimitBytes())),
+  });
+  const lifetimes = (): BrokerConfig["access"] => inForce.config.access;
+
   const ports = new CallerPorts({
     services: {
       monitor,
@@ -358,7 +391,14 @@ export function composeBroker(deps: BrokerDeps): BrokerParts {
         ...admin,
         ...storeNode.migrationService,
         ...createClusterService(cluster),
-        ...createTokenService({ cluster, isOpen: () => access.isOpen, enrolment, now: () => clock.now() }),
+        ...createTokenService({
+          cluster,
+          enrolment,
+          lifetimes,
+          isOpen: () => access.isOpen,
+          now: () => clock.now(),
+        }),
+        ...configuration.service,
       },
       adminByGrpc: storeNode.streamingService,
       enroll: createEnrollService(enrolment),
@@ -366,9 +406,9 @@ export function composeBroker(deps: BrokerDeps): BrokerParts {
     },
     routes: {
       ...httpRoutes({ lifecycle, metrics }),
-      ...prometheusRoutes({ ...queries, version, results }),
+      ...prometheusRoutes(queries),
       "POST /api/v1/write": createRemoteWrite(writesBy(protocols.remote_write)),
-      "POST /api/v1/read": createRemoteRead({ ...readAccess(queries), budget }),
+      "POST /api/v1/read": createRemoteRead(Object.assign(readAccess(queries), { budget })),
       "POST /v1/metrics": createMetricsRoute({ ...otlpWrites, metrics: otlp, elementsMax: writeElementsMax }),
       ...hosts.routes,
       ...alerts.routes,
@@ -381,6 +421,7 @@ export function composeBroker(deps: BrokerDeps): BrokerParts {
     ...{ inForce, lifecycle, readiness, availability, telemetry, store: storeNode, intake, metadataWriter },
     clockWatch: new ClockWatch({ check: clockCheck, file: fileOf(config, "clock.json"), logger }),
     ...{
+      configuration,
       hosts,
       alerts,
       queries,

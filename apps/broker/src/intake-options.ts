@@ -1,18 +1,28 @@
+import { getHeapStatistics } from "node:v8";
 import type { BrokerConfig } from "@mon/config";
-import type { IntakeOptions, IntakeRules } from "@mon/intake";
+import type { BatcherOptions, IntakeOptions, IntakeRules } from "@mon/intake";
+import { peerMessageBytesMax } from "@mon/rpc";
 import type { Retention } from "@mon/store-node";
 
 /** How the configuration has reports batched, and checked for a store that keeps data for so long. */
 export function intakeOptions(config: BrokerConfig, retention: Retention): IntakeOptions {
-  const { batchReportsMax, batchBytesMax, flushesInFlightMax, lingerMs, flushTimeoutMs, dedupBytesMax } =
-    config.intake;
-  return {
-    ...{ batchReportsMax, batchBytesMax, flushesInFlightMax, lingerMs, flushTimeoutMs, dedupBytesMax },
-    rules: intakeRules(config, retention),
-  };
+  const { dedupBytesMax } = config.intake;
+  return { ...batcherOptions(config), dedupBytesMax, rules: intakeRules(config, retention) };
 }
 
-/** The rules for reports, which can change while the broker runs. */
+/** How reports are gathered into writes. */
+export function batcherOptions({ intake }: BrokerConfig): BatcherOptions {
+  const { batchReportsMax, batchBytesMax, flushesInFlightMax, lingerMs, flushTimeoutMs } = intake;
+  return { batchReportsMax, batchBytesMax, flushesInFlightMax, lingerMs, flushTimeoutMs };
+}
+
+/** Bytes of reports that may be under way: those of agents, and those of other brokers. */
+export function budgetsOf({ intake }: BrokerConfig): { readonly agents: number; readonly peers: number } {
+  const agents = intake.bytesInFlightMax || getHeapStatistics().heap_size_limit / 4;
+  return { agents, peers: Math.max(peerMessageBytesMax, agents / 4) };
+}
+
+/** The rules for reports. */
 export function intakeRules({ intake, limits }: BrokerConfig, retention: Retention): Partial<IntakeRules> {
   return {
     behindMs: retention.shortestMs,

@@ -12,21 +12,30 @@ import {
   readPeerTls,
   recoverCluster,
 } from "@mon/cluster-node";
-import { type BrokerConfig, ConfigError, changesBetween, type LoadedConfig, printConfig } from "@mon/config";
+import { type BrokerConfig, ConfigError, printConfig } from "@mon/config";
 import { formatHostAndPort } from "@mon/config/address";
+import { LocalConfig } from "@mon/config-node";
 import { RaftError } from "@mon/raft";
 import { AuditLog } from "@mon/rpc";
-import { auditLogger, createLogger, type Logger, memoryLimitBytes, systemClock } from "@mon/runtime";
+import {
+  auditLogger,
+  createLogger,
+  type Logger,
+  memoryLimitBytes,
+  setLogLevel,
+  systemClock,
+} from "@mon/runtime";
 import { Page } from "@mon/server";
 import { StoreError } from "@mon/store";
 import { type CreatedStore, createStore, Migrations } from "@mon/store-node";
 import { readAuthority } from "./authority-files.ts";
 import { Broker } from "./broker.ts";
 import { Certificates } from "./certificates.ts";
-import { readCommandLine } from "./command-line.ts";
+import { checkFiles } from "./check-files.ts";
+import { loadBrokerConfig, readCommandLine } from "./command-line.ts";
 import { ExitCode } from "./exit-code.ts";
 import { returnMemoryWhenIdle } from "./idle-memory.ts";
-import { fitToMemory } from "./memory.ts";
+import { fitToMemory, fittedKeys } from "./memory.ts";
 import { createProvider } from "./scaling/create-provider.ts";
 import { notifySystemd } from "./systemd.ts";
 import { version } from "./version.ts";
@@ -51,16 +60,22 @@ try {
 }
 
 async function main(): Promise<void> {
-  const { loaded, file, action, recovery } = readCommandLine(process.argv.slice(2), process.env);
-  const config = fitToMemory(loaded, memoryLimitBytes());
+  const { read, action, recovery } = readCommandLine(process.argv.slice(2), process.env);
   if (action === "check") {
+    checkFiles(loadBrokerConfig(read()));
     process.stdout.write("the configuration is valid\n");
     return;
   }
   if (action === "print") {
-    process.stdout.write(printConfig(loaded, { origins: true }));
+    // Unless these are set, the memory and the cluster's ring decide them.
+    const adjusted = [...fittedKeys, "cluster.copies", "cluster.weightPercent"];
+    process.stdout.write(
+      printConfig(loadBrokerConfig(read()), { origins: true, secretReferences: true, adjusted }),
+    );
     return;
   }
+  const local = new LocalConfig({ read, load: loadBrokerConfig, checkFiles });
+  const config = fitToMemory(local.started, memoryLimitBytes());
   if (action === "recover") {
     const say = (text: string): void => void process.stdout.write(text);
     await recoverCluster({ config, tls: readPeerTls(config), version, say }, recovery);
@@ -68,14 +83,15 @@ async function main(): Promise<void> {
   }
   const logger = createLogger(config.nodeId, config.log.level);
   const certificates = new Certificates(config, logger);
-  const audit = new AuditLog(auditLogger(logger), () => performance.now());
+  const audited = auditLogger(logger);
+  const audit = new AuditLog(audited, () => performance.now());
   const cluster = createCluster({
     config,
     tls: certificates.peers,
     logger,
     audit,
     storeClockProblem: () => created.redis?.clockProblem,
-    configuredRing: configuredRing(loaded),
+    configuredRing: configuredRing(local.own),
   });
   const storeDeps = { now: systemClock.now, logger, cluster: () => originOf(cluster?.clusterId ?? "") };
   const create = (other: BrokerConfig): CreatedStore => createStore(other, storeDeps);
@@ -86,22 +102,25 @@ async function main(): Promise<void> {
   const { created } = found;
   const authority = readAuthority(config);
   const broker = new Broker({
-    ...{ config, created, migrations },
+    ...{ config, local, created, migrations },
+    setLogLevel: (level) => setLogLevel(logger, audited, level),
     page: await Page.load(pageDirectory),
     tls: certificates.ports,
     peerTls: certificates.peers,
     authority,
     audit,
     cluster,
-    scalingProvider: cluster && (await createProvider({ config, cluster, authority })),
+    // New brokers get the cluster's keys from the cluster.
+    scalingProvider: cluster && (await createProvider({ config: local.own.config, cluster, authority })),
     hostNames: [hostname(), config.nodeId, config.listen.address],
     clock: systemClock,
     logger,
   });
   const addresses = await broker.start();
   certificates.watch(() => broker.renewTls());
-  stopOnSignal(broker, config.shutdown.drainTimeoutMs, logger);
-  if (file !== undefined) configureOnSignal(broker, loaded, logger);
+  stopOnSignal(broker, local, logger);
+  // Without a file nothing can have changed: the signal ends the process then, as that of a terminal that closes should.
+  if (local.configFile !== undefined) process.on("SIGHUP", () => broker.reload());
   const scheme = config.tls.certFile === undefined ? "http" : "https";
   const urlOf = (port: number): string =>
     `${scheme}://${formatHostAndPort({ host: config.listen.address, port })}`;
@@ -121,38 +140,14 @@ async function main(): Promise<void> {
   returnMemoryWhenIdle();
 }
 
-/**
- * Reads the configuration again at each SIGHUP, and has the broker take over what can change while it runs. One that is not
- * valid changes nothing. For a broker with a file: without one nothing can have changed, and the signal ends the process, as
- * that of a terminal that closes should.
- */
-function configureOnSignal(broker: Broker, started: LoadedConfig<BrokerConfig>, logger: Logger): void {
-  let inForce = started;
-  process.on("SIGHUP", () => {
-    try {
-      const { loaded } = readCommandLine(process.argv.slice(2), process.env);
-      const takesOver = (path: string): boolean => broker.takesOver(path);
-      const changed = changesBetween(inForce, loaded).live.filter(takesOver);
-      broker.configure(loaded.config);
-      inForce = loaded;
-      logger.info({ changed }, "configuration reloaded");
-      const { restart, live } = changesBetween(started, loaded);
-      const keys = [...restart, ...live.filter((path) => !takesOver(path))];
-      if (keys.length > 0) logger.warn({ keys }, "changed, but needs a restart");
-    } catch (error) {
-      // It goes on with what it has.
-      logger.error({ err: error }, "could not read the configuration again");
-    }
-  });
-}
-
 /** Stops the broker at the first signal, and ends the process at the second, or when the first takes too long. */
-function stopOnSignal(broker: Broker, drainTimeoutMs: number, logger: Logger): void {
+function stopOnSignal(broker: Broker, local: LocalConfig, logger: Logger): void {
   let isStopping = false;
   for (const signal of ["SIGTERM", "SIGINT"] as const) {
     process.on(signal, () => {
       if (isStopping) process.exit(ExitCode.broken);
       isStopping = true;
+      const { drainTimeoutMs } = local.loaded.config.shutdown;
       logger.info({ signal }, "stopping");
       setTimeout(() => {
         logger.error(`could not stop within ${drainTimeoutMs} ms: the store does not answer`);

@@ -10,6 +10,9 @@ const shares = {
   "query.cacheBytesMax": 64,
 } as const;
 
+/** The keys whose defaults {@link fitToMemory} lowers. */
+export const fittedKeys: readonly string[] = Object.keys(shares);
+
 const MiB = 1024 * 1024;
 
 /**

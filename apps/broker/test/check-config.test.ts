@@ -65,3 +65,13 @@ it.each([
   expect(line).toContain(`mon-broker: --config: expected UTF-8, got ${found}; save the file as UTF-8`);
   expect(line).toContain(`(${config})`);
 });
+
+it("prints a file that is valid, with a secret as the reference to its file", { timeout }, async () => {
+  const token = `mon_0123456789abcdef_${"x".repeat(43)}`;
+  const tokenFile = await file("admin.token", token);
+  const { stdout } = await runBroker(["--print-config", "--set", `access.adminTokenFile=${tokenFile}`]);
+  expect(stdout).toContain(`adminTokenFile: ${tokenFile}`);
+  expect(stdout).toContain("# cacheBytes: 64MiB");
+  expect(stdout).not.toContain(token);
+  expect(await check("--config", await file("printed.yaml", stdout))).toEqual(valid);
+});

@@ -9,7 +9,7 @@ import { reportOf, type TestSample } from "./support/reports.ts";
 const startMs = Date.now();
 const timeout = 300_000;
 
-it("takes over at SIGHUP what its file says of reports, without refusing one, and nothing of a file that is not valid", {
+it("applies at SIGHUP what its file says of reports, without refusing one, and nothing of a file that is not valid", {
   timeout,
 }, async () => {
   await using temp = await TempDirectory.create();
@@ -49,7 +49,7 @@ it("takes over at SIGHUP what its file says of reports, without refusing one, an
   units: [{ metric: "one.*", unit: ms }]
   ranges: [{ metric: "*_celsius", max: 100, action: drop }]
 limits: { labelsMax: 1, seriesPerHostMax: 2 }
-query: { timeoutMs: 5s }
+store.level.cacheBytes: 2MiB
 `,
   );
   broker.signal("SIGHUP");
@@ -64,7 +64,7 @@ query: { timeoutMs: 5s }
   expect(broker.stdout).toContain(
     '"changed":["intake.units","intake.nan","intake.ranges","limits.seriesPerHostMax","limits.labelsMax"]',
   );
-  expect(broker.stdout).toContain('"keys":["query.timeoutMs"]');
+  expect(broker.stdout).toContain('"keys":["store.level.cacheBytes"]');
 
   await writeFile(file, "intake: { nan: maybe }\n");
   broker.signal("SIGHUP");

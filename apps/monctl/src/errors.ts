@@ -26,6 +26,7 @@ const exitCodes: Readonly<Record<MonctlErrorCode, number>> = Object.freeze({
 interface MonctlErrorOptions {
   hint?: string;
   cause?: unknown;
+  details?: readonly string[];
   facts?: Readonly<Record<string, string | number>>;
 }
 
@@ -34,6 +35,8 @@ export class MonctlError extends Error {
   override readonly name: string = "MonctlError";
   readonly code: MonctlErrorCode;
   readonly hint: string | undefined;
+  /** Lines that follow the message, such as one for each problem. */
+  readonly details: readonly string[];
   /** Further facts for programs, by name. */
   readonly facts: Readonly<Record<string, string | number>>;
 
@@ -41,6 +44,7 @@ export class MonctlError extends Error {
     super(message, options.cause === undefined ? undefined : { cause: options.cause });
     this.code = code;
     this.hint = options.hint;
+    this.details = options.details ?? [];
     this.facts = options.facts ?? {};
   }
 
@@ -51,7 +55,8 @@ export class MonctlError extends Error {
 
   /** The shape that `--json` prints. */
   toJSON(): { error: { code: MonctlErrorCode; message: string; hint: string | null } } {
-    return { error: { code: this.code, message: this.message, hint: this.hint ?? null, ...this.facts } };
+    const message = [this.message, ...this.details].join("\n");
+    return { error: { code: this.code, message, hint: this.hint ?? null, ...this.facts } };
   }
 
   /** Normalises whatever was thrown; a {@link MonctlError} is handed back as it is. */

@@ -3,6 +3,7 @@ import { addAlert } from "./commands/alert.ts";
 import { addBackup } from "./commands/backup.ts";
 import { addCluster } from "./commands/cluster.ts";
 import { addCompletion } from "./commands/completion.ts";
+import { addConfig } from "./commands/config.ts";
 import { addHosts } from "./commands/hosts.ts";
 import { addMetrics } from "./commands/metrics.ts";
 import { addMigrate } from "./commands/migrate.ts";
@@ -65,7 +66,7 @@ export function createProgram(version: string, choose: Choose, write: (text: str
   );
   const adders = [
     ...[addStatus, addHosts, addMetrics, addQuery, addPush, addWatch, addAlert],
-    ...[addCluster, addScale, addRing, addRaft, addBackup, addMigrate, addStore],
+    ...[addConfig, addCluster, addScale, addRing, addRaft, addBackup, addMigrate, addStore],
     ...[addToken, addTls, addCompletion],
   ];
   for (const add of adders) add(program, choose);

@@ -38,6 +38,7 @@ export async function run(deps: RunDeps): Promise<number> {
     if (deps.stop.aborted) return interruptedExitCode;
     const error = MonctlError.from(reason);
     output.note(printable(error.message));
+    for (const line of error.details) output.note(`  ${printable(line)}`);
     if (error.hint !== undefined) output.note(`hint: ${printable(error.hint)}`);
     if (wantsJson(deps.args)) await output.write(`${JSON.stringify(error)}\n`);
     return error.exitCode;

@@ -13,10 +13,12 @@ import {
   type StoreScope,
 } from "@mon/cluster";
 import type { BrokerConfig } from "@mon/config";
+import type { VersionsCommand, VersionsState } from "@mon/config/versions";
 import type { HostsCommand, HostsFsm } from "@mon/hostmgr/hosts";
 import {
   AlertPeerService,
   type BrokerLoadSchema,
+  ConfigPeerService,
   type CopyProgressSchema,
   HostPeerService,
   type ReportRingSchema,
@@ -39,6 +41,7 @@ import type { IdentityFile } from "./joining/identity-file.ts";
 import { memberFacts } from "./joining/member-facts.ts";
 import { Membership } from "./joining/membership.ts";
 import { PeerSearch } from "./joining/peer-search.ts";
+import { answered } from "./members/cluster-service.ts";
 import { Heartbeats } from "./members/heartbeats.ts";
 import { MembershipReconciler } from "./members/membership-reconciler.ts";
 import { reportRingOf } from "./members/report-ring.ts";
@@ -80,6 +83,14 @@ export interface AgreedAlerts {
   subscribe(listener: () => void): void;
 }
 
+/** The versions of the configuration that the members agree on. The methods throw `ConnectError`s. */
+export interface AgreedVersions {
+  readonly state: VersionsState;
+  catchUp(): Promise<void>;
+  propose(command: VersionsCommand): Promise<void>;
+  subscribe(listener: () => void): void;
+}
+
 const proposeTimeoutMs = 10_000;
 /** How often members are pinged, and the leader looks after them; milliseconds. */
 const heartbeatMs = 500;
@@ -106,6 +117,9 @@ export class ClusterNode {
   readonly #tokensKnown = Promise.withResolvers<void>();
   /** Those whose connections were ended. */
   #removed: ClusterState["removed"];
+  /** Of which some keys can change. */
+  #options: BrokerConfig["cluster"];
+  #hasFormed = false;
   #services: MemberServices | undefined;
   #peerPort: number | undefined;
   /** From when the peer port is open. */
@@ -119,6 +133,7 @@ export class ClusterNode {
   constructor(deps: ClusterNodeDeps) {
     const { tls, audit, logger, identity, config, parts = everyPart, fatal } = deps;
     this.#deps = deps;
+    this.#options = config.cluster;
     this.#clients = new PeerClients(tls);
     this.#gate = new PeerGate({ state: () => this.state, isSecure: tls !== undefined, audit });
     const routes = (router: ConnectRouter): void => this.#addRoutes(router);
@@ -176,7 +191,8 @@ export class ClusterNode {
     const heartbeats = this.#createHeartbeats();
     await this.#log.start();
     heartbeats.follow(this.state);
-    if (identity.identity.stage === "forming") await membership.form();
+    this.#hasFormed = identity.identity.stage === "forming";
+    if (this.#hasFormed) await membership.form();
     const isNew = identity.identity.stage !== "member";
     if (isNew) identity.update({ stage: "member" });
     const reconciler = this.#createReconciler(heartbeats, services);
@@ -185,6 +201,16 @@ export class ClusterNode {
     const timeout = pause(learnTokensMs[isNew ? "newMember" : "member"], this.#stopped.signal);
     await Promise.race([this.#tokensKnown.promise, timeout]);
     return peerPort;
+  }
+
+  /** Uses the live keys of another configuration: the number of voters, and when a dead broker is replaced. */
+  configure({ cluster }: BrokerConfig): void {
+    this.#options = cluster;
+  }
+
+  /** Whether this broker has formed the cluster since its start, or is its only member. */
+  get isFounder(): boolean {
+    return this.#hasFormed || this.state.members.size === 1;
   }
 
   /** Uses the new content of the certificates from the next connection on, of either side. */
@@ -312,6 +338,25 @@ export class ClusterNode {
     return this.peer(nodeId).client(AlertPeerService);
   }
 
+  /** The versions of the configuration, as {@link state}. */
+  get configVersions(): AgreedVersions {
+    const part = this.part(replicatedParts.config);
+    const { signal } = this.#stopped;
+    return {
+      get state() {
+        return part.machine.state;
+      },
+      catchUp: () => answered(async () => void (await this.read({ signal }))),
+      propose: (command) => answered(() => part.propose(command, { signal })),
+      subscribe: (listener) => part.subscribe(listener),
+    };
+  }
+
+  /** Where a member validates configurations. @throws {ConnectError} as {@link peer} */
+  configPeerOf(nodeId: string): Client<typeof ConfigPeerService> {
+    return this.peer(nodeId).client(ConfigPeerService);
+  }
+
   /** Where a member takes part in scans. @throws {ConnectError} as {@link peer} */
   scanPeerOf(nodeId: string): Client<typeof ScanPeerService> {
     return this.peer(nodeId).client(ScanPeerService);
@@ -426,10 +471,10 @@ export class ClusterNode {
   }
 
   #createReconciler(heartbeats: Heartbeats, { replicas }: MemberServices): MembershipReconciler {
-    const { config, scope, logger } = this.#deps;
-    const { replaceAfterMs, votersMax } = config.cluster;
+    const { scope, logger } = this.#deps;
     this.#reconciler = new MembershipReconciler({
-      ...{ nodeId: this.nodeId, heartbeats, replaceAfterMs, votersMax, logger },
+      ...{ nodeId: this.nodeId, heartbeats, logger },
+      options: () => this.#options,
       raft: () => this.#log.node,
       state: () => this.state,
       // Without what hands data over a share would hide what others hold.

@@ -37,7 +37,7 @@ class CrowdedBroker {
       ...{ cluster, store: this.store, watchHub: new WatchHub() },
       stored: () => {},
       budget: new ByteBudget(1),
-      retentionMs: 86_400_000,
+      retentionMs: () => 86_400_000,
       knownNow: Date.now,
       copyBytesPerSecondMax: 1_000_000,
       epochChanged: () => this.#intake.forgetRepeats(),

@@ -93,7 +93,7 @@ class Pair implements AsyncDisposable {
       watchHub: new WatchHub(),
       stored: () => {},
       budget: new ByteBudget(1_000_000),
-      retentionMs: 86_400_000,
+      retentionMs: () => 86_400_000,
       knownNow: Date.now,
       copyBytesPerSecondMax: 1_000_000,
       epochChanged: () => {},

@@ -1,5 +1,6 @@
 import { isDeepStrictEqual } from "node:util";
 import type { Schema } from "./schema.ts";
+import { valueText } from "./value-text.ts";
 
 /** What a program has to be given to be configured as another of the same schema. */
 export interface Assignments {
@@ -28,8 +29,7 @@ export function assignmentsOf<C>(
     const { absence, type, options } = key;
     const isDefault = absence.kind === "default" && isDeepStrictEqual(value, absence.value);
     if (value === undefined || isDefault || !isWanted(path)) continue;
-    const raw = type.toFile(value);
-    const text = type.structured ? JSON.stringify(raw) : String(raw);
+    const text = valueText(type, value);
     if (options.secret === true) env[variable] = text;
     else set.push(`${path}=${text}`);
   }

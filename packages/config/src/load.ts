@@ -1,3 +1,4 @@
+import { givenByCluster } from "./cluster-layer.ts";
 import { type Environment, givenByEnvironment } from "./environment-layer.ts";
 import { fileProblem, ProblemList } from "./errors.ts";
 import { type ConfigFile, givenByFile } from "./file-layer.ts";
@@ -13,6 +14,8 @@ export interface ConfigInput extends FlagInput {
   /** The environment; `process.env` may be given as it is. */
   readonly env?: Environment;
   readonly file?: ConfigFile;
+  /** What a cluster has set, as text by path. It is stronger than all other layers. */
+  readonly cluster?: Readonly<Record<string, string>>;
   /** Values for the keys that the schema leaves to the caller, by path. They are validated like any other. */
   readonly defaults?: Readonly<Record<string, unknown>>;
   /**
@@ -31,8 +34,8 @@ export interface LoadedConfig<C> {
 }
 
 /**
- * Loads a configuration: for each key the strongest layer that gives it wins, in the order flag, environment, file,
- * default. All layers are validated, also where a stronger one hides a value, and all problems are reported at once.
+ * Loads a configuration: for each key the strongest layer that gives it wins, in the order cluster, flag, environment,
+ * file, default. All layers are validated, also where a stronger one hides a value, and all problems are reported at once.
  *
  * Pure: reads nothing but `input`, except through `readSecret`. O(size of the input).
  *
@@ -49,6 +52,7 @@ export function loadConfig<C>(schema: Schema<C>, input: ConfigInput = {}): Loade
   const problems = new ProblemList();
   const given = Map.groupBy(
     [
+      ...givenByCluster(schema, input.cluster ?? {}, problems),
       ...givenByFlags(schema, input, problems),
       ...givenByEnvironment(schema, input.env ?? {}, problems),
       ...(input.file === undefined ? [] : givenByFile(schema, input.file, problems)),

@@ -1,5 +1,5 @@
 /** Where a value can come from, the strongest first. */
-export const origins = ["flag", "environment", "file", "default"] as const;
+export const origins = ["cluster", "flag", "environment", "file", "default"] as const;
 
 /** The layer that a value came from. */
 export type Origin = (typeof origins)[number];

@@ -12,7 +12,7 @@ describe("the broker's configuration", () => {
       listen: { address: "127.0.0.1", grpcPort: 7400, httpPort: 7480, hostNames: [] },
       insecure: false,
       tls: { certFile: undefined, keyFile: undefined, clientCaFile: undefined },
-      access: { adminToken: undefined },
+      access: { adminToken: undefined, tokenLifetimeMs: 0, joinTokenLifetimeMs: 3_600_000 },
       cluster: {
         bootstrap: false,
         join: undefined,
@@ -168,12 +168,11 @@ describe("the broker's configuration", () => {
     }
   });
 
-  test("can be changed live exactly where that is promised", () => {
-    const live = describeSchema(brokerSchema).filter(({ restart }) => !restart);
-    const expected =
-      /^listen\.hostNames$|^limits\.(samples|series|labels|name|labelValue)|^store\.(retention(Ms|Rules)|redis\.(host|queue)RetentionMs)$|^intake\.(aheadMs|names|units|nan|infinite|ranges)$|^hosts\.checks$/;
-    const paths = describeSchema(brokerSchema).map(({ path }) => path);
-    expect(live.map(({ path }) => path)).toEqual(paths.filter((path) => expected.test(path)));
+  test("can be changed live, but for what is read once: addresses, files, the store's kind and its buffers", () => {
+    const once =
+      /^(nodeId|dataDir|insecure|tls|access\.adminToken|listen\.(?!hostNames)|cluster\.(?!replaceAfter|voters|copyBytes)|store\.(kind|level|backup\.directory|redis\.(?!\w+RetentionMs|clean))|intake\.dedup|hosts\.(file|scriptFolders|multicast)|scaling\.(provider|process|webhook|kubernetes))/;
+    const keys = describeSchema(brokerSchema);
+    expect(keys.filter(({ restart }) => restart)).toEqual(keys.filter(({ path }) => once.test(path)));
   });
 
   test.each([

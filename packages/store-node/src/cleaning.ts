@@ -5,6 +5,7 @@ import type { Logger } from "@mon/runtime";
 export interface CleaningDeps {
   /** The store; undefined while it is not open. */
   readonly store: () => Pick<RedisStore, "clean" | "health"> | undefined;
+  /** Until {@link Cleaning.setInterval}. */
   readonly intervalMs: number;
   /** Whether it is this broker's to do: of those that share a store one is enough. */
   readonly isMine: () => boolean;
@@ -36,19 +37,32 @@ export class Cleaning {
   };
   readonly #deps: CleaningDeps;
   readonly #stopped = new AbortController();
+  #intervalMs: number;
+  /** Set while the next one is waited for. */
   #timer: NodeJS.Timeout | undefined;
   #running: Promise<void> = Promise.resolve();
 
   constructor(deps: CleaningDeps) {
     this.#deps = deps;
+    this.#intervalMs = deps.intervalMs;
   }
 
   start(): void {
     this.#timer = setTimeout(() => {
+      this.#timer = undefined;
       this.#running = this.#run().then(() => {
         if (!this.#stopped.signal.aborted) this.start();
       });
-    }, this.#deps.intervalMs).unref();
+    }, this.#intervalMs).unref();
+  }
+
+  /** Uses another interval, counted from now. */
+  setInterval(intervalMs: number): void {
+    if (intervalMs === this.#intervalMs) return;
+    this.#intervalMs = intervalMs;
+    if (this.#timer === undefined || this.#stopped.signal.aborted) return;
+    clearTimeout(this.#timer);
+    this.start();
   }
 
   /** Ends one that is under way, and begins no more. */

@@ -136,6 +136,11 @@ export class RedisPart {
     }
   }
 
+  /** Has the store cleaned at another interval, in milliseconds. */
+  setCleanInterval(intervalMs: number): void {
+    this.#cleaning.setInterval(intervalMs);
+  }
+
   /** Tells it who uses it. */
   use(use: RedisStoreUse): void {
     this.#use = use;

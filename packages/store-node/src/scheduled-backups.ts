@@ -6,21 +6,26 @@ import { createBackup } from "@mon/store/backup";
 import { Counter, Gauge, type Registry } from "prom-client";
 import type { BackupDirectory } from "./backup-directory.ts";
 
+/** When backups are made, and how many are kept. */
+export interface BackupSchedule {
+  /** How often, in milliseconds; 0 for never. */
+  readonly everyMs: number;
+  readonly keep: number;
+}
+
 /** What scheduled backups work with. */
 export interface ScheduledBackupsDeps {
   readonly store: MetricStore;
   readonly directory: BackupDirectory;
-  /** How often, in milliseconds. */
-  readonly everyMs: number;
-  /** How many are kept. */
-  readonly keep: number;
+  /** Until {@link ScheduledBackups.configure}. */
+  readonly schedule: BackupSchedule;
   readonly brokerId: string;
   readonly monVersion: string;
   /** What names the store's content; empty when nothing does. */
   readonly storeId: () => string;
   readonly clock: Clock;
-  /** Whether the clock may be wrong: then no backup is taken for an old one. */
-  readonly isClockInDoubt?: (() => boolean) | undefined;
+  /** Whether old backups may go now: not while the clock may be wrong, or the schedule may be rolled back. */
+  readonly mayDelete?: (() => boolean) | undefined;
   readonly logger: Logger;
 }
 
@@ -34,6 +39,8 @@ const retryDelayMs = 60_000;
 export class ScheduledBackups {
   readonly #deps: ScheduledBackupsDeps;
   readonly #stopped = new AbortController();
+  #schedule: BackupSchedule;
+  #isStarted = false;
   #timer: Timer | undefined;
   #running: Promise<void> = Promise.resolve();
   #lastMs: number | undefined;
@@ -42,11 +49,20 @@ export class ScheduledBackups {
 
   constructor(deps: ScheduledBackupsDeps) {
     this.#deps = deps;
+    this.#schedule = deps.schedule;
   }
 
   /** Call it when the store is open. */
   start(): void {
-    this.#running = this.#find();
+    this.#isStarted = true;
+    this.#running = this.#running.then(() => this.#find());
+  }
+
+  /** Follows another schedule. A backup that is under way is completed. */
+  configure(schedule: BackupSchedule): void {
+    const isOtherPeriod = schedule.everyMs !== this.#schedule.everyMs;
+    this.#schedule = schedule;
+    if (isOtherPeriod && this.#isStarted) this.start();
   }
 
   /** Ends one that is under way; what it has written is removed. */
@@ -57,13 +73,14 @@ export class ScheduledBackups {
   }
 
   addMetrics(registry: Registry): void {
+    const isScheduled = (): boolean => this.#schedule.everyMs > 0;
     const gauge = (name: string, help: string, read: () => number | undefined): void => {
       new Gauge({
         name,
         help,
         registers: [registry],
         collect() {
-          const value = read();
+          const value = isScheduled() ? read() : undefined;
           if (value === undefined) this.remove();
           else this.set(value);
         },
@@ -77,7 +94,7 @@ export class ScheduledBackups {
     gauge(
       "mon_backup_interval_seconds",
       "How often a backup is to be made.",
-      () => this.#deps.everyMs / 1_000,
+      () => this.#schedule.everyMs / 1_000,
     );
     gauge("mon_backup_bytes", "Bytes of the newest scheduled backup.", () => this.#lastBytes);
     const failures = (): number => this.#failures;
@@ -93,7 +110,10 @@ export class ScheduledBackups {
   }
 
   async #find(): Promise<void> {
-    const { directory, clock, everyMs, logger } = this.#deps;
+    const { directory, clock, logger } = this.#deps;
+    const { everyMs } = this.#schedule;
+    this.#timer?.cancel();
+    if (everyMs === 0) return;
     try {
       // One from the future would hold up the next until then.
       const last = (await directory.list()).findLast(({ createdAtMs }) => createdAtMs <= clock.now());
@@ -111,14 +131,15 @@ export class ScheduledBackups {
     if (this.#stopped.signal.aborted) return;
     this.#timer = this.#deps.clock.setTimeout(
       () => {
-        this.#running = this.#make();
+        this.#running = this.#running.then(() => this.#make());
       },
       Math.max(0, waitMs),
     );
   }
 
   async #make(): Promise<void> {
-    const { directory, clock, everyMs, logger } = this.#deps;
+    const { directory, clock, logger } = this.#deps;
+    const { everyMs } = this.#schedule;
     const createdAtMs = clock.now();
     const beganAt = monotonicNow(clock);
     const tookMs = (): number => monotonicNow(clock) - beganAt;
@@ -145,10 +166,10 @@ export class ScheduledBackups {
 
   /** Never rejects: the new backup stands, and the next one tries again. */
   async #prune(createdAtMs: number): Promise<number> {
-    const { directory, keep, isClockInDoubt, logger } = this.#deps;
-    if (isClockInDoubt?.() === true) return 0;
+    const { directory, mayDelete, logger } = this.#deps;
+    if (mayDelete?.() === false) return 0;
     try {
-      return await directory.prune(keep, createdAtMs);
+      return await directory.prune(this.#schedule.keep, createdAtMs);
     } catch (error) {
       logger.error({ err: error }, "could not delete old backups");
       return 0;

@@ -47,6 +47,8 @@ export interface StoreNodeDeps {
   readonly clockProblem: () => string | undefined;
   /** What else speaks against the clock. */
   readonly clockCheck: ClockDoubt;
+  /** Whether the configuration is the newest, and will stay. Until then nothing is deleted for its age. */
+  readonly isConfigSettled: () => boolean;
   /** Called when what was written before may be gone. */
   readonly contentChanged: () => void;
   /** Called when the store is another one: how long it keeps data may have changed, too. */
@@ -87,8 +89,7 @@ export class StoreNode {
   readonly queue: QueueDrain;
   readonly #deps: StoreNodeDeps;
   readonly #upkeep: Upkeep;
-  /** Undefined when none are configured. */
-  readonly #backups: ScheduledBackups | undefined;
+  readonly #backups: ScheduledBackups;
   /** What begins as soon as the store is one in Redis. */
   readonly #awaitingRedis: (() => void)[] = [];
 
@@ -96,9 +97,10 @@ export class StoreNode {
     this.#deps = deps;
     const { created, migrations, share, clock, clockProblem, clockCheck, draining, logger } = deps;
     const { contentChanged: changed } = deps;
+    const mayDelete = (): boolean => clockProblem() === undefined && deps.isConfigSettled();
     created.redis?.use({
       owns: (partition) => share?.owns(partition) ?? true,
-      isCleaner: () => clockProblem() === undefined && !clockCheck.isAhead && (share?.isCaretaker ?? true),
+      isCleaner: () => mayDelete() && !clockCheck.isAhead && (share?.isCaretaker ?? true),
       changed,
     });
     this.queue = new QueueDrain({
@@ -119,7 +121,7 @@ export class StoreNode {
       store: migrations?.kept ?? created.redis?.kept ?? created.store,
       retentionMs: () => this.retentionMs,
       now: () => clock.now(),
-      isClockOff: () => clockProblem() !== undefined,
+      mayDelete,
       logger,
     });
     this.#backups = this.#scheduledBackups();
@@ -179,7 +181,7 @@ export class StoreNode {
 
   addMetrics(registry: Registry): void {
     addQueueMetrics(registry, this.queue);
-    this.#backups?.addMetrics(registry);
+    this.#backups.addMetrics(registry);
     this.#onceInRedis(() => addRedisMetrics(registry, () => this.redis));
   }
 
@@ -187,7 +189,7 @@ export class StoreNode {
   start(): void {
     this.#upkeep.start();
     this.#onceInRedis(() => this.queue.start());
-    this.#backups?.start();
+    this.#backups.start();
     this.#deps.migrations?.resume();
   }
 
@@ -201,7 +203,9 @@ export class StoreNode {
     const { redis, retention } = this.#inUse;
     const { store } = this.#deps.migrations?.configure(config) ?? config;
     return () => {
-      if (redis !== undefined) retention.set(store);
+      retention.set(redis === undefined ? { ...store, retentionRules: [] } : store);
+      redis?.setCleanInterval(store.redis.cleanIntervalMs);
+      this.#backups.configure(config.store.backup);
       this.store.configure(limitsOf(config));
     };
   }
@@ -209,7 +213,7 @@ export class StoreNode {
   /** Ends all that {@link start} has begun. The store stays open. */
   async stop(): Promise<void> {
     this.#upkeep.stop();
-    await this.#backups?.stop();
+    await this.#backups.stop();
     await this.queue.stop();
     await this.#deps.migrations?.stop();
   }
@@ -225,14 +229,13 @@ export class StoreNode {
     return this.#deps.migrations?.created ?? this.#deps.created;
   }
 
-  #scheduledBackups(): ScheduledBackups | undefined {
-    const { config, identity, clock, clockCheck, logger } = this.#deps;
-    const { everyMs, keep, directory = join(config.dataDir, "backups") } = config.store.backup;
-    if (everyMs === 0) return undefined;
+  #scheduledBackups(): ScheduledBackups {
+    const { config, identity, clock, clockCheck, isConfigSettled, logger } = this.#deps;
+    const { directory = join(config.dataDir, "backups"), ...schedule } = config.store.backup;
     return new ScheduledBackups({
-      ...{ store: this.store, storeId: () => this.#inUse.storeId(), everyMs, keep, clock, logger },
+      ...{ store: this.store, storeId: () => this.#inUse.storeId(), schedule, clock, logger },
       directory: new BackupDirectory(directory, config.nodeId),
-      isClockInDoubt: () => clockCheck.problem !== undefined,
+      mayDelete: () => clockCheck.problem === undefined && isConfigSettled(),
       ...{ brokerId: identity.brokerId, monVersion: identity.version },
     });
   }

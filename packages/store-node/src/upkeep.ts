@@ -27,8 +27,8 @@ export interface UpkeepDeps {
   /** How long data is kept; asked each time. */
   readonly retentionMs: () => number;
   readonly now: () => number;
-  /** Whether {@link now} is known to be wrong: nothing is past retention by a wrong clock. */
-  readonly isClockOff: () => boolean;
+  /** Whether data may be deleted now: nothing is past retention by a wrong clock, or by a retention that may be outdated. */
+  readonly mayDelete: () => boolean;
   readonly logger: Logger;
 }
 
@@ -109,8 +109,8 @@ export class Upkeep {
   }
 
   async #trim(): Promise<void> {
-    const { store, retentionMs, now, isClockOff, logger } = this.#deps;
-    if (this.#isStopped || isClockOff()) return;
+    const { store, retentionMs, now, mayDelete, logger } = this.#deps;
+    if (this.#isStopped || !mayDelete()) return;
     try {
       const removed = await store.trim?.(now() - retentionMs());
       if (removed === undefined) return;

@@ -59,3 +59,11 @@ test("one that fails is counted and said, and the next is tried; one under way e
   await cleaning.stop();
   expect([cleaning.counters.failures, lines.length]).toEqual([1, 1]);
 });
+
+test("another interval counts from when it is set", async () => {
+  const { cleaning } = cleaningOf(async () => result);
+  cleaning.setInterval(60_000);
+  await vi.advanceTimersByTimeAsync(intervalMs);
+  expect(cleaning.counters.runs).toBe(10);
+  await cleaning.stop();
+});

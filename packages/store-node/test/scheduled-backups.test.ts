@@ -55,7 +55,7 @@ class HandClock {
 async function setUp(path: string, clock: HandClock, store: MemoryStore, keep = 2) {
   const directory = new BackupDirectory(path, "b1");
   const backups = new ScheduledBackups({
-    ...{ store, directory, clock, logger, everyMs: day, keep },
+    ...{ store, directory, clock, logger, schedule: { everyMs: day, keep } },
     ...{ brokerId: "b1", monVersion: "0.1.0", storeId: () => "s" },
   });
   const registry = new Registry();
@@ -178,6 +178,21 @@ describe("scheduled backups", () => {
     const { backups } = await setUp(temp.path, clock, store);
     await clock.turn();
     expect(there).toEqual([["mon-b1-2026-01-01T000000.000Z.backup.partial"]]);
+    await backups.stop();
+  });
+
+  it("follow another schedule, and end with one of 0", async () => {
+    await using temp = await TempDirectory.create();
+    await using store = await storeOf();
+    const clock = new HandClock();
+    const { backups, directory } = await setUp(temp.path, clock, store);
+    await clock.turn();
+    backups.configure({ everyMs: 3_600_000, keep: 1 });
+    await expect.poll(() => clock.nextMs).toBe(startMs + 3_600_000);
+    await clock.turn();
+    expect(await directory.list()).toMatchObject([{ createdAtMs: startMs + 3_600_000 }]);
+    backups.configure({ everyMs: 0, keep: 1 });
+    await expect.poll(() => clock.nextMs).toBeUndefined();
     await backups.stop();
   });
 

@@ -14,7 +14,7 @@ afterEach(() => {
   vi.useRealTimers();
 });
 
-function watched(pack: () => Promise<void> = async () => {}, isClockOff = () => false) {
+function watched(pack: () => Promise<void> = async () => {}, mayDelete = () => true) {
   const calls: string[] = [];
   const store: { -readonly [Method in keyof KeptStore]: KeptStore[Method] } = {
     async trim(beforeMs) {
@@ -31,7 +31,7 @@ function watched(pack: () => Promise<void> = async () => {}, isClockOff = () => 
   return {
     calls,
     store,
-    upkeep: new Upkeep({ store, retentionMs: () => retentionMs, now: Date.now, isClockOff, logger }),
+    upkeep: new Upkeep({ store, retentionMs: () => retentionMs, now: Date.now, mayDelete, logger }),
   };
 }
 
@@ -53,7 +53,7 @@ test("a store is trimmed soon and every five minutes, and packed every minute, t
 
 test("nothing is past retention while the clock is known to be wrong (D5)", async () => {
   let isClockOff = true;
-  const { calls, upkeep } = watched(undefined, () => isClockOff);
+  const { calls, upkeep } = watched(undefined, () => !isClockOff);
   upkeep.start();
   await vi.advanceTimersByTimeAsync(400_000);
   expect(calls.filter((call) => call.startsWith("trim"))).toEqual([]);

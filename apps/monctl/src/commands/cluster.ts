@@ -10,8 +10,9 @@ import { formatAge } from "../time.ts";
 import { formatNumber } from "../units.ts";
 import type { View } from "../view.ts";
 import { addClusterBackup } from "./cluster-backup.ts";
+import { addRestartNeeded } from "./cluster-restart.ts";
 
-/** Adds `cluster members`, `cluster leave`, `cluster remove`, `cluster readmit`, `cluster backup` and `cluster restore`. */
+/** Adds `cluster` and its commands. */
 export function addCluster(program: Command, choose: Choose): void {
   const cluster = program
     .command("cluster")
@@ -26,6 +27,7 @@ export function addCluster(program: Command, choose: Choose): void {
   addRemove(cluster, choose);
   addReplace(cluster, choose);
   addReadmit(cluster, choose);
+  addRestartNeeded(cluster, choose);
   addClusterBackup(cluster, choose);
 }
 

@@ -8,6 +8,7 @@ import {
   tokenIdBytes,
   tokenSecretBytes,
 } from "@mon/cluster";
+import type { BrokerConfig } from "@mon/config";
 import { AccessRole, type AdminService } from "@mon/proto";
 import type { ClusterNode } from "../cluster-node.ts";
 import { answered, memberOf } from "../members/cluster-service.ts";
@@ -26,6 +27,8 @@ export interface TokenServiceDeps {
   /** Whether callers need no token, because there is none yet. */
   readonly isOpen: () => boolean;
   readonly enrolment: Pick<Enrolment, "findSigner">;
+  /** Read for each new token. */
+  readonly lifetimes: () => Pick<BrokerConfig["access"], "tokenLifetimeMs" | "joinTokenLifetimeMs">;
   readonly now: () => number;
 }
 
@@ -43,14 +46,19 @@ const roleMessages: Readonly<Record<AccessToken["role"], AccessRole>> = {
   metrics: AccessRole.METRICS,
 };
 
-/** How long a join token is valid by default, and at most; milliseconds. */
-const joinTtlMs = 3_600_000;
+/** How long a join token is valid at most; milliseconds. */
 const joinTtlMsMax = 7 * 86_400_000;
 /** The longest that a token holds, but for those without end: a century, milliseconds. */
 const ttlMsMax = 36_500 * 86_400_000;
 
 /** The tokens of callers and of brokers that are to join. */
-export function createTokenService({ cluster, isOpen, enrolment, now }: TokenServiceDeps): TokenService {
+export function createTokenService({
+  cluster,
+  isOpen,
+  enrolment,
+  lifetimes,
+  now,
+}: TokenServiceDeps): TokenService {
   return {
     async createToken({ role: wanted, hostPattern, ttlMs, note }) {
       const role = roles[wanted];
@@ -68,7 +76,9 @@ export function createTokenService({ cluster, isOpen, enrolment, now }: TokenSer
         );
       }
       const atMs = now();
-      const ends = ttlMs === 0n ? {} : { expiresAtMs: atMs + boundedTtl(ttlMs, ttlMsMax) };
+      const { tokenLifetimeMs } = lifetimes();
+      const lifetimeMs = boundedTtl(ttlMs, tokenLifetimeMs || ttlMsMax) || tokenLifetimeMs;
+      const ends = lifetimeMs === 0 ? {} : { expiresAtMs: atMs + lifetimeMs };
       const { text, id, secretHash } = createToken("mon", randomBytes(tokenIdBytes + tokenSecretBytes));
       const grant = { role, hostPattern: hostPattern || everyHost, note, ...ends };
       await answered(() => node.propose({ kind: "addToken", id, secretHash, ...grant, atMs }));
@@ -94,7 +104,7 @@ export function createTokenService({ cluster, isOpen, enrolment, now }: TokenSer
       const node = memberOf(cluster);
       const { certificate: authority, agentAddress } = await enrolment.findSigner();
       const atMs = now();
-      const expiresAtMs = atMs + (ttlMs === 0n ? joinTtlMs : boundedTtl(ttlMs, joinTtlMsMax));
+      const expiresAtMs = atMs + (boundedTtl(ttlMs, joinTtlMsMax) || lifetimes().joinTokenLifetimeMs);
       const { text, id, secretHash } = createToken("monjoin", randomBytes(tokenIdBytes + tokenSecretBytes));
       const token = { secretHash, nodeId, expiresAtMs };
       await answered(() => node.propose({ kind: "addJoinToken", id, ...token, atMs }));

@@ -1,4 +1,5 @@
 import { type AlertsCommand, AlertsFsm, encodeAlertsCommand } from "@mon/alerts/agreed";
+import { encodeVersionsCommand, type VersionsCommand, VersionsFsm } from "@mon/config/versions";
 import { encodeHostsCommand, type HostsCommand, HostsFsm } from "@mon/hostmgr/hosts";
 import { encodeScalingCommand, type ScalingCommand, ScalingFsm } from "@mon/hostmgr/scaling";
 import type { FSM } from "@mon/raft";
@@ -36,6 +37,7 @@ export const replicatedParts: {
   readonly hosts: ReplicatedPart<HostsFsm, HostsCommand, readonly string[]>;
   readonly scaling: ReplicatedPart<ScalingFsm, ScalingCommand>;
   readonly alerts: ReplicatedPart<AlertsFsm, AlertsCommand, undefined>;
+  readonly config: ReplicatedPart<VersionsFsm, VersionsCommand, undefined>;
 } = {
   hosts: {
     number: 1,
@@ -54,6 +56,12 @@ export const replicatedParts: {
     since: 3,
     create: (changed) => new AlertsFsm(() => changed(undefined)),
     encode: encodeAlertsCommand,
+  },
+  config: {
+    number: 4,
+    since: 4,
+    create: (changed) => new VersionsFsm(() => changed(undefined)),
+    encode: encodeVersionsCommand,
   },
 };
 

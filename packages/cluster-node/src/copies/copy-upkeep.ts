@@ -25,7 +25,7 @@ export interface CopyUpkeepDeps {
   readonly server: ReplicaServer;
   /** Whether a member is expected to store what it is sent. */
   readonly takesReports: (nodeId: string) => boolean;
-  readonly retentionMs: number;
+  readonly retentionMs: () => number;
   /** The time as the cluster has it, which this broker's clock may not have. */
   readonly knownNow: () => number;
   /** What copying may take in a second, in bytes. */
@@ -53,6 +53,7 @@ export class CopyUpkeep {
   readonly #handOver: HandOver;
   readonly #handoff: PartitionHandoff;
   readonly #repair: Repair;
+  readonly #throttle: TokenBucket;
   readonly #underReplicated = new UnderReplicated();
   readonly #handingOver: Recurring = new Recurring((signal) => this.#step(signal), handOverPeriodMs);
   readonly #sweeping: Recurring = new Recurring((signal) => this.#sweep(signal), sweepPeriodMs);
@@ -65,6 +66,7 @@ export class CopyUpkeep {
     const clock = steadyClock;
     const book = rings.view;
     const throttle = new TokenBucket(copyBytesPerSecondMax, clock.now());
+    this.#throttle = throttle;
     const copier = new Copier({ store, book, peers, clock, throttle });
     const shared = {
       ...{ nodeId, store, book, server, copier, clock, clusterTimeMs: knownNow },
@@ -79,6 +81,11 @@ export class CopyUpkeep {
   /** How far copying for a change of the ring is, or was the last time. */
   get progress(): HandOverProgress | undefined {
     return this.#handOver.progress;
+  }
+
+  /** Copies at most so many bytes a second from now on. */
+  setCopyRate(bytesPerSecond: number): void {
+    this.#throttle.setRate(bytesPerSecond, steadyClock.now());
   }
 
   /** Remembers that a fragment was written in too few copies. */

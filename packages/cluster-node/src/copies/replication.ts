@@ -54,7 +54,7 @@ export interface ReplicationDeps {
   readonly stored: (fragments: readonly Fragment[]) => void;
   /** For what other brokers send, apart from what agents do. */
   readonly budget: ByteBudget;
-  readonly retentionMs: number;
+  readonly retentionMs: () => number;
   /** The time as the cluster has it, which this broker's clock may not have. */
   readonly knownNow: () => number;
   /** What copying may take in a second, in bytes. */
@@ -198,7 +198,7 @@ export class Replication implements IntakeRoutes, ReplicaServices, QuerySource {
           ...{ book: view, clock: steadyClock },
           peers: (id) => (id === cluster.nodeId ? this.#server : reads.of(id)),
         },
-        { keptFromMs: () => knownNow() - retentionMs - blockMs },
+        { keptFromMs: () => knownNow() - retentionMs() - blockMs },
       ),
       catalogue: this.#catalogue,
       readAll: () => reads.end(),
@@ -264,6 +264,11 @@ export class Replication implements IntakeRoutes, ReplicaServices, QuerySource {
   #remote(nodeId: string): RemotePeer {
     const { cluster } = this.#deps;
     return new RemotePeer(cluster.peer(nodeId), cluster.nodeId);
+  }
+
+  /** Copies at most so many bytes a second from now on. */
+  setCopyRate(bytesPerSecond: number): void {
+    this.#upkeep.setCopyRate(bytesPerSecond);
   }
 
   async #begin(): Promise<void> {

@@ -11,6 +11,7 @@ import {
   type MemberState as State,
   softwareVersion,
 } from "@mon/cluster";
+import { newestOf } from "@mon/config/versions";
 import { type AdminService, MemberState, PeerHealth } from "@mon/proto";
 import { RaftError, type RaftErrorCode } from "@mon/raft";
 import type { ClusterNode } from "../cluster-node.ts";
@@ -155,7 +156,11 @@ export function createClusterService(cluster: ClusterNode | undefined): ClusterS
     },
 
     async backupCluster() {
-      return { backup: encodeStateBackup({ state: await stateFor(false), createdAtMs: Date.now() }) };
+      const state = await stateFor(false);
+      const { number, settings } = newestOf(member().configVersions.state);
+      return {
+        backup: encodeStateBackup({ state, createdAtMs: Date.now(), ...(number > 0 && { settings }) }),
+      };
     },
   };
 }

@@ -20,10 +20,8 @@ export interface MembershipReconcilerDeps {
   readonly heartbeats: Heartbeats;
   /** See `MembershipSituation.mayActivate`. */
   readonly mayActivate: boolean;
-  /** See `MembershipSituation.replaceAfterMs`. */
-  readonly replaceAfterMs: number;
-  /** See `VoterOptions.maxVoters`. */
-  readonly votersMax: number;
+  /** See `MembershipSituation.replaceAfterMs` and `VoterOptions.maxVoters`. Read for each check. */
+  readonly options: () => { readonly replaceAfterMs: number; readonly votersMax: number };
   readonly propose: (command: ClusterCommand, options: CallOptions) => Promise<unknown>;
   readonly logger: Logger;
 }
@@ -74,7 +72,8 @@ export class MembershipReconciler {
   }
 
   async #do(node: RaftNode<PartOutcome>, status: Status, options: CallOptions): Promise<void> {
-    const { nodeId, heartbeats, logger, mayActivate, replaceAfterMs, votersMax, propose } = this.#deps;
+    const { nodeId, heartbeats, logger, mayActivate, propose } = this.#deps;
+    const { replaceAfterMs, votersMax } = this.#deps.options();
     const state = this.#deps.state();
     if (state.clusterId === "") return;
     const caughtUp = new Set(

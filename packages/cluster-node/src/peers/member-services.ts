@@ -22,6 +22,8 @@ export interface MemberServices {
   readonly watches?: PeerRoutes | undefined;
   /** Says which alerts this broker has. */
   readonly alerts?: PeerRoutes | undefined;
+  /** Validates changes of the configuration, and says which version this broker has. */
+  readonly config?: PeerRoutes | undefined;
   /** Signs certificates of new brokers. */
   readonly certificates?: PeerRoutes | undefined;
   /** Where all share a store: whether this broker can write to it now. */

@@ -16,8 +16,9 @@ export interface PeerRoutesDeps extends PeerServiceDeps {
 /** Adds all that a member answers other brokers to its peer port, but for the log. */
 export function addPeerRoutes(router: ConnectRouter, deps: PeerRoutesDeps): void {
   const { member, gate, services } = deps;
-  const { replicas, hosts, discovery, watches, alerts, certificates } = services ?? {};
-  for (const each of [replicas, hosts, discovery, watches, alerts, certificates]) each?.routes(router, gate);
+  const { replicas, hosts, discovery, watches, alerts, config, certificates } = services ?? {};
+  for (const each of [replicas, hosts, discovery, watches, alerts, config, certificates])
+    each?.routes(router, gate);
   router.service(PeerService, createPeerService(deps), { readMaxBytes: peerMessageBytesMax });
   const flushService = createFlushService({
     forward: (request, context) =>

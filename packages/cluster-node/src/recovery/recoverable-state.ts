@@ -1,8 +1,10 @@
 import { readFileSync } from "node:fs";
 import { decodeStateBackup } from "@mon/cluster";
+import type { Settings } from "@mon/config/versions";
 import { type ConfState, decodeConfState, emptyConfState, type LogPosition, origin } from "@mon/raft";
 import type { LevelStorage } from "@mon/raft-level";
 import { Agreement } from "../agreement/agreement.ts";
+import { replicatedParts } from "../agreement/replicated-parts.ts";
 import { ClusterStartError } from "../joining/cluster-start-error.ts";
 
 /** What the brokers of a lost cluster had agreed on. */
@@ -60,13 +62,24 @@ export async function readRecoverableState({
 export async function readRecoverableStateIn(backup: string): Promise<RecoverableState> {
   try {
     const agreement = new Agreement();
-    const { state, createdAtMs } = decodeStateBackup(readFileSync(backup), agreement.knownVersion);
+    const { state, createdAtMs, settings } = decodeStateBackup(readFileSync(backup), agreement.knownVersion);
     const voters = [...state.members.values()].filter((member) => member.state !== "left");
     const conf = { ...emptyConfState, voters: voters.map(({ nodeId }) => nodeId) };
     await agreement.replaceCluster(state);
+    if (settings !== undefined) restoreSettings(agreement, settings, createdAtMs);
     return { agreement, conf, last: origin, atMs: createdAtMs };
   } catch (cause) {
     const reason = cause instanceof Error ? cause.message : String(cause);
     throw new ClusterStartError("data", `${backup}: ${reason}`, { cause });
   }
+}
+
+/** Makes the settings of a backup the first version: with a shorter retention of its own the broker would delete restored data. */
+function restoreSettings(agreement: Agreement, settings: Settings, atMs: number): void {
+  const { config } = replicatedParts;
+  const changes = Object.entries(settings).map(([key, after]) => ({ key, before: "", after }));
+  const draft = { id: `backup-${atMs}`, atMs, author: "backup", comment: "restored", settings, changes };
+  agreement
+    .machineOf(config)
+    .apply([{ data: config.encode({ type: "commit", base: 0, draft, isRollback: false }) }]);
 }

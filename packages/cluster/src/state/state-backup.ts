@@ -6,6 +6,8 @@ export interface StateBackup {
   readonly state: ClusterState;
   /** In milliseconds since the Unix epoch. */
   readonly createdAtMs: number;
+  /** The keys that the newest version of the configuration sets; absent for none. */
+  readonly settings?: Readonly<Record<string, string>> | undefined;
 }
 
 /** The first line of a backup, without the time. */
@@ -15,8 +17,8 @@ const format = { mon: "cluster state", version: 1 };
  * The bytes of a file with a state in it: a line of JSON that says what it is, the state, and the SHA-256 of both. It holds no
  * secret, only hashes of tokens.
  */
-export function encodeStateBackup({ state, createdAtMs }: StateBackup): Uint8Array {
-  const head = JSON.stringify({ ...format, createdAtMs });
+export function encodeStateBackup({ state, createdAtMs, settings }: StateBackup): Uint8Array {
+  const head = JSON.stringify({ ...format, createdAtMs, settings });
   const lines = `${head}\n${Buffer.from(encodeState(state)).toString()}\n`;
   return Buffer.from(`${lines}${hash("sha256", lines)}\n`);
 }
@@ -33,10 +35,10 @@ export function decodeStateBackup(bytes: Uint8Array, knownVersion?: number): Sta
     throw new RangeError("this is no backup of a cluster's state");
   if (end !== "" || more.length > 0 || sum !== hash("sha256", `${head}\n${image}\n`))
     throw new RangeError("the backup is cut short or has changed: use another");
-  const { version, createdAtMs } = JSON.parse(head);
+  const { version, createdAtMs, settings } = JSON.parse(head);
   if (version > format.version)
     throw new RangeError(
       `the backup has version ${version}, and this program reads up to ${format.version}: upgrade it`,
     );
-  return { state: decodeState(Buffer.from(image), knownVersion), createdAtMs };
+  return { state: decodeState(Buffer.from(image), knownVersion), createdAtMs, ...(settings && { settings }) };
 }

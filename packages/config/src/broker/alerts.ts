@@ -77,28 +77,28 @@ const labelName = "the name of a label";
 export const alertsKeys: Keys<AlertsConfig> = {
   ruleFiles: key(list(folder, { of: "paths", itemsMax: 1_000 }), {
     default: [],
-    restart: true,
+    restart: false,
     description:
       "Rule files of Prometheus, read again when they change. `*` stands for any characters. Give all brokers of a cluster the same.",
   }),
   starterRules: key(boolean(), {
     default: true,
-    restart: true,
+    restart: false,
     description: "Evaluates the rules that come with the broker, on hosts, on itself and on its cluster.",
   }),
   everyMs: key(duration({ min: second, max: day }), {
     default: 15 * second,
-    restart: true,
+    restart: false,
     description: "How often rules are evaluated whose group has no `interval`.",
   }),
   externalUrl: key(httpUrlText, {
     optional: "messages have no link",
-    restart: true,
+    restart: false,
     description: "Where people reach the page, for links in messages and `{{ externalURL }}`.",
   }),
   log: key(boolean(), {
     default: true,
-    restart: true,
+    restart: false,
     description: "Writes alerts that begin and end to the log.",
   }),
   alertmanagers: key(
@@ -108,7 +108,7 @@ export const alertsKeys: Keys<AlertsConfig> = {
     ),
     {
       default: [],
-      restart: true,
+      restart: false,
       description: "Alertmanagers, such as `http://127.0.0.1:9093`. Each gets all alerts.",
     },
   ),
@@ -119,29 +119,29 @@ export const alertsKeys: Keys<AlertsConfig> = {
     }),
     {
       default: ["alertname"],
-      restart: true,
+      restart: false,
       description: "Alerts with the same values of these labels share a message, except to Alertmanagers.",
     },
   ),
   groupWaitMs: key(duration({ min: 0, max: day }), {
     default: 30 * second,
-    restart: true,
+    restart: false,
     description: "How long a first message waits for further alerts.",
   }),
   groupIntervalMs: key(duration({ min: 0, max: day }), {
     default: 5 * minute,
-    restart: true,
+    restart: false,
     description: "Shortest time between two messages about changes.",
   }),
   repeatIntervalMs: key(duration({ min: minute, max: 30 * day }), {
     default: 4 * 60 * minute,
-    restart: true,
+    restart: false,
     description: "How often a message is repeated while its alerts fire.",
   }),
   webhook: {
     url: key(httpUrlText, {
       optional: "no webhook",
-      restart: true,
+      restart: false,
       description: "Gets messages as POST requests, with the body that Alertmanager's webhooks have.",
     }),
     secret: key(
@@ -152,7 +152,7 @@ export const alertsKeys: Keys<AlertsConfig> = {
       }),
       {
         optional: "requests are not signed",
-        restart: true,
+        restart: false,
         secret: true,
         description:
           "Signs the requests: `x-mon-signature` is the HMAC-SHA256 of `x-mon-timestamp`, a full stop and the body.",
@@ -160,7 +160,7 @@ export const alertsKeys: Keys<AlertsConfig> = {
     ),
     bodyFile: key(path, {
       optional: "Alertmanager's body",
-      restart: true,
+      restart: false,
       description: "A template for another body, for Slack, DingTalk, WeCom or Feishu.",
     }),
   },
@@ -173,25 +173,25 @@ export const alertsKeys: Keys<AlertsConfig> = {
       }),
       {
         optional: "no e-mail",
-        restart: true,
+        restart: false,
         description: "The mail server that messages go to; `smtps` is TLS from the beginning.",
       },
     ),
     username: key(text({ what: "a user name", lengthMax: 256 }), {
       optional: "none",
-      restart: true,
+      restart: false,
       description: "The user at the mail server.",
     }),
     password: key(text({ what: "a password", lengthMax: 1_024 }), {
       optional: "none",
-      restart: true,
+      restart: false,
       secret: true,
       description: "The password of that user.",
     }),
-    from: key(address, { optional: "no e-mail", restart: true, description: "The sender of the messages." }),
+    from: key(address, { optional: "no e-mail", restart: false, description: "The sender of the messages." }),
     to: key(text({ what: "e-mail addresses, separated by commas,", lengthMax: 4_096 }), {
       optional: "no e-mail",
-      restart: true,
+      restart: false,
       description: "Who gets the messages.",
     }),
   },

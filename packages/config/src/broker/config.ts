@@ -44,6 +44,9 @@ export interface BrokerConfig {
     readonly grpcPort: number;
     /** 0: any free port. */
     readonly httpPort: number;
+    /** Undefined: closed. 0: any free port. */
+    readonly otlpGrpcPort: number | undefined;
+    readonly otlpHttpPort: number | undefined;
     /** `*.` at the beginning of one stands for any one part. */
     readonly hostNames: readonly string[];
   };
@@ -56,6 +59,9 @@ export interface BrokerConfig {
   };
   readonly access: {
     readonly adminToken: string | undefined;
+    /** 0 for unlimited. */
+    readonly tokenLifetimeMs: number;
+    readonly joinTokenLifetimeMs: number;
   };
   /** A broker without `bootstrap` and `join`, and with a `dataDir` that was never in a cluster, is alone. */
   readonly cluster: {

@@ -6,6 +6,8 @@ import type { BrokerConfig } from "./config.ts";
 import { scalingRules } from "./scaling.ts";
 import { areAddresses, hasMulticast } from "./values.ts";
 
+const listenPorts = ["grpcPort", "httpPort", "otlpGrpcPort", "otlpHttpPort"] as const;
+
 /** What holds between keys. */
 export const rules: readonly Rule<BrokerConfig>[] = [
   {
@@ -42,14 +44,18 @@ export const rules: readonly Rule<BrokerConfig>[] = [
       return "no caller could identify itself: set access.adminTokenFile, tls.clientCaFile or cluster.join";
     },
   },
-  {
-    paths: ["listen.httpPort", "listen.grpcPort"],
-    isMessage: true,
-    check({ listen }) {
-      if (listen.grpcPort !== listen.httpPort || listen.grpcPort === 0) return undefined;
-      return "listen.grpcPort and listen.httpPort are the same: choose another port";
-    },
-  },
+  ...listenPorts.flatMap((later, i) =>
+    listenPorts.slice(0, i).map(
+      (earlier): Rule<BrokerConfig> => ({
+        paths: [`listen.${later}`, `listen.${earlier}`],
+        isMessage: true,
+        check({ listen }) {
+          if (listen[earlier] !== listen[later] || !listen[earlier]) return undefined;
+          return `listen.${earlier} and listen.${later} are the same: choose another port`;
+        },
+      }),
+    ),
+  ),
   {
     paths: ["cluster.join", "cluster.bootstrap"],
     isMessage: true,

@@ -76,106 +76,106 @@ export const scalingKeys: Keys<ScalingConfig> = {
   }),
   everyMs: key(duration({ min: 100, max: 10 * minute }), {
     default: 15 * second,
-    restart: true,
+    restart: false,
     description: "How often the number of brokers is decided.",
   }),
   minBrokers: key(brokers, {
     default: 3,
-    restart: true,
+    restart: false,
     description: "Fewest brokers.",
   }),
-  maxBrokers: key(brokers, { default: 9, restart: true, description: "Most brokers." }),
+  maxBrokers: key(brokers, { default: 9, restart: false, description: "Most brokers." }),
   targetCpuPercent: key(percent, {
     default: 70,
-    restart: true,
+    restart: false,
     description: "Target for the brokers' mean CPU use.",
   }),
   targetMemoryPercent: key(percent, {
     default: 75,
-    restart: true,
+    restart: false,
     description: "Target for the brokers' mean memory use.",
   }),
   targetConnections: key(integer({ min: 1, max: 1_000_000 }), {
     default: 5_000,
-    restart: true,
+    restart: false,
     description: "Target for the mean number of agents' connections to a broker.",
   }),
   ackP95Ms: key(duration({ min: 1, max: 10 * minute }), {
     default: 200,
-    restart: true,
+    restart: false,
     description:
       "A broker is added if one report in twenty, at any broker, waits longer for its acknowledgement.",
   }),
   tolerancePercent: key(integer({ min: 0, max: 50 }), {
     default: 10,
-    restart: true,
+    restart: false,
     description: "How far a value may be from its target before brokers are added or removed.",
   }),
   warmUpMs: key(span, {
     default: 2 * minute,
-    restart: true,
+    restart: false,
     description: "How long a new broker's load is ignored.",
   }),
   outWindowMs: key(span, {
     default: 30 * second,
-    restart: true,
+    restart: false,
     description: "Brokers are added when they were needed for all of this time.",
   }),
   inWindowMs: key(span, {
     default: 5 * minute,
-    restart: true,
+    restart: false,
     description: "A broker is removed when it was not needed for all of this time.",
   }),
   outStepBrokers: key(brokers, {
     default: 2,
-    restart: true,
+    restart: false,
     description: "Most brokers added in `scaling.outPeriodMs`.",
   }),
   outStepPercent: key(integer({ min: 0, max: 1_000 }), {
     default: 50,
-    restart: true,
+    restart: false,
     description: "The same in percent of the brokers there were; the larger number counts.",
   }),
   outPeriodMs: key(span, {
     default: minute,
-    restart: true,
+    restart: false,
     description: "Period of the two limits above.",
   }),
   inPeriodMs: key(span, {
     default: 5 * minute,
-    restart: true,
+    restart: false,
     description: "At most one broker is removed in this time.",
   }),
   inAfterOutMs: key(span, {
     default: 10 * minute,
-    restart: true,
+    restart: false,
     description: "How long after an addition no broker is removed, unless the number is set by hand.",
   }),
   provisionTimeoutMs: key(duration({ min: second, max: day }), {
     default: 5 * minute,
-    restart: true,
+    restart: false,
     description:
       "How long a new broker may take to get its share before it is replaced. For rented machines use 15 minutes.",
   }),
   drainTimeoutMs: key(duration({ min: second, max: 7 * day }), {
     default: 10 * minute,
-    restart: true,
+    restart: false,
     description:
       "How long a broker may take to hand over its data before its removal is cancelled. More data needs more time.",
   }),
   attemptsMax: key(integer({ min: 1, max: 100 }), {
     default: 3,
-    restart: true,
+    restart: false,
     description: "How often adding a broker is tried.",
   }),
   retryDelayMs: key(duration({ min: 0, max: day }), {
     default: 30 * second,
-    restart: true,
+    restart: false,
     description: "Wait before the second attempt; it doubles for each further one.",
   }),
   pollMs: key(duration({ min: 50, max: 10 * minute }), {
     default: 5 * second,
-    restart: true,
+    restart: false,
     description: "How often the progress of additions and removals is checked.",
   }),
   process: {

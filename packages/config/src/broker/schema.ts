@@ -85,6 +85,16 @@ export const brokerSchema: Schema<BrokerConfig> = defineSchema<BrokerConfig>({
         restart: true,
         description: "Port of HTTP, for the page, health and metrics; 0: any free one.",
       }),
+      otlpGrpcPort: key(port, {
+        optional: "none",
+        restart: true,
+        description: "Further port for OTLP by gRPC, usually 4317.",
+      }),
+      otlpHttpPort: key(port, {
+        optional: "none",
+        restart: true,
+        description: "The same by HTTP, usually 4318.",
+      }),
       hostNames: key(list(hostNameOrWildcard, { of: "host names", itemsMax: 64 }), {
         default: [],
         restart: false,
@@ -132,6 +142,16 @@ export const brokerSchema: Schema<BrokerConfig> = defineSchema<BrokerConfig>({
             "An admin's token that this broker always accepts; `monctl tls init` makes one. All brokers of a cluster that it forms accept it too.",
         },
       ),
+      tokenLifetimeMs: key(duration({ min: 0, max: 36_500 * day }), {
+        default: 0,
+        restart: false,
+        description: "Longest lifetime of new tokens, and that of those made without one; 0: unlimited.",
+      }),
+      joinTokenLifetimeMs: key(duration({ min: minute, max: 7 * day }), {
+        default: hour,
+        restart: false,
+        description: "Lifetime of join tokens that are made without one.",
+      }),
     },
     cluster: {
       bootstrap: key(boolean(), {
@@ -189,19 +209,19 @@ export const brokerSchema: Schema<BrokerConfig> = defineSchema<BrokerConfig>({
         flag: "--zone <name>",
         restart: true,
         description:
-          "Brokers of one zone may fail together, so copies and votes are spread over zones. Copies follow it only when the broker joins; later use `monctl ring set --zone`.",
+          "Brokers of one zone may fail together, so copies and votes are spread over zones. Copies follow it only when the broker joins; later use `monctl config set`.",
       }),
       weightPercent: key(integer({ min: 1, max: 10_000 }), {
         default: 100,
         restart: true,
         description:
-          "This broker's share of the data, against 100 of others. Read when the broker joins; later use `monctl ring set --weight`.",
+          "This broker's share of the data, against 100 of others. Read when the broker joins; later use `monctl config set`.",
       }),
       copies: key(integer({ min: 1, max: 5 }), {
         default: 2,
         restart: true,
         description:
-          "Brokers that store each report; a majority has it on disk before it is acknowledged. Not for Redis. Read when the cluster is formed; later use `monctl ring set --copies`.",
+          "Brokers that store each report; a majority has it on disk before it is acknowledged. Not for Redis. Read when the cluster is formed; later use `monctl config set`.",
       }),
       shardBucketMs: key(duration({ min: 1, max: 366 * day }), {
         default: hour,
@@ -211,19 +231,19 @@ export const brokerSchema: Schema<BrokerConfig> = defineSchema<BrokerConfig>({
       }),
       replaceAfterMs: key(duration({ min: 0, max: 7 * day }), {
         default: 10 * minute,
-        restart: true,
+        restart: false,
         description:
           "When a broker has been down for so long, others copy its data. 0: never. Not for Redis; the leader's value counts.",
       }),
       votersMax: key(integer({ min: 1, max: 7 }), {
         default: 5,
-        restart: true,
+        restart: false,
         description:
           "Most brokers that vote: 1, 3, 5 or 7. The cluster survives the loss of fewer than half. More make changes slower. The leader's value counts.",
       }),
       copyBytesPerSecondMax: key(bytes({ min: 65_536, max: 1_024 * MiB }), {
         default: 16 * MiB,
-        restart: true,
+        restart: false,
         description:
           "Most bytes a second that this broker copies from others. More is faster, and slows reports and queries down. Not for Redis.",
       }),
@@ -263,7 +283,7 @@ export const brokerSchema: Schema<BrokerConfig> = defineSchema<BrokerConfig>({
         default: 7 * day,
         restart: false,
         description:
-          "Samples are deleted at this age, and older reports are refused. A shorter value deletes data. Live with Redis only.",
+          "Samples are deleted at this age, and older reports are refused. A shorter value deletes data.",
       }),
       retentionRules: key(list(retentionRule, { of: "retention rules", itemsMax: 1_000 }), {
         default: [],
@@ -274,13 +294,13 @@ export const brokerSchema: Schema<BrokerConfig> = defineSchema<BrokerConfig>({
       backup: {
         everyMs: key(duration({ min: 0, max: 365 * day }), {
           default: 0,
-          restart: true,
+          restart: false,
           description:
             "How often the broker backs up its store, at least a minute; 0: never. Where brokers share a store, set it on one of them.",
         }),
         keep: key(integer({ min: 1, max: 10_000 }), {
           default: 7,
-          restart: true,
+          restart: false,
           description: "Backups that are kept; the oldest is deleted when a new one is complete.",
         }),
         directory: key(path, {
@@ -451,7 +471,7 @@ export const brokerSchema: Schema<BrokerConfig> = defineSchema<BrokerConfig>({
         }),
         cleanIntervalMs: key(duration({ min: minute, max: 7 * day }), {
           default: 10 * minute,
-          restart: true,
+          restart: false,
           description: "How often one broker removes what Redis has not expired by itself.",
         }),
       },
@@ -459,34 +479,34 @@ export const brokerSchema: Schema<BrokerConfig> = defineSchema<BrokerConfig>({
     intake: {
       batchReportsMax: key(integer({ min: 1, max: 100_000 }), {
         default: 500,
-        restart: true,
+        restart: false,
         description: "Most reports in one write to the store.",
       }),
       batchBytesMax: key(bytes({ min: 4 * KiB, max: 64 * MiB }), {
         default: MiB,
-        restart: true,
+        restart: false,
         description: "Most bytes in one write. A larger report is written alone.",
       }),
       flushesInFlightMax: key(integer({ min: 1, max: 64 }), {
         default: 2,
-        restart: true,
+        restart: false,
         description: "Most writes at a time. What arrives meanwhile makes the next batch.",
       }),
       lingerMs: key(duration({ min: 0, max: minute }), {
         default: 0,
-        restart: true,
+        restart: false,
         description:
           "How long a batch waits for more reports, which delays each acknowledgement. 0: not at all.",
       }),
       flushTimeoutMs: key(duration({ min: 100, max: 5 * minute }), {
         default: 5 * second,
-        restart: true,
+        restart: false,
         description:
           "How long a report may wait for its write, and a write take, before callers are asked to retry.",
       }),
       bytesInFlightMax: key(bytes({ min: 0, max: 1_024 * GiB }), {
         default: 0,
-        restart: true,
+        restart: false,
         description:
           "Most bytes received and not yet stored, over all connections; 0: a quarter of the heap.",
       }),
@@ -532,7 +552,7 @@ export const brokerSchema: Schema<BrokerConfig> = defineSchema<BrokerConfig>({
     limits: {
       messageBytesMax: key(bytes({ min: KiB, max: 64 * MiB }), {
         default: 4 * MiB,
-        restart: true,
+        restart: false,
         description: "Largest message, after decompression.",
       }),
       samplesPerMessageMax: key(integer({ min: 1, max: 1_000_000 }), {
@@ -568,50 +588,50 @@ export const brokerSchema: Schema<BrokerConfig> = defineSchema<BrokerConfig>({
       }),
       streamsPerConnectionMax: key(integer({ min: 1, max: 10_000 }), {
         default: 64,
-        restart: true,
+        restart: false,
         description: "Most streams at a time on a connection.",
       }),
       connectionsPerAddressMax: key(integer({ min: 1, max: 100_000 }), {
         default: 200,
-        restart: true,
+        restart: false,
         description: "Most connections from an address.",
       }),
       connectionsMax: key(integer({ min: 1, max: 1_000_000 }), {
         default: 4_096,
-        restart: true,
+        restart: false,
         description: "Most connections in all.",
       }),
       connectionBytesInFlightMax: key(bytes({ min: 64 * KiB, max: GiB }), {
         default: 8 * MiB,
-        restart: true,
+        restart: false,
         description:
           "Most bytes received from a connection and not yet stored. Then the broker stops reading from it.",
       }),
       httpBodyBytesMax: key(bytes({ min: KiB, max: 32 * MiB }), {
         default: 256 * KiB,
-        restart: true,
+        restart: false,
         description: "Largest request body on the HTTP port.",
       }),
     },
     query: {
       samplesMax: key(integer({ min: 1_000, max: 10_000_000_000 }), {
         default: 50_000_000,
-        restart: true,
+        restart: false,
         description: "Most samples that a query may read.",
       }),
       concurrencyMax: key(integer({ min: 1, max: 256 }), {
         default: 8,
-        restart: true,
+        restart: false,
         description: "Most queries at a time.",
       }),
       timeoutMs: key(duration({ min: 100, max: 10 * minute }), {
         default: 30 * second,
-        restart: true,
+        restart: false,
         description: "How long a query may take.",
       }),
       cacheBytesMax: key(bytes({ min: 0, max: GiB }), {
         default: 64 * MiB,
-        restart: true,
+        restart: false,
         description: "Results of range queries that are kept for the next ones; 0 keeps none.",
       }),
     },
@@ -619,21 +639,21 @@ export const brokerSchema: Schema<BrokerConfig> = defineSchema<BrokerConfig>({
       level: key(oneOf("trace", "debug", "info", "warn", "error", "fatal", "silent"), {
         default: "info",
         flag: "--log-level <level>",
-        restart: true,
+        restart: false,
         description: "Least severe messages that are logged.",
       }),
     },
     shutdown: {
       drainTimeoutMs: key(duration({ min: 0, max: 10 * minute }), {
         default: 10 * second,
-        restart: true,
+        restart: false,
         description: "How long a stopping broker may take to store and acknowledge what it has received.",
       }),
     },
     agents: {
       heartbeatIntervalMs: key(duration({ min: second, max: hour }), {
         default: 30 * second,
-        restart: true,
+        restart: false,
         description: "How often agents are asked for a heartbeat.",
       }),
     },
@@ -645,7 +665,7 @@ export const brokerSchema: Schema<BrokerConfig> = defineSchema<BrokerConfig>({
       }),
       ranges: key(list(range, { of: "ranges of addresses", itemsMax: 256 }), {
         default: [],
-        restart: true,
+        restart: false,
         description:
           "Only these addresses are checked and scanned; by default all but loopback. Link-local addresses never are.",
       }),
@@ -663,35 +683,35 @@ export const brokerSchema: Schema<BrokerConfig> = defineSchema<BrokerConfig>({
       }),
       shortLivedMs: key(duration({ min: 0, max: 7 * day }), {
         default: 10 * minute,
-        restart: true,
+        restart: false,
         description:
           "Hosts that report for less than this may be jobs: after three whose names differ only in numbers, further ones are not down when they stop.",
       }),
       scan: {
         ranges: key(list(range, { of: "ranges of addresses", itemsMax: 256 }), {
           default: [],
-          restart: true,
+          restart: false,
           description:
             "Ranges that are regularly scanned for agents. Give all brokers of a cluster the same.",
         }),
         excludes: key(list(range, { of: "ranges of addresses", itemsMax: 256 }), {
           default: [],
-          restart: true,
+          restart: false,
           description: "Addresses that no scan connects to.",
         }),
         port: key(integer({ min: 1, max: 65_535 }), {
           default: 7_410,
-          restart: true,
+          restart: false,
           description: "Port that scans look for, `mon-agent --listen`.",
         }),
         intervalMs: key(duration({ min: minute, max: 30 * day }), {
           default: hour,
-          restart: true,
+          restart: false,
           description: "Time from the start of one scan to the next.",
         }),
         probesPerSecond: key(integer({ min: 1, max: 100_000 }), {
           default: 500,
-          restart: true,
+          restart: false,
           description:
             "Most connections a second that a scan opens, unless its request names another number.",
         }),

@@ -13,6 +13,7 @@ export interface HealthFacts {
   readonly silence?: SilenceFacts | undefined;
   /** What is wrong with rules for alerts. */
   readonly ruleProblems: readonly string[];
+  readonly config?: ConfigFacts | undefined;
   /** Alerts that fire, without silenced ones. */
   readonly alerts?: readonly AlertFacts[] | undefined;
   readonly certificates: readonly CertificateFacts[];
@@ -33,6 +34,18 @@ export interface SilenceFacts {
   }[];
   /** Since when nearly no host has reported, so that this broker may be cut off; undefined while hosts do. */
   readonly unheardSinceMs: number | undefined;
+}
+
+/** What an operator should know of the broker's configuration. */
+export interface ConfigFacts {
+  /** Why it cannot use the newest version, or its changed file. */
+  readonly problems: readonly string[];
+  /** Changed keys that take effect at the next start. */
+  readonly restartKeys: readonly string[];
+  /** Values of its flags, variables and file that have no effect, because `monctl config` has set another. */
+  readonly overridden: readonly Readonly<Record<"key" | "value" | "source" | "inForce", string>>[];
+  /** A version that is rolled back unless it is confirmed. */
+  readonly unconfirmed: { readonly version: number; readonly leftMs: number } | undefined;
 }
 
 /** An alert that fires. */

@@ -1,7 +1,7 @@
 import { lengthOfTime } from "@mon/runtime";
 import { withAlerts } from "./alert-findings.ts";
 import { clusterFindings } from "./cluster-findings.ts";
-import type { CertificateFacts, HealthFacts, StoreFacts } from "./facts.ts";
+import type { CertificateFacts, ConfigFacts, HealthFacts, StoreFacts } from "./facts.ts";
 import { type Finding, type FindingKind, severities } from "./finding.ts";
 import { hostFindings } from "./host-findings.ts";
 
@@ -22,6 +22,7 @@ export function findingsFrom(facts: HealthFacts): Finding[] {
     ...certificates.flatMap((certificate) => certificateFinding(certificate, nowMs) ?? []),
     ...few("host_list", "warning", facts.hostListProblems, ""),
     ...few("rule_file", "warning", facts.ruleProblems, "correct it: it is read again within seconds"),
+    ...(facts.config === undefined ? [] : configFindings(facts.config)),
   ];
   return withAlerts(findings, facts).sort(
     (a, b) => severities.indexOf(a.severity) - severities.indexOf(b.severity),
@@ -41,6 +42,23 @@ function storeFindings({ unavailable, damage, warnings = [] }: StoreFacts, hasOt
     ...(unavailable === undefined ? [] : [away]),
     ...few("data_damaged", "warning", damage, "restore a backup if no other broker has the data"),
     ...few("store_at_risk", "notice", warnings, ""),
+  ];
+}
+
+function configFindings({ problems, restartKeys, overridden, unconfirmed }: ConfigFacts): Finding[] {
+  const waiting =
+    unconfirmed &&
+    `configuration version ${unconfirmed.version} is rolled back in ${lengthOfTime(unconfirmed.leftMs)}`;
+  const restart = restartKeys.length === 0 ? [] : `a restart is needed for ${restartKeys.join(", ")}`;
+  const ignored = overridden.map(
+    ({ key, value, source, inForce }) =>
+      `${key} is ${value} in ${source}, and monctl config has set ${inForce}`,
+  );
+  return [
+    ...few("config_unusable", "warning", problems, "correct it: the broker goes on with what it had"),
+    ...few("config_unconfirmed", "notice", [waiting ?? []].flat(), "to keep it run monctl config confirm"),
+    ...few("restart_needed", "notice", [restart].flat(), "restart this broker"),
+    ...few("setting_ignored", "notice", ignored, "remove it there, or run monctl config unset"),
   ];
 }
 

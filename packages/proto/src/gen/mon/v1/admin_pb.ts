@@ -685,7 +685,7 @@ export type CreateTokenRequest = Message<"mon.v1.CreateTokenRequest"> & {
   hostPattern: string;
 
   /**
-   * Its lifetime, in milliseconds; 0 means `access.tokenLifetimeMsMax`, by default unlimited.
+   * Its lifetime, in milliseconds; 0 means `access.tokenLifetimeMs`, by default unlimited.
    *
    * @generated from field: uint64 ttl_ms = 3;
    */
@@ -2600,7 +2600,7 @@ export const AdminService: GenService<{
     output: typeof RollBackConfigResponseSchema;
   },
   /**
-   * Keeps a version that waits for its confirmation. `FAILED_PRECONDITION` when none does.
+   * Keeps a version that waits for its confirmation. `ABORTED` when none does.
    *
    * @generated from rpc mon.v1.AdminService.ConfirmConfig
    */

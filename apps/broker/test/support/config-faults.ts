@@ -1,0 +1,48 @@
+import { existsSync, readFileSync, rmSync } from "node:fs";
+import { join } from "node:path";
+import { ClusterNode } from "@mon/cluster-node";
+import { LocalConfig } from "@mon/config-node";
+import { Intake } from "@mon/intake";
+
+/**
+ * Loaded before a broker, it has the fault that the file `fault` in its data directory names, once: `fail` halfway through applying a
+ * version, or a death while `validating`, `before commit`, `after commit`, `applying` or `before ringChanged`.
+ */
+const file = join(process.argv[process.argv.indexOf("--data-dir") + 1]!, "fault");
+
+function isAt(moment: string): boolean {
+  if (!existsSync(file) || readFileSync(file, "utf8") !== moment) return false;
+  rmSync(file);
+  return true;
+}
+
+function dieAt(moment: string): void {
+  if (isAt(moment)) process.kill(process.pid, "SIGKILL");
+}
+
+function before(prototype: object, method: string, action: () => void): void {
+  const original = Reflect.get(prototype, method);
+  Reflect.set(prototype, method, function (this: unknown, ...args: unknown[]) {
+    action();
+    return original.apply(this, args);
+  });
+}
+
+before(LocalConfig.prototype, "validate", () => dieAt("validating"));
+before(LocalConfig.prototype, "apply", () => dieAt("applying"));
+before(Intake.prototype, "configureBatching", () => {
+  if (isAt("fail")) throw new Error("the intake is broken");
+});
+
+const versionsOf = Object.getOwnPropertyDescriptor(ClusterNode.prototype, "configVersions")!.get!;
+Object.defineProperty(ClusterNode.prototype, "configVersions", {
+  get() {
+    const log: ClusterNode["configVersions"] = versionsOf.call(this);
+    const propose: typeof log.propose = async (command) => {
+      dieAt(`before ${command.type}`);
+      await log.propose(command);
+      dieAt(`after ${command.type}`);
+    };
+    return Object.create(log, { propose: { value: propose } });
+  },
+});

@@ -1,0 +1,17 @@
+import type { Client } from "@connectrpc/connect";
+import type { ClusterCommand, ClusterState } from "@mon/cluster";
+import type { ConfigPeerService } from "@mon/proto";
+import type { VersionLog } from "./version-log.ts";
+
+/** What this package needs of the cluster that the broker is a member of. */
+export interface ConfigCluster {
+  readonly state: ClusterState;
+  readonly configVersions: VersionLog;
+  /** Whether this broker has formed the cluster, or is its only member. */
+  readonly isFounder: boolean;
+  raftStatus(): { readonly leaderId: string | undefined } | undefined;
+  /** @throws {ClusterRefusal} when it is refused; other errors when it may not be committed */
+  propose(command: ClusterCommand): Promise<unknown>;
+  /** @throws {ConnectError} UNAVAILABLE at once when the member does not answer heartbeats */
+  configPeerOf(nodeId: string): Client<typeof ConfigPeerService>;
+}

@@ -1,0 +1,190 @@
+import { EventEmitter, once } from "node:events";
+import type { ConnectRouter } from "@connectrpc/connect";
+import { type ConfigVersion, newestOf, type Settings } from "@mon/config/versions";
+import { type Logger, Recurring } from "@mon/runtime";
+import { ConfigChanges } from "./config-changes.ts";
+import type { ConfigCluster } from "./config-cluster.ts";
+import { ConfigFileWatch } from "./config-file-watch.ts";
+import { type BrokerReport, ConfigPeers, type MemberGate } from "./config-peers.ts";
+import { type ConfigService, createConfigService } from "./config-service.ts";
+import { type Configure, type LocalConfig, problemLines } from "./local-config.ts";
+import { StandaloneLog, type VersionLog } from "./version-log.ts";
+import { VersionReconciler } from "./version-reconciler.ts";
+
+/** What the configuration needs of the broker that it runs in. */
+export interface ConfigNodeDeps {
+  readonly local: LocalConfig;
+  /** Undefined for a standalone broker. */
+  readonly cluster: ConfigCluster | undefined;
+  readonly configure: Configure;
+  /** Milliseconds since the Unix epoch. */
+  readonly now: () => number;
+  readonly logger: Logger;
+}
+
+/** What an operator should know of a broker's configuration. */
+export interface ConfigFacts {
+  /** Why it cannot use the newest version, or its changed file. */
+  readonly problems: readonly string[];
+  readonly restartKeys: readonly string[];
+  readonly overridden: LocalConfig["overridden"];
+  /** A version that is rolled back unless it is confirmed. */
+  readonly unconfirmed: { readonly version: number; readonly leftMs: number } | undefined;
+}
+
+/** How often the file is read, and what is due is done. */
+const periodMs = 1_000;
+/** How long a start waits for the newest version. Without a majority the broker then serves by the version that it has saved. */
+const catchUpMs = 3_000;
+/** How long a call waits for a version to be applied, or rolled back. */
+const waitMs = 5_000;
+
+/** All that a running broker does about its configuration: it follows its file and the cluster's versions, and takes changes. */
+export class ConfigNode {
+  readonly service: ConfigService;
+  readonly #deps: ConfigNodeDeps;
+  readonly #log: VersionLog;
+  readonly #peers: ConfigPeers;
+  readonly #reconciler: VersionReconciler;
+  readonly #fileWatch: ConfigFileWatch | undefined;
+  readonly #reconciling: Recurring = new Recurring(() => this.#reconcile(), periodMs);
+  readonly #watching: Recurring = new Recurring(() => this.#lookAtFile(), periodMs);
+  /** Emits `round` after each attempt to reconcile. */
+  readonly #events = new EventEmitter().setMaxListeners(0);
+  #fileProblems: readonly string[] = [];
+
+  constructor(deps: ConfigNodeDeps) {
+    this.#deps = deps;
+    const { local, cluster, now } = deps;
+    const { nodeId } = local.started.config;
+    const own = (): Settings => Object.fromEntries(local.ownValues.map(({ key, value }) => [key, value]));
+    const log = cluster?.configVersions ?? new StandaloneLog(local.file, own);
+    this.#log = log;
+    this.#reconciler = new VersionReconciler({
+      ...{ ...deps, nodeId, log },
+      applied: (version, changed) => this.#logVersion(version, changed),
+    });
+    const peers = new ConfigPeers(nodeId, cluster, {
+      validate: (versionId, settings) => this.#validate(versionId, settings),
+      report: (version) => this.#report(version),
+    });
+    this.#peers = peers;
+    const changes = new ConfigChanges({
+      ...{ local, log, peers, cluster, now },
+      until: (isWanted) => this.#until(() => isWanted(log.state), waitMs),
+    });
+    this.service = createConfigService({ nodeId, local, log, changes, peers, cluster });
+    this.#fileWatch = local.configFile && new ConfigFileWatch(local.configFile.path, local.configFile.text);
+  }
+
+  /** Whether the broker has the newest version, and that version will stay. Until then no data may be deleted for its age. */
+  get isSettled(): boolean {
+    return this.#reconciler.isSettled;
+  }
+
+  get facts(): ConfigFacts {
+    const { local, now } = this.#deps;
+    const { state } = this.#log;
+    return {
+      problems: [...this.#reconciler.problems, ...this.#fileProblems],
+      restartKeys: local.restartKeys,
+      overridden: local.overridden,
+      unconfirmed:
+        state.confirmByMs === undefined
+          ? undefined
+          : { version: newestOf(state).number, leftMs: Math.max(0, state.confirmByMs - now()) },
+    };
+  }
+
+  /** Catches up with the cluster, if a majority answers within seconds, and follows it and the file from then on. */
+  async start(): Promise<void> {
+    this.#logIdleKeys();
+    this.#log.subscribe(() => this.#reconciling.wake());
+    this.#reconciling.wake();
+    if (this.#fileWatch !== undefined) this.#watching.wake();
+    await this.#until(() => this.#reconciler.isCaughtUp, catchUpMs);
+  }
+
+  /** Begins nothing more. A round that waits for a majority ends when the log is closed. */
+  stop(): void {
+    void this.#watching.stop();
+    void this.#reconciling.stop();
+  }
+
+  /** Reads the broker's file again. One that has a problem changes nothing. */
+  reload(): void {
+    const { local, configure, logger } = this.#deps;
+    try {
+      logger.info({ changed: local.reload(configure) }, "configuration reloaded");
+      this.#fileProblems = [];
+      this.#logIdleKeys();
+      this.#reconciling.wake();
+    } catch (error) {
+      this.#fileProblems = problemLines(error).map((problem) => `cannot use the changed file: ${problem}`);
+      logger.error({ err: error }, "could not read the configuration again");
+    }
+  }
+
+  /** Adds what other brokers ask to the peer port. */
+  routes(router: ConnectRouter, gate: MemberGate): void {
+    this.#peers.routes(router, gate);
+  }
+
+  async #reconcile(): Promise<void> {
+    try {
+      await this.#reconciler.reconcile(() => this.#events.emit("round"));
+    } catch (error) {
+      // Without a majority, or another broker was first. The next round sees what is still due.
+      this.#deps.logger.debug({ err: error }, "could not reconcile the configuration");
+    }
+  }
+
+  async #lookAtFile(): Promise<void> {
+    const text = await this.#fileWatch?.look();
+    if (text === undefined) return;
+    // SIGHUP may have been first.
+    if (text !== this.#deps.local.configFile?.text || this.#fileProblems.length > 0) this.reload();
+  }
+
+  #validate(versionId: string, settings: Settings): readonly string[] {
+    try {
+      this.#deps.local.validate(settings);
+    } catch (error) {
+      return problemLines(error);
+    }
+    this.#reconciler.noteValidated(versionId);
+    return [];
+  }
+
+  async #report(version: number): Promise<BrokerReport> {
+    const { local } = this.#deps;
+    await this.#until(() => this.#reconciler.triedVersion >= version, waitMs);
+    const { problems, restartKeys } = this.facts;
+    return {
+      status: {
+        ...{ brokerId: local.started.config.nodeId, hasResponded: true, version: local.version?.number ?? 0 },
+        ...{ problems: [...problems], restartKeys: [...restartKeys] },
+      },
+      values: local.ownValues,
+    };
+  }
+
+  async #until(isDone: () => boolean, timeoutMs: number): Promise<void> {
+    const signal = AbortSignal.timeout(timeoutMs);
+    // The caller goes on with what there is when the time is over.
+    while (!isDone() && !signal.aborted) await once(this.#events, "round", { signal }).catch(() => {});
+  }
+
+  #logVersion({ number, author, comment }: ConfigVersion, changed: readonly string[]): void {
+    this.#deps.logger.info({ version: number, author, comment, changed }, "configuration version applied");
+    this.#logIdleKeys();
+  }
+
+  #logIdleKeys(): void {
+    const { local, logger } = this.#deps;
+    const keys = local.restartKeys;
+    if (keys.length > 0) logger.warn({ keys }, "changed, but needs a restart");
+    for (const { key, value, source, inForce } of local.overridden)
+      logger.warn(`${key} is ${value} in ${source}, which has no effect: monctl config has set ${inForce}`);
+  }
+}

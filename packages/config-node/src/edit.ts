@@ -1,0 +1,118 @@
+import { Code, ConnectError } from "@connectrpc/connect";
+import { brokerSchema } from "@mon/config";
+import {
+  assertKey,
+  differenceOf,
+  fileAuthor,
+  homeOf,
+  type KeyChange,
+  newestOf,
+  type Settings,
+  shortestForm,
+  shownValueOf,
+  type VersionsState,
+} from "@mon/config/versions";
+import { type Loaded, problemLines } from "./local-config.ts";
+
+/** What an author wants to change. */
+export interface Edit {
+  readonly set: Settings;
+  /** Keys for which each broker's own sources count again. */
+  readonly unset: readonly string[];
+}
+
+/** What an edit is made against. */
+export interface EditBase {
+  readonly settings: Settings;
+  /** The keys of the ring; undefined for a standalone broker. */
+  readonly ring: Settings | undefined;
+  /** This broker's own sources. */
+  readonly own: Loaded;
+}
+
+/** Keys that one edit may name: more than there are, with weights and zones of the largest cluster. */
+const keysMax = 2_500;
+
+/**
+ * The content of the version that an edit makes, with each value in its shortest form.
+ *
+ * @returns no changes when nothing differs
+ * @throws {ConnectError} INVALID_ARGUMENT with a line for each key that cannot be changed so
+ */
+export function edited({ set, unset }: Edit, base: EditBase): { settings: Settings; changes: KeyChange[] } {
+  const wanted = [...Object.entries(set), ...unset.map((key) => [key, undefined] as const)];
+  if (wanted.length > keysMax) throw refusal([`a change may name ${keysMax} keys, and has ${wanted.length}`]);
+  const settings = new Map(Object.entries(base.settings));
+  const changes: KeyChange[] = [];
+  const problems: string[] = [];
+  for (const [key, text] of new Map(wanted)) {
+    try {
+      if (text === undefined && Object.hasOwn(set, key)) throw new Error(`${key} is both set and unset`);
+      const change = homeOf(key) === "ring" ? ringChange(key, text, base) : clusterChange(key, text, base);
+      if (change === undefined) continue;
+      changes.push(change);
+      if (text === undefined) settings.delete(key);
+      else if (homeOf(key) === "cluster") settings.set(key, change.after);
+    } catch (error) {
+      problems.push(...problemLines(error));
+    }
+  }
+  if (problems.length > 0) throw refusal(problems);
+  return { settings: Object.fromEntries([...settings].sort(([a], [b]) => (a < b ? -1 : 1))), changes };
+}
+
+/** The edit that restores the content of an earlier version. @throws {ConnectError} NOT_FOUND when the history does not have it */
+export function rollbackEdit(state: VersionsState, number: number, { ring, own }: EditBase): Edit {
+  const target = state.versions.find((version) => version.number === number);
+  if (target === undefined) {
+    const known = `${state.versions[0]!.number} to ${newestOf(state).number}`;
+    throw new ConnectError(`there is no version ${number}: the history has ${known}`, Code.NotFound);
+  }
+  const later = state.versions.filter((version) => version.number > number);
+  const ofFile = new Set(
+    later.flatMap(({ author, changes }) => (author === fileAuthor ? changes.map(({ key }) => key) : [])),
+  );
+  // No version has these values in its settings: the ring has them, or an earlier file had.
+  const restored = differenceOf(later).filter(({ key, before }) =>
+    ofFile.has(key) ? before !== "" && before !== shownValueOf(own, key) : ring?.[key] !== undefined,
+  );
+  const set = { ...Object.fromEntries(restored.map(({ key, before }) => [key, before])), ...target.settings };
+  return { set, unset: Object.keys(newestOf(state).settings).filter((key) => !Object.hasOwn(set, key)) };
+}
+
+/** A refusal of a change; past ten lines they are counted. */
+export function refusal(problems: readonly string[]): ConnectError {
+  const more = problems.length > 10 ? [`and ${problems.length - 10} more`] : [];
+  return new ConnectError([...problems.slice(0, 10), ...more].join("\n"), Code.InvalidArgument);
+}
+
+function clusterChange(
+  key: string,
+  text: string | undefined,
+  { settings, own }: EditBase,
+): KeyChange | undefined {
+  // The value of a broker's own key may be a secret, so it is not looked at.
+  assertKey(brokerSchema, key);
+  if (homeOf(key) === "node")
+    throw new Error(`${key} is each broker's own: change it in the broker's file, variables or flags`);
+  const after = text === undefined ? undefined : shortestForm(brokerSchema, key, text);
+  if (after === settings[key]) return undefined;
+  const ownValue = shownValueOf(own, key);
+  return { key, before: settings[key] ?? ownValue, after: after ?? ownValue };
+}
+
+function ringChange(key: string, text: string | undefined, { ring }: EditBase): KeyChange | undefined {
+  const [path = "", nodeId] = key.split("@");
+  assertKey(brokerSchema, path);
+  if (ring === undefined) throw new Error(`${path} is for clusters, and this broker is in none`);
+  if (text === undefined) throw new Error(`${path} cannot be unset: the ring always has a value`);
+  const before = ring[key];
+  if (before === undefined) {
+    const known = Object.keys(ring).filter((each) => each.startsWith(path));
+    const problem = nodeId === undefined ? `${path} needs a broker` : `the ring has no key ${key}`;
+    throw new Error(`${problem}: write ${known.slice(0, 3).join(" or ")}`);
+  }
+  // An empty zone is a broker's own.
+  const after = path === "cluster.zone" && text === "" ? "" : shortestForm(brokerSchema, path, text);
+  return after === before ? undefined : { key, before, after };
+}

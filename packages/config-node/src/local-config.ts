@@ -1,0 +1,209 @@
+import {
+  type BrokerConfig,
+  brokerSchema,
+  ConfigError,
+  type ConfigInput,
+  changesBetween,
+  type LoadedConfig,
+} from "@mon/config";
+import { type ConfigVersion, homeOf, newestOf, type Settings, shownValueOf } from "@mon/config/versions";
+import { SavedVersions } from "./saved-versions.ts";
+
+/** A valid configuration of a broker. */
+export type Loaded = LoadedConfig<BrokerConfig>;
+
+/** Where a broker's own configuration comes from. */
+export interface ConfigSources {
+  /** Reads flags, variables and the file as they are now. @throws {ConfigError} when the file cannot be read */
+  read(): ConfigInput;
+  /** @throws {ConfigError} for invalid values, and for values that do not fit together */
+  load(input: ConfigInput): Loaded;
+  /** Reads the files that a configuration names. @throws {ConfigError} with what is wrong in them */
+  checkFiles(loaded: Loaded): void;
+}
+
+/** Puts the live keys of a configuration in force. @throws when it cannot */
+export type Configure = (loaded: Loaded) => void;
+
+/** What a broker's own flag, variable, file or default says of a key. */
+export interface OwnValue {
+  readonly key: string;
+  readonly value: string;
+  readonly source: string;
+}
+
+/** What the configuration in force is made of. */
+interface Layers {
+  readonly input: ConfigInput;
+  /** Without the version. */
+  readonly own: Loaded;
+  /** Undefined while the broker runs without some keys of its saved version. */
+  readonly version: ConfigVersion | undefined;
+  /** The keys of the version that are in force. */
+  readonly settings: Settings;
+  readonly loaded: Loaded;
+}
+
+const clusterKeys = brokerSchema.keys.map(({ path }) => path).filter((key) => homeOf(key) === "cluster");
+
+/** The configuration of one broker: its own flags, variables and file, and over them a version of the cluster's keys. */
+export class LocalConfig {
+  readonly file: SavedVersions;
+  /** What the broker starts with: keys that need a restart keep these values. */
+  readonly started: Loaded;
+  readonly #sources: ConfigSources;
+  #layers: Layers;
+
+  /**
+   * Reads the broker's own sources, and the version that it has saved. Keys of that version that do not fit the sources any more are
+   * left out: a broker has to run for `monctl config` to correct them.
+   *
+   * @throws {ConfigError} when its own sources are invalid
+   */
+  constructor(sources: ConfigSources) {
+    this.#sources = sources;
+    const input = sources.read();
+    const own = sources.load(input);
+    this.file = new SavedVersions(own.config);
+    const version = newestOf(this.file.saved.state);
+    let settings = version.settings;
+    let loaded = own;
+    // Each round leaves out a key at least.
+    while (Object.keys(settings).length > 0 && loaded === own) {
+      try {
+        loaded = this.#load(input, settings);
+      } catch (error) {
+        if (!(error instanceof ConfigError)) throw error;
+        settings = withoutProblems(settings, error);
+      }
+    }
+    this.#layers = {
+      input,
+      own,
+      settings,
+      loaded,
+      version: settings === version.settings ? version : undefined,
+    };
+    this.started = loaded;
+  }
+
+  /** The configuration in force. */
+  get loaded(): Loaded {
+    return this.#layers.loaded;
+  }
+
+  /** The broker's own sources alone. */
+  get own(): Loaded {
+    return this.#layers.own;
+  }
+
+  /** The version in force; undefined while the broker runs without some keys of its saved version. */
+  get version(): ConfigVersion | undefined {
+    return this.#layers.version;
+  }
+
+  /** The configuration file as it is in force; undefined when there is none. */
+  get configFile(): ConfigInput["file"] {
+    return this.#layers.input.file;
+  }
+
+  /** What the broker's own sources say of each of the cluster's keys. */
+  get ownValues(): readonly OwnValue[] {
+    const { own } = this;
+    return clusterKeys.map((key) => ({
+      key,
+      value: shownValueOf(own, key),
+      source: own.settings.get(key)!.source,
+    }));
+  }
+
+  /** Values of flags, variables and the file that have no effect, because the version has another one. */
+  get overridden(): readonly (OwnValue & { readonly inForce: string })[] {
+    const { own, settings } = this.#layers;
+    return Object.entries(settings).flatMap(([key, inForce]) => {
+      const { origin, source } = own.settings.get(key)!;
+      const value = shownValueOf(own, key);
+      return origin === "default" || value === inForce ? [] : [{ key, value, source, inForce }];
+    });
+  }
+
+  /** Changed keys that take effect at the next start. Those of the ring do not: they count when a broker joins. */
+  get restartKeys(): readonly string[] {
+    return changesBetween(this.started, this.loaded).restart.filter((key) => homeOf(key) !== "ring");
+  }
+
+  /**
+   * The configuration that the broker would have with other keys of the cluster. Changes nothing.
+   *
+   * @throws {ConfigError} when it could not use them
+   */
+  validate(settings: Settings): Loaded {
+    return this.#checked(this.#load(this.#layers.input, settings));
+  }
+
+  /** Puts a version in force. @returns the live keys that have changed @throws when it cannot; then nothing has changed */
+  apply(version: ConfigVersion, configure: Configure): readonly string[] {
+    const { settings } = version;
+    return this.#change({ ...this.#layers, version, settings, loaded: this.validate(settings) }, configure);
+  }
+
+  /** Reads the broker's own sources again, and puts them in force. @returns and @throws as {@link apply} */
+  reload(configure: Configure): readonly string[] {
+    const input = this.#sources.read();
+    const own = this.#sources.load(input);
+    const loaded = this.#checked(this.#load(input, this.#layers.settings));
+    return this.#change({ ...this.#layers, input, own, loaded }, configure);
+  }
+
+  #load(input: ConfigInput, settings: Settings): Loaded {
+    return this.#sources.load({ ...input, cluster: settings });
+  }
+
+  /** Files that are broken already do not count: they would block every change, also the one that ends an incident. */
+  #checked(loaded: Loaded): Loaded {
+    const problems = this.#fileProblemsOf(loaded);
+    if (problems.length === 0) return loaded;
+    const known = new Set(this.#fileProblemsOf(this.loaded).map(({ path, value }) => `${path} ${value}`));
+    const added = problems.filter(({ path, value }) => !known.has(`${path} ${value}`));
+    if (added.length > 0) throw new ConfigError(added);
+    return loaded;
+  }
+
+  #fileProblemsOf(loaded: Loaded): ConfigError["problems"] {
+    try {
+      this.#sources.checkFiles(loaded);
+      return [];
+    } catch (error) {
+      if (error instanceof ConfigError) return error.problems;
+      throw error;
+    }
+  }
+
+  #change(layers: Layers, configure: Configure): readonly string[] {
+    const before = this.loaded;
+    const { live, restart } = changesBetween(before, layers.loaded);
+    try {
+      if (live.length + restart.length > 0) configure(layers.loaded);
+    } catch (error) {
+      // Some parts of the broker may have the new values.
+      configure(before);
+      throw error;
+    }
+    this.#layers = layers;
+    return live;
+  }
+}
+
+/** What is wrong, a line for each problem. */
+export function problemLines(error: unknown): string[] {
+  if (error instanceof ConfigError)
+    return error.problems.map((problem) => new ConfigError([problem]).message);
+  return [error instanceof Error ? error.message : String(error)];
+}
+
+/** Without the keys that problems name; without all where they name none of them. */
+function withoutProblems(settings: Settings, { problems }: ConfigError): Settings {
+  const named = new Set(problems.map(({ path }) => path.replace(/\[.*/, "")));
+  const others = Object.entries(settings).filter(([key]) => !named.has(key));
+  return others.length < Object.keys(settings).length ? Object.fromEntries(others) : {};
+}

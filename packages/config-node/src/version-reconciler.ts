@@ -1,0 +1,193 @@
+import { randomUUID } from "node:crypto";
+import { ClusterRefusal } from "@mon/cluster";
+import {
+  type ConfigVersion,
+  fileAuthor,
+  newestOf,
+  type Settings,
+  type VersionsCommand,
+  type VersionsState,
+} from "@mon/config/versions";
+import type { Logger } from "@mon/runtime";
+import type { ConfigCluster } from "./config-cluster.ts";
+import { type Configure, type LocalConfig, problemLines } from "./local-config.ts";
+import { ringCommandOf } from "./ring-keys.ts";
+import type { VersionLog } from "./version-log.ts";
+
+/** What a {@link VersionReconciler} works with. */
+export interface VersionReconcilerDeps {
+  readonly nodeId: string;
+  readonly local: LocalConfig;
+  readonly log: VersionLog;
+  /** Undefined for a standalone broker. */
+  readonly cluster: ConfigCluster | undefined;
+  readonly configure: Configure;
+  /** Called when a version has come into force, with the live keys that have changed. */
+  readonly applied: (version: ConfigVersion, changed: readonly string[]) => void;
+  readonly now: () => number;
+  readonly logger: Logger;
+}
+
+/** Ids of validated versions that are remembered: changes that race each other are few. */
+const validatedMax = 64;
+/** Of the reason in the comment of a rollback. */
+const reasonCharactersMax = 300;
+
+/**
+ * Keeps a broker on the newest version, and proposes what follows from a version: its rollback, or its change of the ring.
+ *
+ * Every step follows from the committed state and can be repeated. So nothing depends on the broker that took the change, or on one
+ * leader.
+ */
+export class VersionReconciler {
+  readonly #deps: VersionReconcilerDeps;
+  readonly #validated = new Set<string>();
+  #isCaughtUp = false;
+  #failure: { readonly version: ConfigVersion; readonly problems: readonly string[] } | undefined;
+
+  constructor(deps: VersionReconcilerDeps) {
+    this.#deps = deps;
+  }
+
+  /** Whether the broker has heard from a majority since its start. */
+  get isCaughtUp(): boolean {
+    return this.#isCaughtUp;
+  }
+
+  /** The last version that the broker has applied, or has failed to. */
+  get triedVersion(): number {
+    return (this.#failure?.version ?? this.#deps.local.version)?.number ?? 0;
+  }
+
+  /** Whether the broker has the newest version, and that version will stay. */
+  get isSettled(): boolean {
+    const { local, log } = this.#deps;
+    return (
+      this.#isCaughtUp && local.version?.id === newestOf(log.state).id && log.state.confirmByMs === undefined
+    );
+  }
+
+  /** Why the broker cannot use the newest version; empty when it can. */
+  get problems(): readonly string[] {
+    const failure = this.#failure;
+    return (
+      failure?.problems.map((problem) => `cannot apply version ${failure.version.number}: ${problem}`) ?? []
+    );
+  }
+
+  /** Notes that this broker has said yes to a version. Only such a broker rolls it back: one that was away had no say. */
+  noteValidated(versionId: string): void {
+    this.#validated.add(versionId);
+    if (this.#validated.size > validatedMax) this.#validated.delete(this.#validated.values().next().value!);
+  }
+
+  /**
+   * Does all that is due.
+   *
+   * @param followed - called when the newest version was tried, before anything is proposed
+   * @throws when the cluster does not answer; call it again then
+   */
+  async reconcile(followed: () => void): Promise<void> {
+    const { log } = this.#deps;
+    // What a member reads from its own log after a start may be older than the version that it has saved.
+    if (!this.#isCaughtUp) await log.catchUp();
+    this.#isCaughtUp = true;
+    const due = this.#foundingVersion() ?? this.#follow();
+    followed();
+    const command = due ?? (await this.#changeRing());
+    if (command !== undefined) await log.propose(command);
+  }
+
+  /** Puts the newest version in force. @returns what has to be proposed then */
+  #follow(): VersionsCommand | undefined {
+    const { nodeId, log, now } = this.#deps;
+    const { state } = log;
+    const newest = newestOf(state);
+    this.#apply(newest);
+    if (this.#failure !== undefined && this.#validated.has(newest.id))
+      return this.#undo("revert", newest, `${nodeId} could not apply it: ${this.#failure.problems[0]}`);
+    if (state.confirmByMs === undefined) return this.#fileVersion(state);
+    return now() < state.confirmByMs
+      ? undefined
+      : this.#undo("lapse", newest, "it was not confirmed in time");
+  }
+
+  #apply(version: ConfigVersion): void {
+    const { local, cluster, configure, applied, logger } = this.#deps;
+    const isNewFailure = this.#failure?.version.id !== version.id;
+    this.#failure = undefined;
+    if (local.version?.id !== version.id) {
+      try {
+        applied(version, local.apply(version, configure));
+      } catch (error) {
+        // It is tried again and again: the cause may be a file that is yet to come.
+        this.#failure = { version, problems: problemLines(error) };
+        if (isNewFailure) logger.error({ problems: this.problems }, "could not apply the configuration");
+      }
+    }
+    if (cluster === undefined || this.#failure !== undefined) return;
+    if (newestOf(local.file.saved.state).id === version.id) return;
+    try {
+      local.file.save({ state: { versions: [version], ringChanges: {} } });
+    } catch (error) {
+      // A full disk has findings of its own. The next round tries again, and a start catches up.
+      logger.debug({ err: error }, "could not save the configuration");
+    }
+  }
+
+  #undo(type: "revert" | "lapse", { number }: ConfigVersion, reason: string): VersionsCommand {
+    const { nodeId, now } = this.#deps;
+    const comment = `version ${number} rolled back: ${reason.slice(0, reasonCharactersMax)}`;
+    return { type, version: number, atMs: now(), author: `broker:${nodeId}`, comment };
+  }
+
+  /** A broker that forms a cluster brings its settings along: falling back to a shorter retention would delete data. */
+  #foundingVersion(): VersionsCommand | undefined {
+    const { nodeId, local, log, cluster, now } = this.#deps;
+    const { settings } = newestOf(local.file.saved.state);
+    if (cluster?.isFounder !== true || newestOf(log.state).number > 0) return undefined;
+    const changes = local.ownValues.flatMap(({ key, value }) =>
+      settings[key] === undefined ? [] : [{ key, before: value, after: settings[key] }],
+    );
+    if (changes.length === 0) return undefined;
+    const origin = {
+      author: `broker:${nodeId}`,
+      comment: "what this broker had before it formed the cluster",
+    };
+    const draft = { id: randomUUID(), atMs: now(), ...origin, settings, changes };
+    return { type: "commit", base: 0, draft, isRollback: false };
+  }
+
+  /** A standalone broker follows its file: a changed key is a new version, and ends what `monctl config set` said of it. */
+  #fileVersion(state: VersionsState): VersionsCommand | undefined {
+    const { local, cluster, now } = this.#deps;
+    const known = local.file.saved.own;
+    if (cluster !== undefined || known === undefined) return undefined;
+    const { number, settings } = newestOf(state);
+    const changes = local.ownValues
+      .filter(({ key, value }) => (known[key] ?? value) !== value)
+      .map(({ key, value }) => ({ key, before: settings[key] ?? known[key]!, after: value }));
+    if (changes.length === 0) return undefined;
+    const kept: Settings = Object.fromEntries(
+      Object.entries(settings).filter(([key]) => !changes.some((change) => change.key === key)),
+    );
+    const draft = { id: randomUUID(), atMs: now(), author: fileAuthor, comment: "", settings: kept, changes };
+    return { type: "commit", base: number, draft, isRollback: false };
+  }
+
+  /** The leader alone changes the ring: the late proposal of a second broker could undo a newer change. */
+  async #changeRing(): Promise<VersionsCommand | undefined> {
+    const { nodeId, log, cluster, now } = this.#deps;
+    const { state } = log;
+    const newest = newestOf(state);
+    if (Object.keys(state.ringChanges).length === 0 || cluster?.raftStatus()?.leaderId !== nodeId)
+      return undefined;
+    try {
+      await cluster.propose(ringCommandOf(state.ringChanges, now()));
+    } catch (error) {
+      if (!(error instanceof ClusterRefusal)) throw error;
+      if (!newest.isRevert) return this.#undo("revert", newest, error.message);
+    }
+    return { type: "ringChanged", version: newest.number };
+  }
+}

@@ -1,0 +1,65 @@
+/** Where the value of a key is kept. */
+export type KeyHome =
+  /** In each broker's flags, variables and file. */
+  | "node"
+  /** There until it is set for the cluster, then in the cluster's versions. */
+  | "cluster"
+  /** In the ring. Flags, variables and files count when a broker forms or joins a cluster. */
+  | "ring";
+
+/** Keys and groups of keys. The longest match counts; all others are a node's: addresses, paths, certificates, secrets. */
+const homes: ReadonlyMap<string, KeyHome> = new Map(
+  Object.entries({
+    "access.tokenLifetimeMs": "cluster",
+    "access.joinTokenLifetimeMs": "cluster",
+    "cluster.copies": "ring",
+    "cluster.weightPercent": "ring",
+    "cluster.zone": "ring",
+    "cluster.replaceAfterMs": "cluster",
+    "cluster.votersMax": "cluster",
+    "cluster.copyBytesPerSecondMax": "cluster",
+    "store.retentionMs": "cluster",
+    "store.retentionRules": "cluster",
+    "store.backup.everyMs": "cluster",
+    "store.backup.keep": "cluster",
+    "store.level": "cluster",
+    "store.redis.connectionsPerNode": "cluster",
+    "store.redis.commandTimeoutMs": "cluster",
+    "store.redis.copies": "cluster",
+    "store.redis.hostRetentionMs": "cluster",
+    "store.redis.queueRetentionMs": "cluster",
+    "store.redis.cleanIntervalMs": "cluster",
+    intake: "cluster",
+    limits: "cluster",
+    query: "cluster",
+    log: "cluster",
+    shutdown: "cluster",
+    agents: "cluster",
+    "hosts.checks": "cluster",
+    "hosts.shortLivedMs": "cluster",
+    "hosts.scan": "cluster",
+    scaling: "cluster",
+    "scaling.provider": "node",
+    "scaling.process": "node",
+    "scaling.webhook": "node",
+    "scaling.kubernetes": "node",
+    alerts: "cluster",
+    "alerts.ruleFiles": "node",
+    "alerts.webhook": "node",
+    // A broker sends its password to this server, so both stay on its machine.
+    "alerts.email.server": "node",
+    "alerts.email.username": "node",
+    "alerts.email.password": "node",
+    "alerts.email.passwordFile": "node",
+  } as const),
+);
+
+/** The home of a broker's key. A key may name a broker, as `cluster.zone@mon-1` does. */
+export function homeOf(key: string): KeyHome {
+  const names = key.replace(/@.*/s, "").split(".");
+  for (; names.length > 0; names.pop()) {
+    const home = homes.get(names.join("."));
+    if (home !== undefined) return home;
+  }
+  return "node";
+}

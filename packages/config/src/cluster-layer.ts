@@ -1,0 +1,20 @@
+import type { ProblemList } from "./errors.ts";
+import { type Given, givenByText, type TextPlace } from "./given.ts";
+import type { Schema } from "./schema.ts";
+import { unknownPath } from "./unknown-key.ts";
+
+/** Where the values of a cluster's version are given. */
+export const clusterPlace: TextPlace = { origin: "cluster", source: "cluster" };
+
+/** What a version of the cluster gives, key by key. */
+export function givenByCluster<C>(
+  schema: Schema<C>,
+  settings: Readonly<Record<string, string>>,
+  problems: ProblemList,
+): Given[] {
+  return Object.entries(settings).flatMap(([path, text]) => {
+    const entry = schema.entriesByPath.get(path);
+    if (entry === undefined) problems.add(unknownPath(schema, path, clusterPlace));
+    return (entry && givenByText(entry, text, clusterPlace, problems)) ?? [];
+  });
+}

@@ -1,0 +1,77 @@
+import { z } from "zod";
+import { type VersionDraft, versionLimits } from "./version.ts";
+
+/** A change of the versions. */
+export type VersionsCommand =
+  /** Adds a version, unless `base` is no longer the newest. Only a rollback may follow a version that waits for its confirmation. */
+  | {
+      readonly type: "commit";
+      readonly base: number;
+      readonly draft: VersionDraft;
+      readonly isRollback: boolean;
+      /** When it is undone without a confirmation, in milliseconds since the Unix epoch. */
+      readonly confirmByMs?: number | undefined;
+    }
+  | { readonly type: "confirm"; readonly version: number }
+  /** Undoes the newest version by another one. A `lapse` does so only while the version waits for its confirmation. */
+  | {
+      readonly type: "revert" | "lapse";
+      readonly version: number;
+      readonly atMs: number;
+      readonly author: string;
+      readonly comment: string;
+    }
+  /** Notes that the ring has all changes up to this version. */
+  | { readonly type: "ringChanged"; readonly version: number };
+
+/** The format of commands that this code writes and reads. */
+const format = 1;
+
+const count = z.int().min(0);
+const authored = {
+  atMs: count,
+  author: z.string(),
+  comment: z
+    .string()
+    .max(versionLimits.commentCharacters, `expected at most ${versionLimits.commentCharacters} characters`),
+};
+const commandSchema: z.ZodType<VersionsCommand> = z.discriminatedUnion("type", [
+  z.object({
+    type: z.literal("commit"),
+    base: count,
+    draft: z.object({
+      ...{ id: z.string().min(1), ...authored, settings: z.record(z.string(), z.string()) },
+      changes: z.array(z.object({ key: z.string(), before: z.string(), after: z.string() })),
+    }),
+    isRollback: z.boolean(),
+    confirmByMs: count.optional(),
+  }),
+  z.object({ type: z.literal(["confirm", "ringChanged"]), version: count }),
+  z.object({ type: z.literal(["revert", "lapse"]), version: count, ...authored }),
+]);
+
+/** The bytes of a command. @throws {RangeError} for one that every member would refuse */
+export function encodeVersionsCommand(command: VersionsCommand): Uint8Array {
+  const bytes = Buffer.from(JSON.stringify({ format, command }));
+  const decoded = decodeVersionsCommand(bytes);
+  if (typeof decoded === "string") throw new RangeError(decoded);
+  return bytes;
+}
+
+/** @returns the command, or why there is none @throws {Error} for a newer format: then this member has to be upgraded */
+export function decodeVersionsCommand(bytes: Uint8Array): VersionsCommand | string {
+  if (bytes.length > versionLimits.commandBytes)
+    return `the version has ${bytes.length} bytes, and may have ${versionLimits.commandBytes}: keep long lists in the brokers' files`;
+  let json: { format?: unknown; command?: unknown };
+  try {
+    json = Object(JSON.parse(Buffer.from(bytes).toString()));
+  } catch {
+    return "the command is no JSON";
+  }
+  if (typeof json.format === "number" && json.format > format)
+    throw new Error(
+      `a newer broker wrote a configuration command of format ${json.format}: upgrade this broker`,
+    );
+  const { data, error } = commandSchema.safeParse(json.command);
+  return data ?? `${String(error.issues[0]?.path.at(-1) ?? "command")}: ${error.issues[0]?.message}`;
+}

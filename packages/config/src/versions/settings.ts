@@ -1,0 +1,57 @@
+import { clusterPlace } from "../cluster-layer.ts";
+import { ConfigError, ProblemList } from "../errors.ts";
+import { type ConfigFile, givenByFile } from "../file-layer.ts";
+import { givenByText } from "../given.ts";
+import type { LoadedConfig } from "../load.ts";
+import type { Schema } from "../schema.ts";
+import { redacted } from "../shown-value.ts";
+import { unknownPath } from "../unknown-key.ts";
+import { checked } from "../validation.ts";
+import { valueText } from "../value-text.ts";
+import type { Settings } from "./version.ts";
+
+/** The value of a key as text, for versions and answers. A secret is redacted; so is the path of a webhook, which often is one. */
+export function shownValueOf<C>({ schema, settings }: LoadedConfig<C>, key: string): string {
+  const { value } = settings.get(key)!;
+  if (value === redacted) return redacted;
+  const text = valueText(schema.entriesByPath.get(key)!.schemaKey.key.type, value);
+  return key.endsWith(".webhook.url") && text !== "" ? `${new URL(text).origin}/${redacted}` : text;
+}
+
+/** @throws {ConfigError} with a suggestion, when the schema has no such key */
+export function assertKey<C>(schema: Schema<C>, key: string): void {
+  if (!schema.entriesByPath.has(key)) throw new ConfigError([unknownPath(schema, key, clusterPlace)]);
+}
+
+/** The one text that versions have for a value of a known key: `14d` for `336h`. @throws {ConfigError} for an invalid value */
+export function shortestForm<C>(schema: Schema<C>, key: string, text: string): string {
+  const problems = new ProblemList();
+  const entry = schema.entriesByPath.get(key)!;
+  const given = givenByText(entry, text, clusterPlace, problems);
+  const value = given && checked(given, problems)?.value;
+  problems.throwIfAny();
+  return valueText(entry.schemaKey.key.type, value);
+}
+
+/**
+ * The keys of a file.
+ *
+ * @param isWanted - asked for each key; the values of the others are not looked at
+ * @throws {ConfigError} with every problem
+ */
+export function settingsOfFile<C>(
+  schema: Schema<C>,
+  file: ConfigFile,
+  isWanted: (key: string) => boolean,
+): { readonly settings: Settings; readonly otherKeys: readonly string[] } {
+  const problems = new ProblemList();
+  const settings: Record<string, string> = {};
+  const otherKeys: string[] = [];
+  for (const given of givenByFile(schema, file, problems)) {
+    const { path, key } = given.entry.schemaKey;
+    if (isWanted(path)) settings[path] = valueText(key.type, checked(given, problems)?.value);
+    else otherKeys.push(path);
+  }
+  problems.throwIfAny();
+  return { settings, otherKeys };
+}
