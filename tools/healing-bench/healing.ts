@@ -62,11 +62,12 @@ export async function watchHealing(bytes: number, progress: (text: string) => vo
   };
   const start = async (index: number, args: readonly string[] = []): Promise<RunningBroker> => {
     const { id, dataDir, peerPort } = brokers[index]!;
-    const wait = ["--set", `cluster.replaceAfterMs=${waitedSeconds}s`];
+    // Ten gigabytes are more than a week of these hosts, and what is past retention is not copied.
+    const settings = ["--set", `cluster.replaceAfterMs=${waitedSeconds}s`, "--set", "store.retentionMs=365d"];
     return await startBroker({
       dataDir,
       logged,
-      args: ["--node-id", id, "--peer-port", `${peerPort}`, ...wait, ...args],
+      args: ["--node-id", id, "--peer-port", `${peerPort}`, ...settings, ...args],
     });
   };
 
