@@ -108,6 +108,12 @@ export class ReportRhythm {
     return Math.max(usualMs, intervalMs * silentIntervalsMax - scanMs, Math.min(unknownSilentMs, patienceMs));
   }
 
+  /** Counts a report whose gap is not known, and learns nothing from it. */
+  skipTo(atMs: number, delayMs = 0): void {
+    this.#lastMs = Math.max(this.#lastMs, atMs);
+    this.#lastDelayMs = delayMs;
+  }
+
   /**
    * Counts a report.
    *

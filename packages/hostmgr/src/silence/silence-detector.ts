@@ -77,6 +77,8 @@ const lateMsMin = 5_000;
 const awayMs = 3_600_000;
 /** A sender that can connect again reports within so many intervals. */
 const returnedIntervals = 1.5;
+/** A gap between reports says nothing of the rhythm when the listening time ran for less than this share of it. */
+const listenedShareMin = 0.75;
 
 /**
  * Finds hosts that have stopped reporting, each by its own interval. Pure: it is given all times, by a monotonic clock.
@@ -149,6 +151,8 @@ export class SilenceDetector {
     if (host.is === "silent" && !host.isExpected) host.former = undefined;
     if (host.isExpected || (known !== undefined && host.rhythm.intervalMs === undefined))
       host.rhythm = new ReportRhythm(listenedMs, delayMs, known);
+    else if (listenedMs - host.rhythm.lastMs < (atMs - host.lastMs) * listenedShareMin)
+      host.rhythm.skipTo(listenedMs, delayMs);
     else host.rhythm.heard(listenedMs, delayMs);
     if (atMs > host.lastMs) host.lastMs = atMs;
     if (timestampMs > host.endMs) host.endMs = Number.POSITIVE_INFINITY;

@@ -128,3 +128,14 @@ it("time in which the event loop stood still, or other brokers could not be reac
   expect(hosts.pass(10 * minute, names(2), false)).toEqual([]);
   expect(hosts.pass(5 * minute, names(2))).toEqual(["web-3 late", "web-3 silent"]);
 });
+
+it("learns no rhythm from gaps in which the listening time stood still", () => {
+  const hosts = new Hosts();
+  for (let i = 0; i < 12; i++) {
+    hosts.pass(9 * second, [], false);
+    hosts.nowMs += second;
+    hosts.detector.heard("web-1", { atMs: hosts.nowMs });
+  }
+  expect(hosts.pass(5 * minute, ["web-1"])).toEqual([]);
+  expect(hosts.detector.reporting("web-1")?.intervalMs).toBeCloseTo(10_000, -3);
+});
