@@ -39,7 +39,8 @@ it("names each host that falls silent, whatever protocol it uses, and none that 
   };
   let native = setInterval(() => report("native"), 500);
   const steady = setInterval(() => report("steady"), 500);
-  const exported = setInterval(() => void otlp.export(exportOf("otlp")), 500);
+  // A busy broker may refuse an export: the next one follows.
+  const exported = setInterval(() => void otlp.export(exportOf("otlp")).catch(() => {}), 500);
   try {
     const all = { native: "healthy", otlp: "healthy", "scaled-in": "healthy", steady: "healthy" };
     await vi.waitFor(async () => expect(await statesOf(broker)).toMatchObject(all), waiting);
