@@ -1,5 +1,4 @@
-import snappy from "snappyjs";
-import { encodeWrite } from "../../../packages/prometheus/test/support/encode-write.ts";
+import { compressed, encodeWrite } from "../../../packages/prometheus/test/support/encode-write.ts";
 
 export const seriesPerHost = 1_000;
 export const intervalMs = 15_000;
@@ -46,7 +45,7 @@ export function createRequests(hosts: number, scrapes: number, startMs: number):
         const atMs = startMs + scrape * intervalMs + Math.floor(((first + i) * intervalMs) / hosts);
         fill(body.subarray(i * length, (i + 1) * length), template, first + i, scrape, atMs);
       }
-      ofScrape.push(snappy.compress(body));
+      ofScrape.push(compressed(body));
     }
   }
   return requests;

@@ -1,3 +1,5 @@
+import snappy from "snappyjs";
+
 /** A series as a test sends it: labels as they come, and samples. */
 export interface SentSeries {
   readonly labels: Readonly<Record<string, string>>;
@@ -37,6 +39,11 @@ export function encodeWrite2(series: readonly SentSeries[]): Buffer {
       ]),
     ),
   ]);
+}
+
+/** A request as it is sent. */
+export function compressed(request: Buffer): Buffer {
+  return snappy.compress(request);
 }
 
 function encodeSample([timestampMs, value]: readonly [number, number]): Buffer {
