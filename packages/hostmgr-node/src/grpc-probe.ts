@@ -1,6 +1,7 @@
 import http2 from "node:http2";
 import { formatHostAndPort } from "@mon/config/address";
 import type { GrpcReading } from "@mon/hostmgr/hosts";
+import { FrameReader, grpcFrame } from "@mon/proto/frames";
 import { HostIoError } from "./errors.ts";
 
 /** The service to check. */
@@ -96,13 +97,11 @@ export function grpcHealthOnce(
 }
 
 /** HealthCheckRequest { string service = 1 }, in gRPC's frame. */
-function requestOf(service: string): Buffer {
+function requestOf(service: string): Uint8Array {
   const text = Buffer.from(service);
   const message =
     service === "" ? Buffer.alloc(0) : Buffer.concat([Buffer.of(0x0a, ...varint(text.length)), text]);
-  const frame = Buffer.alloc(5);
-  frame.writeUInt32BE(message.length, 1);
-  return Buffer.concat([frame, message]);
+  return grpcFrame(message);
 }
 
 function varint(value: number): number[] {
@@ -132,9 +131,16 @@ function readingOf(
 
 /** HealthCheckResponse { ServingStatus status = 1 }, from gRPC's frame; 0 when the field is absent, as in Protobuf. */
 function servingOf(body: Buffer): number {
-  const isWhole = body.length >= 5 && body[0] === 0 && body.readUInt32BE(1) === body.length - 5;
-  const message = body.subarray(5);
-  if (isWhole && message.length === 0) return 0;
-  if (isWhole && message[0] === 0x08 && message.length === 2 && message[1]! < 0x80) return message[1]!;
-  throw new HostIoError("HOST_IO_BAD_ANSWER", "the response is not a HealthCheckResponse");
+  const frames = new FrameReader({ messageBytesMax, errorOf: badResponse });
+  const messages: Uint8Array[] = [];
+  frames.read(body, (message) => messages.push(message));
+  const [message] = messages;
+  if (message === undefined || messages.length > 1 || frames.isInMessage) throw badResponse();
+  if (message.length === 0) return 0;
+  if (message[0] === 0x08 && message.length === 2 && message[1]! < 0x80) return message[1]!;
+  throw badResponse();
+}
+
+function badResponse(): HostIoError {
+  return new HostIoError("HOST_IO_BAD_ANSWER", "the response is not a HealthCheckResponse");
 }
