@@ -1,4 +1,4 @@
-import type { ValueBits } from "@mon/store";
+import type { Kind, ValueBits } from "@mon/store";
 import type { FoundFaults } from "./clean.ts";
 import type { SentHeader, SentTime } from "./sent-header.ts";
 
@@ -21,10 +21,10 @@ export interface PlainSample {
   readonly value: number;
   /** The bits of a value that is NaN, when they matter: JavaScript does not keep them in a number. */
   readonly nan?: ValueBits;
-  /** In any order. */
-  readonly labels?: readonly PlainLabel[];
-  /** A number of `Kind`; any other rejects the sample. */
-  readonly kind?: number;
+  /** In any order. A list is read faster than an object. */
+  readonly labels?: readonly PlainLabel[] | Readonly<Record<string, string>>;
+  /** A number or a name of `Kind`; any other rejects the sample. */
+  readonly kind?: number | keyof typeof Kind;
   readonly flags?: number;
 }
 

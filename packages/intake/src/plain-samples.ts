@@ -1,4 +1,4 @@
-import { type ValueBits, valueBits } from "@mon/store";
+import { Kind, type ValueBits, valueBits } from "@mon/store";
 import { tag } from "@mon/store/driver";
 import { EncodeBuffer } from "./encode-buffer.ts";
 import type { PlainLabel, PlainSample, PlainText } from "./plain-report.ts";
@@ -24,8 +24,9 @@ export class PlainSampleWriter {
   #add(sample: PlainSample): void {
     const buffer = this.#buffer;
     const sizes = this.#sizes;
-    const { name, labels = noLabels } = sample;
-    const kind = (sample.kind ?? 0) >>> 0;
+    const { name } = sample;
+    const labels = labelsOf(sample);
+    const kind = kindOf(sample);
     const flags = (sample.flags ?? 0) >>> 0;
     const nameBytes = bytesOf(name);
     const value = valueBits(sample);
@@ -71,4 +72,13 @@ function bytesOf(text: PlainText): number {
   if (typeof text !== "string") return text.end - text.start;
   for (let i = 0; i < text.length; i++) if (text.charCodeAt(i) >= 0x80) return encoder.encode(text).length;
   return text.length;
+}
+
+function labelsOf({ labels = noLabels }: PlainSample): readonly PlainLabel[] {
+  return Array.isArray(labels) ? labels : Object.entries(labels).map(([name, value]) => ({ name, value }));
+}
+
+/** An unknown name becomes an unknown number, which is rejected later. */
+function kindOf({ kind = 0 }: PlainSample): number {
+  return (typeof kind === "string" ? (Object.hasOwn(Kind, kind) ? Kind[kind] : -1) : kind) >>> 0;
 }

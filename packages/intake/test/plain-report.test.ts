@@ -60,6 +60,21 @@ describe("a report of plain values", () => {
     return { lane, hostId, timestampMs, idHigh, idLow, bytes: Buffer.from(bytes).toString("latin1") };
   }
 
+  it("may have its labels as an object and its kind as a word, as the client has them", async () => {
+    const { intake, written } = setUp();
+    const samples = [
+      { name: "a", value: 1, labels: { z: "1", b: "2" }, kind: "counter" },
+      { name: "b", value: 1, kind: "meter" as never },
+    ] as const;
+    const { rejections } = await intake.submit([{ hostId: "web", timestampMs: nowMs, samples }]);
+    expect(rejections).toMatchObject([{ name: "b", field: expect.stringContaining("kind") }]);
+    const labels = [
+      { name: "b", value: "2" },
+      { name: "z", value: "1" },
+    ];
+    expect(decodeSamples(written[0]![1].bytes)).toMatchObject([{ name: "a", labels, kind: Kind.counter }]);
+  });
+
   it("is a repeat of the same report encoded", async () => {
     const { intake, written } = setUp();
     const report = { hostId: "web-1", timestampMs: nowMs, samples: [{ name: "up", value: 1 }] };
