@@ -5,6 +5,7 @@ import type { Aggregation, AggregationOperator, Grouping } from "../syntax/expre
 import { formatDecimal } from "../syntax/literals.ts";
 import { quantile } from "./quantile.ts";
 import { emptySeries, put, type SteppedSeries } from "./series.ts";
+import { sorted } from "./sort.ts";
 import { Means, Sums } from "./sums.ts";
 
 /** What an aggregation works with besides its series. */
@@ -255,7 +256,7 @@ async function choose(
       return isLast || (Number.isNaN(left) ? 0 : compare(left, right)) || Labels.compare(a.labels, b.labels);
     };
     const there = series.filter(({ present }) => present[i] === 1);
-    const first = firstOf(there, size, order);
+    const first = size > fewItems ? (await sorted(there, order, budget)).slice(0, size) : firstOf(there, size, order);
     for (const one of there) one.present[i] = 0;
     for (const one of first) {
       one.present[i] = 1;
@@ -269,14 +270,13 @@ async function choose(
 /** So many are chosen by comparing each item with the last of them; for more the items are sorted. */
 const fewItems = 64;
 
-/** The first items in an order. */
+/** The first few items in an order. */
 function firstOf<Item>(
   items: readonly Item[],
   size: number,
   compare: (a: Item, b: Item) => number,
 ): readonly Item[] {
   if (size === 0) return [];
-  if (size > fewItems) return items.toSorted(compare).slice(0, size);
   const first: Item[] = [];
   for (const item of items) {
     if (first.length === size) {

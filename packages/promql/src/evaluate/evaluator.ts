@@ -396,9 +396,10 @@ export class Evaluator {
       return series;
     }
     const isDescending = name.endsWith("_desc");
+    const { budget } = this.#context;
     return name.startsWith("sort_by_label")
-      ? sortByLabels(series, others.map(textOf), isDescending)
-      : sortByValue(series, isDescending);
+      ? await sortByLabels(series, others.map(textOf), isDescending, budget)
+      : await sortByValue(series, isDescending, budget);
   }
 
   async #scalarCall(

@@ -11,6 +11,7 @@ import { Annotations } from "./annotations.ts";
 import { Evaluator } from "./evaluator.ts";
 import { type Grid, gridOf, instantAt, type QueryRange } from "./grid.ts";
 import type { SteppedSeries } from "./series.ts";
+import { sorted } from "./sort.ts";
 
 /** The step of subqueries that name none: Prometheus's own default. */
 export const defaultSubqueryStepMs = 60_000;
@@ -69,7 +70,7 @@ export async function queryInstant(
 ): Promise<QueryResult> {
   const expression = parse(query);
   const grid: Grid = { startMs: timeMs, stepMs: 0, count: 1 };
-  return await evaluate({ source, query, grid, options }, async (evaluator) => {
+  return await evaluate({ source, query, grid, options }, async (evaluator, budget) => {
     const inner = unwrapped(expression);
     switch (typeOf(inner)) {
       case "scalar":
@@ -82,13 +83,13 @@ export async function queryInstant(
           for (const { labels, values, present } of batch)
             if (present[0] === 1) samples.push({ labels, value: values[0]! });
         }
-        return { type: "vector", samples: ordersSeries(inner) ? samples : sort(samples) };
+        return { type: "vector", samples: ordersSeries(inner) ? samples : await byLabels(samples, budget) };
       }
       case "matrix":
         // Nothing else has this type.
         return {
           type: "matrix",
-          series: await rangeVector(evaluator, inner as MatrixSelector | Subquery, grid),
+          series: await byLabels(await rangeVector(evaluator, inner as MatrixSelector | Subquery, grid), budget),
         };
     }
   });
@@ -117,13 +118,13 @@ export async function queryRange(
       `invalid expression type "${got}" for range query, must be Scalar or instant Vector`,
     );
   }
-  return await evaluate({ source, query, grid, options }, async (evaluator) => {
+  return await evaluate({ source, query, grid, options }, async (evaluator, budget) => {
     if (type === "scalar") {
       const timestampsMs = Float64Array.from({ length: grid.count }, (_, i) => instantAt(grid, i));
       const values = await evaluator.scalar(expression, grid);
       return { type: "matrix", series: [{ labels: Labels.empty, timestampsMs, values }] };
     }
-    const series = sort(await evaluator.collect(expression, grid));
+    const series = await byLabels(await evaluator.collect(expression, grid), budget);
     const instants = Float64Array.from({ length: grid.count }, (_, i) => instantAt(grid, i));
     return { type: "matrix", series: series.map((one) => presentValues(one, instants)) };
   });
@@ -138,7 +139,7 @@ interface Run {
 
 async function evaluate<Value extends QueryValue>(
   { source, query, grid, options }: Run,
-  run: (evaluator: Evaluator) => Promise<Value>,
+  run: (evaluator: Evaluator, budget: Budget) => Promise<Value>,
 ): Promise<Value & QueryNotes> {
   const budget = new Budget(options);
   const annotations = new Annotations(query);
@@ -149,7 +150,7 @@ async function evaluate<Value extends QueryValue>(
   };
   try {
     budget.assertNotCancelled();
-    const value = await run(new Evaluator(context));
+    const value = await run(new Evaluator(context), budget);
     return {
       ...value,
       warnings: annotations.warnings,
@@ -168,8 +169,8 @@ function ordersSeries(expression: Expression): boolean {
     : expression.kind === "aggregation" && ["bottomk", "topk"].includes(expression.operator);
 }
 
-function sort<Series extends { readonly labels: Labels }>(series: Series[]): Series[] {
-  return series.sort((a, b) => Labels.compare(a.labels, b.labels));
+function byLabels<Series extends { readonly labels: Labels }>(series: readonly Series[], budget: Budget): Promise<Series[]> {
+  return sorted(series, (a, b) => Labels.compare(a.labels, b.labels), budget);
 }
 
 /** Series that have a value at each instant share the instants. */
@@ -192,5 +193,5 @@ async function rangeVector(
       if (kept.values.length > 0) series.push({ labels, ...kept });
     }
   }
-  return sort(series);
+  return series;
 }
