@@ -352,6 +352,7 @@ export function composeBroker(deps: BrokerDeps): BrokerParts {
     file: fileOf(config, "alerts.json"),
     series: () => openSeries(source),
     hostStates: () => hosts.watch.upByKey(),
+    senders: () => liveness.senders(clock.now()),
     submit: foreign.submit,
   });
 

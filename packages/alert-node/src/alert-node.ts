@@ -17,6 +17,7 @@ import { type FiringAlert, firingAlertsOf } from "./firing-alerts.ts";
 import { GroupOwners } from "./group-owners.ts";
 import type { HostStates } from "./host-states.ts";
 import type { Recorder } from "./recorder.ts";
+import type { Senders } from "./sender-series.ts";
 import type { StoredRuleStoreDeps } from "./stored-rule-store.ts";
 
 /** What alerts need of the broker that they run in. */
@@ -29,6 +30,8 @@ export interface AlertNodeDeps extends Pick<StoredRuleStoreDeps, "series" | "sub
   readonly metrics: Pick<Registry, "getMetricsAsJSON">;
   /** Of all hosts that the cluster watches. */
   readonly hostStates: HostStates;
+  /** Of the hosts whose heartbeats come to this broker. */
+  readonly senders: Senders;
   readonly clock: Clock;
   /** Aborted when the broker begins to stop. */
   readonly draining: AbortSignal;
@@ -180,6 +183,7 @@ export class AlertNode {
     const stored = { submit, samplesMax: query.samplesMax, timeoutMs: query.timeoutMs, signal: draining };
     this.#recorder = new Recorder({
       ...{ nodeId, metrics, hostStates, isOwn, clock, logger, everyMs: this.#config.everyMs },
+      senders: this.#deps.senders,
       store: new StoredRuleStore({ ...stored, series, writer: "recorder" }),
     });
     this.#recorder.start();

@@ -53,7 +53,7 @@ export class HostHistory {
     const samples: RuleSample[] = [];
     for (const [instance, isUp, state] of this.#hosts()) {
       const before = this.#written.get(instance);
-      const states = state === undefined ? [] : [state];
+      const states = [state];
       present.set(instance, { isUp, states });
       if (!isRepeated && before?.isUp === isUp && before.states[0] === state) continue;
       const left = before?.states.filter((old) => old !== state) ?? [];

@@ -3,7 +3,7 @@ import { Labels, type SelectRequest } from "@mon/promql";
 import type { StoredSeries } from "./stored-rule-store.ts";
 
 /** Whether each host is up whose health is known, by its id; with the name of its state, such as `suspect`. */
-export type HostStates = () => Iterable<readonly [instance: string, isUp: boolean, state?: string]>;
+export type HostStates = () => Iterable<readonly [instance: string, isUp: boolean, state: string]>;
 
 export const hostUpName = "mon_host_up";
 /** What a query reads of this time or later is the present. */

@@ -6,6 +6,7 @@ import { type Evaluated, GroupRunner } from "./group-runner.ts";
 import { HostHistory, repeatMs } from "./host-history.ts";
 import type { HostStates } from "./host-states.ts";
 import { samplesOfMetrics } from "./own-metrics.ts";
+import { type Senders, samplesOfSenders } from "./sender-series.ts";
 
 /** What is recorded, and where. */
 export interface RecorderDeps {
@@ -13,6 +14,7 @@ export interface RecorderDeps {
   readonly store: Pick<RuleStore, "select" | "write">;
   readonly metrics: Pick<Registry, "getMetricsAsJSON">;
   readonly hostStates: HostStates;
+  readonly senders: Senders;
   /** Whether this broker evaluates the group with a key. */
   readonly isOwn: (key: string) => boolean;
   /** The interval of rules. */
@@ -21,14 +23,17 @@ export interface RecorderDeps {
   readonly logger: Logger;
 }
 
-/** Stores what brokers know as series, for queries and rules: each broker its own metrics, and one of them the states of hosts. */
+/**
+ * Stores what brokers know as series, for queries and rules: each broker its own metrics and what its senders say, and one
+ * of them the states of hosts.
+ */
 export class Recorder {
   readonly #deps: RecorderDeps;
   readonly #hosts: GroupRunner<Evaluated>;
   readonly #own: GroupRunner<Evaluated>;
 
   constructor(deps: RecorderDeps) {
-    const { nodeId, store, metrics, hostStates, isOwn, everyMs } = deps;
+    const { nodeId, store, metrics, hostStates, senders, isOwn, everyMs } = deps;
     this.#deps = deps;
     this.#hosts = this.#runner("states of hosts", isOwn, () => new HostHistory(store, hostStates));
     this.#own = this.#runner(
@@ -36,7 +41,11 @@ export class Recorder {
       () => true,
       () => ({
         restore: async () => {},
-        evaluate: async (atMs) => await store.write(await samplesOfMetrics(metrics, nodeId), atMs),
+        evaluate: async (atMs) =>
+          await store.write(
+            [...(await samplesOfMetrics(metrics, nodeId)), ...samplesOfSenders(senders)],
+            atMs,
+          ),
       }),
     );
     this.setInterval(everyMs);

@@ -14,7 +14,11 @@ it("HostDown fires while a host is down, and ends when it is back", async () => 
   const evaluator = new GroupEvaluator(group!, {
     store: {
       query: async (query, atMs) => {
-        const { source } = withHostStates(stored, () => states, atMs);
+        const { source } = withHostStates(
+          stored,
+          () => Array.from(states, (host) => [...host, ""] as const),
+          atMs,
+        );
         return { samples: await queryVector(source, query, atMs), missing: [] };
       },
       select: (request) => store.select(request),

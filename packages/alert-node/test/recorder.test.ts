@@ -64,7 +64,7 @@ it("a node stores the states of hosts and its own metrics, also without any rule
 });
 
 it("a node stores more series at once than the intake takes in one batch", async () => {
-  const hosts = Array.from({ length: 10_001 }, (_, i) => [`h${i}`, true] as const);
+  const hosts = Array.from({ length: 5_001 }, (_, i) => [`h${i}`, true, "healthy"] as const);
   await using test = await TestNode.start({ hostStates: () => hosts });
   await test.until(async () => {
     expect([...(await read(test.store, "count(mon_host_up)", test.clock.nowMs)), ...test.logged]).not.toEqual(
@@ -73,5 +73,5 @@ it("a node stores more series at once than the intake takes in one batch", async
   });
   await test.node.stop();
   expect(test.logged).toEqual([]);
-  expect(await read(test.store, "count(mon_host_up)", test.clock.nowMs)).toEqual([" 10001"]);
+  expect(await read(test.store, "count(mon_host_up)", test.clock.nowMs)).toEqual([" 5001"]);
 });

@@ -39,6 +39,11 @@ groups:
         for: 5m
         labels: { severity: critical }
         annotations: { summary: "the disk of broker {{ $labels.instance }} has {{ $value | humanizePercentage }} left" }
+      - alert: MonRedisFull
+        expr: mon_redis_memory_bytes / (mon_redis_memory_bytes_max > 0) > 0.9
+        for: 5m
+        labels: { severity: critical }
+        annotations: { summary: "Redis at {{ $labels.server }} is {{ $value | humanizePercentage }} full" }
       - alert: MonBackupLate
         expr: mon_backup_age_seconds > 2 * mon_backup_interval_seconds
         labels: { severity: warning }
@@ -47,6 +52,10 @@ groups:
         expr: mon_certificate_remaining_seconds < 7 * 86400
         labels: { severity: warning }
         annotations: { summary: "a certificate of broker {{ $labels.instance }} expires in {{ $value | humanizeDuration }}" }
+      - alert: MonMembersDiffer
+        expr: increase(mon_raft_divergences_total[1h]) > 0
+        labels: { severity: critical }
+        annotations: { summary: "broker {{ $labels.instance }} saw members differ in the cluster's state within the last hour" }
       - alert: MonReportsRefused
         expr: rate(mon_intake_reports_refused_total[5m]) > 0
         for: 1m
@@ -134,5 +143,16 @@ groups:
         for: 15m
         labels: { severity: warning }
         annotations: { summary: "the processors of {{ $labels.instance }} are {{ $value | humanizePercentage }} busy" }
+      - alert: HostClockOff
+        expr: mon_host_clock_offset_seconds > 10 or mon_host_clock_offset_seconds < -10
+        for: 5m
+        labels: { severity: warning }
+        annotations: { summary: "the clock of {{ $labels.instance }} differs from its broker's by {{ $value | humanizeDuration }}" }
+      - alert: HostReportsLost
+        expr: >-
+          mon_host_reports_dropped_total
+            unless mon_host_reports_dropped_total == last_over_time(mon_host_reports_dropped_total[1d] offset 10m)
+        labels: { severity: warning }
+        annotations: { summary: "{{ $labels.instance }} drops reports: {{ $value }} since its start" }
 `),
 };

@@ -33,6 +33,11 @@ const failures: Readonly<
     series: { mon_disk_free_bytes: steady(50, 9), mon_disk_size_bytes: steady(100, 100) },
     firesMs: 5 * minute,
   },
+  MonRedisFull: {
+    series: { mon_redis_memory_bytes: steady(80, 91), mon_redis_memory_bytes_max: steady(100, 100) },
+    firesMs: 5 * minute,
+  },
+  MonMembersDiffer: { series: { mon_raft_divergences_total: steady(0, 1) }, firesMs: 0 },
   MonBackupLate: {
     series: {
       mon_backup_age_seconds: steady(3_600, 7_201),
@@ -89,6 +94,8 @@ const failures: Readonly<
     },
     firesMs: 5 * minute,
   },
+  HostClockOff: { series: { mon_host_clock_offset_seconds: steady(9, -11) }, firesMs: 5 * minute },
+  HostReportsLost: { series: { mon_host_reports_dropped_total: steady(7, 8) }, firesMs: 0 },
   HostCpuBusy: {
     series: { 'system_cpu_utilization_ratio{cpu_mode="busy"}': steady(0.2, 0.99) },
     firesMs: 15 * minute,

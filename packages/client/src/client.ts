@@ -332,7 +332,11 @@ export class MonClient extends EventEmitter<MonClientEvents> implements AsyncDis
     return {
       register: ({ hostId, agentName, agentVersion, metadata }) =>
         calls.register({ hostId, agentName, agentVersion, metadata: { ...metadata } }, options),
-      heartbeat: (hostId) => calls.heartbeat({ hostId }, options),
+      heartbeat: (hostId) => {
+        const senderTimeMs = BigInt(Math.round(this.#clock.now()));
+        const reportsDropped = BigInt(this.ledger.reports.dropped);
+        return calls.heartbeat({ hostId, senderTimeMs, reportsDropped }, options);
+      },
     };
   }
 

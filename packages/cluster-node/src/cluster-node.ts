@@ -276,6 +276,11 @@ export class ClusterNode {
     return this.#log.status;
   }
 
+  /** Times that this member saw members differ in the cluster's state. */
+  get divergences(): number {
+    return this.#log.divergences;
+  }
+
   /** A fingerprint of the state. Equal on members that have applied the same. */
   stateHash(): string {
     return this.#log.stateHash;

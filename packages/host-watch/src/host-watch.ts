@@ -234,10 +234,10 @@ export class HostWatch {
   }
 
   /** Whether each host is up, as rules see it: of those whose health is known, without those in maintenance. */
-  *upByKey(): Generator<readonly [key: string, isUp: boolean]> {
+  *upByKey(): Generator<readonly [key: string, isUp: boolean, state: Host["state"]]> {
     for (const host of this.#monitor.hosts) {
       const isUp = isHostUp(host);
-      if (isUp !== undefined && host.maintenance === undefined) yield [host.key, isUp];
+      if (isUp !== undefined && host.maintenance === undefined) yield [host.key, isUp, host.state];
     }
   }
 

@@ -25,6 +25,14 @@ function addServerMetrics(registry: Registry, redis: InUse): void {
   add("mon_redis_up", "Whether a primary takes writes.", ({ problem }) => (problem === undefined ? 1 : 0));
   add("mon_redis_memory_bytes", "Bytes that a primary's data takes.", ({ usedBytes }) => usedBytes);
   add(
+    "mon_redis_memory_bytes_max",
+    "A primary's maxmemory; 0 for none.",
+    ({ name }) =>
+      redis()
+        ?.store.current?.servers?.facts()
+        .find((one) => one.name === name)?.maxMemoryBytes ?? 0,
+  );
+  add(
     "mon_redis_memory_fragmentation_ratio",
     "Memory that a primary's process holds for each byte of data.",
     ({ fragmentation }) => fragmentation,

@@ -59,6 +59,7 @@ export class TestNode {
       series: async () => ({ source: this.store, missing: () => [] }),
       submit: async (reports) => this.#store(reports),
       hostStates: () => [],
+      senders: () => [],
       ...deps,
     });
     this.client = createClient(

@@ -62,6 +62,7 @@ export class AgreedLog {
   readonly #subscribers = new Map<number, ((change: unknown) => void)[]>();
   #agreement: Agreement;
   #isReplaying = true;
+  #divergences = 0;
   /** What was known before the log failed, until its state machine is there again. */
   #lastKnown: Agreement | undefined;
   #supervisor: RaftSupervisor<PartOutcome> | undefined;
@@ -81,6 +82,11 @@ export class AgreedLog {
   get isCaughtUp(): boolean {
     const { status } = this;
     return status?.leaderId !== undefined && status.applied >= status.committed;
+  }
+
+  /** Times that this member saw state machines differ at the same index. */
+  get divergences(): number {
+    return this.#divergences;
   }
 
   /** The newest version of replicated commands that this member knows. */
@@ -236,7 +242,10 @@ export class AgreedLog {
       logger.info({ leaderId, term }, leaderId === undefined ? "no leader is known" : "a leader is known");
       if (leaderId !== undefined) this.#leaderKnown.resolve();
     });
-    node.on("diverged", (event) => logger.error(event, "members differ in the cluster's state"));
+    node.on("diverged", (event) => {
+      this.#divergences++;
+      logger.error(event, "members differ in the cluster's state");
+    });
     node.on("degraded", ({ error, peer }) =>
       logger.warn({ code: error.code, reason: error.message, peer }, "the cluster's log has trouble"),
     );

@@ -49,6 +49,11 @@ export function addClusterMetrics(
     "Times that a member was silent and had run all the while: the network was cut, or it stood still.",
     () => cluster.splits?.partitions ?? 0,
   );
+  counter(
+    "mon_raft_divergences_total",
+    "Times that this broker saw members differ in the cluster's state.",
+    () => cluster.divergences,
+  );
   gauge("mon_raft_committed_index", "The last entry known to be committed.", () => {
     return cluster.raftStatus()?.committed ?? 0;
   });

@@ -4,6 +4,7 @@ import { create, type MessageInitShape } from "@bufbuild/protobuf";
 import { Code, ConnectError, type HandlerContext, type ServiceImpl } from "@connectrpc/connect";
 import type { ByteBudget, Clock, Intake, TimeJudge } from "@mon/intake";
 import {
+  type HeartbeatRequest,
   HeartbeatResponseSchema,
   type MonitorService,
   type PushResponse,
@@ -85,7 +86,7 @@ export class MonitorHandlers {
   get typed(): Pick<ServiceImpl<typeof MonitorService>, "register" | "heartbeat"> {
     return {
       register: (request, context) => this.#register(request, context),
-      heartbeat: (request, context) => this.#heartbeat(request.hostId, context),
+      heartbeat: (request, context) => this.#heartbeat(request, context),
     };
   }
 
@@ -226,11 +227,14 @@ export class MonitorHandlers {
     });
   }
 
-  #heartbeat(hostId: string, context: HandlerContext) {
+  #heartbeat({ hostId, senderTimeMs, reportsDropped }: HeartbeatRequest, context: HandlerContext) {
     assertHostId(hostId);
     context.values.get(connectionKey).caller?.assertHost(hostId);
     const nowMs = this.#deps.clock.now();
-    this.#deps.liveness.beat(hostId, nowMs);
+    this.#deps.liveness.beat(hostId, nowMs, {
+      clockOffsetMs: senderTimeMs === 0n ? undefined : Number(senderTimeMs) - nowMs,
+      reportsDropped: Number(reportsDropped),
+    });
     return create(HeartbeatResponseSchema, { brokerTimeMs: BigInt(nowMs) });
   }
 }

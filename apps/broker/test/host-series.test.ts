@@ -1,0 +1,41 @@
+import { type Clock, createClient } from "@mon/client";
+import { expect, it, vi } from "vitest";
+import { waiting } from "../../../tools/testing/waiting.ts";
+import { BrokerProcess } from "./support/broker-process.ts";
+
+it("range queries see a host's state, its clock, the reports that it lost, and the broker's metrics", async () => {
+  const args = ["alerts.everyMs=1s", "agents.heartbeatIntervalMs=1s"].flatMap((one) => ["--set", one]);
+  await using broker = await BrokerProcess.start({ args });
+  const clock: Clock = {
+    now: () => Date.now() - 3_600_000,
+    setTimeout(fire, ms) {
+      const timer = setTimeout(fire, ms);
+      return { clear: () => clearTimeout(timer) };
+    },
+  };
+  const brokers = [`http://127.0.0.1:${broker.grpcPort}`];
+  await using client = createClient({ brokers, bufferReportsMax: 1 }, { clock });
+  for (let i = 0; i < 4; i++)
+    client.report({ hostId: "db-1", timestampMs: Date.now(), samples: [{ name: "load", value: i }] });
+  client.start();
+  await client.register({ hostId: "db-1", agentName: "test", agentVersion: "1.0.0" });
+
+  const queries = [
+    'mon_host_up{instance="db-1"} == 1',
+    'mon_host_status{instance="db-1", state="healthy"}',
+    'abs(mon_host_clock_offset_seconds{instance="db-1"} + 3600) < 600',
+    'mon_host_reports_dropped_total{instance="db-1"} == 3',
+    "mon_ready == 1",
+  ];
+  for (const query of queries) {
+    await vi.waitFor(async () => {
+      const end = Date.now() / 1_000;
+      const range = new URLSearchParams({ query, start: `${end - 300}`, end: `${end}`, step: "1" });
+      const answer = await (await fetch(`${broker.httpUrl}/api/v1/query_range?${range}`)).json();
+      expect(answer, query).toMatchObject({ data: { result: [{}] } });
+    }, waiting);
+  }
+  expect((await broker.query.listHosts({})).hosts.map(({ hostId }) => hostId)).not.toContainEqual(
+    expect.stringContaining("mon-rules"),
+  );
+});
