@@ -37,6 +37,21 @@ async function readBy(nodeId: string) {
   };
 }
 
+/** The same by PromQL, which asks members for many hosts at once. */
+async function selectBy(nodeId: string) {
+  const response = await fetch(`${cluster.broker(nodeId).httpUrl}/api/v1/query?query=load[1d]`);
+  const { data, warnings = [] } = (await response.json()) as {
+    data: { result: { metric: { instance: string }; values: [number, string][] }[] };
+    warnings?: string[];
+  };
+  return {
+    values: data.result.flatMap(({ metric, values }) =>
+      values.map(([at, value]) => `${metric.instance} ${Math.round(1_000 * at)} ${value}`),
+    ),
+    missing: warnings,
+  };
+}
+
 const written = reports.map(({ hostId, timestampMs, value }) => `${hostId} ${timestampMs} ${value}`);
 
 describe("brokers with stores of their own", { timeout }, () => {
@@ -57,6 +72,7 @@ describe("brokers with stores of their own", { timeout }, () => {
   it("answer from all together, each alike (P5)", async () => {
     for (const nodeId of ["a", "b", "c"]) {
       expect(await readBy(nodeId)).toEqual({ values: written, missing: [] });
+      expect(await selectBy(nodeId)).toEqual({ values: written, missing: [] });
       const { query } = cluster.broker(nodeId);
       // Brokers write how their hosts are under their own names.
       const latest = await query.queryLatest({ hosts });
@@ -124,6 +140,7 @@ describe("brokers with stores of their own", { timeout }, () => {
     await cluster.cleared("a");
     await cluster.broker("b").kill();
     for (const nodeId of ["a", "c"]) expect(await readBy(nodeId)).toEqual({ values: written, missing: [] });
+    expect(await selectBy("a")).toEqual({ values: written, missing: [] });
     const { admin, query } = cluster.broker("a");
     await vi.waitFor(async () => {
       const { members } = await admin.listMembers({});
@@ -160,5 +177,6 @@ describe("brokers with stores of their own", { timeout }, () => {
     await Promise.all(["b", "c"].map((nodeId) => cluster.broker(nodeId).kill()));
     const { missing } = await readBy("a");
     expect(missing.join()).toMatch(/b: .*c: |c: .*b: /);
+    expect((await selectBy("a")).missing.join()).toMatch(/b: .*c: |c: .*b: /);
   });
 });
