@@ -353,7 +353,7 @@ export function composeBroker(deps: BrokerDeps): BrokerParts {
     series: () => openSeries(source),
     hostStates: () => hosts.watch.upByKey(),
     senders: () => liveness.senders(clock.now()),
-    submit: foreign.submit,
+    submit: intake.forProtocol(foreign.rules, false).submit,
   });
 
   // Live keys: calls that are under way end as they began. Parts that can refuse a value come first.

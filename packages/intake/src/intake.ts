@@ -78,6 +78,7 @@ interface SubmitOptions {
   readonly mayQueue?: boolean;
   readonly judge?: TimeJudge | undefined;
   readonly counters?: IntakeCounters | undefined;
+  readonly isCounted?: boolean;
 }
 
 /**
@@ -172,12 +173,14 @@ export class Intake {
   /**
    * This intake for a protocol whose reports differ: what it does not say of the rules is as configured. Limits, deduplication,
    * routing and counters are the same.
+   *
+   * @param isCounted - false for what a broker stores of itself: the counters say what senders deliver
    */
-  forProtocol(rules: Partial<IntakeRules>): ProtocolIntake {
+  forProtocol(rules: Partial<IntakeRules>, isCounted = true): ProtocolIntake {
     const protocol: ProtocolIntake = {
       rules,
       submit: (reports, mayReportFor, counters) =>
-        this.#submit(this.#protocols.get(protocol)!, reports, { mayReportFor, counters, judge: this.#judge }),
+        this.#submit(this.#protocols.get(protocol)!, reports, { mayReportFor, counters, isCounted, judge: this.#judge }),
     };
     this.#protocols.set(protocol, this.#readerOf(rules));
     return protocol;
@@ -261,7 +264,7 @@ export class Intake {
   #submit(
     reader: BatchReader,
     reports: readonly (Uint8Array | PlainReport)[],
-    { mayReportFor, mayQueue = false, judge, counters }: SubmitOptions,
+    { mayReportFor, mayQueue = false, judge, counters, isCounted = true }: SubmitOptions,
   ): Promise<Outcome> {
     const read = reader.read(reports, this.#clock.now(), judge);
     const last = read.fragments.at(-1);
@@ -270,7 +273,7 @@ export class Intake {
     this.#received?.(batch.fragments);
     return new Promise<Outcome>((resolve) => {
       const submission = new Submission(batch, (outcome) => {
-        countOutcome(this.counters, batch, outcome);
+        if (isCounted) countOutcome(this.counters, batch, outcome);
         if (counters !== undefined) countOutcome(counters, batch, outcome);
         resolve(outcome);
       });

@@ -45,6 +45,13 @@ describe("an intake", () => {
     });
   });
 
+  it("stores what a broker says of itself without counting it as delivered", async () => {
+    const { store, intake, report } = setUp();
+    const outcome = intake.forProtocol({}, false).submit([report("own", 1)]);
+    store.writes[0]!.finish();
+    expect([(await outcome).reportsStored, intake.counters.samples]).toEqual([1, 0]);
+  });
+
   it("flushes what waits once more flushes are allowed, and times new flushes out by a changed timeout", async () => {
     const { store, clock, intake, report } = setUp({ flushesInFlightMax: 1 });
     const [, second] = [intake.submit([report("a", 1)]), intake.submit([report("b", 1)])];
