@@ -52,8 +52,8 @@ export class StoredRuleStore implements RuleStore {
     const { source, missing } = await this.#reads.at(atMs);
     const signal = AbortSignal.any([ended, AbortSignal.timeout(timeoutMs)]);
     const options = { samplesMax, breathe: nextTurn, signal };
-    const samples = await queryVector(source, query, atMs, options);
-    return { samples, missing: missing() };
+    const answer = await queryVector(source, query, atMs, options);
+    return { ...answer, missing: missing() };
   }
 
   async *select(request: SelectRequest): AsyncGenerator<readonly SeriesSamples[]> {

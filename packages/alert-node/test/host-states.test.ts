@@ -19,7 +19,7 @@ it("HostDown fires while a host is down, and ends when it is back", async () => 
           () => Array.from(states, (host) => [...host, ""] as const),
           atMs,
         );
-        return { samples: await queryVector(source, query, atMs), missing: [] };
+        return { ...(await queryVector(source, query, atMs)), missing: [] };
       },
       select: (request) => store.select(request),
       write: (samples, atMs) => store.write(samples, atMs),

@@ -20,7 +20,7 @@ it("queries at the same instant read a selector once, and again when it was writ
   );
   const valueAt = async (atMs: number): Promise<readonly unknown[]> => {
     const view = await shared.at(atMs);
-    const [sample] = await queryVector(view.source, "load * 2", atMs);
+    const [sample] = (await queryVector(view.source, "load * 2", atMs)).samples;
     return [sample?.value, reads, view.missing().includes("b is away")];
   };
   expect(await valueAt(1_000)).toEqual([2, 1, true]);

@@ -81,7 +81,7 @@ export class MemoryRuleStore implements RuleStore {
   }
 
   async query(query: string, atMs: number): Promise<RuleAnswer> {
-    return { samples: await queryVector(this, query, atMs, this.#options), missing: [] };
+    return { ...(await queryVector(this, query, atMs, this.#options)), missing: [] };
   }
 
   /** Resolves at once. @throws as {@link add} */

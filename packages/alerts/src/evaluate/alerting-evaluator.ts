@@ -1,4 +1,4 @@
-import type { VectorSample } from "@mon/promql";
+import { Labels, type VectorSample } from "@mon/promql";
 import type { AlertingRule } from "../rules/rule.ts";
 import { AlertTemplate } from "../template/alert-template.ts";
 import type { Alert } from "./alert.ts";
@@ -46,14 +46,17 @@ export class AlertingEvaluator extends RuleEvaluator<AlertingRule> {
   }
 
   protected override async run(atMs: number, readMs: number): Promise<readonly string[]> {
-    const { samples, missing } = await this.deps.store.query(this.rule.query, readMs);
+    const { samples, missing, hasData } = await this.deps.store.query(this.rule.query, readMs);
     const findings: Finding[] = [];
     for (const [i, sample] of samples.entries()) {
       if (i % alertsPerTurn === alertsPerTurn - 1) await this.deps.breathe?.();
       findings.push(await this.#findingOf(sample, readMs));
     }
+    const choice = this.rule.annotations.find(([name]) => name === "no_data")?.[1] ?? "resolve";
+    const isHeld = !hasData && samples.length === 0 && choice !== "resolve";
+    if (isHeld && choice === "fire") findings.push(await this.#noDataFinding(readMs));
     assertDifferent(findings, "alert labels");
-    this.#states.update(findings, atMs, missing.length > 0);
+    this.#states.update(findings, atMs, isHeld || missing.length > 0);
     const active = this.#states.alerts.filter(({ state }) => state !== "resolved");
     if (this.limit > 0 && active.length > this.limit) {
       this.#states.clear();
@@ -61,6 +64,12 @@ export class AlertingEvaluator extends RuleEvaluator<AlertingRule> {
     }
     await this.write(this.#states.alerts.flatMap(samplesOfAlert), readMs);
     return missing;
+  }
+
+  async #noDataFinding(readMs: number): Promise<Finding> {
+    const finding = await this.#findingOf({ labels: Labels.empty.with("no_data", "true"), value: Number.NaN }, readMs);
+    // The rule's own summary would speak of a value.
+    return { ...finding, annotations: new Map([...finding.annotations, ["summary", `${this.rule.name} has no data`]]) };
   }
 
   async #findingOf(sample: VectorSample, readMs: number): Promise<Finding> {

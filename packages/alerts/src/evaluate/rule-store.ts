@@ -12,6 +12,8 @@ export interface RuleAnswer {
   readonly samples: readonly VectorSample[];
   /** What could not be read, for people; empty for a complete answer. */
   readonly missing: readonly string[];
+  /** Whether the query has read a sample. Without one an empty answer says nothing of what the rule watches. */
+  readonly hasData: boolean;
 }
 
 /** Where rules read and write. */
@@ -28,9 +30,18 @@ export async function queryVector(
   query: string,
   atMs: number,
   options?: QueryOptions,
-): Promise<readonly VectorSample[]> {
-  const result = await queryInstant(source, query, atMs, options);
-  if (result.type === "vector") return result.samples;
-  if (result.type === "scalar") return [{ labels: Labels.empty, value: result.value }];
+): Promise<Omit<RuleAnswer, "missing">> {
+  let hasData = false;
+  const watched: SeriesSource = {
+    async *select(request) {
+      for await (const batch of source.select(request)) {
+        hasData ||= batch.some(({ values }) => values.length > 0);
+        yield batch;
+      }
+    },
+  };
+  const result = await queryInstant(watched, query, atMs, options);
+  if (result.type === "vector") return { samples: result.samples, hasData };
+  if (result.type === "scalar") return { samples: [{ labels: Labels.empty, value: result.value }], hasData };
   throw new Error("rule result is not a vector or scalar");
 }

@@ -134,7 +134,8 @@ class ReplayStore implements RuleStore {
       answer = this.#evaluate(query);
       this.#answers.set(query, answer);
     }
-    return { samples: (await answer).get(atMs) ?? [], missing: [] };
+    // One range query answers for all instants, and does not tell at which of them it read nothing.
+    return { samples: (await answer).get(atMs) ?? [], missing: [], hasData: true };
   }
 
   select(request: Parameters<SeriesSource["select"]>[0]): ReturnType<SeriesSource["select"]> {

@@ -25,6 +25,12 @@ export interface AlertingRule {
   readonly annotations: readonly NamedText[];
 }
 
+/**
+ * What an alerting rule does while its query reads no sample: its alerts end, as in Prometheus; they keep their states; or they keep
+ * them, and one more alert says so. It is the annotation `no_data`, so that the file stays valid for Prometheus.
+ */
+export const noDataChoices = ["resolve", "keep", "fire"] as const;
+
 export type Rule = AlertingRule | RecordingRule;
 
 /** Rules that are evaluated one after the other, at the same instant. */
