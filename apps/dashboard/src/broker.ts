@@ -5,9 +5,13 @@ import {
   AdminService,
   Aggregation,
   AlertService,
+  type ConfigOutcome,
+  type ConfigVersion,
   type FindHostsRequestSchema,
   type FindHostsResponse,
   type ForcedBroker,
+  type GetConfigResponse,
+  type GetConfigStatusResponse,
   type GetHostResponse,
   type GetRaftStatusResponse,
   type GetRingResponse,
@@ -30,11 +34,14 @@ import {
 } from "@mon/proto";
 import type { AccessToken } from "./access-token.ts";
 import { bearing } from "./bearing.ts";
+import type { ConfigDraft } from "./config-draft.ts";
 import { intervalOfSeries } from "./rhythm.ts";
 import type { Grid } from "./step.ts";
 
 /** A question that has no answer after this long is given up, in milliseconds. */
 const CALL_TIMEOUT_MS = 10_000;
+/** A change of the configuration waits for all brokers twice. */
+const CHANGE_TIMEOUT_MS = 60_000;
 /** Hosts that need a look and are named, at most. */
 const WORST_HOSTS = 20;
 /** Decisions about the number of brokers that are asked for. */
@@ -76,6 +83,22 @@ export interface ScalingAnswer {
   readonly scaling: GetScalingResponse;
   /** The last ones that changed something or had another reason than the one before; the newest first. */
   readonly decisions: readonly ScalingDecision[];
+}
+
+/** The configuration, each broker's part in it, and its versions with the newest first. */
+export interface ConfigAnswer {
+  readonly config: GetConfigResponse;
+  readonly status: GetConfigStatusResponse;
+  readonly versions: readonly ConfigVersion[];
+}
+
+/** How a change of the configuration is made. */
+export interface ConfigChangeOptions {
+  readonly comment: string;
+  /** 0 for a change that needs no confirmation. */
+  readonly confirmWithinMs: number;
+  /** Whether the brokers only validate it. */
+  readonly dryRun: boolean;
 }
 
 /** All that the page asks of the broker that served it. Every method throws a ConnectError when it gets no answer. */
@@ -138,6 +161,36 @@ export class Broker {
       this.#scaling.listScalingDecisions({ limit: DECISIONS }, { signal }),
     ]);
     return { scaling, decisions };
+  }
+
+  /** The configuration; for admins only. */
+  async config(signal: AbortSignal): Promise<ConfigAnswer> {
+    // First and alone, so that a reader is refused once.
+    const config = await this.#admin.getConfig({}, { signal });
+    const [status, { versions }] = await Promise.all([
+      this.#admin.getConfigStatus({}, { signal }),
+      this.#admin.listConfigVersions({}, { signal }),
+    ]);
+    return { config, status, versions };
+  }
+
+  /** Makes a new version of the configuration, and returns when the brokers have applied it. */
+  async changeConfig(draft: ConfigDraft, how: ConfigChangeOptions): Promise<ConfigOutcome> {
+    const options = { ...how, baseVersion: draft.baseVersion, confirmWithinMs: BigInt(how.confirmWithinMs) };
+    const call = { timeoutMs: CHANGE_TIMEOUT_MS };
+    if (draft.kind === "rollback")
+      return (await this.#admin.rollBackConfig({ version: draft.version, options }, call)).outcome!;
+    const edits = [...draft.edits];
+    const set = Object.fromEntries(
+      edits.flatMap(([key, value]) => (value === null ? [] : [[key, value.trim()]])),
+    );
+    const unset = edits.flatMap(([key, value]) => (value === null ? [key] : []));
+    return (await this.#admin.changeConfig({ set, unset, options }, call)).outcome!;
+  }
+
+  /** Keeps a version that would be rolled back. */
+  async confirmConfig(version: number): Promise<void> {
+    await this.#admin.confirmConfig({ version });
   }
 
   /** A page of the hosts that match. */

@@ -7,6 +7,7 @@ import "./styles/host-card.css";
 import "./styles/charts.css";
 import "./styles/intake.css";
 import "./styles/cluster.css";
+import "./styles/configuration.css";
 import { render } from "preact";
 import { AccessToken } from "./access-token.ts";
 import { brokerAt } from "./broker.ts";

@@ -36,6 +36,8 @@ export interface PageState {
   readonly after: string;
   /** The host that is opened; empty for none. */
   readonly opened: string;
+  /** Whether the configuration is open. */
+  readonly showsConfig: boolean;
 }
 
 /** The most hosts that are compared: as many as there are colours. */
@@ -54,6 +56,7 @@ export const INITIAL_STATE: PageState = {
   sort: { column: "host", descending: false },
   after: "",
   opened: "",
+  showsConfig: false,
 };
 
 /** Reads a state from a URL's hash. What is missing or makes no sense is as in {@link INITIAL_STATE}. */
@@ -75,6 +78,7 @@ export function stateFromHash(hash: string): PageState {
     sort: isSortColumn(column) ? { column, descending: direction === "desc" } : INITIAL_STATE.sort,
     after: fields.get("after") ?? "",
     opened: fields.get("open") ?? "",
+    showsConfig: fields.get("config") === "yes",
   };
 }
 
@@ -98,6 +102,7 @@ export function hashFromState(state: PageState): string {
     fields.set("sort", descending ? `${column}:desc` : column);
   if (state.after !== "") fields.set("after", state.after);
   if (state.opened !== "") fields.set("open", state.opened);
+  if (state.showsConfig) fields.set("config", "yes");
   // Commas need no escape in a fragment, and a readable link is a better link.
   const text = fields.toString().replaceAll("%2C", ",").replaceAll("%3A", ":");
   return text === "" ? "" : `#${text}`;

@@ -9,6 +9,7 @@ import type { BrokerClock } from "./broker-clock.ts";
 import { Charts } from "./charts.tsx";
 import { ownChoice } from "./choice.ts";
 import { Cluster } from "./cluster.tsx";
+import { Configuration } from "./configuration.tsx";
 import { Explorer } from "./explorer.tsx";
 import { type Fleet, fleetFrom } from "./fleet.ts";
 import { ForceDown } from "./force-down.tsx";
@@ -131,6 +132,13 @@ function Contents({ token, themeChoice, onThemeChoice }: ContentsProps): VNode {
         {status !== null && <Scans />}
         {status !== null && <Cluster clusterId={status.clusterId} />}
         {status !== null && <Intake status={status} history={history} />}
+        {status !== null && (
+          <Configuration
+            token={token}
+            isOpen={state.showsConfig}
+            onToggle={() => change({ showsConfig: !state.showsConfig })}
+          />
+        )}
       </main>
     </>
   );

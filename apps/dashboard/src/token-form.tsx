@@ -2,8 +2,15 @@ import type { VNode } from "preact";
 import { useState } from "preact/hooks";
 import type { AccessToken } from "./access-token.ts";
 
+interface TokenFormProps {
+  readonly token: AccessToken;
+  readonly reason: string;
+  /** The role that the token needs. */
+  readonly needed?: "reader" | "admin";
+}
+
 /** Asks for a token if the broker needs one, and restarts the page with it. */
-export function TokenForm({ token, reason }: { token: AccessToken; reason: string }): VNode {
+export function TokenForm({ token, reason, needed = "reader" }: TokenFormProps): VNode {
   const [text, setText] = useState("");
   const [kept, setKept] = useState(true);
   const submit = (event: Event): void => {
@@ -32,8 +39,7 @@ export function TokenForm({ token, reason }: { token: AccessToken; reason: strin
         <button type="submit">Show it</button>
       </form>
       <p class="muted">
-        One for looking is made by <code>monctl token create reader</code>. It is kept until this tab is
-        closed.
+        <code>monctl token create {needed}</code> makes one. It is kept until this tab is closed.
       </p>
     </section>
   );

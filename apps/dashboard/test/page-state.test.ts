@@ -18,6 +18,7 @@ describe("the page's state in the URL", () => {
       sort: fc.record({ column: fc.constantFrom("host", "state", "since"), descending: fc.boolean() }),
       after: fc.string(),
       opened: fc.string(),
+      showsConfig: fc.boolean(),
     });
     fc.assert(
       fc.property(state, (each) => {

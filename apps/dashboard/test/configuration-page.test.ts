@@ -1,0 +1,110 @@
+import { AccessRole } from "@mon/proto";
+import type { Page } from "playwright-core";
+import { afterAll, afterEach, beforeAll, expect, it } from "vitest";
+import { BrokerProcess } from "./support/broker-process.ts";
+import { buildPage } from "./support/page-build.ts";
+import { Visitor } from "./support/visitor.ts";
+
+let visitor: Visitor;
+let broker: BrokerProcess;
+
+beforeAll(async () => {
+  await buildPage();
+  [visitor, broker] = await Promise.all([
+    Visitor.start(),
+    BrokerProcess.start(["--node-id", "n1", "--peer-port", "0", "--bootstrap"]),
+  ]);
+});
+
+afterAll(async () => {
+  await visitor?.[Symbol.asyncDispose]();
+  await broker?.[Symbol.asyncDispose]();
+});
+
+// What the broker refuses, browsers report as errors.
+afterEach(async () =>
+  expect((await visitor.leave()).filter((text) => !/status of 40\d/.test(text))).toEqual([]),
+);
+
+const click = (page: Page, name: string): Promise<void> =>
+  page.getByRole("button", { name, exact: true }).click();
+const shows = (page: Page, where: string, hasText: string | RegExp): Promise<void> =>
+  page.locator(`#configuration ${where}`, { hasText }).first().waitFor();
+
+async function edit(page: Page, key: string, value: string): Promise<void> {
+  await click(page, `Set ${key}`);
+  await page.getByRole("textbox", { name: key }).fill(value);
+}
+
+async function settingOf(key: string): Promise<[value: string, source: string]> {
+  const { value, source } = (await broker.admin.getConfig({})).keys.find((known) => known.key === key)!;
+  return [value, source];
+}
+
+it("finds, checks, sets, confirms, unsets and rolls back keys", { timeout: 120_000 }, async () => {
+  const page = await visitor.open(broker.origin);
+  await click(page, "Show keys and history");
+  await page.getByLabel("Search keys").fill("limits labelsmax");
+  await expect.poll(() => page.locator(".config-keys tbody tr").count(), { timeout: 15_000 }).toBe(1);
+  expect(new URL(page.url()).hash).toBe("#config=yes");
+
+  await edit(page, "limits.labelsMax", "64");
+  await click(page, "Check only");
+  await shows(page, "[role=status]", /Nothing has changed yet.*limits.labelsMax: 32 → 64/);
+  expect(await settingOf("limits.labelsMax")).toEqual(["32", "default"]);
+
+  await page.getByLabel("Comment").fill("<b>more</b> labels");
+  await page.getByLabel("Roll back by itself").selectOption("15");
+  await click(page, "Apply");
+  await shows(page, "[role=status]", "Version 1 is in force on 1/1 brokers.");
+  await shows(
+    page,
+    ".config-history li",
+    /Version 1.*by anonymous<b>more<\/b> labelslimits.labelsMax: 32 → 64/,
+  );
+  await shows(page, ".config-brokers tr", /n11 Up to date/);
+  await click(page, "Confirm");
+  await shows(page, "[role=status]", "Version 1 is confirmed.");
+  expect((await broker.admin.getConfig({})).confirmByMs).toBe(0n);
+
+  await click(page, "Unset limits.labelsMax");
+  await click(page, "Apply");
+  await shows(page, ".config-history li", "limits.labelsMax: 64 → 32 (unset)");
+  await click(page, "Roll back to version 1");
+  await click(page, "Apply");
+  await shows(page, ".config-keys tr", /64cluster/);
+  expect(await settingOf("limits.labelsMax")).toEqual(["64", "cluster"]);
+});
+
+it("shows a refusal, and does not overwrite a change that came meanwhile", { timeout: 120_000 }, async () => {
+  const page = await visitor.open(broker.origin, "#config=yes", { viewport: { width: 390, height: 900 } });
+  await edit(page, "limits.messageBytesMax", "32MiB");
+  await click(page, "Apply");
+  await shows(page, "[role=status] li", /n1.*limits.messageBytesMax.*would never pass/);
+  expect(
+    await page.evaluate(() => document.documentElement.scrollWidth - window.innerWidth),
+  ).toBeLessThanOrEqual(0);
+
+  await page.getByRole("textbox", { name: "limits.messageBytesMax" }).fill("2MiB");
+  await broker.admin.changeConfig({ set: { "limits.messageBytesMax": "1MiB" } });
+  await shows(page, ".config-form", "You began at version");
+  await click(page, "Apply");
+  await shows(page, "[role=status] .bad", "1MiB");
+  await page.getByRole("button", { name: "Continue from version" }).click();
+  await click(page, "Apply");
+  await shows(page, "[role=status]", "limits.messageBytesMax: 1MiB → 2MiB");
+});
+
+// Last, since the first token closes the broker to callers without one.
+it("asks a reader for an admin's token", { timeout: 120_000 }, async () => {
+  const admin = await broker.admin.createToken({ role: AccessRole.ADMIN });
+  const headers = { authorization: `Bearer ${admin.token}` };
+  const reader = await broker.admin.createToken({ role: AccessRole.READER }, { headers });
+  const page = await visitor.open(broker.origin, "#config=yes");
+  await page.getByPlaceholder("mon_…").fill(reader.token);
+  await click(page, "Show it");
+  await shows(page, "code", "monctl token create admin");
+  await page.getByPlaceholder("mon_…").fill(admin.token);
+  await click(page, "Show it");
+  await shows(page, ".config-keys tr", "store.retentionMs");
+});
