@@ -5,7 +5,7 @@ import http2, {
   type OutgoingHttpHeaders,
 } from "node:http2";
 import type { Socket } from "node:net";
-import type { Transport } from "@connectrpc/connect";
+import { Code, ConnectError, type Transport } from "@connectrpc/connect";
 import { createGrpcTransport } from "@connectrpc/connect-node";
 import type { Clock, Timer } from "./clock.ts";
 import { ClientError } from "./errors.ts";
@@ -164,6 +164,12 @@ export class BrokerConnection {
     options: Omit<ClientSessionRequestOptions, "signal">,
   ): Promise<ClientHttp2Stream> {
     return new Promise((resolve) => {
+      // Node would fail the stream on the next tick, which from a timer is before Connect listens: that ends the process.
+      if (this.#session.closed || this.#session.destroyed)
+        throw new ConnectError(
+          `${this.authority} accepts no more calls on this connection`,
+          Code.Unavailable,
+        );
       const call = { ...headers, ":method": method, ":authority": this.#host, ":path": path };
       resolve(this.#session.request(call, options));
     });

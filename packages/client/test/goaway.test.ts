@@ -1,7 +1,11 @@
 import { constants } from "node:http2";
+import { createClient as createCalls } from "@connectrpc/connect";
+import { MonitorService } from "@mon/proto";
 import { describe, expect, it } from "vitest";
-import { createClient } from "../src/index.ts";
+import { BrokerConnection } from "../src/connection.ts";
+import { createClient, resolveOptions } from "../src/index.ts";
 import { TestBroker } from "./broker.ts";
+import { ManualClock } from "./manual-clock.ts";
 
 const codes: [string, number][] = [
   ["in good order", constants.NGHTTP2_NO_ERROR],
@@ -69,4 +73,17 @@ describe.each(codes)("a connection that is told to go %s", (_, code) => {
     expect(client.ledger.reports).toMatchObject({ sent: 2, acked: 2, rejected: 0, dropped: 0 });
     expect(new Set(broker.hostIds)).toEqual(new Set(["before", "after"]));
   });
+});
+
+it("fails a call that a timer makes after a GOAWAY, as heartbeats do, and the process lives on", async () => {
+  await using broker = await TestBroker.start();
+  const told = Promise.withResolvers<void>();
+  const deps = { clock: new ManualClock(), signal: new AbortController().signal, onGoAway: told.resolve };
+  const connection = await BrokerConnection.open(broker.url, resolveOptions({ brokers: [broker.url] }), deps);
+  broker.goAway(constants.NGHTTP2_NO_ERROR);
+  await told.promise;
+  const calls = createCalls(MonitorService, connection.transport);
+  const heartbeat = new Promise((resolve) => setImmediate(() => resolve(calls.heartbeat({ hostId: "a" }))));
+  await expect(heartbeat).rejects.toThrow("accepts no more calls");
+  await connection.close();
 });

@@ -6,7 +6,7 @@ import http2, {
   type SecureClientSessionOptions,
 } from "node:http2";
 import type { Socket } from "node:net";
-import type { Transport } from "@connectrpc/connect";
+import { Code, ConnectError, type Transport } from "@connectrpc/connect";
 import { createGrpcTransport } from "@connectrpc/connect-node";
 import { type Clock, type NodeId, RaftError } from "@mon/raft";
 import { callHeaders } from "./grpc-call.ts";
@@ -139,6 +139,12 @@ export class PeerConnection {
     options: Omit<ClientSessionRequestOptions, "signal">,
   ): Promise<ClientHttp2Stream> {
     return new Promise((resolve) => {
+      // Node would fail the stream on the next tick, which from a timer is before Connect listens: that ends the process.
+      if (this.#session.closed || this.#session.destroyed)
+        throw new ConnectError(
+          `${this.authority} accepts no more calls on this connection`,
+          Code.Unavailable,
+        );
       const call = { ...headers, ":method": method, ":authority": this.#host, ":path": path };
       resolve(this.#session.request(call, options));
     });
