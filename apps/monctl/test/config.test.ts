@@ -9,28 +9,46 @@ import { runToEnd } from "./support/run.ts";
 it("changes, shows, compares and rolls back the configuration of a real broker", async () => {
   const own = ["--node-id", "one", "--set", "query.timeoutMs=20s"];
   await using broker = await startBrokerProcess(undefined, own);
-  const config = (...args: string[]) => runToEnd(["config", ...args, "--broker", broker.address], { now: Date.now() });
+  const config = (...args: string[]) =>
+    runToEnd(["config", ...args, "--broker", broker.address], { now: Date.now() });
   const json = async (...args: string[]) => JSON.parse((await config(...args, "--json")).stdout);
 
-  expect(await config("set", "store.retentionMs=2w", "query.timeoutMs=5s", "--comment", "audit")).toMatchObject({
+  expect(
+    await config("set", "store.retentionMs=2w", "query.timeoutMs=5s", "--comment", "audit"),
+  ).toMatchObject({
     code: 0,
     stdout: "store.retentionMs: 7d → 14d\nquery.timeoutMs: 20s → 5s\nversion 1 is in force on 1/1 brokers\n",
   });
-  expect((await config("get", "store.retentionMs", "--no-headers")).stdout).toBe("store.retentionMs  14d  cluster\n");
-  expect((await config("diff", "--nodes")).stdout).toMatch(/query.timeoutMs +one +20s +--set query.timeoutMs +5s, the cluster's/);
+  expect((await config("get", "store.retentionMs", "--no-headers")).stdout).toBe(
+    "store.retentionMs  14d  cluster\n",
+  );
+  expect((await config("diff", "--nodes")).stdout).toMatch(
+    /query.timeoutMs +one +20s +--set query.timeoutMs +5s, the cluster's/,
+  );
 
   const late = await config("set", "limits.labelsMax=8", "--base", "0");
   expect([late.code, late.stderr]).toEqual([6, expect.stringContaining("  store.retentionMs: 7d → 14d\n")]);
   const wrong = await config("set", "limits.labelsMax=0", "store.redis.password=hunter2");
   expect([wrong.code, wrong.stderr.trimEnd().split("\n").length]).toEqual([2, 3]);
   expect(wrong.stderr).not.toContain("hunter2");
-  for (const args of [["set", "limits.labelsMax", "8"], ["show", "one"], ["set", "a=1", "a=2"]])
+  for (const args of [
+    ["set", "limits.labelsMax", "8"],
+    ["show", "one"],
+    ["set", "a=1", "a=2"],
+  ])
     expect((await config(...args)).code).toBe(2);
-  for (const args of [["get", "nothing"], ["show", "9"], ["rollback", "9"]]) expect((await config(...args)).code).toBe(3);
+  for (const args of [
+    ["get", "nothing"],
+    ["show", "9"],
+    ["rollback", "9"],
+  ])
+    expect((await config(...args)).code).toBe(3);
 
   const file = join(broker.directory, "mon.yaml");
   await writeFile(file, "listen.grpcPort: 1\nstore: { retentionMs: 14d, level: { cacheBytes: 8MiB } }\n");
-  expect((await config("apply", file, "--dry-run")).stdout).toContain("valid on 1/1 brokers; nothing was changed");
+  expect((await config("apply", file, "--dry-run")).stdout).toContain(
+    "valid on 1/1 brokers; nothing was changed",
+  );
   const applied = await config("apply", file, "--prune", "--confirm-within", "1h");
   expect(applied.stdout).toContain("query.timeoutMs: 5s → 20s (each broker's own)");
   expect(applied.stderr).toMatch(/left out.*listen.grpcPort.*needs a restart of one.*monctl config confirm/s);
@@ -57,11 +75,25 @@ it("exits 1 when a change was rolled back, and names brokers that do not answer"
   const outcome = {
     version: { version: 4, changes: [{ key: "limits.labelsMax", before: "32", after: "8" }] },
     rollback: { version: 5, comment: "version 4 rolled back: b could not apply it: why" },
-    brokers: [...["a", "b"].map((brokerId) => ({ brokerId, hasResponded: true, version: 5 })), { brokerId: "c" }],
+    brokers: [
+      ...["a", "b"].map((brokerId) => ({ brokerId, hasResponded: true, version: 5 })),
+      { brokerId: "c" },
+    ],
   };
-  await using broker = await startBroker({ admin: { getConfig: () => ({ version: 3 }), changeConfig: () => ({ outcome }) } });
-  const { code, stdout, stderr } = await runToEnd(["config", "set", "limits.labelsMax=8", "--broker", broker.url]);
-  expect([code, stdout]).toEqual([1, expect.stringContaining("why\nversion 5 has the old values, on 2/3 brokers\n")]);
+  await using broker = await startBroker({
+    admin: { getConfig: () => ({ version: 3 }), changeConfig: () => ({ outcome }) },
+  });
+  const { code, stdout, stderr } = await runToEnd([
+    "config",
+    "set",
+    "limits.labelsMax=8",
+    "--broker",
+    broker.url,
+  ]);
+  expect([code, stdout]).toEqual([
+    1,
+    expect.stringContaining("why\nversion 5 has the old values, on 2/3 brokers\n"),
+  ]);
   expect(stderr).toContain("no answer from c");
 });
 
@@ -74,11 +106,18 @@ it("names the next broker to restart when all are up, the leader last", async ()
       status: () => ({ clusterId: "x" }),
       getRing: () => ({}),
       getConfigStatus: () => ({
-        brokers: ids.map((brokerId) => ({ brokerId, hasResponded: true, restartKeys: waiting.has(brokerId) ? ["k"] : [] })),
+        brokers: ids.map((brokerId) => ({
+          brokerId,
+          hasResponded: true,
+          restartKeys: waiting.has(brokerId) ? ["k"] : [],
+        })),
       }),
       listMembers() {
         const health = healths.shift() ?? PeerHealth.ALIVE;
-        return { leaderId: "a", members: ids.map((nodeId) => ({ facts: { nodeId }, state: MemberState.ACTIVE, health })) };
+        return {
+          leaderId: "a",
+          members: ids.map((nodeId) => ({ facts: { nodeId }, state: MemberState.ACTIVE, health })),
+        };
       },
     },
   });

@@ -128,20 +128,27 @@ it.each([
   ["resolve", ["resolved"]],
   ["keep", ["firing"]],
   ["fire", ["firing", "firing no data"]],
-])("with no_data: %s a rule without data has %j, and ends all when good data is back", async (choice, without) => {
-  const store = new MemoryRuleStore();
-  const evaluator = evaluatorOf(store, `annotations: {no_data: ${choice}}`);
-  const at = async (minutes: number, value?: number): Promise<string[]> => {
-    if (value !== undefined) store.add(host, minutes * 60_000, value);
-    await evaluator.evaluate(minutes * 60_000);
-    return evaluator.alerts.map(({ state, labels }) => (labels.get("no_data") ? `${state} no data` : state));
-  };
-  expect([await at(0, 1), await at(6)]).toEqual([["firing"], without]);
-  expect((await at(7, 0)).filter((state) => !state.startsWith("resolved"))).toEqual([]);
-});
+])(
+  "with no_data: %s a rule without data has %j, and ends all when good data is back",
+  async (choice, without) => {
+    const store = new MemoryRuleStore();
+    const evaluator = evaluatorOf(store, `annotations: {no_data: ${choice}}`);
+    const at = async (minutes: number, value?: number): Promise<string[]> => {
+      if (value !== undefined) store.add(host, minutes * 60_000, value);
+      await evaluator.evaluate(minutes * 60_000);
+      return evaluator.alerts.map(({ state, labels }) =>
+        labels.get("no_data") ? `${state} no data` : state,
+      );
+    };
+    expect([await at(0, 1), await at(6)]).toEqual([["firing"], without]);
+    expect((await at(7, 0)).filter((state) => !state.startsWith("resolved"))).toEqual([]);
+  },
+);
 
 it("refuses another choice for no data", () => {
-  const { problems } = parseRuleFile("groups: [{name: a, rules: [{alert: A, expr: a, annotations: {no_data: ok}}]}]");
+  const { problems } = parseRuleFile(
+    "groups: [{name: a, rules: [{alert: A, expr: a, annotations: {no_data: ok}}]}]",
+  );
   expect(problems).toMatchObject([{ message: expect.stringContaining("expected resolve, keep, fire") }]);
 });
 

@@ -180,7 +180,12 @@ export class Intake {
     const protocol: ProtocolIntake = {
       rules,
       submit: (reports, mayReportFor, counters) =>
-        this.#submit(this.#protocols.get(protocol)!, reports, { mayReportFor, counters, isCounted, judge: this.#judge }),
+        this.#submit(this.#protocols.get(protocol)!, reports, {
+          mayReportFor,
+          counters,
+          isCounted,
+          judge: this.#judge,
+        }),
     };
     this.#protocols.set(protocol, this.#readerOf(rules));
     return protocol;

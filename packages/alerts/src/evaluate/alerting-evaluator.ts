@@ -67,9 +67,15 @@ export class AlertingEvaluator extends RuleEvaluator<AlertingRule> {
   }
 
   async #noDataFinding(readMs: number): Promise<Finding> {
-    const finding = await this.#findingOf({ labels: Labels.empty.with("no_data", "true"), value: Number.NaN }, readMs);
+    const finding = await this.#findingOf(
+      { labels: Labels.empty.with("no_data", "true"), value: Number.NaN },
+      readMs,
+    );
     // The rule's own summary would speak of a value.
-    return { ...finding, annotations: new Map([...finding.annotations, ["summary", `${this.rule.name} has no data`]]) };
+    return {
+      ...finding,
+      annotations: new Map([...finding.annotations, ["summary", `${this.rule.name} has no data`]]),
+    };
   }
 
   async #findingOf(sample: VectorSample, readMs: number): Promise<Finding> {

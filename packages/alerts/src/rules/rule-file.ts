@@ -1,7 +1,7 @@
 import { isLabelName, PromqlError, parse } from "@mon/promql";
 import { AlertTemplate } from "../template/alert-template.ts";
 import { TemplateError } from "../template/template-error.ts";
-import { type NamedText, type Rule, type RuleGroup, noDataChoices } from "./rule.ts";
+import { type NamedText, noDataChoices, type Rule, type RuleGroup } from "./rule.ts";
 import { type Field, type Fields, type Problem, YamlFile } from "./yaml-file.ts";
 
 /** A rule file as it was read. */
@@ -77,8 +77,15 @@ function ruleOf(file: YamlFile, item: Field, groupLabels: readonly NamedText[]):
     ["annotation", fields.annotations],
   ] as const) {
     for (const { name, value } of file.members(field)) {
-      if (kind === "annotation" && name === "no_data" && !noDataChoices.some((choice) => choice === file.text(value)))
-        file.report(value, `annotation "no_data": expected ${noDataChoices.join(", ")}, got "${file.text(value)}"`);
+      if (
+        kind === "annotation" &&
+        name === "no_data" &&
+        !noDataChoices.some((choice) => choice === file.text(value))
+      )
+        file.report(
+          value,
+          `annotation "no_data": expected ${noDataChoices.join(", ")}, got "${file.text(value)}"`,
+        );
       try {
         new AlertTemplate(file.text(value));
       } catch (error) {

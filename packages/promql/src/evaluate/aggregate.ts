@@ -256,7 +256,8 @@ async function choose(
       return isLast || (Number.isNaN(left) ? 0 : compare(left, right)) || Labels.compare(a.labels, b.labels);
     };
     const there = series.filter(({ present }) => present[i] === 1);
-    const first = size > fewItems ? (await sorted(there, order, budget)).slice(0, size) : firstOf(there, size, order);
+    const first =
+      size > fewItems ? (await sorted(there, order, budget)).slice(0, size) : firstOf(there, size, order);
     for (const one of there) one.present[i] = 0;
     for (const one of first) {
       one.present[i] = 1;

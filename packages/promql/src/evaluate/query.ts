@@ -89,7 +89,10 @@ export async function queryInstant(
         // Nothing else has this type.
         return {
           type: "matrix",
-          series: await byLabels(await rangeVector(evaluator, inner as MatrixSelector | Subquery, grid), budget),
+          series: await byLabels(
+            await rangeVector(evaluator, inner as MatrixSelector | Subquery, grid),
+            budget,
+          ),
         };
     }
   });
@@ -169,7 +172,10 @@ function ordersSeries(expression: Expression): boolean {
     : expression.kind === "aggregation" && ["bottomk", "topk"].includes(expression.operator);
 }
 
-function byLabels<Series extends { readonly labels: Labels }>(series: readonly Series[], budget: Budget): Promise<Series[]> {
+function byLabels<Series extends { readonly labels: Labels }>(
+  series: readonly Series[],
+  budget: Budget,
+): Promise<Series[]> {
   return sorted(series, (a, b) => Labels.compare(a.labels, b.labels), budget);
 }
 

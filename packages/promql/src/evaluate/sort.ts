@@ -43,7 +43,11 @@ export function sortByValue(
   };
   const isNaNLast = (a: SteppedSeries, b: SteppedSeries): number =>
     Number(Number.isNaN(a.values[0])) - Number(Number.isNaN(b.values[0]));
-  return sorted(series, (a, b) => isNaNLast(a, b) || (rank(a) < rank(b) ? -1 : rank(a) > rank(b) ? 1 : 0), budget);
+  return sorted(
+    series,
+    (a, b) => isNaNLast(a, b) || (rank(a) < rank(b) ? -1 : rank(a) > rank(b) ? 1 : 0),
+    budget,
+  );
 }
 
 /** Numbers in texts are compared as numbers: `node10` comes after `node9`. */
@@ -63,5 +67,9 @@ export function sortByLabels(
     }
     return Labels.compare(a, b);
   };
-  return sorted(series, (a, b) => (isDescending ? compare(b.labels, a.labels) : compare(a.labels, b.labels)), budget);
+  return sorted(
+    series,
+    (a, b) => (isDescending ? compare(b.labels, a.labels) : compare(a.labels, b.labels)),
+    budget,
+  );
 }
