@@ -5,6 +5,7 @@ import { WordBuffer } from "./word-buffer.ts";
 
 /** Layouts created so far. */
 let layouts = 0;
+const blockWords = 256;
 
 /**
  * All bytes of a fragment except its values. Fragments with one layout have the same series, kinds and flags in the same
@@ -58,10 +59,14 @@ export class Layout {
     if (length !== this.length) return false;
     const template = this.#template;
     const mask = this.#mask;
-    // Comparing once at the end is cheaper than at each word.
-    let difference = 0;
-    for (let i = 0; i < template.length; i++) difference |= (words[i]! & mask[i]!) ^ template[i]!;
-    return difference === 0;
+    // Comparing once for a block is cheaper than at each word. Layouts of hosts that differ in a label differ in the first block.
+    for (let start = 0; start < template.length; start += blockWords) {
+      const end = Math.min(start + blockWords, template.length);
+      let difference = 0;
+      for (let i = start; i < end; i++) difference |= (words[i]! & mask[i]!) ^ template[i]!;
+      if (difference !== 0) return false;
+    }
+    return true;
   }
 
   /**
