@@ -35,7 +35,8 @@ it("range queries see a host's state, its clock, the reports that it lost, and t
       expect(answer, query).toMatchObject({ data: { result: [{}] } });
     }, waiting);
   }
-  expect((await broker.query.listHosts({})).hosts.map(({ hostId }) => hostId)).not.toContainEqual(
-    expect.stringContaining("mon-rules"),
-  );
+  const { hosts, hostsTotal } = await broker.query.listHosts({});
+  expect(hosts.map(({ hostId }) => hostId)).not.toContainEqual(expect.stringContaining("mon-rules"));
+  const counted = BigInt(hosts.length);
+  expect([hostsTotal, (await broker.admin.status({})).store!.hosts]).toEqual([counted, counted]);
 });

@@ -5,6 +5,7 @@ import { type AdminService, BrokerState, FindingSeverity, type StoreServerSchema
 import { type BrokerIdentity, durabilityMessage, reasonMessage } from "@mon/rpc";
 import { memoryLimitBytes } from "@mon/runtime";
 import type { MetricStore } from "@mon/store";
+import { ownIdsRequest } from "./own-ids.ts";
 import type { AlertFacts } from "../health/facts.ts";
 import type { Finding } from "../health/finding.ts";
 import type { Lifecycle } from "../lifecycle.ts";
@@ -123,11 +124,13 @@ function intakeStatus({ intake, budget, telemetry }: AdminDeps) {
 async function storeStatus({ stored }: AdminDeps) {
   const { store, location, copies, retentionMs } = stored;
   const stats = await store.stats();
+  // The status has to answer when the store does not.
+  const own = stats.unavailable === undefined ? await store.hosts(ownIdsRequest).catch(() => []) : [];
   return {
     kind: store.kind,
     durability: durabilityMessage(store.durability),
-    hosts: BigInt(stats.hosts),
-    series: BigInt(stats.series),
+    hosts: BigInt(Math.max(0, stats.hosts - own.length)),
+    series: BigInt(Math.max(0, stats.series - own.reduce((sum, { series }) => sum + series, 0))),
     seriesOverLimit: BigInt(stats.seriesOverLimit),
     bytes: BigInt(stats.bytes),
     retentionMs: BigInt(retentionMs),

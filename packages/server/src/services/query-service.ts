@@ -22,6 +22,7 @@ import {
 import { ConcurrencyLimiter, matchersOf, stopping, type WatchHub } from "@mon/rpc";
 import { type Matcher, ruleHostPrefix, StoreError } from "@mon/store";
 import { latestAnswer } from "./latest-answer.ts";
+import { ownIdsRequest } from "./own-ids.ts";
 import type { Liveness } from "./liveness.ts";
 
 /** What the service works with. */
@@ -102,14 +103,16 @@ export function createQueryService(deps: QueryDeps): ServiceImpl<typeof QuerySer
       const limit = pageSize || pageSizeDefault;
       const view = source.view();
       const request = { prefix, limit, ...(pageToken !== "" && { after: pageToken }) };
-      const { hosts, total } = await view.hostsPage(request).catch((error: unknown) => {
+      const [{ hosts, total }, own] = await Promise.all([
+        view.hostsPage(request),
+        view.hostsPage(ownIdsRequest),
+      ]).catch((error: unknown) => {
         throw callError(error);
       });
       const activity = await watch.activityOf(hosts.map(({ hostId }) => hostId));
+      const listed = hosts.filter(({ hostId }) => !hostId.startsWith(ruleHostPrefix));
       return {
-        hosts: hosts
-          .filter(({ hostId }) => !hostId.startsWith(ruleHostPrefix))
-          .map((host) => ({
+        hosts: listed.map((host) => ({
             hostId: host.hostId,
             lastSeenMs: BigInt(host.lastSeenMs),
             series: host.series,
@@ -119,7 +122,7 @@ export function createQueryService(deps: QueryDeps): ServiceImpl<typeof QuerySer
             metadata: host.metadata,
           })),
         nextPageToken: hosts.length === limit ? hosts.at(-1)!.hostId : "",
-        hostsTotal: BigInt(total),
+        hostsTotal: BigInt(Math.max(listed.length, total - own.hosts.length)),
         ...completeness(deps, view.missing),
       };
     },
