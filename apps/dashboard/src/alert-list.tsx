@@ -2,6 +2,7 @@ import { ConnectError } from "@connectrpc/connect";
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";
 import { Ago } from "./ago.tsx";
+import { AlertChart } from "./alert-chart.tsx";
 import type { Alerts, FiringAlert } from "./alerts.ts";
 import { Icon } from "./icon.tsx";
 import { Missing } from "./missing.tsx";
@@ -73,13 +74,14 @@ interface AlertRowProps {
 function AlertRow({ alert, onChange }: AlertRowProps): VNode {
   const { name, severity, level, summary, sinceMs, value, labels, isSilenced, runbookUrl } = alert;
   const { broker, clock } = usePageTools();
+  const [hasChart, setHasChart] = useState(false);
   const others = Object.entries(labels).filter(([label]) => label !== "alertname" && label !== "severity");
   const silence = async (select: HTMLSelectElement): Promise<void> => {
     const forMs = Number(select.value);
     select.value = "";
     await onChange(broker.silence(labels, clock.now() + forMs));
   };
-  return (
+  const row = (
     <tr class={isSilenced ? "muted" : ""}>
       <td class={level}>
         <span>
@@ -99,7 +101,11 @@ function AlertRow({ alert, onChange }: AlertRowProps): VNode {
       <td>
         <Ago atMs={sinceMs} nowMs={clock.now()} />
       </td>
-      <td class="number">{Number.isNaN(value) ? "–" : formatValue(value, "none")}</td>
+      <td class="number">
+        <button type="button" aria-expanded={hasChart} title="Its last hour" onClick={() => setHasChart(!hasChart)}>
+          {Number.isNaN(value) ? "–" : formatValue(value, "none")}
+        </button>
+      </td>
       <td>
         {others.map(([label, text]) => (
           <code key={label}>
@@ -122,5 +128,17 @@ function AlertRow({ alert, onChange }: AlertRowProps): VNode {
         )}
       </td>
     </tr>
+  );
+  return (
+    <>
+      {row}
+      {hasChart && (
+        <tr>
+          <td colSpan={6}>
+            <AlertChart alert={alert} />
+          </td>
+        </tr>
+      )}
+    </>
   );
 }

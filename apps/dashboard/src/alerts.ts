@@ -11,6 +11,8 @@ export interface FiringAlert {
   readonly summary: string;
   readonly sinceMs: number;
   readonly value: number;
+  /** The rule's. */
+  readonly query: string;
   /** All labels, by which it is silenced. */
   readonly labels: Readonly<Record<string, string>>;
   readonly isSilenced: boolean;
@@ -57,13 +59,13 @@ export function alertsFrom({ groups, missingBrokerIds }: ListRuleGroupsResponse)
   };
 }
 
-function firingAlert({ name }: AlertRule, alert: Alert): FiringAlert | null {
+function firingAlert({ name, query }: AlertRule, alert: Alert): FiringAlert | null {
   const { labels, annotations, state, value, firedAtMs, silenced } = alert;
   const { severity = "" } = labels;
   if (state !== AlertState.FIRING || severity === "none") return null;
   const { summary = "", runbook_url: url = "" } = annotations;
   return {
-    ...{ name, severity, summary, value, labels, isSilenced: silenced, sinceMs: Number(firedAtMs) },
+    ...{ name, query, severity, summary, value, labels, isSilenced: silenced, sinceMs: Number(firedAtMs) },
     level: LEVELS[severity] ?? "warning",
     // Others than web addresses may run code.
     runbookUrl: /^https?:\/\//.test(url) ? url : "",

@@ -33,6 +33,7 @@ import {
   type WatchHostsResponse,
 } from "@mon/proto";
 import type { AccessToken } from "./access-token.ts";
+import type { PromqlSeries } from "./alert-history.ts";
 import { bearing } from "./bearing.ts";
 import type { ConfigDraft } from "./config-draft.ts";
 import { intervalOfSeries } from "./rhythm.ts";
@@ -108,8 +109,11 @@ export class Broker {
   readonly #hosts: Client<typeof HostService>;
   readonly #query: Client<typeof QueryService>;
   readonly #scaling: Client<typeof ScalingService>;
+  readonly #get: (path: string, signal: AbortSignal) => Promise<Response>;
 
-  constructor(transport: Transport) {
+  /** @param get - makes a plain request, for what is no call of a service */
+  constructor(transport: Transport, get: (path: string, signal: AbortSignal) => Promise<Response> = (path, signal) => fetch(path, { signal })) {
+    this.#get = get;
     this.#admin = createClient(AdminService, transport);
     this.#alerts = createClient(AlertService, transport);
     this.#hosts = createClient(HostService, transport);
@@ -125,6 +129,15 @@ export class Broker {
   /** All rules and their alerts. */
   alerts(signal: AbortSignal): Promise<ListRuleGroupsResponse> {
     return this.#alerts.listRuleGroups({}, { signal });
+  }
+
+  /** The series of a PromQL query. @throws {Error} with the broker's reason */
+  async promql(query: string, { startMs, endMs, stepMs }: Grid, signal: AbortSignal): Promise<PromqlSeries[]> {
+    const times = { start: `${startMs / 1_000}`, end: `${endMs / 1_000}`, step: `${stepMs / 1_000}` };
+    const response = await this.#get(`/api/v1/query_range?${new URLSearchParams({ query, ...times })}`, signal);
+    const { data, error } = await response.json().catch(() => ({}));
+    if (data === undefined) throw new Error(error ?? `the broker answered ${response.status}`);
+    return data.result;
   }
 
   /** Holds back notifications of alerts with these labels. @returns where it is not in force, for people */
@@ -321,5 +334,7 @@ export function brokerAt(origin: string, token: AccessToken): Broker {
       defaultTimeoutMs: CALL_TIMEOUT_MS,
       interceptors: [bearing(token)],
     }),
+    (path, signal) =>
+      fetch(origin + path, { signal, headers: token.text === null ? {} : { authorization: `Bearer ${token.text}` } }),
   );
 }

@@ -19,6 +19,8 @@ interface HistoryChartProps<Point extends HistoryPoint> {
   readonly lines: readonly HistoryLine<Point>[];
   /** Whether a value holds until the next point, so that the lines are steps. */
   readonly isStepped?: boolean;
+  /** Between points that are further apart the line has a gap, in seconds. */
+  readonly gapS?: number;
 }
 
 interface HistoryLine<Point extends HistoryPoint> {
@@ -39,11 +41,12 @@ export function HistoryChart<Point extends HistoryPoint>({
   points,
   lines,
   isStepped = false,
+  gapS = REST_S,
 }: HistoryChartProps<Point>): VNode {
   const [card, width] = useWidth<HTMLElement>();
   const [cursor, setCursor] = useState<number | null>(null);
   // The lines of a chart do not change, their points do.
-  const { seconds, values } = useMemo(() => columnsOf(points, lines, isStepped), [points]);
+  const { seconds, values } = useMemo(() => columnsOf(points, lines, isStepped, gapS), [points]);
   const end = seconds.at(-1) ?? 0;
   const start = Math.min(seconds[0] ?? 0, end - SPAN_S_MIN);
   const at = cursor ?? seconds.length - 1;
@@ -88,13 +91,14 @@ function columnsOf<Point extends HistoryPoint>(
   points: readonly Point[],
   lines: readonly HistoryLine<Point>[],
   isStepped: boolean,
+  gapS: number,
 ): { seconds: number[]; values: FrameValue[][] } {
   const seconds: number[] = [];
   const values: FrameValue[][] = lines.map(() => []);
   for (const point of points) {
     const second = point.timeMs / 1_000;
     const before = seconds.at(-1);
-    if (before !== undefined && (isStepped || second - before > REST_S)) {
+    if (before !== undefined && (isStepped || second - before > gapS)) {
       seconds.push(isStepped ? second : second - 1);
       for (const column of values) column.push(isStepped ? column.at(-1) : null);
     }

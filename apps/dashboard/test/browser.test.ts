@@ -147,7 +147,7 @@ describe("a broker with hosts", () => {
   }, 40_000);
 
   it("lists an alert, begins with it, silences it, and ends the silence", async () => {
-    const rule = `{alert: Hot, expr: vector(31), labels: {severity: critical, instance: alpha},
+    const rule = `{alert: Hot, expr: vector(31) > 30, labels: {severity: critical, instance: alpha},
       annotations: {summary: "alpha is hot"}}`;
     await broker.alerts.applyRules({ name: "shop", text: `groups: [{name: shop, rules: [${rule}]}]` });
     try {
@@ -156,6 +156,9 @@ describe("a broker with hosts", () => {
       await row.waitFor();
       expect(await row.textContent()).toMatch(/critical.*31.*instance=alpha/);
       await page.locator(".health").first().getByText("alpha is hot (Hot since").waitFor();
+      await row.getByRole("button", { name: "31" }).click();
+      const chart = page.locator("#alerts figure");
+      expect(await chart.locator("figcaption").textContent()).toBe("vector(31)last hour31");
       await page.getByLabel("Silence Hot").selectOption("1 hour");
       await row.getByText("silenced").waitFor();
       const { silences } = await broker.alerts.listSilences({});
