@@ -1,4 +1,4 @@
-import { z } from "zod";
+import * as z from "zod";
 import { isHostName } from "./address.ts";
 
 const ipv4 = z.ipv4();

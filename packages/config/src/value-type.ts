@@ -1,4 +1,4 @@
-import { z } from "zod";
+import * as z from "zod";
 import { formatSetBytes, parseBytes } from "./bytes.ts";
 import { formatDuration, parseDuration } from "./duration.ts";
 

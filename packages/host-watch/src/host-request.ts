@@ -5,7 +5,7 @@ import {
   hostLabelsMax,
   hostLabelValueMax,
 } from "@mon/hostmgr/hosts";
-import { z } from "zod";
+import * as z from "zod";
 import { HostRequestError } from "./host-request-error.ts";
 
 const hostId = { error: "1 to 128 of A-Z a-z 0-9 . _ -, the first a letter or digit" };

@@ -1,7 +1,7 @@
 import { readFile, rename, writeFile } from "node:fs/promises";
 import type { FormerRhythm, KeptRhythm } from "@mon/hostmgr/hosts";
 import { type Logger, Recurring } from "@mon/runtime";
-import { z } from "zod";
+import * as z from "zod";
 
 /** What the file works with. */
 export interface RhythmFileDeps {

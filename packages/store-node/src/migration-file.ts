@@ -3,7 +3,7 @@ import { dirname, join, resolve } from "node:path";
 import type { MigrationJournal, MigrationRecord } from "@mon/migration";
 import { makeDirectory, syncDirectoryOf, writeDurably } from "@mon/runtime";
 import { StoreError } from "@mon/store";
-import { z } from "zod";
+import * as z from "zod";
 
 /** What the file says: how far a migration is, and where to. */
 export interface NotedMigration {

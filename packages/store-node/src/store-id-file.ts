@@ -2,7 +2,7 @@ import { readFileSync } from "node:fs";
 import { dirname, join, resolve } from "node:path";
 import type { LastWrites } from "@mon/redis-store";
 import { type Logger, makeDirectory, writeDurably } from "@mon/runtime";
-import { z } from "zod";
+import * as z from "zod";
 
 const noted = z.object({
   location: z.string(),

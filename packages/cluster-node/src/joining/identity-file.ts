@@ -4,7 +4,7 @@ import { join, resolve } from "node:path";
 import { type ClusterState, originOf } from "@mon/cluster";
 import type { BrokerConfig } from "@mon/config";
 import { makeDirectory, writeDurably } from "@mon/runtime";
-import { z } from "zod";
+import * as z from "zod";
 import { ClusterStartError } from "./cluster-start-error.ts";
 import { type PeerAddresses, readPeersFile, writePeersFile } from "./peers-file.ts";
 

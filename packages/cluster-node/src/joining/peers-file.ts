@@ -1,6 +1,6 @@
 import { existsSync, readFileSync } from "node:fs";
 import { writeDurably } from "@mon/runtime";
-import { z } from "zod";
+import * as z from "zod";
 import { ClusterStartError } from "./cluster-start-error.ts";
 
 /** Peer ports of brokers, `host:port` by id. */

@@ -1,5 +1,5 @@
 import type { RingParameters } from "@mon/hashring";
-import { z } from "zod";
+import * as z from "zod";
 import type { AccessToken, CopyProgress, JoinToken, RingSettings, StoreScope } from "./cluster-state.ts";
 import type { MemberFacts } from "./member.ts";
 

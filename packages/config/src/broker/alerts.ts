@@ -1,4 +1,4 @@
-import { z } from "zod";
+import * as z from "zod";
 import { key } from "../key.ts";
 import type { Keys, Rule } from "../schema.ts";
 import { day, minute, second } from "../units.ts";

@@ -1,4 +1,4 @@
-import { z } from "zod";
+import * as z from "zod";
 import { parseHostAndPort } from "../address.ts";
 import { isListenable } from "../loopback.ts";
 import { day, hour } from "../units.ts";

@@ -1,4 +1,4 @@
-import { z } from "zod";
+import * as z from "zod";
 import { type VersionDraft, versionLimits } from "./version.ts";
 
 /** A change of the versions. */

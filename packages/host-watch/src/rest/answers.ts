@@ -1,5 +1,5 @@
 import type { HostSource, HostState } from "@mon/hostmgr/hosts";
-import { z } from "zod";
+import * as z from "zod";
 
 /** The states of hosts. */
 export const states = [

@@ -4,7 +4,7 @@ import type { Host } from "@mon/hostmgr/hosts";
 import type { QuerySource } from "@mon/query";
 import type { Route, Routes } from "@mon/rpc";
 import { ruleHostPrefix, StoreError } from "@mon/store";
-import type { z } from "zod";
+import type * as z from "zod";
 import type { HostActivity } from "../host-event-message.ts";
 import type { HostRegistrar } from "../host-registrar.ts";
 import { HostRequestError, type HostRequestErrorCode } from "../host-request-error.ts";

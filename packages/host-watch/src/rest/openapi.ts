@@ -1,4 +1,4 @@
-import { z } from "zod";
+import * as z from "zod";
 import { hostChangeSchema, registrationSchema } from "../host-request.ts";
 import { errorSchema, hostListSchema, hostSchema, registeredSchema, sources, states } from "./answers.ts";
 

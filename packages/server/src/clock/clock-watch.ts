@@ -2,7 +2,7 @@ import { readFileSync } from "node:fs";
 import { dirname } from "node:path";
 import { type Logger, makeDirectory, writeDurably } from "@mon/runtime";
 import type { MetricStore } from "@mon/store";
-import { z } from "zod";
+import * as z from "zod";
 import type { ClockCheck, KnownTime } from "./clock-check.ts";
 
 /** What the watch works with. */
