@@ -379,6 +379,7 @@ export function composeBroker(deps: BrokerDeps): BrokerParts {
     ...{ local: deps.local, cluster, now: knownNow, logger },
     configure: (loaded) => configure(fitToMemory(loaded, memoryLimitBytes())),
   });
+  configuration.addMetrics(metrics);
   const lifetimes = (): BrokerConfig["access"] => inForce.config.access;
 
   const ports = new CallerPorts({

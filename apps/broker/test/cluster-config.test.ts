@@ -144,6 +144,9 @@ describe("the configuration of three brokers", () => {
     const restartKeys = async () =>
       (await admin(leader).getConfigStatus({})).brokers.map((each) => each.restartKeys);
     expect(await restartKeys()).toEqual(ids.map(() => ["store.level.cacheBytes"]));
+    const metrics = await (await fetch(`${cluster.broker(away).httpUrl}/metrics`)).text();
+    expect(metrics).toContain(`\nmon_config_version ${(await newest()).version}\n`);
+    expect(metrics).toContain("\nmon_config_restart_keys 1\n");
   });
 
   it("rolls back a change that is not confirmed, though the leader dies meanwhile", async () => {

@@ -1,7 +1,7 @@
 import { EventEmitter, once } from "node:events";
 import type { ConnectRouter } from "@connectrpc/connect";
 import { type ConfigVersion, newestOf, type Settings } from "@mon/config/versions";
-import { type Logger, Recurring } from "@mon/runtime";
+import { addGauge, type Logger, Recurring } from "@mon/runtime";
 import { ConfigChanges } from "./config-changes.ts";
 import type { ConfigCluster } from "./config-cluster.ts";
 import { ConfigFileWatch } from "./config-file-watch.ts";
@@ -94,6 +94,13 @@ export class ConfigNode {
           ? undefined
           : { version: newestOf(state).number, leftMs: Math.max(0, state.confirmByMs - now()) },
     };
+  }
+
+  addMetrics(registry: Parameters<typeof addGauge>[0]): void {
+    const { local } = this.#deps;
+    addGauge(registry, "mon_config_version", "The version of the configuration in force.", () => local.version?.number ?? 0);
+    addGauge(registry, "mon_config_problems", "Reasons why the newest version or a changed file is not in force.", () => this.facts.problems.length);
+    addGauge(registry, "mon_config_restart_keys", "Changed keys that wait for a restart.", () => local.restartKeys.length);
   }
 
   /** Catches up with the cluster, if a majority answers within seconds, and follows it and the file from then on. */

@@ -146,10 +146,10 @@ export class VersionReconciler {
     const { nodeId, local, log, cluster, now } = this.#deps;
     const { settings } = newestOf(local.file.saved.state);
     if (cluster?.isFounder !== true || newestOf(log.state).number > 0) return undefined;
+    if (Object.keys(settings).length === 0) return undefined;
     const changes = local.ownValues.flatMap(({ key, value }) =>
       settings[key] === undefined ? [] : [{ key, before: value, after: settings[key] }],
     );
-    if (changes.length === 0) return undefined;
     const origin = {
       author: `broker:${nodeId}`,
       comment: "what this broker had before it formed the cluster",
