@@ -118,7 +118,7 @@ it("gives the outcomes and fingerprints of commands that were written before", (
 });
 
 it("adds the changes of several versions up", () => {
-  const changes = (...all: string[][]) => ({
+  const changes = (...all: [string, string, string][]) => ({
     changes: all.map(([key, before, after]) => ({ key, before, after })),
   });
   const versions = [

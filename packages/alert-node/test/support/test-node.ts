@@ -6,7 +6,7 @@ import path from "node:path";
 import { type Client, createClient, createRouterTransport } from "@connectrpc/connect";
 import { MemoryRuleStore } from "@mon/alerts";
 import { type BrokerConfig, brokerSchema, loadConfig } from "@mon/config";
-import type { Outcome, PlainReport } from "@mon/intake";
+import type { Outcome, PlainLabel, PlainReport } from "@mon/intake";
 import { Labels } from "@mon/promql";
 import { AlertService, type RuleGroup } from "@mon/proto";
 import { noInstance } from "@mon/store";
@@ -134,7 +134,7 @@ export class TestNode {
       throw new Error("too many samples in a batch");
     for (const { timestampMs, samples } of reports) {
       for (const { name, labels = [], value } of samples) {
-        const pairs = labels.map((label) => [String(label.name), String(label.value)] as const);
+        const pairs = (labels as readonly PlainLabel[]).map((label) => [String(label.name), String(label.value)] as const);
         const all = Labels.from([
           ["__name__", String(name)],
           ...pairs.filter(([, text]) => text !== noInstance),
