@@ -36,7 +36,8 @@ export function bundled(
   ...names: readonly AppName[]
 ): (project: TestProject) => Promise<() => Promise<void>> {
   return async (project) => {
-    const programs = await Promise.all(names.map(async (name) => [name, await bundle(name)] as const));
+    const isBrokers = project.config.root === path.join(root, "apps", "broker");
+    const programs = await Promise.all(names.map(async (name) => [name, await bundle(name, isBrokers)] as const));
     project.provide("programs", Object.fromEntries(programs));
     return async () => {
       for (const [, { file }] of programs) await rm(path.dirname(file), { recursive: true, force: true });
@@ -44,7 +45,7 @@ export function bundled(
   };
 }
 
-async function bundle(name: AppName): Promise<Program> {
+async function bundle(name: AppName, isAlsoRunFromSources: boolean): Promise<Program> {
   // Beside `src`: an app finds others by where it is.
   const directory = await mkdtemp(path.join(root, "apps", name, ".program-"));
   const workers = name === "broker" ? globSync("packages/*/src/*-worker.ts", { cwd: root }) : [];
@@ -71,5 +72,8 @@ async function bundle(name: AppName): Promise<Program> {
   const env = { PATH: process.env.PATH ?? "", NODE_COMPILE_CACHE: path.join(directory, "compiled") };
   // Those that are killed have no time to keep what they compiled.
   await promisify(execFile)(process.execPath, [file, apps[name]], { env });
+  // Tests that change a broker's modules run it from its sources, whose types take seconds to strip.
+  const sources = ["--conditions=@mon/source", path.join(root, "apps", name, "src", "main.ts"), apps[name]];
+  if (isAlsoRunFromSources) await promisify(execFile)(process.execPath, sources, { env });
   return { file, env };
 }

@@ -13,7 +13,7 @@ function grpcName(code: Code): string {
 
 it("chaos lets callers see no errors but those that the page of operations lists", () => {
   const page = fs.readFileSync(path.join(root, "docs", "clusters.md"), "utf8");
-  const [, section] = /^## Errors that pass$(.+?)^## /ms.exec(page)!;
+  const [, section] = /^## Errors that pass$(.+?)(?:^## |(?!.))/ms.exec(page)!;
   const listed = [...section!.matchAll(/^\| (`[A-Z_`, ]+`) +\|/gm)].flatMap(([, names]) =>
     names!.split(", ").map((name) => name.slice(1, -1)),
   );

@@ -336,6 +336,7 @@ it("the log has a line for each action of an admin and for refusals, and no toke
   const audit = await vi.waitFor(() => {
     const lines = broker.stdout.split("\n").filter((line) => line.includes('"audit"') && line.endsWith("}"));
     expect(lines.at(-1)).toContain("not_found");
+    expect(lines).toContainEqual(expect.stringMatching(/PATCH .*"404"/));
     return lines.map((line) => JSON.parse(line));
   }, waiting);
   expect(audit).toContainEqual(

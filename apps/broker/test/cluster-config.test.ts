@@ -173,7 +173,7 @@ describe("the configuration of three brokers", () => {
     { moment: "applying", isAsked: false, isCommitted: true },
     { moment: "before ringChanged", isAsked: false, isCommitted: true },
   ].map((death, index) => ({ ...death, value: `${101 + index}` }));
-  it.each(isFull ? deaths : deaths.slice(0, 1))(
+  it.runIf(isFull).each(deaths)(
     "is the same everywhere after the leader died at: $moment (asked itself: $isAsked)",
     async ({ moment, isAsked, isCommitted, value }) => {
       const leader = await whole();

@@ -1,5 +1,6 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
+import { readFileSync } from "node:fs";
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
@@ -374,7 +375,7 @@ it("a real agent that sends beacons is asked who it is, and known", { timeout },
         const { host } = await hosts.getHost({ key: "beacon-1" });
         expect(host).toMatchObject({
           state: HostState.IDENTIFIED,
-          agentVersion: "0.1.0",
+          agentVersion: JSON.parse(readFileSync(join(main, "../../package.json"), "utf8")).version,
           sources: [HostSource.MULTICAST],
         });
       },
