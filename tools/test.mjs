@@ -27,7 +27,7 @@ import { runStaticChecks } from "./static-checks.mjs";
 import { filesToRepeat, tally } from "./tally.mjs";
 
 /** A test that spins for ever cannot be timed out from inside; a run of all tasks never takes this long. */
-const tasksTimeoutMs = 30 * 60_000;
+const tasksTimeoutMs = 45 * 60_000;
 /** All second runs of failed files together. */
 const repeatsTimeoutMs = 3 * 60_000;
 const runFile = path.join(root, ".nx", "cache", "run.json");
