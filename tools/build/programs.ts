@@ -37,7 +37,9 @@ export function bundled(
 ): (project: TestProject) => Promise<() => Promise<void>> {
   return async (project) => {
     const isBrokers = project.config.root === path.join(root, "apps", "broker");
-    const programs = await Promise.all(names.map(async (name) => [name, await bundle(name, isBrokers)] as const));
+    const programs = await Promise.all(
+      names.map(async (name) => [name, await bundle(name, isBrokers)] as const),
+    );
     project.provide("programs", Object.fromEntries(programs));
     return async () => {
       for (const [, { file }] of programs) await rm(path.dirname(file), { recursive: true, force: true });

@@ -194,7 +194,7 @@ describe("the configuration of three brokers", () => {
     },
   );
 
-  it("has a dead broker replaced after a wait that was shortened meanwhile", async () => {
+  it.runIf(isFull)("has a dead broker replaced after a wait that was shortened meanwhile", async () => {
     const leader = await whole();
     const dead = ids.findLast((id) => id !== leader)!;
     await cluster.cleared(leader);

@@ -15,7 +15,11 @@ export function AlertChart({ alert: { query, labels } }: { readonly alert: Firin
   const ask = async (signal: AbortSignal) => {
     const endMs = Math.round(clock.now());
     try {
-      const series = await broker.promql(watched, { startMs: endMs - SPAN_MS, endMs, stepMs: STEP_MS }, signal);
+      const series = await broker.promql(
+        watched,
+        { startMs: endMs - SPAN_MS, endMs, stepMs: STEP_MS },
+        signal,
+      );
       return pointsOf(series, labels);
     } catch (error) {
       return `No chart: ${error instanceof Error ? error.message : error}.`;
@@ -24,6 +28,10 @@ export function AlertChart({ alert: { query, labels } }: { readonly alert: Firin
   const answer = useAnswer(watched, ask, STEP_MS) ?? "Loading …";
   if (typeof answer === "string") return <p class="muted">{answer}</p>;
   if (answer.length === 0) return <p class="muted">No stored values in the last hour.</p>;
-  const lines = [{ name: "last hour", value: ({ value }: { value: number }) => (Number.isFinite(value) ? value : null) }];
-  return <HistoryChart title={watched} unit="none" points={answer} lines={lines} gapS={STEP_MS / 1_000 + 1} />;
+  const lines = [
+    { name: "last hour", value: ({ value }: { value: number }) => (Number.isFinite(value) ? value : null) },
+  ];
+  return (
+    <HistoryChart title={watched} unit="none" points={answer} lines={lines} gapS={STEP_MS / 1_000 + 1} />
+  );
 }

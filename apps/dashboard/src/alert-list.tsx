@@ -102,7 +102,12 @@ function AlertRow({ alert, onChange }: AlertRowProps): VNode {
         <Ago atMs={sinceMs} nowMs={clock.now()} />
       </td>
       <td class="number">
-        <button type="button" aria-expanded={hasChart} title="Its last hour" onClick={() => setHasChart(!hasChart)}>
+        <button
+          type="button"
+          aria-expanded={hasChart}
+          title="Its last hour"
+          onClick={() => setHasChart(!hasChart)}
+        >
           {Number.isNaN(value) ? "–" : formatValue(value, "none")}
         </button>
       </td>

@@ -112,7 +112,10 @@ export class Broker {
   readonly #get: (path: string, signal: AbortSignal) => Promise<Response>;
 
   /** @param get - makes a plain request, for what is no call of a service */
-  constructor(transport: Transport, get: (path: string, signal: AbortSignal) => Promise<Response> = (path, signal) => fetch(path, { signal })) {
+  constructor(
+    transport: Transport,
+    get: (path: string, signal: AbortSignal) => Promise<Response> = (path, signal) => fetch(path, { signal }),
+  ) {
     this.#get = get;
     this.#admin = createClient(AdminService, transport);
     this.#alerts = createClient(AlertService, transport);
@@ -132,9 +135,16 @@ export class Broker {
   }
 
   /** The series of a PromQL query. @throws {Error} with the broker's reason */
-  async promql(query: string, { startMs, endMs, stepMs }: Grid, signal: AbortSignal): Promise<PromqlSeries[]> {
+  async promql(
+    query: string,
+    { startMs, endMs, stepMs }: Grid,
+    signal: AbortSignal,
+  ): Promise<PromqlSeries[]> {
     const times = { start: `${startMs / 1_000}`, end: `${endMs / 1_000}`, step: `${stepMs / 1_000}` };
-    const response = await this.#get(`/api/v1/query_range?${new URLSearchParams({ query, ...times })}`, signal);
+    const response = await this.#get(
+      `/api/v1/query_range?${new URLSearchParams({ query, ...times })}`,
+      signal,
+    );
     const { data, error } = await response.json().catch(() => ({}));
     if (data === undefined) throw new Error(error ?? `the broker answered ${response.status}`);
     return data.result;
@@ -335,6 +345,9 @@ export function brokerAt(origin: string, token: AccessToken): Broker {
       interceptors: [bearing(token)],
     }),
     (path, signal) =>
-      fetch(origin + path, { signal, headers: token.text === null ? {} : { authorization: `Bearer ${token.text}` } }),
+      fetch(origin + path, {
+        signal,
+        headers: token.text === null ? {} : { authorization: `Bearer ${token.text}` },
+      }),
   );
 }

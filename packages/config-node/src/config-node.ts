@@ -98,9 +98,24 @@ export class ConfigNode {
 
   addMetrics(registry: Parameters<typeof addGauge>[0]): void {
     const { local } = this.#deps;
-    addGauge(registry, "mon_config_version", "The version of the configuration in force.", () => local.version?.number ?? 0);
-    addGauge(registry, "mon_config_problems", "Reasons why the newest version or a changed file is not in force.", () => this.facts.problems.length);
-    addGauge(registry, "mon_config_restart_keys", "Changed keys that wait for a restart.", () => local.restartKeys.length);
+    addGauge(
+      registry,
+      "mon_config_version",
+      "The version of the configuration in force.",
+      () => local.version?.number ?? 0,
+    );
+    addGauge(
+      registry,
+      "mon_config_problems",
+      "Reasons why the newest version or a changed file is not in force.",
+      () => this.facts.problems.length,
+    );
+    addGauge(
+      registry,
+      "mon_config_restart_keys",
+      "Changed keys that wait for a restart.",
+      () => local.restartKeys.length,
+    );
   }
 
   /** Catches up with the cluster, if a majority answers within seconds, and follows it and the file from then on. */

@@ -134,7 +134,9 @@ export class TestNode {
       throw new Error("too many samples in a batch");
     for (const { timestampMs, samples } of reports) {
       for (const { name, labels = [], value } of samples) {
-        const pairs = (labels as readonly PlainLabel[]).map((label) => [String(label.name), String(label.value)] as const);
+        const pairs = (labels as readonly PlainLabel[]).map(
+          (label) => [String(label.name), String(label.value)] as const,
+        );
         const all = Labels.from([
           ["__name__", String(name)],
           ...pairs.filter(([, text]) => text !== noInstance),

@@ -5,13 +5,13 @@ import { type AdminService, BrokerState, FindingSeverity, type StoreServerSchema
 import { type BrokerIdentity, durabilityMessage, reasonMessage } from "@mon/rpc";
 import { memoryLimitBytes } from "@mon/runtime";
 import type { MetricStore } from "@mon/store";
-import { ownIdsRequest } from "./own-ids.ts";
 import type { AlertFacts } from "../health/facts.ts";
 import type { Finding } from "../health/finding.ts";
 import type { Lifecycle } from "../lifecycle.ts";
 import type { AvailabilityShares } from "../observe/availability.ts";
 import type { BrokerAvailability } from "../observe/broker-availability.ts";
 import type { Telemetry } from "../observe/telemetry.ts";
+import { ownIdsRequest } from "./own-ids.ts";
 
 /** The store, as operators see it. It may come to be another one. */
 export interface StoreStatus {

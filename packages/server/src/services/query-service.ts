@@ -22,8 +22,8 @@ import {
 import { ConcurrencyLimiter, matchersOf, stopping, type WatchHub } from "@mon/rpc";
 import { type Matcher, ruleHostPrefix, StoreError } from "@mon/store";
 import { latestAnswer } from "./latest-answer.ts";
-import { ownIdsRequest } from "./own-ids.ts";
 import type { Liveness } from "./liveness.ts";
+import { ownIdsRequest } from "./own-ids.ts";
 
 /** What the service works with. */
 export interface QueryDeps {
@@ -113,14 +113,14 @@ export function createQueryService(deps: QueryDeps): ServiceImpl<typeof QuerySer
       const listed = hosts.filter(({ hostId }) => !hostId.startsWith(ruleHostPrefix));
       return {
         hosts: listed.map((host) => ({
-            hostId: host.hostId,
-            lastSeenMs: BigInt(host.lastSeenMs),
-            series: host.series,
-            lastHeartbeatMs: BigInt(
-              activity.get(host.hostId)?.lastHeartbeatMs ?? liveness.lastHeartbeatMs(host.hostId),
-            ),
-            metadata: host.metadata,
-          })),
+          hostId: host.hostId,
+          lastSeenMs: BigInt(host.lastSeenMs),
+          series: host.series,
+          lastHeartbeatMs: BigInt(
+            activity.get(host.hostId)?.lastHeartbeatMs ?? liveness.lastHeartbeatMs(host.hostId),
+          ),
+          metadata: host.metadata,
+        })),
         nextPageToken: hosts.length === limit ? hosts.at(-1)!.hostId : "",
         hostsTotal: BigInt(Math.max(listed.length, total - own.hosts.length)),
         ...completeness(deps, view.missing),
