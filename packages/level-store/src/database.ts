@@ -274,10 +274,6 @@ export class Database {
     }
   }
 
-  /** Bytes of all files of the directory, the journal's among them. */
-  async fileBytes(): Promise<number> {
-    return (await filesOf(this.directory)).reduce((sum, file) => sum + file.bytes, 0);
-  }
 }
 
 function createLevel(directory: string, options: Required<LevelStoreOptions>): BinaryLevel {
@@ -295,13 +291,13 @@ function createLevel(directory: string, options: Required<LevelStoreOptions>): B
 /** The files of a directory and of those in it, and their sizes; one that vanishes meanwhile is left out. */
 export async function filesOf(directory: string): Promise<{ name: string; bytes: number }[]> {
   const names = await readdir(directory, { recursive: true });
-  const files = await Promise.all(
-    names.map(async (name) => {
-      const found = await stat(join(directory, name)).catch((error: NodeJS.ErrnoException) => {
-        if (error.code !== "ENOENT") throw error;
-      });
-      return found?.isFile() === true ? [{ name, bytes: found.size }] : [];
-    }),
-  );
-  return files.flat();
+  const files: { name: string; bytes: number }[] = [];
+  // One after another: thousands at once would be ahead of reads and syncs in Node's thread pool.
+  for (const name of names) {
+    const found = await stat(join(directory, name)).catch((error: NodeJS.ErrnoException) => {
+      if (error.code !== "ENOENT") throw error;
+    });
+    if (found?.isFile() === true) files.push({ name, bytes: found.size });
+  }
+  return files;
 }

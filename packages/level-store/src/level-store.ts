@@ -37,6 +37,8 @@ import {
 import { BlockDecoder } from "./block-decoder.ts";
 import { ChunkMaker } from "./chunk-maker.ts";
 import type { Contents } from "./contents.ts";
+import { filesOf } from "./database.ts";
+import { DirectorySize } from "./directory-size.ts";
 import { failureOf } from "./failure.ts";
 import { isHostId } from "./host-blocks.ts";
 import { selectHosts } from "./host-selection.ts";
@@ -77,8 +79,6 @@ const importFragments = 500;
 /** What a verification reads in a second unless told otherwise: a tenth of what a slow disk gives. */
 const verifyBytesPerSecond = 8 * 1024 * 1024;
 
-/** How long the size of the directory is remembered. */
-const sizeAgeMsMax = 10_000;
 
 /** Statistics of a level store. */
 export interface LevelStoreStats extends StoreStats {
@@ -113,7 +113,10 @@ export class LevelStore implements MetricStore {
   #changes = new ChangeLog();
   /** What {@link #changes} are of. */
   #changesOf: Contents | undefined;
-  #size = { bytes: 0, atMs: Number.NEGATIVE_INFINITY };
+  readonly #size = new DirectorySize(
+    () => filesOf(this.#deps.directory),
+    () => this.#deps.now(),
+  );
   /** As made with, or configured since. */
   #limits: StoreLimits;
   #verification: Promise<VerifyResult> | undefined;
@@ -454,7 +457,7 @@ export class LevelStore implements MetricStore {
       hosts: contents?.catalogue.hosts ?? 0,
       series: contents?.catalogue.series ?? 0,
       seriesOverLimit: contents?.catalogue.seriesOverLimit ?? 0,
-      bytes: await this.#bytes(),
+      bytes: await this.#size.bytes(),
       conflicts: this.#conflicts,
       damage,
       headBytes: contents?.journal.head.bytes ?? 0,
@@ -508,15 +511,6 @@ export class LevelStore implements MetricStore {
     } finally {
       await this.#directory.takeOutOfUse(suspects);
     }
-  }
-
-  async #bytes(): Promise<number> {
-    const nowMs = this.#deps.now();
-    const { contents } = this.#directory;
-    if (Math.abs(nowMs - this.#size.atMs) >= sizeAgeMsMax && contents !== undefined) {
-      this.#size = { bytes: await contents.database.fileBytes(), atMs: nowMs };
-    }
-    return this.#size.bytes;
   }
 
   /** @throws {StoreError} what a read that failed is answered with: the directory may have been closed meanwhile */
