@@ -73,7 +73,7 @@ export interface HandOverProgress {
  *                   → each target: for all old holders: manifest, fetch what is lacking, receipts; `copied`
  *                   → in force → each old holder: see PartitionHandoff
  *
- * All that is remembered is in Raft and in stores: after any crash {@link step} continues from there. An abort ends it: the old ring
+ * All that has to be remembered is in Raft and in stores: after any crash {@link step} continues from there. An abort ends it: the old ring
  * gets a new epoch, and what was written under the pending one goes to its owners by partition handoff.
  */
 export class HandOver {
@@ -84,6 +84,8 @@ export class HandOver {
   readonly #groupsAtOnce: number;
   #running: Promise<HandOverStep> | undefined;
   #progress: HandOverProgress | undefined;
+  /** What is complete under an epoch, by source and partition. Reading gigabytes again at each attempt would never end. */
+  #copied = { epoch: 0, names: new Set<string>() };
 
   constructor(deps: HandOverDeps, options: HandOverOptions = {}) {
     this.#deps = deps;
@@ -125,6 +127,7 @@ export class HandOver {
     if (change.undrained.length > 0 || !change.uncopied.includes(nodeId)) return "waiting";
     const { partitions, bytes } = await this.#copy(rings, change, signal);
     await propose({ kind: "copied", epoch, nodeId, partitions, bytes, atMs: this.#deps.clusterTimeMs() });
+    this.#copied.names.clear();
     return "copied";
   }
 
@@ -134,7 +137,9 @@ export class HandOver {
     const { epoch } = change.ring;
     const beganMs = clock.now();
     const absent = new Set<string>();
-    const found = await this.#find(rings, change, absent);
+    if (this.#copied.epoch !== epoch) this.#copied = { epoch, names: new Set() };
+    const { names } = this.#copied;
+    const found = await this.#find(rings, change, absent, names);
     const partitionsTotal = found.reduce((sum, { holders }) => sum + holders.length, 0);
     let [partitions, bytes] = [0, 0];
     const note = (): HandOverProgress => {
@@ -148,6 +153,7 @@ export class HandOver {
     note();
     const groups = groupPartitions(found, ({ holders }) => holders, this.#groupMax);
     await atOnce(this.#groupsAtOnce, groups, async ({ nodeIds: holders, partitions: group }) => {
+      if (holders.every((holder) => absent.has(holder))) return;
       const parts = await copier.own(group);
       // One after another, so that nothing comes twice.
       for (const holder of holders) {
@@ -158,6 +164,7 @@ export class HandOver {
             bytes += copied.bytes;
             note();
           }
+          for (const partition of group) names.add(nameOf(holder, partition));
         } catch (error) {
           if (isOver(error)) throw error;
           absent.add(holder);
@@ -176,8 +183,13 @@ export class HandOver {
     );
   }
 
-  /** What becomes this broker's, and which members have it. Adds those that do not answer to `absent`. */
-  async #find(rings: Rings, change: RingChange, absent: Set<string>): Promise<HeldByOthers[]> {
+  /** What becomes this broker's and is not `copied` yet, and which members have it. Adds those that do not answer to `absent`. */
+  async #find(
+    rings: Rings,
+    change: RingChange,
+    absent: Set<string>,
+    copied: ReadonlySet<string>,
+  ): Promise<HeldByOthers[]> {
     const before = new Placement(rings.ring);
     const moves = plan(before.ring, new Placement(change.ring).ring);
     const found = new Map<string, HeldByOthers>();
@@ -187,6 +199,7 @@ export class HandOver {
         for await (const { hostId, blockStartMs } of this.#list(holder, change.ring.epoch)) {
           const bucketMs = bucketStart(hostId, blockStartMs, before.ring.parameters.shardBucketMs);
           if (movementAt(moves, before.ring.positionOfBucket(hostId, bucketMs)) === undefined) continue;
+          if (copied.has(nameOf(holder, { hostId, blockStartMs }))) continue;
           const name = `${hostId}/${blockStartMs}`;
           const known = found.get(name);
           if (known === undefined) found.set(name, { hostId, blockStartMs, holders: [holder] });
@@ -218,6 +231,10 @@ export class HandOver {
       if (after === undefined || page.length < this.#pageSize) return;
     }
   }
+}
+
+function nameOf(holder: string, { hostId, blockStartMs }: Partition): string {
+  return `${holder}/${hostId}/${blockStartMs}`;
 }
 
 /** Members that may hold older data: those of the ring in force, and of past ones until they are cleared. */

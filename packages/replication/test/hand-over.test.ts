@@ -1,6 +1,6 @@
 import type { ClusterCommand } from "@mon/cluster";
 import { blockMs, blockStart } from "@mon/store";
-import { expect, it } from "vitest";
+import { expect, it, vi } from "vitest";
 import { HandOver, type HandOverProgress, type PulledPart, type Rings } from "../src/index.ts";
 import { pieceOf } from "./sim/sim-store.ts";
 import { atMs, Bench, changing, report, ringsOf, silence } from "./support.ts";
@@ -80,6 +80,24 @@ it("R24: an interrupted copy continues where it was", async () => {
   const handOver = handOverOf(bench, "b");
   await bench.settle(handOver.step());
   expect(handOver.progress!.bytes).toBe((50 - held) * report(hostId, startMs).bytes.length);
+});
+
+it("R24: another attempt reads only what is not complete, and nothing while its source is away", async () => {
+  const bench = new Bench("ab", one);
+  await ready(bench);
+  const { book, server, copier, clock } = bench.broker("b");
+  const deps = { nodeId: "b", book, server, copier, clock, propose: async () => {}, clusterTimeMs: () => atMs };
+  const handOver = new HandOver(deps, { groupMax: 1, groupsAtOnce: 1 });
+  const own = vi.spyOn(copier, "own");
+  const source = bench.broker("a").server;
+  bench.instead.set("a", {
+    pull: (request) => (own.mock.calls.length > 2 ? Promise.reject(new Error("gone")) : source.pull(request)),
+  });
+  await expect(bench.settle(handOver.step())).rejects.toThrow("do not answer: a");
+  expect(own).toHaveBeenCalledTimes(3);
+  bench.instead.clear();
+  expect(await bench.settle(handOver.step())).toBe("copied");
+  expect([own.mock.calls.length, bench.broker("b").store.names.size]).toEqual([3 + 3, 50]);
 });
 
 it("R24: a copy that does not match its manifest is refused", async () => {
