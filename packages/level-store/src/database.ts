@@ -273,7 +273,6 @@ export class Database {
       throw failureOf(cause, this.directory);
     }
   }
-
 }
 
 function createLevel(directory: string, options: Required<LevelStoreOptions>): BinaryLevel {

@@ -79,7 +79,6 @@ const importFragments = 500;
 /** What a verification reads in a second unless told otherwise: a tenth of what a slow disk gives. */
 const verifyBytesPerSecond = 8 * 1024 * 1024;
 
-
 /** Statistics of a level store. */
 export interface LevelStoreStats extends StoreStats {
   /** Bytes of reports in memory, that are in the journal and not in chunks. */

@@ -4,7 +4,9 @@ import { DirectorySize } from "../src/directory-size.ts";
 it("looks at thousands of files once at a time and seldom, and lets no caller wait for a second look", async () => {
   const looks: ((bytes: number) => void)[] = [];
   const list = () =>
-    new Promise<{ bytes: number }[]>((resolve) => looks.push((bytes) => resolve(Array(3_000).fill({ bytes }))));
+    new Promise<{ bytes: number }[]>((resolve) =>
+      looks.push((bytes) => resolve(Array(3_000).fill({ bytes }))),
+    );
   let nowMs = 0;
   const size = new DirectorySize(list, () => nowMs);
   const first = [size.bytes(), size.bytes()];

@@ -86,7 +86,15 @@ it("R24: another attempt reads only what is not complete, and nothing while its 
   const bench = new Bench("ab", one);
   await ready(bench);
   const { book, server, copier, clock } = bench.broker("b");
-  const deps = { nodeId: "b", book, server, copier, clock, propose: async () => {}, clusterTimeMs: () => atMs };
+  const deps = {
+    nodeId: "b",
+    book,
+    server,
+    copier,
+    clock,
+    propose: async () => {},
+    clusterTimeMs: () => atMs,
+  };
   const handOver = new HandOver(deps, { groupMax: 1, groupsAtOnce: 1 });
   const own = vi.spyOn(copier, "own");
   const source = bench.broker("a").server;
