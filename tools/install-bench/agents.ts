@@ -20,7 +20,7 @@ export async function measureAgents(
   { warmMs, stretchMs }: { readonly warmMs: number; readonly stretchMs: number },
 ): Promise<AgentUsage[]> {
   await using stack = new AsyncDisposableStack();
-  const url = await stack.use(startBroker(product!.folder, path.join(scratch, "agents"))).serving();
+  const { grpc: url } = await stack.use(startBroker(product!.folder, path.join(scratch, "agents"))).serving();
   const ways = [
     { title: `\`${alone!.name}\``, folder: alone!.folder, env: {} },
     { title: `\`${product!.name}\``, folder: product!.folder, env: {} },
@@ -29,7 +29,7 @@ export async function measureAgents(
   const agents = ways.map(({ folder, env }, index) =>
     ["15s", "200ms"].map((interval) => {
       const args = ["--broker", url, "--host-id", `agent-${index}-${interval}`, "--interval", interval];
-      return stack.use(new Program(folder, "mon-agent", args, env));
+      return stack.use(new Program(folder, "mon-agent", args, { env }));
     }),
   );
   await sleep(warmMs);

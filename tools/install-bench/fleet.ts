@@ -27,7 +27,7 @@ export async function measureFleet(
 ): Promise<Usage> {
   const limits = [`limits.connectionsMax=${2 * agents}`, `limits.connectionsPerAddressMax=${2 * agents}`];
   await using broker = startBroker(installed, path.join(scratch, `fleet-${agents}`), limits);
-  const brokers = [await broker.serving()];
+  const brokers = [(await broker.serving()).grpc];
   // This process stands for all of them, and may be slow to read an answer.
   const patient = { silenceTimeoutMs: 20_000, connectTimeoutMs: 20_000, pingTimeoutMs: 20_000 };
   const clients = Array.from({ length: agents }, () => createClient({ brokers, ...patient }));
@@ -75,7 +75,7 @@ export async function measureDisk(installed: string, scratch: string, hosts: num
   const reports = (6 * hourMs) / intervalMs;
   {
     await using broker = startBroker(installed, dataDir);
-    const client = createClient({ brokers: [await broker.serving()] });
+    const client = createClient({ brokers: [(await broker.serving()).grpc] });
     client.start();
     try {
       for (let number = 0; number < hosts; number++) {
