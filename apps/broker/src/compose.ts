@@ -2,20 +2,17 @@ import { join, resolve } from "node:path";
 import { AlertNode } from "@mon/alert-node";
 import type { Authority } from "@mon/certificates";
 import {
-  addClusterMetrics,
   type ClusterNode,
   createClusterService,
   createEnrollService,
   createScalingService,
   createTokenService,
   Enrolment,
-  OwnersTarget,
   OwnLoad,
   type PeerTls,
-  Replication,
-  Router,
-  Scaling,
-  SharedWatches,
+  type Replication,
+  type Scaling,
+  type SharedWatches,
 } from "@mon/cluster-node";
 import { type BrokerConfig, isLoopback } from "@mon/config";
 import { ConfigNode, type LocalConfig } from "@mon/config-node";
@@ -80,6 +77,8 @@ export interface BrokerDeps {
   readonly audit: AuditLog;
   /** Undefined for a broker that is alone. */
   readonly cluster: ClusterNode | undefined;
+  /** The code that only members run; undefined as well then. */
+  readonly member: typeof import("@mon/cluster-node/member") | undefined;
   /** Adds and removes brokers of the cluster; undefined when nothing does. */
   readonly scalingProvider: BrokerProvider | undefined;
   readonly hostNames: readonly string[];
@@ -125,7 +124,7 @@ const writeElementsMax = 1_000_000;
 
 /** Makes the parts of a broker and connects them. Nothing runs yet. */
 export function composeBroker(deps: BrokerDeps): BrokerParts {
-  const { config, created, migrations, cluster, page, tls, peerTls, audit, clock, logger } = deps;
+  const { config, created, migrations, cluster, member, page, tls, peerTls, audit, clock, logger } = deps;
   const { nodeId, limits } = config;
   const identity = { brokerId: nodeId, version };
   const inForce = { config };
@@ -190,8 +189,9 @@ export function composeBroker(deps: BrokerDeps): BrokerParts {
   const forgetRepeats = (): void => intake.forgetRepeats();
   const replication =
     cluster &&
+    member &&
     created.ownStore &&
-    new Replication({
+    new member.Replication({
       ...{
         cluster,
         store: created.ownStore,
@@ -208,7 +208,8 @@ export function composeBroker(deps: BrokerDeps): BrokerParts {
     });
   const router =
     cluster &&
-    new Router({
+    member &&
+    new member.Router({
       cluster,
       store: {
         write: async (fragments) => {
@@ -231,7 +232,7 @@ export function composeBroker(deps: BrokerDeps): BrokerParts {
       draining,
       logger,
     },
-    restoreTarget: replication && new OwnersTarget(replication),
+    restoreTarget: replication && member && new member.OwnersTarget(replication),
     writeTo: (other) => intake.writeTo(other),
     take: (fragments) => intake.take(fragments),
     isRefusing: () => refusal() !== undefined,
@@ -265,9 +266,11 @@ export function composeBroker(deps: BrokerDeps): BrokerParts {
   });
 
   // The cluster, as operators and other brokers see it.
-  const sharedWatches = cluster && created.redis && new SharedWatches({ cluster, watchHub, draining });
+  const sharedWatches =
+    cluster && member && created.redis && new member.SharedWatches({ cluster, watchHub, draining });
   const enrolment = new Enrolment({ cluster, authority: deps.authority, audit, now: () => clock.now() });
-  const scaling = cluster && new Scaling({ config, cluster, provider: deps.scalingProvider, logger });
+  const scaling =
+    cluster && member && new member.Scaling({ config, cluster, provider: deps.scalingProvider, logger });
 
   // Calls.
   const access = new AccessControl({
@@ -345,7 +348,8 @@ export function composeBroker(deps: BrokerDeps): BrokerParts {
   storeNode.addMetrics(metrics);
   hosts.addMetrics(metrics);
   results.addMetrics(metrics);
-  if (cluster !== undefined && router !== undefined) addClusterMetrics(metrics, cluster, router, replication);
+  if (cluster !== undefined && router !== undefined)
+    member?.addClusterMetrics(metrics, cluster, router, replication);
 
   const alerts = new AlertNode({
     ...{ config, cluster, metrics, clock: knownClock, draining, logger },

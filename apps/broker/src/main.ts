@@ -3,19 +3,11 @@ import "./garbage-collection.ts";
 import { hostname } from "node:os";
 import { resolve } from "node:path";
 import { originOf } from "@mon/cluster";
-import {
-  ClusterNode,
-  type ClusterNodeDeps,
-  ClusterStartError,
-  configuredRing,
-  IdentityFile,
-  readPeerTls,
-  recoverCluster,
-} from "@mon/cluster-node";
+import { ClusterStartError, configuredRing, IdentityFile, readPeerTls } from "@mon/cluster-node";
 import { type BrokerConfig, ConfigError, printConfig } from "@mon/config";
 import { formatHostAndPort } from "@mon/config/address";
 import { LocalConfig } from "@mon/config-node";
-import { RaftError } from "@mon/raft";
+import { RaftError } from "@mon/raft/storage";
 import { AuditLog } from "@mon/rpc";
 import {
   auditLogger,
@@ -78,6 +70,7 @@ async function main(): Promise<void> {
   const config = fitToMemory(local.started, memoryLimitBytes());
   if (action === "recover") {
     const say = (text: string): void => void process.stdout.write(text);
+    const { recoverCluster } = await import("@mon/cluster-node/member");
     await recoverCluster({ config, tls: readPeerTls(config), version, say }, recovery);
     return;
   }
@@ -85,14 +78,19 @@ async function main(): Promise<void> {
   const certificates = new Certificates(config, logger);
   const audited = auditLogger(logger);
   const audit = new AuditLog(audited, () => performance.now());
-  const cluster = createCluster({
-    config,
-    tls: certificates.peers,
-    logger,
-    audit,
-    storeClockProblem: () => created.redis?.clockProblem,
-    configuredRing: configuredRing(local.own),
-  });
+  const identity = IdentityFile.open(config);
+  const member = identity && (await import("@mon/cluster-node/member"));
+  const cluster =
+    identity &&
+    member &&
+    new member.ClusterNode({
+      ...{ config, identity, version, logger, audit },
+      scope: config.store.kind === "redis" ? "shared" : "local",
+      tls: certificates.peers,
+      fatal: fail,
+      storeClockProblem: (): string | undefined => created.redis?.clockProblem,
+      configuredRing: configuredRing(local.own),
+    });
   const storeDeps = { now: systemClock.now, logger, cluster: () => originOf(cluster?.clusterId ?? "") };
   const create = (other: BrokerConfig): CreatedStore => createStore(other, storeDeps);
   const found = Migrations.of({ config, create, clock: systemClock, logger });
@@ -110,6 +108,7 @@ async function main(): Promise<void> {
     authority,
     audit,
     cluster,
+    member,
     // New brokers get the cluster's keys from the cluster.
     scalingProvider: cluster && (await createProvider({ config: local.own.config, cluster, authority })),
     hostNames: [hostname(), config.nodeId, config.listen.address],
@@ -162,17 +161,6 @@ function stopOnSignal(broker: Broker, local: LocalConfig, logger: Logger): void 
       );
     });
   }
-}
-
-/** @returns undefined for a broker that is alone */
-function createCluster(
-  deps: Omit<ClusterNodeDeps, "identity" | "scope" | "version" | "fatal">,
-): ClusterNode | undefined {
-  const { config } = deps;
-  const identity = IdentityFile.open(config);
-  if (identity === undefined) return undefined;
-  const scope = config.store.kind === "redis" ? "shared" : "local";
-  return new ClusterNode({ ...deps, identity, scope, version, fatal: fail });
 }
 
 /** Says what went wrong, in one line unless an invariant is broken, and ends the process with the code for it. */

@@ -28,7 +28,7 @@ export interface LateStoreDeps<S extends MetricStore> {
   readonly kind: string;
   readonly durability: Durability;
   /** Makes a store that is not open yet; one for each attempt. */
-  readonly create: () => S;
+  readonly create: () => Promise<S>;
   /** Told of a store that has opened. */
   readonly opened: (store: S) => void;
   /** Asked before it is closed, to end what uses it. */
@@ -77,7 +77,7 @@ export class ReconnectingStore<S extends MetricStore> implements MetricStore {
    * @throws {StoreError} when it will not open whatever the time: another kind of deployment, a wrong password
    */
   async open(): Promise<void> {
-    const first = this.#attempt();
+    const first = this.#attempt(await this.#deps.create());
     this.#opening = first.then(
       (isOpen) => (isOpen ? undefined : this.#goOn()),
       () => {},
@@ -103,8 +103,7 @@ export class ReconnectingStore<S extends MetricStore> implements MetricStore {
   }
 
   /** @returns whether it is open; false when it may be another time. @throws what no time mends */
-  async #attempt(): Promise<boolean> {
-    const store = this.#deps.create();
+  async #attempt(store: S): Promise<boolean> {
     try {
       await store.open();
     } catch (error) {
@@ -129,7 +128,7 @@ export class ReconnectingStore<S extends MetricStore> implements MetricStore {
       const delayMs = fullMs * (0.5 + this.#deps.random() / 2);
       try {
         await this.#deps.sleep(delayMs, signal);
-        if (await this.#attempt()) {
+        if (await this.#attempt(await this.#deps.create())) {
           this.#deps.logger.info({ attempts: attempt + 2 }, "the store is open");
           return;
         }

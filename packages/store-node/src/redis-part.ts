@@ -1,7 +1,7 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { defaultFailureDetectorOptions } from "@mon/cluster";
 import type { BrokerConfig } from "@mon/config";
-import { RedisStore, type Servers } from "@mon/redis-store";
+import type { RedisStore, Servers } from "@mon/redis-store";
 import type { Logger } from "@mon/runtime";
 import { type Partition, StoreError } from "@mon/store";
 import { Cleaning, type CleaningCounters } from "./cleaning.ts";
@@ -67,15 +67,18 @@ export class RedisPart {
     this.store = new ReconnectingStore({
       kind: "redis",
       durability: "process",
-      create: () =>
-        new RedisStore({
+      create: async () => {
+        // Brokers with another store do not load it.
+        const { RedisStore } = await import("@mon/redis-store");
+        return new RedisStore({
           ...{ servers, now, logger, cluster, owns, options },
           queue: { ttlMs: () => this.retention.queueMs },
           onEmptied: changed,
           lastStoreId: last.storeId,
           lastWrites: last.lastWrites,
           onLastWrites: (writes) => last.noteWrites(writes, isClosing),
-        }),
+        });
+      },
       opened: (store) => {
         last.note(store.storeId!);
         store.servers?.on("changed", changed);

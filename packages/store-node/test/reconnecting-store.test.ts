@@ -17,7 +17,7 @@ function late(...openings: (Error | Promise<void>)[]) {
   const store = new ReconnectingStore({
     kind: "memory",
     durability: "memory",
-    create: () => {
+    create: async () => {
       const one = new MemoryStore();
       const opening = openings[made.length];
       made.push(one);

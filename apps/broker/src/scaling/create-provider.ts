@@ -1,5 +1,5 @@
 import type { Authority } from "@mon/certificates";
-import { type ClusterNode, LocalBrokers } from "@mon/cluster-node";
+import type { ClusterNode } from "@mon/cluster-node";
 import { type BrokerConfig, ConfigError } from "@mon/config";
 import type { BrokerProvider } from "@mon/hostmgr/scaling";
 import { WebhookProvider } from "@mon/hostmgr-node";
@@ -47,6 +47,7 @@ async function providerBy({
         [...cluster.state.members.values()]
           .filter(({ state }) => state === "active")
           .map(({ peerAddress }) => peerAddress);
+      const { LocalBrokers } = await import("@mon/cluster-node/member");
       return new LocalBrokers({ config, directory, peers, authority });
     }
     case "webhook":

@@ -1,6 +1,6 @@
 import { existsSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
-import { ClusterNode } from "@mon/cluster-node";
+import { ClusterNode } from "@mon/cluster-node/member";
 import { LocalConfig } from "@mon/config-node";
 import { Intake } from "@mon/intake";
 

@@ -1,5 +1,5 @@
 import { existsSync, readFileSync, rmSync } from "node:fs";
-import { ClusterNode } from "@mon/cluster-node";
+import { ClusterNode } from "@mon/cluster-node/member";
 import type { ScalingCommand } from "@mon/hostmgr/scaling";
 import type { CallOptions } from "@mon/raft";
 

@@ -13,7 +13,7 @@ import {
 } from "@mon/cluster";
 import { newestOf } from "@mon/config/versions";
 import { type AdminService, MemberState, PeerHealth } from "@mon/proto";
-import { RaftError, type RaftErrorCode } from "@mon/raft";
+import { RaftError, type RaftErrorCode } from "@mon/raft/storage";
 import type { ClusterNode } from "../cluster-node.ts";
 
 /** The methods of `mon.v1.AdminService` that are about the cluster. */

@@ -39,9 +39,12 @@ const retryAfterSeconds = 1;
 /** The routes of `/api/v1/hosts`, and the OpenAPI document that describes them. */
 export function hostRoutes(deps: HostRoutesDeps): Routes {
   const { version, watch, registrar, bodyBytesMax } = deps;
-  const document = openApiDocument(version);
+  let document: object | undefined;
   const routes: Routes = {
-    "GET /api/v1/openapi.json": async (_request, response) => sendJson(response, 200, document),
+    "GET /api/v1/openapi.json": async (_request, response) => {
+      document ??= openApiDocument(version);
+      sendJson(response, 200, document);
+    },
 
     /** {@link HostFilter} has the filters. */
     "GET /api/v1/hosts": async ({ url }, response) => {

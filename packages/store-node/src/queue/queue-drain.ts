@@ -1,5 +1,5 @@
 import type { IntakeQueue } from "@mon/intake";
-import { type QueueStats, queuePartitions } from "@mon/redis-store";
+import type { QueueStats } from "@mon/redis-store";
 import type { Fragment, WriteFate } from "@mon/store";
 import { PartitionDrain, type QueueCounters, type QueueDrainDeps } from "./partition-drain.ts";
 
@@ -19,17 +19,13 @@ export class QueueDrain implements IntakeQueue {
     itemsDamaged: 0,
   };
   readonly #deps: QueueDrainDeps;
-  readonly #partitions: readonly PartitionDrain[];
+  #partitions: readonly PartitionDrain[] = [];
   readonly #stopped = new AbortController();
   #running: Promise<unknown> = Promise.resolve();
   #isClosed = false;
 
   constructor(deps: QueueDrainDeps) {
     this.#deps = deps;
-    this.#partitions = Array.from(
-      { length: queuePartitions },
-      (_, partition) => new PartitionDrain(deps, partition, this.counters),
-    );
   }
 
   get isOpen(): boolean {
@@ -55,8 +51,17 @@ export class QueueDrain implements IntakeQueue {
   }
 
   start(): void {
-    const { signal } = this.#stopped;
-    this.#running = Promise.all(this.#partitions.map((partition) => partition.run(signal)));
+    this.#running = this.#run();
+  }
+
+  async #run(): Promise<void> {
+    // Brokers with another store do not load it.
+    const { queuePartitions } = await import("@mon/redis-store");
+    this.#partitions = Array.from(
+      { length: queuePartitions },
+      (_, partition) => new PartitionDrain(this.#deps, partition, this.counters),
+    );
+    await Promise.all(this.#partitions.map((partition) => partition.run(this.#stopped.signal)));
   }
 
   /** Ends when what is under way is stored, or cannot be now. */
