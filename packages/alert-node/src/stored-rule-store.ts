@@ -1,8 +1,8 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
-import { queryVector, type RuleAnswer, type RuleSample, type RuleStore } from "@mon/alerts";
+import { alertSeriesNames, queryVector, type RuleAnswer, type RuleSample, type RuleStore } from "@mon/alerts";
 import type { Outcome, PlainReport, PlainSample } from "@mon/intake";
 import type { SelectRequest, SeriesSamples, SeriesSource } from "@mon/promql";
-import { noInstance, ruleHostPrefix } from "@mon/store";
+import { hourlyRuleHostId, noInstance, ruleHostPrefix } from "@mon/store";
 import { murmur3 } from "@mon/store/driver";
 import { SharedReads } from "./shared-reads.ts";
 
@@ -67,7 +67,7 @@ export class StoredRuleStore implements RuleStore {
     // Batch by batch: the intake limits the samples of each, and other work goes on in between.
     for (let start = 0; start < samples.length; start += samplesPerBatch) {
       const byHost = Map.groupBy(samples.slice(start, start + samplesPerBatch), (one) =>
-        hostIdOf(writer, one),
+        hostIdOf(writer, one, timestampMs),
       );
       const { refusals, rejections } = await submit(
         Array.from(byHost, ([hostId, ofHost]) => ({ hostId, timestampMs, samples: ofHost.map(plainSample) })),
@@ -81,8 +81,11 @@ export class StoredRuleStore implements RuleStore {
   }
 }
 
-function hostIdOf(writer: keyof typeof periods, { labels }: RuleSample): string {
-  return `${ruleHostPrefix}${periods[writer]}-${murmur3(Buffer.from(labels.key)).low % parts}`;
+function hostIdOf(writer: keyof typeof periods, { labels }: RuleSample, atMs: number): string {
+  const lastingId = `${ruleHostPrefix}${periods[writer]}-${murmur3(Buffer.from(labels.key)).low % parts}`;
+  const name = labels.get("__name__");
+  const isPerHost = alertSeriesNames.has(name) || name.startsWith("mon_host_");
+  return isPerHost ? hourlyRuleHostId(lastingId, atMs) : lastingId;
 }
 
 function plainSample({ labels, value }: RuleSample): PlainSample {

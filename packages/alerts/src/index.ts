@@ -5,6 +5,7 @@
  * @packageDocumentation
  */
 export type { Alert } from "./evaluate/alert.ts";
+export { alertSeriesNames } from "./evaluate/alert-series.ts";
 export { GroupEvaluator } from "./evaluate/group-evaluator.ts";
 export type { RuleEvaluatorDeps, RuleStatus } from "./evaluate/rule-evaluator.ts";
 export { queryVector, type RuleAnswer, type RuleSample, type RuleStore } from "./evaluate/rule-store.ts";

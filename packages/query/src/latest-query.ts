@@ -14,6 +14,8 @@ export interface LatestRequest extends Selection {
   readonly pageSize?: number;
   /** Goes on after this host: {@link LatestPage.next} of the page before. */
   readonly after?: string;
+  /** Leaves out hosts whose newest instant is before this one, without reading them. Not used when hosts are named. */
+  readonly seenSinceMs?: number;
 }
 
 /** Last values of some hosts. */
@@ -62,7 +64,7 @@ export async function queryLatest(
   const { compiled } = conditionsOf(request);
   const pace = new Pace(options);
   pace.assertNotCancelled();
-  const { hostIds, hasMore } = await hostsOfPage(store, request);
+  const { hostIds, next } = await hostsOfPage(store, request);
   const hosts: HostLatest[] = [];
   let samples = 0;
   for (let start = 0, count = hostsPerLookupMin; start < hostIds.length; ) {
@@ -84,7 +86,8 @@ export async function queryLatest(
       if (matching.length > 0) hosts.push({ ...host, samples: matching });
     }
     const last = looked.at(-1)!;
-    if (samples >= samplesPerPage && (hasMore || last !== hostIds.at(-1))) return { hosts, next: last };
+    if (samples >= samplesPerPage && (next !== undefined || last !== hostIds.at(-1)))
+      return { hosts, next: last };
     pace.assertNotCancelled();
     start += count;
     // Hosts that were not asked for say nothing about the size of others.
@@ -92,24 +95,32 @@ export async function queryLatest(
       (Math.min(samplesPerLookup, samplesPerPage - samples) * chosen.length) / Math.max(given, 1);
     count = Math.max(hostsPerLookupMin, Math.min(Math.floor(fitting), 4 * count, hostsPerLookupMax));
   }
-  return hasMore ? { hosts, next: hostIds.at(-1)! } : { hosts };
+  return next === undefined ? { hosts } : { hosts, next };
 }
 
-/** Hosts to look at, in order of id, and whether others follow. */
+/** Hosts to look at, in order of id, and where to go on if others follow. */
 async function hostsOfPage(
   store: LatestSource,
-  { hostIds, pageSize = 1_000, after }: LatestRequest,
-): Promise<{ hostIds: readonly string[]; hasMore: boolean }> {
+  { hostIds, pageSize = 1_000, after, seenSinceMs }: LatestRequest,
+): Promise<{ hostIds: readonly string[]; next?: string }> {
   if (hostIds !== undefined) {
     if (hostIds.length > hostIdsMax)
       throw invalidField("hostIds", `to be at most ${hostIdsMax}`, hostIds.length);
     const named = [...new Set(hostIds)].sort();
-    return { hostIds: after === undefined ? named : named.filter((id) => id > after), hasMore: false };
+    return { hostIds: after === undefined ? named : named.filter((id) => id > after) };
   }
   if (!Number.isSafeInteger(pageSize) || pageSize < 1 || pageSize > pageSizeMax) {
     throw invalidField("pageSize", `to be from 1 to ${pageSizeMax}`, pageSize);
   }
-  const entries = await store.hosts({ limit: pageSize + 1, ...(after !== undefined && { after }) });
+  const entries = await store.hosts({
+    limit: pageSize + 1,
+    ...(after !== undefined && { after }),
+    ...(seenSinceMs !== undefined && { seenSinceMs }),
+  });
   const page = entries.slice(0, pageSize);
-  return { hostIds: page.map((entry) => entry.hostId), hasMore: entries.length > page.length };
+  const recent = page.filter(({ lastSeenMs }) => seenSinceMs === undefined || lastSeenMs >= seenSinceMs);
+  return {
+    hostIds: recent.map(({ hostId }) => hostId),
+    ...(entries.length > page.length && { next: page.at(-1)!.hostId }),
+  };
 }

@@ -31,11 +31,11 @@ export {
   matcherLimits,
 } from "./matcher.ts";
 export { MemoryStore, type MemoryStoreOptions } from "./memory-store.ts";
+export { hourlyRuleHostId, lastingRuleHostId, ruleHostPrefix } from "./rule-host-ids.ts";
 export {
   Kind,
   type Label,
   noInstance,
-  ruleHostPrefix,
   type Sample,
   SampleFlag,
   type Series,

@@ -22,9 +22,6 @@ export interface Label {
  */
 export const noInstance = "(none)";
 
-/** Begins the host ids under which brokers store what alert rules give. These are no hosts, and lists of hosts leave them out. */
-export const ruleHostPrefix = "mon-rules.hosts-";
-
 /** What is measured: with a host's id, the identity of a series. */
 export interface Series {
   readonly name: string;

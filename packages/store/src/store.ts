@@ -132,6 +132,8 @@ export interface HostsRequest {
   readonly after?: string;
   /** At most so many; at least 1. */
   readonly limit: number;
+  /** A store may leave out hosts whose newest instant is before this one. */
+  readonly seenSinceMs?: number;
 }
 
 /** A host that has data or metadata. */

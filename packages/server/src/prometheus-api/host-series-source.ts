@@ -10,12 +10,14 @@ import { type QueryView, queryLatest } from "@mon/query";
 import {
   type HostRuns,
   type LatestSample,
+  lastingRuleHostId,
   type Matcher,
   type SampleSelector,
   selectSamples,
   seriesKey,
   type TimeRange,
 } from "@mon/store";
+import { ContinuedSeries } from "./continued-series.ts";
 
 /** Series that are handed on at once: the query lets others run in between. */
 const seriesAtOnce = 1_000;
@@ -39,10 +41,7 @@ export class HostSeriesSource implements SeriesSource {
   async *select(request: SelectRequest): AsyncGenerator<readonly SeriesSamples[]> {
     for (const matchers of hostMatchers(request.matchers)) {
       if (request.lastOnly) yield* this.#selectLast(matchers, request);
-      else {
-        for await (const host of selectSamples(this.#view, this.#selectorOf(matchers, request)))
-          yield* this.#samplesOf(host);
-      }
+      else yield* this.#selectRange(matchers, request);
     }
   }
 
@@ -57,6 +56,22 @@ export class HostSeriesSource implements SeriesSource {
     return { series, samples: undefined };
   }
 
+  /** Hosts come in the order of their ids, so the pieces of only one lasting id of rules are held at a time. */
+  async *#selectRange(
+    matchers: readonly Matcher[],
+    request: SelectRequest,
+  ): AsyncGenerator<readonly SeriesSamples[]> {
+    const continued = new ContinuedSeries();
+    let heldId: string | undefined;
+    for await (const host of selectSamples(this.#view, this.#selectorOf(matchers, request))) {
+      const lastingId = lastingRuleHostId(host.hostId);
+      if (lastingId !== heldId) yield* continued.take(seriesAtOnce);
+      heldId = lastingId;
+      yield* this.#samplesOf(host, continued);
+    }
+    yield* continued.take(seriesAtOnce);
+  }
+
   /** Newest values are kept ready; only series that went on after the instant asked for are read. */
   async *#selectLast(
     matchers: readonly Matcher[],
@@ -64,21 +79,25 @@ export class HostSeriesSource implements SeriesSource {
   ): AsyncGenerator<readonly SeriesSamples[]> {
     const control = { breathe: this.#breathe, ...(signal && { signal }) };
     const newer = new Map<string, Set<string>>();
+    const continued = new ContinuedSeries();
     for (let after: string | undefined; ; ) {
       const { hosts, next } = await queryLatest(
         this.#view,
-        { matchers, ...(after !== undefined && { after }) },
+        { matchers, seenSinceMs: rangeOf(afterMs, untilMs).startMs, ...(after !== undefined && { after }) },
         control,
       );
       let found: SeriesSamples[] = [];
       for (const { hostId, samples } of hosts) {
+        const isContinued = lastingRuleHostId(hostId) !== undefined;
         for (const sample of samples) {
           if (sample.timestampMs > untilMs) {
             const keys = newer.get(hostId) ?? new Set();
             newer.set(hostId, keys.add(seriesKey(sample)));
           } else if (sample.timestampMs > afterMs) {
             const timestampsMs = Float64Array.of(sample.timestampMs);
-            found.push({ labels: hostLabels(hostId, sample), timestampsMs, values: lastValueOf(sample) });
+            const series = { labels: hostLabels(hostId, sample), timestampsMs, values: lastValueOf(sample) };
+            if (isContinued) continued.add(series);
+            else found.push(series);
           }
           if (found.length < seriesAtOnce) continue;
           yield found;
@@ -89,13 +108,15 @@ export class HostSeriesSource implements SeriesSource {
       if (next === undefined) break;
       after = next;
     }
-    if (newer.size === 0) return;
-    const selector = this.#selectorOf(matchers, { afterMs, untilMs, ...(signal && { signal }) });
-    for await (const host of selectSamples(this.#view, { ...selector, hostIds: [...newer.keys()] })) {
-      const keys = newer.get(host.hostId);
-      const runs = host.runs.filter(({ series }) => keys?.has(seriesKey(series)));
-      yield* this.#samplesOf({ ...host, runs });
+    if (newer.size > 0) {
+      const selector = this.#selectorOf(matchers, { afterMs, untilMs, ...(signal && { signal }) });
+      for await (const host of selectSamples(this.#view, { ...selector, hostIds: [...newer.keys()] })) {
+        const keys = newer.get(host.hostId);
+        const runs = host.runs.filter(({ series }) => keys?.has(seriesKey(series)));
+        yield* this.#samplesOf({ ...host, runs }, continued);
+      }
     }
+    yield* continued.take(seriesAtOnce);
   }
 
   #selectorOf(
@@ -105,14 +126,17 @@ export class HostSeriesSource implements SeriesSource {
     return { matchers, range: rangeOf(afterMs, untilMs), ...(signal && { signal }) };
   }
 
-  *#samplesOf({ hostId, runs, missing }: HostRuns): Generator<SeriesSamples[]> {
+  /** @param continued - gets the series of rules instead, which may go on under another id */
+  *#samplesOf({ hostId, runs, missing }: HostRuns, continued: ContinuedSeries): Generator<SeriesSamples[]> {
     for (const reason of missing) this.#missing.add(reason);
     for (let begin = 0; begin < runs.length; begin += seriesAtOnce) {
-      yield runs.slice(begin, begin + seriesAtOnce).map(({ series, timestampsMs, values }) => ({
+      const batch = runs.slice(begin, begin + seriesAtOnce).map(({ series, timestampsMs, values }) => ({
         labels: hostLabels(hostId, series),
         timestampsMs,
         values,
       }));
+      if (lastingRuleHostId(hostId) === undefined) yield batch;
+      else for (const piece of batch) continued.add(piece);
     }
   }
 }

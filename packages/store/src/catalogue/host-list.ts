@@ -7,16 +7,24 @@ import { firstAfter, firstFrom, merged } from "./ordered-ids.ts";
  * A page of the hosts of a catalogue, by id. O(log hosts + page), and O(hosts) once after hosts came. The metadata of those
  * that are evicted is left out: {@link listHostsWhole} has it.
  */
-export function listHosts(catalogue: Catalogue, { prefix = "", after, limit }: HostsRequest): HostEntry[] {
+export function listHosts(
+  catalogue: Catalogue,
+  { prefix = "", after, limit, seenSinceMs }: HostsRequest,
+): HostEntry[] {
   if (!Number.isInteger(limit) || limit < 1)
     throw new RangeError(`expected a limit of at least 1, got ${limit}`);
-  const pageOf = (ids: readonly string[]): readonly string[] => {
+  const pageOf = (ids: readonly string[], isWanted?: (hostId: string) => boolean): readonly string[] => {
     const begin = after !== undefined && after >= prefix ? firstAfter(ids, after) : firstFrom(ids, prefix);
-    const page = ids.slice(begin, begin + limit);
-    const end = page.findIndex((hostId) => !hostId.startsWith(prefix));
-    return end < 0 ? page : page.slice(0, end);
+    const page: string[] = [];
+    for (let i = begin; i < ids.length && page.length < limit && ids[i]!.startsWith(prefix); i++)
+      if (isWanted?.(ids[i]!) ?? true) page.push(ids[i]!);
+    return page;
   };
-  const page = merged(pageOf(catalogue.hostIds()), pageOf(catalogue.evicted.ids())).slice(0, limit);
+  // Hosts that are gone can be many more than those that report.
+  const since =
+    seenSinceMs === undefined ? undefined : { startMs: seenSinceMs, endMs: Number.MAX_SAFE_INTEGER };
+  const isRecent = since && ((hostId: string): boolean => catalogue.evicted.isWithin(hostId, since));
+  const page = merged(pageOf(catalogue.hostIds()), pageOf(catalogue.evicted.ids(), isRecent)).slice(0, limit);
   return page.map((hostId) => {
     const host = catalogue.host(hostId);
     if (host === undefined) {
