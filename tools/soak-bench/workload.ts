@@ -4,8 +4,8 @@ import { SimulatedHost } from "../install-bench/simulated-host.ts";
 
 export const liveHosts = 1_000;
 export const reportIntervalMs = 5_000;
-/** Many more than in real fleets, so that the broker's lists of hosts are full within the first hour. */
-export const replacedHostsPerMinute = 600;
+/** More than in real fleets, so that the list of watched hosts is full after half an hour. */
+export const replacedHostsPerMinute = 100;
 export const queryPauseMs = 3_000;
 /** Each is asked in turn, over all hosts. Those with a range go back that many seconds. */
 export const queries: readonly { readonly query: string; readonly rangeSeconds?: number }[] = [

@@ -1,4 +1,5 @@
 import { availableParallelism } from "node:os";
+import { getHeapStatistics } from "node:v8";
 import type { Worker } from "node:worker_threads";
 import { type Series, StoreError, seriesKey } from "@mon/store";
 import { BatchDecoding, type BatchSelection, type BlockBatch, type DecodedBatch } from "./batch-decoding.ts";
@@ -20,8 +21,8 @@ const threadsByDefault = 4;
 /** How blocks are decoded. */
 export interface BlockDecoderOptions {
   /**
-   * Threads at most, from 1 to 64, by default one for each processor, up to 4. They run on what other threads leave; each takes
-   * 25 MiB, and is started when all before it have something to do.
+   * Threads at most, from 1 to 64, by default one for each processor and 512 MiB of memory, up to 4. They run on what other threads
+   * leave; each takes up to 50 MiB, and is started when all before it have something to do.
    */
   readonly threads?: number;
   /**
@@ -30,6 +31,14 @@ export interface BlockDecoderOptions {
    * values hold up the thread that reads.
    */
   readonly inlineBytesMax?: number;
+}
+
+/** A thread takes up to 50 MiB, so a process has one for so much heap: V8 sizes that by the memory of the container. */
+const heapBytesPerThread = 256 * 1024 * 1024;
+
+function defaultThreads(): number {
+  const affordable = Math.floor(getHeapStatistics().heap_size_limit / heapBytesPerThread);
+  return Math.max(1, Math.min(availableParallelism(), threadsByDefault, affordable));
 }
 
 /**
@@ -43,10 +52,7 @@ export class BlockDecoder {
   #isClosed = false;
 
   /** @throws {RangeError} when an option is out of range */
-  constructor({
-    threads = Math.min(availableParallelism(), threadsByDefault),
-    inlineBytesMax = 8_192,
-  }: BlockDecoderOptions = {}) {
+  constructor({ threads = defaultThreads(), inlineBytesMax = 8_192 }: BlockDecoderOptions = {}) {
     if (!Number.isInteger(threads) || threads < 1 || threads > 64) {
       throw new RangeError(`expected threads to be an integer from 1 to 64, got ${threads}`);
     }

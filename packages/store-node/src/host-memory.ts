@@ -1,8 +1,11 @@
 import { getHeapStatistics } from "node:v8";
 
-/** What may be in memory of what the store knows of hosts, in bytes: half of the heap. */
-export function hostBytesMax(): number {
-  return Math.floor(getHeapStatistics().heap_size_limit / 2);
+/** What the program, queries, rules and garbage need of the heap, however few hosts there are. */
+const reservedBytes = 144 * 1024 * 1024;
+
+/** What may be in memory of what the store knows of hosts, in bytes: half of the heap that is not reserved, at least an eighth of all. */
+export function hostBytesMax(heapBytes: number = getHeapStatistics().heap_size_limit): number {
+  return Math.floor(Math.max((heapBytes - reservedBytes) / 2, heapBytes / 8));
 }
 
 /** The share of the heap that hosts take which are written to in Redis, as its inverse; what one takes, and how many there are at most. */

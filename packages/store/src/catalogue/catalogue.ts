@@ -24,6 +24,8 @@ const seriesListsPerHost = 8;
 /** What a host and a series take in memory, in bytes, roughly. */
 const hostBytes = 3_000;
 const seriesBytes = 600;
+/** What each host that has a series adds to it: the newest value, and its place in two lists. */
+const hostSeriesBytes = 24;
 
 /** The result of observing a fragment. */
 export interface Observation {
@@ -128,7 +130,7 @@ export class Catalogue {
 
   /** What those take, in bytes, roughly. */
   get memoryBytes(): number {
-    return this.#hosts.size * hostBytes + this.table.size * seriesBytes;
+    return this.#hosts.size * hostBytes + this.table.size * seriesBytes + this.#series * hostSeriesBytes;
   }
 
   /** Series of all hosts, counted for each host that has them. */
