@@ -133,3 +133,10 @@ it("lets hosts go when they take too much memory, though they have reported", as
   expect([hosts, hostsInMemory < 15]).toEqual([50, true]);
   expect((await store.latest(ids)).map(({ samples }) => samples[0]!.value)).toEqual(ids.map(() => 2));
 });
+
+it("leaves hosts that were silent for long out of a list of recent ones", async () => {
+  const store = await openStore(await temporaryDirectory(), { options: { hostBytesMax: 40_000 } });
+  for (let i = 10; i < 60; i++) await store.write([report(`host-${i}`, t0 + i, { [`of-${i}`]: 1 })]);
+  const listed = await store.hosts({ limit: 3, seenSinceMs: t0 + 20 });
+  expect(listed.map(({ hostId }) => hostId)).toEqual(["host-20", "host-21", "host-22"]);
+});

@@ -128,3 +128,10 @@ it("asks for more hosts at a time while they have few samples", async () => {
   expect(hosts.map(({ hostId }) => hostId)).toEqual(hostIds);
   expect(latest.mock.calls.map(([asked]) => asked.length)).toEqual([16, 64, 256, 512, 152]);
 });
+
+it("does not read hosts that were silent since an instant, and goes on past pages of them", async () => {
+  const store = await storeOfHosts();
+  const latest = vi.spyOn(store, "latest");
+  expect(await allPages(store, { seenSinceMs: 1_038, pageSize: 15 })).toEqual([[], [], ["h38", "h39"]]);
+  expect(latest.mock.calls.flatMap(([hostIds]) => hostIds)).toEqual(["h38", "h39"]);
+});
