@@ -1,7 +1,8 @@
 /**
  * Proves the published packages the way a user meets them: packs each, has publint and attw look at the tarballs, installs them
  * in an empty project, imports every subpath, type-checks a file that imports them all, and compares the values that the
- * declarations promise with those that the modules have. Ends with `N passed, M failed`.
+ * declarations promise with those that the modules have. Programs that use all that a release declared are
+ * type-checked against them, too. Ends with `N passed, M failed`.
  * With `--no-build` it takes the builds that are there.
  */
 import { spawnSync } from "node:child_process";
@@ -77,6 +78,13 @@ async function checkPackages(cwd: string): Promise<void> {
   fs.writeFileSync(file, `${lines.join("\n")}\n`);
   fs.writeFileSync(path.join(cwd, "tsconfig.json"), JSON.stringify(consumerTsconfig));
   check("type-check a file that imports every subpath", [path.join(bin, "tsc"), "-p", cwd], cwd);
+
+  fs.cpSync(path.join(root, "tools/test/fixtures/declarations"), path.join(cwd, "released"), {
+    recursive: true,
+  });
+  const compilerOptions = { ...consumerTsconfig.compilerOptions, skipLibCheck: true };
+  fs.writeFileSync(path.join(cwd, "released/tsconfig.json"), JSON.stringify({ compilerOptions }));
+  check("the tarballs have all that released ones declared", [path.join(bin, "tsc"), "-p", "released"], cwd);
 
   for (const [subpath, values] of declaredValues(file)) {
     const script = `import * as module from ${JSON.stringify(subpath)};

@@ -2,5 +2,5 @@ import { buildProgramPackage } from "../../tools/build/program-package.ts";
 
 await buildProgramPackage(import.meta.dirname, {
   app: "apps/agent",
-  commands: { "mon-agent": "apps/agent/src/main.ts" },
+  commands: { "mon-agent": "apps/agent/src/launch.ts" },
 });

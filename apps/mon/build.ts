@@ -5,7 +5,7 @@ await buildProgramPackage(import.meta.dirname, {
   commands: { "mon-broker": "apps/broker/src/launch.ts" },
   standalone: {
     mon: "apps/mon/src/main.ts",
-    "mon-agent": "apps/agent/src/main.ts",
+    "mon-agent": "apps/agent/src/launch.ts",
     monctl: "apps/monctl/src/main.ts",
   },
   // `npx` runs the command that is called as the package.

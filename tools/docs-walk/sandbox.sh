@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Runs a script as on a new machine: no files but the system's, no other processes, and no network but loopback, where the names of
 # the docs are. Nothing of the machine that it runs on can be changed, and nothing is left when the script ends.
-#   DOCS_NODE=/path/to/node sandbox.sh ROOT SCRIPT    ROOT: a new directory
+#   DOCS_NODE=/path/to/node DOCS_PACKAGE=/unpacked/product sandbox.sh ROOT SCRIPT    ROOT: a new directory
 set -euo pipefail
 here=$(cd "$(dirname "$0")" && pwd)
 if [[ ${3-} != inside ]]; then
@@ -17,12 +17,13 @@ mkdir -p "$root"
 ip link set lo up
 # Gone with these namespaces; ROOT stays empty outside of them.
 mount -t tmpfs tmpfs "$root"
-mkdir -p "$root"/{proc,tmp,etc/mon,var/lib/mon,backups,home,root,source}
+mkdir -p "$root"/{proc,tmp,etc/mon,var/lib/mon,backups,home,root,source,package}
 for path in /bin /sbin /lib* /usr /dev; do
   if [[ -L $path ]]; then cp -a "$path" "$root"; else mkdir "$root$path" && mount --rbind "$path" "$root$path"; fi
 done
 mount -t proc proc "$root/proc"
 mount --rbind "$here/../.." "$root/source"
+mount --bind "$DOCS_PACKAGE" "$root/package"
 touch "$root/node"
 mount --bind "$DOCS_NODE" "$root/node"
 cp -a /etc/{passwd,group,nsswitch.conf,ld.so.cache,alternatives} "$root/etc" 2> /dev/null || true

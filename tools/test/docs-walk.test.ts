@@ -3,7 +3,8 @@ import { mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
 import os from "node:os";
 import path from "node:path";
 import { promisify } from "node:util";
-import { describe, expect, it } from "vitest";
+import { beforeAll, describe, expect, it } from "vitest";
+import { packFolders } from "../build/tarballs.ts";
 import { type Block, blocksOf, scriptOf } from "../docs-walk/blocks.ts";
 import { resolveNode, root } from "../setup.mjs";
 
@@ -11,6 +12,16 @@ const pages = ["api", "backup", "clusters", "hosts", "install", "operations", "r
   .map((name) => `docs/${name}.md`)
   .concat("README.zh-CN.md");
 const sandbox = path.join(root, "tools", "docs-walk", "sandbox.sh");
+
+/** Has the product's tarball, and what it holds. */
+let unpacked: string;
+
+beforeAll(async () => {
+  unpacked = await mkdtemp(path.join(os.tmpdir(), "mon-docs-package-"));
+  const [tarball] = await packFolders(["apps/mon/dist"], unpacked);
+  await promisify(execFile)("tar", ["-xzf", tarball!.filename], { cwd: unpacked });
+  return () => rm(unpacked, { recursive: true });
+});
 
 async function readBlocks(page: string): Promise<Block[]> {
   return blocksOf(await readFile(path.join(root, page), "utf8"));
@@ -23,7 +34,7 @@ async function walk(page: string): Promise<string> {
     const script = path.join(directory, "page.sh");
     const machine = path.join(directory, "machine");
     await writeFile(script, scriptOf(page, await readBlocks(page)));
-    const env = { ...process.env, DOCS_NODE: resolveNode() };
+    const env = { ...process.env, DOCS_NODE: resolveNode(), DOCS_PACKAGE: path.join(unpacked, "package") };
     await promisify(execFile)(sandbox, [machine, script], { env });
     return "";
   } catch (error) {

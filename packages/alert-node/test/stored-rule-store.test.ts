@@ -1,3 +1,4 @@
+import type { Outcome } from "@mon/intake";
 import { Labels } from "@mon/promql";
 import { expect, it } from "vitest";
 import { StoredRuleStore } from "../src/stored-rule-store.ts";
@@ -9,11 +10,12 @@ it.each([
 ])("stores %s of two hours under %i ids", async (name, count) => {
   const ids = new Set();
   const store = new StoredRuleStore({
-    ...{ writer: "rules", samplesMax: 1, timeoutMs: 1, signal: new AbortController().signal },
+    writer: "rules",
+    ...{ samplesMax: 1, timeoutMs: 1, signal: new AbortController().signal },
     series: () => Promise.reject(new Error("nothing is read")),
     submit: async (reports) => {
       for (const { hostId } of reports) ids.add(hostId);
-      return { refusals: [], rejections: [] };
+      return { refusals: [], rejections: [] } as unknown as Outcome;
     },
   });
   const labels = Labels.from(Object.entries({ __name__: name, instance: "web-1" }));

@@ -1,7 +1,7 @@
 import { queryInstant, queryRange } from "@mon/promql";
 import { StoreSource } from "@mon/query";
 import { fragmentFromSamples, hourlyRuleHostId, Kind, MemoryStore, ruleHostPrefix } from "@mon/store";
-import { beforeAll, expect, it } from "vitest";
+import { assert, beforeAll, expect, it } from "vitest";
 import { HostSeriesSource } from "../src/prometheus-api/host-series-source.ts";
 
 const hourMs = Date.UTC(2026, 0, 5, 7);
@@ -19,6 +19,7 @@ async function write(part: number, instance: string, minute: number, value: obje
 
 async function valuesAt(query: string, minute: number) {
   const result = await queryInstant(source(), query, hourMs + minute * 60_000);
+  assert(result.type === "vector");
   return result.samples.map(({ labels, value }) => [labels.get("instance"), value]).sort();
 }
 
@@ -45,5 +46,5 @@ it("gives windows and ranges the samples of both hours", async () => {
   ]);
   const range = { startMs: hourMs - 60_000, endMs: hourMs + 60_000, stepMs: 60_000 };
   const { series } = await queryRange(source(), "count(mon_host_up)", range);
-  expect([...series[0].values]).toEqual([2, 1, 1]);
+  expect([...series[0]!.values]).toEqual([2, 1, 1]);
 });

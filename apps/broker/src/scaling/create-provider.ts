@@ -53,24 +53,9 @@ async function providerBy({
     case "webhook":
       return new WebhookProvider({ url: webhook.url!, secret: webhook.secret!, ranges: anywhere });
     case "kubernetes":
-      return await podsOf(kubernetes.statefulSet!);
+      // Kubernetes' client takes half a second to load, and 80 MB: only clusters that use it load it.
+      return (await import("./pods.ts")).podsOf(kubernetes.statefulSet!);
     default:
       return provider satisfies never;
   }
-}
-
-/** Asks the cluster that `kubectl` would ask here, or the one whose pod this is. */
-async function podsOf(statefulSet: string): Promise<BrokerProvider> {
-  // Kubernetes' client takes half a second to load, and 80 MB: only clusters that use it load it.
-  const [{ KubeConfig }, { KubernetesProvider }] = await Promise.all([
-    import("@kubernetes/client-node"),
-    import("@mon/hostmgr-node/kubernetes"),
-  ]);
-  const kubeConfig = new KubeConfig();
-  try {
-    kubeConfig.loadFromDefault();
-  } catch (error) {
-    throw new RangeError(`expected a kubeconfig, got ${String(error)}`, { cause: error });
-  }
-  return new KubernetesProvider({ statefulSet, kubeConfig });
 }

@@ -48,7 +48,7 @@ export function prometheusRoutes(given: PrometheusRoutesDeps): Routes {
     (endpoint: Endpoint): Route =>
     async (request, response, { key }) => {
       // The engine is loaded for the first query: a broker starts faster without it.
-      const { answer } = await import("./answer.ts");
+      const { answer } = await import("./engine.ts");
       // Limits are read for each request: they can change.
       await answer({ ...given, results }, { endpoint, request, response, key });
     };

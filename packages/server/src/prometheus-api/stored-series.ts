@@ -12,7 +12,7 @@ export interface StoredSeries {
 /** What is stored, as PromQL reads it. */
 export async function openSeries(from: QuerySource): Promise<StoredSeries> {
   // As with routes, a broker starts faster without the engine.
-  const { HostSeriesSource } = await import("./host-series-source.ts");
+  const { HostSeriesSource } = await import("./engine.ts");
   const view = from.view();
   const missing = new Set<string>();
   return {

@@ -1,0 +1,3 @@
+/** All that needs the PromQL engine. It is loaded with the first query, so that a broker starts faster. */
+export { answer } from "./answer.ts";
+export { HostSeriesSource } from "./host-series-source.ts";
