@@ -1,50 +1,65 @@
+import { getHeapStatistics } from "node:v8";
 import type { SelectRequest, SeriesSamples, SeriesSource } from "@mon/promql";
 import type { StoredSeries } from "./stored-rule-store.ts";
 
-/** Series that are kept for further queries. */
-const seriesMax = 500_000;
+/** What a series takes in memory with its labels, and what a sample adds. */
+const seriesBytes = 600;
+const sampleBytes = 16;
+/** The share of the heap that is kept for further queries, as its inverse. */
+const heapDivisor = 16;
+/** Longer windows are read by each query for itself, a part at a time. */
+const windowMsMax = 600_000;
 
 /** What a selector has read. */
 interface Read {
-  readonly series: readonly SeriesSamples[];
+  readonly batches: readonly (readonly SeriesSamples[])[];
   readonly missing: readonly string[];
 }
 
 interface SharedRead {
   /** The metric's name; undefined where the selector names none. */
   readonly name: string | undefined;
-  readonly read: Promise<Read>;
+  /** Undefined when it did not fit. */
+  readonly read: Promise<Read | undefined>;
 }
 
 /**
- * Has queries at the same instant read a selector once: rules are evaluated at the same instants, and many look at the same series. Only last
- * values are shared, and only until the next instant.
+ * Has queries at the same instant read a selector once: rules are evaluated at the same instants, and many look at the same series. Last
+ * values and short windows are shared, until the next instant. What does not fit, each query reads for itself.
  */
 export class SharedReads {
   readonly #open: () => Promise<StoredSeries>;
   readonly #signal: AbortSignal;
+  readonly #bytesMax: number;
   #atMs = 0;
   #reads = new Map<string, SharedRead>();
-  #size = 0;
+  #kept = { bytes: 0 };
 
   /** @param signal - ends reads that are under way */
-  constructor(open: () => Promise<StoredSeries>, signal: AbortSignal) {
+  constructor(
+    open: () => Promise<StoredSeries>,
+    signal: AbortSignal,
+    bytesMax: number = getHeapStatistics().heap_size_limit / heapDivisor,
+  ) {
     this.#open = open;
     this.#signal = signal;
+    this.#bytesMax = bytesMax;
   }
 
-  /** What is stored, for a query at an instant. */
+  /** What is stored, for a query at an instant. Queries share the samples, and must not change them. */
   async at(atMs: number): Promise<StoredSeries> {
     if (atMs > this.#atMs) {
       this.#reads = new Map();
-      this.#size = 0;
+      this.#kept = { bytes: 0 };
       this.#atMs = atMs;
     }
     const { source, missing } = await this.#open();
     if (atMs < this.#atMs) return { source, missing };
     const found = new Set<string>();
     const select = (request: SelectRequest): AsyncIterable<readonly SeriesSamples[]> =>
-      request.lastOnly ? this.#shared(request, found) : source.select(request);
+      request.lastOnly || request.untilMs - request.afterMs <= windowMsMax
+        ? this.#shared(request, source, found)
+        : source.select(request);
     return { source: { select }, missing: () => [...found, ...missing()] };
   }
 
@@ -54,34 +69,39 @@ export class SharedReads {
       if (name === undefined || names.has(name)) this.#reads.delete(key);
   }
 
-  async *#shared(request: SelectRequest, found: Set<string>): AsyncGenerator<readonly SeriesSamples[]> {
-    const { matchers, afterMs, untilMs } = request;
-    const key = JSON.stringify([matchers, afterMs, untilMs]);
+  async *#shared(
+    request: SelectRequest,
+    own: SeriesSource,
+    found: Set<string>,
+  ): AsyncGenerator<readonly SeriesSamples[]> {
+    const { matchers, afterMs, untilMs, lastOnly } = request;
+    const key = JSON.stringify([matchers, afterMs, untilMs, lastOnly]);
     const reads = this.#reads;
-    let read = reads.get(key)?.read;
-    if (read === undefined) {
-      read = this.#read({ matchers, afterMs, untilMs, lastOnly: true, signal: this.#signal });
+    let reading = reads.get(key)?.read;
+    if (reading === undefined) {
+      reading = this.#read({ matchers, afterMs, untilMs, lastOnly, signal: this.#signal });
       const name = matchers.find(({ label, type }) => label === "__name__" && type === "=")?.value;
-      if (this.#size < seriesMax) reads.set(key, { name, read });
+      reads.set(key, { name, read: reading });
     }
-    try {
-      const { series, missing } = await read;
-      for (const reason of missing) found.add(reason);
-      // What a query gets is its own to change.
-      yield series.map(({ labels, timestampsMs, values }) => ({
-        ...{ labels, timestampsMs: timestampsMs.slice(), values: values.slice() },
-      }));
-    } catch (error) {
+    const read = await reading.catch((error: unknown) => {
       reads.delete(key);
       throw error;
-    }
+    });
+    if (read === undefined) return yield* own.select(request);
+    for (const reason of read.missing) found.add(reason);
+    yield* read.batches;
   }
 
-  async #read(request: Parameters<SeriesSource["select"]>[0]): Promise<Read> {
+  async #read(request: SelectRequest): Promise<Read | undefined> {
+    const kept = this.#kept;
+    if (kept.bytes > this.#bytesMax) return undefined;
     const { source, missing } = await this.#open();
-    const series: SeriesSamples[] = [];
-    for await (const batch of source.select(request)) series.push(...batch);
-    this.#size += series.length;
-    return { series, missing: missing() };
+    const batches: (readonly SeriesSamples[])[] = [];
+    for await (const batch of source.select(request)) {
+      for (const { values } of batch) kept.bytes += seriesBytes + sampleBytes * values.length;
+      if (kept.bytes > this.#bytesMax) return undefined;
+      batches.push(batch);
+    }
+    return { batches, missing: missing() };
   }
 }

@@ -1,6 +1,6 @@
 import { MemoryRuleStore, queryVector } from "@mon/alerts";
 import { Labels, type SelectRequest } from "@mon/promql";
-import { expect, it } from "vitest";
+import { expect, it, vi } from "vitest";
 import { SharedReads } from "../src/shared-reads.ts";
 
 it("queries at the same instant read a selector once, and again when it was written to", async () => {
@@ -31,4 +31,21 @@ it("queries at the same instant read a selector once, and again when it was writ
   shared.stored(new Set(["load"]));
   expect(await valueAt(1_000)).toEqual([10, 2, true]);
   expect(await valueAt(2_000)).toEqual([10, 3, true]);
+});
+
+it.each([
+  ["shares a short window", "sum_over_time(load[5m])", 10_000, 1],
+  ["does not hold a long one", "sum_over_time(load[1h])", 10_000, 2],
+  ["has each query read what does not fit", "load", 100, 3],
+])("%s", async (_, query, bytesMax, expectedReads) => {
+  const store = new MemoryRuleStore();
+  store.add(Labels.from([["__name__", "load"]]), 1_000, 7);
+  const select = vi.spyOn(store, "select");
+  const open = async () => ({ source: store, missing: () => [] });
+  const shared = new SharedReads(open, new AbortController().signal, bytesMax);
+  for (const _turn of [1, 2]) {
+    const { samples } = await queryVector((await shared.at(1_000)).source, query, 1_000);
+    expect(samples.map(({ value }) => value)).toEqual([7]);
+  }
+  expect(select).toHaveBeenCalledTimes(expectedReads);
 });

@@ -45,7 +45,8 @@ export function parseChunkKey(key: Uint8Array): ChunkKey | undefined {
   const view = viewOf(key);
   return {
     blockStartMs: getInteger(view, 1),
-    hostId: String.fromCharCode(...key.subarray(hostOffset, tail)),
+    // Spreading the bytes takes ten times as long.
+    hostId: Reflect.apply(String.fromCharCode, undefined, key.subarray(hostOffset, tail)),
     idHigh: view.getUint32(tail + 1),
     idLow: view.getUint32(tail + 5),
   };

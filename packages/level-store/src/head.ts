@@ -105,7 +105,7 @@ export class PinnedHead {
   }
 
   #listOf({ generations: owners, entries, timestampsMs }: Found, isSorted: boolean): FragmentList {
-    const order = Uint32Array.from(entries, (_, index) => entries.length - 1 - index);
+    const order = entries.map((_, index) => entries.length - 1 - index);
     // Stable, so that fragments of one instant stay in the order of writing.
     if (!isSorted) order.sort((a, b) => timestampsMs[a]! - timestampsMs[b]! || b - a);
     const places = new Uint32Array(placeNumbers * order.length);
@@ -117,7 +117,7 @@ export class PinnedHead {
       putPlace(places, index, buffer, fragmentAt(found, entry));
     }
     return new FragmentList({
-      timestampsMs: Float64Array.from(order, (from) => timestampsMs[from]!),
+      timestampsMs: new Float64Array(order.map((from) => timestampsMs[from]!)),
       buffers: this.#buffers,
       places,
     });

@@ -4,6 +4,7 @@ export class Labels {
   /** Name, value, name, value, … */
   readonly #pairs: readonly string[];
   #key: string | undefined;
+  #nameless: Labels | undefined;
 
   private constructor(pairs: readonly string[]) {
     this.#pairs = pairs;
@@ -36,6 +37,12 @@ export class Labels {
   get key(): string {
     this.#key ??= JSON.stringify(this.#pairs);
     return this.#key;
+  }
+
+  /** All labels but the metric's name. Kept, with its key: rules ask for it of the same labels again and again. */
+  get nameless(): Labels {
+    this.#nameless ??= this.#filtered((name) => name !== "__name__");
+    return this.#nameless;
   }
 
   /** The value of a label; `""` when it is absent. */
@@ -86,13 +93,6 @@ export class Labels {
     }
     return pairs.length === this.#pairs.length ? this : new Labels(pairs);
   }
-}
-
-const metricName: ReadonlySet<string> = new Set(["__name__"]);
-
-/** What is left of a series' labels when its values are no longer those of its metric. */
-export function withoutName(labels: Labels): Labels {
-  return labels.without(metricName);
 }
 
 /** Puts a label in its place, unless it is empty. Labels mostly come in order. */

@@ -34,7 +34,7 @@ export interface SelectEstimate {
 export interface SeriesSource {
   /**
    * The series that match and have samples, each once and whole, some of them at a time: what is read next may wait until the
-   * last batch was used. Batches are the reader's.
+   * last batch was used. The engine changes nothing of a batch.
    */
   select(request: SelectRequest): AsyncIterable<readonly SeriesSamples[]>;
   /** What {@link SeriesSource.select} would read, without reading samples. */

@@ -1,5 +1,5 @@
 import type { Budget } from "../budget.ts";
-import { Labels, withoutName } from "../labels.ts";
+import { Labels } from "../labels.ts";
 import type { SeriesSamples, SeriesSource } from "../source.ts";
 import { typeOf } from "../syntax/check-types.ts";
 import type {
@@ -19,7 +19,7 @@ import { endOf, type Grid, instantAt, shiftedGrid, subqueryGrid } from "./grid.t
 import { labelJoin, labelReplace } from "./label-functions.ts";
 import { combineSets, matchVectors, valueOperator } from "./match-vectors.ts";
 import { functionsWithNames, staysApartWithoutName } from "./names.ts";
-import { applyToWindows, lastValues, readSeries, requestFor } from "./read.ts";
+import { applyToWindows, lastValues, readSeries, requestFor, type Taking } from "./read.ts";
 import { emptySeries, hasValues, joinEqual, put, type SteppedSeries } from "./series.ts";
 import { sortByLabels, sortByValue } from "./sort.ts";
 import { calendarFunctions, scalarFunctions, valueFunctions } from "./value-functions.ts";
@@ -54,7 +54,7 @@ export class Evaluator {
   async *vector(expression: Expression, grid: Grid): Batches {
     switch (expression.kind) {
       case "vectorSelector":
-        yield* this.#select(expression, grid, false);
+        yield* this.#select(expression, grid);
         return;
       case "parentheses":
         yield* this.vector(expression.body, grid);
@@ -138,16 +138,18 @@ export class Evaluator {
     return shiftedGrid(grid, shift, this.#context.query);
   }
 
-  async *#select(selector: VectorSelector, grid: Grid, isTimestamp: boolean): Batches {
+  async *#select(selector: VectorSelector, grid: Grid, taking: Taking = {}): Batches {
     const { source, budget, query, lookBackMs: backMs } = this.#context;
     const instants = shiftedGrid(grid, selector, query);
     const lastOnly = instants.startMs === endOf(instants);
     const request = { ...requestFor(selector.matchers, instants, backMs), lastOnly };
+    const options = { ...taking, backMs, budget };
     for await (const batch of readSeries(source, request, budget)) {
       const results: SteppedSeries[] = [];
       for (const series of batch) {
-        results.push(lastValues(series, instants, { backMs, budget, isTimestamp }));
-        if (budget.isSpent(series.values.length)) await budget.breathe();
+        const result = lastValues(series, instants, options);
+        if (result !== undefined) results.push(result);
+        if (budget.isSpent(series.values.length + instants.count)) await budget.breathe();
       }
       yield results;
     }
@@ -157,7 +159,7 @@ export class Evaluator {
   async *#nameless(expression: Expression, batches: Batches): Batches {
     if (staysApartWithoutName(expression)) {
       for await (const batch of batches) {
-        for (const series of batch) series.labels = withoutName(series.labels);
+        for (const series of batch) series.labels = series.labels.nameless;
         yield batch;
       }
       return;
@@ -166,7 +168,7 @@ export class Evaluator {
     for await (const batch of batches) {
       for (const series of batch) {
         if (!hasValues(series)) continue;
-        series.labels = withoutName(series.labels);
+        series.labels = series.labels.nameless;
         all.push(series);
       }
     }
@@ -217,7 +219,9 @@ export class Evaluator {
         return isChoice && result !== undefined ? value : result;
       };
       const vector = isLeft ? right : left;
-      yield* isChoice ? this.#mapped(vector, grid, change) : this.#changed(vector, grid, change);
+      if (isChoice && vector.kind === "vectorSelector")
+        yield* this.#select(vector, grid, { passes: (value, i) => change(value, i) !== undefined });
+      else yield* isChoice ? this.#mapped(vector, grid, change) : this.#changed(vector, grid, change);
       return;
     }
     const sides = { left: await this.collect(left, grid), right: await this.collect(right, grid) };
@@ -301,7 +305,7 @@ export class Evaluator {
       case "timestamp": {
         const argument = unwrapped(first);
         if (argument.kind === "vectorSelector")
-          yield* this.#nameless(argument, this.#select(argument, grid, true));
+          yield* this.#nameless(argument, this.#select(argument, grid, { isTimestamp: true }));
         else yield* this.#changed(first, grid, (_, i) => instantAt(grid, i) / 1_000);
         return;
       }

@@ -1,6 +1,6 @@
 import type { Budget } from "../budget.ts";
 import { PromqlError } from "../errors.ts";
-import { type Labels, withoutName } from "../labels.ts";
+import type { Labels } from "../labels.ts";
 import type { Binary, Matching, SetOperator } from "../syntax/expression.ts";
 import { isComparison } from "../syntax/expression-kind.ts";
 import { arithmetic, comparison } from "./operators.ts";
@@ -14,11 +14,12 @@ export interface Sides {
 
 /** Says by equal texts which series belong together. */
 function matchKey(matching: Matching | undefined): (labels: Labels) => Labels {
-  if (matching?.on) {
+  if (matching === undefined) return (labels) => labels.nameless;
+  if (matching.on) {
     const names = new Set(matching.labels);
     return (labels) => labels.only(names);
   }
-  const names = new Set(["__name__", ...(matching?.labels ?? [])]);
+  const names = new Set(["__name__", ...matching.labels]);
   return (labels) => labels.without(names);
 }
 
@@ -106,8 +107,8 @@ class VectorMatch {
     for (const [key, group] of groupedBy(this.#many, this.#keyOf)) {
       const matches = candidates.get(key);
       if (matches === undefined) continue;
-      // Instants at which a pair of this group was matched, whatever the comparison then said.
-      const taken = new Map<string, Uint8Array>();
+      // Instants at which a pair of this group was matched, whatever the comparison then said. A single pair has no rival.
+      const taken = group.length * matches.length > 1 ? new Map<string, Uint8Array>() : undefined;
       for (const many of group) {
         for (const one of matches) {
           this.#combinePair({ many, one, taken, results });
@@ -145,22 +146,19 @@ class VectorMatch {
   }: {
     readonly many: SteppedSeries;
     readonly one: SteppedSeries;
-    readonly taken: Map<string, Uint8Array>;
+    readonly taken: Map<string, Uint8Array> | undefined;
     readonly results: Map<string, SteppedSeries>;
   }): void {
     const isGrouped = this.#binary.matching?.many !== undefined;
     const labels = this.#resultLabels(many.labels, one.labels);
     const takenKey = isGrouped ? labels.key : "";
-    let takenAt = taken.get(takenKey);
+    const takenAt = taken && (taken.get(takenKey) ?? new Uint8Array(this.#count));
+    if (takenAt !== undefined) taken?.set(takenKey, takenAt);
     let result = results.get(labels.key);
     for (let i = 0; i < this.#count; i++) {
       if (many.present[i] === 0 || one.present[i] === 0) continue;
-      if (takenAt === undefined) {
-        takenAt = new Uint8Array(this.#count);
-        taken.set(takenKey, takenAt);
-      }
-      if (takenAt[i] === 1) throw severalMatches(isGrouped, labels);
-      takenAt[i] = 1;
+      if (takenAt?.[i] === 1) throw severalMatches(isGrouped, labels);
+      if (takenAt !== undefined) takenAt[i] = 1;
       const value = this.#isLeftMany
         ? this.#combine(many.values[i]!, one.values[i]!)
         : this.#combine(one.values[i]!, many.values[i]!);
@@ -176,7 +174,7 @@ class VectorMatch {
 
   #resultLabels(many: Labels, one: Labels): Labels {
     const { operator, returnsBool, matching } = this.#binary;
-    let labels = returnsBool || !isComparison(operator) ? withoutName(many) : many;
+    let labels = returnsBool || !isComparison(operator) ? many.nameless : many;
     if (matching?.many === undefined) {
       // Without a clause all labels are compared, and stay.
       if (matching === undefined) return labels;

@@ -37,22 +37,32 @@ export async function* readSeries(
   }
 }
 
-/** The last value of a series at each instant, unless it is older than `backMs` or the series had ended. */
+/** What an instant selector takes of samples. */
+export interface Taking {
+  /** Their times in seconds, in place of their values. */
+  readonly isTimestamp?: boolean;
+  /** Only values that pass: a threshold leaves out nearly all series, which then take no memory. */
+  readonly passes?: (value: number, index: number) => boolean;
+}
+
+/**
+ * The last value of a series at each instant, unless it is older than `backMs` or the series had ended.
+ *
+ * @returns undefined when it has none at any
+ */
 export function lastValues(
   { labels, timestampsMs, values }: SeriesSamples,
   instants: Grid,
-  {
-    backMs,
-    budget,
-    isTimestamp,
-  }: { readonly backMs: number; readonly budget: Budget; readonly isTimestamp: boolean },
-): SteppedSeries {
-  const result = emptySeries(labels, instants.count, budget);
+  { backMs, budget, isTimestamp, passes }: Taking & { readonly backMs: number; readonly budget: Budget },
+): SteppedSeries | undefined {
+  let result: SteppedSeries | undefined;
   const cursor = new Cursor(timestampsMs);
   for (let i = 0; i < instants.count; i++) {
     const instantMs = instantAt(instants, i);
     const last = cursor.firstAfter(instantMs) - 1;
     if (last < 0 || timestampsMs[last]! <= instantMs - backMs || isStaleMarker(values, last)) continue;
+    if (passes?.(values[last]!, i) === false) continue;
+    result ??= emptySeries(labels, instants.count, budget);
     put(result, i, isTimestamp ? timestampsMs[last]! / 1_000 : values[last]!);
   }
   return result;
