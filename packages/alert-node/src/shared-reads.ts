@@ -5,7 +5,7 @@ import type { StoredSeries } from "./stored-rule-store.ts";
 /** What a series takes in memory with its labels, and what a sample adds. */
 const seriesBytes = 600;
 const sampleBytes = 16;
-/** The share of the heap that is kept for further queries, as its inverse. */
+/** The share of the heap that is kept of an instant, as its inverse. */
 const heapDivisor = 16;
 /** Longer windows are read by each query for itself, a part at a time. */
 const windowMsMax = 600_000;
@@ -23,17 +23,24 @@ interface SharedRead {
   readonly read: Promise<Read | undefined>;
 }
 
+/** What was read for one instant. */
+interface Instant {
+  readonly atMs: number;
+  readonly reads: Map<string, SharedRead>;
+  bytes: number;
+}
+
 /**
  * Has queries at the same instant read a selector once: rules are evaluated at the same instants, and many look at the same series. Last
- * values and short windows are shared, until the next instant. What does not fit, each query reads for itself.
+ * values and short windows are shared, for the last two instants: a group that is late would else become later still.
+ * What does not fit, each query reads for itself.
  */
 export class SharedReads {
   readonly #open: () => Promise<StoredSeries>;
   readonly #signal: AbortSignal;
   readonly #bytesMax: number;
-  #atMs = 0;
-  #reads = new Map<string, SharedRead>();
-  #kept = { bytes: 0 };
+  /** The newest first. */
+  #instants: readonly Instant[] = [];
 
   /** @param signal - ends reads that are under way */
   constructor(
@@ -48,38 +55,38 @@ export class SharedReads {
 
   /** What is stored, for a query at an instant. Queries share the samples, and must not change them. */
   async at(atMs: number): Promise<StoredSeries> {
-    if (atMs > this.#atMs) {
-      this.#reads = new Map();
-      this.#kept = { bytes: 0 };
-      this.#atMs = atMs;
-    }
+    const [newest] = this.#instants;
+    if (newest === undefined || atMs > newest.atMs)
+      this.#instants = [{ atMs, reads: new Map(), bytes: 0 }, ...this.#instants.slice(0, 1)];
+    const instant = this.#instants.find((kept) => kept.atMs === atMs);
     const { source, missing } = await this.#open();
-    if (atMs < this.#atMs) return { source, missing };
+    if (instant === undefined) return { source, missing };
     const found = new Set<string>();
     const select = (request: SelectRequest): AsyncIterable<readonly SeriesSamples[]> =>
       request.lastOnly || request.untilMs - request.afterMs <= windowMsMax
-        ? this.#shared(request, source, found)
+        ? this.#shared(instant, request, source, found)
         : source.select(request);
     return { source: { select }, missing: () => [...found, ...missing()] };
   }
 
   /** Has the next query read metrics again of which samples were stored. */
   stored(names: ReadonlySet<string>): void {
-    for (const [key, { name }] of this.#reads)
-      if (name === undefined || names.has(name)) this.#reads.delete(key);
+    for (const { reads } of this.#instants)
+      for (const [key, { name }] of reads) if (name === undefined || names.has(name)) reads.delete(key);
   }
 
   async *#shared(
+    instant: Instant,
     request: SelectRequest,
     own: SeriesSource,
     found: Set<string>,
   ): AsyncGenerator<readonly SeriesSamples[]> {
     const { matchers, afterMs, untilMs, lastOnly } = request;
     const key = JSON.stringify([matchers, afterMs, untilMs, lastOnly]);
-    const reads = this.#reads;
+    const { reads } = instant;
     let reading = reads.get(key)?.read;
     if (reading === undefined) {
-      reading = this.#read({ matchers, afterMs, untilMs, lastOnly, signal: this.#signal });
+      reading = this.#read(instant, { matchers, afterMs, untilMs, lastOnly, signal: this.#signal });
       const name = matchers.find(({ label, type }) => label === "__name__" && type === "=")?.value;
       reads.set(key, { name, read: reading });
     }
@@ -92,8 +99,7 @@ export class SharedReads {
     yield* read.batches;
   }
 
-  async #read(request: SelectRequest): Promise<Read | undefined> {
-    const kept = this.#kept;
+  async #read(kept: Instant, request: SelectRequest): Promise<Read | undefined> {
     if (kept.bytes > this.#bytesMax) return undefined;
     const { source, missing } = await this.#open();
     const batches: (readonly SeriesSamples[])[] = [];

@@ -31,6 +31,8 @@ it("queries at the same instant read a selector once, and again when it was writ
   shared.stored(new Set(["load"]));
   expect(await valueAt(1_000)).toEqual([10, 2, true]);
   expect(await valueAt(2_000)).toEqual([10, 3, true]);
+  // A group that is late.
+  expect(await valueAt(1_000)).toEqual([10, 3, true]);
 });
 
 it.each([
