@@ -8,7 +8,7 @@ import { intervalMs, SimulatedHost, samplesPerReport } from "./simulated-host.ts
 
 const hourMs = 3_600_000;
 /** Reports that a fleet brings along when it connects, so that the broker fills a journal and makes chunks. */
-const backlogReports = 50_000;
+const backlogReports = 30_000;
 const settleMs = 10_000;
 const connectsAtOnce = 50;
 const answerTimeoutMs = 60_000;

@@ -20,7 +20,7 @@ const help = `npm run bench:install -- [${sections.join("|")}]... [--quick] [--w
 
   packages  their sizes, and the time until the broker serves; 10 s after the build
   agent     its memory and processor time; 80 s
-  broker    the same, and its disk, for 1,000 and 5,000 agents; 4 minutes, and 6,000 open files
+  broker    the same, and its disk, for 500 and 2,000 agents; 4 minutes, and 3,000 open files
             (all of them, unless some are named)
 
   --quick   a look at each: worth nothing as a figure
@@ -30,9 +30,9 @@ const full = {
   starts: 9,
   warmMs: 20_000,
   stretchMs: 60_000,
-  fleetMs: 45_000,
-  fleets: [1_000, 5_000],
-  diskHosts: 20,
+  fleetMs: 30_000,
+  fleets: [500, 2_000],
+  diskHosts: 10,
 };
 const quick: typeof full = {
   starts: 1,

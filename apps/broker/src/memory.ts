@@ -1,5 +1,6 @@
 import { getHeapStatistics } from "node:v8";
 import type { BrokerConfig, LoadedConfig } from "@mon/config";
+import { layoutBytesMax } from "./intake-options.ts";
 
 /** The largest share of the memory that a cache or buffer gets by default, as its inverse. */
 const shares = {
@@ -50,9 +51,6 @@ const generationsMax = 3;
 /** What a byte of reports takes in memory, with the lists of where they stand. */
 const generationFactor = 1.3;
 
-/** What intake remembers of how reports look, to recognise them. */
-const layoutBytesMax = 32 * MiB;
-
 /**
  * What the JavaScript heap of the main thread, caches and buffers take together at most. Threads that make chunks and decode, and
  * the program itself, come on top.
@@ -65,6 +63,6 @@ export function memoryBoundsBytes({ intake, query, store }: BrokerConfig, inFlig
     store.kind === "level"
       ? generationsMax * generationFactor * generationBytes + cacheBytes + 2 * writeBufferBytes
       : 0;
-  const ofIntake = inFlightBytesMax + intake.dedupBytesMax + layoutBytesMax;
+  const ofIntake = inFlightBytesMax + intake.dedupBytesMax + 3 * layoutBytesMax();
   return Math.round(getHeapStatistics().heap_size_limit + ofIntake + ofStore + query.cacheBytesMax);
 }
