@@ -143,25 +143,32 @@ function canonicalValueOffsets(bytes: Uint8Array): number[] {
 
 /** Layouts kept for each length; beyond it the oldest is dropped, and fragments that have it keep it alive. */
 const perLengthMax = 16;
-/** Lengths that are kept; beyond it all are dropped. */
+/** Lengths that are kept, and bytes of their fragments; beyond either all are dropped. A layout takes twice its bytes. */
 const lengthsMax = 1_024;
+const bytesMax = 2 * 1024 * 1024;
 
 /** Finds the layouts of fragments that come without one, so that equal ones share an object. */
 export class Layouts {
   readonly #byLength = new Map<number, Layout[]>();
+  #bytes = 0;
 
   /** The layout of canonical bytes: one that is known, or a new one. */
   of(bytes: Uint8Array): Layout {
     let candidates = this.#byLength.get(bytes.length);
     const known = candidates?.find((layout) => layout.fits(bytes));
     if (known !== undefined) return known;
+    if (this.#bytes > bytesMax || (candidates === undefined && this.#byLength.size === lengthsMax)) {
+      this.#byLength.clear();
+      this.#bytes = 0;
+      candidates = undefined;
+    }
     if (candidates === undefined) {
-      if (this.#byLength.size === lengthsMax) this.#byLength.clear();
       candidates = [];
       this.#byLength.set(bytes.length, candidates);
     }
     const layout = new Layout(bytes);
     if (candidates.length === perLengthMax) candidates.shift();
+    else this.#bytes += bytes.length;
     candidates.push(layout);
     return layout;
   }

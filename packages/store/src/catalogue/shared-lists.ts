@@ -1,5 +1,8 @@
-/** What all lists remembered may weigh; beyond it all are forgotten, and those that have a list keep it for themselves. */
-const weightMax = 4_194_304;
+/**
+ * What all lists remembered may weigh; beyond it all are forgotten, and those that have a list keep it for themselves.
+ * That is 4 MiB: a host that gains series leaves a list behind each time, and fills any room.
+ */
+const weightMax = 524_288;
 
 /** What a list takes: its numbers, and as much as so many for itself. */
 function weightOf(list: Int32Array): number {
