@@ -11,7 +11,7 @@ import { TempDirectory } from "../testing/temp-directory.ts";
 import { contenders } from "./contenders.ts";
 import { type Figures, type Load, measure } from "./measure.ts";
 
-const help = `Has mon, and vmalert with VictoriaMetrics, evaluate the same rules every 15 s while hosts report. Takes 105 s for each.
+const help = `Has mon, and vmalert with VictoriaMetrics, evaluate the same rules every 15 s while hosts report. Takes two minutes for each.
 
 usage: npm run bench:alerts -- [options]
 

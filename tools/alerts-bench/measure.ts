@@ -31,11 +31,11 @@ interface ApiRule {
 }
 
 /** The phases of a run, in intervals. */
-const phases = { warmUp: 1, withoutRules: 1, loadRules: 2, withRules: 3 } as const;
+const phases = { warmUp: 1, withoutRules: 1, loadRules: 3, withRules: 3 } as const;
 const looksPerInterval = 3;
 const hostsPerPush = 250;
 
-/** Has hosts report, first without rules and then with them. Takes seven intervals. */
+/** Has hosts report, first without rules and then with them. Takes eight intervals. */
 export async function measure(running: Running, load: Load): Promise<Figures> {
   const ended = new AbortController();
   const reporting = report(running, load.hosts, ended.signal).catch((error) => ended.abort(error));

@@ -4,6 +4,7 @@ import type { Outcome, PlainReport, PlainSample } from "@mon/intake";
 import type { SelectRequest, SeriesSamples, SeriesSource } from "@mon/promql";
 import { hourlyRuleHostId, noInstance, ruleHostPrefix } from "@mon/store";
 import { murmur3 } from "@mon/store/driver";
+import { QueryQueue } from "./query-queue.ts";
 import { SharedReads } from "./shared-reads.ts";
 
 /** What is stored, for one reader. */
@@ -41,13 +42,18 @@ const stale = { high: 0x7ff0_0000, low: 2 };
 export class StoredRuleStore implements RuleStore {
   readonly #deps: StoredRuleStoreDeps;
   readonly #reads: SharedReads;
+  readonly #queue = new QueryQueue();
 
   constructor(deps: StoredRuleStoreDeps) {
     this.#deps = deps;
     this.#reads = new SharedReads(deps.series, deps.signal);
   }
 
-  async query(query: string, atMs: number): Promise<RuleAnswer> {
+  query(query: string, atMs: number): Promise<RuleAnswer> {
+    return this.#queue.run(() => this.#query(query, atMs));
+  }
+
+  async #query(query: string, atMs: number): Promise<RuleAnswer> {
     const { samplesMax, timeoutMs, signal: ended } = this.#deps;
     const { source, missing } = await this.#reads.at(atMs);
     const signal = AbortSignal.any([ended, AbortSignal.timeout(timeoutMs)]);

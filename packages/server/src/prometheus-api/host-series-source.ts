@@ -21,6 +21,8 @@ import { ContinuedSeries } from "./continued-series.ts";
 
 /** Series that are handed on at once: the query lets others run in between. */
 const seriesAtOnce = 1_000;
+/** A batch with either is large enough. */
+const gatheredMin = { series: 250, samples: 20_000 } as const;
 
 /**
  * The series of hosts, as PromQL sees them: with the metric's name as `__name__`, and the host's id as `instance` where a series has no
@@ -40,8 +42,9 @@ export class HostSeriesSource implements SeriesSource {
 
   async *select(request: SelectRequest): AsyncGenerator<readonly SeriesSamples[]> {
     for (const matchers of hostMatchers(request.matchers)) {
-      if (request.lastOnly) yield* this.#selectLast(matchers, request);
-      else yield* this.#selectRange(matchers, request);
+      yield* gathered(
+        request.lastOnly ? this.#selectLast(matchers, request) : this.#selectRange(matchers, request),
+      );
     }
   }
 
@@ -139,6 +142,24 @@ export class HostSeriesSource implements SeriesSource {
       else for (const piece of batch) continued.add(piece);
     }
   }
+}
+
+/** Joins the small batches of single hosts: each batch costs the engine as much as a thousand samples. */
+async function* gathered(
+  batches: AsyncIterable<readonly SeriesSamples[]>,
+): AsyncGenerator<readonly SeriesSamples[]> {
+  let all: SeriesSamples[] = [];
+  let samples = 0;
+  for await (const batch of batches) {
+    for (const series of batch) {
+      all.push(series);
+      samples += series.values.length;
+    }
+    if (all.length < gatheredMin.series && samples < gatheredMin.samples) continue;
+    yield all;
+    [all, samples] = [[], 0];
+  }
+  if (all.length > 0) yield all;
 }
 
 /** The value of a sample: of a NaN all bits, since Prometheus's stale marker is one. */
