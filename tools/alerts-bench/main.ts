@@ -89,7 +89,7 @@ ${[
   row("with rules", ({ cpuWithRules }) => (100 * cpuWithRules).toFixed(0)),
   row("seconds a group takes, median", secondsAt(0.5)),
   row("at most", secondsAt(1)),
-  row("oldest result, seconds", ({ ageSecondsMax }) => ageSecondsMax.toFixed(0)),
+  row("evaluations, % of those due", ({ evaluatedShare }) => (100 * evaluatedShare).toFixed(0)),
   row("rules without result", ({ failed }) => failed),
   row("alerts", ({ alerts }) => alerts),
 ].join("\n")}

@@ -15,8 +15,8 @@ export interface Figures {
   readonly cpuWithRules: number;
   /** How long evaluations of groups took, in seconds, the shortest first. */
   readonly groupSeconds: readonly number[];
-  /** The age of the oldest result of a rule that was seen, in seconds. */
-  readonly ageSecondsMax: number;
+  /** How often a rule was evaluated, as a share of how often it was due. */
+  readonly evaluatedShare: number;
   /** Rules that had failed or had not run, at the worst look. */
   readonly failed: number;
   /** At the last look. */
@@ -24,6 +24,7 @@ export interface Figures {
 }
 
 interface ApiRule {
+  readonly name: string;
   readonly health: string;
   readonly lastEvaluation: string;
   readonly evaluationTime: number;
@@ -64,7 +65,8 @@ async function watch(
   await pass(phases.loadRules);
 
   const groupSeconds: number[] = [];
-  const seen = { ageSecondsMax: 0, failed: 0, alerts: 0 };
+  const seen = { failed: 0, alerts: 0 };
+  const evaluations = new Set<string>();
   const look = async (): Promise<void> => {
     const { data } = (await (await fetch(url)).json()) as { data: { groups: { rules: ApiRule[] }[] } };
     const good = data.groups
@@ -73,17 +75,26 @@ async function watch(
     groupSeconds.push(
       ...data.groups.map(({ rules }) => rules.reduce((sum, rule) => sum + rule.evaluationTime, 0)),
     );
-    const ages = good.map(({ lastEvaluation }) => (Date.now() - Date.parse(lastEvaluation)) / 1_000);
-    seen.ageSecondsMax = Math.max(seen.ageSecondsMax, ...ages);
+    for (const { name, lastEvaluation } of good) evaluations.add(`${name} ${lastEvaluation}`);
     seen.failed = Math.max(seen.failed, load.rules - good.length);
     seen.alerts = good.reduce((sum, { alerts }) => sum + (alerts?.length ?? 0), 0);
   };
+  await look();
+  const evaluatedBefore = evaluations.size;
   const cpuWithRules = await cpuDuring(async () => {
     // Whole intervals, however long an answer takes.
     for (let i = 0; i < phases.withRules * looksPerInterval; i++)
       await Promise.all([look(), pass(1 / looksPerInterval)]);
   });
-  return { cpuWithoutRules, cpuWithRules, groupSeconds: groupSeconds.sort((a, b) => a - b), ...seen };
+  await look();
+  const evaluatedShare = (evaluations.size - evaluatedBefore) / (load.rules * phases.withRules);
+  return {
+    cpuWithoutRules,
+    cpuWithRules,
+    evaluatedShare,
+    groupSeconds: groupSeconds.sort((a, b) => a - b),
+    ...seen,
+  };
 }
 
 /** Has each host report once an interval, evenly spread, until the signal ends it. */

@@ -88,12 +88,14 @@ async function agentTable(
 ): Promise<string> {
   const rows = (await measureAgents(packages, scratch, effort)).map(({ title, usual, aged }) => [
     title,
-    ...[usual.residentBytes, aged.residentBytes, aged.privateBytes].map(megabytes),
+    ...[usual.residentBytes, aged.residentBytes, aged.privateBytes].map((bytes) =>
+      (bytes / 2 ** 20).toFixed(1),
+    ),
     twoDigits(100 * usual.cores),
   ]);
   const reports = whole((effort.warmMs + effort.stretchMs) / 200);
   return markdownTable(
-    ["agent", "resident MB", `after ${reports} reports`, "of that private", "% of a core"],
+    ["agent", "resident MiB", `after ${reports} reports`, "of that private", "% of a core"],
     rows,
   );
 }

@@ -103,39 +103,41 @@ function command<Kind extends string, Shape extends z.ZodRawShape>(kind: Kind, s
   return z.object({ kind: z.literal(kind), atMs: instant, ...shape });
 }
 
-/** What version 1 has. It never changes: released brokers apply the same log. */
-const version1: z.ZodType<ClusterCommand> = z.discriminatedUnion("kind", [
-  command("form", {
-    clusterId: z.string().min(1).max(64),
-    scope: z.enum(["shared", "local"]),
-    member,
-    parameters,
-  }),
-  command("join", { clusterId: z.string(), member }),
-  command("update", { member }),
-  command("activate", { nodeId }),
-  command("leave", { nodeId }),
-  command("return", { nodeId }),
-  command("markDown", { nodeId }),
-  command("markUp", { nodeId, incarnation: z.string() }),
-  command("remove", { nodeId }),
-  command("setParameters", { parameters }),
-  command("drained", { epoch, nodeId }),
-  command("copied", { epoch, nodeId, partitions: count, bytes: count }),
-  command("abort", { epoch, reason: z.string().max(1_000) }),
-  command("cleared", { epoch, nodeId }),
-  command("addJoinToken", { id: hex(8), secretHash: hex(32), expiresAtMs: instant, nodeId }),
-  command("useJoinToken", { id: hex(8), nodeId }),
-  command("addToken", {
-    id: hex(8),
-    secretHash: hex(32),
-    role,
-    hostPattern: z.string().max(128),
-    expiresAtMs: instant.optional(),
-    note: z.string().max(200),
-  }),
-  command("revokeToken", { id: hex(8) }),
-]);
+/** What version 1 has. It never changes: released brokers apply the same log. Lazy: a broker that is alone never needs it. */
+const version1: z.ZodType<ClusterCommand> = z.lazy(() =>
+  z.discriminatedUnion("kind", [
+    command("form", {
+      clusterId: z.string().min(1).max(64),
+      scope: z.enum(["shared", "local"]),
+      member,
+      parameters,
+    }),
+    command("join", { clusterId: z.string(), member }),
+    command("update", { member }),
+    command("activate", { nodeId }),
+    command("leave", { nodeId }),
+    command("return", { nodeId }),
+    command("markDown", { nodeId }),
+    command("markUp", { nodeId, incarnation: z.string() }),
+    command("remove", { nodeId }),
+    command("setParameters", { parameters }),
+    command("drained", { epoch, nodeId }),
+    command("copied", { epoch, nodeId, partitions: count, bytes: count }),
+    command("abort", { epoch, reason: z.string().max(1_000) }),
+    command("cleared", { epoch, nodeId }),
+    command("addJoinToken", { id: hex(8), secretHash: hex(32), expiresAtMs: instant, nodeId }),
+    command("useJoinToken", { id: hex(8), nodeId }),
+    command("addToken", {
+      id: hex(8),
+      secretHash: hex(32),
+      role,
+      hostPattern: z.string().max(128),
+      expiresAtMs: instant.optional(),
+      note: z.string().max(200),
+    }),
+    command("revokeToken", { id: hex(8) }),
+  ]),
+);
 
 /** What version 2 adds. */
 const version2 = z.discriminatedUnion("kind", [

@@ -50,8 +50,8 @@ export function sortByValue(
   );
 }
 
-/** Numbers in texts are compared as numbers: `node10` comes after `node9`. */
-const natural = new Intl.Collator("en", { numeric: true });
+/** Numbers in texts are compared as numbers: `node10` comes after `node9`. Made at the first use: it loads megabytes of tables. */
+let natural: Intl.Collator | undefined;
 
 /** Sorts series by the values of labels, and by all labels where these are equal. */
 export function sortByLabels(
@@ -62,6 +62,7 @@ export function sortByLabels(
 ): Promise<SteppedSeries[]> {
   const compare = (a: Labels, b: Labels): number => {
     for (const name of names) {
+      natural ??= new Intl.Collator("en", { numeric: true });
       const order = natural.compare(a.get(name), b.get(name));
       if (order !== 0) return order;
     }

@@ -130,7 +130,10 @@ const versions: Look = ({ members }) => {
     ({ version }) => version,
   );
   if (byVersion.size < 2) return undefined;
-  const [newest, ...older] = [...byVersion.keys()].sort((a, b) => collator.compare(b, a));
+  // 0.10.0 is newer than 0.9.0.
+  const [newest, ...older] = [...byVersion.keys()].sort((a, b) =>
+    b.localeCompare(a, "en", { numeric: true }),
+  );
   const ids = older.flatMap((version) => byVersion.get(version)!.map(({ nodeId }) => nodeId));
   return about("versions_differ", "notice", ids, {
     summary: `${brokersText(ids)} ${ids.length === 1 ? "is" : "are"} older than version ${newest}`,
@@ -138,9 +141,6 @@ const versions: Look = ({ members }) => {
     remedy: `upgrade ${ids.length === 1 ? "it" : "them"}`,
   });
 };
-
-/** Sorts 0.9.0 before 0.10.0. */
-const collator = new Intl.Collator("en", { numeric: true });
 
 /** The order of findings of the same severity. */
 const looks = [down, refusedPart, fewCopies, agreement, hangingChange, refusing, silent, versions] as const;
