@@ -80,14 +80,15 @@ async function watch(
     seen.alerts = good.reduce((sum, { alerts }) => sum + (alerts?.length ?? 0), 0);
   };
   await look();
-  const evaluatedBefore = evaluations.size;
+  const [evaluatedBefore, startMs] = [evaluations.size, performance.now()];
   const cpuWithRules = await cpuDuring(async () => {
     // Whole intervals, however long an answer takes.
     for (let i = 0; i < phases.withRules * looksPerInterval; i++)
       await Promise.all([look(), pass(1 / looksPerInterval)]);
   });
   await look();
-  const evaluatedShare = (evaluations.size - evaluatedBefore) / (load.rules * phases.withRules);
+  const due = (load.rules * (performance.now() - startMs)) / intervalMs;
+  const evaluatedShare = (evaluations.size - evaluatedBefore) / due;
   return {
     cpuWithoutRules,
     cpuWithRules,

@@ -1,10 +1,11 @@
-import { tag } from "@mon/store/driver";
+import { fieldEnd, tag, varintEnd } from "@mon/store/driver";
 
 /** What a report says of its host: it lives, it stops, or nothing, as when others have written the report. */
 export type LifeSign = "alive" | "end" | "none";
 
 /** Samples about a host that others write: Prometheus of a scrape, and brokers of a check. */
-const othersSamples: readonly Uint8Array[] = ["scrape_", "mon_host_"].map((text) => Buffer.from(text));
+const scrape: Uint8Array = Buffer.from("scrape_");
+const check: Uint8Array = Buffer.from("mon_host_");
 const up: Uint8Array = Buffer.from("up");
 /** The bits of Prometheus's stale marker, which ends a series. */
 const stale = { high: 0x7ff0_0000, low: 2 };
@@ -19,16 +20,17 @@ const stale = { high: 0x7ff0_0000, low: 2 };
 export function lifeSignOf(bytes: Uint8Array): LifeSign {
   let sign: LifeSign = "none";
   for (let at = 0; at < bytes.length; ) {
-    const [size, start] = varint(bytes, at + 1);
-    const [nameSize, name] = varint(bytes, start + 1);
-    const value = name + nameSize;
-    const hasValue = value < start + size && bytes[value] === tag.value;
+    const start = varintEnd(bytes, at + 1);
+    const name = varintEnd(bytes, start + 1);
+    const value = fieldEnd(bytes, start);
+    at = fieldEnd(bytes, at);
+    const hasValue = value < at && bytes[value] === tag.value;
     const isStale = hasValue && word(bytes, value + 1) === stale.low && word(bytes, value + 5) === stale.high;
-    if (nameSize === up.length && startsWith(bytes, name, up)) {
+    if (value - name === up.length && startsWith(bytes, name, up)) {
       if (isStale) sign = "end";
       else if (hasValue) return "alive";
-    } else if (!isStale && !othersSamples.some((prefix) => startsWith(bytes, name, prefix))) return "alive";
-    at = start + size;
+    } else if (!isStale && !startsWith(bytes, name, scrape) && !startsWith(bytes, name, check))
+      return "alive";
   }
   return sign;
 }
@@ -41,14 +43,4 @@ function startsWith(bytes: Uint8Array, at: number, prefix: Uint8Array): boolean 
 /** Four bytes, little-endian. */
 function word(bytes: Uint8Array, at: number): number {
   return (bytes[at]! | (bytes[at + 1]! << 8) | (bytes[at + 2]! << 16) | (bytes[at + 3]! << 24)) >>> 0;
-}
-
-function varint(bytes: Uint8Array, at: number): readonly [value: number, end: number] {
-  let value = 0;
-  let position = at;
-  for (let shift = 0; ; shift += 7) {
-    const byte = bytes[position++] ?? 0;
-    value |= (byte & 0x7f) << shift;
-    if (byte < 0x80) return [value, position];
-  }
 }

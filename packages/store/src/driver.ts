@@ -40,4 +40,5 @@ export { type BatchReader, selectInBatches } from "./select-in-batches.ts";
 export { hasInstance, limitReason, type SeriesLimits, SeriesRoom } from "./series-limits.ts";
 export { comparePartitions } from "./store.ts";
 export { tag } from "./tag.ts";
+export { fieldEnd, varintEnd } from "./wire-walk.ts";
 export { WordBuffer } from "./word-buffer.ts";
