@@ -8,7 +8,7 @@ export const reportIntervalMs = 5_000;
 export const replacedHostsPerMinute = 100;
 export const queryPauseMs = 3_000;
 /** Each is asked in turn, over all hosts. Those with a range go back that many seconds. */
-export const queries: readonly { readonly query: string; readonly rangeSeconds?: number }[] = [
+const queries: readonly { readonly query: string; readonly rangeSeconds?: number }[] = [
   { query: "system_cpu_load_average_1m", rangeSeconds: 120 },
   { query: "topk(5, system_filesystem_utilization_ratio)" },
   { query: "sum by (disk_io_direction) (rate(system_disk_io_bytes_total[1m]))", rangeSeconds: 120 },
