@@ -1,7 +1,8 @@
-import { queryInstant, queryRange } from "@mon/promql";
+import { Labels, queryInstant, queryRange } from "@mon/promql";
 import { StoreSource } from "@mon/query";
 import { fragmentFromSamples, hourlyRuleHostId, Kind, MemoryStore, ruleHostPrefix } from "@mon/store";
 import { assert, beforeAll, expect, it } from "vitest";
+import { ContinuedSeries } from "../src/prometheus-api/continued-series.ts";
 import { HostSeriesSource } from "../src/prometheus-api/host-series-source.ts";
 
 const hourMs = Date.UTC(2026, 0, 5, 7);
@@ -47,4 +48,12 @@ it("gives windows and ranges the samples of both hours", async () => {
   const range = { startMs: hourMs - 60_000, endMs: hourMs + 60_000, stepMs: 60_000 };
   const { series } = await queryRange(source(), "count(mon_host_up)", range);
   expect([...series[0]!.values]).toEqual([2, 1, 1]);
+});
+
+it("refuses to hold more than eight million samples", () => {
+  const numbers = new Float64Array(1_000_000);
+  const piece = { labels: Labels.from([["__name__", "ALERTS"]]), timestampsMs: numbers, values: numbers };
+  const continued = new ContinuedSeries();
+  for (let i = 0; i < 8; i++) continued.add(piece);
+  expect(() => continued.add(piece)).toThrow("more than 8000000 samples of ALERTS");
 });

@@ -1,12 +1,26 @@
-import type { Labels, SeriesSamples } from "@mon/promql";
+import { type Labels, PromqlError, type SeriesSamples } from "@mon/promql";
+
+/** Samples that are held, 128 MB. They are an eighth of what the query reads, which by default may be no more than 50 million. */
+const samplesMax = 8_000_000;
 
 /** Joins series that are stored in pieces under several ids, hour by hour: the engine expects each set of labels once. */
 export class ContinuedSeries {
   readonly #pieces = new Map<string, { readonly labels: Labels; readonly pieces: SeriesSamples[] }>();
+  #samples = 0;
 
-  /** @param piece - its samples lie before, or after, those of each other piece */
+  /**
+   * @param piece - its samples lie before, or after, those of each other piece
+   * @throws {PromqlError} PROMQL_TOO_LARGE
+   */
   add(piece: SeriesSamples): void {
-    const { labels } = piece;
+    const { labels, values } = piece;
+    this.#samples += values.length;
+    if (this.#samples > samplesMax) {
+      throw new PromqlError(
+        "PROMQL_TOO_LARGE",
+        `the query holds more than ${samplesMax} samples of ${labels.get("__name__")} at once: ask for a shorter range or fewer series`,
+      );
+    }
     const known = this.#pieces.get(labels.key);
     if (known === undefined) this.#pieces.set(labels.key, { labels, pieces: [piece] });
     else known.pieces.push(piece);
@@ -14,6 +28,7 @@ export class ContinuedSeries {
 
   /** Gives the whole series, so many at once, and forgets them. */
   *take(seriesAtOnce: number): Generator<SeriesSamples[]> {
+    this.#samples = 0;
     let batch: SeriesSamples[] = [];
     for (const [key, { labels, pieces }] of this.#pieces) {
       this.#pieces.delete(key);
