@@ -1,8 +1,8 @@
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import type { StoreScope } from "@mon/cluster";
-import { type ClusterNodeDeps, IdentityFile, readPeerTls } from "@mon/cluster-node";
-import { ClusterNode } from "@mon/cluster-node/member";
+import { IdentityFile, readPeerTls } from "@mon/cluster-node";
+import { ClusterNode, type ClusterNodeDeps } from "@mon/cluster-node/member";
 import { type BrokerConfig, brokerSchema, loadConfig } from "@mon/config";
 import type { AuditEntry } from "@mon/rpc";
 import type { Logger } from "@mon/runtime";

@@ -2,7 +2,6 @@ import { join, resolve } from "node:path";
 import { AlertNode } from "@mon/alert-node";
 import type { Authority } from "@mon/certificates";
 import {
-  type ClusterNode,
   createClusterService,
   createEnrollService,
   createScalingService,
@@ -10,10 +9,8 @@ import {
   Enrolment,
   OwnLoad,
   type PeerTls,
-  type Replication,
-  type Scaling,
-  type SharedWatches,
 } from "@mon/cluster-node";
+import type { ClusterNode, Replication, Scaling, SharedWatches } from "@mon/cluster-node/member";
 import { type BrokerConfig, isLoopback } from "@mon/config";
 import { ConfigNode, type LocalConfig } from "@mon/config-node";
 import { HostNode } from "@mon/host-watch";

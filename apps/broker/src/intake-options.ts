@@ -7,7 +7,12 @@ import type { Retention } from "@mon/store-node";
 /** How the configuration has reports batched, and checked for a store that keeps data for so long. */
 export function intakeOptions(config: BrokerConfig, retention: Retention): IntakeOptions {
   const { dedupBytesMax } = config.intake;
-  return { ...batcherOptions(config), dedupBytesMax, layoutBytesMax: layoutBytesMax(), rules: intakeRules(config, retention) };
+  return {
+    ...batcherOptions(config),
+    dedupBytesMax,
+    layoutBytesMax: layoutBytesMax(),
+    rules: intakeRules(config, retention),
+  };
 }
 
 /** What the intake remembers of how reports look, for each of its three readers: native reports, other protocols, and rules. */

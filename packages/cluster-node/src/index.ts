@@ -7,14 +7,10 @@
 export { createEnrollPeerService, createEnrollService } from "./access/enroll-service.ts";
 export { Enrolment } from "./access/enrolment.ts";
 export { createTokenService } from "./access/token-service.ts";
-export type { ClusterNode, ClusterNodeDeps } from "./cluster-node.ts";
-export type { Replication } from "./copies/replication.ts";
 export { ClusterStartError } from "./joining/cluster-start-error.ts";
 export { configuredRing } from "./joining/configured-ring.ts";
 export { IdentityFile } from "./joining/identity-file.ts";
 export { createClusterService } from "./members/cluster-service.ts";
 export { type PeerTls, readPeerTls } from "./peers/peer-tls.ts";
 export { OwnLoad } from "./scaling/own-load.ts";
-export type { Scaling } from "./scaling/scaling.ts";
 export { createScalingService } from "./scaling/scaling-service.ts";
-export type { SharedWatches } from "./watches/shared-watches.ts";

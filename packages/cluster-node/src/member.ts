@@ -4,7 +4,7 @@
  * @packageDocumentation
  */
 
-export { ClusterNode } from "./cluster-node.ts";
+export { ClusterNode, type ClusterNodeDeps } from "./cluster-node.ts";
 export { OwnersTarget } from "./copies/owners-target.ts";
 export { Replication } from "./copies/replication.ts";
 export { addClusterMetrics } from "./members/cluster-metrics.ts";

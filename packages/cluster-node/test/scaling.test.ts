@@ -3,7 +3,8 @@ import { MemoryProvider } from "@mon/hostmgr/scaling";
 import { createLogger } from "@mon/runtime";
 import { expect, it, onTestFinished, vi } from "vitest";
 import { TestCluster } from "../../../tools/testing/test-cluster.ts";
-import { createScalingService, Scaling } from "../src/index.ts";
+import { createScalingService } from "../src/index.ts";
+import { Scaling } from "../src/member.ts";
 
 function configOf(...set: string[]): BrokerConfig {
   return loadConfig(brokerSchema, { set, defaults: { nodeId: "a" } }).config;

@@ -1,5 +1,5 @@
 import type { Authority } from "@mon/certificates";
-import type { ClusterNode } from "@mon/cluster-node";
+import type { ClusterNode } from "@mon/cluster-node/member";
 import { type BrokerConfig, ConfigError } from "@mon/config";
 import type { BrokerProvider } from "@mon/hostmgr/scaling";
 import { WebhookProvider } from "@mon/hostmgr-node";
