@@ -100,12 +100,17 @@ export class SharedReads {
   }
 
   async #read(kept: Instant, request: SelectRequest): Promise<Read | undefined> {
-    if (kept.bytes > this.#bytesMax) return undefined;
     const { source, missing } = await this.#open();
     const batches: (readonly SeriesSamples[])[] = [];
+    let ownBytes = 0;
     for await (const batch of source.select(request)) {
-      for (const { values } of batch) kept.bytes += seriesBytes + sampleBytes * values.length;
-      if (kept.bytes > this.#bytesMax) return undefined;
+      const bytes = batch.reduce((sum, { values }) => sum + seriesBytes + sampleBytes * values.length, 0);
+      if (kept.bytes + bytes > this.#bytesMax) {
+        kept.bytes -= ownBytes;
+        return undefined;
+      }
+      kept.bytes += bytes;
+      ownBytes += bytes;
       batches.push(batch);
     }
     return { batches, missing: missing() };
