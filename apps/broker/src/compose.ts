@@ -74,7 +74,7 @@ export interface BrokerDeps {
   readonly audit: AuditLog;
   /** Undefined for a broker that is alone. */
   readonly cluster: ClusterNode | undefined;
-  /** The code that only members run; undefined as well then. */
+  /** The code that only members run; undefined for a broker that is alone. */
   readonly member: typeof import("@mon/cluster-node/member") | undefined;
   /** Adds and removes brokers of the cluster; undefined when nothing does. */
   readonly scalingProvider: BrokerProvider | undefined;

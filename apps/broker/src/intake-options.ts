@@ -15,7 +15,7 @@ export function intakeOptions(config: BrokerConfig, retention: Retention): Intak
   };
 }
 
-/** What the intake remembers of how reports look, for each of its three readers: native reports, other protocols, and rules. */
+/** The size of the layout cache of each of the intake's three readers: native reports, other protocols, and rules. */
 export function layoutBytesMax(): number {
   return Math.floor(getHeapStatistics().heap_size_limit / 64);
 }

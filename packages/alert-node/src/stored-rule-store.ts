@@ -88,10 +88,10 @@ export class StoredRuleStore implements RuleStore {
 }
 
 function hostIdOf(writer: keyof typeof periods, { labels }: RuleSample, atMs: number): string {
-  const lastingId = `${ruleHostPrefix}${periods[writer]}-${murmur3(Buffer.from(labels.key)).low % parts}`;
+  const baseId = `${ruleHostPrefix}${periods[writer]}-${murmur3(Buffer.from(labels.key)).low % parts}`;
   const name = labels.get("__name__");
   const isPerHost = alertSeriesNames.has(name) || name.startsWith("mon_host_");
-  return isPerHost ? hourlyRuleHostId(lastingId, atMs) : lastingId;
+  return isPerHost ? hourlyRuleHostId(baseId, atMs) : baseId;
 }
 
 function plainSample({ labels, value }: RuleSample): PlainSample {

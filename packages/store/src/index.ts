@@ -31,7 +31,7 @@ export {
   matcherLimits,
 } from "./matcher.ts";
 export { MemoryStore, type MemoryStoreOptions } from "./memory-store.ts";
-export { hourlyRuleHostId, lastingRuleHostId, ruleHostPrefix } from "./rule-host-ids.ts";
+export { baseRuleHostId, hostsWithoutRuleIds, hourlyRuleHostId, ruleHostPrefix } from "./rule-host-ids.ts";
 export {
   Kind,
   type Label,

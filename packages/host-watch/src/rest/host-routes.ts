@@ -3,7 +3,7 @@ import { Code, ConnectError } from "@connectrpc/connect";
 import type { Host } from "@mon/hostmgr/hosts";
 import type { QuerySource } from "@mon/query";
 import type { Route, Routes } from "@mon/rpc";
-import { ruleHostPrefix, StoreError } from "@mon/store";
+import { hostsWithoutRuleIds, StoreError } from "@mon/store";
 import type * as z from "zod";
 import type { HostActivity } from "../host-event-message.ts";
 import type { HostRegistrar } from "../host-registrar.ts";
@@ -98,7 +98,7 @@ async function listed(
   const after = query.get("after");
   const request = { prefix: query.get("prefix") ?? "", limit, ...(after !== null && { after }) };
   const view = source.view();
-  const { rows, next } = hostRows(await view.hosts(request), watch.hosts, request);
+  const { rows, next } = hostRows(await hostsWithoutRuleIds(view, request), watch.hosts, request);
   const activity = await watch.activityOf(rows.map(({ hostId }) => hostId));
   const rowOf = (row: HostRow) => {
     const lastHeartbeatMs = activity.get(row.hostId)?.lastHeartbeatMs;
@@ -106,9 +106,7 @@ async function listed(
   };
   return {
     // The rows match the schema: the test of the OpenAPI document checks this.
-    hosts: rows
-      .filter((row) => !row.hostId.startsWith(ruleHostPrefix) && filter.matches(row))
-      .map(rowOf) as z.infer<typeof hostListSchema>["hosts"],
+    hosts: rows.filter((row) => filter.matches(row)).map(rowOf) as z.infer<typeof hostListSchema>["hosts"],
     next,
     ...(view.missing.size > 0 && { missing: [...view.missing] }),
   };

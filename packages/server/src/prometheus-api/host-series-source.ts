@@ -8,9 +8,9 @@ import {
 } from "@mon/promql";
 import { type QueryView, queryLatest } from "@mon/query";
 import {
+  baseRuleHostId,
   type HostRuns,
   type LatestSample,
-  lastingRuleHostId,
   type Matcher,
   type SampleSelector,
   selectSamples,
@@ -59,7 +59,7 @@ export class HostSeriesSource implements SeriesSource {
     return { series, samples: undefined };
   }
 
-  /** Hosts come in the order of their ids, so the pieces of only one lasting id of rules are held at a time. */
+  /** Hosts come in the order of their ids, so the pieces of only one base id of rules are held at a time. */
   async *#selectRange(
     matchers: readonly Matcher[],
     request: SelectRequest,
@@ -67,9 +67,9 @@ export class HostSeriesSource implements SeriesSource {
     const continued = new ContinuedSeries();
     let heldId: string | undefined;
     for await (const host of selectSamples(this.#view, this.#selectorOf(matchers, request))) {
-      const lastingId = lastingRuleHostId(host.hostId);
-      if (lastingId !== heldId) yield* continued.take(seriesAtOnce);
-      heldId = lastingId;
+      const baseId = baseRuleHostId(host.hostId);
+      if (baseId !== heldId) yield* continued.take(seriesAtOnce);
+      heldId = baseId;
       yield* this.#samplesOf(host, continued);
     }
     yield* continued.take(seriesAtOnce);
@@ -91,7 +91,7 @@ export class HostSeriesSource implements SeriesSource {
       );
       let found: SeriesSamples[] = [];
       for (const { hostId, samples } of hosts) {
-        const isContinued = lastingRuleHostId(hostId) !== undefined;
+        const isContinued = baseRuleHostId(hostId) !== undefined;
         for (const sample of samples) {
           if (sample.timestampMs > untilMs) {
             const keys = newer.get(hostId) ?? new Set();
@@ -138,7 +138,7 @@ export class HostSeriesSource implements SeriesSource {
         timestampsMs,
         values,
       }));
-      if (lastingRuleHostId(hostId) === undefined) yield batch;
+      if (baseRuleHostId(hostId) === undefined) yield batch;
       else for (const piece of batch) continued.add(piece);
     }
   }

@@ -20,7 +20,7 @@ import {
   type SeriesSlice,
 } from "@mon/query";
 import { ConcurrencyLimiter, matchersOf, stopping, type WatchHub } from "@mon/rpc";
-import { type Matcher, ruleHostPrefix, StoreError } from "@mon/store";
+import { hostsWithoutRuleIds, type Matcher, StoreError } from "@mon/store";
 import { latestAnswer } from "./latest-answer.ts";
 import type { Liveness } from "./liveness.ts";
 import { ownIdsRequest } from "./own-ids.ts";
@@ -103,16 +103,15 @@ export function createQueryService(deps: QueryDeps): ServiceImpl<typeof QuerySer
       const limit = pageSize || pageSizeDefault;
       const view = source.view();
       const request = { prefix, limit, ...(pageToken !== "" && { after: pageToken }) };
-      const [{ hosts, total }, own] = await Promise.all([
-        view.hostsPage(request),
+      const [hosts, own] = await Promise.all([
+        hostsWithoutRuleIds(view, request),
         view.hostsPage(ownIdsRequest),
       ]).catch((error: unknown) => {
         throw callError(error);
       });
       const activity = await watch.activityOf(hosts.map(({ hostId }) => hostId));
-      const listed = hosts.filter(({ hostId }) => !hostId.startsWith(ruleHostPrefix));
       return {
-        hosts: listed.map((host) => ({
+        hosts: hosts.map((host) => ({
           hostId: host.hostId,
           lastSeenMs: BigInt(host.lastSeenMs),
           series: host.series,
@@ -122,7 +121,7 @@ export function createQueryService(deps: QueryDeps): ServiceImpl<typeof QuerySer
           metadata: host.metadata,
         })),
         nextPageToken: hosts.length === limit ? hosts.at(-1)!.hostId : "",
-        hostsTotal: BigInt(Math.max(listed.length, total - own.hosts.length)),
+        hostsTotal: BigInt(Math.max(hosts.length, own.total - own.hosts.length)),
         ...completeness(deps, view.missing),
       };
     },
