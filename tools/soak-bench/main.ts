@@ -11,7 +11,14 @@ import { startBroker, type Usage } from "../install-bench/program.ts";
 import { samplesPerReport } from "../install-bench/simulated-host.ts";
 import { root } from "../setup.mjs";
 import { TempDirectory } from "../testing/temp-directory.ts";
-import { liveHosts, queryPauseMs, replacedHostsPerMinute, reportIntervalMs, Workload } from "./workload.ts";
+import {
+  liveHosts,
+  queryPauseMs,
+  replacedHostsPerMinute,
+  reportIntervalMs,
+  Workload,
+  warmUp,
+} from "./workload.ts";
 
 const help = `npm run bench:soak -- --cgroup DIR [--minutes 120] [--write]
 
@@ -50,6 +57,8 @@ async function main(): Promise<void> {
   await using broker = startBroker(product!.folder, path.join(scratch.path, "data"), [], { cgroup });
   await using workload = new Workload(await broker.serving());
   const read = broker.measure();
+  console.log(`warming up for ${warmUp.minutes} minutes`);
+  await sleep(warmUp.minutes * 60_000);
   const minutes: Usage[][] = [];
   while (minutes.length < Number(values.minutes)) {
     const readings: Usage[] = [];
@@ -68,6 +77,7 @@ ${machineLine(machine)}
 
 The packed broker has default settings, and a cgroup of ${limitMiB} MiB. ${whole(liveHosts)} hosts send ${samplesPerReport} samples every ${reportIntervalMs / 1_000} s,
 and ${replacedHostsPerMinute} of them are replaced each minute. A query over all hosts follows the one before after ${queryPauseMs / 1_000} s.
+Before the table begins, ${whole(warmUp.replacedHosts)} more hosts come and go in ${warmUp.minutes} minutes, which fills the broker's lists of hosts.
 
 ${table(minutes)}
 

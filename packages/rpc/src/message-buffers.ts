@@ -1,3 +1,5 @@
+import { getHeapStatistics } from "node:v8";
+
 /** The smallest buffer. */
 const leastBytes = 64 * 1024;
 
@@ -16,8 +18,8 @@ export class MessageBuffers {
   /** Buffers in use. */
   readonly #lent = new WeakSet<ArrayBufferLike>();
 
-  /** @param keptBytesMax - free buffers that are kept, in bytes */
-  constructor(keptBytesMax: number = 16 * 1024 * 1024) {
+  /** @param keptBytesMax - free buffers that are kept, in bytes: 16 MiB, and less with a heap below 1 GiB */
+  constructor(keptBytesMax: number = Math.min(16 * 1024 * 1024, getHeapStatistics().heap_size_limit / 64)) {
     this.#keptBytesMax = keptBytesMax;
   }
 
