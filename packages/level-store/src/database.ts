@@ -61,6 +61,9 @@ const pages = {
   short: { entries: 16, bytes: 8 * 1024 },
 } as const satisfies Record<string, Page>;
 
+/** Keys that are read between two seeks. A seek, with its trip through the thread pool, costs as much as reading these. */
+const hopKeys = 64;
+
 /** An open LevelDB directory, locked and examined before. Errors are {@link StoreError}s. */
 export class Database {
   readonly directory: string;
@@ -149,10 +152,14 @@ export class Database {
     await this.#level.batch([...operations], { sync: true });
   }
 
-  /** The entries of those keys that have one now; none when one of them cannot be read, which `onDamage` reports. */
-  async entriesOf(keys: readonly Uint8Array[], onDamage: (reason: string) => void): Promise<Entry[]> {
+  /** The entries of those keys that have one, now or in a snapshot; none when one of them cannot be read, which `onDamage` reports. */
+  async entriesOf(
+    keys: readonly Uint8Array[],
+    onDamage: (reason: string) => void,
+    snapshot?: Snapshot,
+  ): Promise<Entry[]> {
     try {
-      const values = await this.#level.getMany([...keys]);
+      const values = await this.#level.getMany([...keys], snapshot === undefined ? {} : { snapshot });
       return keys.flatMap((key, index): Entry[] => {
         const value = values[index];
         return value === undefined ? [] : [[key, value]];
@@ -239,15 +246,18 @@ export class Database {
     }
   }
 
-  /** Keys of a range, each found by seeking what `next` makes of the one before. */
+  /** Keys of a range: after each, the least one from what `next` makes of it. Skips few keys by reading, and many by seeking. */
   async *hop(range: KeyRange, next: (key: Uint8Array) => Uint8Array): AsyncGenerator<Uint8Array> {
     const iterator = this.#level.keys(range);
     try {
-      for (;;) {
-        const [key] = await iterator.nextv(1);
-        if (key === undefined) return;
-        yield key;
-        iterator.seek(next(key));
+      for (let least = range.gte; ; iterator.seek(least)) {
+        const keys = await iterator.nextv(hopKeys);
+        if (keys.length === 0) return;
+        for (const key of keys) {
+          if (Buffer.compare(key, least) < 0) continue;
+          yield key;
+          least = next(key);
+        }
       }
     } catch (cause) {
       throw failureOf(cause, this.directory);

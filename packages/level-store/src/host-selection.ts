@@ -8,7 +8,7 @@ import type { Entry, Snapshot } from "./database.ts";
 import { GatheredHosts } from "./gathered-hosts.ts";
 import type { PinnedHead } from "./head.ts";
 import { HostBlocks } from "./host-blocks.ts";
-import { maxInstantMs, space } from "./key.ts";
+import { maxInstantMs } from "./key.ts";
 import { freeOwn } from "./memory.ts";
 import type { ReadDeps } from "./reader.ts";
 import { entriesOfPartition, joinOwn } from "./stored-block.ts";
@@ -184,7 +184,7 @@ class HostSelection {
       const starts: number[] = [];
       for (let ms = firstMs; ms <= walk.endMs && starts.length < count; ms += blockMs) starts.push(ms);
       const reads = starts.map((blockStartMs) =>
-        entriesOfPartition(database, { hostId, blockStartMs }, space.chunk, onDamage, snapshot),
+        entriesOfPartition(database, { hostId, blockStartMs }, onDamage, snapshot),
       );
       // All of them use the snapshot, also when one fails.
       await Promise.allSettled(reads);

@@ -3,7 +3,6 @@ import type { Piece } from "@mon/store/driver";
 import { noteKeyOf, parseChunkKey } from "./chunk-key.ts";
 import type { Database, Entry, Snapshot } from "./database.ts";
 import { decodeUnpacked } from "./generation-records.ts";
-import { space } from "./key.ts";
 import { unseal } from "./record.ts";
 import { entriesOfPartition } from "./stored-block.ts";
 import { describeChunk } from "./stored-chunk.ts";
@@ -25,15 +24,16 @@ export async function chunksOfPartition(
   snapshot: Snapshot,
   onDamage: (reason: string) => void,
 ): Promise<PartitionChunk[]> {
-  const entriesOf = (first: number): Promise<Entry[]> =>
-    entriesOfPartition(database, partition, first, onDamage, snapshot);
+  const entries = await entriesOfPartition(database, partition, onDamage, snapshot);
+  // By key: a scan would go on through the deleted notes of all later partitions, until it finds one that is not deleted.
+  const noteKeys = entries.map(([key]) => noteKeyOf(key));
   const unpacked = new Set<string>();
-  for (const [key, value] of await entriesOf(space.unpacked)) {
+  for (const [key, value] of await database.entriesOf(noteKeys, onDamage, snapshot)) {
     const note = unseal(key, value);
     if (note === undefined || decodeUnpacked(note).fragments > 0) unpacked.add(textOf(key));
   }
   const chunks: PartitionChunk[] = [];
-  for (const entry of await entriesOf(space.chunk)) {
+  for (const entry of entries) {
     const [key, value] = entry;
     const name = parseChunkKey(key);
     const bytes = unseal(key, value);

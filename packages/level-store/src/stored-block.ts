@@ -31,20 +31,19 @@ export async function recordsOfPartition(
   onDamage: (reason: string) => void,
   snapshot?: Snapshot,
 ): Promise<JoinedRecords> {
-  return joinOwn(await entriesOfPartition(database, partition, space.chunk, onDamage, snapshot));
+  return joinOwn(await entriesOfPartition(database, partition, onDamage, snapshot));
 }
 
-/** All entries of a partition in a space, in a snapshot or now. */
+/** All chunks of a partition, in a snapshot or now. */
 export async function entriesOfPartition(
   database: Database,
   partition: Partition,
-  first: number,
   onDamage: (reason: string) => void,
   snapshot?: Snapshot,
 ): Promise<Entry[]> {
   const found: Entry[] = [];
   const options = { onDamage, page: "short", ...(snapshot !== undefined && { snapshot }) } as const;
-  for await (const entries of database.scan(partitionRange(partition, first), options))
+  for await (const entries of database.scan(partitionRange(partition, space.chunk), options))
     found.push(...entries);
   return found;
 }
