@@ -48,6 +48,10 @@ groups:
         expr: mon_backup_age_seconds > 2 * mon_backup_interval_seconds
         labels: { severity: warning }
         annotations: { summary: "the last backup of broker {{ $labels.instance }} is {{ $value | humanizeDuration }} old" }
+      - alert: MonBackupMissing
+        expr: mon_backup_failures_total > 0 and mon_backup_interval_seconds unless mon_backup_age_seconds
+        labels: { severity: warning }
+        annotations: { summary: "broker {{ $labels.instance }} has no backup: {{ $value }} attempts failed" }
       - alert: MonCertificateExpires
         expr: mon_certificate_remaining_seconds < 7 * 86400
         labels: { severity: warning }
@@ -56,6 +60,10 @@ groups:
         expr: increase(mon_raft_divergences_total[1h]) > 0
         labels: { severity: critical }
         annotations: { summary: "broker {{ $labels.instance }} saw members differ in the cluster's state within the last hour" }
+      - alert: ManyHostsSilent
+        expr: mon_hosts_alarm > 0
+        labels: { severity: critical }
+        annotations: { summary: "{{ $value }} hosts of broker {{ $labels.instance }} fell silent at once" }
       - alert: MonReportsRefused
         expr: rate(mon_intake_reports_refused_total[5m]) > 0
         for: 1m

@@ -45,6 +45,11 @@ const failures: Readonly<
     },
     firesMs: 0,
   },
+  MonBackupMissing: {
+    series: { mon_backup_failures_total: steady(0, 1), mon_backup_interval_seconds: steady(3_600, 3_600) },
+    firesMs: 0,
+  },
+  ManyHostsSilent: { series: { mon_hosts_alarm: steady(0, 6) }, firesMs: 0 },
   MonCertificateExpires: { series: { mon_certificate_remaining_seconds: steady(7e5, 6e5) }, firesMs: 0 },
   MonReportsRefused: { series: { mon_intake_reports_refused_total: rising(0, 5) }, firesMs: minute + stepMs },
   MonSamplesRejected: {

@@ -15,6 +15,7 @@ const saidBy: Readonly<Record<string, readonly FindingKind[]>> = {
   MonBrokerDown: ["broker_down"],
   MonNoLeader: ["no_leader"],
   MonCopiesMissing: ["copies_missing"],
+  ManyHostsSilent: ["hosts_silent", "hosts_unheard"],
   ManyHostsDown: ["hosts_silent", "hosts_unheard"],
 };
 
