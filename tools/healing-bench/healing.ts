@@ -8,7 +8,7 @@ import { createGrpcTransport } from "@connectrpc/connect-node";
 import type { HashRing } from "@mon/hashring";
 import { LevelStore } from "@mon/level-store";
 import { AdminService, type GetRingResponse } from "@mon/proto";
-import { blockMs, blockStart, encodeChunk, Kind, type SeriesColumn } from "@mon/store";
+import { blockMs, blockStart, encodeChunk, Kind, type Partition, type SeriesColumn } from "@mon/store";
 import type { Piece } from "@mon/store/driver";
 import { LoadProcess } from "../bench/load-process.ts";
 import { createRandom } from "../bench/random.ts";
@@ -34,7 +34,7 @@ export interface HealingVisit {
 const nodeIds = ["a", "b", "c"] as const;
 const hosts = 1_000;
 /** That are filled at once. */
-const hostsAtATime = 32;
+const partitionsAtATime = 32;
 const seriesPerHost = 20;
 /** Of a series in an hour. */
 const instants = 360;
@@ -160,7 +160,7 @@ async function until(
   }
 }
 
-/** Stores packed hours of random values in two copies each, the oldest first. @returns bytes, without the second copies */
+/** Stores packed hours of random values in two copies each. @returns bytes, without the second copies */
 async function fill(
   members: readonly { readonly id: string; readonly directory: string }[],
   ring: HashRing,
@@ -179,25 +179,29 @@ async function fill(
   const hours = Math.max(1, Math.round(bytesWanted / bytesOfHour));
   const nowMs = Date.now();
   let bytes = 0;
-  const fillHost = async (host: number): Promise<void> => {
-    const hostId = `stored-${String(host).padStart(4, "0")}`;
-    for (let hour = hours + 1; hour > 1; hour--) {
-      const blockStartMs = blockStart(hostId, nowMs - hour * blockMs);
-      const piece = packedHour(blockStartMs, values, host * hours + hour);
-      bytes += piece.bytes.length;
-      await Promise.all(
-        ring
-          .ownersOf(hostId, blockStartMs, 2)
-          .map((id) => stores.get(id)!.addPieces({ hostId, blockStartMs }, [piece])),
-      );
-    }
-  };
+  const partitions = partitionsBefore(nowMs - blockMs, hours).values();
+  let turn = 0;
   // Several at a time share a sync of the disk.
-  const lanes = Array.from({ length: hostsAtATime }, async (_, lane) => {
-    for (let host = lane; host < hosts; host += hostsAtATime) await fillHost(host);
+  const lanes = Array.from({ length: partitionsAtATime }, async () => {
+    for (const partition of partitions) {
+      const piece = packedHour(partition.blockStartMs, values, turn++);
+      bytes += piece.bytes.length;
+      const owners = ring.ownersOf(partition.hostId, partition.blockStartMs, 2);
+      await Promise.all(owners.map((id) => stores.get(id)!.addPieces(partition, [piece])));
+    }
   });
   await Promise.all(lanes);
+  // A broker that has run all these hours has packed them.
+  await Promise.all([...stores.values()].map((store) => store.pack(nowMs)));
   return bytes;
+}
+
+/** The hours of all hosts, the newest first: in the order of the store's keys, and with last values that never change. */
+function partitionsBefore(instantMs: number, hours: number): Partition[] {
+  return Array.from({ length: hosts * hours }, (_, i): Partition => {
+    const hostId = `stored-${String(i % hosts).padStart(4, "0")}`;
+    return { hostId, blockStartMs: blockStart(hostId, instantMs - Math.ceil((i + 1) / hosts) * blockMs) };
+  }).sort((a, b) => b.blockStartMs - a.blockStartMs);
 }
 
 /** More values than a host has in an hour, so that each hour can have others. */
