@@ -191,8 +191,6 @@ async function fill(
     }
   });
   await Promise.all(lanes);
-  // A broker that has run all these hours has packed them.
-  await Promise.all([...stores.values()].map((store) => store.pack(nowMs)));
   return bytes;
 }
 

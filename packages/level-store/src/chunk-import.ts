@@ -1,8 +1,10 @@
 import { Chunk, type Partition, StoreError } from "@mon/store";
 import type { Catalogue, HostRecords, Piece } from "@mon/store/driver";
 import type { BatchLog } from "./batch-log.ts";
-import { chunkKey, noteKeyOf } from "./chunk-key.ts";
+import { chunkKey, noteKeyOf, partitionRange } from "./chunk-key.ts";
+import type { Database } from "./database.ts";
 import { encodeUnpacked } from "./generation-records.ts";
+import type { Head } from "./head.ts";
 import { assertHostId, blockEnd } from "./host-blocks.ts";
 import type { HostCache } from "./host-cache.ts";
 import { noteLastValues } from "./host-record.ts";
@@ -15,13 +17,15 @@ import { hostOf, type WriterHost } from "./writer-host.ts";
 export interface ChunkImportDeps extends HostWriterDeps {
   readonly hosts: HostRecords<WriterHost>;
   readonly cache: HostCache;
+  readonly database: Database;
+  readonly head: Head;
   readonly batches: BatchLog;
   readonly now: () => number;
 }
 
 /**
  * Stores chunks of another store as they are. Only series whose last value may be in them are decoded. Each chunk gets a note,
- * so that it is packed with the others of its block.
+ * so that it is packed with the others of its block, unless it is packed and has its block to itself.
  *
  * @returns when they are durable
  * @throws {StoreError} STORE_CHUNK_INVALID, and then stores none of them
@@ -40,15 +44,25 @@ export async function importChunks(
   });
   // First: after a crash in between, a series without samples is harmless, and samples without a series are never found.
   if (isNews) await writeHosts(deps, [hostId]);
+  const isFinal = pieces.length === 1 && pieces[0]!.kind === "packed" && (await isEmpty(deps, partition));
   const wallMs = deps.now();
   await deps.batches.append((batch) => {
     for (const { kind, idHigh, idLow, bytes } of pieces) {
       const key = chunkKey({ hostId, blockStartMs, idHigh, idLow }, space.chunk);
       batch.putSealed(key, sealed(key, bytes));
-      batch.put(noteKeyOf(key), encodeUnpacked({ fragments: kind === "packed" ? 0 : 1, wallMs }));
+      if (!isFinal)
+        batch.put(noteKeyOf(key), encodeUnpacked({ fragments: kind === "packed" ? 0 : 1, wallMs }));
     }
     for (const { startMs, endMs } of chunks) batch.touch({ minMs: startMs, maxMs: endMs });
   });
+}
+
+/** Looks into memory first: fragments move from there into chunks. */
+async function isEmpty({ head, database }: ChunkImportDeps, partition: Partition): Promise<boolean> {
+  const { hostId, blockStartMs } = partition;
+  const { list, release } = head.fragmentsOf(hostId, blockStartMs, blockEnd(blockStartMs));
+  release();
+  return list.length === 0 && (await database.firstKey(partitionRange(partition, space.chunk))) === undefined;
 }
 
 function chunkOf({ bytes }: Piece, { hostId, blockStartMs }: Partition): Chunk {

@@ -303,7 +303,7 @@ export class Contents {
     const { catalogue, journal } = this;
     const deps = {
       ...{ catalogue, journal, hosts: this.#hosts, cache: this.#cache },
-      ...{ batches: this.#batches, now: this.#deps.now },
+      ...{ database: this.database, head: journal.head, batches: this.#batches, now: this.#deps.now },
     };
     await importChunks(deps, partition, pieces);
   }

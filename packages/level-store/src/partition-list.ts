@@ -48,11 +48,15 @@ async function partitionsInMemory(
   for (const generation of generations) {
     for (const hostId of generation.hosts.keys()) {
       const blocks = new HostBlocks(hostId);
+      let lastStartMs: number | undefined;
       for (const entry of generation.entriesOf(hostId, Number.NEGATIVE_INFINITY, Number.POSITIVE_INFINITY)) {
         if (++looked % entriesPerTurn === 0) await nextTurn();
-        const partition = { hostId, blockStartMs: blocks.startOf(generation.timestampsMs[entry]!) };
+        const blockStartMs = blocks.startOf(generation.timestampsMs[entry]!);
+        if (blockStartMs === lastStartMs) continue;
+        lastStartMs = blockStartMs;
+        const partition = { hostId, blockStartMs };
         if (after !== undefined && comparePartitions(partition, after) <= 0) continue;
-        found.set(`${hostId}/${partition.blockStartMs}`, partition);
+        found.set(`${hostId}/${blockStartMs}`, partition);
       }
     }
   }

@@ -109,6 +109,20 @@ it("a chunk that comes is packed with what else there is of its block", async ()
   expect(await contentsOf(target, ["web-1"])).toEqual(await contentsOf(source, ["web-1"]));
 });
 
+it("a packed chunk that comes is packed with another one that came before", async () => {
+  const other = await openStore(await temporaryDirectory());
+  await other.write([report("web-1", startMs + 9_000, { up: 9 })]);
+  await other.pack(startMs + blockMs);
+  let nowMs = startMs + blockMs;
+  const target = await openStore(await temporaryDirectory(), { now: () => nowMs });
+  for (const source of [other, await packedStore()])
+    await target.addPieces(partition, await piecesOf(source));
+  // What comes late to a packed block waits for an hour (R17).
+  nowMs += blockMs;
+  expect(await target.pack(startMs + blockMs)).toMatchObject({ blocks: 1 });
+  expect((await piecesOf(target)).map(({ kind }) => kind)).toEqual(["packed"]);
+});
+
 it("a chunk that is not packed goes as it is, and is packed where it comes", async () => {
   const source = await openStore(await temporaryDirectory());
   await source.write(three);
