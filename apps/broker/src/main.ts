@@ -28,6 +28,7 @@ import { loadBrokerConfig, readCommandLine } from "./command-line.ts";
 import { ExitCode } from "./exit-code.ts";
 import { returnMemoryWhenIdle } from "./idle-memory.ts";
 import { fitToMemory, fittedKeys } from "./memory.ts";
+import { returnMemoryUnderPressure } from "./memory-pressure.ts";
 import { createProvider } from "./scaling/create-provider.ts";
 import { notifySystemd } from "./systemd.ts";
 import { version } from "./version.ts";
@@ -137,6 +138,7 @@ async function main(): Promise<void> {
   );
   notifySystemd();
   returnMemoryWhenIdle();
+  returnMemoryUnderPressure();
 }
 
 /** Stops the broker at the first signal, and ends the process at the second, or when the first takes too long. */

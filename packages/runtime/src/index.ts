@@ -15,7 +15,7 @@ export {
 export { lengthOfTime } from "./length-of-time.ts";
 export { auditLogger, createLogger, type Logger, setLogLevel } from "./logger.ts";
 export { makeDataDirectory, makeDirectory } from "./make-directory.ts";
-export { memoryLimitBytes } from "./memory-limit.ts";
+export { memoryLimitBytes, privateMemoryBytes } from "./memory-limit.ts";
 export { assertUsable, readNamed, readPem } from "./named-file.ts";
 export { pause } from "./pause.ts";
 export { Recurring } from "./recurring.ts";

@@ -1,0 +1,29 @@
+import { privateMemoryBytes } from "@mon/runtime";
+import { expect, it } from "vitest";
+import { MemoryPressure } from "../src/memory-pressure.ts";
+
+const MiB = 2 ** 20;
+
+/** The readings, in MiB, at which a process in 512 MiB collects. */
+function collectionsAt(readings: readonly number[]): number[] {
+  const pressure = new MemoryPressure(512 * MiB);
+  return readings.filter((reading) => pressure.shouldCollect(reading * MiB));
+}
+
+it("leaves a process alone below two thirds of its limit", () => {
+  expect(collectionsAt([100, 340, 200, 341])).toEqual([]);
+});
+
+it("collects each time that garbage has piled up again", () => {
+  expect(collectionsAt([300, 345, 346, 320, 350, 353, 330, 363])).toEqual([345, 353, 363]);
+});
+
+it("does not collect again and again when all of the memory is in use", () => {
+  expect(collectionsAt([400, 401, 410, 432, 433, 434])).toEqual([400, 433]);
+});
+
+it("counts memory that the process writes to", () => {
+  const before = privateMemoryBytes();
+  const filled = Buffer.alloc(128 * MiB, 1);
+  expect(privateMemoryBytes() - before).toBeGreaterThan(filled.length / 2);
+});
