@@ -94,6 +94,18 @@ it("finds what is acknowledged before a writer notices that its host has lost al
     .toEqual(expect.arrayContaining([`h a ${openMs + 3}`, `h b ${openMs - 1}`]));
 });
 
+it("finds a host that has lost its place in the registry and the bucket that was written first", async () => {
+  const prefix = `l${prefixes++}`;
+  const writer = await open({ prefix });
+  const closedMs = blockStart("h", Date.now()) - 2 * blockMs;
+  await stored(writer, report("h", closedMs));
+  await server.redis.del(...(await keysOf(prefix)).filter((key) => /:hosts:index:|l\d+:metrics:/.test(key)));
+  await stored(writer, report("h", closedMs + blockMs));
+  await expect
+    .poll(async () => await found(await open({ prefix })), { ...patience, interval: 500 })
+    .toEqual([`h a ${closedMs + blockMs}`]);
+});
+
 it("finds what is acknowledged after any keys were removed, or have expired, at any time", async () => {
   const prefix = `l${prefixes++}`;
   const random = createRandom(seed);
@@ -105,7 +117,7 @@ it("finds what is acknowledged after any keys were removed, or have expired, at 
     for (let step = 0; step < 30; step++) {
       if (random() < 0.3) {
         // Beside a write that was not acknowledged.
-        const key = choose((await keysOf(prefix)).filter((name) => !name.includes(":meta:")));
+        const key = choose((await keysOf(prefix)).filter((name) => !name.includes(":meta:")).sort());
         const beside = writer.write([report("h", startMs + step)]);
         if (key !== undefined) await (random() < 0.5 ? server.redis.del(key) : server.redis.pexpire(key, 0));
         await beside;

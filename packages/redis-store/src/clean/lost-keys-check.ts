@@ -76,12 +76,18 @@ export class LostKeysCheck {
       this.#deps.servers,
       written.map(([writerHost, startMs]) => ({
         slot: writerHost.slot,
-        encode: (commands) => commands.begin(2).text("EXISTS").text(writerHost.bucketKey(startMs)),
+        encode: (commands) => {
+          for (const key of [writerHost.bucketKey(startMs), writerHost.indexKey])
+            commands.begin(2).text("EXISTS").text(key);
+        },
       })),
     );
-    const keys = written.flatMap(([{ hostId }, startMs], i): HostKey[] =>
-      replies[i]![0] === 1 ? [{ kind: "metrics", hostId, startMs, endMs: startMs + blockMs }] : [],
-    );
+    const keys = written.flatMap(([{ hostId }, startMs], i): HostKey[] => {
+      const [bucket, index] = replies[i]!;
+      if (bucket === 1) return [{ kind: "metrics", hostId, startMs, endMs: startMs + blockMs }];
+      // Other buckets may have been written since, and the registry has to lead to them.
+      return index === 1 ? [{ kind: "index", hostId }] : [];
+    });
     const restorer = new Restorer(this.#deps, [], false);
     await restorer.restore(keys);
     for (const hostId of restorer.nameless) this.#deps.writerHosts.lost.add(hostId);
