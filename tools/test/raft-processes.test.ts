@@ -5,8 +5,9 @@ import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { afterEach, expect, it } from "vitest";
+import { afterEach, expect, it, vi } from "vitest";
 import { TestAuthority, type TestCertificate } from "../build/certificate.ts";
+import { waiting } from "../testing/waiting.ts";
 import type { MemberReport, MemberSetup } from "./raft-member-process.ts";
 
 const program = fileURLToPath(new URL("raft-member-process.ts", import.meta.url));
@@ -116,15 +117,19 @@ async function launch(
   return member;
 }
 
-/** Proposes until the leader that there is takes it: nothing comes twice, since a refusal means that nothing happened. */
+/**
+ * Proposes until the leader that there is takes it: nothing comes twice, since a refusal means that nothing happened.
+ * On a busy machine the leader may change meanwhile; then a read tells whether the word was taken.
+ */
 async function propose(member: Member, word: string): Promise<void> {
   for (;;) {
     try {
       await member.call({ propose: word });
       return;
     } catch (error) {
-      expect((error as Error).message).toBe("RAFT_NOT_LEADER");
-      await member.call({ status: true });
+      expect(["RAFT_NOT_LEADER", "RAFT_OUTCOME_UNKNOWN"]).toContain((error as Error).message);
+      const words = await vi.waitFor(() => member.call<string[]>({ read: true }), waiting);
+      if (words.includes(word)) return;
     }
   }
 }

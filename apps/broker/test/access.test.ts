@@ -327,7 +327,11 @@ describe("a broker on loopback", { timeout }, () => {
 
 it("the log has a line for each action of an admin and for refusals, and no token", { timeout }, async () => {
   const headers = { ...headersOf("admin"), "content-type": "application/json" };
-  await fetch(`${broker.httpUrl}/api/v1/hosts/x`, { method: "PATCH", headers, body: '{"labels":{}}' });
+  await fetch(`${broker.httpUrl}/api/v1/hosts/never-reported`, {
+    method: "PATCH",
+    headers,
+    body: '{"labels":{}}',
+  });
   await expect(clients("reader").admin.leave({ nodeId: "x" })).rejects.toThrow();
   await expect(clients("admin").admin.leave({ nodeId: "x" })).rejects.toThrow();
   const id = (shown: Shown): string => tokens.get(shown)!.split("_")[1]!;

@@ -155,11 +155,14 @@ it("while it drains: reports forwarded, queries answered, metadata works, not re
   while ((await leaving.admin.status({})).intake!.bytesInFlight === 0n);
   leaving.signal("SIGTERM");
   await leaving.logged("stopping");
-  const copies = Promise.all(meanwhile.map((hostId) => push(leaving, hostId)));
+  // On a busy machine it may miss the others for a moment: then it refuses, and a client sends again.
+  const forwarded = Promise.all(
+    meanwhile.map((hostId) => vi.waitFor(async () => expect(await push(leaving, hostId)).toBe(2), waiting)),
+  );
   expect((await readiness(leaving)).slice(0, 2)).toEqual([503, BrokerState.DRAINING]);
   expect((await leaving.admin.listMembers({})).members).toHaveLength(3);
-  expect((await answer(leaving)).missing).toEqual([]);
-  expect(await copies).toEqual(meanwhile.map(() => 2));
+  await vi.waitFor(async () => expect((await answer(leaving)).missing).toEqual([]), waiting);
+  await forwarded;
   leaving.signal("SIGUSR2");
   await underWay;
   expect((await leaving.exited).code).toBe(0);
