@@ -1,14 +1,15 @@
 import { execFile, spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
 import { mkdtemp, readFile, rm, stat, writeFile } from "node:fs/promises";
-import { homedir, tmpdir } from "node:os";
+import { tmpdir } from "node:os";
 import path from "node:path";
 import { createInterface } from "node:readline";
 import { promisify } from "node:util";
-import { afterAll, beforeAll, expect, test } from "vitest";
+import { afterAll, beforeAll, expect, test, vi } from "vitest";
 import { assembleStandalone, packStandalone } from "../build/standalone.ts";
 import type { Tarball } from "../build/tarballs.ts";
 import { root } from "../setup.mjs";
+import { waiting } from "../testing/waiting.ts";
 
 const run = promisify(execFile);
 const hasSystemd = spawnSync("systemd-analyze", ["--version"]).status === 0;
@@ -59,17 +60,6 @@ test.runIf(process.env.MON_TEST === "full")("that archive has at most 50 MB", as
   await run("sha256sum", ["--check", `${file}.sha256`], { cwd: home });
 });
 
-test.runIf(process.env.MON_TEST === "full")("npm builds and installs it from git", async () => {
-  const prefix = path.join(home, "from-git");
-  // npm fetches the tool chain, so it needs the registry and the authorities that this user has set.
-  const { NODE_EXTRA_CA_CERTS } = process.env;
-  const online = { ...env, NODE_EXTRA_CA_CERTS, npm_config_userconfig: path.join(homedir(), ".npmrc") };
-  const install = ["install", "--global", "--prefix", prefix, `git+file://${root}`];
-  await run("npm", install, { cwd: home, env: online });
-  const { stdout } = await run(path.join(prefix, "bin/mon"), ["--version"], { cwd: home, env });
-  expect(stdout).toMatch(/^\d+\.\d+\.\d+\n$/);
-});
-
 test("mon service install writes units that systemd takes, whose broker says when it serves", async () => {
   for (const name of ["broker", "agent"])
     await run("mon", ["service", "install", name, "--root", home], { cwd: home, env });
@@ -96,9 +86,32 @@ test("mon service install writes units that systemd takes, whose broker says whe
   expect(await exited).toEqual([0, null]);
 });
 
-test("mon serves the page and this machine's metrics, takes a report, answers monctl, and stops at a signal", async () => {
-  const ports = ["--grpc-port", "0", "--http-port", "0"];
-  const mon = spawn("mon", ["start", ...ports], { cwd: home, env, stdio: ["ignore", "pipe", "inherit"] });
+test("mon from the tarball serves", () => expectServing(home));
+
+test("mon from git serves", { timeout: 900_000 }, async () => {
+  // A repository of the files as they are now, committed or not.
+  const repository = path.join(home, "mon.git");
+  const identity = ["-c", "user.name=test", "-c", "user.email=test@example.org"];
+  const git = (...args: string[]) =>
+    run("git", [...identity, "--git-dir", repository, "--work-tree", root, ...args], { cwd: root, env });
+  await run("git", ["init", "--bare", repository], { env });
+  // Other tests make files and delete them meanwhile.
+  await vi.waitFor(() => git("add", "--all"), waiting);
+  await git("commit", "--quiet", "--message", "all files");
+  // npm fetches the tool chain, so it needs this user's registry, but nothing of the npm and nx that run the tests.
+  const isOfRunner = (name: string): boolean => /^(NX_|npm_(?!config_)|npm_config_.*prefix)/.test(name);
+  const online = Object.fromEntries(Object.entries(process.env).filter(([name]) => !isOfRunner(name)));
+  const prefix = path.join(home, "from-git");
+  const install = ["install", "--global", "--prefer-offline", "--prefix", prefix, `git+file://${repository}`];
+  await run("npm", install, { cwd: home, env: online });
+  await expectServing(prefix);
+});
+
+/** The installed commands serve the page and this machine's metrics, take a report, answer a query, and stop at a signal. */
+async function expectServing(prefix: string): Promise<void> {
+  const options = { cwd: prefix, env: { ...env, HOME: prefix } };
+  const args = ["start", "--grpc-port", "0", "--http-port", "0"];
+  const mon = spawn(path.join(prefix, "bin/mon"), args, { ...options, stdio: ["ignore", "pipe", "inherit"] });
   const exited = once(mon, "exit");
   let http = "";
   let grpc = "";
@@ -118,11 +131,11 @@ test("mon serves the page and this machine's metrics, takes a report, answers mo
   });
   expect(await push.json()).toMatchObject({ outcome: { samplesStored: 1, durability: "DURABILITY_FSYNC" } });
 
-  const monctl = async (...args: string[]): Promise<string> =>
-    (await run("monctl", ["--broker", grpc, ...args], { cwd: home, env })).stdout;
+  const monctl = async (...words: string[]): Promise<string> =>
+    (await run(path.join(prefix, "bin/monctl"), ["--broker", grpc, ...words], options)).stdout;
   expect(await monctl("query", "temperature_celsius")).toMatch(/kitchen.* 21\.5/);
   await expect.poll(() => monctl("hosts")).toContain("mon-agent");
 
   mon.kill("SIGTERM");
   expect(await exited).toEqual([0, null]);
-});
+}
