@@ -48,3 +48,17 @@ it("a broker that is silent for five seconds is asked by another connection from
   await ask();
   expect(sockets).toHaveLength(4);
 });
+
+it("lets a broker send a megabyte without waiting for this one", async () => {
+  const broker = createHttp2Server();
+  const accepted = once(broker, "session");
+  broker.on("stream", (stream) => stream.respond({ ":status": 200 }));
+  const session = new PeerSession(`http://127.0.0.1:${await listen(broker)}`, () => ({}));
+  onTestFinished(() => session.close());
+  await once(
+    (await session.request("GET", "/", {}, {})).on("error", () => {}),
+    "response",
+  );
+  const [{ remoteSettings, state }] = await accepted;
+  expect(Math.min(remoteSettings.initialWindowSize, state.remoteWindowSize)).toBeGreaterThanOrEqual(2 ** 20);
+});

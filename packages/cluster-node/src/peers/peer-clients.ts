@@ -32,6 +32,8 @@ export class PeerConnection {
       baseUrl,
       sessionManager: this.#session,
       readMaxBytes: peerMessageBytesMax,
+      // Chunks are compressed already, and gzip is slower than the network between brokers.
+      acceptCompression: [],
     });
     this.flushes = new FlushStream(this.client(FlushService), flushBytesMax);
   }

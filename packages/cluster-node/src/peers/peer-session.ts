@@ -10,6 +10,13 @@ import type { GrpcTransportOptions } from "@connectrpc/connect-node";
 import { defaults, keepPinging } from "@mon/raft-connect";
 import { systemClock } from "@mon/runtime";
 
+/**
+ * What the other broker may send before this one confirms it. With HTTP/2's default of 64 KiB each megabyte of an answer takes
+ * 16 turns of both event loops, and the answers to heartbeats wait for the same window.
+ */
+const streamWindowBytes = 1024 * 1024;
+const sessionWindowBytes = 4 * streamWindowBytes;
+
 type SessionManager = NonNullable<GrpcTransportOptions["sessionManager"]>;
 
 /**
@@ -62,8 +69,12 @@ export class PeerSession implements SessionManager {
   async #open(): Promise<ClientHttp2Session> {
     let session = this.#session;
     if (session === undefined || session.closed || session.destroyed) {
-      session = connect(this.authority, this.#options());
+      session = connect(this.authority, {
+        ...this.#options(),
+        settings: { initialWindowSize: streamWindowBytes },
+      });
       this.#session = session;
+      session.once("connect", (connected) => connected.setLocalWindowSize(sessionWindowBytes));
       // Requests have the error; the session is replaced by the next.
       session.on("error", () => {});
       keepPinging(session, defaults, systemClock);
