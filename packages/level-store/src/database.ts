@@ -61,7 +61,7 @@ const pages = {
   short: { entries: 16, bytes: 8 * 1024 },
 } as const satisfies Record<string, Page>;
 
-/** Keys that are read between two seeks. A seek, with its trip through the thread pool, costs as much as reading these. */
+/** Keys that are read at a time. When all of them are skipped, a seek follows: it costs about as much. */
 const hopKeys = 64;
 
 /** An open LevelDB directory, locked and examined before. Errors are {@link StoreError}s. */
@@ -248,21 +248,26 @@ export class Database {
 
   /** Keys of a range: after each, the least one from what `next` makes of it. Skips few keys by reading, and many by seeking. */
   async *hop(range: KeyRange, next: (key: Uint8Array) => Uint8Array): AsyncGenerator<Uint8Array> {
-    const iterator = this.#level.keys(range);
-    try {
-      for (let least = range.gte; ; iterator.seek(least)) {
-        const keys = await iterator.nextv(hopKeys);
-        if (keys.length === 0) return;
-        for (const key of keys) {
-          if (Buffer.compare(key, least) < 0) continue;
-          yield key;
-          least = next(key);
+    for (let gte = range.gte; ; ) {
+      // A new iterator seeks in the thread pool; `seek` would read the disk in this thread.
+      const iterator = this.#level.keys({ gte, lt: range.lt });
+      try {
+        for (let isDense = true; isDense; ) {
+          const keys = await iterator.nextv(hopKeys);
+          if (keys.length === 0) return;
+          isDense = false;
+          for (const key of keys) {
+            if (Buffer.compare(key, gte) < 0) continue;
+            yield key;
+            gte = next(key);
+            isDense = true;
+          }
         }
+      } catch (cause) {
+        throw failureOf(cause, this.directory);
+      } finally {
+        await iterator.close();
       }
-    } catch (cause) {
-      throw failureOf(cause, this.directory);
-    } finally {
-      await iterator.close();
     }
   }
 

@@ -1,4 +1,4 @@
-import { blockMs } from "@mon/store";
+import { blockMs, blockStart, encodeChunk, Kind } from "@mon/store";
 import { comparePartitions } from "@mon/store/driver";
 import fc from "fast-check";
 import { expect, it } from "vitest";
@@ -30,4 +30,23 @@ it("names partitions in order, each once, and from any of them on, wherever they
     }),
     { numRuns: 15 },
   );
+});
+
+it("names each partition once where some have hundreds of chunks, and others one", async () => {
+  const store = await openStore(await temporaryDirectory());
+  const series = { name: "up", labels: [], kind: Kind.gauge };
+  const hostIds = Array.from({ length: 100 }, (_, i) => `web-${i}`);
+  const partitions = hostIds.map((hostId) => ({ hostId, blockStartMs: blockStart(hostId, t0) }));
+  await Promise.all(
+    partitions.map((partition, i) => {
+      const pieces = Array.from({ length: i % 40 === 0 ? 200 : 1 }, (_, second) => {
+        const timestampsMs = Float64Array.of(partition.blockStartMs + second * 1_000);
+        const column = { series, timestampsMs, values: Float64Array.of(1), flags: new Uint32Array(1) };
+        const { idHigh, idLow, joined: bytes } = encodeChunk([column]);
+        return { kind: "chunk", timestampMs: partition.blockStartMs, idHigh, idLow, bytes } as const;
+      });
+      return store.addPieces(partition, pieces);
+    }),
+  );
+  expect(await collect(store.partitions())).toEqual(partitions.toSorted(comparePartitions));
 });
