@@ -41,6 +41,17 @@ interface HeldByOthers extends Partition {
   readonly holders: string[];
 }
 
+/** What the attempts under one epoch have done. Listing and reading gigabytes again at each attempt would never end. */
+interface EpochWork {
+  readonly epoch: number;
+  readonly beganMs: number;
+  /** By source: the partitions that move here. Sources have drained, so what comes later is written here, too. */
+  readonly listed: Map<string, Partition[]>;
+  /** What is complete, by source and partition. */
+  readonly copied: Set<string>;
+  bytes: number;
+}
+
 /** Where a hand-over is, as seen from one broker. */
 export type HandOverStep =
   /** None is pending. */
@@ -84,8 +95,7 @@ export class HandOver {
   readonly #groupsAtOnce: number;
   #running: Promise<HandOverStep> | undefined;
   #progress: HandOverProgress | undefined;
-  /** What is complete under an epoch, by source and partition. Reading gigabytes again at each attempt would never end. */
-  #copied = { epoch: 0, names: new Set<string>() };
+  #work: EpochWork | undefined;
 
   constructor(deps: HandOverDeps, options: HandOverOptions = {}) {
     this.#deps = deps;
@@ -127,7 +137,7 @@ export class HandOver {
     if (change.undrained.length > 0 || !change.uncopied.includes(nodeId)) return "waiting";
     const { partitions, bytes } = await this.#copy(rings, change, signal);
     await propose({ kind: "copied", epoch, nodeId, partitions, bytes, atMs: this.#deps.clusterTimeMs() });
-    this.#copied.names.clear();
+    this.#work = undefined;
     return "copied";
   }
 
@@ -135,14 +145,15 @@ export class HandOver {
   async #copy(rings: Rings, change: RingChange, signal: AbortSignal | undefined): Promise<HandOverProgress> {
     const { copier, clock } = this.#deps;
     const { epoch } = change.ring;
-    const beganMs = clock.now();
     const absent = new Set<string>();
-    if (this.#copied.epoch !== epoch) this.#copied = { epoch, names: new Set() };
-    const { names } = this.#copied;
-    const found = await this.#find(rings, change, absent, names);
-    const partitionsTotal = found.reduce((sum, { holders }) => sum + holders.length, 0);
-    let [partitions, bytes] = [0, 0];
+    if (this.#work?.epoch !== epoch)
+      this.#work = { epoch, beganMs: clock.now(), listed: new Map(), copied: new Set(), bytes: 0 };
+    const work = this.#work;
+    const found = await this.#find(rings, change, absent, work);
+    let partitions = work.copied.size;
+    const partitionsTotal = found.reduce((sum, { holders }) => sum + holders.length, partitions);
     const note = (): HandOverProgress => {
+      const { beganMs, bytes } = work;
       const elapsedMs = clock.now() - beganMs;
       const leftMs = partitions === 0 ? undefined : (elapsedMs / partitions) * (partitionsTotal - partitions);
       const bytesPerSecond = elapsedMs === 0 ? 0 : (bytes / elapsedMs) * 1_000;
@@ -161,10 +172,10 @@ export class HandOver {
         try {
           for await (const copied of copier.pull(holder, parts, { epoch, signal })) {
             partitions += copied.partitions;
-            bytes += copied.bytes;
+            work.bytes += copied.bytes;
             note();
           }
-          for (const partition of group) names.add(nameOf(holder, partition));
+          for (const partition of group) work.copied.add(nameOf(holder, partition));
         } catch (error) {
           if (isOver(error)) throw error;
           absent.add(holder);
@@ -183,22 +194,19 @@ export class HandOver {
     );
   }
 
-  /** What becomes this broker's and is not `copied` yet, and which members have it. Adds those that do not answer to `absent`. */
+  /** What becomes this broker's and is not copied yet, and which members have it. Adds those that do not answer to `absent`. */
   async #find(
     rings: Rings,
     change: RingChange,
     absent: Set<string>,
-    copied: ReadonlySet<string>,
+    { listed, copied }: EpochWork,
   ): Promise<HeldByOthers[]> {
-    const before = new Placement(rings.ring);
-    const moves = plan(before.ring, new Placement(change.ring).ring);
     const found = new Map<string, HeldByOthers>();
     for (const holder of oldHolders(rings)) {
       if (holder === this.#deps.nodeId || isGone(rings, change, holder)) continue;
       try {
-        for await (const { hostId, blockStartMs } of this.#list(holder, change.ring.epoch)) {
-          const bucketMs = bucketStart(hostId, blockStartMs, before.ring.parameters.shardBucketMs);
-          if (movementAt(moves, before.ring.positionOfBucket(hostId, bucketMs)) === undefined) continue;
+        if (!listed.has(holder)) listed.set(holder, await this.#moving(holder, rings, change));
+        for (const { hostId, blockStartMs } of listed.get(holder)!) {
           if (copied.has(nameOf(holder, { hostId, blockStartMs }))) continue;
           const name = `${hostId}/${blockStartMs}`;
           const known = found.get(name);
@@ -212,6 +220,19 @@ export class HandOver {
     }
     // The newest first: a store searches for last values only where they may be.
     return [...found.values()].reverse();
+  }
+
+  /** The partitions of a source whose owners change, and that become this broker's. */
+  async #moving(source: string, rings: Rings, change: RingChange): Promise<Partition[]> {
+    const before = new Placement(rings.ring).ring;
+    const moves = plan(before, new Placement(change.ring).ring);
+    const moving: Partition[] = [];
+    for await (const partition of this.#list(source, change.ring.epoch)) {
+      const { hostId, blockStartMs } = partition;
+      const bucketMs = bucketStart(hostId, blockStartMs, before.parameters.shardBucketMs);
+      if (movementAt(moves, before.positionOfBucket(hostId, bucketMs)) !== undefined) moving.push(partition);
+    }
+    return moving;
   }
 
   async *#list(source: string, epoch: number): AsyncGenerator<Partition> {

@@ -103,8 +103,10 @@ it("R24: another attempt reads only what is not complete, and nothing while its 
   });
   await expect(bench.settle(handOver.step())).rejects.toThrow("do not answer: a");
   expect(own).toHaveBeenCalledTimes(3);
-  bench.instead.clear();
+  bench.instead.set("a", { partitions: () => Promise.reject(new Error("listed again")) });
   expect(await bench.settle(handOver.step())).toBe("copied");
+  const bytes = 50 * report(hostId, startMs).bytes.length;
+  expect(handOver.progress).toMatchObject({ partitions: 5, partitionsTotal: 5, bytes });
   expect([own.mock.calls.length, bench.broker("b").store.names.size]).toEqual([3 + 3, 50]);
 });
 
