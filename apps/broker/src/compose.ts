@@ -409,7 +409,7 @@ export function composeBroker(deps: BrokerDeps): BrokerParts {
     },
     routes: {
       ...httpRoutes({ lifecycle, metrics }),
-      ...prometheusRoutes(queries),
+      ...telemetry.queries.measuredRoutes(prometheusRoutes(queries)),
       "POST /api/v1/write": createRemoteWrite(writesBy(protocols.remote_write)),
       "POST /api/v1/read": createRemoteRead(Object.assign(readAccess(queries), { budget })),
       "POST /v1/metrics": createMetricsRoute({ ...otlpWrites, metrics: otlp, elementsMax: writeElementsMax }),

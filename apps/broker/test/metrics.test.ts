@@ -123,6 +123,15 @@ describe("the files of deploy", () => {
   });
 });
 
+test("queries by Prometheus's API are counted as those by gRPC are", async () => {
+  await using broker = await BrokerProcess.start();
+  for (const query of ["up", "up", "up{"])
+    await (await fetch(`${broker.httpUrl}/api/v1/query?query=${query}`)).text();
+  const exposition = await metricsOf(broker);
+  expect(metricValue(exposition, "mon_query_duration_seconds_count", { method: "/api/v1/query" })).toBe(3);
+  expect(metricValue(exposition, "mon_query_errors_total", { code: "invalid_argument" })).toBe(1);
+});
+
 test("a member that stands still is missed by its data, and counted when it goes on", async () => {
   await using cluster = await BrokerCluster.start(["a", "b"]);
   await cluster.settled(["a", "b"]);

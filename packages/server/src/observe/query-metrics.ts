@@ -1,10 +1,17 @@
-import { ConnectError, type HandlerContext, type ServiceImpl } from "@connectrpc/connect";
+import { Code, ConnectError, type HandlerContext, type ServiceImpl } from "@connectrpc/connect";
 import type { QueryService } from "@mon/proto";
-import { codeName } from "@mon/rpc";
+import { codeName, type Route, type Routes } from "@mon/rpc";
 import { addCounters, addDurationHistograms, RollingLatency } from "@mon/runtime";
 import type { Registry } from "prom-client";
 
 type Queries = ServiceImpl<typeof QueryService>;
+
+/** The codes of the failures that Prometheus's API answers with; any other is internal. */
+const codesByStatus: Readonly<Record<number, Code>> = {
+  400: Code.InvalidArgument,
+  422: Code.FailedPrecondition,
+  503: Code.Unavailable,
+};
 
 /** Durations of queries, and codes of failed ones. Calls that watch reports do not count, as the caller decides how long they last. */
 export class QueryMetrics {
@@ -33,6 +40,30 @@ export class QueryMetrics {
       queryLatest: this.#unary("QueryLatest", service.queryLatest),
       listHosts: this.#unary("ListHosts", service.listHosts),
       listMetrics: this.#unary("ListMetrics", service.listMetrics),
+    };
+  }
+
+  /** Wraps HTTP routes, and measures their queries. The method of each is its path, and has series from its first query on. */
+  measuredRoutes(routes: Routes): Routes {
+    return Object.fromEntries(
+      Object.entries(routes).map(([name, route]) => [name, this.#route(name.split(" ")[1]!, route)]),
+    );
+  }
+
+  #route(path: string, route: Route): Route {
+    return async (request, response, context) => {
+      const ended = this.#ended(path);
+      const beganMs = performance.now();
+      try {
+        await route(request, response, context);
+        const { statusCode } = response;
+        if (statusCode >= 400) this.#failed(new ConnectError("", codesByStatus[statusCode] ?? Code.Internal));
+      } catch (error) {
+        this.#failed(error);
+        throw error;
+      } finally {
+        ended(beganMs);
+      }
     };
   }
 
@@ -74,7 +105,7 @@ export class QueryMetrics {
   }
 
   #ended(method: string): (beganMs: number) => void {
-    const latency = new RollingLatency();
+    const latency = this.#latencies.get(method) ?? new RollingLatency();
     this.#latencies.set(method, latency);
     return (beganMs) => latency.record(performance.now() - beganMs);
   }
