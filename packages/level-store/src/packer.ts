@@ -1,6 +1,7 @@
+import { getHeapStatistics } from "node:v8";
 import type { PackResult, Partition } from "@mon/store";
 import type { BatchLog } from "./batch-log.ts";
-import { noteKeyOf, parseChunkKey, rangeOfEnded } from "./chunk-key.ts";
+import { noteKeyOf, parseChunkKey, partitionRange, rangeOfEnded } from "./chunk-key.ts";
 import type { ChunkMaker } from "./chunk-maker.ts";
 import type { Database, Entry } from "./database.ts";
 import { decodeUnpacked, type Unpacked } from "./generation-records.ts";
@@ -8,9 +9,8 @@ import { blockEnd } from "./host-blocks.ts";
 import { type JoinedRecords, recordsOf, sizeOfRecords } from "./joined-records.ts";
 import { equalBytes, space } from "./key.ts";
 import { freeOwn } from "./memory.ts";
-import type { PackOutcome } from "./packing.ts";
 import { unseal } from "./record.ts";
-import { recordsOfPartition } from "./stored-block.ts";
+import { joinOwn } from "./stored-block.ts";
 
 /** What packing needs. */
 export interface PackerDeps {
@@ -33,7 +33,7 @@ interface UnpackedPartition extends Partition {
 const lateFragments = 64;
 const lateMs = 3_600_000;
 /** A block of more than this stays in several chunks: packing it would take that much memory a few times over. */
-const packBytesMax = 64 * 1024 * 1024;
+const packBytesMax = Math.min(64 * 1024 * 1024, getHeapStatistics().heap_size_limit / 16);
 
 /**
  * Merges the chunks of each closed block into one, a block at a time, so that flushing never waits long. The chunk and
@@ -86,11 +86,16 @@ export class Packer {
     ...partition
   }: UnpackedPartition): Promise<{ bytesBefore: number; bytesAfter: number } | undefined> {
     const { batches, maker } = this.#deps;
-    const records = await this.#readable((onDamage) =>
-      recordsOfPartition(this.#deps.database, partition, onDamage),
-    );
+    const entries = await this.#readable((onDamage) => this.#chunksOf(partition, onDamage));
+    if (entries === "too large") {
+      await batches.append((batch) => {
+        for (const key of noteKeys) batch.delete(key);
+      });
+      return undefined;
+    }
     // It was trimmed meanwhile.
-    if (records === undefined || records.ends.length === 0) return undefined;
+    if (entries === undefined || entries.length === 0) return undefined;
+    const records = joinOwn(entries);
     const keys = keysOf(records);
     const notes = await this.#readable((onDamage) => this.#notesOf(noteKeys, keys, onDamage));
     // It was packed by another call meanwhile.
@@ -104,8 +109,7 @@ export class Packer {
       return undefined;
     }
     const bytesBefore = sizeOfRecords(records);
-    const outcome: PackOutcome =
-      bytesBefore > packBytesMax ? { kind: "left" } : await maker.pack({ partition, records });
+    const outcome = await maker.pack({ partition, records });
     if (outcome.kind === "damaged") {
       this.#deps.noteUnreadable(outcome.reason);
       return undefined;
@@ -124,6 +128,18 @@ export class Packer {
     });
     if (outcome.kind === "packed") freeOwn(outcome.value);
     return isGain ? { bytesBefore, bytesAfter } : undefined;
+  }
+
+  async #chunksOf(partition: Partition, onDamage: (reason: string) => void): Promise<Entry[] | "too large"> {
+    const range = partitionRange(partition, space.chunk);
+    const found: Entry[] = [];
+    let bytes = 0;
+    for await (const entries of this.#deps.database.scan(range, { onDamage, page: "short" })) {
+      for (const [, value] of entries) bytes += value.length;
+      if (bytes > packBytesMax) return "too large";
+      found.push(...entries);
+    }
+    return found;
   }
 
   /**
