@@ -73,12 +73,15 @@ async function packageTable(
   scratch: string,
   effort: typeof full,
 ): Promise<string> {
-  const starts = ranged(await measureStarts(packages[0]!.folder, scratch, effort.starts), twoDigits);
+  const starts: string[] = [];
+  for (const code of ["cached", "compiled anew"] as const)
+    starts.push(ranged(await measureStarts(packages[0]!.folder, scratch, effort.starts, code), twoDigits));
   const rows = packages.map(({ name, size, unpackedSize, entryCount }, index) => [
     `\`${name}\``,
-    ...[megabytes(size), megabytes(unpackedSize), whole(entryCount), index === 0 ? starts : ""],
+    ...[megabytes(size), megabytes(unpackedSize), whole(entryCount)],
+    ...(index === 0 ? starts : ["", ""]),
   ]);
-  return markdownTable(["package", "packed MB", "unpacked MB", "files", "serves in s"], rows);
+  return markdownTable(["package", "packed MB", "unpacked MB", "files", "serves in s", "first start"], rows);
 }
 
 async function agentTable(

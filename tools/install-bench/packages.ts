@@ -24,12 +24,18 @@ export async function installPackages(scratch: string): Promise<InstalledPackage
 }
 
 /** Seconds from the command until `/readyz` answers, each time with an empty data directory. */
-export async function measureStarts(installed: string, scratch: string, rounds: number): Promise<Spread> {
+export async function measureStarts(
+  installed: string,
+  scratch: string,
+  rounds: number,
+  code: "compiled anew" | "cached",
+): Promise<Spread> {
+  const env = code === "cached" ? { HOME: scratch } : {};
   const seconds: number[] = [];
-  // The first round is not counted: in it this process loads its HTTP client.
+  // The first round is not counted: in it this process loads its HTTP client, and the broker fills its cache.
   for (let round = 0; round <= rounds; round++) {
     const startMs = performance.now();
-    await using broker = startBroker(installed, path.join(scratch, `start-${round}`));
+    await using broker = startBroker(installed, path.join(scratch, `start ${code} ${round}`), [], { env });
     await broker.serving();
     if (round > 0) seconds.push((performance.now() - startMs) / 1_000);
   }
