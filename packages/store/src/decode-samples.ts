@@ -146,16 +146,30 @@ function readText(bytes: Uint8Array, position: number, limit: number, fieldTag: 
   return text;
 }
 
-/** Up to so many bytes a text of ASCII is made quicker here than by a call of the decoder. */
-const shortTextBytes = 48;
+/** Texts of ASCII up to so many bytes are remembered. */
+const shortTextBytes = 64;
+/** By the hash of their bytes. Most texts come again, in one report and in the next: then they cost no memory. */
+const recentTexts = new Array<string>(4_096).fill("");
 
 function decodeText(bytes: Uint8Array, { start, end }: Run): string {
-  if (end - start <= shortTextBytes) {
-    let text = "";
-    let i = start;
-    for (; i < end && bytes[i]! < 0x80; i++) text += String.fromCharCode(bytes[i]!);
-    if (i === end) return text;
+  const length = end - start;
+  if (length > shortTextBytes) return decodeUtf8(bytes, start, end);
+  let hash = 0;
+  for (let i = start; i < end; i++) hash = (Math.imul(hash, 31) + bytes[i]!) | 0;
+  const slot = hash & (recentTexts.length - 1);
+  const recent = recentTexts[slot]!;
+  if (recent.length === length) {
+    let i = 0;
+    while (i < length && recent.charCodeAt(i) === bytes[start + i]) i++;
+    if (i === length) return recent;
   }
+  const text = decodeUtf8(bytes, start, end);
+  // Other texts have fewer characters than bytes.
+  if (text.length === length) recentTexts[slot] = text;
+  return text;
+}
+
+function decodeUtf8(bytes: Uint8Array, start: number, end: number): string {
   try {
     return textDecoder.decode(bytes.subarray(start, end));
   } catch {
