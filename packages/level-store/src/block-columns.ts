@@ -3,12 +3,9 @@ import { Layout } from "@mon/store/driver";
 import { viewOf } from "./key.ts";
 import type { WrittenFragment } from "./written-fragment.ts";
 
-/** A series of a layout, and where its value stands. */
+/** A sample of a layout, without its value. */
 interface PlannedSample {
   readonly series: SeriesColumn["series"];
-  readonly key: string;
-  /** Undefined when the value is left out: +0. */
-  readonly offset: number | undefined;
   readonly flags: number;
 }
 
@@ -26,6 +23,10 @@ interface Plan {
 const perLengthMax = 16;
 /** Lengths that are kept; beyond it all are dropped. */
 const lengthsMax = 1_024;
+
+/** {@link Plans.trim} drops the plans when they have more samples than this, or more than one of them is large. */
+const samplesKeptMax = 8_192;
+const largeSamples = 256;
 
 /** Where a fragment stands. */
 export interface Place extends WrittenFragment {
@@ -47,6 +48,8 @@ export class Plans {
   readonly #byLength = new Map<number, Plan[]>();
   readonly #byNumber: (Plan | undefined)[] = [];
   #last: Plan | undefined;
+  #samples = 0;
+  #largePlans = 0;
 
   /**
    * @param place - of a canonical fragment
@@ -65,6 +68,15 @@ export class Plans {
     return this.#last;
   }
 
+  /** Drops all plans when they are many. To be called between hosts: those of scrapes are each host's own, and only fill the heap. */
+  trim(): void {
+    if (this.#samples <= samplesKeptMax && this.#largePlans <= 1) return;
+    this.#byLength.clear();
+    this.#byNumber.length = 0;
+    this.#samples = 0;
+    this.#largePlans = 0;
+  }
+
   #find(bytes: Uint8Array): Plan {
     let candidates = this.#byLength.get(bytes.length);
     const known = candidates?.find((plan) => plan.layout.fits(bytes));
@@ -75,6 +87,8 @@ export class Plans {
       this.#byLength.set(bytes.length, candidates);
     }
     const plan = planOf(bytes);
+    this.#samples += plan.samples.length;
+    if (plan.samples.length >= largeSamples) this.#largePlans++;
     if (candidates.length === perLengthMax) candidates.shift();
     candidates.push(plan);
     return plan;
@@ -83,19 +97,18 @@ export class Plans {
 
 function planOf(bytes: Uint8Array): Plan {
   const layout = new Layout(bytes);
-  let offsets = 0;
-  const samples = decodeSamples(bytes).map(({ name, labels, kind, value, flags }): PlannedSample => {
-    const series = { name, labels, kind };
-    const offset = Object.is(value, 0) ? undefined : layout.valueOffsets[offsets++];
-    return { series, key: seriesKey(series), offset, flags };
+  let values = 0;
+  const decoded = decodeSamples(bytes);
+  const offsets = new Int32Array(decoded.length).fill(-1);
+  const offsetsAlone = offsets.slice();
+  const samples = decoded.map(({ name, labels, kind, value, flags }, place): PlannedSample => {
+    if (!Object.is(value, 0)) {
+      offsets[place] = layout.valueOffsets[values]!;
+      offsetsAlone[place] = 8 * values++;
+    }
+    return { series: { name, labels, kind }, flags };
   });
-  let alone = 0;
-  return {
-    layout,
-    samples,
-    offsets: Int32Array.from(samples, ({ offset }) => offset ?? -1),
-    offsetsAlone: Int32Array.from(samples, ({ offset }) => (offset === undefined ? -1 : 8 * alone++)),
-  };
+  return { layout, samples, offsets, offsetsAlone };
 }
 
 /** Fragments of one plan at rising instants. */
@@ -135,10 +148,11 @@ export class BlockColumns {
   columns(wants: (series: Series) => boolean = () => true): SeriesColumn[] {
     const [first, ...others] = this.#groups;
     if (first === undefined) return [];
-    if (others.length === 0) return columnsOf(first, wants).map(({ column }) => column);
+    if (others.length === 0) return columnsOf(first, wants);
     const parts = new Map<string, SeriesColumn[]>();
     for (const group of this.#groups) {
-      for (const { key, column } of columnsOf(group, wants)) {
+      for (const column of columnsOf(group, wants)) {
+        const key = seriesKey(column.series);
         const known = parts.get(key);
         if (known === undefined) parts.set(key, [column]);
         else known.push(column);
@@ -153,7 +167,7 @@ export class BlockColumns {
 function columnsOf(
   { plan, timestampsMs, places }: Group,
   wants: (series: Series) => boolean,
-): { readonly key: string; readonly column: SeriesColumn }[] {
+): SeriesColumn[] {
   const wanted = [...plan.samples.keys()].filter((index) => wants(plan.samples[index]!.series));
   const instants = new Float64Array(timestampsMs);
   const rows = places.length;
@@ -179,15 +193,12 @@ function columnsOf(
   }
   const unmarked = new Uint32Array(rows);
   return wanted.map((index, i) => {
-    const { series, key, flags } = plan.samples[index]!;
+    const { series, flags } = plan.samples[index]!;
     return {
-      key,
-      column: {
-        series,
-        timestampsMs: instants,
-        values: values.subarray(i * rows, (i + 1) * rows),
-        flags: flags === 0 ? unmarked : new Uint32Array(rows).fill(flags),
-      },
+      series,
+      timestampsMs: instants,
+      values: values.subarray(i * rows, (i + 1) * rows),
+      flags: flags === 0 ? unmarked : new Uint32Array(rows).fill(flags),
     };
   });
 }

@@ -46,6 +46,7 @@ export function* recordsOfGeneration(generation: ClosedGeneration): Generator<Re
   let fragments = 0;
   const hostIds = generation.hostIds === "" ? [] : generation.hostIds.split("\n");
   for (const [host, hostId] of hostIds.entries()) {
+    plans.trim();
     for (const [blockStartMs, entries] of blocksOf(generation, hostId, generation.lasts[host]!)) {
       const block = new BlockColumns(plans);
       for (const entry of entries) {
