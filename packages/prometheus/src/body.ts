@@ -4,7 +4,7 @@ import { readBody } from "@mon/rpc";
 import { Refusal } from "./refusal.ts";
 import { decompress, decompressedSize } from "./snappy.ts";
 
-/** A request's body, whose memory counts as under way until it is disposed. */
+/** A request's body, whose memory counts as under way until it is disposed, and is gone then. */
 export interface Body extends AsyncDisposable {
   readonly bytes: Buffer;
 }
@@ -51,6 +51,8 @@ export async function readSnappy(
     return {
       bytes,
       async [Symbol.asyncDispose]() {
+        // Left to the collector, every 64 MB of bodies would begin a collection of the whole heap.
+        if (bytes.buffer instanceof ArrayBuffer && bytes.buffer.byteLength === size) bytes.buffer.transfer(0);
         budget.release(reserved);
       },
     };

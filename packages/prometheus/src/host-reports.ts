@@ -23,18 +23,18 @@ interface OpenReport {
 /** Two tags, the length of the host id, and the time. */
 const headBytes = 11;
 
+/** The buffer that the last part was gathered in, for the next one of any request; larger ones are not kept. */
+let spare: Memory | undefined;
+const spareBytesMax = 4 * 1024 * 1024;
+const empty = new Memory(new Uint8Array(0));
+
 /** Gathers samples that come series by series into one report for each host and instant. Creates no object for a sample. */
 export class HostReports {
   readonly #reports = new Map<string, Map<number, OpenReport>>();
   #last: OpenReport | undefined;
-  #buffer: Memory;
+  #buffer = empty;
   #samples = 0;
   #bytes = 0;
-
-  /** @param expectedBytes - of the largest part */
-  constructor(expectedBytes: number) {
-    this.#buffer = new Memory(Buffer.allocUnsafe(expectedBytes));
-  }
 
   /** Samples since the last {@link take}. */
   get samples(): number {
@@ -54,6 +54,7 @@ export class HostReports {
   /** @param valueAt - see {@link SentSeries.writeSample} */
   add(hostId: string, timestampMs: number, series: SentSeries, valueAt: number): void {
     const start = this.#bytes;
+    if (start === 0 && spare !== undefined) [this.#buffer, spare] = [spare, undefined];
     const needed = start + series.sampleBytesMax;
     if (needed > this.#buffer.bytes.length) {
       const larger = new Memory(Buffer.allocUnsafe(2 * needed));
@@ -90,6 +91,8 @@ export class HostReports {
       return target.bytes.subarray(start, at);
     });
     const part = { reports, sampleCounts: open.map(({ samples }) => samples), samples: this.#samples };
+    if (this.#buffer.bytes.length <= spareBytesMax) spare = this.#buffer;
+    this.#buffer = empty;
     this.#reports.clear();
     this.#last = undefined;
     this.#samples = 0;

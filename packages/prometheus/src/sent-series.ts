@@ -14,6 +14,10 @@ const rankedHostLabels = [
   Buffer.from("host"),
   Buffer.from("job"),
 ];
+/** No two of them have the same length; −1 for other lengths. */
+const rankByLength = Int8Array.from({ length: 16 }, (_, bytes) =>
+  rankedHostLabels.findIndex(({ length }) => length === bytes),
+);
 const noInstanceField = Uint8Array.of(
   ...[tag.labels, 4 + instanceLabel.length + noInstance.length],
   ...[tag.labelName, instanceLabel.length, ...instanceLabel],
@@ -82,15 +86,13 @@ export class SentSeries {
       throw new MalformedRequest(`a series has more than ${seriesBytesMax} bytes of labels: shorten them`);
     // An empty label is none.
     if (valueStart === valueEnd) return;
-    for (let rank = 0; rank < rankedHostLabels.length; rank++) {
-      const label = rankedHostLabels[rank]!;
-      if (nameBytes !== label.length || !isSame(bytes, nameStart, label, 0, nameBytes)) continue;
-      this.#hasInstance ||= label === instanceLabel;
-      if (rank >= this.#hostRank) return;
-      this.#hostRank = rank;
-      this.#hostStart = valueStart;
-      this.#hostEnd = valueEnd;
-    }
+    const rank = nameBytes < rankByLength.length ? rankByLength[nameBytes]! : -1;
+    if (rank < 0 || !isSame(bytes, nameStart, rankedHostLabels[rank]!, 0, nameBytes)) return;
+    this.#hasInstance ||= rankedHostLabels[rank] === instanceLabel;
+    if (rank >= this.#hostRank) return;
+    this.#hostRank = rank;
+    this.#hostStart = valueStart;
+    this.#hostEnd = valueEnd;
   }
 
   /** The host that its labels name. */

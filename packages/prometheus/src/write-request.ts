@@ -34,7 +34,7 @@ export class WriteRequest {
   readonly #symbols: number[] = [];
   readonly #series: SentSeries;
   #hostId = "";
-  readonly #reports: HostReports;
+  readonly #reports = new HostReports();
 
   /** @param fallbackHost - for series without a label that names a host */
   constructor(bytes: Buffer, version: WriteVersion, hosts: HostNames, fallbackHost: string) {
@@ -43,7 +43,6 @@ export class WriteRequest {
     this.#seriesFields = new ProtoReader(bytes, 0, 0);
     this.#innerFields = new ProtoReader(bytes, 0, 0);
     this.#series = new SentSeries(bytes, hosts, fallbackHost);
-    this.#reports = new HostReports(Math.min(bytes.length, partBytesMax));
   }
 
   /** Its samples, part by part. @param samplesMax - of a part. @throws {MalformedRequest} */
