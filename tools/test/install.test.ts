@@ -88,7 +88,8 @@ test("mon service install writes units that systemd takes, whose broker says whe
 
 test("mon from the tarball serves", () => expectServing(home));
 
-test("mon from git serves", { timeout: 900_000 }, async () => {
+// Nightly: npm fetches the whole tool chain and builds, which takes minutes.
+test.runIf(process.env.MON_TEST === "full")("mon from git serves", { timeout: 900_000 }, async () => {
   // A repository of the files as they are now, committed or not.
   const repository = path.join(home, "mon.git");
   const identity = ["-c", "user.name=test", "-c", "user.email=test@example.org"];
@@ -99,7 +100,8 @@ test("mon from git serves", { timeout: 900_000 }, async () => {
   await vi.waitFor(() => git("add", "--all"), waiting);
   await git("commit", "--quiet", "--message", "all files");
   // npm fetches the tool chain, so it needs this user's registry, but nothing of the npm and nx that run the tests.
-  const isOfRunner = (name: string): boolean => /^(NX_|npm_(?!config_)|npm_config_.*prefix)/.test(name);
+  const isOfRunner = (name: string): boolean =>
+    /^(NX_|npm_)/.test(name) && !/registry|proxy|cafile/.test(name);
   const online = Object.fromEntries(Object.entries(process.env).filter(([name]) => !isOfRunner(name)));
   const prefix = path.join(home, "from-git");
   const install = ["install", "--global", "--prefer-offline", "--prefix", prefix, `git+file://${repository}`];

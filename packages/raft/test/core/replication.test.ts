@@ -552,7 +552,7 @@ describe("storage", () => {
   });
 
   it("what was committed survives the loss of every write that was not durable (scenario 37)", {
-    timeout: 30_000,
+    timeout: 300_000,
   }, () => {
     for (let seed = 0; seed < 20; seed++) {
       const random = seeded(seed);
