@@ -143,7 +143,9 @@ describe("the configuration of three brokers", () => {
     await whole();
     const restartKeys = async () =>
       (await admin(leader).getConfigStatus({})).brokers.map((each) => each.restartKeys);
-    expect(await restartKeys()).toEqual(ids.map(() => ["store.level.cacheBytes"]));
+    await vi.waitFor(async () => {
+      expect(await restartKeys()).toEqual(ids.map(() => ["store.level.cacheBytes"]));
+    }, waiting);
     const metrics = await (await fetch(`${cluster.broker(away).httpUrl}/metrics`)).text();
     expect(metrics).toContain(`\nmon_config_version ${(await newest()).version}\n`);
     expect(metrics).toContain("\nmon_config_restart_keys 1\n");

@@ -1,3 +1,4 @@
+import { setImmediate as nextTurn } from "node:timers/promises";
 import { GroupEvaluator, MemoryRuleStore, parseRuleFile, starterRules } from "@mon/alerts";
 import { Labels } from "@mon/promql";
 import type { ExposedValue } from "../../../../tools/testing/metrics-text.ts";
@@ -38,6 +39,8 @@ export class RuleTimeline {
       for (const { labels, value } of after)
         this.#store.add(labels, this.#atMs, this.#next(labels, value, before.get(labels.key) ?? 0));
       for (const evaluator of this.#evaluators) await evaluator.evaluate(this.#atMs);
+      // Clients have to send their heartbeats meanwhile, and to notice connections that a broker closes.
+      await nextTurn();
     }
     return [...this.#firing()].filter((name) => !firing.has(name)).sort();
   }
