@@ -74,7 +74,7 @@ async function packageTable(
   effort: typeof full,
 ): Promise<string> {
   const starts: string[] = [];
-  for (const code of ["cached", "compiled anew"] as const)
+  for (const code of ["cached", "uncached"] as const)
     starts.push(ranged(await measureStarts(packages[0]!.folder, scratch, effort.starts, code), twoDigits));
   const rows = packages.map(({ name, size, unpackedSize, entryCount }, index) => [
     `\`${name}\``,

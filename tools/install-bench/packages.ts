@@ -28,7 +28,7 @@ export async function measureStarts(
   installed: string,
   scratch: string,
   rounds: number,
-  code: "compiled anew" | "cached",
+  code: "uncached" | "cached",
 ): Promise<Spread> {
   const env = code === "cached" ? { HOME: scratch } : {};
   const seconds: number[] = [];

@@ -1,10 +1,11 @@
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import { type Clock, createClient as createAgent } from "@mon/client";
+import { createClient as createAgent } from "@mon/client";
 import { BrokerState } from "@mon/proto";
 import { beforeEach, expect, it, onTestFinished } from "vitest";
 import { TempDirectory } from "../../../tools/testing/temp-directory.ts";
 import { BrokerProcess } from "./support/broker-process.ts";
+import { offsetClock } from "./support/offset-clock.ts";
 import { queryRange, reportOf } from "./support/reports.ts";
 
 /** Several starts of Node, on a machine that is busy with other tests. */
@@ -92,13 +93,7 @@ it("an agent keeps what a clock that is behind refuses, until it is right (D5)",
   expect(await push(broker, "now", 0)).toMatch(/; this clock is 60 minutes behind/);
 
   let laterMs = 0;
-  const clock: Clock = {
-    now: () => Date.now() + laterMs,
-    setTimeout(fire, ms) {
-      const timer = setTimeout(fire, ms);
-      return { clear: () => clearTimeout(timer) };
-    },
-  };
+  const clock = offsetClock(() => laterMs);
   await using agent = createAgent({ brokers: [broker.grpcUrl] }, { clock });
   agent.start();
   agent.report({ hostId: "kept", samples: [{ name: "v", value: 1 }] });

@@ -1,18 +1,13 @@
-import { type Clock, createClient } from "@mon/client";
+import { createClient } from "@mon/client";
 import { expect, it, vi } from "vitest";
 import { waiting } from "../../../tools/testing/waiting.ts";
 import { BrokerProcess } from "./support/broker-process.ts";
+import { offsetClock } from "./support/offset-clock.ts";
 
 it("range queries see a host's state, its clock, the reports that it lost, and the broker's metrics", async () => {
   const args = ["alerts.everyMs=1s", "agents.heartbeatIntervalMs=1s"].flatMap((one) => ["--set", one]);
   await using broker = await BrokerProcess.start({ args });
-  const clock: Clock = {
-    now: () => Date.now() - 3_600_000,
-    setTimeout(fire, ms) {
-      const timer = setTimeout(fire, ms);
-      return { clear: () => clearTimeout(timer) };
-    },
-  };
+  const clock = offsetClock(() => -3_600_000);
   const brokers = [`http://127.0.0.1:${broker.grpcPort}`];
   await using client = createClient({ brokers, bufferReportsMax: 1 }, { clock });
   for (let i = 0; i < 4; i++)

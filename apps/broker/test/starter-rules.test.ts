@@ -6,7 +6,7 @@ import { dirname, join } from "node:path";
 import { text } from "node:stream/consumers";
 import { fileURLToPath } from "node:url";
 import { createClient as connect } from "@connectrpc/connect";
-import { type Clock, createClient } from "@mon/client";
+import { createClient } from "@mon/client";
 import { AlertService, HostService } from "@mon/proto";
 import { Redis } from "ioredis";
 import { describe, expect, it, vi } from "vitest";
@@ -18,6 +18,7 @@ import { TempDirectory } from "../../../tools/testing/temp-directory.ts";
 import { waiting } from "../../../tools/testing/waiting.ts";
 import { BrokerCluster } from "./support/broker-cluster.ts";
 import { BrokerProcess } from "./support/broker-process.ts";
+import { offsetClock } from "./support/offset-clock.ts";
 import { reportOf } from "./support/reports.ts";
 import { RuleTimeline } from "./support/rule-timeline.ts";
 import { hasSmallDisks, SmallDisk } from "./support/small-disk.ts";
@@ -245,13 +246,7 @@ describe("the starter rules on hosts fire", { timeout }, () => {
   it("when a host's clock is wrong, and its client drops reports", async () => {
     await using broker = await BrokerProcess.start({ args });
     let offsetMs = 0;
-    const clock: Clock = {
-      now: () => Date.now() + offsetMs,
-      setTimeout(fire, ms) {
-        const timer = setTimeout(fire, ms);
-        return { clear: () => clearTimeout(timer) };
-      },
-    };
+    const clock = offsetClock(() => offsetMs);
     await using client = createClient({ brokers: [broker.grpcUrl], bufferReportsMax: 1 }, { clock });
     client.start();
     await client.register({ hostId: "db-1", ...agent });
