@@ -48,8 +48,8 @@ export function fitToMemory(
 
 /** Generations in memory: one that is written to, one that becomes chunks, and one that readers still have. */
 const generationsMax = 3;
-/** What a byte of reports takes in memory, with the lists of where they stand. */
-const generationFactor = 1.3;
+/** What a byte of reports takes in memory, with the lists of where they stand and of their chunks. */
+const generationFactor = 1.4;
 
 /**
  * What the JavaScript heap of the main thread, caches and buffers take together at most. Threads that make chunks and decode, and

@@ -5,6 +5,7 @@ import { failureOf } from "./failure.ts";
 import type { HighWaterFile } from "./high-water.ts";
 import { numberKey, singleKey, space } from "./key.ts";
 import { putPosition } from "./position.ts";
+import type { RecentChunks } from "./recent-chunks.ts";
 import type { RecentInstants } from "./sequence-record.ts";
 
 /** Where the numbering of batches goes on. */
@@ -20,6 +21,7 @@ export interface BatchPosition {
 export interface BatchLogDeps {
   readonly database: Database;
   readonly highWater: HighWaterFile;
+  readonly recentChunks: RecentChunks;
   readonly now: () => number;
   /** Called once, for the first batch that failed; nothing is written after it. */
   readonly onFailure: (failure: StoreError) => void;
@@ -103,6 +105,7 @@ export class BatchLog {
     for (let batch = this.#queue.shift(); batch !== undefined; batch = this.#queue.shift()) {
       const wallMs = this.#deps.now();
       const recent = this.#recent.add(batch.instants);
+      this.#deps.recentChunks.add(batch.chunkKeys(), batch.instants);
       try {
         await batch.commit(wallMs, this.#baseline, recent);
       } catch (cause) {

@@ -20,6 +20,7 @@ import { JournalFiles } from "./journal-files.ts";
 import { hostKey, numberKey, space } from "./key.ts";
 import type { LevelStoreOptions } from "./options.ts";
 import { Packer } from "./packer.ts";
+import { RecentChunks } from "./recent-chunks.ts";
 import { jsonPayload } from "./record.ts";
 import { type Recovered, recover } from "./recovery.ts";
 import { type RemovalDeps, type RemovalResult, removeFromChunks } from "./removal.ts";
@@ -46,6 +47,8 @@ export interface ContentsDeps {
 
 /** Messages about unreadable data that are kept; more of them say nothing new. */
 const unreadableMax = 100;
+/** The list of recent chunks takes this, and a quarter of a generation. */
+const recentBytesMin = 64 * 1024;
 
 /**
  * What an open directory holds: the journal, which takes what is written; the chunks that it becomes in LevelDB; and the
@@ -61,6 +64,7 @@ export class Contents {
   readonly unreadable: Set<string>;
   readonly journal: Journal;
   readonly writer: Writer;
+  readonly recentChunks: RecentChunks;
   /** What is known of hosts that the catalogue has evicted. */
   readonly stored: StoredHosts;
   readonly #deps: ContentsDeps;
@@ -110,7 +114,8 @@ export class Contents {
       onFailure,
       buffers,
     };
-    this.#batches = new BatchLog(logDeps, recovered.batches);
+    this.recentChunks = new RecentChunks(recovered.storedMaxMs, options.generationBytes / 4 + recentBytesMin);
+    this.#batches = new BatchLog({ ...logDeps, recentChunks: this.recentChunks }, recovered.batches);
     this.journal = new Journal(logDeps, this.#headOf(recovered), recovered.journal);
     this.stored = new StoredHosts({ database, now, noteUnreadable: (reason) => this.noteUnreadable(reason) });
     this.#cache = new HostCache({

@@ -11,6 +11,7 @@ import { HostBlocks } from "./host-blocks.ts";
 import { maxInstantMs } from "./key.ts";
 import { freeOwn } from "./memory.ts";
 import type { ReadDeps } from "./reader.ts";
+import { type ChunkKeys, keysOf } from "./recent-chunks.ts";
 import { entriesOfPartition, joinOwn } from "./stored-block.ts";
 
 /**
@@ -33,6 +34,9 @@ const blocksAtOnce = 8;
 
 /** Finding the blocks of one host costs as much as scanning those of so many. */
 const hostsPerSeek = 16;
+
+/** Reading the open block of one host costs as much as passing over so many listed keys. */
+const keysPerSeek = 256;
 
 /** Records of chunks, and which part of all that is to be read has come by then. */
 interface FoundChunks {
@@ -84,6 +88,8 @@ class HostSelection {
   readonly #endMs: number;
   readonly #snapshot: Snapshot;
   readonly #head: PinnedHead;
+  /** All chunks of the range, if it is recent. */
+  readonly #listed: readonly ChunkKeys[] | undefined;
   readonly #decoder: BatchDecoder;
 
   constructor(deps: ReadDeps, { matchers = [], range, signal }: SampleSelector) {
@@ -97,6 +103,7 @@ class HostSelection {
     this.#head = deps.head.pin();
     const onSeries = matchers.filter(({ label }) => label !== "__host__");
     const wanted = { matchers: onSeries, range: { startMs: this.#startMs, endMs: this.#endMs } };
+    this.#listed = deps.recentChunks.within(wanted.range);
     this.#decoder = deps.decoder.beginBatches(wanted, signal);
   }
 
@@ -148,9 +155,31 @@ class HostSelection {
     hosts: GatheredHosts,
     areFew: boolean,
   ): AsyncGenerator<{ batch: BlockBatch; progress: number }> {
-    for await (const { entries, progress } of areFew ? this.#lookUp(hosts) : this.#scan(hosts))
+    for await (const { entries, progress } of this.#chunks(hosts, areFew))
       yield { batch: { records: joinOwn(entries), heads: [] }, progress };
     for (const heads of this.#heads(hosts)) yield { batch: { records: joinOwn([]), heads }, progress: 1 };
+  }
+
+  #chunks(hosts: GatheredHosts, areFew: boolean): AsyncGenerator<FoundChunks> {
+    const listed = this.#listed;
+    if (listed !== undefined && listed.reduce((sum, { count }) => sum + count, 0) <= hosts.size * keysPerSeek)
+      return this.#fetch(hosts, listed);
+    return areFew ? this.#lookUp(hosts) : this.#scan(hosts);
+  }
+
+  async *#fetch(hosts: GatheredHosts, listed: readonly ChunkKeys[]): AsyncGenerator<FoundChunks> {
+    const { database } = this.#deps;
+    const onDamage = (reason: string): void => this.#note(reason, hosts);
+    for (const [index, batch] of listed.entries()) {
+      const keys = [...keysOf(batch)].filter((key) => hosts.has(parseChunkKey(key)!.hostId));
+      if (keys.length === 0) continue;
+      let isDamaged = false;
+      const entries = await database.entriesOf(keys, () => (isDamaged = true), this.#snapshot);
+      // One by one, for those that can be read.
+      if (isDamaged)
+        for (const key of keys) entries.push(...(await database.entriesOf([key], onDamage, this.#snapshot)));
+      yield { entries, progress: (index + 1) / listed.length };
+    }
   }
 
   async *#lookUp(hosts: GatheredHosts): AsyncGenerator<FoundChunks> {

@@ -280,6 +280,7 @@ export class LevelStore implements MetricStore {
     return {
       database: contents.database,
       head: contents.journal.head,
+      recentChunks: contents.recentChunks,
       decoder: this.#decoder,
       losses: contents.losses,
       maxSliceSamples: this.#options.maxSliceSamples,

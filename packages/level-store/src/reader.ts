@@ -5,12 +5,14 @@ import { describeLoss, type Loss, touches } from "./damage.ts";
 import type { Database, Snapshot } from "./database.ts";
 import type { Head, HeadFragments } from "./head.ts";
 import { blockEnd, HostBlocks } from "./host-blocks.ts";
+import type { RecentChunks } from "./recent-chunks.ts";
 import { BlockReads, recordsOfPartition } from "./stored-block.ts";
 
 /** What a read needs. */
 export interface ReadDeps {
   readonly database: Database;
   readonly head: Head;
+  readonly recentChunks: RecentChunks;
   readonly decoder: BlockDecoder;
   readonly losses: readonly Loss[];
   readonly maxSliceSamples: number;

@@ -32,6 +32,8 @@ export interface Recovered {
   readonly highWater: HighWater;
   /** All records of the journal up to this sequence are in chunks. */
   readonly flushedSequence: number;
+  /** No sample that is in chunks alone is later. */
+  readonly storedMaxMs: number;
   /** By sequence; what is in the journal and not in chunks. */
   readonly generations: readonly Generation[];
   /** Whether the file of the last is of an older version. */
@@ -79,6 +81,7 @@ class Recovery {
   readonly #catalogue: Catalogue;
   readonly #hosts = new HostRecords<WriterHost>();
   readonly #unreadable: string[] = [];
+  #storedMaxMs = Number.NEGATIVE_INFINITY;
 
   constructor(deps: RecoveryDeps) {
     this.#deps = deps;
@@ -124,6 +127,7 @@ class Recovery {
       lastOrdinal: journal.lastOrdinal,
       highWater,
       flushedSequence: position.settled,
+      storedMaxMs: this.#storedMaxMs,
       generations,
       isTailOld: (journal.files.at(-1)?.head.version ?? journalVersion) < journalVersion,
       hosts: this.#hosts,
@@ -180,6 +184,7 @@ class Recovery {
     for await (const [key, payload] of this.#records(space.latest, "a host's last values")) {
       const { series, ...outline } = outlineOf(hostOfKey(key), payload);
       evicted.add({ ...outline, series: series.length }, series);
+      this.#storedMaxMs = Math.max(this.#storedMaxMs, outline.lastSeenMs);
     }
     // When that was is not written in older stores: as of now then.
     for await (const [key] of this.#records(space.metadata, "a host's metadata"))
@@ -217,6 +222,7 @@ class Recovery {
     const range = { gte: singleKey(space.chunk), lt: endOfSpace(space.chunk) };
     for await (const chunks of scanChunks(this.#database, range, this.#noteUnreadable)) {
       for (const { partition, chunk } of chunks) {
+        this.#storedMaxMs = Math.max(this.#storedMaxMs, chunk.endMs);
         const host = this.#catalogue.ensureHost(partition.hostId);
         hostOf(this.#hosts, host.hostId).change(this.#deps.nowMs);
         for (const [index, series] of chunk.series.entries()) {
