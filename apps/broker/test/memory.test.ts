@@ -32,6 +32,6 @@ describe("caches and buffers", () => {
     const loaded = loadConfig(brokerSchema, { defaults });
     const [large, small] = [65_536, 512].map((size) => memoryBoundsBytes(fitToMemory(loaded, size * MiB), 0));
     // Of repeats, three generations with their lists, LevelDB's cache, two write buffers, and results of queries.
-    expect((large! - small!) / MiB).toBeCloseTo(24 + 3 * 1.3 * 24 + 48 + 2 * 12 + 56, 3);
+    expect((large! - small!) / MiB).toBeCloseTo(24 + 3 * 1.4 * 24 + 48 + 2 * 12 + 56, 3);
   });
 });
