@@ -1,5 +1,4 @@
 #!/usr/bin/env node
-import "./garbage-collection.ts";
 import { hostname } from "node:os";
 import { resolve } from "node:path";
 import { originOf } from "@mon/cluster";
@@ -26,6 +25,7 @@ import { Certificates } from "./certificates.ts";
 import { checkFiles } from "./check-files.ts";
 import { loadBrokerConfig, readCommandLine } from "./command-line.ts";
 import { ExitCode } from "./exit-code.ts";
+import { stopPretenuring } from "./garbage-collection.ts";
 import { returnMemoryWhenIdle } from "./idle-memory.ts";
 import { fitToMemory, fittedKeys } from "./memory.ts";
 import { returnMemoryUnderPressure } from "./memory-pressure.ts";
@@ -137,6 +137,7 @@ async function main(): Promise<void> {
     "serving",
   );
   notifySystemd();
+  stopPretenuring();
   returnMemoryWhenIdle();
   returnMemoryUnderPressure();
 }
