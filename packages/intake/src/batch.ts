@@ -1,6 +1,6 @@
 import type { Fragment } from "@mon/store";
 import { type Layout, murmur3Of, tag, WordBuffer } from "@mon/store/driver";
-import { BufferPool } from "./buffer-pool.ts";
+import { BufferPool, isOwnBuffer } from "./buffer-pool.ts";
 import { quotable } from "./check-sample.ts";
 import { type CleanedReport, checkedSamplesOf, ReportCleaner } from "./clean.ts";
 import { EncodeBuffer } from "./encode-buffer.ts";
@@ -28,6 +28,8 @@ export interface ReadBatch {
   /** By fragment, and by sample in its bytes: the sample's place in the report. Absent when they are the same. */
   readonly places: (readonly number[] | undefined)[];
   readonly rejections: Rejection[];
+  /** Large buffers that were made for fragments, and can be freed once these are stored; absent when there are none. */
+  ownMemory?: ArrayBuffer[];
   /** Reports from the future while the clock is thought to be behind; absent when there are none. */
   refusals?: Refusal[];
   /** Reports whose time came in another unit. */
@@ -249,6 +251,10 @@ export class BatchReader {
       });
     }
     if (places.length === 0) return samplesSent;
+    if (bytes.buffer instanceof ArrayBuffer && isOwnBuffer(bytes)) {
+      batch.ownMemory ??= [];
+      batch.ownMemory.push(bytes.buffer);
+    }
     const checked = learnable && checkedSamplesOf(cleaned, learnable.samples);
     const known = checked && this.#learn(checked, learnable.host);
     this.#words.put(bytes);

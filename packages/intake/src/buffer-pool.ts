@@ -1,5 +1,11 @@
 /** Bytes that are allocated at a time. */
 const blockBytes = 65_536;
+const partBytesMax = blockBytes / 8;
+
+/** Whether a buffer of a pool is no part of a block. */
+export function isOwnBuffer({ length }: Uint8Array): boolean {
+  return length > partBytesMax;
+}
 
 /**
  * Allocates small buffers as parts of larger blocks, which costs a fraction of an allocation each. A block is freed when none of
@@ -11,7 +17,7 @@ export class BufferPool {
 
   /** Allocates a buffer, with any content. */
   take(length: number): Uint8Array {
-    if (length > blockBytes / 8) return new Uint8Array(length);
+    if (length > partBytesMax) return new Uint8Array(length);
     if (this.#position + length > this.#block.length) {
       this.#block = new Uint8Array(blockBytes);
       this.#position = 0;

@@ -1,7 +1,7 @@
 import { SampleFlag } from "@mon/store";
-import { tag } from "@mon/store/driver";
+import { compareSeries, fieldEnd, tag, varintEnd } from "@mon/store/driver";
 import { BufferPool } from "./buffer-pool.ts";
-import { isHostId } from "./characters.ts";
+import { asciiText, isHostId } from "./characters.ts";
 import { checkTexts, checkValue, quotable, type SampleFault, sampleValue } from "./check-sample.ts";
 import { EncodeBuffer } from "./encode-buffer.ts";
 import type { CheckedSamples } from "./known-layouts.ts";
@@ -12,7 +12,6 @@ import { type IntakeRules, isInRange, type RangeRules } from "./rules.ts";
 import { RunScanner } from "./scan.ts";
 import { createHeader, readHeader, type SentHeader } from "./sent-header.ts";
 import { SentSample } from "./sent-sample.ts";
-import { compareSeries, nameOf } from "./series-order.ts";
 import { Translator } from "./translate.ts";
 import { WireReader } from "./wire-reader.ts";
 import { writeSample } from "./write-sample.ts";
@@ -69,6 +68,8 @@ export class ReportCleaner {
   /** By place in the report: where the canonical field of the sample begins in the buffer; −1 for one with a fault. */
   readonly #starts: number[] = [];
   readonly #ends: number[] = [];
+  /** By place: where the run of ascending samples begins that it is part of. */
+  readonly #runs: number[] = [];
   /** The order of the last report without a fault: a program sends its series in the same order each time. */
   #order: readonly number[] = [];
 
@@ -126,11 +127,14 @@ export class ReportCleaner {
     const reader = this.#reader;
     const { length } = fields;
     this.#scanner.open(fields);
-    for (let position = 0; position < length; ) {
+    for (let position = 0, regularEnd = -1; position < length; ) {
       if (samples > samplesMax) return tooLong(header, this.#buffer.bytes, samples);
       const known = found?.get(samples);
       const end = known === undefined ? this.#scanner.scanSample(position) : -1;
+      const goesOn = end > 0 && position === regularEnd && this.#scanner.isAscending;
+      this.#runs[samples] = goesOn ? this.#runs[samples - 1]! : samples;
       if (end > 0) {
+        regularEnd = end;
         this.#starts[samples] = position;
         this.#ends[samples++] = end;
         position = end;
@@ -212,7 +216,9 @@ export class ReportCleaner {
   #inOrder(samples: number, faults: Fault[]): readonly number[] {
     const { bytes } = this.#buffer;
     const starts = this.#starts;
-    const compare = (a: number, b: number): number => compareSeries(bytes, starts[a]!, starts[b]!);
+    const runs = this.#runs;
+    const compare = (a: number, b: number): number =>
+      runs[a] === runs[b] ? a - b : compareSeries(bytes, starts[a]!, starts[b]!);
     const isNext = (place: number, i: number, places: readonly number[]): boolean =>
       i === 0 || compare(places[i - 1]!, place) < 0;
     const isFaultless = faults.length === 0;
@@ -239,7 +245,12 @@ export class ReportCleaner {
   #gather(places: readonly number[]): Uint8Array {
     const buffer = this.#buffer;
     const start = buffer.length;
-    for (let i = 0; i < places.length; i++) buffer.copy(this.#starts[places[i]!]!, this.#ends[places[i]!]!);
+    for (let i = 0; i < places.length; ) {
+      const from = this.#starts[places[i]!]!;
+      let end = this.#ends[places[i++]!]!;
+      while (i < places.length && this.#starts[places[i]!] === end) end = this.#ends[places[i++]!]!;
+      buffer.copy(from, end);
+    }
     const bytes = this.#pool.take(buffer.length - start);
     bytes.set(buffer.bytes.subarray(start, buffer.length));
     return bytes;
@@ -276,6 +287,12 @@ function isEqual(a: Uint8Array, b: Uint8Array): boolean {
   if (a.length !== b.length) return false;
   for (let i = 0; i < a.length; i++) if (a[i] !== b[i]) return false;
   return true;
+}
+
+/** The metric name of the canonical sample at `at`. */
+function nameOf(bytes: Uint8Array, at: number): string {
+  const name = varintEnd(bytes, at + 1);
+  return asciiText(bytes, varintEnd(bytes, name + 1), fieldEnd(bytes, name));
 }
 
 function faultOf(name: string, place: number, { reason, field, message }: SampleFault): Fault {

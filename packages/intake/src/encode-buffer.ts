@@ -1,6 +1,8 @@
 import type { ValueBits } from "@mon/store";
 
 const encoder = new TextEncoder();
+/** Runs up to this length are copied word by word, which is faster for them than a call. */
+const shortBytesMax = 128;
 
 /**
  * Memory in which a report is cleaned: a copy of the report, followed by everything that is encoded from it, so that one
@@ -31,12 +33,16 @@ export class EncodeBuffer {
     this.#reserve(size);
     const words = this.#words;
     const to = this.length;
-    // Names are short: this is faster than `set`. It copies up to seven bytes too many, which the next write replaces.
+    this.length = to + size;
+    if (size > shortBytesMax) {
+      this.bytes.copyWithin(to, start, end);
+      return;
+    }
+    // It copies up to seven bytes too many, which the next write replaces.
     for (let i = 0; i < size; i += 8) {
       words.setInt32(to + i, words.getInt32(start + i, true), true);
       words.setInt32(to + i + 4, words.getInt32(start + i + 4, true), true);
     }
-    this.length = to + size;
   }
 
   /** Appends a copy of other bytes. */

@@ -1,5 +1,5 @@
 import { decodeSamples } from "@mon/store";
-import { Layout, tag, type WordBuffer } from "@mon/store/driver";
+import { beginsWithInstance, Layout, tag, type WordBuffer } from "@mon/store/driver";
 import { doubleAt, isFiniteAt, isStaleMarkerAt, isZeroAt } from "./double.ts";
 import { type IntakeRules, isInRange, type RangeRule, type RangeRules } from "./rules.ts";
 import { SentSample } from "./sent-sample.ts";
@@ -140,11 +140,8 @@ function rangesOfValues(
 const perLengthMax = 8;
 /** Lengths in the index. With one more the index is emptied, and layouts are found by their host alone. */
 const lengthsMax = 4_096;
-/**
- * Of larger layouts a full cache admits only one in 128. They are mostly scrapes, of which each host has its own, so that they would
- * replace each other without end; and learning one costs as much as checking several reports.
- */
-const largeBytes = 131_072;
+/** Layouts of larger scrapes are not learned: each host has its own, and learning one costs as much as checking several reports. */
+const scrapeBytesMax = 131_072;
 
 /**
  * A cache of layouts that were checked by one set of rules, bounded in bytes. Eviction is CLOCK with random admission: when the
@@ -197,7 +194,8 @@ export class KnownLayouts {
     const size = memoryOf(checked);
     // A very large layout would replace too many others.
     if (size > this.#bytesMax / 16) return -1;
-    if (this.#bytes + size > this.#bytesMax && !this.#isDrawn(size)) return -1;
+    if (size > scrapeBytesMax && beginsWithInstance(checked.canonical)) return -1;
+    if (this.#bytes + size > this.#bytesMax && !this.#isDrawn()) return -1;
     const layout = new KnownLayout(
       checked,
       this.#canonicalLayoutOf(checked, words),
@@ -215,10 +213,10 @@ export class KnownLayouts {
     return true;
   }
 
-  #isDrawn(size: number): boolean {
+  #isDrawn(): boolean {
     // The linear congruential generator of Numerical Recipes, whose upper bits are random enough.
     this.#random = (Math.imul(this.#random, 1_664_525) + 1_013_904_223) >>> 0;
-    return this.#random < (size > largeBytes ? 2 ** 25 : 2 ** 29);
+    return this.#random < 2 ** 29;
   }
 
   /** The layout of the canonical bytes, if it is known from a report that was sent so. */

@@ -1,21 +1,28 @@
-import { tag } from "@mon/store/driver";
+import { compareRuns, isSameBytes, tag } from "@mon/store/driver";
 import { isLabelName, isMetricName, isUtf8 } from "./characters.ts";
 import { doubleAt, isFiniteAt, isZeroAt } from "./double.ts";
 import { type IntakeRules, isInRange, type RangeRules } from "./rules.ts";
-import { compareRuns, compareSeries } from "./series-order.ts";
 
 /**
  * Checks in one pass, without creating objects, whether samples are canonical (R2) and pass every rule, so that their bytes can
  * be stored as sent. All others, from an unknown field to a NaN, are irregular: a {@link ReportCleaner} handles them.
+ *
+ * Samples mostly share their name and labels with the one before. Such texts are compared word by word, and not checked again.
  */
 export class RunScanner {
   readonly #rules: IntakeRules;
   readonly #ranges: RangeRules;
   #bytes: Uint8Array = new Uint8Array(0);
+  #view: DataView = new DataView(this.#bytes.buffer);
   #position = 0;
-  /** The name of the current sample. */
+  /** The name of the last sample; empty when there is none, or it was irregular. */
   #nameStart = 0;
   #nameEnd = 0;
+  /** For each of its labels: start and end of its name, and of its value. */
+  readonly #labels: number[] = [];
+  #labelCount = 0;
+  /** Negative when the sample before comes first in canonical order; 0 until a text differs. */
+  #order = 0;
 
   constructor(rules: IntakeRules, ranges: RangeRules) {
     this.#rules = rules;
@@ -28,21 +35,12 @@ export class RunScanner {
    * @returns how many samples there are; 0 when there are none, or one is irregular
    */
   scan(samples: Uint8Array, samplesMax: number): number {
-    this.#bytes = samples;
+    this.open(samples);
     this.#position = 0;
     let count = 0;
-    let previous = 0;
     const { length } = samples;
     while (this.#position < length && count <= samplesMax) {
-      const at = this.#position;
-      const nameStart = this.#nameStart;
-      const nameEnd = this.#nameEnd;
-      if (!this.#scanField(length)) return 0;
-      if (count > 0) {
-        const byName = compareRuns(samples, nameStart, nameEnd, this.#nameStart, this.#nameEnd);
-        if (byName > 0 || (byName === 0 && compareSeries(samples, previous, at) >= 0)) return 0;
-      }
-      previous = at;
+      if (!this.#scanField(length) || (count > 0 && !this.isAscending)) return 0;
       count++;
     }
     return count;
@@ -51,12 +49,25 @@ export class RunScanner {
   /** Sets the bytes for {@link scanSample}. */
   open(bytes: Uint8Array): void {
     this.#bytes = bytes;
+    this.#view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
+    this.#forget();
+  }
+
+  #forget(): void {
+    this.#nameStart = this.#nameEnd = this.#labelCount = 0;
+  }
+
+  /** Whether the last two samples were regular, and in canonical order. */
+  get isAscending(): boolean {
+    return this.#order < 0;
   }
 
   /** @returns the end of the sample field that begins at `at`; −1 when it is irregular, or no sample */
   scanSample(at: number): number {
     this.#position = at;
-    return this.#scanField(this.#bytes.length) ? this.#position : -1;
+    if (this.#scanField(this.#bytes.length)) return this.#position;
+    this.#forget();
+    return -1;
   }
 
   /** Scans the field at the position. @returns whether it is a regular sample */
@@ -73,7 +84,10 @@ export class RunScanner {
     if (nameLength < 0 || nameLength > this.#rules.nameBytesMax) return false;
     const nameStart = this.#position;
     const nameEnd = nameStart + nameLength;
-    if (!isMetricName(bytes, nameStart, nameEnd)) return false;
+    if (this.#repeats(nameStart, nameEnd, this.#nameStart, this.#nameEnd)) this.#order = 0;
+    else if (!isMetricName(bytes, nameStart, nameEnd)) return false;
+    else if (this.#nameEnd === 0) this.#order = 1;
+    else this.#order = compareRuns(bytes, this.#nameStart, this.#nameEnd, nameStart, nameEnd);
     this.#nameStart = nameStart;
     this.#nameEnd = nameEnd;
     this.#position = nameEnd;
@@ -84,7 +98,7 @@ export class RunScanner {
     }
     if (!this.#ranges.isEmpty && !this.#isInRange(nameStart, nameEnd)) return false;
 
-    if (this.#position < end && bytes[this.#position] === tag.labels && !this.#scanLabels(end)) return false;
+    if (!this.#scanLabels(end)) return false;
     if (this.#position < end && bytes[this.#position] === tag.kind) {
       const kind = bytes[this.#position + 1];
       if (kind !== 1 && kind !== 2) return false;
@@ -96,11 +110,11 @@ export class RunScanner {
 
   #scanLabels(end: number): boolean {
     const bytes = this.#bytes;
-    let previousStart = 0;
-    let previousEnd = 0;
-    let labels = 0;
-    while (this.#position < end && bytes[this.#position] === tag.labels) {
-      if (++labels > this.#rules.labelsMax) return false;
+    const last = this.#labels;
+    let wasRepeated = true;
+    let count = 0;
+    for (let at = 0; this.#position < end && bytes[this.#position] === tag.labels; at += 4) {
+      if (++count > this.#rules.labelsMax) return false;
       this.#position++;
       const labelLength = this.#length(end);
       if (labelLength < 0) return false;
@@ -110,20 +124,47 @@ export class RunScanner {
       if (nameLength < 0 || nameLength > this.#rules.nameBytesMax) return false;
       const nameStart = this.#position;
       const nameEnd = nameStart + nameLength;
-      if (!isLabelName(bytes, nameStart, nameEnd)) return false;
-      if (labels > 1 && compareRuns(bytes, previousStart, previousEnd, nameStart, nameEnd) >= 0) return false;
-      previousStart = nameStart;
-      previousEnd = nameEnd;
       this.#position = nameEnd;
       // A label without a value is none.
       if (nameEnd === labelEnd || bytes[this.#position++] !== tag.labelValue) return false;
       const valueLength = this.#length(labelEnd);
       if (valueLength <= 0 || valueLength > this.#rules.labelValueBytesMax) return false;
-      if (!isUtf8(bytes, this.#position, this.#position + valueLength)) return false;
-      this.#position += valueLength;
-      if (this.#position !== labelEnd) return false;
+      const valueStart = this.#position;
+      if (valueStart + valueLength !== labelEnd) return false;
+      this.#position = labelEnd;
+
+      const hasLast = count <= this.#labelCount;
+      const isRepeated =
+        hasLast &&
+        nameLength === last[at + 1]! - last[at]! &&
+        this.#repeats(nameStart, labelEnd, last[at]!, last[at + 3]!);
+      if (!isRepeated) {
+        if (!isLabelName(bytes, nameStart, nameEnd) || !isUtf8(bytes, valueStart, labelEnd)) return false;
+        if (!hasLast) this.#order ||= -1;
+        this.#order ||= compareRuns(bytes, last[at]!, last[at + 1]!, nameStart, nameEnd);
+        this.#order ||= compareRuns(bytes, last[at + 2]!, last[at + 3]!, valueStart, labelEnd);
+      }
+      const isOrderKnown = at === 0 || (isRepeated && wasRepeated);
+      if (!isOrderKnown && compareRuns(bytes, last[at - 4]!, last[at - 3]!, nameStart, nameEnd) >= 0)
+        return false;
+      wasRepeated = isRepeated;
+      last[at] = nameStart;
+      last[at + 1] = nameEnd;
+      last[at + 2] = valueStart;
+      last[at + 3] = labelEnd;
     }
+    this.#labelCount = count;
     return true;
+  }
+
+  /** Whether some bytes are the same as others that have passed. */
+  #repeats(start: number, end: number, lastStart: number, lastEnd: number): boolean {
+    const length = end - start;
+    return (
+      length > 0 &&
+      length === lastEnd - lastStart &&
+      isSameBytes(this.#view, start, this.#view, lastStart, length)
+    );
   }
 
   #isInRange(nameStart: number, nameEnd: number): boolean {

@@ -1,6 +1,5 @@
-import { tag } from "@mon/store/driver";
+import { compareRuns, tag } from "@mon/store/driver";
 import { isLabelField, isSampleField } from "./mistyped-field.ts";
-import { compareRuns } from "./series-order.ts";
 import { WireReader } from "./wire-reader.ts";
 
 /** The places of a label's texts. An absent text is an empty range. */

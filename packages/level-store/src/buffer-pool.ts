@@ -14,7 +14,7 @@ function createBuffer(size: number): RecordBuffer {
 
 /**
  * Buffers for reuse: fresh memory costs more than all other work on a report, because the system clears each page first.
- * Keeps at most `spareMax`; the garbage collector frees the rest.
+ * Keeps at most `spareMax`, or as many as came back last; the garbage collector frees the rest.
  */
 export class BufferPool {
   readonly #spare: RecordBuffer[] = [];
@@ -32,9 +32,7 @@ export class BufferPool {
 
   /** Returns buffers that nothing refers to any more. */
   give(buffers: readonly RecordBuffer[]): void {
-    for (const buffer of buffers) {
-      if (buffer.bytes.length === bufferBytes && this.#spare.length < this.#spareMax)
-        this.#spare.push(buffer);
-    }
+    for (const buffer of buffers) if (buffer.bytes.length === bufferBytes) this.#spare.push(buffer);
+    this.#spare.splice(Math.max(this.#spareMax, buffers.length));
   }
 }

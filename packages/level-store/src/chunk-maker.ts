@@ -36,6 +36,7 @@ export class ChunkMaker {
       await nextTurn();
       const closed = {
         buffers: generation.buffers.map(({ bytes }) => bytes),
+        starts: generation.starts,
         timestampsMs,
         places,
         previous,

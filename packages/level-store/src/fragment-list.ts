@@ -1,18 +1,19 @@
 import { firstFrom } from "./block-walk.ts";
-import { FragmentReader, fragmentAt, placeNumbers } from "./written-fragment.ts";
+import { bufferAt, type JournalMemory, runsOf } from "./referenced-samples.ts";
+import { byReference, FragmentReader, fragmentAt, placeNumbers } from "./written-fragment.ts";
 
 /** Fragments of one host by instant, and where their bytes stand in memory that threads share. */
-export interface FragmentPlaces {
+export interface FragmentPlaces extends JournalMemory {
   readonly timestampsMs: Float64Array;
-  readonly buffers: readonly Uint8Array<SharedArrayBuffer>[];
   /** By fragment {@link placeNumbers}. */
   readonly places: Uint32Array;
 }
 
 /** The places of no fragments: most blocks of a long read have none in memory. */
-const nowhere: FragmentPlaces = {
+export const nowhere: FragmentPlaces = {
   timestampsMs: new Float64Array(0),
   buffers: [],
+  starts: [],
   places: new Uint32Array(0),
 };
 
@@ -20,12 +21,14 @@ const nowhere: FragmentPlaces = {
 export class FragmentList implements FragmentPlaces {
   readonly timestampsMs: Float64Array;
   readonly buffers: readonly Uint8Array<SharedArrayBuffer>[];
+  readonly starts: readonly number[];
   readonly places: Uint32Array;
   readonly #reader = new FragmentReader();
 
-  constructor({ timestampsMs, buffers, places }: FragmentPlaces) {
+  constructor({ timestampsMs, buffers, starts, places }: FragmentPlaces) {
     this.timestampsMs = timestampsMs;
     this.buffers = buffers;
+    this.starts = starts;
     this.places = places;
   }
 
@@ -35,13 +38,13 @@ export class FragmentList implements FragmentPlaces {
 
   /** The bytes of one: perhaps a view. */
   bytesAt(index: number): Uint8Array {
-    const buffer = this.buffers[this.places[placeNumbers * index]!]!;
-    return this.#reader.read(buffer, fragmentAt(this.places, index));
+    return this.#reader.read(this, this.places[placeNumbers * index]!, fragmentAt(this.places, index));
   }
 
-  /** Bytes that differ from those of one in values at most: a view. */
+  /** Bytes that differ from those of one in values at most: perhaps a view. */
   bytesLike(index: number): Uint8Array {
     const { whole, length } = fragmentAt(this.places, index);
+    if (whole === byReference) return this.bytesAt(index);
     return this.buffers[this.places[placeNumbers * index]!]!.subarray(whole, whole + length);
   }
 
@@ -56,6 +59,7 @@ export class FragmentList implements FragmentPlaces {
     return new FragmentList({
       timestampsMs: this.timestampsMs.subarray(first, end),
       buffers: this.buffers,
+      starts: this.starts,
       places: this.places.subarray(placeNumbers * first, placeNumbers * end),
     });
   }
@@ -63,15 +67,22 @@ export class FragmentList implements FragmentPlaces {
   /** What to send to another thread: no more than what is needed. */
   toPlaces(): FragmentPlaces {
     if (this.length === 0) return nowhere;
-    const places = this.places.slice();
-    const buffers: Uint8Array<SharedArrayBuffer>[] = [];
-    const indices = new Map<number, number>();
-    for (let i = 0; i < places.length; i += placeNumbers) {
-      const known = indices.get(places[i]!);
-      const index = known ?? buffers.push(this.buffers[places[i]!]!) - 1;
-      if (known === undefined) indices.set(places[i]!, index);
-      places[i] = index;
+    const needed = new Set<number>();
+    for (let i = 0; i < this.length; i++) {
+      const buffer = this.places[placeNumbers * i]!;
+      const { offset, whole } = fragmentAt(this.places, i);
+      needed.add(buffer);
+      if (whole !== byReference) continue;
+      for (const { position } of runsOf(this, buffer, offset)) needed.add(bufferAt(this, position));
     }
-    return { timestampsMs: this.timestampsMs.slice(), buffers, places };
+    const kept = [...needed].sort((a, b) => a - b);
+    const places = this.places.slice();
+    for (let i = 0; i < places.length; i += placeNumbers) places[i] = firstFrom(kept, places[i]!);
+    return {
+      timestampsMs: this.timestampsMs.slice(),
+      buffers: kept.map((buffer) => this.buffers[buffer]!),
+      starts: kept.map((buffer) => this.starts[buffer]!),
+      places,
+    };
   }
 }

@@ -1,9 +1,11 @@
 import { compareBits } from "@mon/store";
+import type { FoundSamples } from "@mon/store/driver";
 import type { FragmentList } from "./fragment-list.ts";
 import { viewOf } from "./key.ts";
 import type { RunPacker } from "./packed-runs.ts";
+import { definitionsOf, runsOf } from "./referenced-samples.ts";
 import type { WantedSeries } from "./wanted-series.ts";
-import { fragmentAt, placeNumbers } from "./written-fragment.ts";
+import { byReference, fragmentAt, placeNumbers } from "./written-fragment.ts";
 
 /** The samples of a series so far. */
 interface GrowingRun {
@@ -17,19 +19,36 @@ interface GrowingRun {
 export function addFragmentRuns(fragments: FragmentList, wanted: WantedSeries, packer: RunPacker): void {
   const views = fragments.buffers.map(viewOf);
   const runs = new Map<number, GrowingRun>();
+  const runOf = (number: number, kind: number): GrowingRun => {
+    let run = runs.get(number);
+    if (run === undefined) {
+      run = { kind, timestampsMs: [], words: [] };
+      runs.set(number, run);
+    } else if (kind < run.kind) run.kind = kind;
+    return run;
+  };
+  /** By position: most scrapes refer to the same definitions as the one before. */
+  const defined = new Map<number, { readonly length: number; readonly found: FoundSamples }>();
   for (let i = 0; i < fragments.length; i++) {
-    const view = views[fragments.places[placeNumbers * i]!]!;
+    const buffer = fragments.places[placeNumbers * i]!;
+    const view = views[buffer]!;
     const { offset: start, whole } = fragmentAt(fragments.places, i);
     const timestampMs = fragments.timestampsMs[i]!;
-    for (const { number, kind, offset, offsetAlone } of wanted.inFragment(fragments.bytesLike(i))) {
-      let run = runs.get(number);
-      if (run === undefined) {
-        run = { kind, timestampsMs: [], words: [] };
-        runs.set(number, run);
-      } else if (kind < run.kind) run.kind = kind;
-      const at = start + (whole === start ? offset : offsetAlone);
-      if (offset < 0) addSample(run, timestampMs, 0, 0);
-      else addSample(run, timestampMs, view.getInt32(at + 4, true), view.getInt32(at, true));
+    const add = (number: number, kind: number, at: number): void => {
+      if (at < 0) addSample(runOf(number, kind), timestampMs, 0, 0);
+      else addSample(runOf(number, kind), timestampMs, view.getInt32(at + 4, true), view.getInt32(at, true));
+    };
+    if (whole !== byReference) {
+      for (const { number, kind, offset, offsetAlone } of wanted.inFragment(fragments.bytesLike(i)))
+        add(number, kind, offset < 0 ? -1 : start + (whole === start ? offset : offsetAlone));
+      continue;
+    }
+    for (const run of runsOf(fragments, buffer, start)) {
+      const { position, length, valuesAt } = run;
+      if (defined.get(position)?.length !== length)
+        defined.set(position, { length, found: wanted.inDefinitions(definitionsOf(fragments, run)) });
+      for (const { number, kind, place } of defined.get(position)!.found)
+        add(number, kind, valuesAt + 8 * place);
     }
   }
   for (const [number, { kind, timestampsMs, words }] of runs) {

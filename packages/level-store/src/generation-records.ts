@@ -5,12 +5,13 @@ import { HostBlocks } from "./host-blocks.ts";
 import { type JoinedRecords, joinRecords } from "./joined-records.ts";
 import { getInteger, putInteger, space, viewOf } from "./key.ts";
 import { sealed } from "./record.ts";
+import { ReferencedColumns } from "./referenced-columns.ts";
+import type { JournalMemory } from "./referenced-samples.ts";
 import { type InstantRange, noInstants, widen } from "./sequence-record.ts";
-import { placeNumbers } from "./written-fragment.ts";
+import { byReference, placeNumbers } from "./written-fragment.ts";
 
 /** A closed generation, as it goes to the worker. */
-export interface ClosedGeneration {
-  readonly buffers: readonly Uint8Array<SharedArrayBuffer>[];
+export interface ClosedGeneration extends JournalMemory {
   readonly timestampsMs: Float64Array;
   /** As in `Generation`. */
   readonly places: Uint32Array;
@@ -49,8 +50,13 @@ export function* recordsOfGeneration(generation: ClosedGeneration): Generator<Re
     plans.trim();
     for (const [blockStartMs, entries] of blocksOf(generation, hostId, generation.lasts[host]!)) {
       const block = new BlockColumns(plans);
+      const referenced = new ReferencedColumns(generation);
       for (const entry of entries) {
         const at = placeNumbers * entry;
+        if (places[at + 3] === byReference) {
+          referenced.add(timestampsMs[entry]!, places[at]!, places[at + 1]!);
+          continue;
+        }
         const place = {
           view: views[places[at]!]!,
           offset: places[at + 1]!,
@@ -59,16 +65,24 @@ export function* recordsOfGeneration(generation: ClosedGeneration): Generator<Re
         };
         block.add(timestampsMs[entry]!, place, layouts[entry]!);
       }
-      fragments += block.fragments;
-      batch.add(chunkRecords({ hostId, blockStartMs }, block, generation.wallMs));
-      batch.touch(timestampsMs[entries[0]!]!, timestampsMs[entries.at(-1)!]!);
-      if (batch.bytes < batchBytes) continue;
-      yield batch.build();
-      batch = new BatchBuilder();
+      fragments += block.fragments + referenced.fragments;
+      const unpacked = { fragments: entries.length, wallMs: generation.wallMs };
+      for (const columns of columnsOf(block, referenced)) {
+        batch.add(chunkRecords({ hostId, blockStartMs }, columns, unpacked));
+        batch.touch(timestampsMs[entries[0]!]!, timestampsMs[entries.at(-1)!]!);
+        if (batch.bytes < batchBytes) continue;
+        yield batch.build();
+        batch = new BatchBuilder();
+      }
     }
   }
   if (batch.bytes > 0) yield batch.build();
   return fragments;
+}
+
+function* columnsOf(block: BlockColumns, referenced: ReferencedColumns): Generator<SeriesColumn[]> {
+  if (block.fragments > 0) yield block.columns();
+  if (referenced.fragments > 0) yield* referenced.columns();
 }
 
 /** The entries of a host by block, each in order of time. */
@@ -120,11 +134,11 @@ class BatchBuilder {
 /** The record of a block's chunk, and the note that it has to be packed. None when its reports have no samples. */
 export function chunkRecords(
   partition: Partition,
-  block: BlockColumns,
-  wallMs: number,
+  columns: readonly SeriesColumn[],
+  origin: Unpacked,
 ): (readonly [key: Uint8Array, value: Uint8Array])[] {
-  const unpacked = encodeUnpacked({ fragments: block.fragments, wallMs });
-  return encodeAll(block.columns()).flatMap((chunk) => {
+  const unpacked = encodeUnpacked(origin);
+  return encodeAll(columns).flatMap((chunk) => {
     const id = { ...partition, idHigh: chunk.idHigh, idLow: chunk.idLow };
     const key = chunkKey(id, space.chunk);
     const note = chunkKey(id, space.unpacked);

@@ -44,6 +44,8 @@ export class Generation {
   /** When its first record was written, by the writer's clock. */
   readonly begunMs: number;
   readonly buffers: RecordBuffer[] = [];
+  /** By buffer: the position of its first byte in the file. */
+  readonly starts: number[] = [];
   /** By host id, in order of first entry. */
   readonly hosts: Map<string, GenerationHost> = new Map();
   /** The sequence of the last record that is durable; before {@link firstSequence} when there is none. */
@@ -56,6 +58,8 @@ export class Generation {
   durableCount = 0;
   /** Bytes of entries. */
   bytes = 0;
+  /** Those of them that define series. */
+  definedBytes = 0;
   minMs: number = Number.POSITIVE_INFINITY;
   /** When the first of its blocks to end does so, and the last. */
   minBlockEndMs: number = Number.POSITIVE_INFINITY;
@@ -99,6 +103,12 @@ export class Generation {
   whenUnread(callback: () => void): void {
     if (this.#readers === 0) callback();
     else this.#onUnread = callback;
+  }
+
+  /** Goes on in another buffer. @param start - the position of its first byte in the file */
+  addBuffer(buffer: RecordBuffer, start: number): void {
+    this.buffers.push(buffer);
+    this.starts.push(start);
   }
 
   /** The host of an id, made when it is new. */

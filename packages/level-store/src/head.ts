@@ -1,6 +1,7 @@
 import type { RecordBuffer } from "./buffer-pool.ts";
 import { FragmentList } from "./fragment-list.ts";
 import type { Generation } from "./generation.ts";
+import { generationSpan } from "./referenced-samples.ts";
 import { fragmentAt, placeNumbers, putPlace } from "./written-fragment.ts";
 
 /** Fragments of one host that are in memory. Their bytes are good until they are released. */
@@ -75,15 +76,17 @@ export class PinnedHead {
   /** Of each generation, where its buffers begin in {@link #buffers}. */
   readonly #firstBuffers: number[] = [];
   readonly #buffers: RecordBuffer["bytes"][] = [];
+  readonly #starts: number[] = [];
 
   /** Use {@link Head.pin}. */
   constructor(generations: readonly Generation[]) {
     this.#generations = [...generations];
     this.#unpin = generations.map((generation) => generation.pin());
     this.#counts = generations.map(({ durableCount }) => durableCount);
-    for (const generation of generations) {
+    for (const [index, generation] of generations.entries()) {
       this.#firstBuffers.push(this.#buffers.length);
       for (const { bytes } of generation.buffers) this.#buffers.push(bytes);
+      for (const start of generation.starts) this.#starts.push(index * generationSpan + start);
     }
   }
 
@@ -119,6 +122,7 @@ export class PinnedHead {
     return new FragmentList({
       timestampsMs: new Float64Array(order.map((from) => timestampsMs[from]!)),
       buffers: this.#buffers,
+      starts: this.#starts,
       places,
     });
   }

@@ -9,7 +9,7 @@ import {
   type SeriesColumn,
   seriesKey,
 } from "@mon/store";
-import type { Catalogue, HostOutline, HostState } from "@mon/store/driver";
+import { beginsWithInstance, type Catalogue, type HostOutline, type HostState } from "@mon/store/driver";
 import { getInteger, hostKey, putInteger, space, viewOf } from "./key.ts";
 import { jsonOfPayload, jsonPayload } from "./record.ts";
 
@@ -31,6 +31,7 @@ export function encodeHostState(host: HostState): Uint8Array {
   for (const [timestampMs, samples] of unlisted) {
     instants.push({ timestampMs, bytes: encodeSamples(samples) });
   }
+  for (const fragment of host.dictionary?.fragments() ?? []) instants.push({ ...fragment });
   if (host.series.hasMixedKinds)
     for (const instant of instants)
       instant.bytes = encodeSamples(decodeSamples(instant.bytes).map(ofItsKind));
@@ -53,9 +54,13 @@ export function restoreHostState(catalogue: Catalogue, hostId: string, payload: 
   const host = catalogue.ensureHost(hostId);
   const view = viewOf(payload);
   host.lastSeenMs = Math.max(host.lastSeenMs, getInteger(view, 0));
-  let shapesLeft = view.getUint32(8);
+  host.firstSeenMs = Number.NEGATIVE_INFINITY;
+  let listsLeft = view.getUint32(8);
   for (const { timestampMs, bytes } of instantsOf(payload)) {
-    if (shapesLeft-- > 0) catalogue.addSeriesList(host, timestampMs, bytes);
+    const isList = listsLeft-- > 0;
+    if (beginsWithInstance(bytes))
+      catalogue.admitBySeries({ hostId, timestampMs, bytes, idHigh: 0, idLow: 0 }, false);
+    else if (isList) catalogue.addSeriesList(host, timestampMs, bytes);
     else for (const sample of decodeSamples(bytes)) setLatest(host, { ...sample, timestampMs });
   }
 }

@@ -7,8 +7,11 @@ import { crc32 } from "node:zlib";
 import { StoreError } from "@mon/store";
 import { viewOf } from "./key.ts";
 
-/** The layout of a journal's files that this code writes, and the newest that it reads. In version 1 all fragments were whole. */
-export const journalVersion = 2;
+/**
+ * The layout of a journal's files that this code writes, and the newest that it reads. In version 1 all fragments were whole, and in
+ * version 2 none referred to its series.
+ */
+export const journalVersion = 3;
 
 /** Bytes before the first record: two copies of the head, so that one flipped byte does not cost the file. */
 export const fileHeadBytes = 1024;

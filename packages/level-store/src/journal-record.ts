@@ -1,14 +1,16 @@
 import { crc32 } from "node:zlib";
 import type { Layouts } from "@mon/store/driver";
 import type { RecordBuffer } from "./buffer-pool.ts";
+import { referencesEnd } from "./referenced-samples.ts";
 import type { InstantRange } from "./sequence-record.ts";
-import type { WrittenFragment } from "./written-fragment.ts";
+import { byReference, type WrittenFragment } from "./written-fragment.ts";
 
 /**
  * A record of the journal: a head of {@link recordHeadBytes}, then entries, each of f64 timestamp, u32 length, u8 length
  * of the host's id, u8 padding, the id, so many bytes of padding, and the fragment. Where a fragment before it in the record
  * differs from it in values only, the padding is {@link valuesOnly}; the id is then followed by u32, how far before that place
- * the other fragment begins, and by the values alone. Numbers are little-endian. A record begins at a multiple of
+ * the other fragment begins, and by the values alone. With the padding {@link references} the id is followed by a fragment that
+ * refers to its series. Numbers are little-endian. A record begins at a multiple of
  * {@link alignment}, in the file and in memory.
  *
  * | at | head                                                              |
@@ -39,6 +41,8 @@ const entryHeadBytes = 14;
 const paddingMax = 8;
 /** Replaces the padding before values alone. */
 const valuesOnly = 0xff;
+/** Replaces the padding before a fragment that refers to its series. */
+const references = 0xfe;
 /** Before values alone: how far back the fragment begins that has the other bytes. */
 const distanceBytes = 4;
 
@@ -95,8 +99,8 @@ export function recordHeadAt(
 }
 
 /** What an entry takes at most. */
-export function entrySizeMax(hostId: string, fragment: Uint8Array): number {
-  return entryHeadBytes + hostId.length + paddingMax + fragment.length;
+export function entrySizeMax(hostId: string, fragmentBytes: number): number {
+  return entryHeadBytes + hostId.length + paddingMax + fragmentBytes;
 }
 
 /** Writes the head of an entry, and the host's id. @returns where that ends */
@@ -144,6 +148,11 @@ export function putReference(
   return headEnd + distanceBytes;
 }
 
+/** Says that the fragment of the entry that begins at `start` refers to its series. */
+export function markReferences({ bytes }: RecordBuffer, start: number): void {
+  bytes[start + 13] = references;
+}
+
 /** An entry of a record, where it stands. */
 export interface RecordEntry extends WrittenFragment {
   readonly hostId: string;
@@ -172,7 +181,10 @@ export function* entriesAt(
     const idStart = position + entryHeadBytes;
     const idEnd = idStart + bytes[position + 12]!;
     const hostId = text.toString("latin1", idStart, idEnd);
-    if (padding === valuesOnly) {
+    if (padding === references) {
+      yield { hostId, timestampMs, offset: idEnd - start, length, whole: byReference };
+      position = referencesEnd(view, idEnd);
+    } else if (padding === valuesOnly) {
       const whole = idEnd - view.getUint32(idEnd, true);
       let size = valueBytes.get(whole);
       if (size === undefined) {

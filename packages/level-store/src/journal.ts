@@ -1,5 +1,5 @@
 import { StoreError } from "@mon/store";
-import type { Layout, ValueLocation } from "@mon/store/driver";
+import type { Layout, SampleSlots, ValueLocation } from "@mon/store/driver";
 import type { BufferPool, RecordBuffer } from "./buffer-pool.ts";
 import { failureOf } from "./failure.ts";
 import type { Generation } from "./generation.ts";
@@ -10,14 +10,17 @@ import {
   aligned,
   alignment,
   entrySizeMax,
+  markReferences,
   putEntryHead,
   putRecordHead,
   putReference,
   putWhole,
   recordHeadBytes,
 } from "./journal-record.ts";
+import { definedBytesAt, putReferences, referencesSizeMax } from "./referenced-samples.ts";
 import { type InstantRange, noInstants, type RecentInstants } from "./sequence-record.ts";
 import type { WriterHost } from "./writer-host.ts";
+import { byReference } from "./written-fragment.ts";
 
 /** Where a journal goes on. */
 export interface JournalPosition {
@@ -120,7 +123,7 @@ export class Journal {
   ): ValueLocation | undefined {
     const { hostId } = host;
     const { length } = bytes;
-    const commit = this.#roomFor(entrySizeMax(hostId, bytes));
+    const commit = this.#roomFor(entrySizeMax(hostId, length));
     const { generation, buffer, end: start, wholes } = commit;
     const headEnd = putEntryHead(buffer, start, hostId, timestampMs, length);
     const known = layout === undefined ? undefined : wholes.get(layout);
@@ -137,16 +140,36 @@ export class Journal {
     this.#lastStart = start;
     this.#lastWhole = known === undefined ? layout : undefined;
     host.push(generation, timestampMs, { offset, length, whole: known ?? offset }, layout);
-    generation.bytes += end - start;
-    this.#queuedBytes += end - start;
-    commit.end = end;
-    commit.endEntry = generation.count;
-    if (timestampMs < commit.instants.minMs) commit.instants.minMs = timestampMs;
-    if (timestampMs > commit.instants.maxMs) commit.instants.maxMs = timestampMs;
+    this.#extend(commit, end, timestampMs);
     if (known === undefined) return undefined;
     this.#kept.memory = buffer.view;
     this.#kept.start = offset;
     return this.#kept;
+  }
+
+  /** Appends a fragment as its values, and references to its series; a series is written once in a file. It cannot be undone. */
+  appendReferences(host: WriterHost, timestampMs: number, bytes: Uint8Array, found: SampleSlots): void {
+    const { hostId } = host;
+    const { length } = bytes;
+    const commit = this.#roomFor(entrySizeMax(hostId, referencesSizeMax(bytes, found)));
+    const { generation, buffer, end: start } = commit;
+    const offset = putEntryHead(buffer, start, hostId, timestampMs, length);
+    markReferences(buffer, start);
+    host.push(generation, timestampMs, { offset, length, whole: byReference }, undefined);
+    const positions = host.definitionsOf(found.dictionary);
+    const end = putReferences(buffer, offset, generation.starts.at(-1)!, found, positions);
+    generation.definedBytes += definedBytesAt(buffer.view, offset);
+    this.#extend(commit, end, timestampMs);
+  }
+
+  /** Counts the entry that was written behind the end of a record. */
+  #extend(commit: Commit, end: number, timestampMs: number): void {
+    commit.generation.bytes += end - commit.end;
+    this.#queuedBytes += end - commit.end;
+    commit.end = end;
+    commit.endEntry = commit.generation.count;
+    if (timestampMs < commit.instants.minMs) commit.instants.minMs = timestampMs;
+    if (timestampMs > commit.instants.maxMs) commit.instants.maxMs = timestampMs;
   }
 
   #roomFor(size: number): Commit {
@@ -170,7 +193,10 @@ export class Journal {
     let buffer = generation.buffers.at(-1);
     if (buffer === undefined || this.#bufferPosition + headBytes + size + alignment > buffer.bytes.length) {
       buffer = this.#deps.buffers.take(headBytes + size + alignment);
-      generation.buffers.push(buffer);
+      // Without a record of this process, the file goes on where it was found to end.
+      const goesOn = Number.isFinite(this.#bufferPosition);
+      const position = goesOn ? generation.starts.at(-1)! + this.#bufferPosition : generation.tail?.position;
+      generation.addBuffer(buffer, position ?? 0);
       this.#bufferPosition = 0;
     }
     const start = this.#bufferPosition;

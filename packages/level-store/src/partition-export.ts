@@ -3,7 +3,7 @@ import type { Fragment, Partition } from "@mon/store";
 import { fragmentsOfColumns, murmur3, type Piece } from "@mon/store/driver";
 import type { BlockDecoder } from "./block-decoder.ts";
 import type { Database, Snapshot } from "./database.ts";
-import { FragmentList } from "./fragment-list.ts";
+import { FragmentList, nowhere } from "./fragment-list.ts";
 import type { Head } from "./head.ts";
 import { blockEnd } from "./host-blocks.ts";
 import type { JoinedRecords } from "./joined-records.ts";
@@ -93,11 +93,7 @@ function viewOf({ database, head }: ExportDeps, { hostId, blockStartMs }: Partit
   };
 }
 
-const noFragments = new FragmentList({
-  timestampsMs: new Float64Array(0),
-  buffers: [],
-  places: new Uint32Array(0),
-});
+const noFragments = new FragmentList(nowhere);
 
 /** Bytes of fragments after which others run: making them takes milliseconds. */
 const turnBytes = 128 * 1024;

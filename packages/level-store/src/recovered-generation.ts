@@ -1,13 +1,15 @@
 import type { Fragment } from "@mon/store";
 import { Layouts } from "@mon/store/driver";
+import { firstFrom } from "./block-walk.ts";
 import type { BufferPool, RecordBuffer } from "./buffer-pool.ts";
 import { Generation } from "./generation.ts";
 import { seedOf } from "./journal-file.ts";
 import { entriesAt, recordHeadBytes } from "./journal-record.ts";
 import type { FoundFile } from "./journal-scan.ts";
 import { viewOf } from "./key.ts";
+import { definedBytesAt, runsOf, type SampleRun } from "./referenced-samples.ts";
 import type { WriterHost } from "./writer-host.ts";
-import { FragmentReader } from "./written-fragment.ts";
+import { byReference, FragmentReader } from "./written-fragment.ts";
 
 /** The hosts of a file's records. */
 export function hostIdsIn({ bytes, records }: FoundFile): string[] {
@@ -24,12 +26,14 @@ export function hostIdsIn({ bytes, records }: FoundFile): string[] {
  * earlier use.
  *
  * @param observe - called with each fragment, whose bytes may be views of that memory
+ * @param onLost - called for each fragment that refers to a record that is damaged
  */
 export function recoverGeneration(
   { file, head, bytes, records, end }: FoundFile,
   buffers: BufferPool,
   hostOf: (hostId: string) => WriterHost,
   observe: (host: WriterHost, fragment: Pick<Fragment, "hostId" | "timestampMs" | "bytes">) => void,
+  onLost: (timestampMs: number) => void,
 ): Generation {
   const generation = new Generation({
     ordinal: head.ordinal,
@@ -41,27 +45,39 @@ export function recoverGeneration(
   const view = viewOf(bytes);
   const layouts = new Layouts();
   const reader = new FragmentReader(layouts);
-  let buffer: RecordBuffer | undefined;
-  let position = 0;
+  const memory = { buffers: [] as RecordBuffer["bytes"][], starts: generation.starts };
+  const recordStarts = records.map(({ start }) => start);
+  const isThere = ({ position }: SampleRun): boolean => {
+    const record = records[firstFrom(recordStarts, position + 1) - 1];
+    return record !== undefined && position < record.start + recordHeadBytes + record.head.length;
+  };
   for (const { start, head: record } of records) {
     const size = recordHeadBytes + record.length;
-    if (buffer === undefined || position + size > buffer.bytes.length) {
-      buffer = buffers.take(size);
-      generation.buffers.push(buffer);
-      position = 0;
+    // Records keep their distances, for definitions are found by their position in the file.
+    if (start + size > (memory.starts.at(-1) ?? 0) + (memory.buffers.at(-1)?.length ?? 0)) {
+      generation.addBuffer(buffers.take(size), start);
+      memory.buffers.push(generation.buffers.at(-1)!.bytes);
     }
-    const copy = buffer.bytes.subarray(position, position + size);
-    copy.set(bytes.subarray(start, start + size));
+    const buffer = memory.buffers.length - 1;
+    const position = start - memory.starts[buffer]!;
+    memory.buffers[buffer]!.set(bytes.subarray(start, start + size), position);
     for (const { hostId, timestampMs, ...entry } of entriesAt(bytes, view, start, record, layouts)) {
+      const offset = position + entry.offset;
+      const whole = entry.whole === byReference ? byReference : position + entry.whole;
+      if (whole === byReference) {
+        generation.definedBytes += definedBytesAt(view, start + entry.offset);
+        if (!runsOf(memory, buffer, offset).every(isThere)) {
+          onLost(timestampMs);
+          continue;
+        }
+      }
       const host = hostOf(hostId);
-      const { length } = entry;
-      const fragment = { offset: position + entry.offset, length, whole: position + entry.whole };
+      const fragment = { offset, length: entry.length, whole };
       host.push(generation, timestampMs, fragment, undefined);
-      observe(host, { hostId, timestampMs, bytes: reader.read(copy, entry) });
+      observe(host, { hostId, timestampMs, bytes: reader.read(memory, buffer, fragment) });
     }
     generation.bytes += record.length;
     generation.lastSequence = record.sequence;
-    position += size;
   }
   generation.durableCount = generation.count;
   return generation;

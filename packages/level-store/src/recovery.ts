@@ -1,5 +1,5 @@
 import { StoreError, type StoreLimits } from "@mon/store";
-import { Catalogue, HostRecords } from "@mon/store/driver";
+import { beginsWithInstance, Catalogue, HostRecords } from "@mon/store/driver";
 import type { BatchPosition } from "./batch-log.ts";
 import type { BufferPool } from "./buffer-pool.ts";
 import type { Loss } from "./damage.ts";
@@ -15,6 +15,7 @@ import { endOfSpace, hostOfKey, singleKey, space } from "./key.ts";
 import { type Position, positionKey, positionOf, startPosition } from "./position.ts";
 import { jsonOfPayload, unseal } from "./record.ts";
 import { hostIdsIn, recoverGeneration } from "./recovered-generation.ts";
+import { noInstants, widen } from "./sequence-record.ts";
 import { scanSequences } from "./sequence-scan.ts";
 import { scanChunks } from "./stored-chunk.ts";
 import { StoredHosts } from "./stored-hosts.ts";
@@ -81,6 +82,8 @@ class Recovery {
   readonly #catalogue: Catalogue;
   readonly #hosts = new HostRecords<WriterHost>();
   readonly #unreadable: string[] = [];
+  /** The instants of fragments whose series were defined in a lost record. */
+  readonly #undefinedMs = noInstants();
   #storedMaxMs = Number.NEGATIVE_INFINITY;
 
   constructor(deps: RecoveryDeps) {
@@ -133,7 +136,14 @@ class Recovery {
       hosts: this.#hosts,
       catalogue: this.#catalogue,
       onRecord: [...lostBatches, ...lostRecords],
-      found: [...sequences.found, ...journal.found],
+      found: [
+        ...sequences.found,
+        ...journal.found.map((loss) => ({
+          ...loss,
+          startMs: Math.min(loss.startMs, this.#undefinedMs.minMs),
+          endMs: Math.max(loss.endMs, this.#undefinedMs.maxMs),
+        })),
+      ],
       unreadable: this.#unreadable,
     };
   }
@@ -249,12 +259,14 @@ class Recovery {
           host.change(this.#deps.nowMs);
           try {
             const fragment = { hostId, timestampMs, bytes, idHigh: 0, idLow: 0 };
-            host.unrecorded.push(...this.#catalogue.observe(fragment).newSeries);
+            if (beginsWithInstance(bytes)) this.#catalogue.admitBySeries(fragment, false);
+            else host.unrecorded.push(...this.#catalogue.observe(fragment).newSeries);
           } catch (error) {
             // It was checked before it was written.
             this.#noteUnreadable(error instanceof Error ? error.message : String(error));
           }
         },
+        (timestampMs) => widen(this.#undefinedMs, { minMs: timestampMs, maxMs: timestampMs }),
       ),
     );
   }

@@ -69,7 +69,9 @@ export async function removeFromChunks(
         batch.delete(noteKeyOf(key));
       }
       // After the deletes: what is left may be what one of those chunks was.
-      const made = isCut ? chunkRecords(partition, cut, now()) : [];
+      const made = isCut
+        ? chunkRecords(partition, cut.columns(), { fragments: cut.fragments, wallMs: now() })
+        : [];
       for (const [key, value] of made) batch.putSealed(key, value);
       batch.touch({ minMs: partition.blockStartMs, maxMs: blockEnd(partition.blockStartMs) });
     });

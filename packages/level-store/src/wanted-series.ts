@@ -78,6 +78,11 @@ export class WantedSeries {
     return this.#finder.find(bytes);
   }
 
+  /** As {@link WantedSeries.inFragment}, for bytes that no other host has. */
+  inDefinitions(bytes: Uint8Array): FoundSamples {
+    return this.#finder.findOnce(bytes);
+  }
+
   /** The series key of a number. */
   keyOf(number: number): string {
     return seriesKey(seriesFromName(this.#names[number]!, Kind.unspecified));

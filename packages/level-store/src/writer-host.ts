@@ -1,5 +1,5 @@
 import { blockMs, type Series } from "@mon/store";
-import type { HostRecords, HostState, Layout } from "@mon/store/driver";
+import type { HostRecords, HostState, Layout, SeriesDictionary } from "@mon/store/driver";
 import type { Generation, GenerationHost } from "./generation.ts";
 import { assertHostId, HostBlocks } from "./host-blocks.ts";
 import type { WrittenFragment } from "./written-fragment.ts";
@@ -24,6 +24,8 @@ export class WriterHost {
   /** The last layout and its number in the generation. */
   #layout: Layout | undefined;
   #layoutNumber = 0;
+  /** Where the file of that generation defines the slots of a dictionary. */
+  #definitions: { readonly dictionary: SeriesDictionary; readonly positions: Uint32Array } | undefined;
 
   /** @throws {RangeError} when `hostId` is none */
   constructor(hostId: string) {
@@ -62,6 +64,7 @@ export class WriterHost {
     if (this.#ordinal !== generation.ordinal) {
       this.#ordinal = generation.ordinal;
       this.#layout = undefined;
+      this.#definitions?.positions.fill(0);
       this.inGeneration = generation.host(this.hostId);
     }
     // Most fragments of a host fall into the block of the one before.
@@ -74,6 +77,16 @@ export class WriterHost {
     }
     const number = layout === undefined ? 0 : this.#layoutNumber;
     generation.push(this.inGeneration!, timestampMs, fragment, number, this.#blockStartMs + blockMs);
+  }
+
+  /** By slot of its dictionary: the position of the definition in the file that it was pushed to last, or 0. */
+  definitionsOf(dictionary: SeriesDictionary): Uint32Array {
+    const known = this.#definitions?.dictionary === dictionary ? this.#definitions.positions : undefined;
+    if (known !== undefined && known.length >= dictionary.size) return known;
+    const positions = new Uint32Array(dictionary.size + (dictionary.size >> 2));
+    if (known !== undefined) positions.set(known);
+    this.#definitions = { dictionary, positions };
+    return positions;
   }
 }
 

@@ -1,5 +1,5 @@
 import type { Fragment, WriteFate } from "@mon/store";
-import type { Catalogue, HostRecords } from "@mon/store/driver";
+import { beginsWithInstance, type Catalogue, type HostRecords, type SlotAdmission } from "@mon/store/driver";
 import type { BatchLog } from "./batch-log.ts";
 import type { Flusher } from "./flusher.ts";
 import type { Generation } from "./generation.ts";
@@ -29,6 +29,8 @@ const stored = Object.freeze({ status: "stored", durability: "fsync", copies: 1 
 
 /** Closed generations are as many as files were given up; beyond so many in all, writes wait until chunks are made. */
 const generationsMax = 3;
+/** What series add to a generation at most: its file is read whole, and positions in it have 32 bits. */
+const definedRoomMax = 2 ** 30;
 
 /** Takes what is written: into the catalogue and the journal when there is room, into the next generation when it is due. */
 export class Writer {
@@ -127,14 +129,23 @@ export class Writer {
   get #isFull(): boolean {
     const { head } = this.#deps.journal;
     if (head.generations.length > generationsMax) return true;
-    return head.active.bytes >= this.#deps.generationBytes && head.closed !== undefined;
+    return head.closed !== undefined && this.#isActiveFull;
+  }
+
+  /**
+   * Each generation defines its series again, and each flush decodes them. So there is room for as many bytes of values besides, some
+   * fifteen scrapes; but for no more than half of what these series take in the catalogue.
+   */
+  get #isActiveFull(): boolean {
+    const { journal, catalogue, generationBytes } = this.#deps;
+    const { bytes, definedBytes } = journal.head.active;
+    return bytes >= generationBytes + Math.min(2 * definedBytes, catalogue.memoryBytes / 2, definedRoomMax);
   }
 
   #rollWhenDue(): void {
     const { head } = this.#deps.journal;
     if (head.closed !== undefined) return;
-    const { generationBytes } = this.#deps;
-    if (head.active.bytes >= generationBytes || this.isOld) this.roll();
+    if (this.#isActiveFull || this.isOld) this.roll();
   }
 
   /** Whether the active generation has been filled for long, or since before the clock was set to another time. */
@@ -161,6 +172,7 @@ export class Writer {
       return rejected(error);
     }
     host.change(nowMs);
+    if (beginsWithInstance(fragment.bytes)) return this.#addBySeries(fragment, host, isLimited);
     const kept = journal.append(host, timestampMs, fragment.bytes, layout);
     try {
       if (!isLimited) {
@@ -182,6 +194,21 @@ export class Writer {
       journal.undo(host);
       return rejected(error);
     }
+  }
+
+  /** Scrapes have their host in each series and come in any pieces, so that a layout is of no use. */
+  #addBySeries(given: Fragment, host: WriterHost, isLimited: boolean): WriteFate {
+    const { catalogue, journal } = this.#deps;
+    let admission: SlotAdmission;
+    try {
+      admission = catalogue.admitBySeries(given, isLimited);
+    } catch (error) {
+      return rejected(error);
+    }
+    const { fragment, found, refusedSamples } = admission;
+    if (fragment === undefined) return { status: "rejected", reason: catalogue.limitReason, refusedSamples };
+    journal.appendReferences(host, fragment.timestampMs, fragment.bytes, found);
+    return fragment === given ? stored : { ...stored, refusedSamples };
   }
 }
 

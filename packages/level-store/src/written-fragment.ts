@@ -1,18 +1,22 @@
 import { Layouts } from "@mon/store/driver";
 import { viewOf } from "./key.ts";
+import { fragmentOf, type JournalMemory } from "./referenced-samples.ts";
 
 /**
  * Where a fragment stands in the memory of a record: whole, or its values alone, when the record has one before it that
- * differs from it in values only (R2 makes all their other bytes the same).
+ * differs from it in values only (R2 makes all their other bytes the same). Or it refers to its series: see `referenced-samples.ts`.
  */
 export interface WrittenFragment {
   /** Where it begins, or its values, eight bytes each. */
   readonly offset: number;
   /** Bytes of the whole fragment. */
   readonly length: number;
-  /** Where the whole one begins that has its other bytes: itself, or one before it in the record. */
+  /** Where the whole one begins that has its other bytes: itself, or one before it in the record. Else {@link byReference}. */
   readonly whole: number;
 }
+
+/** Stands for {@link WrittenFragment.whole} in a fragment that refers to its series. */
+export const byReference = 0xffff_ffff;
 
 /** Numbers in a list of places for each: the index of a buffer, then those of {@link WrittenFragment}. */
 export const placeNumbers = 4;
@@ -44,9 +48,11 @@ export class FragmentReader {
     this.#layouts = layouts;
   }
 
-  /** The bytes of a fragment: a view when it is whole, else a new array. O(bytes). */
-  read(memory: Uint8Array, { offset, length, whole }: WrittenFragment): Uint8Array {
-    const found = memory.subarray(whole, whole + length);
-    return whole === offset ? found : this.#layouts.of(found).runWith(viewOf(memory), offset);
+  /** The bytes of a fragment in a buffer: a view when it is whole, else a new array. O(bytes). */
+  read(memory: JournalMemory, buffer: number, { offset, length, whole }: WrittenFragment): Uint8Array {
+    if (whole === byReference) return fragmentOf(memory, buffer, offset, length);
+    const bytes = memory.buffers[buffer]!;
+    const found = bytes.subarray(whole, whole + length);
+    return whole === offset ? found : this.#layouts.of(found).runWith(viewOf(bytes), offset);
   }
 }

@@ -142,6 +142,7 @@ function blockOf({ timestampMs, bytes }: Fragment): StoredBlock {
     records: { bytes: new Uint8Array(0), ends: new Uint32Array(0), apart: new Map() },
     head: {
       timestampsMs: Float64Array.of(timestampMs),
+      starts: [0],
       buffers: [buffer],
       places: Uint32Array.of(0, 0, bytes.length, 0),
     },

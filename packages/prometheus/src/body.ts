@@ -1,6 +1,7 @@
 import type { IncomingMessage } from "node:http";
 import type { ByteBudget } from "@mon/intake";
 import { readBody } from "@mon/rpc";
+import { buffers } from "./buffers.ts";
 import { Refusal } from "./refusal.ts";
 import { decompress, decompressedSize } from "./snappy.ts";
 
@@ -47,12 +48,11 @@ export async function readSnappy(
     const size = decompressedSize(compressed);
     if (size > bytesMax) throw tooLarge(size, bytesMax);
     await reserve(compressed.length + size);
-    const bytes = decompressBody(compressed);
+    const bytes = decompressBody(compressed, buffers.take(size).subarray(0, size));
     return {
       bytes,
       async [Symbol.asyncDispose]() {
-        // Left to the collector, every 64 MB of bodies would begin a collection of the whole heap.
-        if (bytes.buffer instanceof ArrayBuffer && bytes.buffer.byteLength === size) bytes.buffer.transfer(0);
+        buffers.give(bytes);
         budget.release(reserved);
       },
     };
@@ -66,9 +66,9 @@ function tooLarge(bytes: number | "more", bytesMax: number): Refusal {
   return new Refusal(413, `expected at most ${bytesMax} bytes, got ${bytes}: send smaller requests`);
 }
 
-function decompressBody(compressed: Buffer): Buffer {
+function decompressBody(compressed: Buffer, output: Buffer): Buffer {
   try {
-    return decompress(compressed);
+    return decompress(compressed, output);
   } catch (cause) {
     throw new Refusal(400, `the body is not compressed with Snappy: ${(cause as Error).message}`);
   }

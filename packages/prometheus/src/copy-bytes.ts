@@ -12,19 +12,21 @@ export class Memory {
   }
 }
 
-/** Copies `length` bytes, and may overwrite seven more behind them. Within one memory, `to` is at least four behind `from`. */
+/** Copies `length` bytes to another memory, and may overwrite seven more behind them. */
 export function copyBytes(source: Memory, from: number, target: Memory, to: number, length: number): void {
   if (
     length > shortBytesMax ||
     from + length + 7 > source.bytes.length ||
     to + length + 7 > target.bytes.length
   ) {
-    if (source !== target) target.bytes.set(source.bytes.subarray(from, from + length), to);
-    else for (let i = 0; i < length; i++) target.bytes[to + i] = source.bytes[from + i]!;
+    target.bytes.set(source.bytes.subarray(from, from + length), to);
     return;
   }
-  const read = source.view;
-  const written = target.view;
+  copyWords(source.view, from, target.view, to, length);
+}
+
+/** Copies `length` bytes and up to seven more, for which both memories have room. */
+export function copyWords(read: DataView, from: number, written: DataView, to: number, length: number): void {
   for (let i = 0; i < length; i += 8) {
     written.setInt32(to + i, read.getInt32(from + i, true), true);
     written.setInt32(to + i + 4, read.getInt32(from + i + 4, true), true);

@@ -1,10 +1,12 @@
 import { tag } from "@mon/store/driver";
+import { buffers } from "./buffers.ts";
 import { copyBytes, Memory } from "./copy-bytes.ts";
+import { copyScrape, type Scrape } from "./copy-scrape.ts";
 import type { SentSeries } from "./sent-series.ts";
 
 /** A part of a request. */
 export interface WritePart {
-  /** As the intake takes them: host, time, and the samples in the form that is stored. */
+  /** As the intake takes them: host, time, and the samples in the form that is stored. Views of one of `buffers`. */
   readonly reports: readonly Uint8Array[];
   /** By report. */
   readonly sampleCounts: readonly number[];
@@ -74,11 +76,26 @@ export class HostReports {
     report.samples++;
   }
 
+  /**
+   * Adds the series that follow to the report of the last sample, as far as {@link copyScrape} gets.
+   *
+   * @returns where the request goes on
+   */
+  addScrape(request: Memory, from: number, scrape: Scrape, samplesMax: number): number {
+    const report = this.#last!;
+    const copied = copyScrape(request, this.#buffer, scrape, { from, to: this.#bytes, samples: samplesMax });
+    this.#bytes = copied.to;
+    this.#samples += copied.samples;
+    report.samples += copied.samples;
+    report.runs[report.runs.length - 1] = copied.to;
+    return copied.from;
+  }
+
   /** Takes the reports of all samples since the last call. */
   take(): WritePart {
     const open = [...this.#reports.values()].flatMap((ofHost) => [...ofHost.values()]);
     const size = open.reduce((sum, { hostId }) => sum + headBytes + hostId.length, this.#bytes);
-    const target = new Memory(Buffer.allocUnsafe(size));
+    const target = new Memory(buffers.take(size));
     let at = 0;
     const reports = open.map(({ hostId, timestampMs, runs }) => {
       const start = at;

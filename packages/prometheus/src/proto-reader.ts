@@ -28,15 +28,18 @@ export class ProtoReader {
   }
 
   #longVarint(): number {
+    const { bytes, end } = this;
     let value = 0;
     let factor = 1;
-    for (let i = 0; i < 10; i++) {
-      const byte = this.#byte();
+    for (let at = this.position, last = at + 10; at < last; factor *= 128) {
+      if (at >= end) throw this.#malformed("a message ends in the middle of a field", at);
+      const byte = bytes[at++]!;
       value += (byte & 0x7f) * factor;
-      if (byte < 0x80) return value;
-      factor *= 128;
+      if (byte >= 0x80) continue;
+      this.position = at;
+      return value;
     }
-    throw this.#malformed("a varint has more than ten bytes");
+    throw this.#malformed("a varint has more than ten bytes", this.position + 10);
   }
 
   /** A varint that stands for an `int64`. */
@@ -85,12 +88,7 @@ export class ProtoReader {
     }
   }
 
-  #byte(): number {
-    if (this.position >= this.end) throw this.#malformed("a message ends in the middle of a field");
-    return this.bytes[this.position++]!;
-  }
-
-  #malformed(reason: string): MalformedRequest {
-    return new MalformedRequest(`byte ${this.position}: ${reason}`);
+  #malformed(reason: string, position: number = this.position): MalformedRequest {
+    return new MalformedRequest(`byte ${position}: ${reason}`);
   }
 }

@@ -2,6 +2,7 @@ import type { IncomingMessage } from "node:http";
 import { type ByteBudget, HostNames, type Outcome, type ProtocolIntake } from "@mon/intake";
 import { type Route, stopping } from "@mon/rpc";
 import { readSnappy } from "./body.ts";
+import { buffers } from "./buffers.ts";
 import type { WritePart } from "./host-reports.ts";
 import { MalformedRequest } from "./proto-reader.ts";
 import { Refusal } from "./refusal.ts";
@@ -53,8 +54,11 @@ export function createRemoteWrite(deps: RemoteWriteDeps): Route {
       if (deps.draining.aborted) throw new Refusal(503, stopping().rawMessage);
       await using body = await readSnappy(request, deps.bodyBytesMax, deps.budget);
       const write = new WriteRequest(body.bytes, version, hosts, hosts.idOf(caller.name));
-      for (const part of write.parts(deps.samplesMax?.()))
+      for (const part of write.parts(deps.samplesMax?.())) {
         tally.add(part, await deps.submit(part.reports, caller.mayReportFor));
+        // Not after a refusal: the store may still be at work on what took too long.
+        buffers.give(part.reports[0]!);
+      }
       if (write.histograms > 0) deps.rejected("native_histogram", write.histograms);
       problem = tally.problemWith(write.histograms);
       if (problem !== "") status = 400;

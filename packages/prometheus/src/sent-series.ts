@@ -1,23 +1,11 @@
 import type { HostNames } from "@mon/intake";
 import { noInstance } from "@mon/store";
-import { tag } from "@mon/store/driver";
+import { isSameBytes, tag } from "@mon/store/driver";
 import { copyBytes, Memory } from "./copy-bytes.ts";
+import { instanceRank, isNameLabel, noRank, rankOf } from "./host-labels.ts";
 import { MalformedRequest } from "./proto-reader.ts";
 
-const nameLabel = Buffer.from("__name__");
 const instanceLabel = Buffer.from("instance");
-/** Labels that name a host, the first that is there; Telegraf has `host` alone. */
-const rankedHostLabels = [
-  Buffer.from("host_name"),
-  Buffer.from("host_id"),
-  instanceLabel,
-  Buffer.from("host"),
-  Buffer.from("job"),
-];
-/** No two of them have the same length; −1 for other lengths. */
-const rankByLength = Int8Array.from({ length: 16 }, (_, bytes) =>
-  rankedHostLabels.findIndex(({ length }) => length === bytes),
-);
 const noInstanceField = Uint8Array.of(
   ...[tag.labels, 4 + instanceLabel.length + noInstance.length],
   ...[tag.labelName, instanceLabel.length, ...instanceLabel],
@@ -64,14 +52,14 @@ export class SentSeries {
     this.#nameStart = this.#nameEnd = this.#hostStart = this.#hostEnd = 0;
     this.#labelsEnd = this.#labelBytes = 0;
     this.#hasInstance = false;
-    this.#hostRank = rankedHostLabels.length;
+    this.#hostRank = noRank;
   }
 
   /** @throws {MalformedRequest} when the series becomes too large */
   addLabel(nameStart: number, nameEnd: number, valueStart: number, valueEnd: number): void {
-    const bytes = this.#bytes;
+    const { view } = this.#source;
     const nameBytes = nameEnd - nameStart;
-    if (nameBytes === nameLabel.length && isSame(bytes, nameStart, nameLabel, 0, nameBytes)) {
+    if (isNameLabel(view, nameStart, nameBytes)) {
       this.#nameStart = valueStart;
       this.#nameEnd = valueEnd;
       return;
@@ -86,9 +74,8 @@ export class SentSeries {
       throw new MalformedRequest(`a series has more than ${seriesBytesMax} bytes of labels: shorten them`);
     // An empty label is none.
     if (valueStart === valueEnd) return;
-    const rank = nameBytes < rankByLength.length ? rankByLength[nameBytes]! : -1;
-    if (rank < 0 || !isSame(bytes, nameStart, rankedHostLabels[rank]!, 0, nameBytes)) return;
-    this.#hasInstance ||= rankedHostLabels[rank] === instanceLabel;
+    const rank = rankOf(view, nameStart, nameBytes);
+    this.#hasInstance ||= rank === instanceRank;
     if (rank >= this.#hostRank) return;
     this.#hostRank = rank;
     this.#hostStart = valueStart;
@@ -97,15 +84,21 @@ export class SentSeries {
 
   /** The host that its labels name. */
   hostId(): string {
-    const bytes = this.#bytes;
+    const { view } = this.#source;
     const last = this.#last;
     const length = this.#hostEnd - this.#hostStart;
-    if (length !== last.end - last.start || !isSame(bytes, this.#hostStart, bytes, last.start, length)) {
+    if (length !== last.end - last.start || !isSameBytes(view, this.#hostStart, view, last.start, length)) {
       last.start = this.#hostStart;
       last.end = this.#hostEnd;
-      last.hostId = this.#hosts.idOf(bytes.toString("utf8", last.start, last.end)) || this.#fallbackHost;
+      last.hostId =
+        this.#hosts.idOf(this.#bytes.toString("utf8", last.start, last.end)) || this.#fallbackHost;
     }
     return last.hostId;
+  }
+
+  /** The place of the text that names its host. */
+  get hostText(): { readonly hostStart: number; readonly hostLength: number } {
+    return { hostStart: this.#hostStart, hostLength: this.#hostEnd - this.#hostStart };
   }
 
   /** The most bytes that {@link writeSample} writes. */
@@ -170,9 +163,4 @@ function writeHead(bytes: Uint8Array, start: number, fieldTag: number, length: n
   for (; rest >= 0x80; rest >>>= 7) bytes[at++] = (rest & 0x7f) | 0x80;
   bytes[at++] = rest;
   return at;
-}
-
-function isSame(a: Uint8Array, aStart: number, b: Uint8Array, bStart: number, length: number): boolean {
-  for (let i = 0; i < length; i++) if (a[aStart + i] !== b[bStart + i]) return false;
-  return true;
 }

@@ -15,26 +15,32 @@ export function decompressedSize(compressed: Uint8Array): number {
 /**
  * Decompresses a block of Snappy, copying words and not bytes. The caller checks {@link decompressedSize} first.
  *
+ * @param output - of that size
  * @throws {MalformedRequest}
  * @see https://github.com/google/snappy/blob/main/format_description.txt
  */
-export function decompress(compressed: Uint8Array): Buffer {
-  const size = decompressedSize(compressed);
-  const output = Buffer.allocUnsafe(size);
+export function decompress(
+  compressed: Uint8Array,
+  output: Buffer = Buffer.allocUnsafe(decompressedSize(compressed)),
+): Buffer {
+  const size = output.length;
   const source = new Memory(compressed);
   const target = new Memory(output);
+  const read = source.view;
+  const written = target.view;
   const end = compressed.length;
   let from = compressed.findIndex((byte) => byte < 0x80) + 1;
   let to = 0;
   while (from < end) {
-    const tag = compressed[from++]!;
+    const tag = read.getUint8(from++);
     const kind = tag & 3;
     let length = (tag >>> 2) + 1;
     // A long literal has its length in the next bytes, and a copy its distance.
-    const extraBytes = kind === 0 ? Math.max(0, length - 60) : kind === 3 ? 4 : kind;
+    const extraBytes = kind === 0 ? (length > 60 ? length - 60 : 0) : kind === 3 ? 4 : kind;
     if (from + extraBytes > end) throw malformed(from, "it ends in the middle of an element");
     let extra = 0;
-    for (let i = extraBytes - 1; i >= 0; i--) extra = extra * 256 + compressed[from + i]!;
+    if (extraBytes === 2) extra = read.getUint16(from, true);
+    else for (let i = extraBytes - 1; i >= 0; i--) extra = extra * 256 + read.getUint8(from + i);
     from += extraBytes;
     if (kind === 0) {
       if (extraBytes > 0) length = extra + 1;
@@ -46,8 +52,9 @@ export function decompress(compressed: Uint8Array): Buffer {
       if (kind === 1) length = ((tag >>> 2) & 7) + 4;
       if (distance === 0 || distance > to || to + length > size)
         throw malformed(from, "a copy is out of range");
-      if (distance >= 4) copyBytes(target, to - distance, target, to, length);
-      else for (let i = to; i < to + length; i++) output[i] = output[i - distance]!;
+      const stop = to + length;
+      if (distance < 4 || stop + 3 > size) for (let i = to; i < stop; i++) output[i] = output[i - distance]!;
+      else for (let i = to; i < stop; i += 4) written.setInt32(i, written.getInt32(i - distance, true), true);
     }
     to += length;
   }

@@ -1,4 +1,5 @@
 import type { HostNames } from "@mon/intake";
+import { Memory } from "./copy-bytes.ts";
 import { HostReports, type WritePart } from "./host-reports.ts";
 import { MalformedRequest, ProtoReader } from "./proto-reader.ts";
 import { SentSeries } from "./sent-series.ts";
@@ -27,6 +28,7 @@ export class WriteRequest {
   histograms = 0;
   readonly #version: WriteVersion;
   readonly #request: ProtoReader;
+  readonly #memory: Memory;
   /** Reads the current series, and a label or a sample in it. */
   readonly #seriesFields: ProtoReader;
   readonly #innerFields: ProtoReader;
@@ -40,6 +42,7 @@ export class WriteRequest {
   constructor(bytes: Buffer, version: WriteVersion, hosts: HostNames, fallbackHost: string) {
     this.#version = version;
     this.#request = new ProtoReader(bytes);
+    this.#memory = new Memory(bytes);
     this.#seriesFields = new ProtoReader(bytes, 0, 0);
     this.#innerFields = new ProtoReader(bytes, 0, 0);
     this.#series = new SentSeries(bytes, hosts, fallbackHost);
@@ -67,7 +70,7 @@ export class WriteRequest {
         continue;
       }
       const field = fields.varint();
-      if (field === samplesTag) this.#readSample(fields.enter(this.#innerFields));
+      if (field === samplesTag) this.#readSample(fields.enter(this.#innerFields), samplesMax);
       else {
         if (field === histogram) this.histograms++;
         fields.skipField(field);
@@ -138,15 +141,27 @@ export class WriteRequest {
     return 2 * place;
   }
 
-  #readSample(sample: ProtoReader): void {
+  /** Reads a sample, and the series behind it that are of the same scrape. */
+  #readSample(sample: ProtoReader, samplesMax: number): void {
+    let timeStart = -1;
+    let timeEnd = -1;
     let valueAt = -1;
     let timestampMs = 0;
     while (sample.hasMore) {
+      const start = sample.position;
       const field = sample.varint();
       if (field === 0x09) valueAt = sample.skip(8);
-      else if (field === 0x10) timestampMs = sample.int64();
-      else sample.skipField(field);
+      else if (field === 0x10) {
+        timestampMs = sample.int64();
+        timeStart = start;
+        timeEnd = sample.position;
+      } else sample.skipField(field);
     }
     this.#reports.add(this.#hostId, timestampMs, this.#series, valueAt);
+    if (this.#version !== 1 || this.#seriesFields.hasMore || timeStart < 0) return;
+    const scrape = { ...this.#series.hostText, timeStart, timeLength: timeEnd - timeStart };
+    const request = this.#request;
+    const samplesLeft = samplesMax - this.#reports.samples;
+    request.position = this.#reports.addScrape(this.#memory, request.position, scrape, samplesLeft);
   }
 }

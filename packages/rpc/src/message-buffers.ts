@@ -4,7 +4,7 @@ import { getHeapStatistics } from "node:v8";
 const leastBytes = 64 * 1024;
 
 /** The largest buffer that is kept; larger ones are rare. */
-const largestKeptBytes = 1024 * 1024;
+const largestKeptBytes = 4 * 1024 * 1024;
 
 /**
  * A pool of buffers for messages that arrive in pieces. Without it, they would be most of the garbage of a busy broker, and each
@@ -27,6 +27,7 @@ export class MessageBuffers {
   take(bytes: number): Buffer {
     let size = leastBytes;
     while (size < bytes) size *= 2;
+    if (size > largestKeptBytes) size = bytes;
     const memory = this.#kept.get(size)?.pop();
     if (memory !== undefined) this.#keptBytes -= size;
     const lent = memory ?? Buffer.allocUnsafeSlow(size).buffer;

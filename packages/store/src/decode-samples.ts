@@ -1,7 +1,8 @@
 import { StoreError } from "./errors.ts";
-import type { ValueBits } from "./fold.ts";
-import type { Kind, Sample } from "./sample.ts";
+import type { Kind, Label, Sample } from "./sample.ts";
+import { compareRuns, compareSeries } from "./series-order.ts";
 import { tag } from "./tag.ts";
+import { varintEnd } from "./wire-walk.ts";
 
 const textDecoder = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
 
@@ -14,136 +15,81 @@ const textDecoder = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
  */
 export function decodeSamples(bytes: Uint8Array): Sample[] {
   const samples: Sample[] = [];
-  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
-  let previous: SampleParts | undefined;
-  let position = 0;
-  while (position < bytes.length) {
-    if (bytes[position] !== tag.samples) throw invalid(position);
-    const body = readLength(bytes, position + 1, bytes.length);
-    const parts = readSample(bytes, view, body);
-    if (previous !== undefined && compareParts(bytes, previous, parts) >= 0) throw invalid(body.start);
-    samples.push(decodeSample(bytes, parts));
-    previous = parts;
-    position = body.end;
+  for (let start = 0, previous = 0; start < bytes.length; previous = start, start = position) {
+    position = start;
+    if (bytes[position++] !== tag.samples) throw invalid(start);
+    const end = readLength(bytes, bytes.length);
+    const body = position;
+    samples.push(readSample(bytes, end));
+    if (start > 0 && compareSeries(bytes, previous, start) >= 0) throw invalid(body);
   }
   return samples;
 }
 
-/** Part of some bytes. */
-interface Run {
-  readonly start: number;
-  readonly end: number;
-}
+/** Where the functions below read, and leave off: returning it would cost an object for each field. */
+let position = 0;
+const bits = new DataView(new ArrayBuffer(8));
 
-/** Where the texts of a label stand; an absent one is an empty run. */
-interface LabelParts {
-  readonly name: Run;
-  readonly value: Run;
-}
-
-/** A sample whose texts are not decoded. */
-interface SampleParts {
-  readonly name: Run;
-  readonly labels: readonly LabelParts[];
-  readonly value: number;
-  readonly nan: ValueBits | undefined;
-  readonly kind: number;
-  readonly flags: number;
-}
-
-function readSample(bytes: Uint8Array, view: DataView, { start, end }: Run): SampleParts {
-  const name = readText(bytes, start, end, tag.name);
-  if (name === undefined) throw invalid(start);
-  let position = name.end;
+function readSample(bytes: Uint8Array, end: number): Sample {
+  const name = readText(bytes, end, tag.name);
+  if (name === "") throw invalid(position);
   let value = 0;
-  let nan: ValueBits | undefined;
   if (position < end && bytes[position] === tag.value) {
     if (position + 9 > end) throw invalid(position);
-    value = view.getFloat64(position + 1, true);
+    for (let i = 0; i < 8; i++) bits.setUint8(i, bytes[position + 1 + i]!);
+    value = bits.getFloat64(0, true);
     // Canonical bytes leave +0 out.
     if (Object.is(value, 0)) throw invalid(position);
-    if (Number.isNaN(value))
-      nan = { high: view.getUint32(position + 5, true), low: view.getUint32(position + 1, true) };
     position += 9;
   }
-  const labels: LabelParts[] = [];
-  while (position < end && bytes[position] === tag.labels) {
-    const body = readLength(bytes, position + 1, end);
-    const label = readLabel(bytes, body);
-    const previous = labels.at(-1);
-    if (previous !== undefined && compareRuns(bytes, previous.name, label.name) >= 0) throw invalid(position);
-    labels.push(label);
-    position = body.end;
-  }
-  let kind = 0;
-  if (position < end && bytes[position] === tag.kind) {
-    const field = readVarint(bytes, position + 1, end);
-    if (field.value === 0) throw invalid(position);
-    kind = field.value;
-    position = field.end;
-  }
-  let flags = 0;
-  if (position < end && bytes[position] === tag.flags) {
-    const field = readVarint(bytes, position + 1, end);
-    if (field.value === 0) throw invalid(position);
-    flags = field.value;
-    position = field.end;
-  }
+  const labels = readLabels(bytes, end);
+  // Which kinds there are is for intake to know: a newer one may let more pass.
+  const kind = readNumber(bytes, end, tag.kind) as Kind;
+  const flags = readNumber(bytes, end, tag.flags);
   if (position !== end) throw invalid(position);
-  return { name, labels, value, nan, kind, flags };
+  const sample = { name, labels, kind, value, flags };
+  if (!Number.isNaN(value)) return sample;
+  return { ...sample, nan: { high: bits.getUint32(4, true), low: bits.getUint32(0, true) } };
 }
 
-function readLabel(bytes: Uint8Array, { start, end }: Run): LabelParts {
-  const name = readText(bytes, start, end, tag.labelName) ?? { start, end: start };
-  const value = readText(bytes, name.end, end, tag.labelValue) ?? { start: name.end, end: name.end };
-  if (value.end !== end) throw invalid(value.end);
-  return { name, value };
-}
-
-function decodeSample(bytes: Uint8Array, { name, labels, value, nan, kind, flags }: SampleParts): Sample {
-  const sample = {
-    name: decodeText(bytes, name),
-    labels: labels.map((label) => ({
-      name: decodeText(bytes, label.name),
-      value: decodeText(bytes, label.value),
-    })),
-    // Which kinds there are is for intake to know: a newer one may let more pass.
-    kind: kind as Kind,
-    value,
-    flags,
-  };
-  return nan === undefined ? sample : { ...sample, nan };
-}
-
-/** The order of samples in canonical bytes: by name, then label by label, bytewise. */
-function compareParts(bytes: Uint8Array, a: SampleParts, b: SampleParts): number {
-  const byName = compareRuns(bytes, a.name, b.name);
-  if (byName !== 0) return byName;
-  const shared = Math.min(a.labels.length, b.labels.length);
-  for (let i = 0; i < shared; i++) {
-    const byLabel =
-      compareRuns(bytes, a.labels[i]!.name, b.labels[i]!.name) ||
-      compareRuns(bytes, a.labels[i]!.value, b.labels[i]!.value);
-    if (byLabel !== 0) return byLabel;
+function readLabels(bytes: Uint8Array, limit: number): Label[] {
+  const labels: Label[] = [];
+  for (let lastStart = 0, lastEnd = 0; position < limit && bytes[position] === tag.labels; ) {
+    const start = position++;
+    const end = readLength(bytes, limit);
+    const nameField = position;
+    const name = readText(bytes, end, tag.labelName);
+    const nameEnd = position;
+    const nameStart = name === "" ? nameEnd : varintEnd(bytes, nameField + 1);
+    const value = readText(bytes, end, tag.labelValue);
+    if (position !== end) throw invalid(position);
+    if (labels.length > 0 && compareRuns(bytes, lastStart, lastEnd, nameStart, nameEnd) >= 0)
+      throw invalid(start);
+    labels.push({ name, value });
+    lastStart = nameStart;
+    lastEnd = nameEnd;
   }
-  return a.labels.length - b.labels.length;
+  return labels;
 }
 
-function compareRuns(bytes: Uint8Array, a: Run, b: Run): number {
-  const shared = Math.min(a.end - a.start, b.end - b.start);
-  for (let i = 0; i < shared; i++) {
-    const difference = bytes[a.start + i]! - bytes[b.start + i]!;
-    if (difference !== 0) return difference;
-  }
-  return a.end - a.start - (b.end - b.start);
+/** A text field; empty when another field stands there, since an empty one is left out. */
+function readText(bytes: Uint8Array, limit: number, fieldTag: number): string {
+  if (position >= limit || bytes[position] !== fieldTag) return "";
+  const field = position++;
+  const end = readLength(bytes, limit);
+  const start = position;
+  if (start === end) throw invalid(field);
+  position = end;
+  return decodeText(bytes, start, end);
 }
 
-/** The content of a text field at `position`, or undefined when another field stands there; never an empty one. */
-function readText(bytes: Uint8Array, position: number, limit: number, fieldTag: number): Run | undefined {
-  if (position >= limit || bytes[position] !== fieldTag) return undefined;
-  const text = readLength(bytes, position + 1, limit);
-  if (text.start === text.end) throw invalid(position);
-  return text;
+/** A varint field; 0 when another field stands there, since 0 is left out. */
+function readNumber(bytes: Uint8Array, limit: number, fieldTag: number): number {
+  if (position >= limit || bytes[position] !== fieldTag) return 0;
+  const field = position++;
+  const value = readVarint(bytes, limit);
+  if (value === 0) throw invalid(field);
+  return value;
 }
 
 /** Texts of ASCII up to so many bytes are remembered. */
@@ -151,7 +97,7 @@ const shortTextBytes = 64;
 /** By the hash of their bytes. Most texts come again, in one report and in the next: then they cost no memory. */
 const recentTexts = new Array<string>(4_096).fill("");
 
-function decodeText(bytes: Uint8Array, { start, end }: Run): string {
+function decodeText(bytes: Uint8Array, start: number, end: number): string {
   const length = end - start;
   if (length > shortTextBytes) return decodeUtf8(bytes, start, end);
   let hash = 0;
@@ -178,30 +124,29 @@ function decodeUtf8(bytes: Uint8Array, start: number, end: number): string {
   }
 }
 
-function readLength(bytes: Uint8Array, position: number, limit: number): Run {
-  const length = readVarint(bytes, position, limit);
-  const end = length.end + length.value;
-  if (end > limit) throw invalid(position);
-  return { start: length.end, end };
+/** Reads the length of a field. @returns where its content ends */
+function readLength(bytes: Uint8Array, limit: number): number {
+  const start = position;
+  const end = readVarint(bytes, limit) + position;
+  if (end > limit) throw invalid(start);
+  return end;
 }
 
 /** A minimal varint of an unsigned 32-bit integer. */
-function readVarint(bytes: Uint8Array, start: number, limit: number): { value: number; end: number } {
+function readVarint(bytes: Uint8Array, limit: number): number {
+  const start = position;
   let value = 0;
-  for (let position = start, shift = 0; position < limit && shift < 35; position++, shift += 7) {
-    const byte = bytes[position]!;
+  for (let shift = 0; position < limit && shift < 35; shift += 7) {
+    const byte = bytes[position++]!;
     value |= (byte & 0x7f) << shift;
     if (byte >= 0x80) continue;
     // Of several bytes the last must not be 0, and a fifth has room for four bits.
-    if ((byte === 0 && shift > 0) || (shift === 28 && byte > 0x0f)) throw invalid(start);
-    return { value: value >>> 0, end: position + 1 };
+    if ((byte === 0 && shift > 0) || (shift === 28 && byte > 0x0f)) break;
+    return value >>> 0;
   }
   throw invalid(start);
 }
 
-function invalid(position: number): StoreError {
-  return new StoreError(
-    "STORE_FRAGMENT_INVALID",
-    `not a canonical fragment: wrong bytes at byte ${position}`,
-  );
+function invalid(at: number): StoreError {
+  return new StoreError("STORE_FRAGMENT_INVALID", `not a canonical fragment: wrong bytes at byte ${at}`);
 }

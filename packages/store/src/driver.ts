@@ -9,6 +9,7 @@ export {
   Catalogue,
   type CatalogueOptions,
   type Observation,
+  type SlotAdmission,
   type Trimmed,
 } from "./catalogue/catalogue.ts";
 export type { HostOutline } from "./catalogue/evicted-hosts.ts";
@@ -18,8 +19,10 @@ export { HostState } from "./catalogue/host-state.ts";
 export { latestInTurns } from "./catalogue/latest-values.ts";
 export { listMetrics, listMetricsInTurns } from "./catalogue/metric-list.ts";
 export { selectSeries, selectSeriesInTurns } from "./catalogue/selection.ts";
+export { type SampleSlots, SeriesDictionary } from "./catalogue/series-dictionary.ts";
 export { fragmentsOfColumns } from "./column-fragments.ts";
 export { ColumnBuilder } from "./columns.ts";
+export { copySample } from "./copy-sample.ts";
 export { findsExpression } from "./expression.ts";
 export { HostRecords, hostHash } from "./host-records.ts";
 export { Layout, Layouts } from "./layout.ts";
@@ -37,8 +40,15 @@ export { SampleFrame } from "./sample-frame.ts";
 export { SampleReader, type SampleVisitor } from "./sample-reader.ts";
 export { readRuns } from "./select-by-host.ts";
 export { type BatchReader, selectInBatches } from "./select-in-batches.ts";
-export { hasInstance, limitReason, type SeriesLimits, SeriesRoom } from "./series-limits.ts";
+export {
+  beginsWithInstance,
+  hasInstance,
+  limitReason,
+  type SeriesLimits,
+  SeriesRoom,
+} from "./series-limits.ts";
+export { compareRuns, compareSeries } from "./series-order.ts";
 export { comparePartitions } from "./store.ts";
 export { tag } from "./tag.ts";
-export { fieldEnd, varintEnd } from "./wire-walk.ts";
+export { fieldEnd, isSameBytes, varintEnd } from "./wire-walk.ts";
 export { WordBuffer } from "./word-buffer.ts";

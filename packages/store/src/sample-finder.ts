@@ -10,6 +10,8 @@ interface FoundSample {
   /** What the finder's user calls its series. */
   readonly number: number;
   readonly kind: Kind;
+  /** Its place among all samples of the fragment. */
+  readonly place: number;
   /** Where its value stands in the fragment; −1 when it is left out: +0. */
   readonly offset: number;
   /** Where it stands among the values alone, in bytes; −1 likewise. */
@@ -52,13 +54,15 @@ export class SampleFinder {
     const layout = this.#layouts.of(bytes);
     let found = this.#found.get(layout);
     if (found === undefined) {
-      found = this.#walk(Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length));
+      found = this.findOnce(bytes);
       this.#found.set(layout, found);
     }
     return found;
   }
 
-  #walk(bytes: Buffer): FoundSamples {
+  /** As {@link SampleFinder.find}, for bytes whose layout will not come again. */
+  findOnce({ buffer, byteOffset, length }: Uint8Array): FoundSamples {
+    const bytes = Buffer.from(buffer, byteOffset, length);
     if (this.#series.size + this.#names.size > seriesMax) {
       this.#series.clear();
       this.#names.clear();
@@ -67,7 +71,7 @@ export class SampleFinder {
     let values = 0;
     let name = "";
     let isNameWanted = false;
-    for (let start = 0, end = 0; start < bytes.length; start = end) {
+    for (let place = 0, start = 0, end = 0; start < length; start = end, place++) {
       end = fieldEnd(bytes, start);
       const nameStart = varintEnd(bytes, start + 1);
       const nameEnd = fieldEnd(bytes, nameStart);
@@ -83,8 +87,8 @@ export class SampleFinder {
       const { number, kind } =
         this.#series.get(identity) ?? this.#learn(identity, bytes.subarray(start, end));
       if (number < 0) continue;
-      if (hasValue) found.push({ number, kind, offset: nameEnd + 1, offsetAlone: 8 * (values - 1) });
-      else found.push({ number, kind, offset: -1, offsetAlone: -1 });
+      if (hasValue) found.push({ number, kind, place, offset: nameEnd + 1, offsetAlone: 8 * (values - 1) });
+      else found.push({ number, kind, place, offset: -1, offsetAlone: -1 });
     }
     return found;
   }

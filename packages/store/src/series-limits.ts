@@ -1,4 +1,6 @@
 import type { Series } from "./sample.ts";
+import { tag } from "./tag.ts";
+import { fieldEnd, varintEnd } from "./wire-walk.ts";
 
 /** How many series a host may have before new ones are refused. The two kinds are counted apart. */
 export interface SeriesLimits {
@@ -15,6 +17,23 @@ export const defaultSeriesLimits: SeriesLimits = Object.freeze({
 
 export function hasInstance({ labels }: Pick<Series, "labels">): boolean {
   return labels.some(({ name }) => name === "instance");
+}
+
+/** The name `instance` as a field of a label. */
+const instanceField = Uint8Array.of(tag.labelName, 8, ...new TextEncoder().encode("instance"));
+
+/** Whether the first sample of a fragment has a label `instance`. O(its labels); any bytes may be given. */
+export function beginsWithInstance(bytes: Uint8Array): boolean {
+  const end = fieldEnd(bytes, 0);
+  let at = fieldEnd(bytes, varintEnd(bytes, 1));
+  if (at < end && bytes[at] === tag.value) at += 9;
+  for (; at < end && bytes[at] === tag.labels; at = fieldEnd(bytes, at)) {
+    const name = varintEnd(bytes, at + 1);
+    let same = 0;
+    while (same < instanceField.length && bytes[name + same] === instanceField[same]) same++;
+    if (same === instanceField.length) return true;
+  }
+  return false;
 }
 
 /** How many series a host has. */

@@ -28,3 +28,21 @@ export function isZero(bytes: Uint8Array, start: number): boolean {
   for (let i = start; i < start + 8; i++) if (bytes[i] !== 0) return false;
   return true;
 }
+
+/** Whether two runs of bytes are the same. Compares words, which is faster for short runs than any call into Node. */
+export function isSameBytes(
+  a: DataView,
+  aStart: number,
+  b: DataView,
+  bStart: number,
+  length: number,
+): boolean {
+  if (length < 4) {
+    for (let i = 0; i < length; i++) if (a.getUint8(aStart + i) !== b.getUint8(bStart + i)) return false;
+    return true;
+  }
+  const last = length - 4;
+  let difference = a.getInt32(aStart + last, true) ^ b.getInt32(bStart + last, true);
+  for (let i = 0; i < last; i += 4) difference |= a.getInt32(aStart + i, true) ^ b.getInt32(bStart + i, true);
+  return difference === 0;
+}

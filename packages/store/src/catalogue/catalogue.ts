@@ -15,6 +15,7 @@ import { EvictedHosts } from "./evicted-hosts.ts";
 import { HostSeriesList, HostState } from "./host-state.ts";
 import { OrderedIds } from "./ordered-ids.ts";
 import { type Postings, withPosting } from "./postings.ts";
+import { type SampleSlots, SeriesDictionary } from "./series-dictionary.ts";
 import { SeriesTable } from "./series-table.ts";
 import { keySteps, lookSteps, Pace, turnSteps } from "./turns.ts";
 
@@ -41,6 +42,12 @@ export interface Admission extends Observation {
   readonly fragment: Fragment | undefined;
   /** Places, in the bytes given and from 0, of samples whose series would be one too many; rising. */
   readonly refusedSamples: readonly number[];
+}
+
+/** What of a fragment may be stored, series by series. */
+export interface SlotAdmission extends Omit<Admission, "newSeries"> {
+  /** The samples of `fragment`, if there is one. */
+  readonly found: SampleSlots;
 }
 
 /** How a catalogue is set up. */
@@ -255,12 +262,44 @@ export class Catalogue {
     const refusedSamples = this.#beyondLimit(known, samples);
     if (refusedSamples.length === 0)
       return { fragment, refusedSamples, ...this.#observeNew(fragment, samples) };
-    const refused = new Set(refusedSamples);
-    const admitted = samples.filter((_, place) => !refused.has(place));
     const host = known ?? this.ensureHost(fragment.hostId);
-    if (admitted.length === 0) return { fragment: undefined, host, newSeries: noSeries, refusedSamples };
-    const rest = fragmentFromSamples(fragment.hostId, fragment.timestampMs, admitted);
+    const rest = without(fragment, samples, refusedSamples);
+    if (rest === undefined) return { fragment: undefined, host, newSeries: noSeries, refusedSamples };
     return { fragment: rest, refusedSamples, ...this.observe(rest) };
+  }
+
+  /**
+   * As {@link Catalogue.admit}, for senders that cut their series into other fragments each time: each sample is looked up in the
+   * host's dictionary. Only a fragment with a series that is not there is decoded.
+   *
+   * @param isLimited - whether the host's limit of series holds
+   * @throws {StoreError} STORE_FRAGMENT_INVALID, and then nothing has changed
+   */
+  admitBySeries(fragment: Fragment, isLimited: boolean): SlotAdmission {
+    const { hostId, timestampMs, bytes } = fragment;
+    assertInstant(timestampMs);
+    const known = this.#hosts.get(hostId);
+    const found = (known?.dictionary ?? new SeriesDictionary()).find(bytes);
+    const samples = found.isKnown ? [] : decodeSamples(bytes);
+    const refusedSamples = isLimited && !found.isKnown ? this.#beyondLimit(known, samples) : noSamples;
+    const host = known ?? this.ensureHost(hostId);
+    if (refusedSamples.length > 0) {
+      const rest = without(fragment, samples, refusedSamples);
+      if (rest === undefined) return { fragment: undefined, host, found, refusedSamples };
+      return { ...this.admitBySeries(rest, false), refusedSamples };
+    }
+    host.dictionary = found.dictionary;
+    if (!found.isKnown) {
+      found.dictionary.add(bytes, found, (place) => {
+        const { number, isNew } = host.series.add(samples[place]!);
+        if (isNew) this.#series++;
+        return { number, flags: samples[place]!.flags };
+      });
+    }
+    found.dictionary.update(found, timestampMs);
+    see(host, timestampMs);
+    host.firstSeenMs = Math.min(host.firstSeenMs, timestampMs);
+    return { fragment, host, found, refusedSamples };
   }
 
   /** Places of samples for whose series a host has no room. */
@@ -474,6 +513,17 @@ function assertInstant(timestampMs: number): void {
     "STORE_FRAGMENT_INVALID",
     `expected a time in whole milliseconds within ${timeMsMax} of the epoch, got ${timestampMs}`,
   );
+}
+
+/** A fragment without some of its samples; undefined when none is left. */
+function without(
+  { hostId, timestampMs }: Fragment,
+  samples: readonly Sample[],
+  places: readonly number[],
+): Fragment | undefined {
+  const refused = new Set(places);
+  const admitted = samples.filter((_, place) => !refused.has(place));
+  return admitted.length === 0 ? undefined : fragmentFromSamples(hostId, timestampMs, admitted);
 }
 
 function see(host: HostState, timestampMs: number): void {

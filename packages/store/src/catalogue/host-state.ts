@@ -4,6 +4,7 @@ import { type FragmentContent, NewestFragment } from "../newest-fragment.ts";
 import { seriesKey } from "../sample.ts";
 import type { HostLatest, LatestSample } from "../store.ts";
 import type { HostOutline } from "./evicted-hosts.ts";
+import type { LastValueVisitor, SeriesDictionary } from "./series-dictionary.ts";
 import type { SeriesFilter } from "./series-filter.ts";
 import { SeriesSet } from "./series-set.ts";
 import type { SeriesTable } from "./series-table.ts";
@@ -44,6 +45,8 @@ export class HostState {
   readonly seriesLists: HostSeriesList[] = [];
   /** Last values of series that are in none of the series lists kept, by series key. */
   readonly unlistedLatest: Map<string, LatestSample> = new Map();
+  /** Last values of what was admitted series by series; see `Catalogue.admitBySeries`. */
+  dictionary: SeriesDictionary | undefined;
   readonly #table: SeriesTable;
 
   /** @param host - the host's number in the table */
@@ -100,6 +103,13 @@ export class HostState {
       yield;
       if (hasChanged()) return undefined;
     }
+    const { dictionary } = this;
+    for (let from = 0; dictionary !== undefined && from < dictionary.size; from += seriesAtOnce) {
+      dictionary.visit(this.#adding(newest, filter), from, Math.min(from + seriesAtOnce, dictionary.size));
+      if (!pace.isOver(seriesAtOnce * sampleSteps)) continue;
+      yield;
+      if (hasChanged() || this.dictionary !== dictionary) return undefined;
+    }
     const numbers = yield* this.series.numbersInTurns(pace);
     if (numbers === undefined || hasChanged()) return undefined;
     return this.#inOrder(newest, numbers, filter);
@@ -122,7 +132,17 @@ export class HostState {
     const newest = new Map<number, LatestSample>();
     for (const sample of this.unlistedLatest.values()) this.#addUnlisted(newest, sample, filter);
     for (const seriesList of this.seriesLists) this.#addSeriesList(newest, seriesList, filter);
+    this.dictionary?.visit(this.#adding(newest, filter));
     return newest;
+  }
+
+  #adding(newest: Map<number, LatestSample>, filter: SeriesFilter | undefined): LastValueVisitor {
+    return (number, timestampMs, high, low, flags) => {
+      if (filter?.passes(this.#table, number) === false) return;
+      const known = newest.get(number);
+      if (known !== undefined && !isNewer(timestampMs, high, low, flags, known)) return;
+      newest.set(number, this.#sample(number, timestampMs, high, low, flags));
+    };
   }
 
   #addUnlisted(
@@ -161,13 +181,26 @@ export class HostState {
 
   /** Numbers of the series whose last value is known and not before an instant; undefined when none is before it. */
   seenSince(startMs: number): ReadonlySet<number> | undefined {
-    const isFresh = ({ timestampMs }: { readonly timestampMs: number }): boolean => timestampMs >= startMs;
-    if (this.seriesLists.every(isFresh) && [...this.unlistedLatest.values()].every(isFresh)) return undefined;
+    return this.#oldestMs >= startMs ? undefined : this.#withValueSince(startMs);
+  }
+
+  /** The instant of the oldest last value. */
+  get #oldestMs(): number {
+    let oldestMs = this.dictionary?.oldestMs ?? Number.POSITIVE_INFINITY;
+    for (const { timestampMs } of this.seriesLists) oldestMs = Math.min(oldestMs, timestampMs);
+    for (const { timestampMs } of this.unlistedLatest.values()) oldestMs = Math.min(oldestMs, timestampMs);
+    return oldestMs;
+  }
+
+  #withValueSince(startMs: number): Set<number> {
     const fresh = new Set<number>();
-    for (const seriesList of this.seriesLists)
-      if (isFresh(seriesList)) for (const number of seriesList.numbers) fresh.add(number);
+    for (const { numbers, timestampMs } of this.seriesLists)
+      if (timestampMs >= startMs) for (const number of numbers) fresh.add(number);
     for (const sample of this.unlistedLatest.values())
-      if (isFresh(sample)) fresh.add(this.#table.find(sample));
+      if (sample.timestampMs >= startMs) fresh.add(this.#table.find(sample));
+    this.dictionary?.visit((number, timestampMs) => {
+      if (timestampMs >= startMs) fresh.add(number);
+    });
     return fresh;
   }
 
@@ -175,9 +208,7 @@ export class HostState {
   lastSeenBefore(startMs: number): ReadonlySet<number> | undefined {
     const fresh = this.seenSince(startMs);
     if (fresh === undefined) return undefined;
-    const stale = new Set<number>();
-    for (const { numbers } of this.seriesLists) for (const number of numbers) stale.add(number);
-    for (const sample of this.unlistedLatest.values()) stale.add(this.#table.find(sample));
+    const stale = this.#withValueSince(Number.NEGATIVE_INFINITY);
     for (const number of fresh) stale.delete(number);
     return stale;
   }
@@ -185,10 +216,7 @@ export class HostState {
   /** What stays in memory when the rest does not. */
   outline(): HostOutline {
     const { hostId, lastSeenMs, firstSeenMs, series } = this;
-    let oldestMs = Number.POSITIVE_INFINITY;
-    for (const { timestampMs } of this.seriesLists) oldestMs = Math.min(oldestMs, timestampMs);
-    for (const { timestampMs } of this.unlistedLatest.values()) oldestMs = Math.min(oldestMs, timestampMs);
-    if (series.size === 0) oldestMs = Math.max(lastSeenMs, this.describedMs);
+    const oldestMs = series.size === 0 ? Math.max(lastSeenMs, this.describedMs) : this.#oldestMs;
     return { hostId, lastSeenMs, firstSeenMs, oldestMs, series: series.size };
   }
 
@@ -200,14 +228,14 @@ export class HostState {
     this.seriesLists.splice(0, this.seriesLists.length, ...seriesLists);
     for (const [key, { timestampMs }] of this.unlistedLatest)
       if (timestampMs < beforeMs) this.unlistedLatest.delete(key);
-    return this.seriesLists.length + this.unlistedLatest.size < known;
+    const { dictionary } = this;
+    this.dictionary = dictionary?.since(beforeMs);
+    return this.seriesLists.length + this.unlistedLatest.size < known || this.dictionary !== dictionary;
   }
 
   /** Drops series without a last value, at most so many; see {@link SeriesSet.drop}. */
   dropUnseen(max: number): number[] {
-    const seen = new Set<number>();
-    for (const { numbers } of this.seriesLists) for (const number of numbers) seen.add(number);
-    for (const sample of this.unlistedLatest.values()) seen.add(this.#table.find(sample));
+    const seen = this.#withValueSince(Number.NEGATIVE_INFINITY);
     return this.series.drop((number) => !seen.has(number), max);
   }
 

@@ -1,5 +1,4 @@
-import { tag } from "@mon/store/driver";
-import { asciiText } from "./characters.ts";
+import { tag } from "./tag.ts";
 
 /**
  * The order of two samples in canonical bytes (R2): by name, then label by label, bytewise. 0 when they are of one series.
@@ -43,13 +42,6 @@ export function compareRuns(
   return aEnd - aStart - (bEnd - bStart);
 }
 
-/** The metric name of the canonical sample at `at`. */
-export function nameOf(bytes: Uint8Array, at: number): string {
-  const nameField = contentStart(bytes, at);
-  const name = contentStart(bytes, nameField);
-  return asciiText(bytes, name, name + contentLength(bytes, nameField));
-}
-
 function labelsStart(bytes: Uint8Array, nameEnd: number, end: number): number {
   return nameEnd < end && bytes[nameEnd] === tag.value ? nameEnd + 9 : nameEnd;
 }
@@ -72,14 +64,17 @@ function compareLabels(
     const bLabel = contentStart(bytes, b);
     const aLabelEnd = aLabel + contentLength(bytes, a);
     const bLabelEnd = bLabel + contentLength(bytes, b);
-    const aName = contentStart(bytes, aLabel);
-    const bName = contentStart(bytes, bLabel);
-    const aNameEnd = aName + contentLength(bytes, aLabel);
-    const bNameEnd = bName + contentLength(bytes, bLabel);
+    // An empty name or value is left out.
+    const aHasName = aLabel < aLabelEnd && bytes[aLabel] === tag.labelName;
+    const bHasName = bLabel < bLabelEnd && bytes[bLabel] === tag.labelName;
+    const aName = aHasName ? contentStart(bytes, aLabel) : aLabel;
+    const bName = bHasName ? contentStart(bytes, bLabel) : bLabel;
+    const aNameEnd = aHasName ? aName + contentLength(bytes, aLabel) : aLabel;
+    const bNameEnd = bHasName ? bName + contentLength(bytes, bLabel) : bLabel;
     const byName = compareRuns(bytes, aName, aNameEnd, bName, bNameEnd);
     if (byName !== 0) return byName;
-    const aValue = contentStart(bytes, aNameEnd);
-    const bValue = contentStart(bytes, bNameEnd);
+    const aValue = aNameEnd < aLabelEnd ? contentStart(bytes, aNameEnd) : aLabelEnd;
+    const bValue = bNameEnd < bLabelEnd ? contentStart(bytes, bNameEnd) : bLabelEnd;
     const byValue = compareRuns(bytes, aValue, aLabelEnd, bValue, bLabelEnd);
     if (byValue !== 0) return byValue;
     a = aLabelEnd;

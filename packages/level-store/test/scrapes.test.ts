@@ -1,0 +1,171 @@
+import { cp, mkdir, readFile, writeFile } from "node:fs/promises";
+import { join } from "node:path";
+import {
+  type Fragment,
+  fragmentFromSamples,
+  MemoryStore,
+  type MetricStore,
+  type SampleInput,
+  selectSamples,
+  seriesKey,
+} from "@mon/store";
+import { describe, expect, it } from "vitest";
+import { createRandom } from "../../../tools/bench/random.ts";
+import { collect, contentsOf, readAll } from "./contents.ts";
+import { copyOf, flushAll, openStore, t0, temporaryDirectory } from "./directory.ts";
+
+const hourMs = 3_600_000;
+const stale = { value: Number.NaN, nan: { high: 0x7ff00000, low: 2 } };
+
+function sample(hostId: string, series: number, value: number): SampleInput {
+  // Their lengths are around 128 bytes, where a value makes a sample's length take another byte.
+  const labels = { cpu: "c".repeat(60 + (series % 30)), instance: `${hostId}:9100` };
+  return { name: `node_${Math.floor(series / 7)}_total`, labels, value };
+}
+
+function scrape(hostId: string, timestampMs: number, count: number, value = 1): Fragment {
+  const samples = Array.from({ length: count }, (_, series) => sample(hostId, series, series * value));
+  return fragmentFromSamples(hostId, timestampMs, samples);
+}
+
+/** A scrape as Prometheus sends it: in pieces, each with any of its series. */
+function piecesOf(hostId: string, timestampMs: number, first: number, random: () => number): Fragment[] {
+  const samples = Array.from({ length: 40 }, (_, i) => ({
+    ...sample(hostId, first + i, [0, -0, random(), i][Math.floor(4 * random())]!),
+    ...(random() < 0.03 && stale),
+    ...(random() < 0.03 && { flags: 1 }),
+    ...(random() < 0.01 && { kind: "counter" as const }),
+  }));
+  return [...Map.groupBy(samples, () => Math.floor(3 * random())).values()].map((piece) =>
+    fragmentFromSamples(hostId, timestampMs, piece),
+  );
+}
+
+async function selected(store: MetricStore, startMs: number) {
+  const matchers = [{ label: "__name__", type: "=~", value: "node_[1-4]_total" } as const];
+  const hosts = await collect(
+    selectSamples(store, { matchers, range: { startMs, endMs: t0 + 99 * hourMs } }),
+  );
+  return hosts
+    .flatMap(({ hostId, runs }) =>
+      runs.map(({ series, timestampsMs, values }) => {
+        const bits = new BigUint64Array(values.slice().buffer);
+        return `${hostId} ${seriesKey(series)} ${timestampsMs.join()} ${bits.join()}`;
+      }),
+    )
+    .sort();
+}
+
+describe("series with a label instance", () => {
+  it.each([1, 2, 3])("read back as from a store in memory, however they are cut (seed %i)", async (seed) => {
+    const random = createRandom(seed);
+    const hostIds = ["a", "b"];
+    const model = new MemoryStore();
+    await model.open();
+    let directory = await temporaryDirectory();
+    const deps = { options: { generationBytes: 20_000 } };
+    let store = await openStore(directory, deps);
+    for (let step = 0; step < 36; step++) {
+      // Some come late, or for an instant that has values already. Series come and go.
+      const atMs = t0 + (step - (random() < 0.2 ? Math.floor(3 * random()) : 0)) * (hourMs / 6);
+      const fragments = hostIds.flatMap((hostId) => piecesOf(hostId, atMs, step >> 1, random));
+      await Promise.all([store.write(fragments), model.write(fragments)]);
+      if (step === 24) await Promise.all([store.trim(t0 + 2 * hourMs), model.trim(t0 + 2 * hourMs)]);
+      if (random() < 0.1) await store.pack(atMs);
+      if (random() < 0.15) {
+        await store.close();
+        directory = await copyOf(directory);
+        store = await openStore(directory, deps);
+      }
+      if (step % 3 < 2) continue;
+      expect(await contentsOf(store, hostIds)).toEqual(await contentsOf(model, hostIds));
+      expect(await selected(store, atMs - hourMs / 2)).toEqual(await selected(model, atMs - hourMs / 2));
+    }
+    expect((await store.stats()).damage).toEqual([]);
+  });
+
+  it("are exported from the journal as the fragments that came, also when it has several buffers", async () => {
+    const directory = await temporaryDirectory();
+    const store = await openStore(directory);
+    const scrapes = [0, 1, 2].map((value) => scrape("a", t0, 2_500, value));
+    const fragments = Array.from({ length: 120 }, (_, i) => ({ ...scrapes[i % 3]!, timestampMs: t0 + i }));
+    for (const fragment of fragments.slice(0, 110)) await store.write([fragment]);
+    await store.close();
+    const again = await openStore(directory);
+    for (const fragment of fragments.slice(110)) await again.write([fragment]);
+    await again.close();
+    const last = await openStore(directory);
+    const [partition] = await collect(last.partitions());
+    const pieces = await collect(last.pieces(partition!));
+    expect(pieces.map(({ bytes }) => bytes)).toEqual(fragments.map(({ bytes }) => bytes));
+  });
+
+  it("take eight bytes a sample in the journal, which grows to hold some scrapes of all", async () => {
+    const store = await openStore(await temporaryDirectory(), { options: { generationBytes: 1_000 } });
+    await store.write([scrape("a", t0, 1_000)]);
+    const { headBytes } = await store.stats();
+    for (let i = 1; i <= 10; i++) await store.write([scrape("a", t0 + i, 1_000, i % 2)]);
+    const after = await store.stats();
+    expect(after.generations).toBe(1);
+    expect(after.headBytes - headBytes).toBeGreaterThan(80_000);
+    expect(after.headBytes - headBytes).toBeLessThan(81_000);
+  });
+
+  it("are flushed in several chunks when they are very many", async () => {
+    const store = await openStore(await temporaryDirectory());
+    await store.write([scrape("a", t0, 9_000), scrape("a", t0 + 1, 100, 2)]);
+    const before = await readAll(store, "a");
+    await flushAll(store);
+    expect(before.points).toHaveLength(9_100);
+    expect(await readAll(store, "a")).toEqual(before);
+  });
+
+  it("are rejected in bytes that are not canonical, also when all of them are known", async () => {
+    const store = await openStore(await temporaryDirectory());
+    const [first, second] = [0, 1].map((i) => fragmentFromSamples("a", t0, [sample("a", i, 1)]).bytes);
+    const of = (...parts: Uint8Array[]) => ({ ...scrape("a", t0 + 1, 2), bytes: Buffer.concat(parts) });
+    const zero = Buffer.from(first!);
+    const valueAt = zero.indexOf(0x11, 4) + 1;
+    zero.fill(0, valueAt, valueAt + 8);
+    const fates = await store.write([
+      of(first!, second!),
+      ...[of(second!, first!), of(first!, first!), of(zero), of(first!, second!.subarray(0, -1))],
+    ]);
+    expect(fates.map(({ status }) => status)).toEqual(["stored", ...Array(4).fill("rejected")]);
+  });
+
+  it("that were defined in a damaged record are named as missing, for all the time that they were written", async () => {
+    const directory = await temporaryDirectory();
+    const store = await openStore(directory);
+    await store.write([scrape("a", t0, 10)]);
+    await store.write([scrape("b", t0, 10)]);
+    await store.write([scrape("a", t0 + hourMs, 10), scrape("b", t0 + hourMs, 10)]);
+    await store.close();
+    const file = join(directory, "journal", "0");
+    const bytes = await readFile(file);
+    bytes[bytes.indexOf("a:9100")]! ^= 1;
+    await writeFile(file, bytes);
+    for (let opened = 0; opened < 2; opened++) {
+      const damaged = await openStore(directory);
+      const later = { startMs: t0 + hourMs, endMs: t0 + hourMs };
+      expect(await readAll(damaged, "a", later)).toEqual({
+        points: [],
+        missing: [expect.stringContaining("lost")],
+      });
+      expect((await readAll(damaged, "b")).points).toHaveLength(20);
+      await damaged.close();
+    }
+  });
+
+  it("are read from a journal of version 3", async () => {
+    const directory = await temporaryDirectory();
+    const fixture = join(import.meta.dirname, "fixtures", "journal-3.bin");
+    const fragments = [scrape("a", t0, 3), scrape("a", t0 + 1, 5, 2), scrape("a", t0 + 2, 2, 0)];
+    await mkdir(join(directory, "journal"));
+    await cp(fixture, join(directory, "journal", "0"));
+    const store = await openStore(directory);
+    const [partition] = await collect(store.partitions());
+    const pieces = await collect(store.pieces(partition!));
+    expect(pieces.map(({ bytes }) => bytes)).toEqual(fragments.map(({ bytes }) => bytes));
+  });
+});

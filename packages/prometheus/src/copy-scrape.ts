@@ -1,0 +1,116 @@
+import { isSameBytes, tag } from "@mon/store/driver";
+import { copyWords, type Memory } from "./copy-bytes.ts";
+import { instanceRank, isNameLabel, noRank, rankOf } from "./host-labels.ts";
+
+/** The places in a request of what the series of one scrape share: the text that names the host, and the field with the time. */
+export interface Scrape {
+  readonly hostStart: number;
+  readonly hostLength: number;
+  readonly timeStart: number;
+  readonly timeLength: number;
+}
+
+/** How far series were copied: where the request and the target go on, and how many samples that was. */
+export interface Copied {
+  readonly from: number;
+  readonly to: number;
+  readonly samples: number;
+}
+
+/** Tags of version 1. */
+const seriesTag = 0x0a;
+const labelTag = 0x0a;
+const sampleTag = 0x12;
+const valueTag = 0x09;
+/** Words are copied, so that reading and writing go on for some bytes behind a series. */
+const spareBytes = 8;
+
+/**
+ * Copies series of version 1 to the form that is stored, as long as they belong to a scrape and are as nearly all are: the name first,
+ * an `instance`, labels below 128 bytes, one sample. Their labels differ from stored ones in a tag alone. Whatever else comes, also
+ * what is malformed, is left to `SentSeries`, which takes four times as long.
+ *
+ * @param limits - where to begin in the request and in the target, and the most samples
+ */
+export function copyScrape(source: Memory, target: Memory, scrape: Scrape, limits: Copied): Copied {
+  const read = source.view;
+  const written = target.view;
+  const sourceEnd = source.bytes.length - spareBytes;
+  const targetEnd = target.bytes.length - spareBytes;
+  const { hostStart, hostLength, timeStart, timeLength } = scrape;
+  let from = limits.from | 0;
+  let to = limits.to | 0;
+  let samples = 0;
+  for (; samples < limits.samples && from < sourceEnd && read.getUint8(from) === seriesTag; samples++) {
+    const isLong = read.getUint8(from + 1) >= 0x80;
+    if (isLong && read.getUint8(from + 2) >= 0x80) break;
+    const start = from + (isLong ? 3 : 2);
+    const end = start + (read.getUint8(from + 1) & 0x7f) + (isLong ? read.getUint8(from + 2) << 7 : 0);
+    if (end > sourceEnd || to + end - from > targetEnd) break;
+    const labels = labelEnd(read, start, end);
+    if (labels < 0 || !isNameLabel(read, start + 4, read.getUint8(start + 3))) break;
+    const sample = labelsEnd(read, labels, end, hostStart, hostLength);
+    if (sample < 0 || read.getUint8(sample) !== sampleTag || sample + 2 + read.getUint8(sample + 1) !== end)
+      break;
+    const time = read.getUint8(sample + 2) === valueTag ? sample + 11 : sample + 2;
+    if (time + timeLength !== end || !isSameBytes(read, time, read, timeStart, timeLength)) break;
+
+    const hasValue = time > sample + 2 && (read.getInt32(sample + 3) | read.getInt32(sample + 7)) !== 0;
+    // The name's field has the tag of a label's value.
+    const name = start + 12;
+    const size = sample - name + (hasValue ? 9 : 0);
+    written.setUint8(to++, tag.samples);
+    if (size >= 0x80) written.setUint8(to++, (size & 0x7f) | 0x80);
+    written.setUint8(to++, size >= 0x80 ? size >>> 7 : size);
+    copyWords(read, name, written, to, labels - name);
+    written.setUint8(to, tag.name);
+    to += labels - name;
+    if (hasValue) {
+      written.setUint8(to, tag.value);
+      copyWords(read, sample + 3, written, to + 1, 8);
+      to += 9;
+    }
+    copyWords(read, labels, written, to, sample - labels);
+    for (const stop = to + sample - labels; to < stop; to += 2 + written.getUint8(to + 1))
+      written.setUint8(to, tag.labels);
+    from = end;
+  }
+  return { from, to, samples };
+}
+
+/** Where a label ends that has a name and a value, and less than 128 bytes; −1 when anything else stands there. */
+function labelEnd(read: DataView, at: number, limit: number): number {
+  const end = at + 2 + read.getUint8(at + 1);
+  const value = at + 4 + read.getUint8(at + 3);
+  if (read.getUint8(at) !== labelTag || end - at > 0x81 || end >= limit || value + 2 >= end) return -1;
+  const isPlain = read.getUint8(at + 2) === tag.labelName && read.getUint8(value) === tag.labelValue;
+  return isPlain && value + 2 + read.getUint8(value + 1) === end ? end : -1;
+}
+
+/** Where the labels after the name end; −1 unless all are plain, one is `instance`, and they name the host of the scrape. */
+function labelsEnd(
+  read: DataView,
+  start: number,
+  limit: number,
+  hostStart: number,
+  hostLength: number,
+): number {
+  let hasInstance = false;
+  let hostRank = noRank;
+  let isOfHost = false;
+  let at = start;
+  while (read.getUint8(at) === labelTag) {
+    const end = labelEnd(read, at, limit);
+    const nameLength = read.getUint8(at + 3);
+    if (end < 0 || isNameLabel(read, at + 4, nameLength)) return -1;
+    const rank = rankOf(read, at + 4, nameLength);
+    hasInstance ||= rank === instanceRank;
+    if (rank < hostRank) {
+      const value = at + 6 + nameLength;
+      hostRank = rank;
+      isOfHost = end - value === hostLength && isSameBytes(read, value, read, hostStart, hostLength);
+    }
+    at = end;
+  }
+  return hasInstance && isOfHost ? at : -1;
+}

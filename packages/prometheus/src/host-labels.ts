@@ -1,0 +1,31 @@
+import { isSameBytes } from "@mon/store/driver";
+import { Memory } from "./copy-bytes.ts";
+
+/** Labels that name a host, the first that is there; Telegraf has `host` alone. */
+const hostLabels = ["host_name", "host_id", "instance", "host", "job"];
+const views = hostLabels.map(viewOf);
+/** No two of them have the same length; −1 for other lengths. */
+const rankByLength = Int8Array.from({ length: 16 }, (_, bytes) =>
+  hostLabels.findIndex(({ length }) => length === bytes),
+);
+const nameLabel = viewOf("__name__");
+
+/** The rank of `instance`. */
+export const instanceRank: number = hostLabels.indexOf("instance");
+/** The rank of labels that name no host. */
+export const noRank: number = hostLabels.length;
+
+/** Of the labels of a series, that with the lowest rank names its host. @param start - of the label's name */
+export function rankOf(request: DataView, start: number, length: number): number {
+  const rank = length < rankByLength.length ? rankByLength[length]! : -1;
+  return rank >= 0 && isSameBytes(request, start, views[rank]!, 0, length) ? rank : noRank;
+}
+
+/** Whether a label holds the metric's name. @param start - of the label's name */
+export function isNameLabel(request: DataView, start: number, length: number): boolean {
+  return length === nameLabel.byteLength && isSameBytes(request, start, nameLabel, 0, length);
+}
+
+function viewOf(text: string): DataView {
+  return new Memory(Buffer.from(text)).view;
+}
