@@ -13,7 +13,8 @@ it.runIf(process.env.MON_TEST === "full")(
   async () => {
     // Requests of 1.3 MB after decompression.
     const scrapes = 60;
-    const bodies = createRequests(10, scrapes, Date.now() - scrapes * intervalMs).flat();
+    const requests = createRequests("vmagent", 10, scrapes, Date.now() - scrapes * intervalMs);
+    const bodies = requests.flat().map(({ body }) => body);
     await using broker = await BrokerProcess.start({
       preload: [heldStore],
       args: ["--set", "intake.bytesInFlightMax=8MiB"],

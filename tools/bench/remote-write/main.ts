@@ -12,14 +12,15 @@ import { describeMachine, machineDoubts, machineLine } from "../machine.ts";
 import { UsageError } from "../options.ts";
 import { type QueryTarget, queryTargets } from "../queries/servers.ts";
 import { describeVictoriaMetrics, findVictoriaMetrics } from "../victoria-metrics.ts";
-import { createRequests, hostsPerRequest, intervalMs, seriesPerHost } from "./requests.ts";
+import { createRequests, intervalMs, type Sender, senders, type WriteRequest } from "./requests.ts";
 
 const help = `Sends mon and VictoriaMetrics the same scrapes by remote write, 1,000 series a host, as fast as each accepts them.
 
 usage: npm run bench -- remote-write [options]
 
-  --hosts <n>       hosts, a multiple of 10 (default 500)
-  --scrapes <n>     scrapes after the first, which creates the series (default 20); they end after 45 s
+  --hosts <n>       hosts (default 300)
+  --scrapes <n>     scrapes after the first, which creates the series (default 60); they end after 90 s
+  --sender <names>  whose requests, with commas: vmagent,prometheus
   --only <names>    servers, with commas: mon,victoria-metrics
   --write           writes docs/benchmarks/remote-write.md, too
   --help            shows this
@@ -29,7 +30,7 @@ Needs Debian's victoria-metrics. The temporary directory (TMPDIR) holds the data
 const resultFile = path.join(root, "docs", "benchmarks", "remote-write.md");
 /** Requests under way at a time, as vmagent has on two cores. */
 const concurrency = 4;
-const sendingMsMax = 45_000;
+const sendingMsMax = 90_000;
 /** Both servers write some of the samples after they have answered: the processor time of so long counts too. */
 const settlingMs = 3_000;
 
@@ -45,8 +46,9 @@ export async function runRemoteWrite(argv: readonly string[]): Promise<void> {
   const { values } = parseArgs({
     args: [...argv],
     options: {
-      hosts: { type: "string", default: "500" },
-      scrapes: { type: "string", default: "20" },
+      hosts: { type: "string", default: "300" },
+      scrapes: { type: "string", default: "60" },
+      sender: { type: "string", default: "vmagent,prometheus" },
       only: { type: "string", default: "mon,victoria-metrics" },
       write: { type: "boolean", default: false },
       help: { type: "boolean", default: false },
@@ -57,8 +59,11 @@ export async function runRemoteWrite(argv: readonly string[]): Promise<void> {
     return;
   }
   const [hosts, scrapes] = [Number(values.hosts), Number(values.scrapes)];
-  if (!(hosts > 0 && hosts % hostsPerRequest === 0))
-    throw new UsageError(`--hosts: expected a multiple of ${hostsPerRequest}, got ${values.hosts}`);
+  const chosen = values.sender.split(",");
+  if (!chosen.every((name): name is Sender => name in senders))
+    throw new UsageError(`--sender: expected vmagent or prometheus, got ${values.sender}`);
+  if (!(Number.isInteger(hosts) && hosts >= 1))
+    throw new UsageError(`--hosts: expected an integer from 1, got ${values.hosts}`);
   if (!(Number.isInteger(scrapes) && scrapes >= 1))
     throw new UsageError(`--scrapes: expected an integer from 1, got ${values.scrapes}`);
   const names = values.only.split(",");
@@ -70,21 +75,21 @@ export async function runRemoteWrite(argv: readonly string[]): Promise<void> {
   const machine = describeMachine();
   for (const doubt of machineDoubts(machine)) console.error(`bench: ${doubt}`);
 
-  const requests = createRequests(hosts, scrapes + 1, Date.now() - (scrapes + 1) * intervalMs);
   const results = new Map<string, Result>();
-  for (const target of targets) {
-    console.error(`bench: sending to ${target.name}`);
-    results.set(
-      hasVictoria && target.name !== "mon" ? describeVictoriaMetrics() : target.name,
-      await measure(target, requests),
-    );
+  for (const sender of chosen) {
+    const requests = createRequests(sender, hosts, scrapes + 1, Date.now() - (scrapes + 1) * intervalMs);
+    for (const target of targets) {
+      console.error(`bench: sending as ${sender} to ${target.name}`);
+      const name = target.name === "mon" ? target.name : describeVictoriaMetrics();
+      results.set(`${sender} to ${name}`, await measure(target, requests));
+    }
   }
   const page = pageOf(machineLine(machine), hosts, results);
   console.log(page);
   if (values.write) fs.writeFileSync(resultFile, page);
 }
 
-async function measure(target: QueryTarget, [first, ...others]: readonly Uint8Array[][]): Promise<Result> {
+async function measure(target: QueryTarget, [first, ...others]: readonly WriteRequest[][]): Promise<Result> {
   const folder = await mkdtemp(path.join(os.tmpdir(), "mon-remote-write-"));
   try {
     await using server = await target.start(folder);
@@ -108,7 +113,7 @@ async function measure(target: QueryTarget, [first, ...others]: readonly Uint8Ar
 /** Sends requests until all are accepted, or the time is over. @throws when one is rejected */
 async function send(
   port: number,
-  bodies: readonly Uint8Array[],
+  requests: readonly WriteRequest[],
   forMs: number,
 ): Promise<{ readonly samples: number; readonly seconds: number }> {
   const headers = { "content-type": "application/x-protobuf", "content-encoding": "snappy" };
@@ -124,10 +129,11 @@ async function send(
     await post(body);
   };
   const work = async (): Promise<void> => {
-    while (next < bodies.length && performance.now() - startMs < forMs) await post(bodies[next++]!);
+    while (next < requests.length && performance.now() - startMs < forMs) await post(requests[next++]!.body);
   };
   await Promise.all(Array.from({ length: concurrency }, work));
-  return { samples: next * hostsPerRequest * seriesPerHost, seconds: (performance.now() - startMs) / 1_000 };
+  const samples = requests.slice(0, next).reduce((sum, request) => sum + request.samples, 0);
+  return { samples, seconds: (performance.now() - startMs) / 1_000 };
 }
 
 function memoryBytes(pid: number, field: "VmRSS" | "VmHWM"): number {
@@ -143,7 +149,7 @@ function pageOf(machine: string, hosts: number, results: ReadonlyMap<string, Res
     twoDigits((result.cpuSecondsPerSample * 1e6) / (intervalMs / 1_000)),
     whole((result.bytesPerSeries * 1e6) / 2 ** 20),
   ]);
-  const head = ["server", "samples/s", "new series/s", "cores", "MiB"];
+  const head = ["requests", "samples/s", "new series/s", "cores", "MiB"];
   const table = [head, ["---", "---:", "---:", "---:", "---:"], ...rows].map(
     (row) => `| ${row.join(" | ")} |`,
   );

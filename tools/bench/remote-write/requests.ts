@@ -1,9 +1,19 @@
 import { compressed, encodeWrite } from "../../../packages/prometheus/test/support/encode-write.ts";
 
-export const seriesPerHost = 1_000;
 export const intervalMs = 15_000;
-/** vmagent sends 10,000 samples a request. */
-export const hostsPerRequest = 10;
+/** vmagent sends whole scrapes. Prometheus spreads series over shards by a hash, and each shard sends when it has enough. */
+export const senders = {
+  vmagent: { shards: 1, samplesPerRequest: 10_000 },
+  prometheus: { shards: 4, samplesPerRequest: 2_000 },
+} as const;
+export type Sender = keyof typeof senders;
+
+/** A request of remote write. */
+export interface WriteRequest {
+  readonly body: Uint8Array;
+  readonly samples: number;
+}
+
 /** In each scrape one host in so many gets another label, and so new series. */
 const churnOneIn = 500;
 
@@ -31,30 +41,56 @@ const timeBytes = 6;
 /**
  * The requests of one sender that scrapes hosts, by scrape. A quarter of the series is 0, a quarter is constant, and the others
  * grow.
- *
- * @param hosts - a multiple of {@link hostsPerRequest}
  */
-export function createRequests(hosts: number, scrapes: number, startMs: number): Uint8Array[][] {
-  const requests = Array.from({ length: scrapes }, (): Uint8Array[] => []);
+export function createRequests(sender: Sender, hosts: number, scrapes: number, startMs: number): WriteRequest[][] {
   const template = templateOf(startMs);
-  const { length } = template.bytes;
-  const body = Buffer.concat(Array.from({ length: hostsPerRequest }, () => template.bytes));
-  for (let first = 0; first < hosts; first += hostsPerRequest) {
-    for (const [scrape, ofScrape] of requests.entries()) {
-      for (let i = 0; i < hostsPerRequest; i++) {
-        const atMs = startMs + scrape * intervalMs + Math.floor(((first + i) * intervalMs) / hosts);
-        fill(body.subarray(i * length, (i + 1) * length), template, first + i, scrape, atMs);
+  const scraped = Buffer.from(template.bytes);
+  const { shards: count, samplesPerRequest } = senders[sender];
+  const shards = Array.from({ length: count }, () => new Shard(samplesPerRequest));
+  return Array.from({ length: scrapes }, (_, scrape) => {
+    const requests: WriteRequest[] = [];
+    for (let host = 0; host < hosts; host++) {
+      fill(scraped, template, host, scrape, startMs + scrape * intervalMs + Math.floor((host * intervalMs) / hosts));
+      for (const [i, { start, end }] of template.places.entries()) {
+        const shard = shards[(Math.imul((host << 10) + i, 0x9e3779b1) >>> 16) % count]!;
+        if (shard.add(scraped, start, end)) requests.push(shard.take());
       }
-      ofScrape.push(compressed(body));
     }
+    // Later, a request also holds the end of one round of scrapes and the beginning of the next.
+    if (scrape === 0 || scrape === scrapes - 1) requests.push(...shards.map((shard) => shard.take()));
+    return requests.filter(({ samples }) => samples > 0);
+  });
+}
+
+/** Series that wait to be sent. */
+class Shard {
+  readonly #samplesMax: number;
+  readonly #bytes: Buffer;
+  #length = 0;
+  #samples = 0;
+
+  constructor(samplesMax: number) {
+    this.#samplesMax = samplesMax;
+    this.#bytes = Buffer.alloc(samplesMax * 256);
   }
-  return requests;
+
+  /** @returns whether a request is full */
+  add(scraped: Buffer, start: number, end: number): boolean {
+    this.#length += scraped.copy(this.#bytes, this.#length, start, end);
+    return ++this.#samples === this.#samplesMax;
+  }
+
+  take(): WriteRequest {
+    const request = { body: compressed(this.#bytes.subarray(0, this.#length)), samples: this.#samples };
+    this.#length = this.#samples = 0;
+    return request;
+  }
 }
 
 /** One scrape of a host, and for each series the places of what differs between hosts and scrapes. */
 interface Template {
   readonly bytes: Buffer;
-  readonly places: readonly { readonly host: number; readonly revision: number; readonly end: number }[];
+  readonly places: readonly Readonly<Record<"start" | "host" | "revision" | "end", number>>[];
 }
 
 function templateOf(atMs: number): Template {
@@ -67,7 +103,7 @@ function templateOf(atMs: number): Template {
   const places = parts.map((part) => {
     const start = end;
     end += part.length;
-    return { host: start + part.indexOf("HHHHHH"), revision: start + part.indexOf("RRR"), end };
+    return { start, host: start + part.indexOf("HHHHHH"), revision: start + part.indexOf("RRR"), end };
   });
   return { bytes: Buffer.concat(parts), places };
 }
