@@ -17,7 +17,7 @@ import {
   systemClock,
 } from "@mon/runtime";
 import { Page } from "@mon/server";
-import { StoreError } from "@mon/store";
+import { newestChunkVersion, StoreError } from "@mon/store";
 import { type CreatedStore, createStore, Migrations } from "@mon/store-node";
 import { readAuthority } from "./authority-files.ts";
 import { Broker } from "./broker.ts";
@@ -93,7 +93,8 @@ async function main(): Promise<void> {
       configuredRing: configuredRing(local.own),
     });
   const storeDeps = { now: systemClock.now, logger, cluster: () => originOf(cluster?.clusterId ?? "") };
-  const create = (other: BrokerConfig): CreatedStore => createStore(other, storeDeps);
+  const create = (other: BrokerConfig): CreatedStore =>
+    createStore(other, { ...storeDeps, chunkVersion: () => cluster?.chunkVersion ?? newestChunkVersion });
   const found = Migrations.of({ config, create, clock: systemClock, logger });
   // A cluster's brokers would have to move together.
   const migrations = cluster === undefined ? found : undefined;

@@ -27,8 +27,9 @@ import {
 import type { CallOptions, FSM, Status } from "@mon/raft";
 import type { AuditLog } from "@mon/rpc";
 import { type Logger, pause } from "@mon/runtime";
-import type { Fragment, WriteFate } from "@mon/store";
+import type { ChunkVersion, Fragment, WriteFate } from "@mon/store";
 import { AgreedLog, type AgreedPart } from "./agreement/agreed-log.ts";
+import { agreedChunkVersion } from "./agreement/agreement.ts";
 import {
   type AnyPart,
   everyPart,
@@ -232,6 +233,11 @@ export class ClusterNode {
   /** What this member knows; others may be ahead. It stays while the log cannot be used, and while it is replayed. */
   get state(): ClusterState {
     return this.#log.known.cluster.state;
+  }
+
+  /** The newest version of chunks that all members read. */
+  get chunkVersion(): ChunkVersion {
+    return agreedChunkVersion(this.state);
   }
 
   /** The state that all members agree on, as of now. @throws {RaftError} while there is no majority */

@@ -1,4 +1,5 @@
-import { Chunk, type Matcher, StoreError, type TimeRange } from "@mon/store";
+import { Chunk, type Matcher, type Reduction, StoreError, type TimeRange } from "@mon/store";
+import { Reducer } from "@mon/store/driver";
 import { FragmentList, type FragmentPlaces } from "./fragment-list.ts";
 import { addFragmentRuns } from "./fragment-runs.ts";
 import { type JoinedRecords, recordsOf } from "./joined-records.ts";
@@ -11,11 +12,14 @@ export interface BatchSelection {
   /** Conditions on series. */
   readonly matchers: readonly Matcher[];
   readonly range: TimeRange;
+  readonly reduction?: Reduction | undefined;
 }
 
 /** Blocks of any hosts: records of chunks as they are in LevelDB, and fragments in memory. */
 export interface BlockBatch {
   readonly records: JoinedRecords;
+  /** By record: whether it may be reduced, since its chunk is all that there is of its block. */
+  readonly reducible?: readonly boolean[];
   readonly heads: readonly HostFragments[];
 }
 
@@ -38,16 +42,20 @@ export class BatchDecoding {
   readonly #range: TimeRange;
   readonly #wanted: WantedSeries;
   readonly #packer = new RunPacker();
+  readonly #reducer: Reducer | undefined;
 
-  constructor({ matchers, range }: BatchSelection) {
+  constructor({ matchers, range, reduction }: BatchSelection) {
+    this.#reducer = reduction && new Reducer(reduction);
     this.#range = range;
     this.#wanted = new WantedSeries(matchers);
   }
 
-  decode({ records, heads }: BlockBatch): DecodedBatch {
+  decode({ records, reducible, heads }: BlockBatch): DecodedBatch {
     const { startMs, endMs } = this.#range;
     const damage: string[] = [];
-    for (const [key, value] of recordsOf(records)) this.#addChunk(key, value, damage);
+    let record = 0;
+    for (const [key, value] of recordsOf(records))
+      this.#addChunk(key, value, reducible?.[record++] ? this.#reducer : undefined, damage);
     for (const { hostId, places } of heads) {
       this.#packer.beginHost(hostId);
       addFragmentRuns(new FragmentList(places).within(startMs, endMs), this.#wanted, this.#packer);
@@ -55,7 +63,7 @@ export class BatchDecoding {
     return { ...this.#packer.take(), newSeries: this.#wanted.takeNew(), damage };
   }
 
-  #addChunk(key: Uint8Array, value: Uint8Array, damage: string[]): void {
+  #addChunk(key: Uint8Array, value: Uint8Array, reducer: Reducer | undefined, damage: string[]): void {
     const stored = storedChunk(key, value, (reason) => damage.push(reason), Chunk.parseLazily);
     if (stored === undefined) return;
     const { chunk, partition } = stored;
@@ -69,8 +77,10 @@ export class BatchDecoding {
     try {
       for (const { index, number, kind } of this.#wanted.inChunk(chunk)) {
         try {
-          const timestampsMs = chunk.readInto(index, this.#range, packer.reserve);
-          if (timestampsMs.length > 0) packer.add(number, kind, timestampsMs);
+          const reduced = reducer?.read(chunk, index, this.#range);
+          if (reduced !== undefined) packer.reserve(reduced.values.length).set(reduced.values);
+          const timestampsMs = reduced?.timestampsMs ?? chunk.readInto(index, this.#range, packer.reserve);
+          if (timestampsMs.length > 0) packer.add(number, kind, timestampsMs, reduced?.skipped);
         } catch (error) {
           note(this.#wanted.keyOf(number), error);
         }

@@ -52,6 +52,13 @@ export function parseChunkKey(key: Uint8Array): ChunkKey | undefined {
   };
 }
 
+/** Whether two keys are of one partition. */
+export function isSamePartition(a: Uint8Array, b: Uint8Array): boolean {
+  if (a.length !== b.length) return false;
+  for (let i = a.length - tailBytes; i > 0; i--) if (a[i] !== b[i]) return false;
+  return true;
+}
+
 /** The keys of a partition. */
 export function partitionRange(partition: Partition, first: number): KeyRange {
   const gte = partitionPrefix(partition, first, 1);

@@ -1,4 +1,4 @@
-import { type PackResult, type Partition, StoreError, type TrimResult } from "@mon/store";
+import { type ChunkVersion, type PackResult, type Partition, StoreError, type TrimResult } from "@mon/store";
 import type { Catalogue, HostRecords, Piece, PieceName } from "@mon/store/driver";
 import type { Batch } from "./batch.ts";
 import { BatchLog } from "./batch-log.ts";
@@ -36,6 +36,7 @@ export interface ContentsDeps {
   readonly options: Required<LevelStoreOptions>;
   readonly now: () => number;
   readonly maker: ChunkMaker;
+  readonly chunkVersion: () => ChunkVersion;
   readonly wait: (ms: number, signal: AbortSignal) => Promise<void>;
   /** Called once, when nothing more can be written until the directory is reopened. */
   readonly onFailure: (failure: StoreError) => void;
@@ -155,6 +156,7 @@ export class Contents {
     });
     this.#packer = new Packer({
       ...shared,
+      chunkVersion: deps.chunkVersion,
       noteUnreadable: (reason) => this.noteUnreadable(reason),
       signal: this.#end.signal,
     });

@@ -1,7 +1,8 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
-import type { HostRuns, Kind, Series, SeriesRun } from "@mon/store";
+import type { HostRuns, Kind, ReducedBlock, Series, SeriesRun } from "@mon/store";
 import { RunJoiner } from "@mon/store/driver";
 import type { NamedBatch } from "./block-decoder.ts";
+import type { ChunkKey } from "./chunk-key.ts";
 import { free } from "./memory.ts";
 import { headNumbers } from "./packed-runs.ts";
 import { seriesFromName } from "./wanted-series.ts";
@@ -22,6 +23,7 @@ const seriesKeptMax = 16_384;
 /** What was decoded of some hosts. It stays packed until a host is taken. */
 export class GatheredHosts {
   readonly #spans: Map<string, Span[]>;
+  readonly #reduced = new Map<string, ReducedBlock[]>();
   readonly #missing = new Set<string>();
   readonly #memory: ArrayBuffer[] = [];
   readonly #series = new Map<string, Series>();
@@ -57,6 +59,13 @@ export class GatheredHosts {
     }
   }
 
+  /** Notes that the chunk of a key is read with a reduction. */
+  reduce({ hostId, ...block }: ChunkKey): void {
+    const blocks = this.#reduced.get(hostId);
+    if (blocks === undefined) this.#reduced.set(hostId, [block]);
+    else blocks.push(block);
+  }
+
   miss(reason: string): void {
     this.#missing.add(reason);
   }
@@ -65,7 +74,9 @@ export class GatheredHosts {
   async *take(): AsyncGenerator<HostRuns> {
     let missing = [...this.#missing];
     for (const [hostId, spans] of this.#spans) {
-      yield { hostId, runs: await this.#joiner.join(await this.#partsOf(spans)), missing };
+      const runs = await this.#joiner.join(await this.#partsOf(spans));
+      const reduced = this.#reduced.get(hostId);
+      yield { hostId, runs, missing, ...(reduced && { reduced }) };
       missing = [];
     }
   }
@@ -77,6 +88,8 @@ export class GatheredHosts {
       const { heads, numbers, names } = batch;
       let timestampsMs: Float64Array = numbers;
       let instantsAt = -1;
+      let skipped: Float64Array | undefined;
+      let skippedAt = 0;
       for (let i = begin; i < end; i += headNumbers) {
         const name = names[heads[i]!]!;
         // It was a kind when it was packed.
@@ -87,10 +100,14 @@ export class GatheredHosts {
           instantsAt = heads[i + 2]!;
           timestampsMs = numbers.subarray(instantsAt, instantsAt + length);
         }
+        if (heads[i + 5] !== skippedAt) {
+          skippedAt = heads[i + 5]!;
+          skipped = skippedAt === 0 ? undefined : numbers.subarray(skippedAt, skippedAt + length);
+        }
         const known = parts.get(name);
         const first = known?.[0]?.series;
         const series = first?.kind === kind ? first : this.#seriesOf(name, kind);
-        const run = { series, timestampsMs, values: numbers.subarray(valuesAt, valuesAt + length) };
+        const run = { series, timestampsMs, values: numbers.subarray(valuesAt, valuesAt + length), skipped };
         if (known === undefined) parts.set(name, [run]);
         else known.push(run);
         if (++this.#runsTaken % runsPerTurn === 0) await nextTurn();

@@ -90,6 +90,15 @@ export class PinnedHead {
     }
   }
 
+  /** Whether a host has fragments within a range, both ends included. */
+  has(hostId: string, startMs: number, endMs: number): boolean {
+    return this.#generations.some(
+      (generation, i) =>
+        generation.minMs <= endMs &&
+        !generation.entriesOf(hostId, startMs, endMs, this.#counts[i]!).next().done,
+    );
+  }
+
   /** The fragments of a host within a range, both ends included. */
   fragmentsOf(hostId: string, startMs: number, endMs: number): FragmentList {
     const found: Found = { generations: [], entries: [], timestampsMs: [] };

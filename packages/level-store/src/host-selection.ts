@@ -2,12 +2,12 @@ import { blockMs, type HostRuns, type SampleSelector } from "@mon/store";
 import type { BlockBatch, HostFragments } from "./batch-decoding.ts";
 import type { BatchDecoder } from "./block-decoder.ts";
 import { BlockWalk } from "./block-walk.ts";
-import { firstKeyOfBlock, parseChunkKey } from "./chunk-key.ts";
+import { firstKeyOfBlock, isSamePartition, parseChunkKey } from "./chunk-key.ts";
 import { describeLoss, touches } from "./damage.ts";
 import type { Entry, Snapshot } from "./database.ts";
 import { GatheredHosts } from "./gathered-hosts.ts";
 import type { PinnedHead } from "./head.ts";
-import { HostBlocks } from "./host-blocks.ts";
+import { blockEnd, HostBlocks } from "./host-blocks.ts";
 import { maxInstantMs } from "./key.ts";
 import { freeOwn } from "./memory.ts";
 import type { ReadDeps } from "./reader.ts";
@@ -41,6 +41,8 @@ const keysPerSeek = 256;
 /** Records of chunks, and which part of all that is to be read has come by then. */
 interface FoundChunks {
   readonly entries: readonly Entry[];
+  /** Those of them whose block has no other chunk, as far as that is known. */
+  readonly alone: ReadonlySet<Entry>;
   readonly progress: number;
 }
 
@@ -91,8 +93,9 @@ class HostSelection {
   /** All chunks of the range, if it is recent. */
   readonly #listed: readonly ChunkKeys[] | undefined;
   readonly #decoder: BatchDecoder;
+  readonly #isReducing: boolean;
 
-  constructor(deps: ReadDeps, { matchers = [], range, signal }: SampleSelector) {
+  constructor(deps: ReadDeps, { matchers = [], range, reduction, signal }: SampleSelector) {
     this.#deps = deps;
     this.numbersHeldMax = numbersHeldPerSliceSample * deps.maxSliceSamples;
     this.#signal = signal;
@@ -102,7 +105,8 @@ class HostSelection {
     // In the turn of the snapshot: a generation leaves the head only after its chunks have come.
     this.#head = deps.head.pin();
     const onSeries = matchers.filter(({ label }) => label !== "__host__");
-    const wanted = { matchers: onSeries, range: { startMs: this.#startMs, endMs: this.#endMs } };
+    const wanted = { matchers: onSeries, range: { startMs: this.#startMs, endMs: this.#endMs }, reduction };
+    this.#isReducing = reduction !== undefined;
     this.#listed = deps.recentChunks.within(wanted.range);
     this.#decoder = deps.decoder.beginBatches(wanted, signal);
   }
@@ -155,9 +159,22 @@ class HostSelection {
     hosts: GatheredHosts,
     areFew: boolean,
   ): AsyncGenerator<{ batch: BlockBatch; progress: number }> {
-    for await (const { entries, progress } of this.#chunks(hosts, areFew))
-      yield { batch: { records: joinOwn(entries), heads: [] }, progress };
+    for await (const { entries, alone, progress } of this.#chunks(hosts, areFew)) {
+      const reducible = entries.map(
+        (entry) => this.#isReducing && alone.has(entry) && this.#reduces(entry, hosts),
+      );
+      yield { batch: { records: joinOwn(entries), reducible, heads: [] }, progress };
+    }
     for (const heads of this.#heads(hosts)) yield { batch: { records: joinOwn([]), heads }, progress: 1 };
+  }
+
+  /** Whether the only chunk of a block is reduced: not when reports in memory may repeat its samples. */
+  #reduces([key]: Entry, hosts: GatheredHosts): boolean {
+    const chunk = parseChunkKey(key);
+    if (chunk === undefined) return false;
+    if (this.#head.has(chunk.hostId, chunk.blockStartMs, blockEnd(chunk.blockStartMs))) return false;
+    hosts.reduce(chunk);
+    return true;
   }
 
   #chunks(hosts: GatheredHosts, areFew: boolean): AsyncGenerator<FoundChunks> {
@@ -178,28 +195,31 @@ class HostSelection {
       // One by one, for those that can be read.
       if (isDamaged)
         for (const key of keys) entries.push(...(await database.entriesOf([key], onDamage, this.#snapshot)));
-      yield { entries, progress: (index + 1) / listed.length };
+      yield { entries, alone: new Set(), progress: (index + 1) / listed.length };
     }
   }
 
   async *#lookUp(hosts: GatheredHosts): AsyncGenerator<FoundChunks> {
     let entries: Entry[] = [];
+    let alone = new Set<Entry>();
     let bytes = 0;
     let begun = 0;
     for (const hostId of hosts.hostIds()) {
       begun++;
       for await (const found of this.#chunksOf(hostId, (reason) => this.#note(reason, hosts))) {
-        for (const entry of found) {
+        for (const [index, entry] of found.entries()) {
           entries.push(entry);
+          if (isAlone(found, index)) alone.add(entry);
           bytes += entry[1].length;
           if (bytes < chunkBatchBytes) continue;
-          yield { entries, progress: begun / hosts.size };
+          yield { entries, alone, progress: begun / hosts.size };
+          alone = new Set();
           entries = [];
           bytes = 0;
         }
       }
     }
-    if (entries.length > 0) yield { entries, progress: 1 };
+    if (entries.length > 0) yield { entries, alone, progress: 1 };
   }
 
   async *#chunksOf(hostId: string, onDamage: (reason: string) => void): AsyncGenerator<Entry[]> {
@@ -237,19 +257,30 @@ class HostSelection {
       fillCache: false,
       onDamage: (reason: string): void => this.#note(reason, hosts),
     };
+    /** The last entry of a page waits for the next, which shows whether its block goes on. */
+    let last: { readonly entry: Entry; readonly isFirst: boolean } | undefined;
     for await (const entries of this.#deps.database.scan(range, options)) {
       const wanted: Entry[] = [];
+      const alone = new Set<Entry>();
       let lastMs = firstMs;
       for (const entry of entries) {
         const partition = parseChunkKey(entry[0]);
         if (partition !== undefined) lastMs = partition.blockStartMs;
-        if (partition !== undefined && hosts.has(partition.hostId)) wanted.push(entry);
-        else freeOwn(entry[1]);
+        if (partition === undefined || !hosts.has(partition.hostId)) {
+          freeOwn(entry[1]);
+          continue;
+        }
+        const isFirst = last === undefined || !isSamePartition(last.entry[0], entry[0]);
+        if (last !== undefined) wanted.push(last.entry);
+        if (isFirst && last?.isFirst) alone.add(last.entry);
+        last = { entry, isFirst };
       }
       if (wanted.length === 0) continue;
       const progress = (lastMs - firstMs) / (this.#endMs - firstMs + 1);
-      yield { entries: wanted, progress };
+      yield { entries: wanted, alone, progress };
     }
+    if (last === undefined) return;
+    yield { entries: [last.entry], alone: new Set(last.isFirst ? [last.entry] : []), progress: 1 };
   }
 
   *#heads(hosts: GatheredHosts): Generator<HostFragments[]> {
@@ -278,4 +309,10 @@ class HostSelection {
     this.#head.release();
     await this.#snapshot.close();
   }
+}
+
+/** Whether an entry is the only one of its block. @param entries - of whole blocks, by key */
+function isAlone(entries: readonly Entry[], index: number): boolean {
+  const [key] = entries[index]!;
+  return ![entries[index - 1], entries[index + 1]].some((other) => other && isSamePartition(other[0], key));
 }

@@ -2,6 +2,7 @@ import { setTimeout as delay, setImmediate as nextTurn } from "node:timers/promi
 import {
   blockStart,
   ChangeLog,
+  type ChunkVersion,
   type ColumnSlice,
   type CompiledMatchers,
   type Fragment,
@@ -68,6 +69,8 @@ export interface LevelStoreDeps {
    * one.
    */
   readonly decoder?: BlockDecoder;
+  /** The version in which blocks are packed now: the newest that all read who may get its chunks. Default 1. */
+  readonly chunkVersion?: () => ChunkVersion;
   readonly options?: LevelStoreOptions;
 }
 
@@ -132,6 +135,7 @@ export class LevelStore implements MetricStore {
     const { directory, now, logger, wait = waitWithTimer } = deps;
     this.#directory = new StoreDirectory({
       ...{ directory, now, logger, wait, maker: this.#maker, options: this.#options },
+      chunkVersion: deps.chunkVersion ?? (() => 1),
       limits: () => this.#limits,
       closed: this.#closed.signal,
     });

@@ -1,5 +1,5 @@
 import { getHeapStatistics } from "node:v8";
-import type { PackResult, Partition } from "@mon/store";
+import type { ChunkVersion, PackResult, Partition } from "@mon/store";
 import type { BatchLog } from "./batch-log.ts";
 import { noteKeyOf, parseChunkKey, partitionRange, rangeOfEnded } from "./chunk-key.ts";
 import type { ChunkMaker } from "./chunk-maker.ts";
@@ -17,6 +17,7 @@ export interface PackerDeps {
   readonly database: Database;
   readonly batches: BatchLog;
   readonly maker: ChunkMaker;
+  readonly chunkVersion: () => ChunkVersion;
   readonly now: () => number;
   readonly exclusively: <T>(task: () => Promise<T>) => Promise<T>;
   /** Called with a message about data that cannot be read. */
@@ -109,7 +110,7 @@ export class Packer {
       return undefined;
     }
     const bytesBefore = sizeOfRecords(records);
-    const outcome = await maker.pack({ partition, records });
+    const outcome = await maker.pack({ partition, records, version: this.#deps.chunkVersion() });
     if (outcome.kind === "damaged") {
       this.#deps.noteUnreadable(outcome.reason);
       return undefined;

@@ -1,5 +1,5 @@
 import { getHeapStatistics } from "node:v8";
-import { type EncodedChunk, encodeChunk, type Partition, seriesKey } from "@mon/store";
+import { type ChunkVersion, type EncodedChunk, encodeChunk, type Partition, seriesKey } from "@mon/store";
 import { chunkKey } from "./chunk-key.ts";
 import { ColumnRuns } from "./column-runs.ts";
 import { type JoinedRecords, recordsOf } from "./joined-records.ts";
@@ -11,6 +11,8 @@ import { storedChunk } from "./stored-chunk.ts";
 export interface PackRequest {
   readonly partition: Partition;
   readonly records: JoinedRecords;
+  /** Of the chunk to be made; default 1. */
+  readonly version?: ChunkVersion;
 }
 
 /** What became of them. */
@@ -26,7 +28,7 @@ const heapBytesPerSample = 160;
 
 /** Folds the chunks of a partition into one (R4), as small as it gets. */
 export function pack(
-  { partition, records }: PackRequest,
+  { partition, records, version = 1 }: PackRequest,
   samplesMax: number = getHeapStatistics().heap_size_limit / heapBytesPerSample,
 ): PackOutcome {
   const parts = new Map<string, ColumnRuns>();
@@ -52,7 +54,7 @@ export function pack(
   });
   let chunk: EncodedChunk;
   try {
-    chunk = encodeChunk(columns, { effort: "small" });
+    chunk = encodeChunk(columns, { effort: "small", version });
   } catch (error) {
     if (error instanceof RangeError) return { kind: "left" };
     throw error;

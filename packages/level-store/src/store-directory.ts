@@ -1,4 +1,5 @@
 import { statfs } from "node:fs/promises";
+import type { ChunkVersion } from "@mon/store";
 import { StoreError, type StoreLimits } from "@mon/store";
 import type { ChunkMaker } from "./chunk-maker.ts";
 import { Contents } from "./contents.ts";
@@ -20,6 +21,7 @@ export interface StoreDirectoryDeps {
   readonly wait: (ms: number, signal: AbortSignal) => Promise<void>;
   readonly logger: LevelStoreLogger | undefined;
   readonly maker: ChunkMaker;
+  readonly chunkVersion: () => ChunkVersion;
   readonly options: Required<LevelStoreOptions>;
   /** As they are now. */
   readonly limits: () => StoreLimits;
@@ -139,6 +141,7 @@ export class StoreDirectory {
         now,
         wait,
         maker,
+        chunkVersion: this.#deps.chunkVersion,
         acknowledged: this.#outage?.acknowledged,
         onFlushRetry: (error) => {
           logger?.warn({ directory, error }, "the journal could not be made into chunks; it stays as it is");

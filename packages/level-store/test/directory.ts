@@ -24,7 +24,7 @@ const decoder = new BlockDecoder();
 
 /** Opens a store over a directory; closed with the test. */
 export async function openStore(directory: string, deps: Partial<LevelStoreDeps> = {}): Promise<LevelStore> {
-  const store = new LevelStore({ now: () => t0, maker, decoder, ...deps, directory });
+  const store = new LevelStore({ now: () => t0, maker, decoder, chunkVersion: () => 2, ...deps, directory });
   await store.open();
   onTestFinished(() => store.close());
   return store;

@@ -1,3 +1,4 @@
+import type { Reduction } from "@mon/store";
 import type { Labels } from "./labels.ts";
 import type { LabelMatcher } from "./syntax/expression.ts";
 
@@ -11,6 +12,8 @@ export interface SelectRequest {
   readonly untilMs: number;
   /** Whether only the last of these samples is needed of each series; more do no harm. */
   readonly lastOnly: boolean;
+  /** Lets the source leave out samples; one that ignores it is right, too. */
+  readonly reduction?: Reduction | undefined;
   readonly signal?: AbortSignal;
 }
 
@@ -21,11 +24,15 @@ export interface SeriesSamples {
   readonly timestampsMs: Float64Array;
   /** Prometheus's stale marker, by its bits, ends a series until its next sample. */
   readonly values: Float64Array;
+  /** After a reduction: by entry, how many samples were left out before it. */
+  readonly skipped?: Float64Array | undefined;
 }
 
 /** How much a selector reads. */
 export interface SelectEstimate {
   readonly series: number;
+  /** Some of them. */
+  readonly examples?: readonly Labels[];
   /** Estimated; undefined where the source cannot tell. */
   readonly samples: number | undefined;
 }

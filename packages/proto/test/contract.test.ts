@@ -204,6 +204,7 @@ describe("services", () => {
       "mon.v1.ReplicaService/GivePieces unary",
       "mon.v1.ReplicaService/ListPartitions unary",
       "mon.v1.ReplicaService/ListReplicaHosts unary",
+      "mon.v1.ReplicaService/GetChanges unary",
       "mon.v1.ReplicaService/ListSeries server_streaming",
       "mon.v1.ReplicaService/PullParts unary",
       "mon.v1.ReplicaService/ReadReplicas bidi_streaming",

@@ -1,3 +1,4 @@
+import { samplesIn } from "@mon/store";
 import type { SampleRun } from "./evaluator.ts";
 import type { WindowFunction } from "./window-function.ts";
 
@@ -29,7 +30,8 @@ export class CounterIncrease implements WindowFunction {
     this.#divisor = divisor;
   }
 
-  add({ timestampsMs, values }: SampleRun, start: number, end: number): void {
+  add(run: SampleRun, start: number, end: number): void {
+    const { timestampsMs, values } = run;
     if (this.#count === 0) {
       this.#firstMs = timestampsMs[start]!;
       this.#firstValue = values[start]!;
@@ -46,7 +48,7 @@ export class CounterIncrease implements WindowFunction {
     this.#lastValue = previous;
     this.#beforeResets = beforeResets;
     this.#lastMs = timestampsMs[end - 1]!;
-    this.#count += end - start;
+    this.#count += samplesIn(run, start, end);
   }
 
   take(endMs: number): number | undefined {

@@ -3,6 +3,8 @@ export interface SampleRun {
   /** Rising, no instant twice. */
   readonly timestampsMs: Float64Array;
   readonly values: Float64Array;
+  /** After a reduction: by entry, how many samples were left out before it. */
+  readonly skipped?: Float64Array | undefined;
 }
 
 /** Where the values of one series go, in order of time. */

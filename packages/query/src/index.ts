@@ -5,6 +5,7 @@
  * @packageDocumentation
  */
 export { QueryError, type QueryErrorCode } from "./errors.ts";
+export type { SampleSource } from "./host-samples.ts";
 export {
   hostIdsMax,
   type LatestPage,
@@ -26,7 +27,7 @@ export {
 export type { QueryControl } from "./pace.ts";
 export { type HostsPage, type QuerySource, type QueryView, StoreSource } from "./query-view.ts";
 export type { RangeRequest } from "./range-plan.ts";
-export { type QuerySummary, queryRange, type RangeQueryOptions, type SampleSource } from "./range-query.ts";
+export { type QuerySummary, queryRange, type RangeQueryOptions } from "./range-query.ts";
 export type { Selection } from "./selection.ts";
 export type { SeriesSlice } from "./series-buffer.ts";
 export { isStaleMarker, withoutStaleMarkers } from "./stale-marker.ts";

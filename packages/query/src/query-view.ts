@@ -24,6 +24,8 @@ export interface QueryView
   hosts(request: Parameters<MetricStore["hosts"]>[0]): Promise<readonly HostEntry[]>;
   /** The same, with how many there are. */
   hostsPage(request: Parameters<MetricStore["hosts"]>[0]): Promise<HostsPage>;
+  /** In place of `changes`, where others have to be asked for theirs; undefined when one does not answer. */
+  askChanges?(signal: AbortSignal): Promise<ChangeLog | undefined>;
   /** What else may be missing in the data that was read so far, for people. */
   readonly missing: ReadonlySet<string>;
 }

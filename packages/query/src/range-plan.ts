@@ -1,4 +1,4 @@
-import type { SeriesSelector, TimeRange } from "@mon/store";
+import type { Reduction, SeriesSelector, TimeRange } from "@mon/store";
 import { invalidField } from "./errors.ts";
 import type { Evaluator } from "./evaluator.ts";
 import { Instants } from "./instants.ts";
@@ -31,9 +31,23 @@ export interface RangePlan {
   readonly selector: SeriesSelector & { readonly range: TimeRange };
   /** How old what is read may be. */
   readonly ageMsMax: number;
+  /** What the evaluators need of the samples; absent for samples as stored. */
+  readonly reduction?: Reduction;
   /** Makes the evaluator of one series; absent for samples as stored. */
   readonly createEvaluator?: () => Evaluator;
 }
+
+const needs: Readonly<Record<Aggregation, Reduction["keep"]>> = {
+  avg: "sum",
+  sum: "sum",
+  min: "min",
+  max: "max",
+  count: "ends",
+  first: "ends",
+  last: "ends",
+  rate: "counter",
+  increase: "counter",
+};
 
 /** @throws {QueryError} QUERY_INVALID */
 export function planRange(request: RangeRequest, limits: QueryLimits): RangePlan {
@@ -63,6 +77,7 @@ export function planRange(request: RangeRequest, limits: QueryLimits): RangePlan
     selector: { ...selection, range: { startMs: startMs - windowMs + 1, endMs: instants.lastMs } },
     ageMsMax,
     createEvaluator: evaluatorFactory(instants, aggregation),
+    reduction: { keep: needs[aggregation ?? "last"], endMs: startMs, stepMs, rangeMs: stepMs },
   };
 }
 

@@ -1,5 +1,6 @@
-import type { ColumnSlice, HostSeries, MetricStore, Series, SeriesColumn } from "@mon/store";
+import { type Series, type SeriesRun, samplesIn } from "@mon/store";
 import { QueryError } from "./errors.ts";
+import { type HostSamples, hostSamples, type SampleSlice, type SampleSource } from "./host-samples.ts";
 import { type QueryLimits, resolveQueryLimits } from "./limits.ts";
 import { free } from "./memory.ts";
 import { Pace, type QueryControl } from "./pace.ts";
@@ -7,11 +8,14 @@ import { planRange, type RangePlan, type RangeRequest } from "./range-plan.ts";
 import type { SeriesSlice } from "./series-buffer.ts";
 import { SeriesPass } from "./series-pass.ts";
 
-/** Where samples come from: what a range query needs of a store. */
-export type SampleSource = Pick<MetricStore, "series" | "read">;
-
 /** Control and limits of a range query. */
-export interface RangeQueryOptions extends QueryControl, Partial<QueryLimits> {}
+export interface RangeQueryOptions extends QueryControl, Partial<QueryLimits> {
+  /**
+   * Whether a query with a step reads as PromQL does, by the store's `select`: many hosts at once, and closed blocks reduced. That is
+   * several times faster, but holds a host whole and counts no conflicts. Default false.
+   */
+  readonly selects?: boolean;
+}
 
 /** How complete an answer is, and what it took. */
 export interface QuerySummary {
@@ -59,7 +63,7 @@ export function queryRange(
   options: RangeQueryOptions = {},
 ): AsyncGenerator<SeriesSlice[], QuerySummary, void> {
   const limits = resolveQueryLimits(options);
-  return new RangeQuery(store, planRange(request, limits), limits, new Pace(options)).run();
+  return new RangeQuery(store, planRange(request, limits), limits, new Pace(options)).run(options.selects);
 }
 
 class RangeQuery {
@@ -80,12 +84,12 @@ class RangeQuery {
     this.#pace = pace;
   }
 
-  async *run(): AsyncGenerator<SeriesSlice[], QuerySummary, void> {
+  async *run(selects = false): AsyncGenerator<SeriesSlice[], QuerySummary, void> {
     try {
       this.#pace.assertNotCancelled();
-      const { signal } = this.#pace;
-      const selector = { ...this.#plan.selector, ...(signal !== undefined && { signal }) };
-      for await (const host of this.#store.series(selector)) yield* this.#runHost(host);
+      const seriesMax = selects ? this.#limits.seriesPerPass : 0;
+      for await (const host of hostSamples(this.#store, this.#plan, seriesMax, this.#pace.signal))
+        yield* this.#runHost(host);
       this.#pace.assertNotCancelled();
     } catch (error) {
       throw this.#pace.errorFrom(error);
@@ -93,30 +97,26 @@ class RangeQuery {
     return this.#summary();
   }
 
-  async *#runHost({ hostId, series }: HostSeries): AsyncGenerator<SeriesSlice[], void, void> {
+  async *#runHost(host: HostSamples): AsyncGenerator<SeriesSlice[], void, void> {
+    const { series } = host;
     const { seriesPerPass } = this.#limits;
     for (let start = 0; start < series.length; start += seriesPerPass) {
-      yield* this.#runPass(hostId, series.slice(start, start + seriesPerPass));
+      yield* this.#runPass(host, series.slice(start, start + seriesPerPass));
       if (this.#pace.isSpent(workPerRead)) await this.#pace.breathe();
     }
   }
 
-  async *#runPass(hostId: string, series: readonly Series[]): AsyncGenerator<SeriesSlice[], void, void> {
+  async *#runPass(
+    { hostId, read }: HostSamples,
+    series: readonly Series[],
+  ): AsyncGenerator<SeriesSlice[], void, void> {
     const pass = new SeriesPass(hostId, this.#plan.createEvaluator);
     for (const one of series) {
       pass.include(one);
       if (this.#pace.isSpent(workPerSeries)) await this.#pace.breathe();
     }
     const { bufferedValuesMax } = this.#limits;
-    const { signal } = this.#pace;
-    const slices = this.#store.read({
-      hostId,
-      ...this.#plan.selector.range,
-      wants: (candidate) => pass.has(candidate),
-      ...(this.#plan.ageMsMax > 0 && { ageMsMax: this.#plan.ageMsMax }),
-      ...(signal !== undefined && { signal }),
-    });
-    for await (const slice of slices) {
+    for await (const slice of read((candidate) => pass.has(candidate))) {
       this.#pace.assertNotCancelled();
       this.#note(slice);
       for (const column of slice.columns) {
@@ -144,7 +144,7 @@ class RangeQuery {
     }
   }
 
-  #note(slice: ColumnSlice): void {
+  #note(slice: SampleSlice): void {
     this.#conflicts += slice.conflicts;
     this.#ageMs = Math.max(this.#ageMs, slice.ageMs ?? 0);
     for (const reason of slice.missing) {
@@ -153,8 +153,8 @@ class RangeQuery {
     }
   }
 
-  #count(column: SeriesColumn): void {
-    this.#samplesRead += column.values.length;
+  #count(column: SeriesRun): void {
+    this.#samplesRead += samplesIn(column);
     if (this.#samplesRead <= this.#limits.samplesMax) return;
     throw new QueryError(
       "QUERY_TOO_LARGE",
@@ -175,8 +175,10 @@ class RangeQuery {
 }
 
 /** Frees the memory of a slice, which is the reader's. */
-function freeAll({ columns }: ColumnSlice): void {
+function freeAll({ columns }: SampleSlice): void {
   for (const { timestampsMs, values, flags } of columns) {
+    // The runs of a selection, which have no flags, share memory.
+    if (flags === undefined) continue;
     free(timestampsMs);
     free(values);
     free(flags);

@@ -1,5 +1,6 @@
-import { type Series, type SeriesColumn, seriesKey } from "@mon/store";
+import { type Series, seriesKey } from "@mon/store";
 import type { Evaluator } from "./evaluator.ts";
+import type { SampleSlice } from "./host-samples.ts";
 import { SeriesBuffer, type SeriesSlice } from "./series-buffer.ts";
 
 /** Bytes that a value takes: instant and number. */
@@ -50,12 +51,13 @@ export class SeriesPass {
   }
 
   /** Takes the next samples of a series; those of a series that is not of this pass are left out. */
-  add(column: SeriesColumn): void {
+  add(column: SampleSlice["columns"][number]): void {
     const state = this.#stateOf(column.series);
     if (state === undefined) return;
     const { buffer, evaluator } = state;
     const before = buffer.length;
-    if (evaluator === undefined) buffer.pushColumn(column);
+    if (evaluator === undefined)
+      buffer.pushColumn({ ...column, flags: column.flags ?? new Uint32Array(column.values.length) });
     else evaluator.add(column, buffer);
     this.#buffered += buffer.length - before;
   }

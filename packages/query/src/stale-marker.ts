@@ -24,11 +24,14 @@ export function withoutStaleMarkers(run: SampleRun): SampleRun {
   if (kept === values.length) return run;
   const keptTimestampsMs = timestampsMs.slice();
   const keptValues = values.slice();
+  const skipped = run.skipped?.slice();
   for (let i = kept + 1; i < values.length; i++) {
     if (isStaleMarker(values, i)) continue;
     keptTimestampsMs[kept] = timestampsMs[i]!;
     keptValues[kept] = values[i]!;
+    if (skipped !== undefined) skipped[kept] = skipped[i]!;
     kept++;
   }
-  return { timestampsMs: keptTimestampsMs.subarray(0, kept), values: keptValues.subarray(0, kept) };
+  const plain = { timestampsMs: keptTimestampsMs.subarray(0, kept), values: keptValues.subarray(0, kept) };
+  return skipped === undefined ? plain : { ...plain, skipped: skipped.subarray(0, kept) };
 }

@@ -1,3 +1,4 @@
+import { samplesIn } from "@mon/store";
 import { CounterIncrease } from "./counter-increase.ts";
 import type { SampleRun } from "./evaluator.ts";
 
@@ -60,8 +61,8 @@ export function createWindowFunction(aggregation: Aggregation, windowMs: number)
 class Count implements WindowFunction {
   #count = 0;
 
-  add(_run: SampleRun, start: number, end: number): void {
-    this.#count += end - start;
+  add(run: SampleRun, start: number, end: number): void {
+    this.#count += samplesIn(run, start, end);
   }
 
   take(): number {
@@ -183,8 +184,12 @@ class Mean implements WindowFunction {
   #compensation = 0;
   /** Whether `#sum` is the running mean. */
   #isRunning = false;
+  /** What the entries stand for. */
+  #samples = 0;
 
-  add({ values }: SampleRun, start: number, end: number): void {
+  add(run: SampleRun, start: number, end: number): void {
+    const { values } = run;
+    this.#samples += samplesIn(run, start, end);
     let i = start;
     if (this.#count === 0) this.#begin(values[i++]!);
     if (!this.#isRunning) i = this.#addToSum(values, i, end);
@@ -234,9 +239,9 @@ class Mean implements WindowFunction {
   }
 
   take(): number {
-    const divisor = this.#isRunning ? 1 : this.#count;
+    const divisor = this.#isRunning ? this.#samples / this.#count : this.#samples;
     const mean = this.#sum / divisor + this.#compensation / divisor;
-    this.#count = 0;
+    this.#count = this.#samples = 0;
     return mean;
   }
 }

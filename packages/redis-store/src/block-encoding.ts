@@ -1,4 +1,11 @@
-import { type EncodedChunk, encodeChunk, type Fragment, type SeriesColumn, StoreError } from "@mon/store";
+import {
+  type ChunkVersion,
+  type EncodedChunk,
+  encodeChunk,
+  type Fragment,
+  type SeriesColumn,
+  StoreError,
+} from "@mon/store";
 import { ColumnBuilder } from "@mon/store/driver";
 import { type BlockContents, foldColumns } from "./read/block-contents.ts";
 import { chunkFrom } from "./read/chunk-reader.ts";
@@ -10,6 +17,8 @@ export interface BlockToEncode {
   readonly ends: Uint32Array<ArrayBuffer>;
   readonly bytes: Uint8Array<ArrayBuffer>;
   readonly chunks: readonly ChunkParts[];
+  /** Of the chunk to be made; default 1. */
+  readonly version?: ChunkVersion;
 }
 
 interface ChunkParts {
@@ -52,7 +61,7 @@ export function encodeBlock(block: BlockToEncode): BlockEncoding {
     const columns = foldColumns(columnsOf(block));
     return columns.length === 0
       ? { kind: "left" }
-      : { kind: "chunk", chunk: encodeChunk(columns, { effort: "small" }) };
+      : { kind: "chunk", chunk: encodeChunk(columns, { effort: "small", version: block.version ?? 1 }) };
   } catch (error) {
     if (error instanceof RangeError) return { kind: "left" };
     if (error instanceof StoreError) return { kind: "damaged", reason: error.message };

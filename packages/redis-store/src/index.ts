@@ -13,6 +13,7 @@ export {
   ReportQueue,
   type ReportQueueOptions,
 } from "./queue/report-queue.ts";
+export type { CacheUse } from "./read/reduced-cache.ts";
 export {
   RedisStore,
   type RedisStoreDeps,

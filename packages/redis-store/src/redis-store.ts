@@ -2,6 +2,7 @@ import { randomBytes } from "node:crypto";
 import { setTimeout as delay, setImmediate as nextTurn } from "node:timers/promises";
 import {
   blockStart,
+  type ChunkVersion,
   type ColumnSlice,
   type CompiledMatchers,
   type Fragment,
@@ -43,9 +44,10 @@ import { ask, bytesOf, textOf } from "./read/ask.ts";
 import { ChunkCache } from "./read/chunk-cache.ts";
 import type { DecodeTurns } from "./read/decode-turns.ts";
 import { selectHostBatches } from "./read/host-batches.ts";
-import { readHost } from "./read/host-reader.ts";
+import { type HostRequest, readHost } from "./read/host-reader.ts";
 import { Mirror } from "./read/mirror.ts";
 import { exportPartition } from "./read/partition-export.ts";
+import { type CacheUse, ReducedCache } from "./read/reduced-cache.ts";
 import { type ReadServers, ReplicaView } from "./read/replica-view.ts";
 import { KnownSeriesLists } from "./series-lists/known-series-lists.ts";
 import { warningsOf } from "./servers/facts.ts";
@@ -87,6 +89,8 @@ export interface RedisStoreDeps {
    * that pack the same block do no harm.
    */
   readonly owns?: (partition: Partition) => boolean;
+  /** The version in which blocks are packed now: the newest that all read who share the servers. Default 1. */
+  readonly chunkVersion?: () => ChunkVersion;
   /**
    * Some primaries have come back without the data they had (R27). The store goes on: hosts are made known again as they are
    * written to.
@@ -161,6 +165,7 @@ export class RedisStore implements MetricStore {
   readonly #closed = new AbortController();
   readonly #encoder = new EncoderThread();
   readonly #chunkCache: ChunkCache;
+  readonly #reducedCache: ReducedCache;
   readonly #writes = new Set<Promise<unknown>>();
   #conflicts = 0;
   readonly #damage: string[] = [];
@@ -171,6 +176,7 @@ export class RedisStore implements MetricStore {
     this.#options = resolveStoreOptions(deps.options);
     this.#keys = new KeySpace(this.#options.prefix);
     this.#chunkCache = new ChunkCache(this.#options.chunkCacheBytesMax);
+    this.#reducedCache = new ReducedCache(this.#options.chunkCacheBytesMax);
     this.#limits = limitsOf(this.#options);
   }
 
@@ -297,6 +303,7 @@ export class RedisStore implements MetricStore {
       retentionMs,
       owns: this.#deps.owns ?? (() => true),
       encoder: this.#encoder,
+      chunkVersion: this.#deps.chunkVersion,
       pace: new Pace({ ...packingPace, isBusy: () => this.#writes.size > 0 }),
     });
     const health = new ServerHealthWatch({ servers, keys, copies: this.#options.copies });
@@ -397,11 +404,16 @@ export class RedisStore implements MetricStore {
     const { catalogue } = mirror;
     const seriesOf = (hostId: string): number =>
       catalogue.host(hostId)?.series.size ?? catalogue.evicted.get(hostId)?.series ?? 0;
-    const deps = { servers, seriesOf, read: this.#read.bind(this) };
+    const deps = { servers, seriesOf, cache: this.#reducedCache, read: this.#read.bind(this) };
     yield* selectHostBatches(deps, this.series(selector), selector);
   }
 
-  async *#read(request: ReadRequest, servers: ReadServers, turns?: DecodeTurns): AsyncGenerator<ColumnSlice> {
+  /** How often selections found closed blocks reduced already. */
+  get reducedCacheUse(): CacheUse {
+    return this.#reducedCache.use;
+  }
+
+  async *#read(request: HostRequest, servers: ReadServers, turns?: DecodeTurns): AsyncGenerator<ColumnSlice> {
     const { writeMarks } = this.#usable();
     const { hostId, signal } = request;
     signal?.throwIfAborted();

@@ -1,4 +1,13 @@
-import type { Fragment, HostRuns, Matcher, Partition, SeriesColumn, TimeRange, WriteFate } from "@mon/store";
+import type {
+  Fragment,
+  HostRuns,
+  Matcher,
+  Partition,
+  Reduction,
+  SeriesColumn,
+  TimeRange,
+  WriteFate,
+} from "@mon/store";
 import type { Piece } from "@mon/store/driver";
 import type { ContentId } from "./content.ts";
 import type { Rings } from "./rings.ts";
@@ -34,6 +43,7 @@ export interface PeerColumns {
 export interface PeerSelectRequest extends OfEpoch, TimeRange {
   readonly hostIds: readonly string[];
   readonly matchers: readonly Matcher[];
+  readonly reduction?: Reduction | undefined;
   /** Aborted when the answer is no longer wanted. */
   readonly signal: AbortSignal;
 }
@@ -41,7 +51,7 @@ export interface PeerSelectRequest extends OfEpoch, TimeRange {
 /** What one member holds of many hosts. */
 export interface PeerRuns {
   /** A host may come several times, and a series of it; their samples do not overlap. */
-  readonly hosts: readonly Pick<HostRuns, "hostId" | "runs">[];
+  readonly hosts: readonly Pick<HostRuns, "hostId" | "runs" | "reduced">[];
   /** What the member knows to be lost, for people. */
   readonly missing: readonly string[];
 }

@@ -268,12 +268,19 @@ export class ReplicaServer implements Peer, ReadPeer {
     startMs,
     endMs,
     matchers,
+    reduction,
     signal,
   }: PeerSelectRequest): Promise<PeerRuns | undefined> {
     if (this.#store.select === undefined) return undefined;
     const hosts: HostRuns[] = [];
     let samples = 0;
-    for await (const host of this.#store.select({ hostIds, matchers, range: { startMs, endMs }, signal })) {
+    for await (const host of this.#store.select({
+      hostIds,
+      matchers,
+      range: { startMs, endMs },
+      reduction,
+      signal,
+    })) {
       hosts.push(host);
       for (const { values } of host.runs) samples += values.length;
       if (samples > selectedSamplesMax) return undefined;

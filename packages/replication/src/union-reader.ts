@@ -119,10 +119,10 @@ export class UnionReader {
     selector: SampleSelector,
     breathe: () => Promise<void>,
   ): AsyncIterable<HostRuns> {
-    const { matchers = [], range, signal } = selector;
+    const { matchers = [], range, reduction, signal } = selector;
     const source = { read: (request: ReadRequest) => this.read({ ...request, matchers }) };
     const selection = new UnionSelection(this.#deps, {
-      ...{ matchers, breathe, ...(signal && { signal }) },
+      ...{ matchers, reduction, breathe, ...(signal && { signal }) },
       timeoutMs: this.#timeoutMs,
       roundsMax: this.#roundsMax,
       samplesPerRead: this.#batchSamples,

@@ -1,7 +1,8 @@
-import type { HostRuns, HostSeries, SampleSelector, TimeRange } from "@mon/store";
+import type { HostRuns, HostSeries, Reduction, SampleSelector, TimeRange } from "@mon/store";
 import { type BatchReader, RunJoiner } from "@mon/store/driver";
 import { callWithin, valueIn } from "./call.ts";
-import type { PeerRuns } from "./peer.ts";
+import type { PeerRuns, PeerSelectRequest } from "./peer.ts";
+import { haveEqualCopies } from "./reduced-copies.ts";
 import type { UnionReaderDeps } from "./union-reader.ts";
 
 /** How one selection is read. */
@@ -14,6 +15,8 @@ export interface UnionSelectionOptions extends Omit<SampleSelector, "range" | "h
   readonly readHost: (host: HostSeries, range: TimeRange) => Promise<HostRuns>;
 }
 
+type Wanted = Omit<PeerSelectRequest, "epoch" | "matchers" | "signal">;
+
 /** Hosts that a member is asked for at once, at most, and their series. */
 const hostsPerRead = 1_024;
 const seriesPerRead = 16_384;
@@ -24,6 +27,8 @@ const hostsAtOnce = 8;
  * Asks all members for many hosts at once, and folds what they have (R23). It gives only answers that are complete. When too many
  * members are absent, or one cannot answer such a request, this batch and all later ones are read host by host and bucket by
  * bucket, which finds out what is missing.
+ *
+ * Members reduce closed blocks where they are. Hosts of which they turn out to have different copies are asked for again, as samples.
  */
 export class UnionSelection implements BatchReader {
   readonly samplesPerRead: number;
@@ -43,10 +48,23 @@ export class UnionSelection implements BatchReader {
     return Math.min(1, Math.max(1 / hostsPerRead, series.length / seriesPerRead));
   }
 
-  async read(hosts: readonly HostSeries[], range: TimeRange): Promise<readonly HostRuns[]> {
+  read(hosts: readonly HostSeries[], range: TimeRange): Promise<readonly HostRuns[]> {
+    return this.#read(hosts, range, this.#options.reduction);
+  }
+
+  async #read(
+    hosts: readonly HostSeries[],
+    range: TimeRange,
+    reduction?: Reduction,
+  ): Promise<readonly HostRuns[]> {
     const hostIds = hosts.map(({ hostId }) => hostId);
-    const answers = this.#isByHost ? undefined : await this.#askAll(hostIds, range);
-    if (answers !== undefined) return await this.#fold(hostIds, answers);
+    const answers = this.#isByHost ? undefined : await this.#askAll({ hostIds, ...range, reduction });
+    if (answers !== undefined) {
+      const folded = await this.#fold(hostIds, answers);
+      const unequal = hosts.filter((_, index) => folded[index] === undefined);
+      const again = (unequal.length === 0 ? [] : await this.#read(unequal, range)).values();
+      return folded.map((host) => host ?? again.next().value!);
+    }
     this.#isByHost = true;
     const found: HostRuns[] = [];
     for (let begin = 0; begin < hosts.length; begin += hostsAtOnce) {
@@ -57,12 +75,12 @@ export class UnionSelection implements BatchReader {
   }
 
   /** The answers of members; undefined unless they are known to be complete. */
-  async #askAll(hostIds: readonly string[], range: TimeRange): Promise<readonly PeerRuns[] | undefined> {
+  async #askAll(wanted: Wanted): Promise<readonly PeerRuns[] | undefined> {
     const { book } = this.#deps;
     for (let round = 1; round <= this.#options.roundsMax; round++) {
       const { epoch, topology } = book;
       const { nodeIds, quorum } = topology.allHolders();
-      const answers = await Promise.all(nodeIds.map((nodeId) => this.#ask(nodeId, epoch, hostIds, range)));
+      const answers = await Promise.all(nodeIds.map((nodeId) => this.#ask(nodeId, epoch, wanted)));
       this.#options.signal?.throwIfAborted();
       if (book.epoch > epoch) continue;
       if (answers.includes("unable")) return undefined;
@@ -74,18 +92,13 @@ export class UnionSelection implements BatchReader {
     return undefined;
   }
 
-  async #ask(
-    nodeId: string,
-    epoch: number,
-    hostIds: readonly string[],
-    range: TimeRange,
-  ): Promise<PeerRuns | "unable" | "absent"> {
+  async #ask(nodeId: string, epoch: number, wanted: Wanted): Promise<PeerRuns | "unable" | "absent"> {
     const { book, clock, peers } = this.#deps;
     const { matchers = [], timeoutMs, signal: outer } = this.#options;
     const given = new AbortController();
     const signal = outer === undefined ? given.signal : AbortSignal.any([given.signal, outer]);
     try {
-      const request = { epoch, hostIds, ...range, matchers, signal };
+      const request = { epoch, ...wanted, matchers, signal };
       const reply = await callWithin(clock, timeoutMs, async () => peers(nodeId).select?.(request));
       return (reply && valueIn(reply, book)) ?? "unable";
     } catch {
@@ -95,16 +108,17 @@ export class UnionSelection implements BatchReader {
     }
   }
 
-  async #fold(hostIds: readonly string[], answers: readonly PeerRuns[]): Promise<HostRuns[]> {
-    const parts = Map.groupBy(
-      answers.flatMap(({ hosts }) => hosts),
-      ({ hostId }) => hostId,
-    );
-    const found: HostRuns[] = [];
+  /** By host; undefined for those whose reduced blocks cannot be folded. */
+  async #fold(hostIds: readonly string[], answers: readonly PeerRuns[]): Promise<(HostRuns | undefined)[]> {
+    const byMember = answers.map(({ hosts }) => Map.groupBy(hosts, ({ hostId }) => hostId));
+    const found: (HostRuns | undefined)[] = [];
     const joiner = new RunJoiner(this.breathe);
     for (const hostId of hostIds) {
-      const runs = parts.get(hostId)?.flatMap((host) => host.runs) ?? [];
-      found.push({ hostId, runs: await joiner.joinAny(runs), missing: [] });
+      const members = byMember.map((hosts) => hosts.get(hostId) ?? []);
+      const runs = members.flat().flatMap((host) => host.runs);
+      found.push(
+        haveEqualCopies(members) ? { hostId, runs: await joiner.joinAny(runs), missing: [] } : undefined,
+      );
     }
     return found;
   }

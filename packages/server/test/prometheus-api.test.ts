@@ -247,3 +247,18 @@ describe("the catalogue", () => {
     });
   });
 });
+
+it("explains which series and how many samples a query would read", async () => {
+  const end = nowMs / 1_000;
+  const query = new URLSearchParams({
+    query: "rate(sent_total[5m])",
+    start: `${end - 120}`,
+    end: `${end}`,
+    step: "60",
+  });
+  const examples = ["web-1", "web-2"].map((instance) => ({ __name__: "sent_total", dev: "eth0", instance }));
+  expect(await (await fetch(`${address}/explain?${query}`)).json()).toEqual({
+    status: "success",
+    data: [{ selector: "sent_total[5m]", after: end - 420, until: end, series: 2, samples: 14, examples }],
+  });
+});

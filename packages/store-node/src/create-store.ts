@@ -31,7 +31,7 @@ export interface CreatedStore {
  */
 export function createStore(config: BrokerConfig, deps: RedisPartDeps): CreatedStore {
   const limits = limitsOf(config);
-  const { now, logger } = deps;
+  const { now, logger, chunkVersion = () => 1 } = deps;
   switch (config.store.kind) {
     case "memory": {
       const store = new MemoryStore({ ...limits, breathe: setImmediate, now });
@@ -46,7 +46,7 @@ export function createStore(config: BrokerConfig, deps: RedisPartDeps): CreatedS
       const directory = resolve(config.dataDir, "store");
       makeDataDirectory(config.dataDir);
       const options = { ...config.store.level, ...limits, hostBytesMax: hostBytesMax() };
-      const store = new LevelStore({ directory, now, logger, options });
+      const store = new LevelStore({ directory, now, logger, chunkVersion, options });
       const retention = withoutRules(config);
       return { store, ownStore: store, retention, location: directory, storeId: () => store.storeId };
     }

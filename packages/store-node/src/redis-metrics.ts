@@ -1,4 +1,4 @@
-import type { ServerHealth, ServerUse } from "@mon/redis-store";
+import type { CacheUse, ServerHealth, ServerUse } from "@mon/redis-store";
 import { addCounter, addCounters, addGauge, addGauges, type LabelledValues } from "@mon/runtime";
 import type { Registry } from "prom-client";
 import type { CleaningCounters } from "./cleaning.ts";
@@ -12,6 +12,21 @@ export function addRedisMetrics(registry: Registry, redis: InUse): void {
   addServerMetrics(registry, redis);
   addLinkMetrics(registry, redis);
   addCleaningMetrics(registry, redis);
+  addCacheMetrics(registry, redis);
+}
+
+function addCacheMetrics(registry: Registry, redis: InUse): void {
+  const use = (): CacheUse => redis()?.store.current?.reducedCacheUse ?? { lookups: 0, hits: 0, bytes: 0 };
+  const lookups = "Columns of closed blocks that queries needed for their windows.";
+  addCounter(registry, "mon_redis_cache_lookups_total", lookups, () => use().lookups);
+  const hits = "Those of them whose result was known from an earlier query.";
+  addCounter(registry, "mon_redis_cache_hits_total", hits, () => use().hits);
+  addGauge(
+    registry,
+    "mon_redis_cache_bytes",
+    "Memory that these results take, estimated.",
+    () => use().bytes,
+  );
 }
 
 function addServerMetrics(registry: Registry, redis: InUse): void {

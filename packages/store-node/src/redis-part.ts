@@ -3,7 +3,7 @@ import { defaultFailureDetectorOptions } from "@mon/cluster";
 import type { BrokerConfig } from "@mon/config";
 import type { RedisStore, Servers } from "@mon/redis-store";
 import type { Logger } from "@mon/runtime";
-import { type Partition, StoreError } from "@mon/store";
+import { type ChunkVersion, type Partition, StoreError } from "@mon/store";
 import { Cleaning, type CleaningCounters } from "./cleaning.ts";
 import { hostBytesMax, rememberedHostsMax } from "./host-memory.ts";
 import { ReconnectingStore } from "./reconnecting-store.ts";
@@ -19,6 +19,8 @@ export interface RedisPartDeps {
   readonly logger: Logger;
   /** The cluster that the broker is in; empty while it is in none. */
   readonly cluster: () => string;
+  /** The newest version of chunks that all brokers read that may get them; default 1. */
+  readonly chunkVersion?: () => ChunkVersion;
 }
 
 /** What a Redis store learns from the broker that uses it. */
@@ -44,7 +46,7 @@ export class RedisPart {
   #use: RedisStoreUse | undefined;
 
   /** @throws {ConfigError} that names the key whose file cannot be used */
-  constructor(config: BrokerConfig, { now, logger, cluster }: RedisPartDeps) {
+  constructor(config: BrokerConfig, { now, logger, cluster, chunkVersion = () => 1 }: RedisPartDeps) {
     const { redis } = config.store;
     const servers = redisServersOptions(redis);
     const { prefix, bucketMs, copies } = redis;
@@ -71,7 +73,7 @@ export class RedisPart {
         // Brokers with another store do not load it.
         const { RedisStore } = await import("@mon/redis-store");
         return new RedisStore({
-          ...{ servers, now, logger, cluster, owns, options },
+          ...{ servers, now, logger, cluster, chunkVersion, owns, options },
           queue: { ttlMs: () => this.retention.queueMs },
           onEmptied: changed,
           lastStoreId: last.storeId,

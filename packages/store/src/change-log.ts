@@ -33,6 +33,15 @@ export class ChangeLog {
     this.#lastOfStretch.clear();
   }
 
+  /** An instant of each stretch in which something has changed after a change; undefined when anything may have. O(stretches). */
+  changedAfter(change: number): number[] | undefined {
+    if (this.#lastOfAll > change) return undefined;
+    const timestampsMs: number[] = [];
+    for (const [stretch, last] of this.#lastOfStretch)
+      if (last > change) timestampsMs.push(stretch * stretchMs);
+    return timestampsMs;
+  }
+
   /**
    * The first instant in a range from which on something may have changed after a change; infinite when nothing has. O(stretches).
    *

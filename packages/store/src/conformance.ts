@@ -7,6 +7,7 @@ import { afterEach, beforeEach, describe } from "vitest";
 import { catalogueClaims } from "./conformance/catalogue-claims.ts";
 import { modelClaims } from "./conformance/model-claims.ts";
 import { readClaims } from "./conformance/read-claims.ts";
+import { reductionClaims } from "./conformance/reduction-claims.ts";
 import { type SetupOptions, type StoreFixture, Subject } from "./conformance/subject.ts";
 import { upkeepClaims } from "./conformance/upkeep-claims.ts";
 import { writeClaims } from "./conformance/write-claims.ts";
@@ -24,6 +25,7 @@ export function storeConformance(name: string, fixture: StoreFixture): void {
     afterEach(() => subject.end());
     writeClaims(subject);
     readClaims(subject);
+    reductionClaims(subject);
     catalogueClaims(subject);
     upkeepClaims(subject);
     modelClaims(subject);

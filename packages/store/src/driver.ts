@@ -34,6 +34,7 @@ export {
   type ValueLocation,
 } from "./newest-fragment.ts";
 export { isIntact, type Piece, type PieceName } from "./piece.ts";
+export { type ReducedRun, Reducer } from "./reduction.ts";
 export { RunJoiner } from "./run-joiner.ts";
 export { type FoundSamples, SampleFinder } from "./sample-finder.ts";
 export { SampleFrame } from "./sample-frame.ts";

@@ -13,7 +13,9 @@ export {
   encodeChunk,
   joinChunk,
 } from "./chunk/encode-chunk.ts";
+export { type ChunkVersion, newestChunkVersion } from "./chunk/format.ts";
 export { type MergedColumn, mergeColumns } from "./chunk/merge-columns.ts";
+export type { ColumnSummary } from "./chunk/summary.ts";
 export type { SeriesColumn } from "./columns.ts";
 export { decodeSamples } from "./decode-samples.ts";
 export * from "./deprecated.ts";
@@ -31,6 +33,13 @@ export {
   matcherLimits,
 } from "./matcher.ts";
 export { MemoryStore, type MemoryStoreOptions } from "./memory-store.ts";
+export {
+  type ReducedBlock,
+  type Reduction,
+  reductionKinds,
+  samplesIn,
+  usefulReduction,
+} from "./reduction.ts";
 export { baseRuleHostId, hostsWithoutRuleIds, hourlyRuleHostId, ruleHostPrefix } from "./rule-host-ids.ts";
 export {
   Kind,

@@ -3,10 +3,12 @@ import { mergeColumns } from "./chunk/merge-columns.ts";
 import type { Series } from "./sample.ts";
 import type { SeriesRun } from "./store.ts";
 
-/** Instants that were joined, and what they were joined from. */
-interface JoinedInstants {
+type Numbers = "timestampsMs" | "values" | "skipped";
+
+/** Numbers that were joined, and what they were joined from. */
+interface Joined {
   readonly parts: readonly SeriesRun[];
-  readonly timestampsMs: Float64Array;
+  readonly numbers: Float64Array;
 }
 
 /**
@@ -15,35 +17,32 @@ interface JoinedInstants {
  */
 export function joinRuns(partsOfSeries: Iterable<readonly SeriesRun[]>): SeriesRun[] {
   const runs: SeriesRun[] = [];
-  let last: JoinedInstants | undefined;
+  let last: Joined | undefined;
+  let skipped: Joined | undefined;
   for (const found of partsOfSeries) {
     const parts = isRising(found) ? found : apart(found);
-    if (last === undefined || !haveSameInstants(last.parts, parts)) {
-      last = {
-        parts,
-        timestampsMs: joined(
-          parts,
-          parts.map(({ timestampsMs }) => timestampsMs),
-        ),
-      };
+    if (last === undefined || !haveSame(last.parts, parts, "timestampsMs"))
+      last = { parts, numbers: joined(parts, "timestampsMs") };
+    const values = joined(parts, "values");
+    const run = { series: leastKind(found), timestampsMs: last.numbers, values };
+    if (parts.every(({ skipped }) => skipped === undefined)) runs.push(run);
+    else {
+      if (skipped === undefined || !haveSame(skipped.parts, parts, "skipped"))
+        skipped = { parts, numbers: joined(parts, "skipped") };
+      runs.push({ ...run, skipped: skipped.numbers });
     }
-    const values = joined(
-      parts,
-      parts.map((part) => part.values),
-    );
-    runs.push({ series: leastKind(found), timestampsMs: last.timestampsMs, values });
   }
   return runs;
 }
 
-function joined(parts: readonly SeriesRun[], arrays: readonly Float64Array[]): Float64Array {
+function joined(parts: readonly SeriesRun[], which: Numbers): Float64Array {
   let length = 0;
   for (const { values } of parts) length += values.length;
   const all = new Float64Array(length);
   let end = 0;
-  for (const array of arrays) {
-    all.set(array, end);
-    end += array.length;
+  for (const part of parts) {
+    if (part[which] !== undefined) all.set(part[which], end);
+    end += part.values.length;
   }
   return all;
 }
@@ -73,27 +72,34 @@ function apart(parts: readonly SeriesRun[]): SeriesRun[] {
   return result;
 }
 
-/** Whether instants are the same memory. */
-function haveSameInstants(a: readonly SeriesRun[], b: readonly SeriesRun[]): boolean {
+/** Whether numbers are the same memory. */
+function haveSame(a: readonly SeriesRun[], b: readonly SeriesRun[], which: Numbers): boolean {
   if (a.length !== b.length) return false;
   for (let i = 0; i < a.length; i++) {
-    const [one, other] = [a[i]!.timestampsMs, b[i]!.timestampsMs];
-    if (one.buffer !== other.buffer || one.byteOffset !== other.byteOffset || one.length !== other.length) {
+    const one = a[i]![which];
+    const other = b[i]![which];
+    if (a[i]!.values.length !== b[i]!.values.length) return false;
+    if (one !== other && (one?.byteOffset !== other?.byteOffset || one?.buffer !== other?.buffer))
       return false;
-    }
   }
   return true;
 }
 
-/** Flags decide between equal values only, so that they are not needed. */
+/** Flags decide between equal values only, so that they are free to carry what was skipped. */
 function folded(parts: readonly SeriesRun[]): SeriesRun {
   // Copies of brokers are mostly equal, but for the newest samples.
   const longest = parts.reduce((most, part) => (part.values.length > most.values.length ? part : most));
   if (parts.every((part) => part === longest || beginsWith(longest, part))) return longest;
   const { column } = mergeColumns(
-    parts.map((part) => ({ ...part, flags: new Uint32Array(part.values.length) })),
+    parts.map((part) => ({
+      ...part,
+      flags: part.skipped ? new Uint32Array(part.skipped) : new Uint32Array(part.values.length),
+    })),
   );
-  return { series: column.series, timestampsMs: column.timestampsMs, values: column.values };
+  const { flags, ...run } = column;
+  return parts.some(({ skipped }) => skipped !== undefined)
+    ? { ...run, skipped: new Float64Array(flags) }
+    : run;
 }
 
 /** Whether the samples of a run are the first of another, bit for bit. */

@@ -1,3 +1,4 @@
+import { samplesIn } from "./reduction.ts";
 import { RunJoiner } from "./run-joiner.ts";
 import type { HostRuns, HostSeries, TimeRange } from "./store.ts";
 
@@ -90,7 +91,7 @@ class Batches {
       const endMs = Math.min(startMs + this.#lengthMs(series) - 1, this.#endMs);
       const found = await this.#reader.read(hosts, { startMs, endMs });
       let samples = 0;
-      for (const { runs } of found) for (const { values } of runs) samples += values.length;
+      for (const { runs } of found) for (const run of runs) samples += samplesIn(run);
       const density = samples / (Math.max(series, 1) * (endMs - startMs + 1));
       this.#density = Math.max(density, this.#density / densityFallMax, Number.MIN_VALUE);
       stretches.push(found);

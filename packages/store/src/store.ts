@@ -2,6 +2,7 @@ import type { ChangeLog } from "./change-log.ts";
 import type { SeriesColumn } from "./columns.ts";
 import type { Fragment } from "./fragment.ts";
 import type { CompiledMatchers, Matcher } from "./matcher.ts";
+import type { ReducedBlock, Reduction } from "./reduction.ts";
 import type { Sample, Series } from "./sample.ts";
 
 /**
@@ -96,16 +97,23 @@ export interface ColumnSlice extends TimeRange {
 /** Which samples to read, of any number of hosts. */
 export interface SampleSelector extends SeriesSelector {
   readonly range: TimeRange;
+  /** Lets the store leave out samples; one that ignores it is right, too. */
+  readonly reduction?: Reduction | undefined;
 }
 
 /** The samples of one series in a range. Nothing in it is to be changed: series may share their instants. */
-export type SeriesRun = Pick<SeriesColumn, "series" | "timestampsMs" | "values">;
+export type SeriesRun = Pick<SeriesColumn, "series" | "timestampsMs" | "values"> & {
+  /** After a {@link Reduction}: by entry, how many samples were left out before it. */
+  readonly skipped?: Float64Array | undefined;
+};
 
 /** What a host has of what was selected. */
 export interface HostRuns {
   readonly hostId: string;
   /** Those that have samples in the range, each once and whole. */
   readonly runs: readonly SeriesRun[];
+  /** Of a store that keeps copies: the blocks that it may have reduced. Only equal ones can be folded with those of another. */
+  readonly reduced?: readonly ReducedBlock[] | undefined;
   /** What is missing and why, as text; empty when nothing is. */
   readonly missing: readonly string[];
 }

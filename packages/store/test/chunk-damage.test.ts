@@ -130,8 +130,8 @@ describe("a damaged chunk is named and never read as data", () => {
   it("of a newer version, by that name", () => {
     const { header } = chunkOf(2, "fast");
     const newer = header.slice();
-    newer[0] = 2;
-    new DataView(newer.buffer).setUint32(1, crc32(newer.subarray(5), 2), true);
+    newer[0] = 3;
+    new DataView(newer.buffer).setUint32(1, crc32(newer.subarray(5), 3), true);
     expect(codeOf(() => Chunk.parse(newer))).toBe("STORE_VERSION_UNKNOWN");
   });
 });

@@ -1,7 +1,7 @@
 import { once } from "node:events";
 import fs from "node:fs";
 import { LevelStore } from "@mon/level-store";
-import { blockMs, type Fragment } from "@mon/store";
+import { blockMs, type Fragment, newestChunkVersion } from "@mon/store";
 import { corpusSeries, HostValues, hostName, intervalMs } from "./corpus.ts";
 
 /** What the servers are asked about. */
@@ -17,7 +17,7 @@ const batchReports = 500;
 
 /** Fills the store of a broker, and packs it as the broker would in time. */
 export async function fillStore(directory: string, { hosts, startMs, endMs }: QueryData): Promise<void> {
-  await using store = new LevelStore({ directory, now: Date.now });
+  await using store = new LevelStore({ directory, now: Date.now, chunkVersion: () => newestChunkVersion });
   await store.open();
   const values = Array.from({ length: hosts }, (_, host) => new HostValues(host));
   let batch: Fragment[] = [];

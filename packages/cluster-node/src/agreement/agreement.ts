@@ -6,7 +6,16 @@ import {
   encodeState,
 } from "@mon/cluster";
 import { type Entry, type FSM, FsmParts, type FsmSnapshot } from "@mon/raft";
+import type { ChunkVersion } from "@mon/store";
 import { type AnyPart, everyPart, type PartOutcome, type ReplicatedPart } from "./replicated-parts.ts";
+
+/** The version of commands whose brokers read chunks of version 2. It has no commands of its own. */
+const chunkVersion2Since = 5;
+
+/** The newest version of chunks that all members read: they copy each other's, or share them in Redis. */
+export function agreedChunkVersion(state: ClusterState): ChunkVersion {
+  return agreedCommandVersion(state) >= chunkVersion2Since ? 2 : 1;
+}
 
 /** Called with changes. Neither may throw. */
 export interface AgreementListeners {
@@ -28,7 +37,7 @@ export class Agreement implements FSM<PartOutcome> {
   constructor(parts: readonly AnyPart[] = everyPart, { cluster, part: changed }: AgreementListeners = {}) {
     for (const [index, { number }] of parts.entries())
       if (number !== index + 1) throw new RangeError(`expected part ${index + 1}, got ${number}`);
-    this.knownVersion = Math.max(commandVersion, ...parts.map(({ since }) => since));
+    this.knownVersion = Math.max(commandVersion, chunkVersion2Since, ...parts.map(({ since }) => since));
     this.cluster = new ClusterFsm(cluster, this.knownVersion);
     this.#parts = parts;
     const machines = parts.map((part) => part.create((change) => changed?.(part, change)));

@@ -143,7 +143,7 @@ export class ColumnEncoder {
 
   /** A column in pieces of bounded size. They share its memory. */
   *encode(column: SeriesRun & Partial<SeriesColumn>): Generator<ColumnMessage> {
-    const { series, timestampsMs, values, flags } = column;
+    const { series, timestampsMs, values, flags, skipped } = column;
     for (let start = 0; start < timestampsMs.length; start += samplesPerPiece) {
       const end = start + samplesPerPiece;
       const marks = flags?.subarray(start, end);
@@ -155,13 +155,14 @@ export class ColumnEncoder {
         timestampsMs: isSame ? new Uint8Array(0) : timestamps,
         values: bytesOf(values.subarray(start, end)),
         flags: marks?.some((mark) => mark !== 0) ? bytesOf(marks) : new Uint8Array(0),
+        skipped: bytesOf(new Uint32Array(skipped?.subarray(start, end) ?? [])),
       };
     }
   }
 }
 
 /** A column that is to be sent. */
-export type ColumnMessage = Pick<ReplicaColumn, "timestampsMs" | "values" | "flags"> &
+export type ColumnMessage = Pick<ReplicaColumn, "timestampsMs" | "values" | "flags" | "skipped"> &
   ReturnType<typeof seriesMessage>;
 
 /** Of columns that go into one message, about. */
@@ -194,11 +195,11 @@ export class ColumnDecoder {
 
   /** Without flags; runs share instants that came once. */
   decodeRun(column: ReplicaColumn): SeriesRun {
-    const { timestampsMs, values, flags } = column;
+    const { timestampsMs, values, flags, skipped } = column;
     const timeBytes = timestampsMs.length > 0 ? timestampsMs.length : this.#timestampsMs.byteLength;
     const samples = values.length / 8;
-    const hasFlags = flags.length > 0;
-    if (timeBytes !== values.length || samples % 1 !== 0 || (hasFlags && flags.length !== samples * 4)) {
+    const areMarksWhole = [flags, skipped].every(({ length }) => length === 0 || length === samples * 4);
+    if (timeBytes !== values.length || samples % 1 !== 0 || !areMarksWhole) {
       throw new RangeError(
         `the columns of a series differ in length: ${timeBytes}, ${values.length} and ${flags.length} bytes`,
       );
@@ -208,6 +209,7 @@ export class ColumnDecoder {
       series: seriesOf(column),
       timestampsMs: this.#timestampsMs,
       values: new Float64Array(copyOf(values)),
+      ...(skipped.length > 0 && { skipped: new Float64Array(new Uint32Array(copyOf(skipped))) }),
     };
   }
 }

@@ -23,6 +23,7 @@ import type { MetricStore } from "@mon/store";
 import type { Piece } from "@mon/store/driver";
 import { fateMessages, fragmentFromMessage, sizeOf } from "../peers/fragment-messages.ts";
 import { callerIdOf, createWatchService, type WatchedDeps } from "../watches/peer-watch.ts";
+import { changesSince } from "./change-mirror.ts";
 import {
   ColumnEncoder,
   columnBytes,
@@ -37,13 +38,13 @@ import {
   pieceOf,
   statusMessage,
 } from "./replica-messages.ts";
-import { selectedMessages } from "./selections.ts";
+import { reductionOf, selectedMessages } from "./selections.ts";
 
 /** What the service works with. */
 export interface ReplicaServiceDeps extends WatchedDeps {
   readonly server: ReplicaServer;
   readonly catalogue: CatalogueServer;
-  readonly store: Pick<MetricStore, "setMetadata">;
+  readonly store: Pick<MetricStore, "changes" | "setMetadata">;
   /** For what other brokers send, apart from what agents do. */
   readonly budget: ByteBudget;
 }
@@ -69,7 +70,10 @@ export function createReplicaService(deps: ReplicaServiceDeps): ServiceImpl<type
         if (selection === undefined) yield* readMessages(await server.read({ ...asked, hostId }));
         else {
           const { signal } = context;
-          yield* selectedMessages(await server.select({ ...asked, hostIds: selection.hosts, signal }));
+          const reduction = reductionOf(selection.reduction);
+          yield* selectedMessages(
+            await server.select({ ...asked, hostIds: selection.hosts, reduction, signal }),
+          );
         }
       }
     },
@@ -145,6 +149,12 @@ export function createReplicaService(deps: ReplicaServiceDeps): ServiceImpl<type
       const reply = await catalogue.latest({ epoch, hostIds: hosts, matchers: matchersOf(matchers) });
       const status = statusMessage(reply);
       return reply.status === "ok" ? { status, hosts: reply.value.map(hostLatestMessage) } : { status };
+    },
+
+    getChanges({ caller, logId, change }, context) {
+      epochOf(caller, gate, context);
+      const found = changesSince(store.changes, { logId, change: Number(change) });
+      return { ...found, change: BigInt(found.change), timestampsMs: found.timestampsMs.map(BigInt) };
     },
 
     async listReplicaHosts({ caller, prefix, after, limit }, context) {

@@ -24,6 +24,7 @@ import type { PeerConnection } from "../peers/peer-clients.ts";
 import type { PeerGate } from "../peers/peer-gate.ts";
 import { watchPeer } from "../watches/peer-watch.ts";
 import { WatchUnion } from "../watches/watch-union.ts";
+import { type ChangeMark, ChangeMirror, type Changes, changesSince } from "./change-mirror.ts";
 import { ClusterRings, type RingSource } from "./cluster-rings.ts";
 import { CopyUpkeep } from "./copy-upkeep.ts";
 import { QueryReads } from "./query-reads.ts";
@@ -70,6 +71,8 @@ export interface ReplicationDeps {
 const writeTimeoutMs = 2_000;
 /** How long reports wait for the cluster's state after a start, in milliseconds: less than a flush may take. */
 const learnTimeoutMs = 3_000;
+/** After so long without the changes of a member, a query does without earlier results. */
+const changesTimeoutMs = 500;
 /** How often it is checked whether the store can be written to, in milliseconds. */
 const storePeriodMs = 1_000;
 /** How long a broker that was away offers what is not its own before it serves all the same, in milliseconds. */
@@ -98,6 +101,7 @@ export class Replication implements IntakeRoutes, ReplicaServices, QuerySource {
   readonly #server: ReplicaServer;
   readonly #catalogueServer: CatalogueServer;
   readonly #coordinator: Coordinator;
+  readonly #changes = new ChangeMirror();
   readonly #catalogue: UnionCatalogue;
   readonly #upkeep: CopyUpkeep;
   readonly #checkingStore: Recurring = new Recurring(() => this.#checkStore(), storePeriodMs);
@@ -201,12 +205,28 @@ export class Replication implements IntakeRoutes, ReplicaServices, QuerySource {
         { keptFromMs: () => knownNow() - retentionMs() - blockMs },
       ),
       catalogue: this.#catalogue,
+      changes: (signal) =>
+        this.#changes.refresh({ epoch: view.epoch, ...view.topology.allHolders() }, (id, mark) =>
+          this.#changesOf(id, mark, signal),
+        ),
       readAll: () => reads.end(),
       doubt: () => {
         if (view.epoch === 0) throw new StoreError("STORE_UNAVAILABLE", this.problem ?? "no ring is known");
         return this.#rings.isCurrent ? undefined : this.problem;
       },
     });
+  }
+
+  async #changesOf(nodeId: string, mark: ChangeMark, signal: AbortSignal): Promise<Changes> {
+    const { cluster, store } = this.#deps;
+    if (nodeId === cluster.nodeId) return changesSince(store.changes, mark);
+    const caller = { nodeId: cluster.nodeId, epoch: BigInt(this.#rings.view.epoch) };
+    const request = { caller, logId: mark.logId, change: BigInt(mark.change) };
+    const found = await cluster
+      .peer(nodeId)
+      .client(ReplicaService)
+      .getChanges(request, { signal, timeoutMs: changesTimeoutMs });
+    return { ...found, change: Number(found.change), timestampsMs: found.timestampsMs.map(Number) };
   }
 
   /** The brokers that store a fragment, as one name: a slow broker delays what goes to it, and nothing else. */

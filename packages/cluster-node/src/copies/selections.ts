@@ -1,8 +1,15 @@
 import type { MessageInitShape } from "@bufbuild/protobuf";
 import { type Client, ConnectError } from "@connectrpc/connect";
-import type { ReadReplicasResponseSchema, ReplicaService } from "@mon/proto";
+import type {
+  ReadReplicasResponseSchema,
+  ReplicaReducedBlockSchema,
+  ReplicaReduction,
+  ReplicaReductionSchema,
+  ReplicaService,
+} from "@mon/proto";
 import type { PeerReply, PeerRuns, PeerSelectRequest } from "@mon/replication";
 import { matcherMessages } from "@mon/rpc";
+import { type Reduction, reductionKinds, usefulReduction } from "@mon/store";
 import {
   ColumnDecoder,
   ColumnEncoder,
@@ -21,7 +28,7 @@ import {
 export async function selectOf(
   client: Client<typeof ReplicaService>,
   nodeId: string,
-  { epoch, hostIds, startMs, endMs, matchers, signal }: PeerSelectRequest,
+  { epoch, hostIds, startMs, endMs, matchers, reduction, signal }: PeerSelectRequest,
 ): Promise<PeerReply<PeerRuns | undefined>> {
   async function* request() {
     yield {
@@ -29,19 +36,54 @@ export async function selectOf(
       // A broker of an older version reads one instant of this host, and answers without `selected`.
       hostId: hostIds[0] ?? "",
       matchers: matcherMessages(matchers),
-      selection: { hosts: [...hostIds], startMs: BigInt(startMs), endMs: BigInt(endMs) },
+      selection: {
+        hosts: [...hostIds],
+        startMs: BigInt(startMs),
+        endMs: BigInt(endMs),
+        ...(reduction && { reduction: reductionMessage(reduction) }),
+      },
     };
   }
   const decoder = new ColumnDecoder();
   const hosts: PeerRuns["hosts"][number][] = [];
   let reply: PeerReply<PeerRuns | undefined> | undefined;
   for await (const { status, selected, missing } of client.readReplicas(request(), { signal })) {
-    for (const { hostId, series } of selected?.hosts ?? [])
-      hosts.push({ hostId, runs: series.map((column) => decoder.decodeRun(column)) });
+    for (const { hostId, series, reduced } of selected?.hosts ?? []) {
+      hosts.push({
+        hostId,
+        runs: series.map((column) => decoder.decodeRun(column)),
+        reduced: reduced.map(({ blockStartMs, idHigh, idLow }) => ({
+          blockStartMs: Number(blockStartMs),
+          idHigh,
+          idLow,
+        })),
+      });
+    }
     if (status !== undefined) reply = replyOf(status, () => selected && { hosts, missing });
   }
   if (reply === undefined) throw new ConnectError("the broker ended the answer before all columns had come");
   return reply;
+}
+
+type BlockMessage = MessageInitShape<typeof ReplicaReducedBlockSchema>;
+/** What a reduced block takes of a message. */
+const blockBytes = 20;
+
+function reductionMessage({
+  keep,
+  endMs,
+  stepMs,
+  rangeMs,
+}: Reduction): MessageInitShape<typeof ReplicaReductionSchema> {
+  return { keep, endMs: BigInt(endMs), stepMs: BigInt(stepMs), rangeMs: BigInt(rangeMs) };
+}
+
+/** The reduction of a request; undefined when it has none that this broker knows. */
+export function reductionOf(message: ReplicaReduction | undefined): Reduction | undefined {
+  const keep = reductionKinds.find((kind) => kind === message?.keep);
+  if (message === undefined || keep === undefined) return undefined;
+  const { endMs, stepMs, rangeMs } = message;
+  return usefulReduction({ keep, endMs: Number(endMs), stepMs: Number(stepMs), rangeMs: Number(rangeMs) });
 }
 
 /** What was read of many hosts, in messages of bounded size; the last has the status. */
@@ -54,9 +96,12 @@ export function* selectedMessages(
     return;
   }
   const encoder = new ColumnEncoder();
-  let hosts: { hostId: string; series: ColumnMessage[] }[] = [];
+  let hosts: { hostId: string; series: ColumnMessage[]; reduced?: BlockMessage[] }[] = [];
   let bytes = 0;
-  for (const { hostId, runs } of reply.value.hosts) {
+  for (const { hostId, runs, reduced = [] } of reply.value.hosts) {
+    const blocks = reduced.map((block) => ({ ...block, blockStartMs: BigInt(block.blockStartMs) }));
+    hosts.push({ hostId, series: [], reduced: blocks });
+    bytes += blockBytes * blocks.length;
     for (const run of runs) {
       for (const message of encoder.encode(run)) {
         if (hosts.at(-1)?.hostId !== hostId) hosts.push({ hostId, series: [] });

@@ -2,6 +2,7 @@ import { setImmediate as nextTurn } from "node:timers/promises";
 import type { HostsPage, QueryView } from "@mon/query";
 import type { UnionCatalogue, UnionReader } from "@mon/replication";
 import type {
+  ChangeLog,
   ColumnSlice,
   CompiledMatchers,
   HostEntry,
@@ -20,6 +21,8 @@ import type {
 export interface UnionViewDeps {
   readonly reader: UnionReader;
   readonly catalogue: UnionCatalogue;
+  /** The changes of all members' stores; undefined when one does not answer. */
+  readonly changes: (signal: AbortSignal) => Promise<ChangeLog | undefined>;
   /** Called when nothing more is read of the series that were asked for. */
   readonly readAll: () => void;
   /** Why answers may be incomplete although members answer; undefined when they are not. @throws {StoreError} when there can be none */
@@ -35,6 +38,11 @@ export class UnionView implements QueryView {
 
   constructor(deps: UnionViewDeps) {
     this.#deps = deps;
+  }
+
+  async askChanges(signal: AbortSignal): Promise<ChangeLog | undefined> {
+    this.#look();
+    return this.missing.size > 0 ? undefined : await this.#deps.changes(signal);
   }
 
   async *series(selector: SeriesSelector): AsyncGenerator<HostSeries> {

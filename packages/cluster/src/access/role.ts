@@ -34,10 +34,9 @@ const routes: readonly (readonly [operation: string, Audience])[] = [
   ["POST /api/v1/write", agents],
   ["POST /v1/metrics", agents],
   ["POST /api/v1/read", readers],
-  ...["query", "query_range", "series", "labels", "format_query", "parse_query"].flatMap((path) => [
-    [`GET /api/v1/${path}`, readers] as const,
-    [`POST /api/v1/${path}`, readers] as const,
-  ]),
+  ...["query", "query_range", "series", "labels", "format_query", "parse_query", "explain"].flatMap(
+    (path) => [[`GET /api/v1/${path}`, readers] as const, [`POST /api/v1/${path}`, readers] as const],
+  ),
   ["GET /api/v1/label/{key}/values", readers],
   ["GET /api/v1/metadata", readers],
   ["GET /api/v1/status/buildinfo", readers],
@@ -115,7 +114,15 @@ export const audiences: ReadonlyMap<string, Audience> = new Map<string, Audience
   ["mon.v1.FlushService/Carry", peers],
   ...[
     ...["ReadReplicas", "ListPartitions", "PullParts", "GetReceipts"],
-    ...["GivePieces", "ListSeries", "GetLatest", "ListReplicaHosts", "SetHostMetadata", "WatchReplicas"],
+    ...[
+      "GivePieces",
+      "ListSeries",
+      "GetLatest",
+      "GetChanges",
+      "ListReplicaHosts",
+      "SetHostMetadata",
+      "WatchReplicas",
+    ],
   ].map((method) => [`mon.v1.ReplicaService/${method}`, peers] as const),
   ["mon.v1.AlertPeerService/GetOwnAlerts", peers],
   ["mon.v1.ConfigPeerService/ValidateConfig", peers],

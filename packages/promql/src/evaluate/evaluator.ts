@@ -1,3 +1,4 @@
+import type { Reduction } from "@mon/store";
 import type { Budget } from "../budget.ts";
 import { Labels } from "../labels.ts";
 import type { SeriesSamples, SeriesSource } from "../source.ts";
@@ -19,11 +20,11 @@ import { endOf, type Grid, instantAt, shiftedGrid, subqueryGrid } from "./grid.t
 import { labelJoin, labelReplace } from "./label-functions.ts";
 import { combineSets, matchVectors, valueOperator } from "./match-vectors.ts";
 import { functionsWithNames, staysApartWithoutName } from "./names.ts";
-import { applyToWindows, lastValues, readSeries, requestFor, type Taking } from "./read.ts";
+import { applyToWindows, lastValues, readSeries, reductionFor, requestFor, type Taking } from "./read.ts";
 import { emptySeries, hasValues, joinEqual, put, type SteppedSeries } from "./series.ts";
 import { sortByLabels, sortByValue } from "./sort.ts";
 import { calendarFunctions, scalarFunctions, valueFunctions } from "./value-functions.ts";
-import { windowFunctions } from "./window-functions.ts";
+import { windowFunctions, windowNeeds } from "./window-functions.ts";
 
 /** What a query is evaluated with. */
 export interface EvaluationContext {
@@ -113,15 +114,17 @@ export class Evaluator {
     }
   }
 
-  /** The samples of a range vector for windows that end at the instants of a grid. */
+  /** The samples of a range vector for windows that end at the instants of a grid. @param keep - what is needed of them; default all */
   async *samples(
     expression: MatrixSelector | Subquery,
     ends: Grid,
+    keep?: Reduction["keep"],
   ): AsyncGenerator<readonly SeriesSamples[]> {
     const { source, budget, subqueryStepMs } = this.#context;
     if (expression.kind === "matrixSelector") {
       const { selector, rangeMs } = expression;
-      yield* readSeries(source, requestFor(selector.matchers, ends, rangeMs), budget);
+      const reduction = keep && reductionFor(keep, ends, rangeMs);
+      yield* readSeries(source, { ...requestFor(selector.matchers, ends, rangeMs), reduction }, budget);
       return;
     }
     const grid = subqueryGrid(expression, ends, subqueryStepMs);
@@ -142,7 +145,9 @@ export class Evaluator {
     const { source, budget, query, lookBackMs: backMs } = this.#context;
     const instants = shiftedGrid(grid, selector, query);
     const lastOnly = instants.startMs === endOf(instants);
-    const request = { ...requestFor(selector.matchers, instants, backMs), lastOnly };
+    // The age of a last sample shows in its instant, so that only the ends of windows are edges.
+    const reduction = lastOnly ? undefined : reductionFor("ends", instants, instants.stepMs);
+    const request = { ...requestFor(selector.matchers, instants, backMs), lastOnly, reduction };
     const options = { ...taking, backMs, budget };
     for await (const batch of readSeries(source, request, budget)) {
       const results: SteppedSeries[] = [];
@@ -341,7 +346,7 @@ export class Evaluator {
     const ends = this.windowEnds(matrix, grid);
     const windows = { grid, ends, rangeMs: matrix.rangeMs, parameters };
     const apply = windowFunctions.get(name)!;
-    const samples = this.samples(matrix, ends);
+    const samples = this.samples(matrix, ends, windowNeeds.get(name));
     async function* results(): Batches {
       for await (const batch of samples) {
         const applied: SteppedSeries[] = [];

@@ -129,7 +129,7 @@ export async function queryRange(
     }
     const series = await byLabels(await evaluator.collect(expression, grid), budget);
     const instants = Float64Array.from({ length: grid.count }, (_, i) => instantAt(grid, i));
-    return { type: "matrix", series: series.map((one) => presentValues(one, instants)) };
+    return { type: "matrix", series: series.map(presentValues(instants)) };
   });
 }
 
@@ -179,11 +179,17 @@ function byLabels<Series extends { readonly labels: Labels }>(
   return sorted(series, (a, b) => Labels.compare(a.labels, b.labels), budget);
 }
 
-/** Series that have a value at each instant share the instants. */
-function presentValues({ labels, values, present }: SteppedSeries, instants: Float64Array): SeriesValues {
-  if (!present.includes(0)) return { labels, timestampsMs: instants, values };
-  const isThere = (_: number, i: number): boolean => present[i] === 1;
-  return { labels, timestampsMs: instants.filter(isThere), values: values.filter(isThere) };
+/** Gives the values that series have. One that has them at the same instants as the series before shares these. */
+function presentValues(instants: Float64Array): (series: SteppedSeries) => SeriesValues {
+  let last: { readonly present: Uint8Array; readonly timestampsMs: Float64Array } | undefined;
+  return ({ labels, values, present }) => {
+    if (!present.includes(0)) return { labels, timestampsMs: instants, values };
+    if (last === undefined || last.present.some((one, i) => one !== present[i]))
+      last = { present, timestampsMs: instants.filter((_, i) => present[i] === 1) };
+    let kept = 0;
+    for (let i = 0; i < present.length; i++) if (present[i] === 1) values[kept++] = values[i]!;
+    return { labels, timestampsMs: last.timestampsMs, values: values.subarray(0, kept) };
+  };
 }
 
 /** The samples that a range vector has at an instant, as they are. */

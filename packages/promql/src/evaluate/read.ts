@@ -1,4 +1,5 @@
 import { isStaleMarker, withoutStaleMarkers } from "@mon/query";
+import { type Reduction, samplesIn, usefulReduction } from "@mon/store";
 import type { Budget } from "../budget.ts";
 import type { SelectRequest, SeriesSamples, SeriesSource } from "../source.ts";
 import type { LabelMatcher } from "../syntax/expression.ts";
@@ -17,6 +18,11 @@ export function requestFor(matchers: readonly LabelMatcher[], instants: Grid, ba
   };
 }
 
+/** What a source may leave out for windows that end at some instants. */
+export function reductionFor(keep: Reduction["keep"], ends: Grid, rangeMs: number): Reduction | undefined {
+  return usefulReduction({ keep, endMs: ends.startMs, stepMs: ends.count > 1 ? ends.stepMs : 0, rangeMs });
+}
+
 /** What a series costs however few samples it has, in looks at a sample. */
 const workPerSeries = 1_024;
 
@@ -31,7 +37,7 @@ export async function* readSeries(
   for await (const batch of source.select({ ...request, ...(signal !== undefined && { signal }) })) {
     series += batch.length;
     budget.checkSeries(series);
-    for (const { values } of batch) budget.takeSamples(values.length);
+    for (const one of batch) budget.takeSamples(samplesIn(one));
     yield batch;
     if (budget.isSpent(workPerSeries * batch.length)) await budget.breathe();
   }
@@ -86,7 +92,8 @@ export async function applyToWindows(
   { grid, ends, rangeMs, parameters }: Windows,
   budget: Budget,
 ): Promise<SteppedSeries> {
-  const { timestampsMs, values } = withoutStaleMarkers(samples);
+  const run = withoutStaleMarkers(samples);
+  const { timestampsMs, values } = run;
   const result = emptySeries(samples.labels, grid.count, budget);
   // One for all instants: most functions take no longer than making another would.
   const window = {
@@ -94,6 +101,7 @@ export async function applyToWindows(
     values,
     start: 0,
     end: 0,
+    count: 0,
     fromMs: Number.NaN,
     toMs: Number.NaN,
     instantMs: Number.NaN,
@@ -107,6 +115,7 @@ export async function applyToWindows(
     window.start = starts.firstAfter(window.fromMs);
     window.end = stops.firstAfter(window.toMs);
     if (window.start >= window.end) continue;
+    window.count = samplesIn(run, window.start, window.end);
     window.instantMs = instantAt(grid, i);
     for (let j = 0; j < parameters.length; j++) window.parameters[j] = parameters[j]![i]!;
     const value = apply(window);

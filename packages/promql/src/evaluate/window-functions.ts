@@ -1,3 +1,4 @@
+import type { Reduction } from "@mon/store";
 import { PromqlError } from "../errors.ts";
 import { quantile } from "./quantile.ts";
 import { Means, Sums } from "./sums.ts";
@@ -10,6 +11,8 @@ export interface Window {
   readonly start: number;
   /** Index after the last sample; more than `start`. */
   readonly end: number;
+  /** How many samples that is: more than these entries, after a reduction. */
+  readonly count: number;
   readonly fromMs: number;
   readonly toMs: number;
   /** The instant that is evaluated. */
@@ -25,7 +28,7 @@ export type WindowFunction = (window: Window) => number | undefined;
 export const windowFunctions: ReadonlyMap<string, WindowFunction> = new Map<string, WindowFunction>([
   ["avg_over_time", mean],
   ["changes", (window) => countPairs(window, (a, b) => a !== b && !(Number.isNaN(a) && Number.isNaN(b)))],
-  ["count_over_time", ({ start, end }) => end - start],
+  ["count_over_time", ({ count }) => count],
   ["delta", (window) => extrapolated(window, false)],
   ["deriv", slope],
   ["double_exponential_smoothing", smoothed],
@@ -55,6 +58,21 @@ export const windowFunctions: ReadonlyMap<string, WindowFunction> = new Map<stri
   ["ts_of_min_over_time", (window) => window.timestampsMs[indexOfMost(window, (a, b) => a <= b)]! / 1_000],
 ]);
 
+/** What is needed of a window's samples by the functions that do not need all. */
+export const windowNeeds: ReadonlyMap<string, Reduction["keep"]> = new Map([
+  ["avg_over_time", "sum"],
+  ["count_over_time", "ends"],
+  ["delta", "ends"],
+  ["first_over_time", "ends"],
+  ["increase", "counter"],
+  ["last_over_time", "ends"],
+  ["max_over_time", "max"],
+  ["min_over_time", "min"],
+  ["present_over_time", "ends"],
+  ["rate", "counter"],
+  ["sum_over_time", "sum"],
+]);
+
 const sums = new Sums(4);
 const means = new Means(1);
 
@@ -63,14 +81,14 @@ function sum({ values, start, end }: Window): number {
   return sums.at(0);
 }
 
-function mean({ values, start, end }: Window): number {
+function mean({ values, start, end, count }: Window): number {
   sums.setToSumOf(0, values, start, end);
-  const quotient = sums.quotient(0, end - start);
+  const quotient = sums.quotient(0, count);
   if (Number.isFinite(quotient)) return quotient;
   // The sum may have overflowed where the mean does not.
   means.reset(0);
   for (let i = start; i < end; i++) means.add(0, values[i]!);
-  return means.at(0);
+  return means.at(0) * ((end - start) / count);
 }
 
 /** Welford's method, which does not subtract two large sums from each other. */
@@ -132,7 +150,7 @@ function rate(window: Window): number | undefined {
  * @see Prometheus 3 `promql/functions.go`, `extrapolatedRate`
  */
 function extrapolated(
-  { timestampsMs, values, start, end, fromMs, toMs }: Window,
+  { timestampsMs, values, start, end, count, fromMs, toMs }: Window,
   isCounter: boolean,
   divisor = 1,
 ): number | undefined {
@@ -143,7 +161,7 @@ function extrapolated(
     for (let i = start + 1; i < end; i++) if (values[i]! < values[i - 1]!) change += values[i - 1]!;
   }
   const sampledSeconds = (timestampsMs[end - 1]! - timestampsMs[start]!) / 1_000;
-  const meanDistance = sampledSeconds / (end - start - 1);
+  const meanDistance = sampledSeconds / (count - 1);
   const reach = meanDistance * 1.1;
   let secondsToStart = (timestampsMs[start]! - fromMs) / 1_000;
   if (secondsToStart >= reach) secondsToStart = meanDistance / 2;

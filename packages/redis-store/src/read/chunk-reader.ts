@@ -62,6 +62,7 @@ export class ChunkReader {
    * Fetches chunks: headers, then the columns that are wanted of those that overlap a range.
    *
    * @param onDamage - called with a chunk whose header is damaged, or of a newer version; that chunk is left out
+   * @param isSummarized - whether the header is enough of a column
    * @returns undefined when one of them is gone by now
    */
   async fetch(
@@ -69,11 +70,14 @@ export class ChunkReader {
     range: TimeRange,
     wants: (series: Series) => boolean,
     onDamage: (place: ChunkPlace, error: StoreError) => void,
+    isSummarized: (found: FoundChunk, index: number) => boolean = () => false,
   ): Promise<FoundChunk[] | undefined> {
     const known = await this.#chunks(places, onDamage);
     if (known === undefined) return undefined;
     const found = known.filter(({ chunk }) => chunk.startMs <= range.endMs && chunk.endMs >= range.startMs);
-    const isWhole = await this.#fetchColumns(found, wants);
+    const isWhole = await this.#fetchColumns(found, (one) =>
+      wantedApart(one.chunk, wants).filter((index) => !isSummarized(one, index)),
+    );
     if (!isWhole) return undefined;
     for (const { place, chunk, header, columns } of found)
       this.#deps.cache?.set(this.#hostId, place.field, { chunk, header, columns });
@@ -118,14 +122,10 @@ export class ChunkReader {
   }
 
   /** Fetches what is wanted of chunks and not known yet. @returns whether those chunks are there still */
-  async #fetchColumns(found: readonly FoundChunk[], wants: (series: Series) => boolean): Promise<boolean> {
+  async #fetchColumns(found: readonly FoundChunk[], wanted: (one: FoundChunk) => number[]): Promise<boolean> {
     const { keys } = this.#deps;
     const asked = found
-      .map(({ place, chunk, columns }) => ({
-        place,
-        columns,
-        indices: wantedApart(chunk, wants).filter((index) => !columns.has(index)),
-      }))
+      .map((one) => ({ ...one, indices: wanted(one).filter((index) => !one.columns.has(index)) }))
       .filter(({ indices }) => indices.length > 0);
     const bodies = await this.#ask(
       asked.map(({ place, indices }) => ({

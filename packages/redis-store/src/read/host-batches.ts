@@ -2,16 +2,19 @@ import { setImmediate as nextTurn } from "node:timers/promises";
 import type { ColumnSlice, HostRuns, HostSeries, ReadRequest, SampleSelector } from "@mon/store";
 import { readRuns, selectInBatches } from "@mon/store/driver";
 import { DecodeTurns } from "./decode-turns.ts";
+import type { HostRequest } from "./host-reader.ts";
 import { JoinedReads } from "./joined-reads.ts";
+import { ColumnReducer, type ReducedCache } from "./reduced-cache.ts";
 import type { ReadServers } from "./replica-view.ts";
 
 /** What reading many hosts needs. */
 export interface HostBatchesDeps {
   readonly servers: ReadServers;
+  readonly cache: ReducedCache;
   /** How many series a host has, wanted or not. */
   readonly seriesOf: (hostId: string) => number;
   readonly read: (
-    request: ReadRequest,
+    request: HostRequest,
     servers: ReadServers,
     turns: DecodeTurns,
   ) => AsyncIterable<ColumnSlice>;
@@ -25,13 +28,19 @@ const samplesPerRead = 1_048_576;
 
 /** Reads hosts in batches, each in as many round trips as one host takes. */
 export function selectHostBatches(
-  { servers, seriesOf, read }: HostBatchesDeps,
+  { servers, cache, seriesOf, read }: HostBatchesDeps,
   hosts: AsyncIterable<HostSeries>,
   selector: SampleSelector,
 ): AsyncIterable<HostRuns> {
   const joined = new JoinedReads(servers, selector.signal);
   const turns = new DecodeTurns();
-  const source = { read: (request: ReadRequest) => read(request, joined, turns) };
+  const reducer = selector.reduction && new ColumnReducer(selector.reduction, cache);
+  const source = {
+    read(request: ReadRequest): AsyncIterable<ColumnSlice> {
+      const slices = read({ ...request, reducer }, joined, turns);
+      return reducer === undefined ? slices : withSkipped(slices);
+    },
+  };
   return selectInBatches(hosts, selector.range, {
     samplesPerRead,
     breathe: nextTurn,
@@ -43,4 +52,12 @@ export function selectHostBatches(
       return await Promise.all(reads);
     },
   });
+}
+
+/** Counts of skipped samples have come in place of flags, which folding and cutting keep. */
+async function* withSkipped(slices: AsyncIterable<ColumnSlice>): AsyncGenerator<ColumnSlice> {
+  for await (const slice of slices) {
+    const columns = slice.columns.map((column) => ({ ...column, skipped: new Float64Array(column.flags) }));
+    yield { ...slice, columns };
+  }
 }

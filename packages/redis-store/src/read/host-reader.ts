@@ -19,6 +19,7 @@ import { cutColumns } from "./cut-columns.ts";
 import { DecodeTurns } from "./decode-turns.ts";
 import { type FragmentPlace, FragmentReader } from "./fragment-reader.ts";
 import type { HostReadDeps } from "./host-read-deps.ts";
+import type { ColumnReducer } from "./reduced-cache.ts";
 import type { ReadServers } from "./replica-view.ts";
 import { stableRead } from "./stable-read.ts";
 
@@ -31,6 +32,12 @@ const bucketsPerWindow = 4_096;
 const fragmentsPerStretch = 1_024;
 /** Bytes of a sample in a fragment, about: all are walked, wanted or not. */
 const bytesPerSample = 32;
+
+/** What to read of a host. */
+export interface HostRequest extends ReadRequest {
+  /** Given, blocks that are all in one chunk are reduced, and columns have counts of skipped samples in place of flags. */
+  readonly reducer?: ColumnReducer | undefined;
+}
 
 /** A stretch of time, and what has to be read for it. */
 interface Stretch extends TimeRange {
@@ -49,10 +56,10 @@ interface Stretch extends TimeRange {
  */
 export async function* readHost(
   deps: HostReadDeps,
-  request: ReadRequest,
+  request: HostRequest,
   turns: DecodeTurns = new DecodeTurns(),
 ): AsyncGenerator<ColumnSlice> {
-  const { hostId, signal } = request;
+  const { hostId, reducer, signal } = request;
   const startMs = Math.max(Math.ceil(request.startMs), -timeMsMax);
   const endMs = Math.min(Math.floor(request.endMs), timeMsMax);
   if (!(startMs <= endMs)) return;
@@ -72,7 +79,7 @@ export async function* readHost(
     for (const part of stretchesOf(places, window.blocks, range)) {
       const stretch: Stretch = { ...part, buckets: window.buckets, incarnation };
       const { columns, conflicts, missing } = await readStretch(
-        { servers: deps.servers, slot, fragments, chunks, turns },
+        { servers: deps.servers, slot, fragments, chunks, turns, reducer },
         stretch,
         wanted,
         signal,
@@ -172,17 +179,18 @@ interface StretchReaders {
   readonly slot: number;
   readonly fragments: FragmentReader;
   readonly chunks: ChunkReader;
+  readonly reducer: ColumnReducer | undefined;
   readonly turns: DecodeTurns;
 }
 
 async function readStretch(
-  { servers, slot, fragments, chunks, turns }: StretchReaders,
+  { servers, slot, fragments, chunks, turns, reducer }: StretchReaders,
   stretch: Stretch,
   wants: (series: Series) => boolean,
   signal: AbortSignal | undefined,
 ): Promise<StretchColumns> {
   let listed = stretch.fragments;
-  const { bodies, found, missing } = await stableRead(
+  const { bodies, found, missing, alone } = await stableRead(
     servers,
     slot,
     async (isElsewhere) => {
@@ -190,18 +198,42 @@ async function readStretch(
       const bodies = await fragments.fetch(listed);
       const places = await chunks.list(stretch.blocks);
       const missing: string[] = [];
-      const found = await chunks.fetch(places, stretch, wants, ({ blockStartMs }, error) => {
-        missing.push(`a chunk of the block at ${blockStartMs}: ${error.message}`);
-      });
-      return found && { bodies, found, missing };
+      const alone = new Set(
+        reducer === undefined ? [] : places.filter((place) => isAlone(place, places, listed)),
+      );
+      const found = await chunks.fetch(
+        places,
+        stretch,
+        wants,
+        ({ blockStartMs }, error) =>
+          missing.push(`a chunk of the block at ${blockStartMs}: ${error.message}`),
+        ({ place, chunk }, index) => alone.has(place) && reducer!.isSummarized(chunk, index, stretch),
+      );
+      return found && { bodies, found, missing, alone };
     },
     stretch.incarnation,
   );
-  const options = { wants, missing, signal, turns };
+  const options = { wants, missing, signal, turns, reducer, alone };
   return turns.run(() => decodeStretch({ ...stretch, fragments: listed }, bodies, found, options));
 }
 
+/** Whether a chunk is all that there is of its block. */
+function isAlone(
+  place: ChunkPlace,
+  chunks: readonly ChunkPlace[],
+  fragments: readonly FragmentPlace[],
+): boolean {
+  const { blockStartMs } = place;
+  return (
+    !chunks.some((other) => other !== place && other.blockStartMs === blockStartMs) &&
+    !fragments.some(({ timestampMs }) => timestampMs >= blockStartMs && timestampMs < blockStartMs + blockMs)
+  );
+}
+
 interface DecodeOptions {
+  readonly reducer: ColumnReducer | undefined;
+  /** The chunks to be reduced. */
+  readonly alone: ReadonlySet<ChunkPlace>;
   readonly wants: (series: Series) => boolean;
   readonly turns: DecodeTurns;
   /** What is missing already; what cannot be decoded is added. */
@@ -213,11 +245,12 @@ async function decodeStretch(
   stretch: Stretch,
   bodies: readonly (Uint8Array | undefined)[],
   chunks: readonly { readonly place: ChunkPlace; readonly chunk: Chunk }[],
-  { wants, missing, signal, turns }: DecodeOptions,
+  { wants, missing, signal, turns, reducer, alone }: DecodeOptions,
 ): Promise<StretchColumns> {
   const parts = new Map<string, SeriesColumn[]>();
-  const add = (column: SeriesColumn): void => {
+  const add = (column: SeriesColumn, isReduced = false): void => {
     if (column.timestampsMs.length === 0) return;
+    if (reducer !== undefined && !isReduced) column.flags.fill(0);
     const key = seriesKey(column.series);
     const known = parts.get(key);
     if (known === undefined) parts.set(key, [column]);
@@ -228,9 +261,12 @@ async function decodeStretch(
       if (!wants(series)) continue;
       let samples = 64;
       try {
-        const column = chunk.column(index, stretch);
-        samples += column.timestampsMs.length;
-        add(column);
+        const isReduced = alone.has(place);
+        const column = isReduced
+          ? reducer!.column(chunk, place, index, stretch)
+          : chunk.column(index, stretch);
+        samples += isReduced ? chunk.samples / chunk.series.length : column.timestampsMs.length;
+        add(column, isReduced);
       } catch (error) {
         if (!(error instanceof StoreError)) throw error;
         missing.push(`${seriesKey(series)} in the block at ${place.blockStartMs}: ${error.message}`);

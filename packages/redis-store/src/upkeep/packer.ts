@@ -1,4 +1,11 @@
-import { blockMs, type EncodedChunk, type PackResult, type Partition, StoreError } from "@mon/store";
+import {
+  blockMs,
+  type ChunkVersion,
+  type EncodedChunk,
+  type PackResult,
+  type Partition,
+  StoreError,
+} from "@mon/store";
 import { blockToEncode } from "../block-encoding.ts";
 import type { EncoderThread } from "../encoder-thread.ts";
 import { chunkField, columnField } from "../keys/chunk-field.ts";
@@ -28,6 +35,7 @@ export interface PackerDeps {
   /** Whether a block is this broker's to pack. Two that pack the same one do no harm, only work. */
   readonly owns: (partition: Partition) => boolean;
   readonly encoder: EncoderThread;
+  readonly chunkVersion?: (() => ChunkVersion) | undefined;
   readonly pace: Pace;
 }
 
@@ -137,8 +145,11 @@ export class Packer {
       return undefined;
     }
     const bytesBefore = bytesOfContents(contents);
+    const version = this.#deps.chunkVersion?.() ?? 1;
     const encoding =
-      bytesBefore > packBytesMax ? undefined : await this.#deps.encoder.encode(blockToEncode(contents));
+      bytesBefore > packBytesMax
+        ? undefined
+        : await this.#deps.encoder.encode({ ...blockToEncode(contents), version });
     const chunk = encoding?.kind === "chunk" ? encoding.chunk : undefined;
     const bytesAfter = chunk === undefined ? Number.POSITIVE_INFINITY : bytesOfChunk(chunk);
     if (chunk === undefined || (contents.chunks.length < 2 && bytesAfter >= bytesBefore)) {

@@ -37,7 +37,12 @@ function conformance({ kind, name, options = {}, histories }: ConformingStore): 
   });
 
   const open = async (all: RedisStoreOptions): Promise<MetricStore> => {
-    const store = new RedisStore({ servers: optionsOf(deployment), now: Date.now, options: all });
+    const store = new RedisStore({
+      servers: optionsOf(deployment),
+      now: Date.now,
+      chunkVersion: () => 2,
+      options: all,
+    });
     await store.open();
     origins.set(store, { options: all, deployment });
     return store;

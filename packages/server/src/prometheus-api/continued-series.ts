@@ -47,12 +47,14 @@ function joined(labels: Labels, pieces: readonly SeriesSamples[]): SeriesSamples
     .sort((a, b) => a.timestampsMs[0]! - b.timestampsMs[0]!);
   const length = ordered.reduce((sum, { values }) => sum + values.length, 0);
   const [timestampsMs, values] = [new Float64Array(length), new Float64Array(length)];
+  const skipped = ordered.some((piece) => piece.skipped !== undefined) ? new Float64Array(length) : undefined;
   let end = 0;
   for (const piece of ordered) {
     // Between arrays of one type this copies bits, so stale markers stay.
     timestampsMs.set(piece.timestampsMs, end);
     values.set(piece.values, end);
+    if (piece.skipped !== undefined) skipped!.set(piece.skipped, end);
     end += piece.values.length;
   }
-  return { labels, timestampsMs, values };
+  return { labels, timestampsMs, values, skipped };
 }

@@ -1,5 +1,15 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
-import { type Expression, format, hostLabels, hostMatchers, parse, queryInstant, typeOf } from "@mon/promql";
+import {
+  type Expression,
+  explain,
+  format,
+  hostLabels,
+  hostMatchers,
+  parse,
+  type QueryRange,
+  queryInstant,
+  typeOf,
+} from "@mon/promql";
 import { Kind } from "@mon/store";
 import { ApiError } from "./api-error.ts";
 import { HostSeriesSource } from "./host-series-source.ts";
@@ -44,24 +54,11 @@ export const endpoints: Readonly<Record<Endpoint, (call: Call) => Promise<Answer
   },
 
   async queryRange({ deps, parameters, signal, missing }) {
-    const range = {
-      startMs: parameters.time("start"),
-      endMs: parameters.time("end"),
-      stepMs: parameters.duration("step"),
-    };
-    if (range.endMs < range.startMs) {
-      throw new ApiError("bad_data", `invalid parameter "end": end timestamp must not be before start time`);
-    }
-    if ((range.endMs - range.startMs) / range.stepMs > valuesPerSeriesMax) {
-      throw new ApiError(
-        "bad_data",
-        "exceeded maximum resolution of 11,000 points per timeseries. Try decreasing the query resolution (?step=XX)",
-      );
-    }
+    const range = rangeOf(parameters);
     const view = deps.source.view();
     const source = new HostSeriesSource(view, nextTurn, missing);
     const known = {
-      ...{ source, changes: view.changes, results: deps.results },
+      ...{ source, changes: view.changes ?? (await view.askChanges?.(signal)), results: deps.results },
       isPartial: () => missing.size > 0 || view.missing.size > 0,
     };
     const query = parameters.text("query");
@@ -130,6 +127,26 @@ export const endpoints: Readonly<Record<Endpoint, (call: Call) => Promise<Answer
     return { data: JSON.stringify(parseTree(parse(parameters.text("query")), isVector)) };
   },
 
+  /** Not in Prometheus. Takes the parameters of `query`, or with a step those of `query_range`. */
+  async explain({ deps, parameters, signal, missing }) {
+    const timeMs = parameters.time("time", deps.clock.now());
+    const range =
+      parameters.text("step") === "" ? { startMs: timeMs, endMs: timeMs, stepMs: 1 } : rangeOf(parameters);
+    const view = deps.source.view();
+    const reads = await explain(
+      new HostSeriesSource(view, nextTurn, missing),
+      parameters.text("query"),
+      range,
+      { signal },
+    );
+    for (const reason of view.missing) missing.add(reason);
+    const entries = reads.map(({ selector, afterMs, untilMs, series, samples, examples = [] }) => ({
+      ...{ selector, after: afterMs / 1_000, until: untilMs / 1_000, series, samples },
+      examples: examples.map((labels) => Object.fromEntries(labels)),
+    }));
+    return { data: JSON.stringify(entries) };
+  },
+
   async buildInfo({ deps: { version } }) {
     // Grafana goes by the version for what it may ask: it is that of the Prometheus whose API this is.
     const info = {
@@ -145,6 +162,24 @@ export const endpoints: Readonly<Record<Endpoint, (call: Call) => Promise<Answer
 };
 
 const kindNames: Readonly<Record<number, string>> = { [Kind.gauge]: "gauge", [Kind.counter]: "counter" };
+
+function rangeOf(parameters: Parameters): QueryRange {
+  const range = {
+    startMs: parameters.time("start"),
+    endMs: parameters.time("end"),
+    stepMs: parameters.duration("step"),
+  };
+  if (range.endMs < range.startMs) {
+    throw new ApiError("bad_data", `invalid parameter "end": end timestamp must not be before start time`);
+  }
+  if ((range.endMs - range.startMs) / range.stepMs > valuesPerSeriesMax) {
+    throw new ApiError(
+      "bad_data",
+      "exceeded maximum resolution of 11,000 points per timeseries. Try decreasing the query resolution (?step=XX)",
+    );
+  }
+  return range;
+}
 
 function engineOptions({ samplesMax }: EndpointDeps, signal: AbortSignal) {
   return { signal, breathe: nextTurn, samplesMax };

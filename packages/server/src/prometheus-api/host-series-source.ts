@@ -1,6 +1,7 @@
 import {
   hostLabels,
   hostMatchers,
+  type Labels,
   type SelectEstimate,
   type SelectRequest,
   type SeriesSamples,
@@ -13,6 +14,7 @@ import {
   type LatestSample,
   type Matcher,
   type SampleSelector,
+  samplesIn,
   selectSamples,
   seriesKey,
   type TimeRange,
@@ -21,6 +23,9 @@ import { ContinuedSeries } from "./continued-series.ts";
 
 /** Series that are handed on at once: the query lets others run in between. */
 const seriesAtOnce = 1_000;
+/** Series that an estimate names, and hosts that it reads. */
+const examplesMax = 10;
+const probesMax = 3;
 /** A batch with either is large enough. */
 const gatheredMin = { series: 250, samples: 20_000 } as const;
 
@@ -48,15 +53,33 @@ export class HostSeriesSource implements SeriesSource {
     }
   }
 
-  async estimate({ matchers: all, afterMs, untilMs, signal }: SelectRequest): Promise<SelectEstimate> {
+  /** Series are counted in the index; samples are estimated from those of one metric of a few hosts. */
+  async estimate(request: SelectRequest): Promise<SelectEstimate> {
     let series = 0;
-    const range = rangeOf(afterMs, untilMs);
-    for (const matchers of hostMatchers(all)) {
-      for await (const host of this.#view.series({ matchers, range, ...(signal && { signal }) })) {
-        series += host.series.length;
+    const examples: Labels[] = [];
+    const probes: SampleSelector[] = [];
+    for (const matchers of hostMatchers(request.matchers)) {
+      const selector = this.#selectorOf(matchers, request);
+      for await (const { hostId, series: own } of this.#view.series(selector)) {
+        series += own.length;
+        for (const one of own.slice(0, examplesMax - examples.length)) examples.push(hostLabels(hostId, one));
+        if (probes.length === probesMax) continue;
+        const named = [...matchers, { label: "__name__", type: "=", value: own[0]!.name } as const];
+        const reduction = {
+          keep: "ends",
+          endMs: 0,
+          stepMs: 0,
+          rangeMs: selector.range.endMs - selector.range.startMs + 1,
+        } as const;
+        probes.push({ ...selector, matchers: named, hostIds: [hostId], reduction });
       }
     }
-    return { series, samples: undefined };
+    const counts: number[] = [];
+    for (const probe of probes)
+      for await (const { runs } of selectSamples(this.#view, probe))
+        for (const run of runs) counts.push(samplesIn(run));
+    const mean = counts.reduce((sum, count) => sum + count, 0) / Math.max(counts.length, 1);
+    return { series, samples: Math.round(series * mean), examples };
   }
 
   /** Hosts come in the order of their ids, so the pieces of only one base id of rules are held at a time. */
@@ -124,20 +147,21 @@ export class HostSeriesSource implements SeriesSource {
 
   #selectorOf(
     matchers: readonly Matcher[],
-    { afterMs, untilMs, signal }: Omit<SelectRequest, "matchers" | "lastOnly">,
+    { afterMs, untilMs, reduction, signal }: Omit<SelectRequest, "matchers" | "lastOnly">,
   ): SampleSelector {
-    return { matchers, range: rangeOf(afterMs, untilMs), ...(signal && { signal }) };
+    return { matchers, range: rangeOf(afterMs, untilMs), reduction, ...(signal && { signal }) };
   }
 
   /** @param continued - gets the series of rules instead, which may go on under another id */
   *#samplesOf({ hostId, runs, missing }: HostRuns, continued: ContinuedSeries): Generator<SeriesSamples[]> {
     for (const reason of missing) this.#missing.add(reason);
     for (let begin = 0; begin < runs.length; begin += seriesAtOnce) {
-      const batch = runs.slice(begin, begin + seriesAtOnce).map(({ series, timestampsMs, values }) => ({
-        labels: hostLabels(hostId, series),
-        timestampsMs,
-        values,
-      }));
+      const batch = runs
+        .slice(begin, begin + seriesAtOnce)
+        .map(({ series, timestampsMs, values, skipped }) => ({
+          labels: hostLabels(hostId, series),
+          ...{ timestampsMs, values, skipped },
+        }));
       if (baseRuleHostId(hostId) === undefined) yield batch;
       else for (const piece of batch) continued.add(piece);
     }

@@ -20,6 +20,7 @@ export type EndpointDeps = PrometheusRoutesDeps & Required<Pick<PrometheusRoutes
 /** What can be asked for. */
 export type Endpoint =
   | "buildInfo"
+  | "explain"
   | "formatQuery"
   | "labels"
   | "labelValues"
@@ -38,6 +39,7 @@ const routes: readonly (readonly [path: string, Endpoint, methods: readonly ("GE
   ["metadata", "metadata", ["GET"]],
   ["format_query", "formatQuery", ["GET", "POST"]],
   ["parse_query", "parseQuery", ["GET", "POST"]],
+  ["explain", "explain", ["GET", "POST"]],
   ["status/buildinfo", "buildInfo", ["GET"]],
 ];
 

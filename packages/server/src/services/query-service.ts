@@ -185,7 +185,7 @@ async function* answerRange(deps: QueryDeps, request: QueryRangeRequest, context
         ageMsMax: request.ageMsMax,
         ...(aggregation !== undefined && { aggregation }),
       },
-      { signal, breathe: nextTurn, samplesMax, batchBytesMax },
+      { signal, breathe: nextTurn, samplesMax, batchBytesMax, selects: true },
     );
     while (true) {
       const next = await slices.next();

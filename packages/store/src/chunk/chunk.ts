@@ -4,9 +4,10 @@ import { StoreError } from "../errors.ts";
 import type { Series } from "../sample.ts";
 import type { TimeRange } from "../store.ts";
 import { ByteReader, chunkInvalid } from "./byte-reader.ts";
-import { headerBytesMax, headerFlag, inlineBytesMax, version } from "./format.ts";
+import { headerBytesMax, headerFlag, inlineBytesMax, newestChunkVersion } from "./format.ts";
 import { readColumn, readValuesInto } from "./read-column.ts";
 import { readSeriesList, visitSeriesList } from "./series-list.ts";
+import { type ColumnSummary, readSummary } from "./summary.ts";
 import { WrittenTimeSets } from "./written-time-sets.ts";
 
 /** Where a column is. */
@@ -17,6 +18,8 @@ interface ColumnEntry {
   readonly inlineAt: number;
   /** Of a column that does not. */
   readonly checksum: number;
+  /** Where in the body its summary is, after a byte with its size; -1 when it has none. */
+  readonly summaryAt: number;
 }
 
 /**
@@ -38,7 +41,7 @@ export class Chunk {
   readonly #fetch: (index: number) => Uint8Array;
   #series: readonly Series[] | undefined;
 
-  private constructor({ body, isNegative }: Header, fetch: (index: number) => Uint8Array) {
+  private constructor({ body, isNegative, version }: Header, fetch: (index: number) => Uint8Array) {
     this.#fetch = fetch;
     const reader = new ByteReader(body);
     const magnitude = reader.varint();
@@ -49,7 +52,7 @@ export class Chunk {
     }
     this.#timeSets = WrittenTimeSets.read(reader, this.startMs, this.endMs);
     const count = reader.count(2);
-    this.#entries = readEntries(reader, count, this.#timeSets.count);
+    this.#entries = readEntries(reader, count, this.#timeSets.count, version >= 2);
     this.seriesBytes = reader.take(reader.remaining);
     this.#body = body;
     let samples = 0;
@@ -161,6 +164,21 @@ export class Chunk {
     return to - from === instants.length ? instants : instants.subarray(from, to);
   }
 
+  /** Whether the header has a summary of a column. */
+  hasSummary(index: number): boolean {
+    return this.#entry(index).summaryAt >= 0;
+  }
+
+  /** The summary of a column that has one; the column is not read. @throws {StoreError} STORE_CHUNK_INVALID */
+  summaryOf(index: number): ColumnSummary {
+    const { summaryAt, setIndex } = this.#entry(index);
+    const count = this.#timeSets.lengthOf(setIndex);
+    if (summaryAt < 0 || count <= 2) throw chunkInvalid(`column ${index} has no summary`);
+    const instants = this.#timeSets.count === 1 ? [this.startMs, this.endMs] : this.#timeSets.get(setIndex);
+    const reader = new ByteReader(this.#body, summaryAt, summaryAt + this.#body[summaryAt - 1]!);
+    return { ...readSummary(reader), count, firstMs: instants[0]!, lastMs: instants.at(-1)! };
+  }
+
   /** All columns, whole, one after another. @throws {StoreError} as {@link column} does */
   *columns(): Generator<SeriesColumn> {
     for (const index of this.series.keys()) yield this.column(index);
@@ -202,6 +220,7 @@ interface Header {
   readonly length: number;
   readonly body: Uint8Array;
   readonly isNegative: boolean;
+  readonly version: number;
 }
 
 function readHeader(bytes: Uint8Array): Header {
@@ -220,11 +239,15 @@ function readHeader(bytes: Uint8Array): Header {
   if (crc32(bytes.subarray(5, length), found) !== checksum) {
     throw chunkInvalid("the header of the chunk is damaged");
   }
-  if (found !== version) {
-    throw new StoreError("STORE_VERSION_UNKNOWN", `expected a chunk of version ${version}, got ${found}`);
+  if (found < 1 || found > newestChunkVersion) {
+    throw new StoreError(
+      "STORE_VERSION_UNKNOWN",
+      `expected a chunk of version 1 to ${newestChunkVersion}, got ${found}`,
+    );
   }
   return {
     length,
+    version: found,
     body: isCompressed ? inflate(content, plainLength) : content,
     isNegative: (flags & headerFlag.negativeStart) !== 0,
   };
@@ -245,7 +268,12 @@ function inflate(content: Uint8Array, length: number): Uint8Array {
   return body;
 }
 
-function readEntries(reader: ByteReader, count: number, setCount: number): ColumnEntry[] {
+function readEntries(
+  reader: ByteReader,
+  count: number,
+  setCount: number,
+  hasSummaries: boolean,
+): ColumnEntry[] {
   const entries: ColumnEntry[] = [];
   for (let i = 0; i < count; i++) {
     const setIndex = setCount > 1 ? reader.varint() : 0;
@@ -253,8 +281,13 @@ function readEntries(reader: ByteReader, count: number, setCount: number): Colum
       throw chunkInvalid(`expected a set of instants below ${setCount}, got ${setIndex}`);
     const size = reader.varint();
     if (size <= inlineBytesMax) {
-      entries.push({ setIndex, size, inlineAt: reader.skip(size), checksum: 0 });
-    } else entries.push({ setIndex, size, inlineAt: -1, checksum: reader.word() });
+      entries.push({ setIndex, size, inlineAt: reader.skip(size), checksum: 0, summaryAt: -1 });
+      continue;
+    }
+    const checksum = reader.word();
+    const summaryBytes = hasSummaries ? reader.byte() : 0;
+    const summaryAt = summaryBytes === 0 ? -1 : reader.skip(summaryBytes);
+    entries.push({ setIndex, size, inlineAt: -1, checksum, summaryAt });
   }
   return entries;
 }

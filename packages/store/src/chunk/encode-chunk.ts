@@ -4,8 +4,9 @@ import type { SeriesColumn } from "../columns.ts";
 import type { Series } from "../sample.ts";
 import { chunkId } from "./chunk-id.ts";
 import type { Effort } from "./column-format.ts";
-import { headerBytesMax, headerFlag, inlineBytesMax, version } from "./format.ts";
+import { type ChunkVersion, headerBytesMax, headerFlag, inlineBytesMax } from "./format.ts";
 import { writeSeriesList } from "./series-list.ts";
+import { writeSummary } from "./summary.ts";
 import { TimeSets, writeTimeSets } from "./time-sets.ts";
 import { writeColumn } from "./write-column.ts";
 
@@ -16,6 +17,8 @@ export interface EncodeChunkOptions {
    * smallest, for a multiple of the time.
    */
   readonly effort?: Effort;
+  /** Default 1, which every release reads. Version 2 answers windows that cover it from its header, for some bytes a column. */
+  readonly version?: ChunkVersion;
 }
 
 /** A chunk, in the parts that can be stored and fetched one by one. */
@@ -52,7 +55,7 @@ export function encodeChunk(
   columns: readonly SeriesColumn[],
   options: EncodeChunkOptions = {},
 ): EncodedChunk {
-  const effort = options.effort ?? "fast";
+  const { effort = "fast", version = 1 } = options;
   if (columns.length === 0) throw new RangeError("expected at least one column, got none");
   const timeSets = new TimeSets();
   const setIndices: number[] = [];
@@ -75,14 +78,14 @@ export function encodeChunk(
   const ends: number[] = [];
   for (let i = 0; i < columns.length; i++) {
     if (sets.length > 1) body.varint(setIndices[i]!);
-    writeEntry(columns[i]!, effort);
+    writeEntry(columns[i]!, effort, version);
     ends.push(apart.length);
   }
   writeSeriesList(body, series);
   if (body.length > headerBytesMax) {
     throw new RangeError(`expected a header of at most ${headerBytesMax} bytes, got ${body.length}`);
   }
-  const joined = sealHeader(startMs < 0, effort);
+  const joined = sealHeader(startMs < 0, effort, version);
   const headerLength = joined.length - apart.length;
   const id = chunkId(joined);
   return {
@@ -106,7 +109,7 @@ function assertLengths({ series, timestampsMs, values, flags }: SeriesColumn): v
 }
 
 /** Writes where a column is into the header's body, and the column itself there when it is small, else apart. */
-function writeEntry({ values, flags }: SeriesColumn, effort: Effort): void {
+function writeEntry({ values, flags }: SeriesColumn, effort: Effort, version: ChunkVersion): void {
   const start = apart.length;
   writeColumn(apart, values, flags, effort);
   const { bytes } = apart;
@@ -114,6 +117,7 @@ function writeEntry({ values, flags }: SeriesColumn, effort: Effort): void {
   body.varint(length);
   if (length > inlineBytesMax) {
     body.word(crc32(bytes.subarray(start, apart.length)));
+    if (version >= 2) writeSummary(body, values);
     return;
   }
   body.reserve(length);
@@ -125,7 +129,7 @@ function writeEntry({ values, flags }: SeriesColumn, effort: Effort): void {
 const savedBytesMin = 256;
 
 /** Puts version, checksum and length before the header's body, and the columns apart behind it. */
-function sealHeader(isNegative: boolean, effort: Effort): Uint8Array {
+function sealHeader(isNegative: boolean, effort: Effort, version: ChunkVersion): Uint8Array {
   const plain = body.bytes.subarray(0, body.length);
   const compressed = effort === "small" ? zstdCompressSync(plain, zstdOptions) : plain;
   const isCompressed = plain.length - compressed.length >= savedBytesMin;

@@ -1,5 +1,8 @@
-/** The version that a chunk begins with. */
-export const version = 1;
+/** The version that a chunk begins with. The header of version 2 has a summary of each column that is stored apart. */
+export type ChunkVersion = 1 | 2;
+
+/** The newest version that this code reads. */
+export const newestChunkVersion: ChunkVersion = 2;
 
 /** Bits of a header's flags. */
 export const headerFlag = {

@@ -1,6 +1,6 @@
 import { ByteReader, chunkInvalid } from "./byte-reader.ts";
 import { columnSamplesMax } from "./column-format.ts";
-import { readColumn } from "./read-column.ts";
+import { readValuesInto } from "./read-column.ts";
 import type { Instants } from "./time-sets.ts";
 
 /** A set that has not been read yet. */
@@ -69,7 +69,8 @@ export class WrittenTimeSets {
       if (index === this.#longest) throw chunkInvalid("a set of instants refers to itself");
       return readRuns(bytes, this.get(this.#longest), length);
     }
-    const set = readColumn(new ByteReader(bytes), length, 0, length).values;
+    const set = new Float64Array(length);
+    readValuesInto(new ByteReader(bytes), length, 0, set);
     let last = this.#startMs - 1;
     for (let i = 0; i < length; i++) {
       const instant = set[i]! + this.#startMs;

@@ -16,7 +16,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file mon/v1/replica.proto.
  */
 export const file_mon_v1_replica: GenFile = /*@__PURE__*/
-  fileDesc("ChRtb24vdjEvcmVwbGljYS5wcm90bxIGbW9uLnYxIi8KDVJlcGxpY2FDYWxsZXISDwoHbm9kZV9pZBgBIAEoCRINCgVlcG9jaBgCIAEoBCJaCg1SZXBsaWNhU3RhdHVzEg0KBWVwb2NoGAEgASgEEg0KBXJpbmdzGAIgASgMEhMKC3VuYXZhaWxhYmxlGAMgASgJEhYKDnJldHJ5X2RlbGF5X21zGAQgASgEIk0KEFJlcGxpY2FQYXJ0aXRpb24SDwoHaG9zdF9pZBgBIAEoCRIWCg5ibG9ja19zdGFydF9tcxgCIAEoAxIQCghjaGVja3N1bRgDIAEoCSJrChRXcml0ZVJlcGxpY2FzUmVxdWVzdBIlCgZjYWxsZXIYASABKAsyFS5tb24udjEuUmVwbGljYUNhbGxlchIsCglmcmFnbWVudHMYAiADKAsyGS5tb24udjEuRm9yd2FyZGVkRnJhZ21lbnQiZAoVV3JpdGVSZXBsaWNhc1Jlc3BvbnNlEiUKBnN0YXR1cxgBIAEoCzIVLm1vbi52MS5SZXBsaWNhU3RhdHVzEiQKBWZhdGVzGAIgAygLMhUubW9uLnYxLkZvcndhcmRlZEZhdGUivwEKE1JlYWRSZXBsaWNhc1JlcXVlc3QSJQoGY2FsbGVyGAEgASgLMhUubW9uLnYxLlJlcGxpY2FDYWxsZXISDwoHaG9zdF9pZBgCIAEoCRIQCghzdGFydF9tcxgDIAEoAxIOCgZlbmRfbXMYBCABKAMSIQoIbWF0Y2hlcnMYBSADKAsyDy5tb24udjEuTWF0Y2hlchIrCglzZWxlY3Rpb24YBiABKAsyGC5tb24udjEuUmVwbGljYVNlbGVjdGlvbiJDChBSZXBsaWNhU2VsZWN0aW9uEg0KBWhvc3RzGAEgAygJEhAKCHN0YXJ0X21zGAIgASgDEg4KBmVuZF9tcxgDIAEoAyI7Cg9SZXBsaWNhU2VsZWN0ZWQSKAoFaG9zdHMYASADKAsyGS5tb24udjEuUmVwbGljYUhvc3RTZXJpZXMitAEKFFJlYWRSZXBsaWNhc1Jlc3BvbnNlEiUKBnN0YXR1cxgBIAEoCzIVLm1vbi52MS5SZXBsaWNhU3RhdHVzEiYKB2NvbHVtbnMYAiADKAsyFS5tb24udjEuUmVwbGljYUNvbHVtbhIRCgljb25mbGljdHMYAyABKAQSDwoHbWlzc2luZxgEIAMoCRIpCghzZWxlY3RlZBgFIAEoCzIXLm1vbi52MS5SZXBsaWNhU2VsZWN0ZWQijgEKDVJlcGxpY2FDb2x1bW4SDAoEbmFtZRgBIAEoCRIdCgZsYWJlbHMYAiADKAsyDS5tb24udjEuTGFiZWwSGgoEa2luZBgDIAEoDjIMLm1vbi52MS5LaW5kEhUKDXRpbWVzdGFtcHNfbXMYBCABKAwSDgoGdmFsdWVzGAUgASgMEg0KBWZsYWdzGAYgASgMItcBChVMaXN0UGFydGl0aW9uc1JlcXVlc3QSJQoGY2FsbGVyGAEgASgLMhUubW9uLnYxLlJlcGxpY2FDYWxsZXISFQoNb3duZXJfbm9kZV9pZBgCIAEoCRIUCgxrZXB0X2Zyb21fbXMYAyABKAMSHQoQY2xvc2VkX2JlZm9yZV9tcxgEIAEoA0gAiAEBEicKBWFmdGVyGAUgASgLMhgubW9uLnYxLlJlcGxpY2FQYXJ0aXRpb24SDQoFbGltaXQYBiABKA1CEwoRX2Nsb3NlZF9iZWZvcmVfbXMibQoWTGlzdFBhcnRpdGlvbnNSZXNwb25zZRIlCgZzdGF0dXMYASABKAsyFS5tb24udjEuUmVwbGljYVN0YXR1cxIsCgpwYXJ0aXRpb25zGAIgAygLMhgubW9uLnYxLlJlcGxpY2FQYXJ0aXRpb24iewoMUmVwbGljYVBpZWNlEhAKCGlzX2NodW5rGAEgASgIEhQKDHRpbWVzdGFtcF9tcxgCIAEoAxIPCgdpZF9oaWdoGAMgASgHEg4KBmlkX2xvdxgEIAEoBxIPCgdjb250ZW50GAUgASgMEhEKCWlzX3BhY2tlZBgGIAEoCCJHCgtSZXBsaWNhUGFydBIrCglwYXJ0aXRpb24YASABKAsyGC5tb24udjEuUmVwbGljYVBhcnRpdGlvbhILCgNpZHMYAiABKAwicAoQUHVsbFBhcnRzUmVxdWVzdBIlCgZjYWxsZXIYASABKAsyFS5tb24udjEuUmVwbGljYUNhbGxlchIiCgVwYXJ0cxgCIAMoCzITLm1vbi52MS5SZXBsaWNhUGFydBIRCglieXRlc19tYXgYAyABKA0iXQoRUHVsbFBhcnRzUmVzcG9uc2USJQoGc3RhdHVzGAEgASgLMhUubW9uLnYxLlJlcGxpY2FTdGF0dXMSIQoFcGFydHMYAiADKAsyEi5tb24udjEuUHVsbGVkUGFydCJECgpQdWxsZWRQYXJ0EhAKCG1hbmlmZXN0GAEgASgMEiQKBnBpZWNlcxgCIAMoCzIULm1vbi52MS5SZXBsaWNhUGllY2UicgoSR2V0UmVjZWlwdHNSZXF1ZXN0EiUKBmNhbGxlchgBIAEoCzIVLm1vbi52MS5SZXBsaWNhQ2FsbGVyEiIKBXBhcnRzGAIgAygLMhMubW9uLnYxLlJlcGxpY2FQYXJ0EhEKCWJ5dGVzX21heBgDIAEoDSJSCg5SZXBsaWNhUmVjZWlwdBIMCgRoZWxkGAEgASgNEhAKCHN1bV9oaWdoGAIgASgHEg8KB3N1bV9sb3cYAyABKAcSDwoHbGFja2luZxgEIAEoDCJmChNHZXRSZWNlaXB0c1Jlc3BvbnNlEiUKBnN0YXR1cxgBIAEoCzIVLm1vbi52MS5SZXBsaWNhU3RhdHVzEigKCHJlY2VpcHRzGAIgAygLMhYubW9uLnYxLlJlcGxpY2FSZWNlaXB0Io0BChFHaXZlUGllY2VzUmVxdWVzdBIlCgZjYWxsZXIYASABKAsyFS5tb24udjEuUmVwbGljYUNhbGxlchIrCglwYXJ0aXRpb24YAiABKAsyGC5tb24udjEuUmVwbGljYVBhcnRpdGlvbhIkCgZwaWVjZXMYAyADKAsyFC5tb24udjEuUmVwbGljYVBpZWNlImQKEkdpdmVQaWVjZXNSZXNwb25zZRIlCgZzdGF0dXMYASABKAsyFS5tb24udjEuUmVwbGljYVN0YXR1cxInCgdyZWNlaXB0GAIgASgLMhYubW9uLnYxLlJlcGxpY2FSZWNlaXB0IrABChFMaXN0U2VyaWVzUmVxdWVzdBIlCgZjYWxsZXIYASABKAsyFS5tb24udjEuUmVwbGljYUNhbGxlchINCgVob3N0cxgCIAMoCRIhCghtYXRjaGVycxgDIAMoCzIPLm1vbi52MS5NYXRjaGVyEhUKCHN0YXJ0X21zGAQgASgDSACIAQESEwoGZW5kX21zGAUgASgDSAGIAQFCCwoJX3N0YXJ0X21zQgkKB19lbmRfbXMiZQoSTGlzdFNlcmllc1Jlc3BvbnNlEiUKBnN0YXR1cxgBIAEoCzIVLm1vbi52MS5SZXBsaWNhU3RhdHVzEigKBWhvc3RzGAIgAygLMhkubW9uLnYxLlJlcGxpY2FIb3N0U2VyaWVzIksKEVJlcGxpY2FIb3N0U2VyaWVzEg8KB2hvc3RfaWQYASABKAkSJQoGc2VyaWVzGAIgAygLMhUubW9uLnYxLlJlcGxpY2FDb2x1bW4iawoQR2V0TGF0ZXN0UmVxdWVzdBIlCgZjYWxsZXIYASABKAsyFS5tb24udjEuUmVwbGljYUNhbGxlchINCgVob3N0cxgCIAMoCRIhCghtYXRjaGVycxgDIAMoCzIPLm1vbi52MS5NYXRjaGVyImQKEUdldExhdGVzdFJlc3BvbnNlEiUKBnN0YXR1cxgBIAEoCzIVLm1vbi52MS5SZXBsaWNhU3RhdHVzEigKBWhvc3RzGAIgAygLMhkubW9uLnYxLlJlcGxpY2FIb3N0TGF0ZXN0ImIKEVJlcGxpY2FIb3N0TGF0ZXN0Eg8KB2hvc3RfaWQYASABKAkSFAoMbGFzdF9zZWVuX21zGAIgASgDEiYKB3NhbXBsZXMYAyADKAsyFS5tb24udjEuUmVwbGljYUNvbHVtbiJuChdMaXN0UmVwbGljYUhvc3RzUmVxdWVzdBIlCgZjYWxsZXIYASABKAsyFS5tb24udjEuUmVwbGljYUNhbGxlchIOCgZwcmVmaXgYAiABKAkSDQoFYWZ0ZXIYAyABKAkSDQoFbGltaXQYBCABKA0icwoYTGlzdFJlcGxpY2FIb3N0c1Jlc3BvbnNlEiUKBnN0YXR1cxgBIAEoCzIVLm1vbi52MS5SZXBsaWNhU3RhdHVzEhsKBWhvc3RzGAIgAygLMgwubW9uLnYxLkhvc3QSEwoLaG9zdHNfdG90YWwYAyABKAQiwQEKFlNldEhvc3RNZXRhZGF0YVJlcXVlc3QSJQoGY2FsbGVyGAEgASgLMhUubW9uLnYxLlJlcGxpY2FDYWxsZXISDwoHaG9zdF9pZBgCIAEoCRI+CghtZXRhZGF0YRgDIAMoCzIsLm1vbi52MS5TZXRIb3N0TWV0YWRhdGFSZXF1ZXN0Lk1ldGFkYXRhRW50cnkaLwoNTWV0YWRhdGFFbnRyeRILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAk6AjgBIkAKF1NldEhvc3RNZXRhZGF0YVJlc3BvbnNlEiUKBnN0YXR1cxgBIAEoCzIVLm1vbi52MS5SZXBsaWNhU3RhdHVzImMKFFdhdGNoUmVwbGljYXNSZXF1ZXN0EiUKBmNhbGxlchgBIAEoCzIVLm1vbi52MS5SZXBsaWNhQ2FsbGVyEiQKBndhbnRlZBgCIAEoCzIULm1vbi52MS5XYXRjaFJlcXVlc3QiUAoVV2F0Y2hSZXBsaWNhc1Jlc3BvbnNlEh8KB3JlcG9ydHMYASADKAsyDi5tb24udjEuUmVwb3J0EhYKDnJlcG9ydHNfbWlzc2VkGAIgASgNMoMGCg5SZXBsaWNhU2VydmljZRJNCgxSZWFkUmVwbGljYXMSGy5tb24udjEuUmVhZFJlcGxpY2FzUmVxdWVzdBocLm1vbi52MS5SZWFkUmVwbGljYXNSZXNwb25zZSgBMAESTwoOTGlzdFBhcnRpdGlvbnMSHS5tb24udjEuTGlzdFBhcnRpdGlvbnNSZXF1ZXN0Gh4ubW9uLnYxLkxpc3RQYXJ0aXRpb25zUmVzcG9uc2USQAoJUHVsbFBhcnRzEhgubW9uLnYxLlB1bGxQYXJ0c1JlcXVlc3QaGS5tb24udjEuUHVsbFBhcnRzUmVzcG9uc2USRgoLR2V0UmVjZWlwdHMSGi5tb24udjEuR2V0UmVjZWlwdHNSZXF1ZXN0GhsubW9uLnYxLkdldFJlY2VpcHRzUmVzcG9uc2USQwoKR2l2ZVBpZWNlcxIZLm1vbi52MS5HaXZlUGllY2VzUmVxdWVzdBoaLm1vbi52MS5HaXZlUGllY2VzUmVzcG9uc2USRQoKTGlzdFNlcmllcxIZLm1vbi52MS5MaXN0U2VyaWVzUmVxdWVzdBoaLm1vbi52MS5MaXN0U2VyaWVzUmVzcG9uc2UwARJACglHZXRMYXRlc3QSGC5tb24udjEuR2V0TGF0ZXN0UmVxdWVzdBoZLm1vbi52MS5HZXRMYXRlc3RSZXNwb25zZRJVChBMaXN0UmVwbGljYUhvc3RzEh8ubW9uLnYxLkxpc3RSZXBsaWNhSG9zdHNSZXF1ZXN0GiAubW9uLnYxLkxpc3RSZXBsaWNhSG9zdHNSZXNwb25zZRJSCg9TZXRIb3N0TWV0YWRhdGESHi5tb24udjEuU2V0SG9zdE1ldGFkYXRhUmVxdWVzdBofLm1vbi52MS5TZXRIb3N0TWV0YWRhdGFSZXNwb25zZRJOCg1XYXRjaFJlcGxpY2FzEhwubW9uLnYxLldhdGNoUmVwbGljYXNSZXF1ZXN0Gh0ubW9uLnYxLldhdGNoUmVwbGljYXNSZXNwb25zZTABYgZwcm90bzM", [file_mon_v1_peer, file_mon_v1_query, file_mon_v1_report]);
+  fileDesc("ChRtb24vdjEvcmVwbGljYS5wcm90bxIGbW9uLnYxIi8KDVJlcGxpY2FDYWxsZXISDwoHbm9kZV9pZBgBIAEoCRINCgVlcG9jaBgCIAEoBCJaCg1SZXBsaWNhU3RhdHVzEg0KBWVwb2NoGAEgASgEEg0KBXJpbmdzGAIgASgMEhMKC3VuYXZhaWxhYmxlGAMgASgJEhYKDnJldHJ5X2RlbGF5X21zGAQgASgEIk0KEFJlcGxpY2FQYXJ0aXRpb24SDwoHaG9zdF9pZBgBIAEoCRIWCg5ibG9ja19zdGFydF9tcxgCIAEoAxIQCghjaGVja3N1bRgDIAEoCSJrChRXcml0ZVJlcGxpY2FzUmVxdWVzdBIlCgZjYWxsZXIYASABKAsyFS5tb24udjEuUmVwbGljYUNhbGxlchIsCglmcmFnbWVudHMYAiADKAsyGS5tb24udjEuRm9yd2FyZGVkRnJhZ21lbnQiZAoVV3JpdGVSZXBsaWNhc1Jlc3BvbnNlEiUKBnN0YXR1cxgBIAEoCzIVLm1vbi52MS5SZXBsaWNhU3RhdHVzEiQKBWZhdGVzGAIgAygLMhUubW9uLnYxLkZvcndhcmRlZEZhdGUivwEKE1JlYWRSZXBsaWNhc1JlcXVlc3QSJQoGY2FsbGVyGAEgASgLMhUubW9uLnYxLlJlcGxpY2FDYWxsZXISDwoHaG9zdF9pZBgCIAEoCRIQCghzdGFydF9tcxgDIAEoAxIOCgZlbmRfbXMYBCABKAMSIQoIbWF0Y2hlcnMYBSADKAsyDy5tb24udjEuTWF0Y2hlchIrCglzZWxlY3Rpb24YBiABKAsyGC5tb24udjEuUmVwbGljYVNlbGVjdGlvbiJwChBSZXBsaWNhU2VsZWN0aW9uEg0KBWhvc3RzGAEgAygJEhAKCHN0YXJ0X21zGAIgASgDEg4KBmVuZF9tcxgDIAEoAxIrCglyZWR1Y3Rpb24YBCABKAsyGC5tb24udjEuUmVwbGljYVJlZHVjdGlvbiJTChBSZXBsaWNhUmVkdWN0aW9uEgwKBGtlZXAYASABKAkSDgoGZW5kX21zGAIgASgDEg8KB3N0ZXBfbXMYAyABKAQSEAoIcmFuZ2VfbXMYBCABKAQiTgoTUmVwbGljYVJlZHVjZWRCbG9jaxIWCg5ibG9ja19zdGFydF9tcxgBIAEoAxIPCgdpZF9oaWdoGAIgASgHEg4KBmlkX2xvdxgDIAEoByJaChFHZXRDaGFuZ2VzUmVxdWVzdBIlCgZjYWxsZXIYASABKAsyFS5tb24udjEuUmVwbGljYUNhbGxlchIOCgZsb2dfaWQYAiABKAkSDgoGY2hhbmdlGAMgASgEIlsKEkdldENoYW5nZXNSZXNwb25zZRIOCgZsb2dfaWQYASABKAkSDgoGY2hhbmdlGAIgASgEEg4KBmlzX2FsbBgDIAEoCBIVCg10aW1lc3RhbXBzX21zGAQgAygDIjsKD1JlcGxpY2FTZWxlY3RlZBIoCgVob3N0cxgBIAMoCzIZLm1vbi52MS5SZXBsaWNhSG9zdFNlcmllcyK0AQoUUmVhZFJlcGxpY2FzUmVzcG9uc2USJQoGc3RhdHVzGAEgASgLMhUubW9uLnYxLlJlcGxpY2FTdGF0dXMSJgoHY29sdW1ucxgCIAMoCzIVLm1vbi52MS5SZXBsaWNhQ29sdW1uEhEKCWNvbmZsaWN0cxgDIAEoBBIPCgdtaXNzaW5nGAQgAygJEikKCHNlbGVjdGVkGAUgASgLMhcubW9uLnYxLlJlcGxpY2FTZWxlY3RlZCKfAQoNUmVwbGljYUNvbHVtbhIMCgRuYW1lGAEgASgJEh0KBmxhYmVscxgCIAMoCzINLm1vbi52MS5MYWJlbBIaCgRraW5kGAMgASgOMgwubW9uLnYxLktpbmQSFQoNdGltZXN0YW1wc19tcxgEIAEoDBIOCgZ2YWx1ZXMYBSABKAwSDQoFZmxhZ3MYBiABKAwSDwoHc2tpcHBlZBgHIAEoDCLXAQoVTGlzdFBhcnRpdGlvbnNSZXF1ZXN0EiUKBmNhbGxlchgBIAEoCzIVLm1vbi52MS5SZXBsaWNhQ2FsbGVyEhUKDW93bmVyX25vZGVfaWQYAiABKAkSFAoMa2VwdF9mcm9tX21zGAMgASgDEh0KEGNsb3NlZF9iZWZvcmVfbXMYBCABKANIAIgBARInCgVhZnRlchgFIAEoCzIYLm1vbi52MS5SZXBsaWNhUGFydGl0aW9uEg0KBWxpbWl0GAYgASgNQhMKEV9jbG9zZWRfYmVmb3JlX21zIm0KFkxpc3RQYXJ0aXRpb25zUmVzcG9uc2USJQoGc3RhdHVzGAEgASgLMhUubW9uLnYxLlJlcGxpY2FTdGF0dXMSLAoKcGFydGl0aW9ucxgCIAMoCzIYLm1vbi52MS5SZXBsaWNhUGFydGl0aW9uInsKDFJlcGxpY2FQaWVjZRIQCghpc19jaHVuaxgBIAEoCBIUCgx0aW1lc3RhbXBfbXMYAiABKAMSDwoHaWRfaGlnaBgDIAEoBxIOCgZpZF9sb3cYBCABKAcSDwoHY29udGVudBgFIAEoDBIRCglpc19wYWNrZWQYBiABKAgiRwoLUmVwbGljYVBhcnQSKwoJcGFydGl0aW9uGAEgASgLMhgubW9uLnYxLlJlcGxpY2FQYXJ0aXRpb24SCwoDaWRzGAIgASgMInAKEFB1bGxQYXJ0c1JlcXVlc3QSJQoGY2FsbGVyGAEgASgLMhUubW9uLnYxLlJlcGxpY2FDYWxsZXISIgoFcGFydHMYAiADKAsyEy5tb24udjEuUmVwbGljYVBhcnQSEQoJYnl0ZXNfbWF4GAMgASgNIl0KEVB1bGxQYXJ0c1Jlc3BvbnNlEiUKBnN0YXR1cxgBIAEoCzIVLm1vbi52MS5SZXBsaWNhU3RhdHVzEiEKBXBhcnRzGAIgAygLMhIubW9uLnYxLlB1bGxlZFBhcnQiRAoKUHVsbGVkUGFydBIQCghtYW5pZmVzdBgBIAEoDBIkCgZwaWVjZXMYAiADKAsyFC5tb24udjEuUmVwbGljYVBpZWNlInIKEkdldFJlY2VpcHRzUmVxdWVzdBIlCgZjYWxsZXIYASABKAsyFS5tb24udjEuUmVwbGljYUNhbGxlchIiCgVwYXJ0cxgCIAMoCzITLm1vbi52MS5SZXBsaWNhUGFydBIRCglieXRlc19tYXgYAyABKA0iUgoOUmVwbGljYVJlY2VpcHQSDAoEaGVsZBgBIAEoDRIQCghzdW1faGlnaBgCIAEoBxIPCgdzdW1fbG93GAMgASgHEg8KB2xhY2tpbmcYBCABKAwiZgoTR2V0UmVjZWlwdHNSZXNwb25zZRIlCgZzdGF0dXMYASABKAsyFS5tb24udjEuUmVwbGljYVN0YXR1cxIoCghyZWNlaXB0cxgCIAMoCzIWLm1vbi52MS5SZXBsaWNhUmVjZWlwdCKNAQoRR2l2ZVBpZWNlc1JlcXVlc3QSJQoGY2FsbGVyGAEgASgLMhUubW9uLnYxLlJlcGxpY2FDYWxsZXISKwoJcGFydGl0aW9uGAIgASgLMhgubW9uLnYxLlJlcGxpY2FQYXJ0aXRpb24SJAoGcGllY2VzGAMgAygLMhQubW9uLnYxLlJlcGxpY2FQaWVjZSJkChJHaXZlUGllY2VzUmVzcG9uc2USJQoGc3RhdHVzGAEgASgLMhUubW9uLnYxLlJlcGxpY2FTdGF0dXMSJwoHcmVjZWlwdBgCIAEoCzIWLm1vbi52MS5SZXBsaWNhUmVjZWlwdCKwAQoRTGlzdFNlcmllc1JlcXVlc3QSJQoGY2FsbGVyGAEgASgLMhUubW9uLnYxLlJlcGxpY2FDYWxsZXISDQoFaG9zdHMYAiADKAkSIQoIbWF0Y2hlcnMYAyADKAsyDy5tb24udjEuTWF0Y2hlchIVCghzdGFydF9tcxgEIAEoA0gAiAEBEhMKBmVuZF9tcxgFIAEoA0gBiAEBQgsKCV9zdGFydF9tc0IJCgdfZW5kX21zImUKEkxpc3RTZXJpZXNSZXNwb25zZRIlCgZzdGF0dXMYASABKAsyFS5tb24udjEuUmVwbGljYVN0YXR1cxIoCgVob3N0cxgCIAMoCzIZLm1vbi52MS5SZXBsaWNhSG9zdFNlcmllcyJ5ChFSZXBsaWNhSG9zdFNlcmllcxIPCgdob3N0X2lkGAEgASgJEiUKBnNlcmllcxgCIAMoCzIVLm1vbi52MS5SZXBsaWNhQ29sdW1uEiwKB3JlZHVjZWQYAyADKAsyGy5tb24udjEuUmVwbGljYVJlZHVjZWRCbG9jayJrChBHZXRMYXRlc3RSZXF1ZXN0EiUKBmNhbGxlchgBIAEoCzIVLm1vbi52MS5SZXBsaWNhQ2FsbGVyEg0KBWhvc3RzGAIgAygJEiEKCG1hdGNoZXJzGAMgAygLMg8ubW9uLnYxLk1hdGNoZXIiZAoRR2V0TGF0ZXN0UmVzcG9uc2USJQoGc3RhdHVzGAEgASgLMhUubW9uLnYxLlJlcGxpY2FTdGF0dXMSKAoFaG9zdHMYAiADKAsyGS5tb24udjEuUmVwbGljYUhvc3RMYXRlc3QiYgoRUmVwbGljYUhvc3RMYXRlc3QSDwoHaG9zdF9pZBgBIAEoCRIUCgxsYXN0X3NlZW5fbXMYAiABKAMSJgoHc2FtcGxlcxgDIAMoCzIVLm1vbi52MS5SZXBsaWNhQ29sdW1uIm4KF0xpc3RSZXBsaWNhSG9zdHNSZXF1ZXN0EiUKBmNhbGxlchgBIAEoCzIVLm1vbi52MS5SZXBsaWNhQ2FsbGVyEg4KBnByZWZpeBgCIAEoCRINCgVhZnRlchgDIAEoCRINCgVsaW1pdBgEIAEoDSJzChhMaXN0UmVwbGljYUhvc3RzUmVzcG9uc2USJQoGc3RhdHVzGAEgASgLMhUubW9uLnYxLlJlcGxpY2FTdGF0dXMSGwoFaG9zdHMYAiADKAsyDC5tb24udjEuSG9zdBITCgtob3N0c190b3RhbBgDIAEoBCLBAQoWU2V0SG9zdE1ldGFkYXRhUmVxdWVzdBIlCgZjYWxsZXIYASABKAsyFS5tb24udjEuUmVwbGljYUNhbGxlchIPCgdob3N0X2lkGAIgASgJEj4KCG1ldGFkYXRhGAMgAygLMiwubW9uLnYxLlNldEhvc3RNZXRhZGF0YVJlcXVlc3QuTWV0YWRhdGFFbnRyeRovCg1NZXRhZGF0YUVudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCToCOAEiQAoXU2V0SG9zdE1ldGFkYXRhUmVzcG9uc2USJQoGc3RhdHVzGAEgASgLMhUubW9uLnYxLlJlcGxpY2FTdGF0dXMiYwoUV2F0Y2hSZXBsaWNhc1JlcXVlc3QSJQoGY2FsbGVyGAEgASgLMhUubW9uLnYxLlJlcGxpY2FDYWxsZXISJAoGd2FudGVkGAIgASgLMhQubW9uLnYxLldhdGNoUmVxdWVzdCJQChVXYXRjaFJlcGxpY2FzUmVzcG9uc2USHwoHcmVwb3J0cxgBIAMoCzIOLm1vbi52MS5SZXBvcnQSFgoOcmVwb3J0c19taXNzZWQYAiABKA0yyAYKDlJlcGxpY2FTZXJ2aWNlEk0KDFJlYWRSZXBsaWNhcxIbLm1vbi52MS5SZWFkUmVwbGljYXNSZXF1ZXN0GhwubW9uLnYxLlJlYWRSZXBsaWNhc1Jlc3BvbnNlKAEwARJPCg5MaXN0UGFydGl0aW9ucxIdLm1vbi52MS5MaXN0UGFydGl0aW9uc1JlcXVlc3QaHi5tb24udjEuTGlzdFBhcnRpdGlvbnNSZXNwb25zZRJACglQdWxsUGFydHMSGC5tb24udjEuUHVsbFBhcnRzUmVxdWVzdBoZLm1vbi52MS5QdWxsUGFydHNSZXNwb25zZRJGCgtHZXRSZWNlaXB0cxIaLm1vbi52MS5HZXRSZWNlaXB0c1JlcXVlc3QaGy5tb24udjEuR2V0UmVjZWlwdHNSZXNwb25zZRJDCgpHaXZlUGllY2VzEhkubW9uLnYxLkdpdmVQaWVjZXNSZXF1ZXN0GhoubW9uLnYxLkdpdmVQaWVjZXNSZXNwb25zZRJFCgpMaXN0U2VyaWVzEhkubW9uLnYxLkxpc3RTZXJpZXNSZXF1ZXN0GhoubW9uLnYxLkxpc3RTZXJpZXNSZXNwb25zZTABEkAKCUdldExhdGVzdBIYLm1vbi52MS5HZXRMYXRlc3RSZXF1ZXN0GhkubW9uLnYxLkdldExhdGVzdFJlc3BvbnNlElUKEExpc3RSZXBsaWNhSG9zdHMSHy5tb24udjEuTGlzdFJlcGxpY2FIb3N0c1JlcXVlc3QaIC5tb24udjEuTGlzdFJlcGxpY2FIb3N0c1Jlc3BvbnNlEkMKCkdldENoYW5nZXMSGS5tb24udjEuR2V0Q2hhbmdlc1JlcXVlc3QaGi5tb24udjEuR2V0Q2hhbmdlc1Jlc3BvbnNlElIKD1NldEhvc3RNZXRhZGF0YRIeLm1vbi52MS5TZXRIb3N0TWV0YWRhdGFSZXF1ZXN0Gh8ubW9uLnYxLlNldEhvc3RNZXRhZGF0YVJlc3BvbnNlEk4KDVdhdGNoUmVwbGljYXMSHC5tb24udjEuV2F0Y2hSZXBsaWNhc1JlcXVlc3QaHS5tb24udjEuV2F0Y2hSZXBsaWNhc1Jlc3BvbnNlMAFiBnByb3RvMw", [file_mon_v1_peer, file_mon_v1_query, file_mon_v1_report]);
 
 /**
  * The caller.
@@ -261,6 +261,13 @@ export type ReplicaSelection = Message<"mon.v1.ReplicaSelection"> & {
    * @generated from field: int64 end_ms = 3;
    */
   endMs: bigint;
+
+  /**
+   * When set, the broker may reduce blocks that it has in one chunk.
+   *
+   * @generated from field: mon.v1.ReplicaReduction reduction = 4;
+   */
+  reduction?: ReplicaReduction | undefined;
 };
 
 /**
@@ -269,6 +276,160 @@ export type ReplicaSelection = Message<"mon.v1.ReplicaSelection"> & {
  */
 export const ReplicaSelectionSchema: GenMessage<ReplicaSelection> = /*@__PURE__*/
   messageDesc(file_mon_v1_replica, 6);
+
+/**
+ * Windows of a query. The samples between two of their edges may be replaced by two entries.
+ *
+ * @generated from message mon.v1.ReplicaReduction
+ */
+export type ReplicaReduction = Message<"mon.v1.ReplicaReduction"> & {
+  /**
+   * What is needed of the samples: `ends`, `counter`, `sum`, `min` or `max`. With any other text nothing is reduced.
+   *
+   * @generated from field: string keep = 1;
+   */
+  keep: string;
+
+  /**
+   * The end of any window, in milliseconds since the Unix epoch.
+   *
+   * @generated from field: int64 end_ms = 2;
+   */
+  endMs: bigint;
+
+  /**
+   * The distance of two ends, in milliseconds; 0 for one window.
+   *
+   * @generated from field: uint64 step_ms = 3;
+   */
+  stepMs: bigint;
+
+  /**
+   * The length of a window, in milliseconds.
+   *
+   * @generated from field: uint64 range_ms = 4;
+   */
+  rangeMs: bigint;
+};
+
+/**
+ * Describes the message mon.v1.ReplicaReduction.
+ * Use `create(ReplicaReductionSchema)` to create a new message.
+ */
+export const ReplicaReductionSchema: GenMessage<ReplicaReduction> = /*@__PURE__*/
+  messageDesc(file_mon_v1_replica, 7);
+
+/**
+ * A block that was reduced.
+ *
+ * @generated from message mon.v1.ReplicaReducedBlock
+ */
+export type ReplicaReducedBlock = Message<"mon.v1.ReplicaReducedBlock"> & {
+  /**
+   * The start of the block, in milliseconds since the Unix epoch.
+   *
+   * @generated from field: int64 block_start_ms = 1;
+   */
+  blockStartMs: bigint;
+
+  /**
+   * The first half of the id of its only chunk.
+   *
+   * @generated from field: fixed32 id_high = 2;
+   */
+  idHigh: number;
+
+  /**
+   * The second half.
+   *
+   * @generated from field: fixed32 id_low = 3;
+   */
+  idLow: number;
+};
+
+/**
+ * Describes the message mon.v1.ReplicaReducedBlock.
+ * Use `create(ReplicaReducedBlockSchema)` to create a new message.
+ */
+export const ReplicaReducedBlockSchema: GenMessage<ReplicaReducedBlock> = /*@__PURE__*/
+  messageDesc(file_mon_v1_replica, 8);
+
+/**
+ * A request for changes.
+ *
+ * @generated from message mon.v1.GetChangesRequest
+ */
+export type GetChangesRequest = Message<"mon.v1.GetChangesRequest"> & {
+  /**
+   * The caller.
+   *
+   * @generated from field: mon.v1.ReplicaCaller caller = 1;
+   */
+  caller?: ReplicaCaller | undefined;
+
+  /**
+   * From the last response; empty when there was none.
+   *
+   * @generated from field: string log_id = 2;
+   */
+  logId: string;
+
+  /**
+   * From the last response.
+   *
+   * @generated from field: uint64 change = 3;
+   */
+  change: bigint;
+};
+
+/**
+ * Describes the message mon.v1.GetChangesRequest.
+ * Use `create(GetChangesRequestSchema)` to create a new message.
+ */
+export const GetChangesRequestSchema: GenMessage<GetChangesRequest> = /*@__PURE__*/
+  messageDesc(file_mon_v1_replica, 9);
+
+/**
+ * What has changed.
+ *
+ * @generated from message mon.v1.GetChangesResponse
+ */
+export type GetChangesResponse = Message<"mon.v1.GetChangesResponse"> & {
+  /**
+   * Identifies the broker's list of changes; it is another after a restart.
+   *
+   * @generated from field: string log_id = 1;
+   */
+  logId: string;
+
+  /**
+   * The number of its last change.
+   *
+   * @generated from field: uint64 change = 2;
+   */
+  change: bigint;
+
+  /**
+   * Whether anything may have changed.
+   *
+   * @generated from field: bool is_all = 3;
+   */
+  isAll: boolean;
+
+  /**
+   * Otherwise, a timestamp in each stretch of time that has, in milliseconds since the Unix epoch.
+   *
+   * @generated from field: repeated int64 timestamps_ms = 4;
+   */
+  timestampsMs: bigint[];
+};
+
+/**
+ * Describes the message mon.v1.GetChangesResponse.
+ * Use `create(GetChangesResponseSchema)` to create a new message.
+ */
+export const GetChangesResponseSchema: GenMessage<GetChangesResponse> = /*@__PURE__*/
+  messageDesc(file_mon_v1_replica, 10);
 
 /**
  * A part of the samples of a selection.
@@ -289,7 +450,7 @@ export type ReplicaSelected = Message<"mon.v1.ReplicaSelected"> & {
  * Use `create(ReplicaSelectedSchema)` to create a new message.
  */
 export const ReplicaSelectedSchema: GenMessage<ReplicaSelected> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 7);
+  messageDesc(file_mon_v1_replica, 11);
 
 /**
  * A part of the result.
@@ -338,7 +499,7 @@ export type ReadReplicasResponse = Message<"mon.v1.ReadReplicasResponse"> & {
  * Use `create(ReadReplicasResponseSchema)` to create a new message.
  */
 export const ReadReplicasResponseSchema: GenMessage<ReadReplicasResponse> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 8);
+  messageDesc(file_mon_v1_replica, 12);
 
 /**
  * Samples of one series. Numbers are little-endian bytes, which preserves NaNs.
@@ -387,6 +548,13 @@ export type ReplicaColumn = Message<"mon.v1.ReplicaColumn"> & {
    * @generated from field: bytes flags = 6;
    */
   flags: Uint8Array;
+
+  /**
+   * After a reduction: how many samples were left out before each entry, as 32-bit integers.
+   *
+   * @generated from field: bytes skipped = 7;
+   */
+  skipped: Uint8Array;
 };
 
 /**
@@ -394,7 +562,7 @@ export type ReplicaColumn = Message<"mon.v1.ReplicaColumn"> & {
  * Use `create(ReplicaColumnSchema)` to create a new message.
  */
 export const ReplicaColumnSchema: GenMessage<ReplicaColumn> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 9);
+  messageDesc(file_mon_v1_replica, 13);
 
 /**
  * Which partitions to list.
@@ -450,7 +618,7 @@ export type ListPartitionsRequest = Message<"mon.v1.ListPartitionsRequest"> & {
  * Use `create(ListPartitionsRequestSchema)` to create a new message.
  */
 export const ListPartitionsRequestSchema: GenMessage<ListPartitionsRequest> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 10);
+  messageDesc(file_mon_v1_replica, 14);
 
 /**
  * Partitions.
@@ -478,7 +646,7 @@ export type ListPartitionsResponse = Message<"mon.v1.ListPartitionsResponse"> & 
  * Use `create(ListPartitionsResponseSchema)` to create a new message.
  */
 export const ListPartitionsResponseSchema: GenMessage<ListPartitionsResponse> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 11);
+  messageDesc(file_mon_v1_replica, 15);
 
 /**
  * A piece of a partition.
@@ -534,7 +702,7 @@ export type ReplicaPiece = Message<"mon.v1.ReplicaPiece"> & {
  * Use `create(ReplicaPieceSchema)` to create a new message.
  */
 export const ReplicaPieceSchema: GenMessage<ReplicaPiece> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 12);
+  messageDesc(file_mon_v1_replica, 16);
 
 /**
  * The ids of pieces of a partition.
@@ -562,7 +730,7 @@ export type ReplicaPart = Message<"mon.v1.ReplicaPart"> & {
  * Use `create(ReplicaPartSchema)` to create a new message.
  */
 export const ReplicaPartSchema: GenMessage<ReplicaPart> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 13);
+  messageDesc(file_mon_v1_replica, 17);
 
 /**
  * A request for missing pieces.
@@ -597,7 +765,7 @@ export type PullPartsRequest = Message<"mon.v1.PullPartsRequest"> & {
  * Use `create(PullPartsRequestSchema)` to create a new message.
  */
 export const PullPartsRequestSchema: GenMessage<PullPartsRequest> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 14);
+  messageDesc(file_mon_v1_replica, 18);
 
 /**
  * The missing pieces.
@@ -625,7 +793,7 @@ export type PullPartsResponse = Message<"mon.v1.PullPartsResponse"> & {
  * Use `create(PullPartsResponseSchema)` to create a new message.
  */
 export const PullPartsResponseSchema: GenMessage<PullPartsResponse> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 15);
+  messageDesc(file_mon_v1_replica, 19);
 
 /**
  * The pieces of a partition.
@@ -653,7 +821,7 @@ export type PulledPart = Message<"mon.v1.PulledPart"> & {
  * Use `create(PulledPartSchema)` to create a new message.
  */
 export const PulledPartSchema: GenMessage<PulledPart> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 16);
+  messageDesc(file_mon_v1_replica, 20);
 
 /**
  * A request to check pieces.
@@ -688,7 +856,7 @@ export type GetReceiptsRequest = Message<"mon.v1.GetReceiptsRequest"> & {
  * Use `create(GetReceiptsRequestSchema)` to create a new message.
  */
 export const GetReceiptsRequestSchema: GenMessage<GetReceiptsRequest> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 17);
+  messageDesc(file_mon_v1_replica, 21);
 
 /**
  * Which of the listed pieces are on disk.
@@ -730,7 +898,7 @@ export type ReplicaReceipt = Message<"mon.v1.ReplicaReceipt"> & {
  * Use `create(ReplicaReceiptSchema)` to create a new message.
  */
 export const ReplicaReceiptSchema: GenMessage<ReplicaReceipt> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 18);
+  messageDesc(file_mon_v1_replica, 22);
 
 /**
  * The checked pieces.
@@ -758,7 +926,7 @@ export type GetReceiptsResponse = Message<"mon.v1.GetReceiptsResponse"> & {
  * Use `create(GetReceiptsResponseSchema)` to create a new message.
  */
 export const GetReceiptsResponseSchema: GenMessage<GetReceiptsResponse> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 19);
+  messageDesc(file_mon_v1_replica, 23);
 
 /**
  * Pieces to store.
@@ -793,7 +961,7 @@ export type GivePiecesRequest = Message<"mon.v1.GivePiecesRequest"> & {
  * Use `create(GivePiecesRequestSchema)` to create a new message.
  */
 export const GivePiecesRequestSchema: GenMessage<GivePiecesRequest> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 20);
+  messageDesc(file_mon_v1_replica, 24);
 
 /**
  * The stored pieces.
@@ -821,7 +989,7 @@ export type GivePiecesResponse = Message<"mon.v1.GivePiecesResponse"> & {
  * Use `create(GivePiecesResponseSchema)` to create a new message.
  */
 export const GivePiecesResponseSchema: GenMessage<GivePiecesResponse> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 21);
+  messageDesc(file_mon_v1_replica, 25);
 
 /**
  * A selection of series.
@@ -870,7 +1038,7 @@ export type ListSeriesRequest = Message<"mon.v1.ListSeriesRequest"> & {
  * Use `create(ListSeriesRequestSchema)` to create a new message.
  */
 export const ListSeriesRequestSchema: GenMessage<ListSeriesRequest> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 22);
+  messageDesc(file_mon_v1_replica, 26);
 
 /**
  * Series of some hosts.
@@ -898,7 +1066,7 @@ export type ListSeriesResponse = Message<"mon.v1.ListSeriesResponse"> & {
  * Use `create(ListSeriesResponseSchema)` to create a new message.
  */
 export const ListSeriesResponseSchema: GenMessage<ListSeriesResponse> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 23);
+  messageDesc(file_mon_v1_replica, 27);
 
 /**
  * Series of one host.
@@ -919,6 +1087,13 @@ export type ReplicaHostSeries = Message<"mon.v1.ReplicaHostSeries"> & {
    * @generated from field: repeated mon.v1.ReplicaColumn series = 2;
    */
   series: ReplicaColumn[];
+
+  /**
+   * In the answer to a selection: its blocks that were reduced.
+   *
+   * @generated from field: repeated mon.v1.ReplicaReducedBlock reduced = 3;
+   */
+  reduced: ReplicaReducedBlock[];
 };
 
 /**
@@ -926,7 +1101,7 @@ export type ReplicaHostSeries = Message<"mon.v1.ReplicaHostSeries"> & {
  * Use `create(ReplicaHostSeriesSchema)` to create a new message.
  */
 export const ReplicaHostSeriesSchema: GenMessage<ReplicaHostSeries> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 24);
+  messageDesc(file_mon_v1_replica, 28);
 
 /**
  * A request for last values.
@@ -961,7 +1136,7 @@ export type GetLatestRequest = Message<"mon.v1.GetLatestRequest"> & {
  * Use `create(GetLatestRequestSchema)` to create a new message.
  */
 export const GetLatestRequestSchema: GenMessage<GetLatestRequest> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 25);
+  messageDesc(file_mon_v1_replica, 29);
 
 /**
  * Last values.
@@ -989,7 +1164,7 @@ export type GetLatestResponse = Message<"mon.v1.GetLatestResponse"> & {
  * Use `create(GetLatestResponseSchema)` to create a new message.
  */
 export const GetLatestResponseSchema: GenMessage<GetLatestResponse> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 26);
+  messageDesc(file_mon_v1_replica, 30);
 
 /**
  * Last values of one host: a column of one sample for each series.
@@ -1024,7 +1199,7 @@ export type ReplicaHostLatest = Message<"mon.v1.ReplicaHostLatest"> & {
  * Use `create(ReplicaHostLatestSchema)` to create a new message.
  */
 export const ReplicaHostLatestSchema: GenMessage<ReplicaHostLatest> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 27);
+  messageDesc(file_mon_v1_replica, 31);
 
 /**
  * Which hosts to list.
@@ -1066,7 +1241,7 @@ export type ListReplicaHostsRequest = Message<"mon.v1.ListReplicaHostsRequest"> 
  * Use `create(ListReplicaHostsRequestSchema)` to create a new message.
  */
 export const ListReplicaHostsRequestSchema: GenMessage<ListReplicaHostsRequest> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 28);
+  messageDesc(file_mon_v1_replica, 32);
 
 /**
  * Hosts.
@@ -1101,7 +1276,7 @@ export type ListReplicaHostsResponse = Message<"mon.v1.ListReplicaHostsResponse"
  * Use `create(ListReplicaHostsResponseSchema)` to create a new message.
  */
 export const ListReplicaHostsResponseSchema: GenMessage<ListReplicaHostsResponse> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 29);
+  messageDesc(file_mon_v1_replica, 33);
 
 /**
  * Metadata of a host.
@@ -1136,7 +1311,7 @@ export type SetHostMetadataRequest = Message<"mon.v1.SetHostMetadataRequest"> & 
  * Use `create(SetHostMetadataRequestSchema)` to create a new message.
  */
 export const SetHostMetadataRequestSchema: GenMessage<SetHostMetadataRequest> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 30);
+  messageDesc(file_mon_v1_replica, 34);
 
 /**
  * The metadata is stored.
@@ -1157,7 +1332,7 @@ export type SetHostMetadataResponse = Message<"mon.v1.SetHostMetadataResponse"> 
  * Use `create(SetHostMetadataResponseSchema)` to create a new message.
  */
 export const SetHostMetadataResponseSchema: GenMessage<SetHostMetadataResponse> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 31);
+  messageDesc(file_mon_v1_replica, 35);
 
 /**
  * A subscription to reports.
@@ -1185,7 +1360,7 @@ export type WatchReplicasRequest = Message<"mon.v1.WatchReplicasRequest"> & {
  * Use `create(WatchReplicasRequestSchema)` to create a new message.
  */
 export const WatchReplicasRequestSchema: GenMessage<WatchReplicasRequest> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 32);
+  messageDesc(file_mon_v1_replica, 36);
 
 /**
  * Reports since the previous message.
@@ -1213,7 +1388,7 @@ export type WatchReplicasResponse = Message<"mon.v1.WatchReplicasResponse"> & {
  * Use `create(WatchReplicasResponseSchema)` to create a new message.
  */
 export const WatchReplicasResponseSchema: GenMessage<WatchReplicasResponse> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 33);
+  messageDesc(file_mon_v1_replica, 37);
 
 /**
  * Reads and transfers data between brokers that each have their own store; `FlushService` stores copies. No call deletes
@@ -1302,6 +1477,16 @@ export const ReplicaService: GenService<{
     methodKind: "unary";
     input: typeof ListReplicaHostsRequestSchema;
     output: typeof ListReplicaHostsResponseSchema;
+  },
+  /**
+   * When samples on the broker have changed since the caller asked last.
+   *
+   * @generated from rpc mon.v1.ReplicaService.GetChanges
+   */
+  getChanges: {
+    methodKind: "unary";
+    input: typeof GetChangesRequestSchema;
+    output: typeof GetChangesResponseSchema;
   },
   /**
    * Sets metadata of a host; other keys stay unchanged.

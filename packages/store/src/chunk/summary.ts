@@ -1,0 +1,69 @@
+import type { ByteWriter } from "../byte-writer.ts";
+import { type ByteReader, chunkInvalid } from "./byte-reader.ts";
+import { readValuesInto } from "./read-column.ts";
+import { writeColumn } from "./write-column.ts";
+
+/** What windows need of finite values, without the values. */
+export interface Summary {
+  readonly first: number;
+  readonly last: number;
+  readonly min: number;
+  readonly max: number;
+  readonly sum: number;
+  /** What rounding has taken from the sum. */
+  readonly rounding: number;
+}
+
+/** The summary of a column. */
+export interface ColumnSummary extends Summary {
+  /** More than 2. */
+  readonly count: number;
+  readonly firstMs: number;
+  readonly lastMs: number;
+}
+
+/** Summarizes values, from one to before another; undefined when one of them, or their sum, is not finite. */
+export function summarize(values: Float64Array, start: number, end: number): Summary | undefined {
+  const first = values[start]!;
+  let min = first;
+  let max = first;
+  let sum = first;
+  let rounding = 0;
+  for (let i = start + 1; i < end; i++) {
+    const value = values[i]!;
+    if (value < min) min = value;
+    if (value > max) max = value;
+    // Neumaier's summation.
+    const total = sum + value;
+    rounding += Math.abs(sum) >= Math.abs(value) ? sum - total + value : value - total + sum;
+    sum = total;
+  }
+  return Number.isFinite(sum) ? { first, last: values[end - 1]!, min, max, sum, rounding } : undefined;
+}
+
+const ends = new Float64Array(4);
+const sumBytes = 12;
+const sums = new DataView(new ArrayBuffer(sumBytes));
+
+/** Writes a byte with the size of the summary of a column's values, 0 when they have none, and the summary. */
+export function writeSummary(out: ByteWriter, values: Float64Array): void {
+  const start = out.length;
+  out.byte(0);
+  const summary = values.length > 2 ? summarize(values, 0, values.length) : undefined;
+  if (summary === undefined || !Number.isFinite(Math.fround(summary.rounding))) return;
+  sums.setFloat64(0, summary.sum, true);
+  sums.setFloat32(8, summary.rounding, true);
+  out.put(new Uint8Array(sums.buffer));
+  ends.set([summary.min, summary.first, summary.last, summary.max]);
+  writeColumn(out, ends, undefined, "fast");
+  out.bytes[start] = out.length - start - 1;
+}
+
+/** @param reader - reads a summary and nothing else. @throws {StoreError} STORE_CHUNK_INVALID */
+export function readSummary(reader: ByteReader): Summary {
+  for (let i = 0; i < sumBytes; i++) sums.setUint8(i, reader.byte());
+  readValuesInto(reader, ends.length, 0, ends);
+  const [min, first, last, max] = [ends[0]!, ends[1]!, ends[2]!, ends[3]!];
+  if (!(min <= max)) throw chunkInvalid(`a summary has the least value ${min} and the greatest ${max}`);
+  return { first, last, min, max, sum: sums.getFloat64(0, true), rounding: sums.getFloat32(8, true) };
+}

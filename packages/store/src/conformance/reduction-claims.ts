@@ -1,0 +1,71 @@
+import { expect, it } from "vitest";
+import { blockMs } from "../block.ts";
+import { type Reduction, reductionKinds, samplesIn } from "../reduction.ts";
+import { selectSamples } from "../select-by-host.ts";
+import type { SeriesRun } from "../store.ts";
+import { collect, createRandom, gauge, report, type Subject, t0 } from "./subject.ts";
+
+const minuteMs = 60_000;
+
+/** What functions of a kind take of the entries of a window. */
+function valuesOf(keep: Reduction["keep"], values: readonly number[]): readonly (number | undefined)[] {
+  switch (keep) {
+    case "ends":
+      return [values[0], values.at(-1)];
+    case "counter":
+      return [values[0], values.at(-1), ...values.filter((value, i) => values[i + 1]! < value)];
+    case "sum":
+      return [values.reduce((sum, value) => sum + value, 0)];
+    default:
+      return [Math[keep](...values)];
+  }
+}
+
+/** For each window: its first and last instant, how many samples it has, and what is needed of them. */
+function windowsOf(run: SeriesRun, { keep, endMs, stepMs, rangeMs }: Reduction): unknown[] {
+  const { timestampsMs, values } = run;
+  return Array.from({ length: stepMs === 0 ? 1 : 30 }, (_, i) => {
+    const start = timestampsMs.findLastIndex((ms) => ms <= endMs - i * stepMs - rangeMs) + 1;
+    const end = timestampsMs.findLastIndex((ms) => ms <= endMs - i * stepMs) + 1;
+    if (start === end) return [];
+    const needed = valuesOf(keep, [...values.subarray(start, end)]);
+    return [timestampsMs[start], timestampsMs[end - 1], samplesIn(run, start, end), ...needed];
+  });
+}
+
+/** Selections for windows. */
+export function reductionClaims(subject: Subject): void {
+  it("gives windows the same with a reduction, also in blocks that have late reports", async () => {
+    const { store } = subject;
+    const random = createRandom(subject.seed);
+    const reportAt = (timestampMs: number, i: number) =>
+      report(
+        "h",
+        timestampMs,
+        gauge("falls", (i % 100) * 1_000 + Math.floor(900 * random())),
+        gauge("odd", i === 70 ? Number.NaN : Math.floor(1e6 * random()) - 1e5),
+        ...(random() < 0.7 ? [gauge("seldom", Math.floor(1e6 * random()))] : []),
+      );
+    await subject.write(...Array.from({ length: 360 }, (_, i) => reportAt(t0 + i * minuteMs, i)));
+    await store.pack(t0 + 9 * blockMs);
+    await subject.write(reportAt(t0 + 200 * minuteMs, 99), reportAt(t0 + 201 * minuteMs + 1, 0));
+    const endMs = t0 + 350 * minuteMs;
+    const shapes = [
+      [10, 10],
+      [20, 45],
+      [150, 150],
+      [0, 330],
+    ] as const;
+    for (const keep of reductionKinds) {
+      for (const [step, length] of shapes) {
+        const reduction = { keep, endMs, stepMs: step * minuteMs, rangeMs: length * minuteMs };
+        const range = { startMs: endMs - 330 * minuteMs + 1, endMs };
+        const windows = async (given?: Reduction): Promise<unknown> => {
+          const [host] = await collect(selectSamples(store, { range, reduction: given }));
+          return Object.fromEntries(host!.runs.map((run) => [run.series.name, windowsOf(run, reduction)]));
+        };
+        expect(await windows(reduction), JSON.stringify(reduction)).toEqual(await windows());
+      }
+    }
+  });
+}

@@ -1,0 +1,179 @@
+import type { Chunk } from "./chunk/chunk.ts";
+import { type Summary, summarize } from "./chunk/summary.ts";
+import type { SeriesRun, TimeRange } from "./store.ts";
+
+/** What is needed of the samples between two edges of windows. `counter` is the first and the last, and all where one falls. */
+export const reductionKinds = ["ends", "counter", "sum", "min", "max"] as const;
+
+/**
+ * Says that samples are read for a function of windows, (end − range, end] for each of some ends. A store may then replace the samples
+ * between two edges by two entries, at the first and the last of their instants: their first and last value; twice the least; twice
+ * the greatest; or two terms of their sum. The function has the same result on these, but for rounding in sums.
+ */
+export interface Reduction {
+  readonly keep: (typeof reductionKinds)[number];
+  /** The end of any window. All three are whole milliseconds. */
+  readonly endMs: number;
+  /** The distance of two ends; 0 when there is one window, which is the range that is read. */
+  readonly stepMs: number;
+  readonly rangeMs: number;
+}
+
+/** A block whose samples were reduced: all of them were in one chunk. */
+export interface ReducedBlock {
+  readonly blockStartMs: number;
+  /** The chunk's id. */
+  readonly idHigh: number;
+  readonly idLow: number;
+}
+
+/** A column after a reduction. */
+export type ReducedRun = Omit<SeriesRun, "series">;
+
+/** With edges closer than this, too few samples lie between them at usual intervals. */
+const cellMsMin = 60_000;
+
+/** A reduction, if it is possible and likely to leave out samples. */
+export function usefulReduction(reduction: Reduction): Reduction | undefined {
+  const { endMs, stepMs, rangeMs } = reduction;
+  if (![endMs, stepMs, rangeMs].every(Number.isSafeInteger)) return undefined;
+  const cellMs = stepMs === 0 ? rangeMs : rangeMs % stepMs === 0 ? stepMs : stepMs / 2;
+  return cellMs >= cellMsMin ? reduction : undefined;
+}
+
+/** How many samples the entries of a run stand for, from one to before another. */
+export function samplesIn(
+  { values, skipped }: Pick<SeriesRun, "values" | "skipped">,
+  start = 0,
+  end: number = values.length,
+): number {
+  let samples = end - start;
+  if (skipped !== undefined) for (let i = start; i < end; i++) samples += skipped[i]!;
+  return samples;
+}
+
+/** Reads columns of chunks as a reduction allows. The caller knows that their samples are nowhere else. */
+export class Reducer {
+  readonly #reduction: Reduction;
+  #decoded = new Float64Array(0);
+  #cells: { readonly timestampsMs?: Float64Array; readonly ends: readonly number[] } = { ends: [] };
+  /** The result. */
+  #timestampsMs = new Float64Array(0);
+  #values = new Float64Array(0);
+  #skipped = new Float64Array(0);
+  #length = 0;
+
+  constructor(reduction: Reduction) {
+    this.#reduction = reduction;
+  }
+
+  /** Whether a column is read from the chunk's header alone. @throws {StoreError} STORE_CHUNK_INVALID */
+  isSummarized(chunk: Chunk, index: number, { startMs, endMs }: TimeRange): boolean {
+    if (this.#reduction.keep === "counter" || !chunk.hasSummary(index)) return false;
+    return chunk.startMs >= startMs && chunk.endMs <= Math.min(endMs, this.#edgeFrom(chunk.startMs));
+  }
+
+  /**
+   * The entries of a column within a range: views, which are good until the next call.
+   *
+   * @throws {StoreError} STORE_CHUNK_INVALID
+   */
+  read(chunk: Chunk, index: number, range: TimeRange): ReducedRun {
+    this.#length = 0;
+    if (this.isSummarized(chunk, index, range)) {
+      const summary = chunk.summaryOf(index);
+      this.#reserve(2);
+      this.#addCell(summary.firstMs, summary.lastMs, summary.count, summary);
+    } else {
+      const timestampsMs = chunk.readInto(index, range, this.#reserve);
+      const values = this.#decoded.subarray(0, timestampsMs.length);
+      if (!this.#reduce(timestampsMs, values)) return { timestampsMs, values };
+    }
+    return {
+      timestampsMs: this.#timestampsMs.subarray(0, this.#length),
+      values: this.#values.subarray(0, this.#length),
+      skipped: this.#skipped.subarray(0, this.#length),
+    };
+  }
+
+  readonly #reserve = (length: number): Float64Array => {
+    if (length > this.#decoded.length) {
+      this.#decoded = new Float64Array(2 * length);
+      this.#timestampsMs = new Float64Array(2 * length);
+      this.#values = new Float64Array(2 * length);
+      this.#skipped = new Float64Array(2 * length);
+    }
+    return this.#decoded.subarray(0, length);
+  };
+
+  /** @returns whether anything was left out; not with a value that is not finite, since only a copy of the memory keeps a stale marker */
+  #reduce(timestampsMs: Float64Array, values: Float64Array): boolean {
+    const { keep } = this.#reduction;
+    let start = 0;
+    for (const end of this.#cellsOf(timestampsMs)) {
+      const count = end - start;
+      if (count > 2 && keep !== "ends" && keep !== "counter") {
+        const summary = summarize(values, start, end);
+        if (summary === undefined) return false;
+        this.#addCell(timestampsMs[start]!, timestampsMs[end - 1]!, count, summary);
+      } else {
+        const falls = fallsIn(values, start, end);
+        if (Number.isNaN(falls)) return false;
+        if (count > 2 && (keep === "ends" || falls === 0)) {
+          this.#add(timestampsMs[start]!, values[start]!, 0);
+          this.#add(timestampsMs[end - 1]!, values[end - 1]!, count - 2);
+        } else for (let i = start; i < end; i++) this.#add(timestampsMs[i]!, values[i]!, 0);
+      }
+      start = end;
+    }
+    return this.#length < values.length;
+  }
+
+  /** Where the samples between two edges end. The columns of a chunk mostly share their instants. */
+  #cellsOf(timestampsMs: Float64Array): readonly number[] {
+    if (timestampsMs === this.#cells.timestampsMs) return this.#cells.ends;
+    const ends: number[] = [];
+    for (let end = 0; end < timestampsMs.length; ends.push(end)) {
+      const edgeMs = this.#edgeFrom(timestampsMs[end++]!);
+      while (end < timestampsMs.length && timestampsMs[end]! <= edgeMs) end++;
+    }
+    this.#cells = { timestampsMs, ends };
+    return ends;
+  }
+
+  #addCell(firstMs: number, lastMs: number, count: number, summary: Summary): void {
+    const { keep } = this.#reduction;
+    const isExtreme = keep === "min" || keep === "max";
+    this.#add(firstMs, isExtreme ? summary[keep] : keep === "sum" ? summary.rounding : summary.first, 0);
+    this.#add(lastMs, isExtreme || keep === "sum" ? summary[keep] : summary.last, count - 2);
+  }
+
+  #add(timestampMs: number, value: number, skipped: number): void {
+    this.#timestampsMs[this.#length] = timestampMs;
+    this.#values[this.#length] = value;
+    this.#skipped[this.#length++] = skipped;
+  }
+
+  /** The first edge of a window at or after an instant. */
+  #edgeFrom(instantMs: number): number {
+    const { endMs, stepMs, rangeMs } = this.#reduction;
+    if (stepMs === 0) return Number.POSITIVE_INFINITY;
+    const nextEndMs = endMs + Math.ceil((instantMs - endMs) / stepMs) * stepMs;
+    const nextStartMs = endMs - rangeMs + Math.ceil((instantMs - endMs + rangeMs) / stepMs) * stepMs;
+    return Math.min(nextEndMs, nextStartMs);
+  }
+}
+
+/** How often values fall; NaN when one of them is not finite. */
+function fallsIn(values: Float64Array, start: number, end: number): number {
+  let falls = 0;
+  let probe = 0;
+  let previous = values[start]!;
+  for (let i = start; i < end; i++) {
+    const value = values[i]!;
+    if (value < previous) falls++;
+    probe += value - value;
+    previous = value;
+  }
+  return falls + probe;
+}
