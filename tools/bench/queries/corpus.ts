@@ -4,7 +4,7 @@ import { createRandom } from "../random.ts";
 /** How far the reports of a host are apart. */
 export const intervalMs = 15_000;
 
-interface CorpusSeries {
+export interface CorpusSeries {
   readonly name: string;
   readonly labels: readonly Label[];
   readonly kind: Kind;
@@ -36,6 +36,16 @@ export const corpusSeries: readonly CorpusSeries[] = [
   ...gauges.map((name) => ({ name, labels: [], kind: Kind.gauge })),
 ];
 
+/** The series of a host that has so many: further counters, of ten devices each, follow {@link corpusSeries}. */
+export function seriesOf(count: number): CorpusSeries[] {
+  const further = Array.from({ length: count - corpusSeries.length }, (_, i) => ({
+    name: `node_part${Math.floor(i / 10)}_total`,
+    labels: [{ name: "device", value: `dev${i % 10}` }],
+    kind: Kind.counter,
+  }));
+  return [...corpusSeries, ...further];
+}
+
 export function hostName(host: number): string {
   return `web-${String(host).padStart(5, "0")}`;
 }
@@ -43,9 +53,12 @@ export function hostName(host: number): string {
 /** The values of one host, report by report: the same for every run. */
 export class HostValues {
   readonly #random: () => number;
-  readonly #last: Float64Array = new Float64Array(corpusSeries.length);
+  readonly #series: readonly CorpusSeries[];
+  readonly #last: Float64Array;
 
-  constructor(host: number) {
+  constructor(host: number, series: readonly CorpusSeries[] = corpusSeries) {
+    this.#series = series;
+    this.#last = new Float64Array(series.length);
     this.#random = createRandom(host + 1);
     for (let i = 0; i < this.#last.length; i++) this.#last[i] = Math.floor(1e4 * this.#random());
   }
@@ -65,7 +78,7 @@ export class HostValues {
   /** The next report. */
   report(host: number, timestampMs: number): Fragment {
     const values = this.next();
-    const samples = corpusSeries.map((series, i): Sample => ({ ...series, value: values[i]!, flags: 0 }));
+    const samples = this.#series.map((series, i): Sample => ({ ...series, value: values[i]!, flags: 0 }));
     return fragmentFromSamples(hostName(host), timestampMs, samples);
   }
 }

@@ -1,30 +1,33 @@
 import { once } from "node:events";
 import fs from "node:fs";
-import { LevelStore } from "@mon/level-store";
-import { blockMs, type Fragment, newestChunkVersion } from "@mon/store";
-import { corpusSeries, HostValues, hostName, intervalMs } from "./corpus.ts";
+import { blockMs, type Fragment, type MetricStore } from "@mon/store";
+import { type CorpusSeries, HostValues, hostName, intervalMs } from "./corpus.ts";
 
 /** What the servers are asked about. */
 export interface QueryData {
   readonly hosts: number;
+  /** Of each host. */
+  readonly series: readonly CorpusSeries[];
   /** The first report of each host, and the last. */
   readonly startMs: number;
   readonly endMs: number;
 }
 
-/** Reports that are written at once. */
-const batchReports = 500;
+/** Samples that are written at once. */
+const batchSamples = 10_000;
 
 /** Fills the store of a broker, and packs it as the broker would in time. */
-export async function fillStore(directory: string, { hosts, startMs, endMs }: QueryData): Promise<void> {
-  await using store = new LevelStore({ directory, now: Date.now, chunkVersion: () => newestChunkVersion });
+export async function fillStore(
+  store: MetricStore,
+  { hosts, series, startMs, endMs }: QueryData,
+): Promise<void> {
   await store.open();
-  const values = Array.from({ length: hosts }, (_, host) => new HostValues(host));
+  const values = Array.from({ length: hosts }, (_, host) => new HostValues(host, series));
   let batch: Fragment[] = [];
   for (let timestampMs = startMs; timestampMs <= endMs; timestampMs += intervalMs) {
     for (let host = 0; host < hosts; host++) {
       batch.push(values[host]!.report(host, timestampMs));
-      if (batch.length < batchReports) continue;
+      if (batch.length * series.length < batchSamples) continue;
       await store.write(batch);
       batch = [];
     }
@@ -33,16 +36,17 @@ export async function fillStore(directory: string, { hosts, startMs, endMs }: Qu
   await store.pack(endMs + 2 * blockMs);
 }
 
-/** Hosts whose reports fit into one message. */
-const hostsPerPush = 50;
+/** Samples that fit into one message. */
+const samplesPerPush = 1_000;
 
 /** Has each host send its last report again: a broker has hosts in memory that have reported since it was started. */
 export async function reportAgain(port: number, data: QueryData): Promise<void> {
   const reports = Array.from({ length: data.hosts }, (_, host) => {
     const { timestampsMs, columns } = columnsOf(host, data);
-    const samples = corpusSeries.map((series, i) => ({ ...series, value: columns[i]!.at(-1) }));
+    const samples = data.series.map((series, i) => ({ ...series, value: columns[i]!.at(-1) }));
     return { hostId: hostName(host), timestampMs: timestampsMs.at(-1), samples };
   });
+  const hostsPerPush = Math.ceil(samplesPerPush / data.series.length);
   for (let i = 0; i < reports.length; i += hostsPerPush) {
     const response = await fetch(`http://127.0.0.1:${port}/mon.v1.MonitorService/Push`, {
       method: "POST",
@@ -57,7 +61,7 @@ export async function reportAgain(port: number, data: QueryData): Promise<void> 
 export async function fillVictoriaMetrics(port: number, data: QueryData): Promise<void> {
   for (let host = 0; host < data.hosts; host++) {
     const { timestampsMs, columns } = columnsOf(host, data);
-    const lines = corpusSeries.map(({ name, labels }, i) =>
+    const lines = data.series.map(({ name, labels }, i) =>
       JSON.stringify({
         metric: {
           __name__: name,
@@ -82,7 +86,7 @@ export async function writeOpenMetrics(file: string, data: QueryData): Promise<v
   const output = fs.createWriteStream(file);
   for (let host = 0; host < data.hosts; host++) {
     const { timestampsMs, columns } = columnsOf(host, data);
-    for (const [i, { name, labels }] of corpusSeries.entries()) {
+    for (const [i, { name, labels }] of data.series.entries()) {
       const all = [{ name: "instance", value: hostName(host) }, ...labels];
       const series = `${name}{${all.map((label) => `${label.name}="${label.value}"`).join(",")}}`;
       const lines = columns[i]!.map((value, n) => `${series} ${value} ${timestampsMs[n]! / 1_000}\n`);
@@ -93,10 +97,10 @@ export async function writeOpenMetrics(file: string, data: QueryData): Promise<v
   await once(output, "close");
 }
 
-function columnsOf(host: number, { startMs, endMs }: QueryData) {
-  const values = new HostValues(host);
+function columnsOf(host: number, { series, startMs, endMs }: QueryData) {
+  const values = new HostValues(host, series);
   const timestampsMs: number[] = [];
-  const columns: number[][] = corpusSeries.map(() => []);
+  const columns: number[][] = series.map(() => []);
   for (let timestampMs = startMs; timestampMs <= endMs; timestampMs += intervalMs) {
     timestampsMs.push(timestampMs);
     for (const [i, value] of values.next().entries()) columns[i]!.push(value);

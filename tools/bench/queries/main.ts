@@ -9,20 +9,21 @@ import { cpuSeconds } from "../cpu-time.ts";
 import { describeMachine, machineDoubts } from "../machine.ts";
 import { UsageError } from "../options.ts";
 import { describeVictoriaMetrics, findVictoriaMetrics } from "../victoria-metrics.ts";
-import { intervalMs } from "./corpus.ts";
+import { intervalMs, seriesOf } from "./corpus.ts";
 import type { QueryData } from "./data.ts";
 import { type Answer, type Cost, renderQueries } from "./page.ts";
 import { questionsOf } from "./questions.ts";
 import { type QueryServer, type QueryTarget, queryTargets } from "./servers.ts";
 
-const queriesHelp = `Asks mon, Prometheus and VictoriaMetrics the same over the same data, a host of 20 series every 15 s: first for ranges that
+const queriesHelp = `Asks mon, Prometheus and VictoriaMetrics the same over the same data, each host reporting every 15 s: first for ranges that
 each server was not asked for before, without its cache of results, then for the same range again.
 
 usage: npm run bench -- queries [options]
 
   --hosts <n>       hosts (default 100)
+  --series <n>      series of each, from 20 (default 20)
   --hours <n>       how long they have reported (default 24)
-  --only <names>    servers, with commas: mon,prometheus,victoria-metrics
+  --only <names>    servers, with commas: mon,mon-redis,prometheus,victoria-metrics
   --rounds <n>      times that each server is started, of which the medians count (default 3)
   --write           also writes docs/benchmarks/queries.md
   --help            shows this
@@ -44,6 +45,7 @@ export async function runQueries(argv: readonly string[]): Promise<void> {
     args: [...argv],
     options: {
       hosts: { type: "string", default: "100" },
+      series: { type: "string", default: "20" },
       hours: { type: "string", default: "24" },
       only: { type: "string", default: queryTargets.map(({ name }) => name).join(",") },
       rounds: { type: "string", default: "3" },
@@ -55,13 +57,11 @@ export async function runQueries(argv: readonly string[]): Promise<void> {
     console.log(queriesHelp);
     return;
   }
-  const [hosts, hours, rounds] = [values.hosts, values.hours, values.rounds].map(Number) as [
-    number,
-    number,
-    number,
-  ];
-  if (!(hosts >= 8 && hours >= 0.1 && rounds >= 1))
-    throw new UsageError("queries: expected at least 8 hosts, 0.1 hours and 1 round");
+  const [hosts, series, hours, rounds] = [values.hosts, values.series, values.hours, values.rounds].map(
+    Number,
+  ) as [number, number, number, number];
+  if (!(hosts >= 8 && series >= 20 && hours >= 0.1 && rounds >= 1))
+    throw new UsageError("queries: expected at least 8 hosts, 20 series, 0.1 hours and 1 round");
   const names = values.only.split(",");
   const targets = queryTargets.filter(({ name }) => names.includes(name));
   if (targets.length !== names.length)
@@ -72,7 +72,12 @@ export async function runQueries(argv: readonly string[]): Promise<void> {
   for (const doubt of machineDoubts(machine)) progress(doubt);
 
   const endMs = Math.floor(Date.now() / intervalMs) * intervalMs;
-  const data = { hosts, startMs: endMs - Math.round(hours * 240) * intervalMs, endMs };
+  const data = {
+    hosts,
+    series: seriesOf(series),
+    startMs: endMs - Math.round(hours * 240) * intervalMs,
+    endMs,
+  };
   const parent = await mkdtemp(path.join(os.tmpdir(), "mon-queries-"));
   try {
     const answers = new Map<string, Answer[]>();
@@ -86,7 +91,7 @@ export async function runQueries(argv: readonly string[]): Promise<void> {
       answers.set(target.name, await ask(target, path.join(parent, target.name), data, rounds));
     const text = renderQueries({
       ...{ machine, answers },
-      data: `${hosts} hosts of 20 series, every 15 s for ${hours} h`,
+      data: `${hosts} hosts of ${series} series, every 15 s for ${hours} h`,
       questions: questionsOf(data).map(({ name }) => name),
     });
     console.log(text);
@@ -97,6 +102,7 @@ export async function runQueries(argv: readonly string[]): Promise<void> {
     );
     progress(`written to ${path.relative(root, pageFile)}`);
   } finally {
+    for (const target of targets) await target.end?.();
     await rm(parent, { recursive: true });
   }
 }

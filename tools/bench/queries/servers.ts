@@ -4,7 +4,12 @@ import { type AddressInfo, createServer } from "node:net";
 import path from "node:path";
 import process from "node:process";
 import { setTimeout as sleep } from "node:timers/promises";
+import { LevelStore } from "@mon/level-store";
+import { RedisStore } from "@mon/redis-store";
+import { newestChunkVersion } from "@mon/store";
 import { startChild } from "../../children.mjs";
+import { type RedisDeployment, serversOf, startDeployment } from "../../redis/deployment.ts";
+import { redisSettings } from "../../redis/settings.ts";
 import { ensureProgram } from "../../setup.mjs";
 import { startBroker } from "../server.ts";
 import { findVictoriaMetrics } from "../victoria-metrics.ts";
@@ -18,36 +23,30 @@ export interface QueryServer extends AsyncDisposable {
 
 /** A kind of server, which can be started again over what it was filled with. */
 export interface QueryTarget {
-  readonly name: "mon" | "prometheus" | "victoria-metrics";
+  readonly name: "mon" | "mon-redis" | "prometheus" | "victoria-metrics";
   /** @param folder - an empty one of its own */
   fill(folder: string, data: QueryData): Promise<void>;
   start(folder: string): Promise<QueryServer>;
   /** Has hosts report once it is started, where that makes a difference. */
   report?(port: number, data: QueryData): Promise<void>;
+  /** Ends what `fill` has left running. */
+  end?(): Promise<void>;
 }
 
 const startTimeoutMs = 60_000;
+const storeDeps = { now: Date.now, chunkVersion: () => newestChunkVersion };
 
 export const queryTargets: readonly QueryTarget[] = [
   {
     name: "mon",
-    fill: (folder, data) => fillStore(path.join(folder, "store"), data),
-    report: reportAgain,
-    async start(folder) {
-      const { promise: port, resolve } = Promise.withResolvers<number>();
-      const broker = await startBroker({
-        dataDir: folder,
-        logged: ({ msg, httpPort }) => {
-          if (msg === "serving") resolve(Number(httpPort));
-        },
-      });
-      return {
-        pid: broker.pid,
-        port: await port,
-        [Symbol.asyncDispose]: () => broker[Symbol.asyncDispose](),
-      };
+    async fill(folder, data) {
+      await using store = new LevelStore({ directory: path.join(folder, "store"), ...storeDeps });
+      await fillStore(store, data);
     },
+    report: reportAgain,
+    start: (folder) => startMon(folder, []),
   },
+  monOnRedis(),
   {
     name: "prometheus",
     async fill(folder, data) {
@@ -84,6 +83,32 @@ export const queryTargets: readonly QueryTarget[] = [
       ]),
   },
 ];
+
+function monOnRedis(): QueryTarget {
+  let redis: RedisDeployment | undefined;
+  return {
+    name: "mon-redis",
+    async fill(_folder, data) {
+      redis = await startDeployment("standalone");
+      await using store = new RedisStore({ servers: serversOf(redis), ...storeDeps });
+      await fillStore(store, data);
+    },
+    start: (folder) => startMon(folder, redisSettings(redis!)),
+    end: async () => await redis?.stop(),
+  };
+}
+
+async function startMon(folder: string, settings: readonly string[]): Promise<QueryServer> {
+  const { promise: port, resolve } = Promise.withResolvers<number>();
+  const broker = await startBroker({
+    dataDir: folder,
+    args: settings.flatMap((setting) => ["--set", setting]),
+    logged: ({ msg, httpPort }) => {
+      if (msg === "serving") resolve(Number(httpPort));
+    },
+  });
+  return { pid: broker.pid, port: await port, [Symbol.asyncDispose]: () => broker[Symbol.asyncDispose]() };
+}
 
 /** Starts a program on a free port, and waits until it is ready. */
 async function startServer(

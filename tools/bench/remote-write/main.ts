@@ -67,7 +67,9 @@ export async function runRemoteWrite(argv: readonly string[]): Promise<void> {
   if (!(Number.isInteger(scrapes) && scrapes >= 1))
     throw new UsageError(`--scrapes: expected an integer from 1, got ${values.scrapes}`);
   const names = values.only.split(",");
-  const targets = queryTargets.filter(({ name }) => name !== "prometheus" && names.includes(name));
+  const targets = queryTargets.filter(
+    ({ name }) => ["mon", "victoria-metrics"].includes(name) && names.includes(name),
+  );
   if (targets.length !== names.length)
     throw new UsageError(`--only: expected names of servers, got ${values.only}`);
   const hasVictoria = names.includes("victoria-metrics");
