@@ -248,10 +248,13 @@ async function decodeStretch(
   { wants, missing, signal, turns, reducer, alone }: DecodeOptions,
 ): Promise<StretchColumns> {
   const parts = new Map<string, SeriesColumn[]>();
+  // Chunks with equal lists share the objects of their series.
+  const keys = new Map<Series, string>();
   const add = (column: SeriesColumn, isReduced = false): void => {
     if (column.timestampsMs.length === 0) return;
     if (reducer !== undefined && !isReduced) column.flags.fill(0);
-    const key = seriesKey(column.series);
+    const key = keys.get(column.series) ?? seriesKey(column.series);
+    keys.set(column.series, key);
     const known = parts.get(key);
     if (known === undefined) parts.set(key, [column]);
     else known.push(column);

@@ -14,10 +14,11 @@ export interface CacheUse {
 type Entries = Omit<SeriesColumn, "series">;
 
 /** What a column takes beside its numbers, about. */
-const columnBytes = 700;
+const columnBytes = 600;
+const entryBytes = 8 + 8 + 4;
 
 /**
- * Columns of chunks after a reduction, up to so many bytes; those go first that were used longest ago. They follow from the chunk's
+ * Columns of chunks after a reduction, up to so many bytes; the oldest go first. They follow from the chunk's
  * content id and the edges of the windows, so they never change (R20), and a range that moves by whole steps finds them again.
  */
 export class ReducedCache {
@@ -37,9 +38,12 @@ export class ReducedCache {
   get(key: string, make: () => Entries): Entries {
     const known = this.#columns.get(key);
     this.#use.lookups++;
-    if (known !== undefined) this.#use.hits++;
-    const entries = known ?? make();
-    if (!this.#columns.delete(key)) this.#use.bytes += bytesOf(entries);
+    if (known !== undefined) {
+      this.#use.hits++;
+      return known;
+    }
+    const entries = make();
+    this.#use.bytes += bytesOf(entries);
     this.#columns.set(key, entries);
     if (this.#use.bytes > this.#bytesMax) this.#evict();
     return entries;
@@ -56,7 +60,7 @@ export class ReducedCache {
 }
 
 function bytesOf({ values }: Entries): number {
-  return columnBytes + 20 * values.length;
+  return columnBytes + entryBytes * values.length;
 }
 
 /** Reduces the columns of one selection. */
@@ -82,8 +86,18 @@ export class ColumnReducer {
   column(chunk: Chunk, { idHigh, idLow }: ChunkName, index: number, range: TimeRange): SeriesColumn {
     const make = (): Entries => {
       const { timestampsMs, values, skipped } = this.#reducer.read(chunk, index, range);
-      const flags = skipped === undefined ? new Uint32Array(values.length) : new Uint32Array(skipped);
-      return { timestampsMs: timestampsMs.slice(), values: values.slice(), flags };
+      const { length } = values;
+      // One piece of memory: each costs more than filling it.
+      const memory = new ArrayBuffer(entryBytes * length);
+      const entries = {
+        timestampsMs: new Float64Array(memory, 0, length),
+        values: new Float64Array(memory, 8 * length, length),
+        flags: new Uint32Array(memory, 16 * length, length),
+      };
+      entries.timestampsMs.set(timestampsMs);
+      entries.values.set(values);
+      if (skipped !== undefined) entries.flags.set(skipped);
+      return entries;
     };
     const isWhole = chunk.startMs >= range.startMs && chunk.endMs <= range.endMs;
     const entries = isWhole ? this.#cache.get(`${idHigh} ${idLow} ${index} ${this.#name}`, make) : make();
