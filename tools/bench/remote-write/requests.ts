@@ -42,7 +42,12 @@ const timeBytes = 6;
  * The requests of one sender that scrapes hosts, by scrape. A quarter of the series is 0, a quarter is constant, and the others
  * grow.
  */
-export function createRequests(sender: Sender, hosts: number, scrapes: number, startMs: number): WriteRequest[][] {
+export function createRequests(
+  sender: Sender,
+  hosts: number,
+  scrapes: number,
+  startMs: number,
+): WriteRequest[][] {
   const template = templateOf(startMs);
   const scraped = Buffer.from(template.bytes);
   const { shards: count, samplesPerRequest } = senders[sender];
@@ -50,7 +55,13 @@ export function createRequests(sender: Sender, hosts: number, scrapes: number, s
   return Array.from({ length: scrapes }, (_, scrape) => {
     const requests: WriteRequest[] = [];
     for (let host = 0; host < hosts; host++) {
-      fill(scraped, template, host, scrape, startMs + scrape * intervalMs + Math.floor((host * intervalMs) / hosts));
+      fill(
+        scraped,
+        template,
+        host,
+        scrape,
+        startMs + scrape * intervalMs + Math.floor((host * intervalMs) / hosts),
+      );
       for (const [i, { start, end }] of template.places.entries()) {
         const shard = shards[(Math.imul((host << 10) + i, 0x9e3779b1) >>> 16) % count]!;
         if (shard.add(scraped, start, end)) requests.push(shard.take());
