@@ -18,7 +18,12 @@ let ca: string;
 let file: string;
 
 beforeAll(async () => {
-  [source, target] = await Promise.all([startBrokerProcess(), startBrokerProcess(authority)]);
+  // Rules store series of their own, which a backup would count.
+  const noRules = ["--set", "alerts.starterRules=false"];
+  [source, target] = await Promise.all([
+    startBrokerProcess(undefined, noRules),
+    startBrokerProcess(authority),
+  ]);
   ca = join(target.directory, "ca.pem");
   file = join(source.directory, "mon.backup");
   await writeFile(ca, authority.certificate);
