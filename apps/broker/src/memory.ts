@@ -1,5 +1,6 @@
 import { getHeapStatistics } from "node:v8";
 import type { BrokerConfig, LoadedConfig } from "@mon/config";
+import { scrapeBytesMax } from "@mon/store-node";
 import { layoutBytesMax } from "./intake-options.ts";
 
 /** The largest share of the memory that a cache or buffer gets by default, as its inverse. */
@@ -61,7 +62,9 @@ export function memoryBoundsBytes({ intake, query, store }: BrokerConfig, inFlig
   const { generationBytes, cacheBytes, writeBufferBytes } = store.level;
   const ofStore =
     store.kind === "level"
-      ? generationsMax * generationFactor * generationBytes + cacheBytes + 2 * writeBufferBytes
+      ? generationsMax * (generationFactor * generationBytes + scrapeBytesMax()) +
+        cacheBytes +
+        2 * writeBufferBytes
       : 0;
   const ofIntake = inFlightBytesMax + intake.dedupBytesMax + 3 * layoutBytesMax();
   return Math.round(getHeapStatistics().heap_size_limit + ofIntake + ofStore + query.cacheBytesMax);

@@ -8,6 +8,11 @@ export function hostBytesMax(heapBytes: number = getHeapStatistics().heap_size_l
   return Math.floor(Math.max((heapBytes - reservedBytes) / 2, heapBytes / 8));
 }
 
+/** What series of remote write and OTLP add to a generation of LevelDB's journal at most, in bytes. */
+export function scrapeBytesMax(): number {
+  return Math.min(hostBytesMax() / 2, 2 ** 30);
+}
+
 /** The share of the heap that hosts take which are written to in Redis, as its inverse; what one takes, and how many there are at most. */
 const writtenShare = 8;
 const writtenHostBytes = 2_500;

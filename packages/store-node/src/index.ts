@@ -4,6 +4,7 @@
  * @packageDocumentation
  */
 export { type CreatedStore, createStore } from "./create-store.ts";
+export { scrapeBytesMax } from "./host-memory.ts";
 export { Migrations } from "./migrations.ts";
 export { redisServersOptions } from "./redis-options.ts";
 export { Retention } from "./retention.ts";
