@@ -47,6 +47,47 @@ function expectSame(found: ReadonlyMap<string, unknown>, wanted: ReadonlyMap<str
   expect(found.size).toBe(wanted.size);
 }
 
+/** The kinds of variables and panels that node_exporter's usual dashboard has give the same as at Prometheus. */
+async function expectDashboard(
+  mon: string,
+  prometheus: string,
+  instance: string,
+  time: number,
+): Promise<void> {
+  const ask = async (url: string, path: string, parameters: Record<string, string>) =>
+    ((await (await fetch(`${url}/api/v1/${path}?${new URLSearchParams(parameters)}`)).json()) as Answer).data;
+  for (const label of ["job", "nodename", "instance"]) {
+    const of = (url: string) =>
+      ask(url, `label/${label}/values`, { "match[]": 'node_uname_info{job="node"}' });
+    expect(await of(mon), label).toEqual(await of(prometheus));
+  }
+  const own = `instance="${instance}",job="node"`;
+  const cores = `count(count(node_cpu_seconds_total{${own}}) by (cpu))`;
+  const panels = [
+    `100 * (1 - avg(rate(node_cpu_seconds_total{mode='idle',${own}}[1h])))`,
+    `sum by (instance) (irate(node_cpu_seconds_total{${own},mode!="idle"}[1h])) / on (instance) group_left sum by (instance) (irate(node_cpu_seconds_total{${own}}[1h]))`,
+    `scalar(node_load1{${own}}) * 100 / ${cores}`,
+    `(1 - node_memory_MemAvailable_bytes{${own}} / node_memory_MemTotal_bytes{${own}}) * 100`,
+    `node_filesystem_size_bytes{${own},device!~'rootfs'} - node_filesystem_avail_bytes{${own},device!~'rootfs'}`,
+    `irate(node_network_receive_bytes_total{${own},device=~"[a-z]+[0-9]*"}[1h]) * 8`,
+    `node_time_seconds{${own}} - node_boot_time_seconds{${own}}`,
+  ];
+  for (const query of panels) {
+    const of = async (url: string) => {
+      const { result } = await ask(url, "query_range", {
+        query,
+        start: `${time}`,
+        end: `${time}`,
+        step: "60",
+      });
+      return result.map(({ metric, values }) => [metric, Number(values[0]![1]).toPrecision(9)]);
+    };
+    const wanted = await of(prometheus);
+    expect(wanted, query).not.toEqual([]);
+    expect(await of(mon), query).toEqual(wanted);
+  }
+}
+
 it.runIf(isFull)(
   "three brokers have all that Prometheus scrapes of node_exporter, though two were killed in turn",
   { timeout },
@@ -101,6 +142,7 @@ remote_write: [{ url: '${cluster.broker("a").httpUrl}/api/v1/write', queue_confi
       await vi.waitFor(async () => expectSame(await samplesOf(httpUrl, `${all}[1h]`, end), samples), patient);
       expectSame(await rangeOf(httpUrl, all, start, end), steps);
     }
+    await expectDashboard(cluster.broker("b").httpUrl, url, exporter.found, end);
   },
 );
 
