@@ -88,8 +88,8 @@ test("mon service install writes units that systemd takes, whose broker says whe
 
 test("mon from the tarball serves", () => expectServing(home));
 
-// npm fetches the whole tool chain and builds, which takes over a minute.
-test("mon from git serves", { timeout: 900_000 }, async () => {
+// npm fetches the whole tool chain and builds: beside the other tests that takes too long, so `.ci/run` runs it after them, by name.
+test.runIf(process.env.MON_TEST === "full")("mon from git serves", { timeout: 900_000 }, async () => {
   // A repository of the files as they are now, committed or not.
   const repository = path.join(home, "mon.git");
   const identity = ["-c", "user.name=test", "-c", "user.email=test@example.org"];
