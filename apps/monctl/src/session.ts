@@ -119,6 +119,7 @@ function openSession(
 }
 
 function ping(session: ClientHttp2Session): void {
+  if (session.destroyed) return;
   const timer = setTimeout(() => session.destroy(), pingTimeoutMs);
   const sent = session.ping(() => clearTimeout(timer));
   if (!sent) clearTimeout(timer);

@@ -62,3 +62,15 @@ it("lets a broker send a megabyte without waiting for this one", async () => {
   const [{ remoteSettings, state }] = await accepted;
   expect(Math.min(remoteSettings.initialWindowSize, state.remoteWindowSize)).toBeGreaterThanOrEqual(2 ** 20);
 });
+
+it("survives being closed while it connects", async () => {
+  const broker = createHttp2Server();
+  broker.on("stream", (stream) => stream.respond({ ":status": 200 }, { endStream: true }));
+  const session = new PeerSession(`http://127.0.0.1:${await listen(broker)}`, () => ({}));
+  onTestFinished(() => session.close());
+  const cutOff = session.request("GET", "/", {}, {});
+  session.close();
+  await expect(cutOff).rejects.toThrow("was closed");
+  const [headers] = await once(await session.request("GET", "/", {}, {}), "response");
+  expect(headers[":status"]).toBe(200);
+});

@@ -74,7 +74,10 @@ export class PeerSession implements SessionManager {
         settings: { initialWindowSize: streamWindowBytes },
       });
       this.#session = session;
-      session.once("connect", (connected) => connected.setLocalWindowSize(sessionWindowBytes));
+      session.once("connect", (connected) => {
+        // Node also reports the connection of a session that was destroyed meanwhile, and calls on that one throw.
+        if (!connected.destroyed) connected.setLocalWindowSize(sessionWindowBytes);
+      });
       // Requests have the error; the session is replaced by the next.
       session.on("error", () => {});
       keepPinging(session, defaults, systemClock);
@@ -82,9 +85,10 @@ export class PeerSession implements SessionManager {
     if (!session.connecting) return session;
     const opening = session;
     return await new Promise((resolve, reject) => {
-      opening.once("connect", () => resolve(opening));
+      const closed = (): void => reject(new Error(`the connection to ${this.authority} was closed`));
+      opening.once("connect", () => (opening.destroyed ? closed() : resolve(opening)));
       opening.once("error", reject);
-      opening.once("close", () => reject(new Error(`the connection to ${this.authority} was closed`)));
+      opening.once("close", closed);
     });
   }
 }
