@@ -117,17 +117,20 @@ describe("brokers of a cluster", () => {
     ];
     await cluster.broker("b").monitor.push({ reports });
     await agreed("silent", { state: HostState.REGISTERED });
-    const listed = await Promise.all(
-      ids.map(async (nodeId) => {
-        const response = await fetch(`${cluster.broker(nodeId).httpUrl}/api/v1/hosts?prefix=web-`);
-        const { hosts } = (await response.json()) as { hosts: { lastHeartbeatMs: number }[] };
-        // One that comes between two answers makes no difference.
-        return hosts.map((host) => ({ ...host, lastHeartbeatMs: host.lastHeartbeatMs > 0 }));
-      }),
-    );
-    expect(listed[0]).toHaveLength(alive.size);
-    expect(listed[0]).toContainEqual(expect.objectContaining({ state: "healthy", lastHeartbeatMs: true }));
-    expect(listed).toEqual(ids.map(() => listed[0]));
+    // The others follow a host's owner some seconds later.
+    await vi.waitFor(async () => {
+      const listed = await Promise.all(
+        ids.map(async (nodeId) => {
+          const response = await fetch(`${cluster.broker(nodeId).httpUrl}/api/v1/hosts?prefix=web-`);
+          const { hosts } = (await response.json()) as { hosts: { lastHeartbeatMs: number }[] };
+          // One that comes between two answers makes no difference.
+          return hosts.map((host) => ({ ...host, lastHeartbeatMs: host.lastHeartbeatMs > 0 }));
+        }),
+      );
+      expect(listed[0]).toHaveLength(alive.size);
+      expect(listed[0]).toContainEqual(expect.objectContaining({ state: "healthy", lastHeartbeatMs: true }));
+      expect(listed).toEqual(ids.map(() => listed[0]));
+    }, waiting);
     for (const nodeId of ids) {
       const text = await (await fetch(`${cluster.broker(nodeId).httpUrl}/metrics`)).text();
       expect(metricValue(text, "mon_hosts", { state: "healthy" })).toBeGreaterThanOrEqual(alive.size);
