@@ -395,7 +395,7 @@ it("exports what can be read of a damaged block, then names what is missing; a b
   expect(exported).toEqual({
     whole: [100, undefined],
     damaged: [2, lacks("a chunk: ")],
-    newer: [2, lacks("a chunk: expected a chunk of version 1, got 99")],
+    newer: [2, lacks("a chunk: expected a chunk of version 1 to 2, got 99")],
     late: [1, lacks("a fragment at ")],
     lost: [102, lacks("a: column ")],
   });
