@@ -1,6 +1,6 @@
 import type { Fragment } from "@mon/store";
 import { type Layout, murmur3Of, tag, WordBuffer } from "@mon/store/driver";
-import { BufferPool, isOwnBuffer } from "./buffer-pool.ts";
+import { BufferPool } from "./buffer-pool.ts";
 import { quotable } from "./check-sample.ts";
 import { type CleanedReport, checkedSamplesOf, ReportCleaner } from "./clean.ts";
 import { EncodeBuffer } from "./encode-buffer.ts";
@@ -28,8 +28,8 @@ export interface ReadBatch {
   /** By fragment, and by sample in its bytes: the sample's place in the report. Absent when they are the same. */
   readonly places: (readonly number[] | undefined)[];
   readonly rejections: Rejection[];
-  /** Large buffers that were made for fragments, and can be freed once these are stored; absent when there are none. */
-  ownMemory?: ArrayBuffer[];
+  /** Large buffers that hold fragments, for {@link BatchReader.release}; absent when there are none. */
+  lentMemory?: readonly ArrayBuffer[];
   /** Reports from the future while the clock is thought to be behind; absent when there are none. */
   refusals?: Refusal[];
   /** Reports whose time came in another unit. */
@@ -79,7 +79,7 @@ export class BatchReader {
     this.#rules = rules;
     const ranges = new RangeRules(rules.ranges);
     this.#scanner = new RunScanner(rules, ranges);
-    this.#cleaner = new ReportCleaner(rules, ranges);
+    this.#cleaner = new ReportCleaner(rules, ranges, this.#pool);
     this.#layouts = new KnownLayouts(layoutBytesMax, rules, ranges);
   }
 
@@ -97,6 +97,18 @@ export class BatchReader {
     judge?: TimeJudge | undefined,
   ): ReadBatch {
     this.#judge = judge;
+    const batch = this.#read(reports, nowMs);
+    const lent = this.#pool.takeLent();
+    if (lent !== undefined) batch.lentMemory = lent;
+    return batch;
+  }
+
+  /** Lets later batches use the memory of a batch's fragments. Optional; at most once for a batch. */
+  release({ lentMemory }: ReadBatch): void {
+    if (lentMemory !== undefined) this.#pool.give(lentMemory);
+  }
+
+  #read(reports: readonly (Uint8Array | PlainReport)[], nowMs: number): ReadBatch {
     const { samplesMax } = this.#rules;
     // Each report has at least one sample.
     if (reports.length > samplesMax) return refused(this.#tooManySamples(samplesMax));
@@ -251,10 +263,6 @@ export class BatchReader {
       });
     }
     if (places.length === 0) return samplesSent;
-    if (bytes.buffer instanceof ArrayBuffer && isOwnBuffer(bytes)) {
-      batch.ownMemory ??= [];
-      batch.ownMemory.push(bytes.buffer);
-    }
     const checked = learnable && checkedSamplesOf(cleaned, learnable.samples);
     const known = checked && this.#learn(checked, learnable.host);
     this.#words.put(bytes);

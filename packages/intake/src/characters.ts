@@ -33,9 +33,14 @@ export function isHostId(bytes: Uint8Array, start: number, end: number): boolean
   return end - start <= hostIdBytesMax && isWord(bytes, start, end, hostFirst, hostRest);
 }
 
-/** Whether bytes are a metric's name, but for its length: `[a-zA-Z_:][a-zA-Z0-9_:]*`. */
-export function isMetricName(bytes: Uint8Array, start: number, end: number): boolean {
-  return isWord(bytes, start, end, nameFirst, nameRest);
+/**
+ * Whether bytes are a metric's name, but for its length: `[a-zA-Z_:][a-zA-Z0-9_:]*`.
+ *
+ * @param checked - so many of the first bytes are known to begin a name
+ */
+export function isMetricName(bytes: Uint8Array, start: number, end: number, checked = 0): boolean {
+  if (checked === 0) return isWord(bytes, start, end, nameFirst, nameRest);
+  return start + checked === end || isWord(bytes, start + checked, end, nameRest, nameRest);
 }
 
 /** Whether bytes are a label's name, but for its length: `[a-zA-Z_][a-zA-Z0-9_]*`, not beginning with `__`. */

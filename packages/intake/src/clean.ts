@@ -1,10 +1,11 @@
 import { SampleFlag } from "@mon/store";
 import { compareSeries, fieldEnd, tag, varintEnd } from "@mon/store/driver";
-import { BufferPool } from "./buffer-pool.ts";
+import type { BufferPool } from "./buffer-pool.ts";
 import { asciiText, isHostId } from "./characters.ts";
 import { checkTexts, checkValue, quotable, type SampleFault, sampleValue } from "./check-sample.ts";
 import { EncodeBuffer } from "./encode-buffer.ts";
 import type { CheckedSamples } from "./known-layouts.ts";
+import { mergeRuns } from "./merge-runs.ts";
 import { reportTypeFault, sampleTypeFault } from "./mistyped-field.ts";
 import { type PlainReport, wireTimestampOf } from "./plain-report.ts";
 import type { Reason } from "./reason.ts";
@@ -61,19 +62,21 @@ export class ReportCleaner {
   readonly #ranges: RangeRules;
   readonly #scanner: RunScanner;
   readonly #reader = new WireReader();
-  readonly #pool = new BufferPool();
+  readonly #pool: BufferPool;
   readonly #translator: Translator;
   readonly #buffer = new EncodeBuffer();
   readonly #sample = new SentSample();
   /** By place in the report: where the canonical field of the sample begins in the buffer; −1 for one with a fault. */
   readonly #starts: number[] = [];
   readonly #ends: number[] = [];
-  /** By place: where the run of ascending samples begins that it is part of. */
-  readonly #runs: number[] = [];
+  /** By place: whether the sample is known to come after the one before it in canonical order. */
+  readonly #ascends: boolean[] = [];
   /** The order of the last report without a fault: a program sends its series in the same order each time. */
   #order: readonly number[] = [];
 
-  constructor(rules: IntakeRules, ranges: RangeRules) {
+  /** @param pool - for the canonical bytes */
+  constructor(rules: IntakeRules, ranges: RangeRules, pool: BufferPool) {
+    this.#pool = pool;
     this.#rules = rules;
     this.#ranges = ranges;
     this.#scanner = new RunScanner(rules, ranges);
@@ -131,8 +134,7 @@ export class ReportCleaner {
       if (samples > samplesMax) return tooLong(header, this.#buffer.bytes, samples);
       const known = found?.get(samples);
       const end = known === undefined ? this.#scanner.scanSample(position) : -1;
-      const goesOn = end > 0 && position === regularEnd && this.#scanner.isAscending;
-      this.#runs[samples] = goesOn ? this.#runs[samples - 1]! : samples;
+      this.#ascends[samples] = end > 0 && position === regularEnd && this.#scanner.isAscending;
       if (end > 0) {
         regularEnd = end;
         this.#starts[samples] = position;
@@ -216,18 +218,27 @@ export class ReportCleaner {
   #inOrder(samples: number, faults: Fault[]): readonly number[] {
     const { bytes } = this.#buffer;
     const starts = this.#starts;
-    const runs = this.#runs;
-    const compare = (a: number, b: number): number =>
-      runs[a] === runs[b] ? a - b : compareSeries(bytes, starts[a]!, starts[b]!);
+    const ascends = this.#ascends;
+    let hasRepeats = false;
+    const isBefore = (a: number, b: number): boolean => {
+      const order = compareSeries(bytes, starts[a]!, starts[b]!);
+      hasRepeats ||= order === 0;
+      return order < 0;
+    };
     const isNext = (place: number, i: number, places: readonly number[]): boolean =>
-      i === 0 || compare(places[i - 1]!, place) < 0;
+      i === 0 || (ascends[place]! && places[i - 1] === place - 1) || isBefore(places[i - 1]!, place);
     const isFaultless = faults.length === 0;
     if (isFaultless && this.#order.length === samples && this.#order.every(isNext)) return this.#order;
-    const places: number[] = [];
-    for (let place = 0; place < samples; place++) if (starts[place]! >= 0) places.push(place);
-    places.sort(compare);
-    const unique = places.filter(isNext);
-    if (unique.length === places.length) {
+    const good: number[] = [];
+    const runStarts: number[] = [];
+    for (let place = 0; place < samples; place++) {
+      if (starts[place]! < 0) continue;
+      if (!ascends[place]) runStarts.push(good.length);
+      good.push(place);
+    }
+    const places = mergeRuns(good, runStarts, isBefore);
+    // No sort gets by without comparing the samples that end up side by side.
+    if (!hasRepeats) {
       if (isFaultless) this.#order = places;
       return places;
     }
@@ -238,7 +249,7 @@ export class ReportCleaner {
       faults.push(faultOf(name, place, { reason: "duplicate_series", field: "", message }));
     }
     faults.sort((a, b) => a.sampleIndex! - b.sampleIndex!);
-    return unique;
+    return places.filter(isNext);
   }
 
   /** Joins the canonical fields. */

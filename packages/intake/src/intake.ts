@@ -280,8 +280,8 @@ export class Intake {
       const submission = new Submission(batch, (outcome) => {
         if (isCounted) countOutcome(this.counters, batch, outcome);
         if (counters !== undefined) countOutcome(counters, batch, outcome);
-        // Left to the collector, every 64 MB would begin a collection of the whole heap. What was refused may still be in use.
-        if (outcome.refusals.length === 0) for (const memory of read.ownMemory ?? []) memory.transfer(0);
+        // What was refused may still be in use.
+        if (outcome.refusals.length === 0) reader.release(read);
         resolve(outcome);
       });
       if (mayQueue && this.#queueLane !== undefined && this.#queue?.isOpen === true)

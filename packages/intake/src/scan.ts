@@ -1,7 +1,11 @@
-import { compareRuns, isSameBytes, tag } from "@mon/store/driver";
+import { commonPrefixLength, compareRuns, tag } from "@mon/store/driver";
 import { isLabelName, isMetricName, isUtf8 } from "./characters.ts";
 import { doubleAt, isFiniteAt, isZeroAt } from "./double.ts";
 import { type IntakeRules, isInRange, type RangeRules } from "./rules.ts";
+
+/** The positions that are kept of a label. */
+const field = { start: 0, name: 1, nameEnd: 2, value: 3, end: 4 } as const;
+const fields = 5;
 
 /**
  * Checks in one pass, without creating objects, whether samples are canonical (R2) and pass every rule, so that their bytes can
@@ -18,9 +22,9 @@ export class RunScanner {
   /** The name of the last sample; empty when there is none, or it was irregular. */
   #nameStart = 0;
   #nameEnd = 0;
-  /** For each of its labels: start and end of its name, and of its value. */
+  /** The positions of its labels, and how many of these numbers are in use. */
   readonly #labels: number[] = [];
-  #labelCount = 0;
+  #labelsSize = 0;
   /** Negative when the sample before comes first in canonical order; 0 until a text differs. */
   #order = 0;
 
@@ -54,7 +58,7 @@ export class RunScanner {
   }
 
   #forget(): void {
-    this.#nameStart = this.#nameEnd = this.#labelCount = 0;
+    this.#nameStart = this.#nameEnd = this.#labelsSize = 0;
   }
 
   /** Whether the last two samples were regular, and in canonical order. */
@@ -84,12 +88,7 @@ export class RunScanner {
     if (nameLength < 0 || nameLength > this.#rules.nameBytesMax) return false;
     const nameStart = this.#position;
     const nameEnd = nameStart + nameLength;
-    if (this.#repeats(nameStart, nameEnd, this.#nameStart, this.#nameEnd)) this.#order = 0;
-    else if (!isMetricName(bytes, nameStart, nameEnd)) return false;
-    else if (this.#nameEnd === 0) this.#order = 1;
-    else this.#order = compareRuns(bytes, this.#nameStart, this.#nameEnd, nameStart, nameEnd);
-    this.#nameStart = nameStart;
-    this.#nameEnd = nameEnd;
+    if (!this.#scanName(nameStart, nameEnd)) return false;
     this.#position = nameEnd;
 
     if (nameEnd < end && bytes[nameEnd] === tag.value) {
@@ -108,63 +107,106 @@ export class RunScanner {
     return this.#position === end;
   }
 
-  #scanLabels(end: number): boolean {
+  /** Checks a name, and compares it with the last one. What both begin with is not checked again. */
+  #scanName(start: number, end: number): boolean {
     const bytes = this.#bytes;
-    const last = this.#labels;
-    let wasRepeated = true;
-    let count = 0;
-    for (let at = 0; this.#position < end && bytes[this.#position] === tag.labels; at += 4) {
-      if (++count > this.#rules.labelsMax) return false;
-      this.#position++;
-      const labelLength = this.#length(end);
-      if (labelLength < 0) return false;
-      const labelEnd = this.#position + labelLength;
-      if (bytes[this.#position++] !== tag.labelName) return false;
-      const nameLength = this.#length(labelEnd);
-      if (nameLength < 0 || nameLength > this.#rules.nameBytesMax) return false;
-      const nameStart = this.#position;
-      const nameEnd = nameStart + nameLength;
-      this.#position = nameEnd;
-      // A label without a value is none.
-      if (nameEnd === labelEnd || bytes[this.#position++] !== tag.labelValue) return false;
-      const valueLength = this.#length(labelEnd);
-      if (valueLength <= 0 || valueLength > this.#rules.labelValueBytesMax) return false;
-      const valueStart = this.#position;
-      if (valueStart + valueLength !== labelEnd) return false;
-      this.#position = labelEnd;
-
-      const hasLast = count <= this.#labelCount;
-      const isRepeated =
-        hasLast &&
-        nameLength === last[at + 1]! - last[at]! &&
-        this.#repeats(nameStart, labelEnd, last[at]!, last[at + 3]!);
-      if (!isRepeated) {
-        if (!isLabelName(bytes, nameStart, nameEnd) || !isUtf8(bytes, valueStart, labelEnd)) return false;
-        if (!hasLast) this.#order ||= -1;
-        this.#order ||= compareRuns(bytes, last[at]!, last[at + 1]!, nameStart, nameEnd);
-        this.#order ||= compareRuns(bytes, last[at + 2]!, last[at + 3]!, valueStart, labelEnd);
-      }
-      const isOrderKnown = at === 0 || (isRepeated && wasRepeated);
-      if (!isOrderKnown && compareRuns(bytes, last[at - 4]!, last[at - 3]!, nameStart, nameEnd) >= 0)
-        return false;
-      wasRepeated = isRepeated;
-      last[at] = nameStart;
-      last[at + 1] = nameEnd;
-      last[at + 2] = valueStart;
-      last[at + 3] = labelEnd;
-    }
-    this.#labelCount = count;
+    const lastStart = this.#nameStart;
+    const lastEnd = this.#nameEnd;
+    const shared = commonPrefixLength(
+      this.#view,
+      start,
+      lastStart,
+      Math.min(end - start, lastEnd - lastStart),
+    );
+    if (!isMetricName(bytes, start, end, shared)) return false;
+    this.#order = lastEnd === 0 ? 1 : compareRuns(bytes, lastStart + shared, lastEnd, start + shared, end);
+    this.#nameStart = start;
+    this.#nameEnd = end;
     return true;
   }
 
-  /** Whether some bytes are the same as others that have passed. */
-  #repeats(start: number, end: number, lastStart: number, lastEnd: number): boolean {
-    const length = end - start;
-    return (
-      length > 0 &&
-      length === lastEnd - lastStart &&
-      isSameBytes(this.#view, start, this.#view, lastStart, length)
-    );
+  #scanLabels(end: number): boolean {
+    const bytes = this.#bytes;
+    const labels = this.#labels;
+    const lastSize = this.#labelsSize;
+    const lastEnd = lastSize === 0 ? 0 : labels[lastSize - fields + field.end]!;
+    let at = 0;
+    while (this.#position < end && bytes[this.#position] === tag.labels) {
+      const first = at;
+      if (at < lastSize) at = this.#skipRepeated(at, end, lastEnd);
+      if (at === first) {
+        if (!this.#scanLabel(at, end)) return false;
+        at += fields;
+      }
+      if (first > 0 && this.#compareNames(first - fields, first) >= 0) return false;
+    }
+    this.#labelsSize = at;
+    return true;
+  }
+
+  /**
+   * Steps over the labels that the last sample has in the same places.
+   *
+   * @param first - where the first of them stands in the list of labels
+   * @returns where the next stands
+   */
+  #skipRepeated(first: number, end: number, lastEnd: number): number {
+    const labels = this.#labels;
+    const start = this.#position;
+    const lastStart = labels[first + field.start]!;
+    const sharedEnd =
+      lastStart +
+      commonPrefixLength(this.#view, start, lastStart, Math.min(end - start, lastEnd - lastStart));
+    const shift = start - lastStart;
+    let at = first;
+    for (; at < this.#labelsSize && labels[at + field.end]! <= sharedEnd; at += fields) {
+      for (let i = at; i < at + fields; i++) labels[i]! += shift;
+      this.#position = labels[at + field.end]!;
+    }
+    return at;
+  }
+
+  /** Checks the label at the position, compares it with the last sample's, and takes its place in the list. */
+  #scanLabel(at: number, end: number): boolean {
+    const bytes = this.#bytes;
+    if (at >= fields * this.#rules.labelsMax) return false;
+    const start = this.#position++;
+    const labelLength = this.#length(end);
+    if (labelLength < 0) return false;
+    const labelEnd = this.#position + labelLength;
+    if (bytes[this.#position++] !== tag.labelName) return false;
+    const nameLength = this.#length(labelEnd);
+    if (nameLength < 0 || nameLength > this.#rules.nameBytesMax) return false;
+    const nameStart = this.#position;
+    const nameEnd = nameStart + nameLength;
+    this.#position = nameEnd;
+    // A label without a value is none.
+    if (nameEnd === labelEnd || bytes[this.#position++] !== tag.labelValue) return false;
+    const valueLength = this.#length(labelEnd);
+    if (valueLength <= 0 || valueLength > this.#rules.labelValueBytesMax) return false;
+    const valueStart = this.#position;
+    if (valueStart + valueLength !== labelEnd) return false;
+    if (!isLabelName(bytes, nameStart, nameEnd) || !isUtf8(bytes, valueStart, labelEnd)) return false;
+    this.#position = labelEnd;
+
+    const last = this.#labels;
+    if (at >= this.#labelsSize) this.#order ||= -1;
+    this.#order ||= compareRuns(bytes, last[at + field.name]!, last[at + field.nameEnd]!, nameStart, nameEnd);
+    this.#order ||= compareRuns(bytes, last[at + field.value]!, last[at + field.end]!, valueStart, labelEnd);
+    last[at + field.start] = start;
+    last[at + field.name] = nameStart;
+    last[at + field.nameEnd] = nameEnd;
+    last[at + field.value] = valueStart;
+    last[at + field.end] = labelEnd;
+    return true;
+  }
+
+  /** The order of two labels in the list by their names. */
+  #compareNames(a: number, b: number): number {
+    const labels = this.#labels;
+    const aStart = labels[a + field.name]!;
+    const aEnd = labels[a + field.nameEnd]!;
+    return compareRuns(this.#bytes, aStart, aEnd, labels[b + field.name]!, labels[b + field.nameEnd]!);
   }
 
   #isInRange(nameStart: number, nameEnd: number): boolean {

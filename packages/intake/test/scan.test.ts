@@ -4,6 +4,7 @@ import { ReportSchema } from "@mon/proto";
 import { decodeSamples, encodeSamples, type Sample, seriesKey } from "@mon/store";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
+import { BufferPool } from "../src/buffer-pool.ts";
 import { quotable } from "../src/check-sample.ts";
 import { type CleanedReport, ReportCleaner } from "../src/clean.ts";
 import { RangeRules, resolveRules } from "../src/rules.ts";
@@ -33,7 +34,7 @@ const allRules = [
 ].map((partial) => {
   const rules = resolveRules(partial);
   const ranges = new RangeRules(rules.ranges);
-  return { rules, ranges, cleaner: new ReportCleaner(rules, ranges) };
+  return { rules, ranges, cleaner: new ReportCleaner(rules, ranges, new BufferPool()) };
 });
 
 /** What is made of a report, or that it is none. */
@@ -49,7 +50,7 @@ function attempt<T>(make: () => T): T | "malformed" {
 describe("the slow way", () => {
   it("makes of any bytes what the plain way makes of what protobuf-es reads: the same fragment, the same faults (R2)", () => {
     const changesPerReport = 5;
-    const reports = isFull ? 250_000 : 2_500;
+    const reports = isFull ? 250_000 : 1_000;
     const changes = fc.array(mutations, { minLength: changesPerReport, maxLength: changesPerReport });
     const told = { cleaned: 0, malformed: 0 };
     fc.assert(

@@ -27,8 +27,5 @@ export function copyBytes(source: Memory, from: number, target: Memory, to: numb
 
 /** Copies `length` bytes and up to seven more, for which both memories have room. */
 export function copyWords(read: DataView, from: number, written: DataView, to: number, length: number): void {
-  for (let i = 0; i < length; i += 8) {
-    written.setInt32(to + i, read.getInt32(from + i, true), true);
-    written.setInt32(to + i + 4, read.getInt32(from + i + 4, true), true);
-  }
+  for (let i = 0; i < length; i += 8) written.setBigInt64(to + i, read.getBigInt64(from + i, true), true);
 }

@@ -1,4 +1,4 @@
-import { isSameBytes, tag } from "@mon/store/driver";
+import { commonPrefixLength, isSameBytes, tag } from "@mon/store/driver";
 import { copyWords, type Memory } from "./copy-bytes.ts";
 import { instanceRank, isNameLabel, noRank, rankOf } from "./host-labels.ts";
 
@@ -37,7 +37,8 @@ export function copyScrape(source: Memory, target: Memory, scrape: Scrape, limit
   const written = target.view;
   const sourceEnd = source.bytes.length - spareBytes;
   const targetEnd = target.bytes.length - spareBytes;
-  const { hostStart, hostLength, timeStart, timeLength } = scrape;
+  const { timeStart, timeLength } = scrape;
+  const scrapeLabels = new ScrapeLabels(read, scrape);
   let from = limits.from | 0;
   let to = limits.to | 0;
   let samples = 0;
@@ -49,7 +50,7 @@ export function copyScrape(source: Memory, target: Memory, scrape: Scrape, limit
     if (end > sourceEnd || to + end - from > targetEnd) break;
     const labels = labelEnd(read, start, end);
     if (labels < 0 || !isNameLabel(read, start + 4, read.getUint8(start + 3))) break;
-    const sample = labelsEnd(read, labels, end, hostStart, hostLength);
+    const sample = scrapeLabels.endOf(labels, end);
     if (sample < 0 || read.getUint8(sample) !== sampleTag || sample + 2 + read.getUint8(sample + 1) !== end)
       break;
     const time = read.getUint8(sample + 2) === valueTag ? sample + 11 : sample + 2;
@@ -87,30 +88,74 @@ function labelEnd(read: DataView, at: number, limit: number): number {
   return isPlain && value + 2 + read.getUint8(value + 1) === end ? end : -1;
 }
 
-/** Where the labels after the name end; −1 unless all are plain, one is `instance`, and they name the host of the scrape. */
-function labelsEnd(
-  read: DataView,
-  start: number,
-  limit: number,
-  hostStart: number,
-  hostLength: number,
-): number {
-  let hasInstance = false;
-  let hostRank = noRank;
-  let isOfHost = false;
-  let at = start;
-  while (read.getUint8(at) === labelTag) {
-    const end = labelEnd(read, at, limit);
-    const nameLength = read.getUint8(at + 3);
-    if (end < 0 || isNameLabel(read, at + 4, nameLength)) return -1;
-    const rank = rankOf(read, at + 4, nameLength);
-    hasInstance ||= rank === instanceRank;
-    if (rank < hostRank) {
-      const value = at + 6 + nameLength;
-      hostRank = rank;
-      isOfHost = end - value === hostLength && isSameBytes(read, value, read, hostStart, hostLength);
-    }
-    at = end;
+/** Checks the labels of the series of a scrape. They mostly end in the same labels, which are then compared at once. */
+class ScrapeLabels {
+  readonly #read: DataView;
+  readonly #hostStart: number;
+  readonly #hostLength: number;
+  /** Of the last series that was checked whole: its labels from the first that may name a host, and their length up to the last such. */
+  #knownStart = 0;
+  #knownLength = 0;
+  #hostLabelsLength = 1;
+
+  constructor(read: DataView, { hostStart, hostLength }: Scrape) {
+    this.#read = read;
+    this.#hostStart = hostStart;
+    this.#hostLength = hostLength;
   }
-  return hasInstance && isOfHost ? at : -1;
+
+  /** Where the labels after the name end; −1 unless all are plain, one is `instance`, and they name the host of the scrape. */
+  endOf(start: number, limit: number): number {
+    const read = this.#read;
+    let at = start;
+    while (isOtherLabel(read, at, limit)) at += 2 + read.getUint8(at + 1);
+    const first = at;
+    const shared = commonPrefixLength(
+      read,
+      first,
+      this.#knownStart,
+      Math.min(this.#knownLength, limit - first - 1),
+    );
+    if (shared < this.#hostLabelsLength) return this.#check(first, limit);
+    at += shared === this.#knownLength ? shared : this.#hostLabelsLength;
+    while (isOtherLabel(read, at, limit)) at += 2 + read.getUint8(at + 1);
+    return read.getUint8(at) === labelTag ? this.#check(first, limit) : at;
+  }
+
+  /** As {@link endOf}, label by label. @param start - of the first label that may name a host */
+  #check(start: number, limit: number): number {
+    const read = this.#read;
+    let hasInstance = false;
+    let hostRank = noRank;
+    let isOfHost = false;
+    let hostLabelsEnd = start;
+    let at = start;
+    while (read.getUint8(at) === labelTag) {
+      const end = labelEnd(read, at, limit);
+      const nameLength = read.getUint8(at + 3);
+      if (end < 0 || isNameLabel(read, at + 4, nameLength)) return -1;
+      const rank = rankOf(read, at + 4, nameLength);
+      hasInstance ||= rank === instanceRank;
+      if (rank < noRank) hostLabelsEnd = end;
+      if (rank < hostRank) {
+        const value = at + 6 + nameLength;
+        hostRank = rank;
+        isOfHost =
+          end - value === this.#hostLength && isSameBytes(read, value, read, this.#hostStart, end - value);
+      }
+      at = end;
+    }
+    if (!hasInstance || !isOfHost) return -1;
+    this.#knownStart = start;
+    this.#knownLength = at - start;
+    this.#hostLabelsLength = hostLabelsEnd - start;
+    return at;
+  }
+}
+
+/** Whether a plain label stands at a place that names neither the metric nor a host. */
+function isOtherLabel(read: DataView, at: number, limit: number): boolean {
+  if (read.getUint8(at) !== labelTag || labelEnd(read, at, limit) < 0) return false;
+  const nameLength = read.getUint8(at + 3);
+  return !isNameLabel(read, at + 4, nameLength) && rankOf(read, at + 4, nameLength) === noRank;
 }

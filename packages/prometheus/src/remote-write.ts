@@ -1,4 +1,5 @@
 import type { IncomingMessage } from "node:http";
+import { setImmediate as nextTurn } from "node:timers/promises";
 import { type ByteBudget, HostNames, type Outcome, type ProtocolIntake } from "@mon/intake";
 import { type Route, stopping } from "@mon/rpc";
 import { readSnappy } from "./body.ts";
@@ -54,11 +55,11 @@ export function createRemoteWrite(deps: RemoteWriteDeps): Route {
       if (deps.draining.aborted) throw new Refusal(503, stopping().rawMessage);
       await using body = await readSnappy(request, deps.bodyBytesMax, deps.budget);
       const write = new WriteRequest(body.bytes, version, hosts, hosts.idOf(caller.name));
-      for (const part of write.parts(deps.samplesMax?.())) {
+      await submitParts(write.parts(deps.samplesMax?.()), async (part) => {
         tally.add(part, await deps.submit(part.reports, caller.mayReportFor));
         // Not after a refusal: the store may still be at work on what took too long.
         buffers.give(part.reports[0]!);
-      }
+      });
       if (write.histograms > 0) deps.rejected("native_histogram", write.histograms);
       problem = tally.problemWith(write.histograms);
       if (problem !== "") status = 400;
@@ -82,6 +83,25 @@ export function createRemoteWrite(deps: RemoteWriteDeps): Route {
     if (status === 204) response.writeHead(204).end();
     else response.writeHead(status, { "content-type": "text/plain; charset=utf-8" }).end(`${problem}\n`);
   };
+}
+
+/** Reads each part while the one before is stored, and lets others run in between. It ends when none is under way. */
+async function submitParts(
+  parts: Iterable<WritePart>,
+  submit: (part: WritePart) => Promise<void>,
+): Promise<void> {
+  let before: Promise<void> | undefined;
+  try {
+    for (const part of parts) {
+      const waiting = Promise.all([before, nextTurn()]);
+      before = submit(part);
+      // Its error is thrown when it is awaited.
+      before.catch(() => {});
+      await waiting;
+    }
+  } finally {
+    await before;
+  }
 }
 
 /** What became of a request's samples. */

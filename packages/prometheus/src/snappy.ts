@@ -1,4 +1,4 @@
-import { copyBytes, Memory } from "./copy-bytes.ts";
+import { copyBytes, copyWords, Memory } from "./copy-bytes.ts";
 import { MalformedRequest } from "./proto-reader.ts";
 
 /** The size after decompression, which stands first; infinite when it is no varint of 32 bits. */
@@ -53,8 +53,8 @@ export function decompress(
       if (distance === 0 || distance > to || to + length > size)
         throw malformed(from, "a copy is out of range");
       const stop = to + length;
-      if (distance < 4 || stop + 3 > size) for (let i = to; i < stop; i++) output[i] = output[i - distance]!;
-      else for (let i = to; i < stop; i += 4) written.setInt32(i, written.getInt32(i - distance, true), true);
+      if (distance < 8 || stop + 7 > size) for (let i = to; i < stop; i++) output[i] = output[i - distance]!;
+      else copyWords(written, to - distance, written, to, length);
     }
     to += length;
   }

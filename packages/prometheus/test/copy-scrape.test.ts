@@ -39,12 +39,19 @@ const series = fc
     cpu: mostly<string>("0", "", "x".repeat(40), "x".repeat(120), "x".repeat(121)),
     host: mostly<object>({}, { host_name: "web-1:9100" }, { host_name: "db" }, { host: "db" }),
     instance: mostly<object>({ instance: "web-1:9100" }, {}, { instance: "" }, { instance: "web-2:9100" }),
+    after: mostly<object>(
+      { mode: "idle" },
+      {},
+      { mode: "user" },
+      { mode: "idle", host_id: "db" },
+      { mode: "" },
+    ),
     times: mostly<number[]>([atMs], [], [atMs + 1], [atMs, atMs + 1]),
     value: fc.constantFrom(0, -0, 1.5),
     histogram: mostly<boolean>(false, true),
   })
-  .map(({ name, before, cpu, host, instance, times, value, histogram }) => ({
-    labels: { ...before, __name__: name, cpu, ...host, ...instance, job: "node" },
+  .map(({ name, before, cpu, host, instance, after, times, value, histogram }) => ({
+    labels: { ...before, __name__: name, cpu, ...host, ...instance, job: "node", ...after },
     samples: times.map((ms) => [ms, value] as const),
     histogram,
   }));

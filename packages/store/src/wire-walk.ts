@@ -37,12 +37,25 @@ export function isSameBytes(
   bStart: number,
   length: number,
 ): boolean {
-  if (length < 4) {
+  if (length < 8) {
     for (let i = 0; i < length; i++) if (a.getUint8(aStart + i) !== b.getUint8(bStart + i)) return false;
     return true;
   }
-  const last = length - 4;
-  let difference = a.getInt32(aStart + last, true) ^ b.getInt32(bStart + last, true);
-  for (let i = 0; i < last; i += 4) difference |= a.getInt32(aStart + i, true) ^ b.getInt32(bStart + i, true);
-  return difference === 0;
+  // Compiled code keeps these in registers, and makes no `bigint`.
+  const last = length - 8;
+  for (let i = 0; i < last; i += 8)
+    if (a.getBigInt64(aStart + i, true) !== b.getBigInt64(bStart + i, true)) return false;
+  return a.getBigInt64(aStart + last, true) === b.getBigInt64(bStart + last, true);
+}
+
+/** How many bytes two runs in one memory have in common at their beginning, up to `lengthMax`. */
+export function commonPrefixLength(view: DataView, a: number, b: number, lengthMax: number): number {
+  const last = lengthMax - 8;
+  let length = 0;
+  while (length < last && view.getBigInt64(a + length, true) === view.getBigInt64(b + length, true))
+    length += 8;
+  if (length >= last && last >= 0 && view.getBigInt64(a + last, true) === view.getBigInt64(b + last, true))
+    return lengthMax;
+  while (length < lengthMax && view.getUint8(a + length) === view.getUint8(b + length)) length++;
+  return length;
 }
