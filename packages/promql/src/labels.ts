@@ -77,7 +77,7 @@ export class Labels {
     const pairs = this.#pairs;
     let text = "{";
     for (let i = 0; i < pairs.length; i += 2)
-      text += `${i === 0 ? "" : ","}${JSON.stringify(pairs[i])}:${JSON.stringify(pairs[i + 1])}`;
+      text += `${i === 0 ? '"' : ',"'}${escaped(pairs[i]!)}":"${escaped(pairs[i + 1]!)}"`;
     return `${text}}`;
   }
 
@@ -105,6 +105,11 @@ function insert(pairs: string[], name: string, value: string): void {
   }
   pairs[at] = name;
   pairs[at + 1] = value;
+}
+
+/** A text as it stands between the quotes in JSON. */
+function escaped(text: string): string {
+  return /^[ !#-[\]-~]*$/.test(text) ? text : JSON.stringify(text).slice(1, -1);
 }
 
 function compareTexts(a: string, b: string): number {

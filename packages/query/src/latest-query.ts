@@ -83,7 +83,8 @@ export async function queryLatest(
       }
       given += host.samples.length;
       samples += matching.length;
-      if (matching.length > 0) hosts.push({ ...host, samples: matching });
+      if (matching.length === 0) continue;
+      hosts.push(matching.length === host.samples.length ? host : { ...host, samples: matching });
     }
     const last = looked.at(-1)!;
     if (samples >= samplesPerPage && (next !== undefined || last !== hostIds.at(-1)))

@@ -82,13 +82,17 @@ export function compileMatchers(matchers: readonly Matcher[]): CompiledMatchers 
     (matcher.label === "__host__" ? onHost : onSeries).push(condition);
   }
   let lastCost = 0;
-  const all = (conditions: readonly Condition[], textFor: (label: string) => string): boolean => {
+  const all = (
+    conditions: readonly Condition[],
+    subject: string | Pick<Series, "name" | "labels">,
+  ): boolean => {
     lastCost = 0;
-    return conditions.every((condition) => {
-      const isMet = condition.test(textFor(condition.label));
+    for (const condition of conditions) {
+      const isMet = condition.test(typeof subject === "string" ? subject : textOf(subject, condition.label));
       lastCost += condition.lastCost;
-      return isMet;
-    });
+      if (!isMet) return false;
+    }
+    return true;
   };
   return {
     source: matchers,
@@ -97,8 +101,8 @@ export function compileMatchers(matchers: readonly Matcher[]): CompiledMatchers 
     get lastCost() {
       return lastCost;
     },
-    matchesHost: (hostId) => all(onHost, () => hostId),
-    matchesSeries: (series) => all(onSeries, (label) => textOf(series, label)),
+    matchesHost: (hostId) => all(onHost, hostId),
+    matchesSeries: (series) => all(onSeries, series),
   };
 }
 

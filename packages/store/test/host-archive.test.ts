@@ -131,3 +131,31 @@ it("gives with matchers the last values that match of all, and looks at no other
     );
   }
 });
+
+it.each([40, 1_500])(
+  "finds one metric among %i scraped series of a host, and looks at no others",
+  async (count) => {
+    const own = new Catalogue();
+    const scrape = (timestampMs: number, from: number): void => {
+      const samples = Array.from({ length: count - from }, (_, i) => ({
+        ...{ name: `m${(from + i) % (count / 4)}`, kind: 1 as const, flags: 0, value: timestampMs + i },
+        labels: [
+          { name: "instance", value: "h:9100" },
+          { name: "n", value: `${count - from - i}` },
+        ],
+      }));
+      own.admitBySeries(fragmentFromSamples("h", timestampMs, samples), false);
+    };
+    scrape(1, 0);
+    scrape(5, count / 4);
+    own.trim(3);
+    scrape(6, count - 1);
+    const [all] = await latestOfHosts(own, ["h"], breathe, archive);
+    const passes = vi.spyOn(SeriesFilter.prototype, "passes");
+    onTestFinished(() => passes.mockRestore());
+    const matchers = compileMatchers([{ label: "__name__", type: "=", value: "m1" }]);
+    const [found] = await latestOfHosts(own, ["h"], breathe, archive, matchers);
+    expect(found!.samples).toEqual(all!.samples.filter(({ name }) => name === "m1"));
+    expect([found!.samples.length, passes.mock.calls.length]).toEqual([3, 3]);
+  },
+);

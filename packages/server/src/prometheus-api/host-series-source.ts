@@ -120,7 +120,7 @@ export class HostSeriesSource implements SeriesSource {
             const keys = newer.get(hostId) ?? new Set();
             newer.set(hostId, keys.add(seriesKey(sample)));
           } else if (sample.timestampMs > afterMs) {
-            const timestampsMs = Float64Array.of(sample.timestampMs);
+            const timestampsMs = arrayOf(sample.timestampMs);
             const series = { labels: hostLabels(hostId, sample), timestampsMs, values: lastValueOf(sample) };
             if (isContinued) continued.add(series);
             else found.push(series);
@@ -188,9 +188,14 @@ async function* gathered(
 
 /** The value of a sample: of a NaN all bits, since Prometheus's stale marker is one. */
 function lastValueOf({ value, nan }: LatestSample): Float64Array {
-  return nan === undefined
-    ? Float64Array.of(value)
-    : new Float64Array(Uint32Array.of(nan.low, nan.high).buffer);
+  return nan === undefined ? arrayOf(value) : new Float64Array(Uint32Array.of(nan.low, nan.high).buffer);
+}
+
+/** Several times as fast as `Float64Array.of`. */
+function arrayOf(value: number): Float64Array {
+  const array = new Float64Array(1);
+  array[0] = value;
+  return array;
 }
 
 /** Stores have both ends in a range; times are whole milliseconds. */

@@ -106,13 +106,17 @@ export async function latestOfHosts(
       }
       host = readBack?.host(hostId);
     }
-    const found =
-      host !== undefined &&
-      host.series.size > 0 &&
-      (await inTurns(host.latestInTurns(pace, filter), breathe));
+    let found: HostLatest | undefined;
+    if (host !== undefined && host.series.size > 0) {
+      const steps = host.latestSteps(filter);
+      // For most hosts, waiting for a turn would cost more than the work.
+      found =
+        steps === undefined ? await inTurns(host.latestInTurns(pace, filter), breathe) : host.latest(filter);
+      if (steps !== undefined && pace.isOver(steps)) await breathe();
+    }
     // It may have been evicted while others ran: then it is looked up once more.
     if (host?.isForgotten === true && catalogue.evicted.has(hostId)) continue;
-    if (found) latest.push(found);
+    if (found !== undefined) latest.push(found);
     i++;
   }
   return latest;

@@ -8,12 +8,16 @@ import type { LastValueVisitor, SeriesDictionary } from "./series-dictionary.ts"
 import type { SeriesFilter } from "./series-filter.ts";
 import { SeriesSet } from "./series-set.ts";
 import type { SeriesTable } from "./series-table.ts";
-import { type InTurns, lookSteps, type Pace } from "./turns.ts";
+import { type InTurns, keySteps, lookSteps, type Pace, turnSteps } from "./turns.ts";
 
 /** Last values of so many series are gathered at once. */
 const seriesAtOnce = 1_024;
 /** What gathering a last value costs, in steps of a turn. */
 const sampleSteps = 16;
+/** What a host costs however few series it has. */
+const hostSteps = 32;
+/** No more last values are sorted by their keys. */
+const fewSamples = 32;
 /** How often it is tried to gather those of a host in turns, while it changes. */
 const attemptsMax = 3;
 
@@ -69,18 +73,26 @@ export class HostState {
    */
   latest(filter?: SeriesFilter): HostLatest {
     const newest = this.#newest(filter);
-    const samples = newest.size === 0 ? [] : this.#inOrder(newest, this.series.numbers(), filter);
+    const samples = this.#fewInOrder(newest) ?? inOrderOf(this.series.numbers(), newest);
     return { hostId: this.hostId, lastSeenMs: this.lastSeenMs, samples };
+  }
+
+  /** What {@link HostState.latest} costs, in steps of a turn; undefined when that is too long for one. */
+  latestSteps(filter?: SeriesFilter): number | undefined {
+    const { size } = this.series;
+    return size > seriesAtOnce
+      ? undefined
+      : hostSteps + size * (filter === undefined ? sampleSteps : lookSteps);
   }
 
   /** As {@link HostState.latest}, in turns: a host may have tens of thousands of series. */
   *latestInTurns(pace: Pace, filter?: SeriesFilter): InTurns<HostLatest> {
-    const isLong = this.series.size > seriesAtOnce;
-    for (let attempt = 0; isLong && attempt < attemptsMax; attempt++) {
+    const steps = this.latestSteps(filter);
+    for (let attempt = 0; steps === undefined && attempt < attemptsMax; attempt++) {
       const samples = yield* this.#samplesInTurns(pace, filter);
       if (samples !== undefined) return { hostId: this.hostId, lastSeenMs: this.lastSeenMs, samples };
     }
-    if (pace.isOver(this.series.size * (filter === undefined ? sampleSteps : lookSteps))) yield;
+    if (pace.isOver(steps ?? turnSteps)) yield;
     return this.latest(filter);
   }
 
@@ -105,34 +117,37 @@ export class HostState {
     }
     const { dictionary } = this;
     for (let from = 0; dictionary !== undefined && from < dictionary.size; from += seriesAtOnce) {
-      dictionary.visit(this.#adding(newest, filter), from, Math.min(from + seriesAtOnce, dictionary.size));
+      dictionary.visit(
+        this.#adding(newest, filter),
+        filter?.nameHash,
+        from,
+        Math.min(from + seriesAtOnce, dictionary.size),
+      );
       if (!pace.isOver(seriesAtOnce * sampleSteps)) continue;
       yield;
       if (hasChanged() || this.dictionary !== dictionary) return undefined;
     }
+    const few = this.#fewInOrder(newest);
+    if (few !== undefined) return few;
     const numbers = yield* this.series.numbersInTurns(pace);
     if (numbers === undefined || hasChanged()) return undefined;
-    return this.#inOrder(newest, numbers, filter);
+    return inOrderOf(numbers, newest);
   }
 
-  #inOrder(
-    newest: ReadonlyMap<number, LatestSample>,
-    numbers: Int32Array,
-    filter: SeriesFilter | undefined,
-  ): LatestSample[] {
+  /** Last values in order of their keys, unless going through all series of the host is faster. */
+  #fewInOrder(newest: ReadonlyMap<number, LatestSample>): LatestSample[] | undefined {
+    if (newest.size > 1 && (newest.size > fewSamples || newest.size * keySteps > this.series.size))
+      return undefined;
     const samples: LatestSample[] = [];
-    for (const place of filter?.placesIn(this.#table, numbers) ?? numbers.keys()) {
-      const sample = newest.get(numbers[place]!);
-      if (sample !== undefined) samples.push(sample);
-    }
-    return samples;
+    for (const [number, sample] of newest) if (this.series.hasNumber(number)) samples.push(sample);
+    return samples.length > 1 ? samples.sort((a, b) => (seriesKey(a) < seriesKey(b) ? -1 : 1)) : samples;
   }
 
   #newest(filter: SeriesFilter | undefined): Map<number, LatestSample> {
     const newest = new Map<number, LatestSample>();
     for (const sample of this.unlistedLatest.values()) this.#addUnlisted(newest, sample, filter);
     for (const seriesList of this.seriesLists) this.#addSeriesList(newest, seriesList, filter);
-    this.dictionary?.visit(this.#adding(newest, filter));
+    this.dictionary?.visit(this.#adding(newest, filter), filter?.nameHash);
     return newest;
   }
 
@@ -150,8 +165,8 @@ export class HostState {
     sample: LatestSample,
     filter: SeriesFilter | undefined,
   ): void {
+    if (filter?.matches(sample) === false) return;
     const number = this.#table.find(sample);
-    if (filter?.passes(this.#table, number) === false) return;
     if (this.series.hasNumber(number)) newest.set(number, { ...sample, kind: this.series.at(number).kind });
   }
 
@@ -265,6 +280,16 @@ export class HostState {
   settle(seriesList: HostSeriesList): void {
     this.dropSeriesList(seriesList);
   }
+}
+
+/** The last values of those series in a list that have one. */
+function inOrderOf(numbers: Int32Array, newest: ReadonlyMap<number, LatestSample>): LatestSample[] {
+  const samples: LatestSample[] = [];
+  for (let place = 0; place < numbers.length; place++) {
+    const sample = newest.get(numbers[place]!);
+    if (sample !== undefined) samples.push(sample);
+  }
+  return samples;
 }
 
 /** A double and its bits, the lower half first, as every machine that Node runs on has them. */

@@ -45,6 +45,8 @@ export class SeriesDictionary {
   #view = new DataView(this.#bytes.buffer);
   #slots = new Int32Array(0);
   #lastMs = new Float64Array(0);
+  /** By slot, see {@link nameHashOf}. */
+  #nameHashes = new Int32Array(0);
   /** An open-addressed hash table of slots, one added; 0 for none. Never more than half full. */
   #table = new Int32Array(2);
 
@@ -156,6 +158,7 @@ export class SeriesDictionary {
       this.#slots[own + field.number] = number;
       this.#slots[own + field.flags] = flags;
       this.#lastMs[slot] = Number.NEGATIVE_INFINITY;
+      this.#nameHashes[slot] = hashOf(this.#view, varintEnd(this.#bytes, name + 1), nameEnd, 0);
       this.#enter(this.#size++);
       slots[place] = slot;
     }
@@ -171,6 +174,7 @@ export class SeriesDictionary {
     const capacity = this.#size + Math.max(slots, this.#size >> 2);
     this.#slots = grown(this.#slots, new Int32Array(fields * capacity));
     this.#lastMs = grown(this.#lastMs, new Float64Array(capacity));
+    this.#nameHashes = grown(this.#nameHashes, new Int32Array(capacity));
     if (2 * capacity <= this.#table.length) return;
     this.#table = new Int32Array(2 ** Math.ceil(Math.log2(2 * capacity)));
     for (let slot = 0; slot < this.#size; slot++) this.#enter(slot);
@@ -201,10 +205,17 @@ export class SeriesDictionary {
     }
   }
 
-  /** Visits the last values of slots, from one to before another. */
-  visit(visitor: LastValueVisitor, from = 0, to: number = this.#size): void {
+  /**
+   * Visits the last values of slots, from one to before another.
+   *
+   * @param nameHash - leaves out nearly all series that have another name, see {@link nameHashOf}
+   */
+  visit(visitor: LastValueVisitor, nameHash?: number, from = 0, to: number = this.#size): void {
     const own = this.#slots;
-    for (let slot = from, at = fields * from; slot < to; slot++, at += fields) {
+    const nameHashes = this.#nameHashes;
+    for (let slot = from; slot < to; slot++) {
+      if (nameHash !== undefined && nameHashes[slot] !== nameHash) continue;
+      const at = fields * slot;
       const high = own[at + field.high]! >>> 0;
       const low = own[at + field.low]! >>> 0;
       visitor(own[at + field.number]!, this.#lastMs[slot]!, high, low, own[at + field.flags]! >>> 0);
@@ -260,6 +271,7 @@ export class SeriesDictionary {
       other.#slots[fields * to + field.end] = start + sample.length;
       if (kept[to - 1] !== from - 1) other.#slots[fields * to + field.follows] = 0;
       other.#lastMs[to] = this.#lastMs[from]!;
+      other.#nameHashes[to] = this.#nameHashes[from]!;
       other.#enter(other.#size++);
     }
     return other;
@@ -277,6 +289,12 @@ function growFound(): void {
 function grown<T extends Uint8Array | Int32Array | Float64Array>(from: T, to: T): T {
   to.set(from);
   return to;
+}
+
+/** The hash by which a dictionary tells the names of metrics apart. */
+export function nameHashOf(name: string): number {
+  const { buffer, length } = new TextEncoder().encode(name);
+  return hashOf(new DataView(buffer), 0, length, 0);
 }
 
 function hashOf(view: DataView, start: number, end: number, seed: number): number {

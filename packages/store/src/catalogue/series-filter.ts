@@ -1,12 +1,16 @@
 import type { CompiledMatchers, Condition } from "../matcher.ts";
 import { textOf } from "../matcher.ts";
+import type { Series } from "../sample.ts";
+import { nameHashOf } from "./series-dictionary.ts";
 import type { SeriesTable } from "./series-table.ts";
 
 /** Lists whose places are remembered; beyond it all are forgotten. */
 const listsMax = 256;
 
-/** The conditions on series that only compare texts, each series of a table asked once. Others take too long for one turn. */
+/** The conditions on series that only compare texts. Others take too long for one turn. */
 export class SeriesFilter {
+  /** Of the one name that series must have; undefined when they may have others. */
+  readonly nameHash: number | undefined;
   readonly #conditions: readonly Condition[];
   #table: SeriesTable | undefined;
   #generation = -1;
@@ -17,6 +21,10 @@ export class SeriesFilter {
 
   private constructor(conditions: readonly Condition[]) {
     this.#conditions = conditions;
+    const names = conditions.find(
+      ({ label, literals, isNegated }) => label === "__name__" && literals?.size === 1 && !isNegated,
+    )?.literals;
+    this.nameHash = names && nameHashOf([...names][0]!);
   }
 
   /** Undefined when there is no such condition. */
@@ -27,9 +35,21 @@ export class SeriesFilter {
 
   /** Whether a series may match. */
   passes(table: SeriesTable, number: number): boolean {
-    this.#follow(table);
+    // It may have been removed by now.
+    return table.has(number) && this.matches(table.at(number));
+  }
+
+  /** As {@link passes}, by name and labels. */
+  matches(series: Pick<Series, "name" | "labels">): boolean {
+    for (const condition of this.#conditions)
+      if (!condition.test(textOf(series, condition.label))) return false;
+    return true;
+  }
+
+  /** As {@link passes}, for series that many hosts have. */
+  #passesShared(table: SeriesTable, number: number): boolean {
     if (number >= this.#known.length) this.#grow(number + 1);
-    if (this.#known[number] === 0) this.#known[number] = this.#asks(table, number) ? 1 : 2;
+    if (this.#known[number] === 0) this.#known[number] = this.passes(table, number) ? 1 : 2;
     return this.#known[number] === 1;
   }
 
@@ -40,7 +60,7 @@ export class SeriesFilter {
     if (known !== undefined) return known;
     const places: number[] = [];
     for (let place = 0; place < numbers.length; place++)
-      if (this.passes(table, numbers[place]!)) places.push(place);
+      if (this.#passesShared(table, numbers[place]!)) places.push(place);
     if (this.#places.size === listsMax) this.#places.clear();
     this.#places.set(numbers, places);
     return places;
@@ -53,13 +73,6 @@ export class SeriesFilter {
     this.#generation = table.generation;
     this.#known = new Uint8Array(0);
     this.#places.clear();
-  }
-
-  #asks(table: SeriesTable, number: number): boolean {
-    // It may have been removed by now.
-    if (!table.has(number)) return false;
-    const series = table.at(number);
-    return this.#conditions.every((condition) => condition.test(textOf(series, condition.label)));
   }
 
   #grow(size: number): void {
