@@ -2,34 +2,42 @@ import { execFileSync } from "node:child_process";
 import fs from "node:fs";
 import path from "node:path";
 import process from "node:process";
-import { SetupError } from "../setup.mjs";
+import { findProgram, SetupError } from "../setup.mjs";
 
 const command = "victoria-metrics";
-/** Says the name and the version of its package, with a tab in between. */
-const versionQuery = ["dpkg-query", "--show", command] as const;
 /** Beyond what samples may be dated ahead by. */
 const hourSeconds = 3_600;
 
 /**
- * Where VictoriaMetrics is. It is not installed along the way: Debian's package starts it as a service of the machine.
+ * Where VictoriaMetrics is: on PATH, or beside the vmagent that `npm test` has unpacked. It is not installed along the way: Debian's
+ * package starts it as a service of the machine.
  *
- * @throws {SetupError} one line that says what to install, when it is not on PATH
+ * @throws {SetupError} one line that says what to install, when it is in neither place
  */
 export function findVictoriaMetrics(): string {
   const folders = (process.env.PATH ?? "").split(path.delimiter).filter((folder) => folder !== "");
-  const found = folders.map((folder) => path.join(folder, command)).find((file) => fs.existsSync(file));
+  const found = [...folders.map((folder) => path.join(folder, command)), unpacked()].find(
+    (file) => file !== undefined && fs.existsSync(file),
+  );
   if (found !== undefined) return found;
   throw new SetupError(
     `install ${command} first, for example: sudo apt-get install ${command} (its service may stay disabled), or leave it out by --only`,
   );
 }
 
+function unpacked(): string | undefined {
+  const vmagent = findProgram("vmagent");
+  return vmagent && path.join(path.dirname(vmagent), command);
+}
+
 /** Its name and version, as Debian counts: the program itself does not know. */
 export function describeVictoriaMetrics(): string {
   try {
-    const [query, ...args] = versionQuery;
-    const shown = execFileSync(query, args, { encoding: "utf8", stdio: ["ignore", "pipe", "ignore"] });
-    return shown.trim().replace("\t", " ");
+    const query =
+      findVictoriaMetrics() === unpacked() ? "apt-cache show --no-all-versions" : "dpkg-query --status";
+    const [program, ...args] = [...query.split(" "), command];
+    const shown = execFileSync(program, args, { encoding: "utf8", stdio: ["ignore", "pipe", "ignore"] });
+    return `${command} ${/^Version: ([\d.]+)/m.exec(shown)![1]}`;
   } catch {
     return `${command} of unknown version`; // Not from Debian's package.
   }

@@ -86,7 +86,7 @@ export async function runRemoteWrite(argv: readonly string[]): Promise<void> {
       results.set(`${sender} to ${name}`, await measure(target, requests));
     }
   }
-  const page = pageOf(machineLine(machine), hosts, results);
+  const page = pageOf(argv, machineLine(machine), hosts, results);
   console.log(page);
   if (values.write) fs.writeFileSync(resultFile, page);
 }
@@ -143,7 +143,12 @@ function memoryBytes(pid: number, field: "VmRSS" | "VmHWM"): number {
   return Number(new RegExp(`^${field}:\\s+(\\d+) kB$`, "m").exec(status)![1]) * 1_024;
 }
 
-function pageOf(machine: string, hosts: number, results: ReadonlyMap<string, Result>): string {
+function pageOf(
+  argv: readonly string[],
+  machine: string,
+  hosts: number,
+  results: ReadonlyMap<string, Result>,
+): string {
   const rows = [...results].map(([name, result]) => [
     name,
     whole(result.samplesPerSecond),
@@ -157,7 +162,7 @@ function pageOf(machine: string, hosts: number, results: ReadonlyMap<string, Res
   );
   return `# Remote write
 
-\`npm run bench -- remote-write --write\`, ${machine}
+\`npm run bench -- remote-write ${argv.join(" ")}\`, ${machine}
 
 One sender, ${whole(hosts)} hosts of 1,000 series. Cores and peak memory are scaled to a million series scraped every 15 s. Only
 mon answers after storing.
