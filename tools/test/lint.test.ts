@@ -19,7 +19,7 @@ beforeAll(() => {
 afterAll(() => fs.rmSync(sample, { recursive: true }));
 
 /** @returns `path rule` for each finding of Biome in the given files */
-function findingsIn(files: Readonly<Record<string, string>>): string[] {
+function findingsIn(files: Readonly<Record<string, string>>, ...options: readonly string[]): string[] {
   for (const [file, text] of Object.entries(files)) {
     fs.mkdirSync(path.join(sample, path.dirname(file)), { recursive: true });
     fs.writeFileSync(path.join(sample, file), text);
@@ -27,7 +27,7 @@ function findingsIn(files: Readonly<Record<string, string>>): string[] {
   const biome = path.join(root, "node_modules", ".bin", "biome");
   const { stdout } = spawnSync(
     biome,
-    ["lint", "--reporter=github", "--max-diagnostics=none", ...Object.keys(files)],
+    ["lint", "--reporter=github", "--max-diagnostics=none", ...options, ...Object.keys(files)],
     {
       cwd: sample,
       encoding: "utf8",
@@ -58,9 +58,7 @@ test("every core and io package is under the rules of its layer", () => {
     const text = breaches[layerOf(workspace) ?? ""];
     return text === undefined ? [] : [[`${workspace.folder}/src/breach.ts`, text] as const];
   });
-  const ruled = new Set(
-    findingsIn(Object.fromEntries(files)).filter((line) => line.includes("noRestrictedImports")),
-  );
+  const ruled = new Set(findingsIn(Object.fromEntries(files), "--only=style/noRestrictedImports"));
   expect([...ruled]).toEqual(files.map(([file]) => `${file} lint/style/noRestrictedImports`).sort());
 });
 

@@ -130,26 +130,31 @@ describe("the configuration of three brokers", () => {
     await expect.poll(voters, waiting).toBe(3);
   });
 
-  it("goes on without a broker that is away, which has the version when it serves again", async () => {
-    const leader = await whole();
-    const away = ids.findLast((id) => id !== leader)!;
-    await cluster.broker(away).kill();
-    const { brokers } = await set(leader, { "store.retentionMs": "30d", "store.level.cacheBytes": "8MiB" });
-    expect(brokers.filter(({ hasResponded }) => !hasResponded)).toMatchObject([{ brokerId: away }]);
-    const { stdout } = await cluster.restart(away);
-    // On a machine so busy that no majority answers within seconds it serves first.
-    if (isFull) expect(stdout).toMatch(/"configuration version applied".*"serving"/s);
-    await expect.poll(async () => (await admin(away).status({})).store!.retentionMs, waiting).toBe(30n * day);
-    await whole();
-    const restartKeys = async () =>
-      (await admin(leader).getConfigStatus({})).brokers.map((each) => each.restartKeys);
-    await vi.waitFor(async () => {
-      expect(await restartKeys()).toEqual(ids.map(() => ["store.level.cacheBytes"]));
-    }, waiting);
-    const metrics = await (await fetch(`${cluster.broker(away).httpUrl}/metrics`)).text();
-    expect(metrics).toContain(`\nmon_config_version ${(await newest()).version}\n`);
-    expect(metrics).toContain("\nmon_config_restart_keys 1\n");
-  });
+  it.runIf(isFull)(
+    "goes on without a broker that is away, which has the version when it serves again",
+    async () => {
+      const leader = await whole();
+      const away = ids.findLast((id) => id !== leader)!;
+      await cluster.broker(away).kill();
+      const { brokers } = await set(leader, { "store.retentionMs": "30d", "store.level.cacheBytes": "8MiB" });
+      expect(brokers.filter(({ hasResponded }) => !hasResponded)).toMatchObject([{ brokerId: away }]);
+      const { stdout } = await cluster.restart(away);
+      // On a machine so busy that no majority answers within seconds it serves first.
+      if (isFull) expect(stdout).toMatch(/"configuration version applied".*"serving"/s);
+      await expect
+        .poll(async () => (await admin(away).status({})).store!.retentionMs, waiting)
+        .toBe(30n * day);
+      await whole();
+      const restartKeys = async () =>
+        (await admin(leader).getConfigStatus({})).brokers.map((each) => each.restartKeys);
+      await vi.waitFor(async () => {
+        expect(await restartKeys()).toEqual(ids.map(() => ["store.level.cacheBytes"]));
+      }, waiting);
+      const metrics = await (await fetch(`${cluster.broker(away).httpUrl}/metrics`)).text();
+      expect(metrics).toContain(`\nmon_config_version ${(await newest()).version}\n`);
+      expect(metrics).toContain("\nmon_config_restart_keys 1\n");
+    },
+  );
 
   it("rolls back a change that is not confirmed, though the leader dies meanwhile", async () => {
     const leader = await whole();
@@ -207,45 +212,48 @@ describe("the configuration of three brokers", () => {
   });
 });
 
-it("keeps what a broker had when it forms a cluster, and what a cluster had when it is recovered from a backup", async () => {
-  await using temp = await TempDirectory.create();
-  const at = (name: string) => join(temp.path, name);
-  const [dataDir, otherDir, backupFile] = [at("data"), at("other"), at("backup")];
-  const member = ["--node-id", "a", "--peer-port", "0"];
-  const retentionOf = async ({ admin }: BrokerProcess) => (await admin.status({})).store!.retentionMs;
-  {
-    await using alone = await BrokerProcess.start({ dataDir });
-    await alone.admin.changeConfig({ set: { "store.retentionMs": "30d", "access.tokenLifetimeMs": "1d" } });
-  }
-  {
-    await using first = await BrokerProcess.start({ dataDir, args: [...member, "--bootstrap"] });
-    expect(await retentionOf(first)).toBe(30n * day);
-    await expect.poll(async () => (await first.admin.getConfig({})).version, waiting).toBe(1);
-    writeFileSync(backupFile, (await first.admin.backupCluster({})).backup);
-  }
-  const recovery = await runBroker([
-    ...member,
-    "--data-dir",
-    otherDir,
-    "--recover-cluster",
-    backupFile,
-    "--yes",
-  ]);
-  expect(recovery.code).toBe(0);
-  await using recovered = await BrokerProcess.start({ dataDir: otherDir, args: member });
-  await expect.poll(() => retentionOf(recovered), waiting).toBe(30n * day);
+it.runIf(isFull)(
+  "keeps what a broker had when it forms a cluster, and what a cluster had when it is recovered from a backup",
+  async () => {
+    await using temp = await TempDirectory.create();
+    const at = (name: string) => join(temp.path, name);
+    const [dataDir, otherDir, backupFile] = [at("data"), at("other"), at("backup")];
+    const member = ["--node-id", "a", "--peer-port", "0"];
+    const retentionOf = async ({ admin }: BrokerProcess) => (await admin.status({})).store!.retentionMs;
+    {
+      await using alone = await BrokerProcess.start({ dataDir });
+      await alone.admin.changeConfig({ set: { "store.retentionMs": "30d", "access.tokenLifetimeMs": "1d" } });
+    }
+    {
+      await using first = await BrokerProcess.start({ dataDir, args: [...member, "--bootstrap"] });
+      expect(await retentionOf(first)).toBe(30n * day);
+      await expect.poll(async () => (await first.admin.getConfig({})).version, waiting).toBe(1);
+      writeFileSync(backupFile, (await first.admin.backupCluster({})).backup);
+    }
+    const recovery = await runBroker([
+      ...member,
+      "--data-dir",
+      otherDir,
+      "--recover-cluster",
+      backupFile,
+      "--yes",
+    ]);
+    expect(recovery.code).toBe(0);
+    await using recovered = await BrokerProcess.start({ dataDir: otherDir, args: member });
+    await expect.poll(() => retentionOf(recovered), waiting).toBe(30n * day);
 
-  // Versions name their author by its token, whose lifetime is a live key.
-  await expect(recovered.admin.createToken({ role: AccessRole.ADMIN, ttlMs: 2n * day })).rejects.toThrow(
-    "at most 86400000",
-  );
-  await recovered.admin.changeConfig({ set: { "access.tokenLifetimeMs": "2d" } });
-  const { token, info } = await recovered.admin.createToken({ role: AccessRole.ADMIN });
-  expect(info!.expiresAtMs - info!.createdAtMs).toBe(2n * day);
-  const change = { set: { "limits.labelsMax": "8" } };
-  await expect(recovered.admin.changeConfig(change)).rejects.toMatchObject({ code: Code.Unauthenticated });
-  const { outcome } = await recovered.admin.changeConfig(change, {
-    headers: { authorization: `Bearer ${token}` },
-  });
-  expect(outcome!.version!.author).toBe(`token:${info!.id}`);
-});
+    // Versions name their author by its token, whose lifetime is a live key.
+    await expect(recovered.admin.createToken({ role: AccessRole.ADMIN, ttlMs: 2n * day })).rejects.toThrow(
+      "at most 86400000",
+    );
+    await recovered.admin.changeConfig({ set: { "access.tokenLifetimeMs": "2d" } });
+    const { token, info } = await recovered.admin.createToken({ role: AccessRole.ADMIN });
+    expect(info!.expiresAtMs - info!.createdAtMs).toBe(2n * day);
+    const change = { set: { "limits.labelsMax": "8" } };
+    await expect(recovered.admin.changeConfig(change)).rejects.toMatchObject({ code: Code.Unauthenticated });
+    const { outcome } = await recovered.admin.changeConfig(change, {
+      headers: { authorization: `Bearer ${token}` },
+    });
+    expect(outcome!.version!.author).toBe(`token:${info!.id}`);
+  },
+);

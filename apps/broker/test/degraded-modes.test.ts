@@ -12,6 +12,8 @@ import { BrokerProcess } from "./support/broker-process.ts";
 import { queryRange, reportOf } from "./support/reports.ts";
 import { hasSmallDisks, SmallDisk } from "./support/small-disk.ts";
 
+const isFull = process.env.MON_TEST === "full";
+
 /** Several starts of Node, on a machine that is busy with other tests. */
 const timeout = 300_000;
 const clockAhead = import.meta.resolve("./support/clock-ahead.ts");
@@ -129,45 +131,49 @@ it.each([
   },
 );
 
-it("while it drains: reports forwarded, queries answered, metadata works, not ready (D6)", {
-  timeout,
-}, async () => {
-  await using temp = await TempDirectory.create();
-  await using cluster = await BrokerCluster.start(["a", "b"]);
-  const seed = `127.0.0.1:${cluster.broker("a").peerPort}`;
-  await using leaving = await BrokerProcess.start({
-    dataDir: join(temp.path, "c"),
-    args: [
-      ...["--node-id", "c", "--join", seed, "--peer-port", "0"],
-      ...["--set", "shutdown.drainTimeoutMs=10m"],
-    ],
-    preload: [heldStore],
-  });
-  await vi.waitFor(async () => {
-    const { ring, pending } = await cluster.broker("a").admin.getRing({});
-    expect([ring?.members.length, pending]).toEqual([3, undefined]);
-    expect((await readiness(leaving))[0]).toBe(200);
-  }, waiting);
-  const before = Array.from({ length: 12 }, (_, i) => `web-${10 + i}`);
-  const meanwhile = before.map((hostId) => `${hostId}-later`);
-  // Some are the broker's own: it drains until they are on its disk, or on others'.
-  const underWay = Promise.all(before.map((hostId) => push(leaving, hostId)));
-  while ((await leaving.admin.status({})).intake!.bytesInFlight === 0n);
-  leaving.signal("SIGTERM");
-  await leaving.logged("stopping");
-  // On a busy machine it may miss the others for a moment: then it refuses, and a client sends again.
-  const forwarded = Promise.all(
-    meanwhile.map((hostId) => vi.waitFor(async () => expect(await push(leaving, hostId)).toBe(2), waiting)),
-  );
-  expect((await readiness(leaving)).slice(0, 2)).toEqual([503, BrokerState.DRAINING]);
-  expect((await leaving.admin.listMembers({})).members).toHaveLength(3);
-  await vi.waitFor(async () => expect((await answer(leaving)).missing).toEqual([]), waiting);
-  await forwarded;
-  leaving.signal("SIGUSR2");
-  await underWay;
-  expect((await leaving.exited).code).toBe(0);
-  expect((await answer(cluster.broker("a"))).hosts).toEqual(expect.arrayContaining(meanwhile));
-});
+it.runIf(isFull)(
+  "while it drains: reports forwarded, queries answered, metadata works, not ready (D6)",
+  {
+    timeout,
+  },
+  async () => {
+    await using temp = await TempDirectory.create();
+    await using cluster = await BrokerCluster.start(["a", "b"]);
+    const seed = `127.0.0.1:${cluster.broker("a").peerPort}`;
+    await using leaving = await BrokerProcess.start({
+      dataDir: join(temp.path, "c"),
+      args: [
+        ...["--node-id", "c", "--join", seed, "--peer-port", "0"],
+        ...["--set", "shutdown.drainTimeoutMs=10m"],
+      ],
+      preload: [heldStore],
+    });
+    await vi.waitFor(async () => {
+      const { ring, pending } = await cluster.broker("a").admin.getRing({});
+      expect([ring?.members.length, pending]).toEqual([3, undefined]);
+      expect((await readiness(leaving))[0]).toBe(200);
+    }, waiting);
+    const before = Array.from({ length: 12 }, (_, i) => `web-${10 + i}`);
+    const meanwhile = before.map((hostId) => `${hostId}-later`);
+    // Some are the broker's own: it drains until they are on its disk, or on others'.
+    const underWay = Promise.all(before.map((hostId) => push(leaving, hostId)));
+    while ((await leaving.admin.status({})).intake!.bytesInFlight === 0n);
+    leaving.signal("SIGTERM");
+    await leaving.logged("stopping");
+    // On a busy machine it may miss the others for a moment: then it refuses, and a client sends again.
+    const forwarded = Promise.all(
+      meanwhile.map((hostId) => vi.waitFor(async () => expect(await push(leaving, hostId)).toBe(2), waiting)),
+    );
+    expect((await readiness(leaving)).slice(0, 2)).toEqual([503, BrokerState.DRAINING]);
+    expect((await leaving.admin.listMembers({})).members).toHaveLength(3);
+    await vi.waitFor(async () => expect((await answer(leaving)).missing).toEqual([]), waiting);
+    await forwarded;
+    leaving.signal("SIGUSR2");
+    await underWay;
+    expect((await leaving.exited).code).toBe(0);
+    expect((await answer(cluster.broker("a"))).hosts).toEqual(expect.arrayContaining(meanwhile));
+  },
+);
 
 // Mounting needs root; without it a test could only fill the machine's own disk.
 describe.runIf(hasSmallDisks)("with a full disk", { timeout }, () => {

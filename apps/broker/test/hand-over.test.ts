@@ -4,6 +4,8 @@ import { waiting } from "../../../tools/testing/waiting.ts";
 import { BrokerCluster } from "./support/broker-cluster.ts";
 import { queryRange, reportOf } from "./support/reports.ts";
 
+const isFull = process.env.MON_TEST === "full";
+
 /** Several starts of Node, on a machine that is busy with other tests. */
 const timeout = 300_000;
 const hourMs = 3_600_000;
@@ -61,20 +63,23 @@ describe("data is handed over", { timeout }, () => {
     await cluster.settled(["a", "b", "c"]);
   });
 
-  it("to two that join at once, one after the other, while any broker is killed (P3)", async () => {
-    await Promise.all(["d", "e"].map((nodeId) => cluster.add(nodeId)));
-    await vi.waitFor(async () => {
-      const { pending, copying } = await cluster.broker("b").admin.getRing({ stale: true });
-      expect([pending === undefined, copying.length > 0]).toEqual([false, true]);
-    }, waiting);
-    await cluster.broker("d").kill();
-    expect(await readBy("b")).toEqual({ values: written, missing: [] });
-    await cluster.restart("d");
-    await cluster.settled(["a", "b", "c", "d", "e"]);
-    expect(await readBy("e")).toEqual({ values: written, missing: [] });
-    await cluster.cleared("a");
-    expect(await readBy("d")).toEqual({ values: written, missing: [] });
-  });
+  it.runIf(isFull)(
+    "to two that join at once, one after the other, while any broker is killed (P3)",
+    async () => {
+      await Promise.all(["d", "e"].map((nodeId) => cluster.add(nodeId)));
+      await vi.waitFor(async () => {
+        const { pending, copying } = await cluster.broker("b").admin.getRing({ stale: true });
+        expect([pending === undefined, copying.length > 0]).toEqual([false, true]);
+      }, waiting);
+      await cluster.broker("d").kill();
+      expect(await readBy("b")).toEqual({ values: written, missing: [] });
+      await cluster.restart("d");
+      await cluster.settled(["a", "b", "c", "d", "e"]);
+      expect(await readBy("e")).toEqual({ values: written, missing: [] });
+      await cluster.cleared("a");
+      expect(await readBy("d")).toEqual({ values: written, missing: [] });
+    },
+  );
 
   it("by one that leaves, which holds nothing after it (P3)", async () => {
     await cluster.broker("a").admin.leave({ nodeId: "e" });

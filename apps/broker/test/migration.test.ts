@@ -197,63 +197,66 @@ describe.concurrent("a broker's store is moved", { timeout }, () => {
     },
   );
 
-  it("once its target is there again, or not at all: a move that waits, has failed or is back can be given up", async () => {
-    await using deployment = await startDeployment("standalone");
-    await using directory = await TempDirectory.create();
-    const dataDir = `${directory.path}/data`;
-    const [server] = deployment.servers;
-    const to = `redis://${deployment.addresses[0]}`;
-    const isNoted = (): boolean => existsSync(`${dataDir}/migration.json`);
+  it.runIf(isFull)(
+    "once its target is there again, or not at all: a move that waits, has failed or is back can be given up",
+    async () => {
+      await using deployment = await startDeployment("standalone");
+      await using directory = await TempDirectory.create();
+      const dataDir = `${directory.path}/data`;
+      const [server] = deployment.servers;
+      const to = `redis://${deployment.addresses[0]}`;
+      const isNoted = (): boolean => existsSync(`${dataDir}/migration.json`);
 
-    await using first = await BrokerProcess.start({ dataDir });
-    const writer = new SteadyWriter(first);
-    await writer.history();
-    await first.admin.startMigration({ to, bytesPerSecondMax: 5_000n });
-    await first.kill();
-    await server!.kill();
+      await using first = await BrokerProcess.start({ dataDir });
+      const writer = new SteadyWriter(first);
+      await writer.history();
+      await first.admin.startMigration({ to, bytesPerSecondMax: 5_000n });
+      await first.kill();
+      await server!.kill();
 
-    // As after a power cut from which the broker is back first.
-    await using second = await BrokerProcess.start({ dataDir });
-    await vi.waitFor(async () => {
-      const { migration } = await second.admin.getMigration({});
-      expect(migration).toMatchObject({ to, phase: MigrationPhase.COPYING });
-      expect(migration!.problem).toMatch(/127\.0\.0\.1:\d+.*; trying again/);
-    }, waiting);
-    await expect(second.admin.startMigration({ to })).rejects.toMatchObject({ code: Code.Aborted });
-    await server!.start();
-    await second.logged("moving the store");
-    await second.kill();
-    await server!.kill();
+      // As after a power cut from which the broker is back first.
+      await using second = await BrokerProcess.start({ dataDir });
+      await vi.waitFor(async () => {
+        const { migration } = await second.admin.getMigration({});
+        expect(migration).toMatchObject({ to, phase: MigrationPhase.COPYING });
+        expect(migration!.problem).toMatch(/127\.0\.0\.1:\d+.*; trying again/);
+      }, waiting);
+      await expect(second.admin.startMigration({ to })).rejects.toMatchObject({ code: Code.Aborted });
+      await server!.start();
+      await second.logged("moving the store");
+      await second.kill();
+      await server!.kill();
 
-    await using third = await BrokerProcess.start({ dataDir });
-    const cancelled = { migration: { phase: MigrationPhase.CANCELLED, problem: "" } };
-    expect(await third.admin.cancelMigration({})).toMatchObject(cancelled);
-    expect(isNoted()).toBe(false);
-    await expect(third.admin.cancelMigration({})).rejects.toMatchObject({ code: Code.NotFound });
+      await using third = await BrokerProcess.start({ dataDir });
+      const cancelled = { migration: { phase: MigrationPhase.CANCELLED, problem: "" } };
+      expect(await third.admin.cancelMigration({})).toMatchObject(cancelled);
+      expect(isNoted()).toBe(false);
+      await expect(third.admin.cancelMigration({})).rejects.toMatchObject({ code: Code.NotFound });
 
-    await server!.start();
-    await third.admin.startMigration({ to, bytesPerSecondMax: 20_000n });
-    // How far it is cannot be written down any more.
-    const blocked = `${dataDir}/migration.json.next`;
-    await mkdir(blocked);
-    await third.logged("the migration has stopped: begin it again to go on");
-    expect((await third.admin.getMigration({})).migration).toMatchObject({ phase: MigrationPhase.FAILED });
-    expect(isNoted()).toBe(true);
-    expect(await third.admin.cancelMigration({})).toMatchObject(cancelled);
-    expect(isNoted()).toBe(false);
+      await server!.start();
+      await third.admin.startMigration({ to, bytesPerSecondMax: 20_000n });
+      // How far it is cannot be written down any more.
+      const blocked = `${dataDir}/migration.json.next`;
+      await mkdir(blocked);
+      await third.logged("the migration has stopped: begin it again to go on");
+      expect((await third.admin.getMigration({})).migration).toMatchObject({ phase: MigrationPhase.FAILED });
+      expect(isNoted()).toBe(true);
+      expect(await third.admin.cancelMigration({})).toMatchObject(cancelled);
+      expect(isNoted()).toBe(false);
 
-    await rmdir(blocked);
-    await third.admin.startMigration({ to });
-    await third.logged("moved the store");
-    // The first store is closed after its last read.
-    await vi.waitFor(() => third.admin.startMigration({ to: "level", bytesPerSecondMax: 5_000n }), waiting);
-    expect(await third.admin.cancelMigration({})).toMatchObject(cancelled);
-    await third.kill();
-    // It is with the store that it had before the move back.
-    await using fourth = await BrokerProcess.start({ dataDir });
-    expect((await fourth.admin.status({})).store).toMatchObject({ kind: "redis", location: to });
-    expect(writer.ledger.check(await readLedger(fourth.query, writer.startMs))).toEqual(whole);
-  });
+      await rmdir(blocked);
+      await third.admin.startMigration({ to });
+      await third.logged("moved the store");
+      // The first store is closed after its last read.
+      await vi.waitFor(() => third.admin.startMigration({ to: "level", bytesPerSecondMax: 5_000n }), waiting);
+      expect(await third.admin.cancelMigration({})).toMatchObject(cancelled);
+      await third.kill();
+      // It is with the store that it had before the move back.
+      await using fourth = await BrokerProcess.start({ dataDir });
+      expect((await fourth.admin.status({})).store).toMatchObject({ kind: "redis", location: to });
+      expect(writer.ledger.check(await readLedger(fourth.query, writer.startMs))).toEqual(whole);
+    },
+  );
 
   it("and is from then on like one that was always there: its retention, its metrics, its cleaning", async () => {
     await using deployment = await startDeployment("standalone");

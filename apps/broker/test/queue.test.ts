@@ -111,48 +111,51 @@ describe.concurrent("reports that may be queued", { timeout }, () => {
     expect(ledger.check(await readLedger(last.query, startMs))).toEqual(whole);
   });
 
-  it("are stored while a shard is gone, but for its hosts', which are when it is back (D2)", async () => {
-    await using deployment = await startDeployment("cluster", {
-      directives: { "cluster-require-full-coverage": "no", appendonly: "yes" },
-      downAfterMs: 1_000,
-    });
-    await using broker = await brokerOn(deployment);
-    const ledger = new Ledger();
-    const startMs = Date.now() - 600_000;
-    const hosts = Array.from({ length: 30 }, (_, i) => `h${i}`);
-    const [dead, witness] = deployment.servers as [RedisServer, RedisServer];
-    const redis = new Redis({ port: witness.port });
-    const slots = await Promise.all(hosts.map((hostId) => redis.cluster("KEYSLOT", hostId)));
-    redis.disconnect();
-    const living = hosts.filter((_, i) => slots[i]! > lastSlotOfFirst);
-    expect(living.length).toBeLessThan(hosts.length);
+  it.runIf(isFull)(
+    "are stored while a shard is gone, but for its hosts', which are when it is back (D2)",
+    async () => {
+      await using deployment = await startDeployment("cluster", {
+        directives: { "cluster-require-full-coverage": "no", appendonly: "yes" },
+        downAfterMs: 1_000,
+      });
+      await using broker = await brokerOn(deployment);
+      const ledger = new Ledger();
+      const startMs = Date.now() - 600_000;
+      const hosts = Array.from({ length: 30 }, (_, i) => `h${i}`);
+      const [dead, witness] = deployment.servers as [RedisServer, RedisServer];
+      const redis = new Redis({ port: witness.port });
+      const slots = await Promise.all(hosts.map((hostId) => redis.cluster("KEYSLOT", hostId)));
+      redis.disconnect();
+      const living = hosts.filter((_, i) => slots[i]! > lastSlotOfFirst);
+      expect(living.length).toBeLessThan(hosts.length);
 
-    await (await replicaOf(deployment, dead)).kill();
-    await dead.kill();
-    // Those of the dead shard are in the queue, and have been refused by the store.
-    await vi.waitFor(async () => {
-      await queue(broker, ledger, startMs + ledger.sent, 300, hosts);
-      expect(metricValue(await metricsOf(broker), "mon_queue_reports_postponed_total")).toBeGreaterThan(0);
-    }, waiting);
-    // So it is with each partition that is left: an item goes to the next one.
-    for (let i = 0; i < 32; i++) await queue(broker, ledger, startMs + ledger.sent, hosts.length, hosts);
-    await vi.waitFor(async () => {
-      expect(metricValue(await metricsOf(broker), "mon_queue_items")).toBe(0);
-    }, waiting);
-    const laterMs = startMs + 500_000;
-    await queue(broker, ledger, laterMs, hosts.length, hosts);
-    await vi.waitFor(async () => {
-      const { hosts: latest } = await broker.query.queryLatest({ hosts: living });
-      const late = latest.filter(({ lastSeenMs }) => Number(lastSeenMs) >= laterMs);
-      expect(late).toHaveLength(living.length);
-    }, waiting);
-    expect(metricValue(await metricsOf(broker), "mon_queue_partitions_unreachable")).toBeGreaterThan(0);
+      await (await replicaOf(deployment, dead)).kill();
+      await dead.kill();
+      // Those of the dead shard are in the queue, and have been refused by the store.
+      await vi.waitFor(async () => {
+        await queue(broker, ledger, startMs + ledger.sent, 300, hosts);
+        expect(metricValue(await metricsOf(broker), "mon_queue_reports_postponed_total")).toBeGreaterThan(0);
+      }, waiting);
+      // So it is with each partition that is left: an item goes to the next one.
+      for (let i = 0; i < 32; i++) await queue(broker, ledger, startMs + ledger.sent, hosts.length, hosts);
+      await vi.waitFor(async () => {
+        expect(metricValue(await metricsOf(broker), "mon_queue_items")).toBe(0);
+      }, waiting);
+      const laterMs = startMs + 500_000;
+      await queue(broker, ledger, laterMs, hosts.length, hosts);
+      await vi.waitFor(async () => {
+        const { hosts: latest } = await broker.query.queryLatest({ hosts: living });
+        const late = latest.filter(({ lastSeenMs }) => Number(lastSeenMs) >= laterMs);
+        expect(late).toHaveLength(living.length);
+      }, waiting);
+      expect(metricValue(await metricsOf(broker), "mon_queue_partitions_unreachable")).toBeGreaterThan(0);
 
-    await dead.start();
-    await vi.waitFor(async () => {
-      expect(ledger.check(await readLedger(broker.query, startMs))).toEqual(whole);
-    }, waiting);
-  });
+      await dead.start();
+      await vi.waitFor(async () => {
+        expect(ledger.check(await readLedger(broker.query, startMs))).toEqual(whole);
+      }, waiting);
+    },
+  );
 
   it("are stored at once, though a broker whose clock is wrong shares the queue (R11)", async () => {
     await using deployment = await startDeployment("standalone");

@@ -12,6 +12,8 @@ import { BrokerCluster } from "./support/broker-cluster.ts";
 import { BrokerProcess, runBroker } from "./support/broker-process.ts";
 import { queryRange, reportOf } from "./support/reports.ts";
 
+const isFull = process.env.MON_TEST === "full";
+
 /** Several starts of Node, on a machine that is busy with other tests. */
 const timeout = 300_000;
 const startMs = Date.now() - 3 * 3_600_000;
@@ -111,7 +113,7 @@ describe("a cluster that has lost the majority of its voters", { timeout }, () =
     await push("a", [{ hostId: "web-1", timestampMs: startMs + 1, value: 1_000 }]);
   });
 
-  it("grows again, by a broker of an id that was lost too", async () => {
+  it.runIf(isFull)("grows again, by a broker of an id that was lost too", async () => {
     await cluster.add("b");
     await cluster.add("d");
     await cluster.settled(["a", "b", "d"]);
@@ -126,21 +128,24 @@ describe("a cluster that has lost the majority of its voters", { timeout }, () =
     }, waiting);
   });
 
-  it("refuses a lost broker that is found; it may join again and brings its data (P4)", async () => {
-    const dataDir = join(cluster.broker("a").dataDir, "..", "c");
-    await rename(`${dataDir}-lost`, dataDir);
-    const seed = ["--join", `127.0.0.1:${cluster.broker("a").peerPort}`];
-    const ports = ["--grpc-port", "0", "--http-port", "0", "--peer-port", "0"];
-    // What it knew of the others is enough.
-    for (const told of [[], seed]) {
-      const refused = await runBroker(["--data-dir", dataDir, "--node-id", "c", ...told, ...ports]);
-      expect(refused).toMatchObject({ code: 78, stderr: expect.stringContaining("c was left behind") });
-    }
-    for (const name of ["identity.json", "raft"]) await rm(join(dataDir, name), { recursive: true });
-    await cluster.add("c");
-    const all = [...reports.map(({ value }) => `${value}`), "1000"].sort();
-    await vi.waitFor(async () => expect(await readBy("a")).toEqual({ values: all, missing: [] }), waiting);
-  });
+  it.runIf(isFull)(
+    "refuses a lost broker that is found; it may join again and brings its data (P4)",
+    async () => {
+      const dataDir = join(cluster.broker("a").dataDir, "..", "c");
+      await rename(`${dataDir}-lost`, dataDir);
+      const seed = ["--join", `127.0.0.1:${cluster.broker("a").peerPort}`];
+      const ports = ["--grpc-port", "0", "--http-port", "0", "--peer-port", "0"];
+      // What it knew of the others is enough.
+      for (const told of [[], seed]) {
+        const refused = await runBroker(["--data-dir", dataDir, "--node-id", "c", ...told, ...ports]);
+        expect(refused).toMatchObject({ code: 78, stderr: expect.stringContaining("c was left behind") });
+      }
+      for (const name of ["identity.json", "raft"]) await rm(join(dataDir, name), { recursive: true });
+      await cluster.add("c");
+      const all = [...reports.map(({ value }) => `${value}`), "1000"].sort();
+      await vi.waitFor(async () => expect(await readBy("a")).toEqual({ values: all, missing: [] }), waiting);
+    },
+  );
 });
 
 it("a lost cluster starts again from a backup of its state, on the Redis that it shared", {

@@ -75,59 +75,65 @@ function connectAgent(baseUrl: string): Http2SessionManager {
 
 const nothingLost = { lost: 0, wrong: 0, duplicates: 0, phantoms: 0 };
 
-it("a cluster gets a fourth broker while agents need it, its leader killed meanwhile, and loses nothing (P3)", {
-  timeout,
-}, async () => {
-  await using store = await sharedStore();
-  await using temp = await TempDirectory.create();
-  await using scaled = new ScaledBrokers(temp);
-  await using cluster = await BrokerCluster.start(ids, [...scaled.flags, ...store.flags]);
-  await settled(cluster.broker("a"), 3);
-  const ledger = new Ledger();
-  const startMs = Date.now() - 3_600_000;
-  const stop = new AbortController();
-  const writing = writeTo(cluster, ledger, startMs, stop.signal);
+it.runIf(isFull)(
+  "a cluster gets a fourth broker while agents need it, its leader killed meanwhile, and loses nothing (P3)",
+  {
+    timeout,
+  },
+  async () => {
+    await using store = await sharedStore();
+    await using temp = await TempDirectory.create();
+    await using scaled = new ScaledBrokers(temp);
+    await using cluster = await BrokerCluster.start(ids, [...scaled.flags, ...store.flags]);
+    await settled(cluster.broker("a"), 3);
+    const ledger = new Ledger();
+    const startMs = Date.now() - 3_600_000;
+    const stop = new AbortController();
+    const writing = writeTo(cluster, ledger, startMs, stop.signal);
 
-  const { leaderId } = await cluster.broker("a").admin.getRaftStatus({});
-  const followerIds = ids.filter((nodeId) => nodeId !== leaderId);
-  const followers = followerIds.map((nodeId) => cluster.broker(nodeId));
-  const [follower] = followers;
-  const scaling = scalingOf(follower!);
-  const agents = followers.flatMap(({ grpcUrl }) => Array.from({ length: 12 }, () => connectAgent(grpcUrl)));
-  await vi.waitFor(async () => expect((await scaling.getScaling({})).actions).toHaveLength(1), waiting);
-  await cluster.broker(leaderId).kill();
-  await cluster.restart(leaderId);
-  await settled(follower!, 4);
-  const [fourth] = (await ringOf(follower!)).filter((nodeId) => !ids.includes(nodeId));
-  const { facts } = (await cluster.memberOf(fourth!, followerIds[0]!))!;
-  const newcomer = createGrpcTransport({ baseUrl: `http://${facts!.agentAddress}` });
-  const seen = new AbortController();
-  const watching = createClient(QueryService, newcomer).watch(
-    { name: "ledger_value" },
-    { signal: seen.signal },
-  );
-  // It shows what it stores itself.
-  expect((await watching[Symbol.asyncIterator]().next()).value.reports).not.toHaveLength(0);
-  seen.abort();
+    const { leaderId } = await cluster.broker("a").admin.getRaftStatus({});
+    const followerIds = ids.filter((nodeId) => nodeId !== leaderId);
+    const followers = followerIds.map((nodeId) => cluster.broker(nodeId));
+    const [follower] = followers;
+    const scaling = scalingOf(follower!);
+    const agents = followers.flatMap(({ grpcUrl }) =>
+      Array.from({ length: 12 }, () => connectAgent(grpcUrl)),
+    );
+    await vi.waitFor(async () => expect((await scaling.getScaling({})).actions).toHaveLength(1), waiting);
+    await cluster.broker(leaderId).kill();
+    await cluster.restart(leaderId);
+    await settled(follower!, 4);
+    const [fourth] = (await ringOf(follower!)).filter((nodeId) => !ids.includes(nodeId));
+    const { facts } = (await cluster.memberOf(fourth!, followerIds[0]!))!;
+    const newcomer = createGrpcTransport({ baseUrl: `http://${facts!.agentAddress}` });
+    const seen = new AbortController();
+    const watching = createClient(QueryService, newcomer).watch(
+      { name: "ledger_value" },
+      { signal: seen.signal },
+    );
+    // It shows what it stores itself.
+    expect((await watching[Symbol.asyncIterator]().next()).value.reports).not.toHaveLength(0);
+    seen.abort();
 
-  for (const agent of agents) agent.abort();
-  await settled(follower!, 3);
-  stop.abort();
-  await writing;
-  expect(await ringOf(follower!)).toEqual(ids);
-  const { decisions, actions } = await scaling.listScalingDecisions({});
-  expect(actions.map(({ nodeId, state }) => [nodeId, state])).toEqual([
-    [fourth, "gone"],
-    [fourth, "active"],
-  ]);
-  const changes = decisions.filter(({ current, desired }) => current !== desired);
-  expect(changes.map(({ reasons, voters }) => [reasons[0], voters])).toEqual([
-    ["AsWanted", 3],
-    ["AsWanted", 3],
-  ]);
-  expect(ledger.acked).toBeGreaterThan(1_000);
-  expect(ledger.check(await readLedger(follower!.query, startMs))).toEqual(nothingLost);
-});
+    for (const agent of agents) agent.abort();
+    await settled(follower!, 3);
+    stop.abort();
+    await writing;
+    expect(await ringOf(follower!)).toEqual(ids);
+    const { decisions, actions } = await scaling.listScalingDecisions({});
+    expect(actions.map(({ nodeId, state }) => [nodeId, state])).toEqual([
+      [fourth, "gone"],
+      [fourth, "active"],
+    ]);
+    const changes = decisions.filter(({ current, desired }) => current !== desired);
+    expect(changes.map(({ reasons, voters }) => [reasons[0], voters])).toEqual([
+      ["AsWanted", 3],
+      ["AsWanted", 3],
+    ]);
+    expect(ledger.acked).toBeGreaterThan(1_000);
+    expect(ledger.check(await readLedger(follower!.query, startMs))).toEqual(nothingLost);
+  },
+);
 
 // Where brokers have stores of their own each change of the ring copies data, and waits.
 it.runIf(isFull)(

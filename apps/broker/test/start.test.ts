@@ -8,6 +8,8 @@ import { BrokerCluster } from "./support/broker-cluster.ts";
 import { type BrokerProcess, runBroker } from "./support/broker-process.ts";
 import { queryRange, reportOf } from "./support/reports.ts";
 
+const isFull = process.env.MON_TEST === "full";
+
 /** Several starts of Node, on a machine that is busy with other tests. */
 const timeout = 300_000;
 
@@ -142,31 +144,34 @@ describe("brokers that are in no cluster yet", { timeout }, () => {
     expect((await clustersOf(cluster)).size).toBe(1);
   });
 
-  it("wait for one that is missing, say so, and keep what one of them stored alone", async () => {
-    await using cluster = await BrokerCluster.start([]);
-    const ids = ["a", "b", "c"];
-    const line = await CommandLine.for(ids);
-    const timestampMs = Date.now() - 60_000;
-    const alone = await cluster.startWith("b", []);
-    await alone.monitor.push({ reports: [reportOf("web-1", timestampMs, [{ name: "load", value: 7 }])] });
-    await alone.stop();
-    const waitingOnes = ["a", "b"].map((nodeId) => cluster.startWith(nodeId, line.of(nodeId)));
-    await vi.waitFor(async () => {
-      expect(await line.probe("a", "readyz")).toMatch(
-        /^503 starting\n.* one is formed when all of the list answer/,
-      );
-      expect(await line.probe("b", "readyz")).toMatch(
-        /^503 starting\n.*, the first of the list, has to form/,
-      );
-    }, waiting);
-    await Promise.all([...waitingOnes, cluster.startWith("c", line.of("c"))]);
-    expect(cluster.broker("a").stdout).toContain("one is formed when all of the list answer");
-    await cluster.settled(ids);
-    expect((await clustersOf(cluster)).size).toBe(1);
-    await vi.waitFor(async () => {
-      const range = { name: "load", startMs: BigInt(timestampMs) };
-      const { series } = await queryRange(cluster.broker("c").query, range);
-      expect(series.flatMap(({ points }) => points)).toEqual([[timestampMs, 7]]);
-    }, waiting);
-  });
+  it.runIf(isFull)(
+    "wait for one that is missing, say so, and keep what one of them stored alone",
+    async () => {
+      await using cluster = await BrokerCluster.start([]);
+      const ids = ["a", "b", "c"];
+      const line = await CommandLine.for(ids);
+      const timestampMs = Date.now() - 60_000;
+      const alone = await cluster.startWith("b", []);
+      await alone.monitor.push({ reports: [reportOf("web-1", timestampMs, [{ name: "load", value: 7 }])] });
+      await alone.stop();
+      const waitingOnes = ["a", "b"].map((nodeId) => cluster.startWith(nodeId, line.of(nodeId)));
+      await vi.waitFor(async () => {
+        expect(await line.probe("a", "readyz")).toMatch(
+          /^503 starting\n.* one is formed when all of the list answer/,
+        );
+        expect(await line.probe("b", "readyz")).toMatch(
+          /^503 starting\n.*, the first of the list, has to form/,
+        );
+      }, waiting);
+      await Promise.all([...waitingOnes, cluster.startWith("c", line.of("c"))]);
+      expect(cluster.broker("a").stdout).toContain("one is formed when all of the list answer");
+      await cluster.settled(ids);
+      expect((await clustersOf(cluster)).size).toBe(1);
+      await vi.waitFor(async () => {
+        const range = { name: "load", startMs: BigInt(timestampMs) };
+        const { series } = await queryRange(cluster.broker("c").query, range);
+        expect(series.flatMap(({ points }) => points)).toEqual([[timestampMs, 7]]);
+      }, waiting);
+    },
+  );
 });

@@ -23,6 +23,8 @@ import { reportOf } from "./support/reports.ts";
 import { RuleTimeline } from "./support/rule-timeline.ts";
 import { hasSmallDisks, SmallDisk } from "./support/small-disk.ts";
 
+const isFull = process.env.MON_TEST === "full";
+
 const timeout = 300_000;
 const set = (...settings: string[]): string[] => settings.flatMap((setting) => ["--set", setting]);
 const metricsOf = async ({ httpUrl }: BrokerProcess): Promise<string> =>
@@ -43,45 +45,49 @@ async function metricIs(broker: BrokerProcess, name: string, value: number, labe
 }
 
 describe("the starter rules on brokers fire", { timeout }, () => {
-  it("when reports stop, are wrong or wait, and when Redis fills, dies and comes back empty", async () => {
-    await using deployment = await startDeployment("standalone", { directives: { maxmemory: "64mb" } });
-    await using broker = await BrokerProcess.start({ args: set(...redisSettings(deployment)) });
-    const server = deployment.servers[0]!;
-    const samples = Array.from({ length: 500 }, (_, i) => ({ name: `v${i}`, value: i }));
-    const push = (atMs = Date.now()) => broker.monitor.push({ reports: [reportOf("web-1", atMs, samples)] });
-    const timeline = timelineOf(broker);
-    // The first write loads scripts, which a busy machine makes slow.
-    await push();
-    expect(await timeline.firedWithin(20, push)).toEqual(["MonWatchdog"]);
-    expect(await timeline.firedWithin(10)).toEqual(["MonThroughputFallen"]);
-    expect(await timeline.firedWithin(6, () => push(1))).toEqual(["MonSamplesRejected"]);
-
-    const redis = new Redis({ host: "127.0.0.1", port: server.port });
-    const pause = async (): Promise<unknown> => await redis.client("PAUSE", 1_500).then(() => push());
-    expect(await timeline.firedWithin(6, pause)).toEqual(["MonAcksSlow"]);
-    const fill = async (): Promise<void> => {
-      for (let key = 0; Number(/^used_memory:(\d+)/m.exec(await redis.info("memory"))![1]) < 62e6; key++)
-        await redis.set(`ballast-${key}`, Buffer.alloc(500_000));
-      redis.disconnect();
-      const used = async (): Promise<number> =>
-        metricValue(await metricsOf(broker), "mon_redis_memory_bytes");
-      await vi.waitFor(async () => expect(await used()).toBeGreaterThan(61e6), waiting);
-    };
-    expect(await timeline.firedWithin(6, fill)).toEqual(["MonRedisFull"]);
-
-    const kill = async (): Promise<void> => {
-      await server.kill();
+  it.runIf(isFull)(
+    "when reports stop, are wrong or wait, and when Redis fills, dies and comes back empty",
+    async () => {
+      await using deployment = await startDeployment("standalone", { directives: { maxmemory: "64mb" } });
+      await using broker = await BrokerProcess.start({ args: set(...redisSettings(deployment)) });
+      const server = deployment.servers[0]!;
+      const samples = Array.from({ length: 500 }, (_, i) => ({ name: `v${i}`, value: i }));
+      const push = (atMs = Date.now()) =>
+        broker.monitor.push({ reports: [reportOf("web-1", atMs, samples)] });
+      const timeline = timelineOf(broker);
+      // The first write loads scripts, which a busy machine makes slow.
       await push();
-      await metricIs(broker, "mon_ready", 0);
-    };
-    expect(await timeline.firedWithin(2, kill)).toEqual([
-      "MonNotReady",
-      "MonReportsRefused",
-      "MonStoreUnavailable",
-    ]);
-    const restart = () => server.start().then(() => metricIs(broker, "mon_store_damages", 1));
-    expect(await timeline.firedWithin(1, restart)).toContain("MonStoreDamaged");
-  });
+      expect(await timeline.firedWithin(20, push)).toEqual(["MonWatchdog"]);
+      expect(await timeline.firedWithin(10)).toEqual(["MonThroughputFallen"]);
+      expect(await timeline.firedWithin(6, () => push(1))).toEqual(["MonSamplesRejected"]);
+
+      const redis = new Redis({ host: "127.0.0.1", port: server.port });
+      const pause = async (): Promise<unknown> => await redis.client("PAUSE", 1_500).then(() => push());
+      expect(await timeline.firedWithin(6, pause)).toEqual(["MonAcksSlow"]);
+      const fill = async (): Promise<void> => {
+        for (let key = 0; Number(/^used_memory:(\d+)/m.exec(await redis.info("memory"))![1]) < 62e6; key++)
+          await redis.set(`ballast-${key}`, Buffer.alloc(500_000));
+        redis.disconnect();
+        const used = async (): Promise<number> =>
+          metricValue(await metricsOf(broker), "mon_redis_memory_bytes");
+        await vi.waitFor(async () => expect(await used()).toBeGreaterThan(61e6), waiting);
+      };
+      expect(await timeline.firedWithin(6, fill)).toEqual(["MonRedisFull"]);
+
+      const kill = async (): Promise<void> => {
+        await server.kill();
+        await push();
+        await metricIs(broker, "mon_ready", 0);
+      };
+      expect(await timeline.firedWithin(2, kill)).toEqual([
+        "MonNotReady",
+        "MonReportsRefused",
+        "MonStoreUnavailable",
+      ]);
+      const restart = () => server.start().then(() => metricIs(broker, "mon_store_damages", 1));
+      expect(await timeline.firedWithin(1, restart)).toContain("MonStoreDamaged");
+    },
+  );
 
   it("when a backup is overdue", async () => {
     await using temp = await TempDirectory.create();
@@ -129,7 +135,7 @@ describe("the starter rules on brokers fire", { timeout }, () => {
     expect(await timeline.firedWithin(6, fill)).toContain("MonDiskFull");
   });
 
-  it("when members differ, elect again and again, stand still and die", async () => {
+  it.runIf(isFull)("when members differ, elect again and again, stand still and die", async () => {
     await using temp = await TempDirectory.create();
     await using cluster = await BrokerCluster.start(["a", "b"]);
     const [a, b] = [cluster.broker("a"), cluster.broker("b")];
@@ -243,7 +249,7 @@ describe("the starter rules on hosts fire", { timeout }, () => {
     expect(await timeline.firedWithin(1, confirm)).toEqual(["HostDown", "ManyHostsDown"]);
   });
 
-  it("when a host's clock is wrong, and its client drops reports", async () => {
+  it.runIf(isFull)("when a host's clock is wrong, and its client drops reports", async () => {
     await using broker = await BrokerProcess.start({ args });
     let offsetMs = 0;
     const clock = offsetClock(() => offsetMs);
@@ -265,46 +271,49 @@ describe("the starter rules on hosts fire", { timeout }, () => {
     expect(await timeline.firedWithin(1, overflow)).toContain("HostReportsLost");
   });
 
-  it.runIf(hasSmallDisks)("when an agent finds its disk, its memory and its processors full", async () => {
-    await using broker = await BrokerProcess.start({ args });
-    await using disk = await SmallDisk.mount(8);
-    await using root = await TempDirectory.create();
-    const write = (name: string, content: string) => replaceFile(join(root.path, "proc", name), content);
-    const writeMemory = (MemAvailable: number): Promise<void> => {
-      const unused = { MemFree: 0, Buffers: 0, Cached: 0, Shmem: 0, SReclaimable: 0, SUnreclaim: 0 };
-      const entries = Object.entries({ MemTotal: 1_000, MemAvailable, ...unused });
-      return write("meminfo", entries.map(([name, size]) => `${name}: ${size} kB\n`).join(""));
-    };
-    await write("self/mountinfo", `27 1 8:1 / ${disk.path} rw - ext4 /dev/sda1 rw\n`);
-    await write("stat", "cpu 0 0 0 0 0 0 0\n");
-    await writeMemory(500);
-    const child = spawn(
-      process.execPath,
-      [
-        ...["--conditions=@mon/source", "--import", import.meta.resolve("./support/other-proc.ts")],
-        fileURLToPath(import.meta.resolve("@mon/agent/src/main.ts")),
-        ...["--broker", broker.grpcUrl, "--interval", "500ms", "--include", "cpu,memory,filesystem"],
-      ],
-      { env: { PROC_ROOT: root.path }, stdio: "ignore" },
-    );
-    await using _child = {
-      [Symbol.asyncDispose]: async () => void (child.kill() && (await once(child, "close"))),
-    };
-    const timeline = storedTimelineOf(broker);
-    const report = () => holds(broker, "system_memory_limit_bytes");
-    expect(await timeline.firedWithin(16, report)).toEqual(["MonWatchdog"]);
-    const fillDisk = () =>
-      disk
-        .fill()
-        .then(() => holds(broker, 'system_filesystem_usage_bytes{system_filesystem_state="free"} == 0'));
-    expect(await timeline.firedWithin(6, fillDisk)).toContain("HostDiskFull");
-    const fillMemory = () =>
-      writeMemory(10).then(() => holds(broker, "system_memory_linux_available_bytes < 20000"));
-    expect(await timeline.firedWithin(6, fillMemory)).toContain("HostMemoryFull");
-    const compute = () =>
-      write("stat", "cpu 100 0 0 1 0 0 0\n").then(() => holds(broker, "system_cpu_utilization_ratio"));
-    expect(await timeline.firedWithin(16, compute)).toContain("HostCpuBusy");
-  });
+  it.runIf(isFull && hasSmallDisks)(
+    "when an agent finds its disk, its memory and its processors full",
+    async () => {
+      await using broker = await BrokerProcess.start({ args });
+      await using disk = await SmallDisk.mount(8);
+      await using root = await TempDirectory.create();
+      const write = (name: string, content: string) => replaceFile(join(root.path, "proc", name), content);
+      const writeMemory = (MemAvailable: number): Promise<void> => {
+        const unused = { MemFree: 0, Buffers: 0, Cached: 0, Shmem: 0, SReclaimable: 0, SUnreclaim: 0 };
+        const entries = Object.entries({ MemTotal: 1_000, MemAvailable, ...unused });
+        return write("meminfo", entries.map(([name, size]) => `${name}: ${size} kB\n`).join(""));
+      };
+      await write("self/mountinfo", `27 1 8:1 / ${disk.path} rw - ext4 /dev/sda1 rw\n`);
+      await write("stat", "cpu 0 0 0 0 0 0 0\n");
+      await writeMemory(500);
+      const child = spawn(
+        process.execPath,
+        [
+          ...["--conditions=@mon/source", "--import", import.meta.resolve("./support/other-proc.ts")],
+          fileURLToPath(import.meta.resolve("@mon/agent/src/main.ts")),
+          ...["--broker", broker.grpcUrl, "--interval", "500ms", "--include", "cpu,memory,filesystem"],
+        ],
+        { env: { PROC_ROOT: root.path }, stdio: "ignore" },
+      );
+      await using _child = {
+        [Symbol.asyncDispose]: async () => void (child.kill() && (await once(child, "close"))),
+      };
+      const timeline = storedTimelineOf(broker);
+      const report = () => holds(broker, "system_memory_limit_bytes");
+      expect(await timeline.firedWithin(16, report)).toEqual(["MonWatchdog"]);
+      const fillDisk = () =>
+        disk
+          .fill()
+          .then(() => holds(broker, 'system_filesystem_usage_bytes{system_filesystem_state="free"} == 0'));
+      expect(await timeline.firedWithin(6, fillDisk)).toContain("HostDiskFull");
+      const fillMemory = () =>
+        writeMemory(10).then(() => holds(broker, "system_memory_linux_available_bytes < 20000"));
+      expect(await timeline.firedWithin(6, fillMemory)).toContain("HostMemoryFull");
+      const compute = () =>
+        write("stat", "cpu 100 0 0 1 0 0 0\n").then(() => holds(broker, "system_cpu_utilization_ratio"));
+      expect(await timeline.firedWithin(16, compute)).toContain("HostCpuBusy");
+    },
+  );
 });
 
 /** A process that reads the file meanwhile never finds it empty. */

@@ -2,12 +2,14 @@ import { brokerSchema, describeSchema, formatBytes, formatDuration, type KeyDesc
 import { describe, expect, test } from "vitest";
 import { configErrorOf, load, loadYaml, yamlOf } from "./broker-config.ts";
 
+const isFull = process.env.MON_TEST === "full";
+
 /**
  * Every key × every kind of bad value, in the file, the environment and on the command line. Each must make exactly
  * one problem of one short line that names the key, what was expected, and the place.
  */
 
-const megabyte = "x".repeat(1_048_576);
+const longText = "x".repeat(isFull ? 1_048_576 : 65_536);
 
 interface BadValue {
   readonly kind: string;
@@ -22,7 +24,7 @@ const never: readonly BadValue[] = [
   { kind: "left empty", yaml: "" },
   { kind: "a mapping", yaml: "{ a: 1 }" },
   { kind: "empty text", yaml: '""' },
-  { kind: "1 MB of text", yaml: `'${megabyte}'`, text: megabyte },
+  { kind: "a very long text", yaml: `'${longText}'`, text: longText },
   { kind: "control characters", yaml: '"a\\u0007\\n\\x9b"', text: "a\u0007\n\u009b" },
 ];
 const scalar: readonly BadValue[] = [{ kind: "a list", yaml: "[1]" }];

@@ -86,7 +86,7 @@ const history = fc
 
 describe("a reader that knows layouts", () => {
   it("reads every report as a new reader does, and gives fragments the layout of their bytes", () => {
-    const runs = isFull ? 150_000 : 875;
+    const runs = isFull ? 150_000 : 500;
     const old = allRules.map((rules) => new BatchReader(rules));
     const forgetful = allRules.map((rules) => new BatchReader(rules, 0));
     let messages = 0;

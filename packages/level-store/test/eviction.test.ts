@@ -5,6 +5,8 @@ import { expect, it } from "vitest";
 import { collect, contentsOf, report } from "./contents.ts";
 import { copyOf, openStore, t0, temporaryDirectory } from "./directory.ts";
 
+const isFull = process.env.MON_TEST === "full";
+
 const seed = Number(process.env.SEED ?? Math.floor(Math.random() * 2 ** 31));
 const hostIds = ["a", "a.b", "b", "c"];
 const hourMs = 3_600_000;
@@ -105,7 +107,7 @@ it("answers the same whether hosts are in memory or not", async () => {
       }
       for (const { store } of stores) await store.close();
     }),
-    { seed, numRuns: 40 },
+    { seed, numRuns: isFull ? 200 : 15 },
   );
 });
 

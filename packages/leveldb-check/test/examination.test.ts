@@ -2,6 +2,8 @@ import { examine, LevelDbError } from "@mon/leveldb-check";
 import { describe, expect, it } from "vitest";
 import { type Contents, filesOf, flipped, mark, writtenDatabase } from "./database.ts";
 
+const isFull = process.env.MON_TEST === "full";
+
 const options = { mark, mayBeNew: false };
 
 /** Whether an examination refuses files; what else it throws is thrown. */
@@ -35,7 +37,7 @@ describe.each([true, false])("an examination of a LevelDB, compression %s", (com
     for (const name of tables) {
       const { length } = contents.get(name)!;
       const passed: number[] = [];
-      for (let at = 0; at < length; at++)
+      for (let at = 0; at < length; at += isFull || at > length - 200 ? 1 : 7)
         if (!(await isRefused(flipped(contents, name, at)))) passed.push(at);
       expect(passed.filter((at) => at < length - 48)).toEqual([]);
       // Two handles and eight bytes of magic; between them there are zeros.

@@ -14,6 +14,8 @@ import {
 import { describe, expect, it } from "vitest";
 import { type Contents, entriesOf, filesOf, flipped, writtenDatabase } from "./database.ts";
 
+const isFull = process.env.MON_TEST === "full";
+
 const turn = async (): Promise<void> => {};
 
 /** A database of one table, and that table. */
@@ -91,7 +93,7 @@ describe.each([true, false])("a damaged table, compression %s", (compression) =>
     const { blocks } = await structureOf(contents, name);
     const last = blocks.at(-1)!;
     const handles = blocks.map(({ offset, bytes }) => ({ offset, bytes }));
-    for (let at = last.offset + last.bytes + 5; at < contents.get(name)!.length; at++) {
+    for (let at = last.offset + last.bytes + 5; at < contents.get(name)!.length; at += isFull ? 1 : 3) {
       const structure = await structureOf(flipped(contents, name, at), name);
       expect({ at, handles: structure.blocks.map(({ offset, bytes }) => ({ offset, bytes })) }).toEqual({
         at,

@@ -13,7 +13,7 @@ import { useStandalone } from "./support/standalone.ts";
 
 const hostId = "h";
 const seed = Number(process.env.SEED ?? 1);
-const runs = process.env.MON_TEST === "full" ? 2_000 : 15;
+const runs = process.env.MON_TEST === "full" ? 2_000 : 6;
 const steps = 60;
 const openMs = new HostBuckets(hostId, blockMs).startOf(Date.now());
 

@@ -19,7 +19,7 @@ const start = blockStart(hostId, 1_767_225_600_000);
 const closedMs = start + 2 * blockMs;
 const everything = { hostId, startMs: 0, endMs: closedMs };
 const seed = Number(process.env.SEED ?? 1);
-const runs = process.env.MON_TEST === "full" ? 5_000 : 40;
+const runs = process.env.MON_TEST === "full" ? 5_000 : 20;
 
 const server = useStandalone();
 let prefixes = 0;

@@ -3,6 +3,8 @@ import type { RaftNode, RaftNodeConfig, SnapshotMeta } from "../../src/index.ts"
 import { seeded } from "../core/cluster.ts";
 import { bytes, Trio } from "./trio.ts";
 
+const isFull = process.env.MON_TEST === "full";
+
 const coded = (code: string) => expect.objectContaining({ code });
 
 /** A cluster that compares its state machines every ten entries. */
@@ -155,7 +157,7 @@ describe("a state machine that differs from a quorum", () => {
     timeout: 60_000,
   }, async () => {
     let fenced = 0;
-    for (let seed = 1; seed <= 8; seed++) {
+    for (let seed = 1; seed <= (isFull ? 8 : 3); seed++) {
       const random = seeded(seed);
       const below = (n: number): number => Math.floor(random.next() * n);
       await using trio = comparing(

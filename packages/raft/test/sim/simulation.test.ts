@@ -22,7 +22,7 @@ describe("a simulated cluster", () => {
   it("keeps every invariant and recovers, from many seeds (P4)", { timeout: 3_600_000 }, async () => {
     const first = SEED === undefined ? 1 : Number(SEED) % 1_000_000_000;
     const wallMs = 1000 * Number(MON_SIM_SECONDS ?? (full ? 90 : 0));
-    const seedsMin = 200;
+    const seedsMin = full ? 200 : 40;
     const startedAt = performance.now();
     const sum = { recoveries: 0, committed: 0, elections: 0, queries: 0 };
     let seed = first;

@@ -1,8 +1,12 @@
 import { expect, it } from "vitest";
 import { type Simulation, type SimulationOptions, simulate } from "./simulation.ts";
 
+const isFull = process.env.MON_TEST === "full";
+
 const firstSeed = Number(process.env.SEED ?? 1);
-const seeds = range(firstSeed, firstSeed + 11);
+const seeds = range(firstSeed, firstSeed + (isFull ? 11 : 4));
+/** So many seeds nightly, half of them at each change. */
+const firstSeeds = (count: number) => range(1, isFull ? count : count / 2);
 
 it.each(seeds)("keeps its promises under faults drawn by seed %i (P3)", async (seed) => {
   const result = await simulate({ seed });
@@ -14,7 +18,7 @@ it.each(seeds)("keeps its promises under faults drawn by seed %i (P3)", async (s
 });
 
 it.each(["a", "c"])("keeps its promises while %s and b learn of every ring late (R24)", async (nodeId) => {
-  for (const seed of range(1, 8)) {
+  for (const seed of firstSeeds(8)) {
     const { violations } = await simulate({
       seed,
       prepare: ({ lagMs }) => {
@@ -78,7 +82,7 @@ it.each(["asker", "asked", "leader"] as const)(
 );
 
 it("of two changes at once one waits, and an aborted one leaves nothing behind", async () => {
-  for (const seed of range(1, 6)) {
+  for (const seed of firstSeeds(6)) {
     const { violations, changes } = await simulate({
       seed,
       faultsMs: 8_000,
@@ -96,7 +100,7 @@ it("of two changes at once one waits, and an aborted one leaves nothing behind",
 });
 
 it("a broker that never returns loses nothing, and its share is copied again", async () => {
-  for (const seed of range(1, 6)) {
+  for (const seed of firstSeeds(6)) {
     const { violations, changes } = await simulate({
       seed,
       faultsMs: 8_000,
@@ -111,7 +115,7 @@ it("a broker that never returns loses nothing, and its share is copied again", a
 });
 
 it("the two brokers that are left of three have two copies of everything", async () => {
-  for (const seed of range(1, 4)) {
+  for (const seed of firstSeeds(4)) {
     const { violations, changes } = await simulate({
       seed,
       replicationFactor: 2,
@@ -124,7 +128,7 @@ it("the two brokers that are left of three have two copies of everything", async
 });
 
 it("R21: each of two brokers continues alone, and reads report that data of the other may be missing", async () => {
-  for (const seed of range(1, 8)) {
+  for (const seed of firstSeeds(8)) {
     const apart = (simulation: Simulation): void => {
       simulation.cut("a", "b", 900);
       simulation.cut("b", "a", 900);
@@ -149,7 +153,7 @@ it("R21: each of two brokers continues alone, and reads report that data of the 
 });
 
 it("two brokers make second copies when the last of them is upgraded", async () => {
-  for (const seed of range(1, 4)) {
+  for (const seed of firstSeeds(4)) {
     const options = { seed, members: 2, replicationFactor: 2, faultsMs: 6_000, script: [] };
     const { violations, changes } = await simulate({ ...options, upgradeAtMs: 3_000 });
     expect({ seed, violations, changes }).toEqual({ seed, violations: [], changes: 2 });
@@ -169,7 +173,7 @@ it("R26: what a disk has lost is copied again, and without repair it is not", as
 });
 
 it("the whole cluster may be started again at once", async () => {
-  for (const seed of range(1, 4)) {
+  for (const seed of firstSeeds(4)) {
     const all = (simulation: Simulation): void => {
       for (const nodeId of simulation.brokers.keys()) simulation.restart(nodeId, 500);
     };
