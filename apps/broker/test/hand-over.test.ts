@@ -82,13 +82,14 @@ describe("data is handed over", { timeout }, () => {
   );
 
   it("by one that leaves, which holds nothing after it (P3)", async () => {
-    await cluster.broker("a").admin.leave({ nodeId: "e" });
+    const nodeId = [...cluster.brokers.keys()].sort().at(-1)!;
+    await cluster.broker("a").admin.leave({ nodeId });
     await vi.waitFor(async () => {
-      expect((await cluster.memberOf("e", "a"))?.state).toBe(MemberState.LEFT);
+      expect((await cluster.memberOf(nodeId, "a"))?.state).toBe(MemberState.LEFT);
     }, waiting);
     await cluster.cleared("a");
-    await cluster.broker("e").stop();
-    cluster.brokers.delete("e");
+    await cluster.broker(nodeId).stop();
+    cluster.brokers.delete(nodeId);
     expect(await readBy("b")).toEqual({ values: written, missing: [] });
   });
 });

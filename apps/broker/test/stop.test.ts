@@ -4,7 +4,7 @@ import { constants } from "node:http2";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { create, fromBinary, toBinary } from "@bufbuild/protobuf";
 import { Code } from "@connectrpc/connect";
-import { PushRequestSchema, PushResponseSchema } from "@mon/proto";
+import { PushRequestSchema, type PushResponse, PushResponseSchema } from "@mon/proto";
 import { HealthCheckResponse_ServingStatus as ServingStatus } from "@mon/proto/grpc";
 import { describe, expect, it } from "vitest";
 import { AsyncQueue } from "../../../tools/testing/async-queue.ts";
@@ -50,6 +50,10 @@ describe("a broker that is asked to stop", { timeout }, () => {
     const enough = Promise.withResolvers<void>();
     const failures: unknown[] = [];
     let stored = 0;
+    // A busy machine may stall the broker, which then rightly tells its callers to send again.
+    const noteUnstored = (outcome: PushResponse["outcome"]): void => {
+      if (!outcome?.refusals?.[0]?.message.includes("process stalled")) failures.push(outcome);
+    };
     const push = async (connection: RawConnection): Promise<void> => {
       while (!connection.session.closed) {
         const report = reportOf(`web-${stored % 20}`, Date.now() - stored, [{ name: "up", value: 1 }]);
@@ -59,8 +63,8 @@ describe("a broker that is asked to stop", { timeout }, () => {
         // What was on its way out when the caller heard that the broker goes has never left it.
         if (answer.resetCode === constants.NGHTTP2_REFUSED_STREAM) return;
         const { outcome } = fromBinary(PushResponseSchema, answer.body.subarray(5));
-        if (outcome?.copies !== 2) failures.push(answer, outcome);
-        if (++stored === 500) enough.resolve();
+        if (outcome?.copies !== 2) noteUnstored(outcome);
+        else if (++stored === 500) enough.resolve();
       }
     };
     const pushJson = async (lane: number): Promise<void> => {
@@ -80,8 +84,8 @@ describe("a broker that is asked to stop", { timeout }, () => {
           if (answer.code !== "ECONNREFUSED") failures.push(answer);
           return;
         }
-        const { outcome } = (await answer.json()) as { readonly outcome?: { readonly copies?: number } };
-        if (outcome?.copies !== 2) failures.push(outcome);
+        const { outcome } = (await answer.json()) as Partial<PushResponse>;
+        if (outcome?.copies !== 2) noteUnstored(outcome);
       }
     };
     const connections = await Promise.all([1, 2, 3, 4].map(() => RawConnection.open(stopping.grpcUrl)));

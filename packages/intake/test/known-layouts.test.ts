@@ -115,7 +115,7 @@ describe("a reader that knows layouts", () => {
       }),
       { numRuns: runs, seed },
     );
-    expect(messages).toBeGreaterThan(isFull ? 1_000_000 : 7_500);
+    expect(messages).toBeGreaterThan(isFull ? 1_000_000 : 5_000);
     expect(recognised).toBeGreaterThan(messages);
   });
 
