@@ -45,6 +45,12 @@ const rejections: Readonly<Record<number, string>> = {
  */
 export function createRemoteWrite(deps: RemoteWriteDeps): Route {
   const hosts = new HostNames();
+  let lastTurn: Promise<void> = Promise.resolve();
+  /** Each part has a turn of the event loop to itself: the store goes on with one while the next is checked, and others are served. */
+  const ownTurn = (): Promise<void> => {
+    lastTurn = lastTurn.then(() => nextTurn());
+    return lastTurn;
+  };
   return async (request, response, { caller }) => {
     const tally = new Tally();
     let version: WriteVersion = 1;
@@ -55,11 +61,12 @@ export function createRemoteWrite(deps: RemoteWriteDeps): Route {
       if (deps.draining.aborted) throw new Refusal(503, stopping().rawMessage);
       await using body = await readSnappy(request, deps.bodyBytesMax, deps.budget);
       const write = new WriteRequest(body.bytes, version, hosts, hosts.idOf(caller.name));
-      await submitParts(write.parts(deps.samplesMax?.()), async (part) => {
+      for (const part of write.parts(deps.samplesMax?.())) {
+        await ownTurn();
         tally.add(part, await deps.submit(part.reports, caller.mayReportFor));
         // Not after a refusal: the store may still be at work on what took too long.
         buffers.give(part.reports[0]!);
-      });
+      }
       if (write.histograms > 0) deps.rejected("native_histogram", write.histograms);
       problem = tally.problemWith(write.histograms);
       if (problem !== "") status = 400;
@@ -83,25 +90,6 @@ export function createRemoteWrite(deps: RemoteWriteDeps): Route {
     if (status === 204) response.writeHead(204).end();
     else response.writeHead(status, { "content-type": "text/plain; charset=utf-8" }).end(`${problem}\n`);
   };
-}
-
-/** Reads each part while the one before is stored, and lets others run in between. It ends when none is under way. */
-async function submitParts(
-  parts: Iterable<WritePart>,
-  submit: (part: WritePart) => Promise<void>,
-): Promise<void> {
-  let before: Promise<void> | undefined;
-  try {
-    for (const part of parts) {
-      const waiting = Promise.all([before, nextTurn()]);
-      before = submit(part);
-      // Its error is thrown when it is awaited.
-      before.catch(() => {});
-      await waiting;
-    }
-  } finally {
-    await before;
-  }
 }
 
 /** What became of a request's samples. */
