@@ -6,6 +6,7 @@ import {
   type Fragment,
   type HostEntry,
   type HostLatest,
+  type HostRuns,
   type HostSeries,
   type HostsRequest,
   type ImportReceipt,
@@ -14,10 +15,12 @@ import {
   type PackResult,
   type Partition,
   type ReadRequest,
+  type SampleSelector,
   type SeriesSelector,
   StoreError,
   type StoreLimits,
   type StoreStats,
+  selectSamples,
   type TrimResult,
   type WriteFate,
 } from "@mon/store";
@@ -162,6 +165,10 @@ export class ReconnectingStore<S extends MetricStore> implements MetricStore {
 
   async *read(request: ReadRequest): AsyncGenerator<ColumnSlice> {
     yield* this.#opened().read(request);
+  }
+
+  async *select(selector: SampleSelector): AsyncGenerator<HostRuns> {
+    yield* selectSamples(this.#opened(), selector);
   }
 
   async latest(hostIds: readonly string[], matchers?: CompiledMatchers): Promise<readonly HostLatest[]> {

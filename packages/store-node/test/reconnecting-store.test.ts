@@ -1,4 +1,4 @@
-import { type Fragment, fragmentFromSamples, Kind, MemoryStore, StoreError } from "@mon/store";
+import { type Fragment, fragmentFromSamples, Kind, MemoryStore, StoreError, selectSamples } from "@mon/store";
 import { pino } from "pino";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { ReconnectingStore } from "../src/reconnecting-store.ts";
@@ -108,4 +108,20 @@ test("limits set before it opens hold then; closed while it waits, it opens no m
   await store.close();
   await vi.advanceTimersByTimeAsync(60_000);
   expect(made).toHaveLength(1);
+});
+
+test("a selection is read by the store's own way for many hosts", async () => {
+  const { store, made } = late();
+  await store.open();
+  const found = { hostId: "web-1", runs: [], missing: [] };
+  const select = vi.fn(async function* () {
+    yield found;
+  });
+  Object.assign(made[0]!, { select });
+  const selector = { range: { startMs: 0, endMs: 1 } };
+  const hosts = [];
+  for await (const host of selectSamples(store, selector)) hosts.push(host);
+  expect(hosts).toEqual([found]);
+  expect(select).toHaveBeenCalledWith(selector);
+  await store.close();
 });
