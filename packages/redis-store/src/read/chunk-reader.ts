@@ -20,6 +20,8 @@ export interface FoundChunk {
   readonly header: Uint8Array;
   /** Columns that are not in the header, by number: those that were asked for. */
   readonly columns: Map<number, Uint8Array>;
+  /** How many of these the cache had; absent when it did not have the chunk. */
+  readonly columnsCached?: number;
 }
 
 /** Reads the chunks of one host. */
@@ -79,8 +81,9 @@ export class ChunkReader {
       wantedApart(one.chunk, wants).filter((index) => !isSummarized(one, index)),
     );
     if (!isWhole) return undefined;
-    for (const { place, chunk, header, columns } of found)
-      this.#deps.cache?.set(this.#hostId, place.field, { chunk, header, columns });
+    for (const { place, chunk, header, columns, columnsCached } of found)
+      if (columnsCached !== columns.size)
+        this.#deps.cache?.set(this.#hostId, place.field, { chunk, header, columns });
     return found;
   }
 
@@ -104,7 +107,8 @@ export class ChunkReader {
     for (const [i, place] of places.entries()) {
       const cached = known[i];
       if (cached !== undefined) {
-        found.push({ place, ...cached });
+        const { chunk, header, columns } = cached;
+        found.push({ place, chunk, header, columns, columnsCached: columns.size });
         continue;
       }
       const [reply] = headers[next++]!;

@@ -16,6 +16,7 @@ type Entries = Omit<SeriesColumn, "series">;
 /** What a column takes beside its numbers, about. */
 const columnBytes = 600;
 const entryBytes = 8 + 8 + 4;
+const pieceBytesMax = 32_768;
 
 /**
  * Columns of chunks after a reduction, up to so many bytes; the oldest go first. They follow from the chunk's
@@ -69,6 +70,10 @@ export class ColumnReducer {
   readonly #cache: ReducedCache;
   /** The same for reductions with the same edges. */
   readonly #name: string;
+  /** How the keys of the last chunk's columns begin. */
+  #lastChunk: { readonly name: ChunkName; readonly key: string } | undefined;
+  #memory = new ArrayBuffer(0);
+  #used = 0;
 
   constructor(reduction: Reduction, cache: ReducedCache) {
     const { keep, endMs, stepMs, rangeMs } = reduction;
@@ -83,24 +88,39 @@ export class ColumnReducer {
   }
 
   /** A reduced column, which is not to be changed; its flags are counts of skipped samples. @throws {StoreError} STORE_CHUNK_INVALID */
-  column(chunk: Chunk, { idHigh, idLow }: ChunkName, index: number, range: TimeRange): SeriesColumn {
+  column(chunk: Chunk, name: ChunkName, index: number, range: TimeRange): SeriesColumn {
     const make = (): Entries => {
       const { timestampsMs, values, skipped } = this.#reducer.read(chunk, index, range);
       const { length } = values;
-      // One piece of memory: each costs more than filling it.
-      const memory = new ArrayBuffer(entryBytes * length);
-      const entries = {
-        timestampsMs: new Float64Array(memory, 0, length),
-        values: new Float64Array(memory, 8 * length, length),
-        flags: new Uint32Array(memory, 16 * length, length),
-      };
+      const entries = this.#allocate(length);
       entries.timestampsMs.set(timestampsMs);
       entries.values.set(values);
       if (skipped !== undefined) entries.flags.set(skipped);
       return entries;
     };
     const isWhole = chunk.startMs >= range.startMs && chunk.endMs <= range.endMs;
-    const entries = isWhole ? this.#cache.get(`${idHigh} ${idLow} ${index} ${this.#name}`, make) : make();
-    return { series: chunk.series[index]!, ...entries };
+    if (name !== this.#lastChunk?.name)
+      this.#lastChunk = { name, key: `${name.idHigh} ${name.idLow} ${this.#name} ` };
+    const { timestampsMs, values, flags } = isWhole
+      ? this.#cache.get(this.#lastChunk.key + index, make)
+      : make();
+    return { series: chunk.series[index]!, timestampsMs, values, flags };
+  }
+
+  /** Columns share pieces of memory, each of which costs more than filling it. They leave the cache together, too. */
+  #allocate(length: number): Entries {
+    const bytes = 8 * Math.ceil((entryBytes * length) / 8);
+    if (this.#used + bytes > this.#memory.byteLength) {
+      // Pieces grow with the selection, so that a small one holds little.
+      this.#memory = new ArrayBuffer(Math.max(bytes, Math.min(2 * this.#memory.byteLength, pieceBytesMax)));
+      this.#used = 0;
+    }
+    const start = this.#used;
+    this.#used += bytes;
+    return {
+      timestampsMs: new Float64Array(this.#memory, start, length),
+      values: new Float64Array(this.#memory, start + 8 * length, length),
+      flags: new Uint32Array(this.#memory, start + 16 * length, length),
+    };
   }
 }

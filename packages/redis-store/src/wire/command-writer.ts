@@ -1,5 +1,5 @@
-/** The least room that is made when more is needed. */
-const growthBytes = 64 * 1024;
+/** Most writers hold a command or two, and a query makes thousands of them. */
+const firstBytes = 256;
 
 /**
  * Encodes commands in RESP2 into one growing buffer. A command is {@link begin} followed by as many arguments as it said;
@@ -8,7 +8,7 @@ const growthBytes = 64 * 1024;
  * @see https://redis.io/docs/latest/develop/reference/protocol-spec/
  */
 export class CommandWriter {
-  #bytes: Buffer = Buffer.allocUnsafeSlow(growthBytes);
+  #bytes: Buffer = Buffer.allocUnsafe(firstBytes);
   #length = 0;
   #commands = 0;
 
@@ -112,7 +112,7 @@ export class CommandWriter {
   #reserve(bytes: number): void {
     const needed = this.#length + bytes;
     if (needed <= this.#bytes.length) return;
-    const grown = Buffer.allocUnsafeSlow(Math.max(needed + growthBytes, this.#bytes.length * 2));
+    const grown = Buffer.allocUnsafe(Math.max(needed + firstBytes, this.#bytes.length * 2));
     grown.set(this.#bytes.subarray(0, this.#length));
     this.#bytes = grown;
   }
