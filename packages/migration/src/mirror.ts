@@ -77,7 +77,7 @@ export class Mirror {
       else {
         this.#bytes += size;
         const { hostId, timestampMs, idHigh, idLow, bytes } = fragment;
-        const copy = { hostId, timestampMs, idHigh, idLow, bytes: bytes.slice() };
+        const copy = { hostId, timestampMs, idHigh, idLow, bytes: new Uint8Array(bytes) };
         this.#push({ kind: "fragment", fragment: copy });
       }
     }

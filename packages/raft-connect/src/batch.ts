@@ -362,5 +362,5 @@ function withOwnData(message: Message): Message {
 }
 
 function copied<T extends { readonly data: Uint8Array }>(holder: T): T {
-  return { ...holder, data: holder.data.slice() };
+  return { ...holder, data: new Uint8Array(holder.data) };
 }

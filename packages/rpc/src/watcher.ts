@@ -33,7 +33,7 @@ export class ShownReport {
   constructor({ hostId, timestampMs, bytes }: Fragment) {
     this.hostId = hostId;
     this.timestampMs = timestampMs;
-    this.bytes = bytes.slice();
+    this.bytes = new Uint8Array(bytes);
   }
 
   /** Decoded when they are first asked for. */

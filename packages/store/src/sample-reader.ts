@@ -101,8 +101,8 @@ export class SampleReader {
     labelsStart: number,
     labelsEnd: number,
   ): number {
-    const name = this.#bytes.slice(body, nameEnd);
-    const labels = this.#bytes.slice(labelsStart, labelsEnd);
+    const name = new Uint8Array(this.#bytes.subarray(body, nameEnd));
+    const labels = new Uint8Array(this.#bytes.subarray(labelsStart, labelsEnd));
     const identity = latin1(name) + latin1(labels);
     const known = this.#slots.get(identity);
     if (known !== undefined) return known;

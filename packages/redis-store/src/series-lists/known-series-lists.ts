@@ -61,7 +61,7 @@ export class KnownSeriesLists {
   learn(id: string, bytes: Uint8Array): KnownSeriesList | undefined {
     const known = this.withId(id);
     if (known !== undefined) return known;
-    return idOf(bytes) === id ? this.#keep(new KnownSeriesList(id, bytes.slice())) : undefined;
+    return idOf(bytes) === id ? this.#keep(new KnownSeriesList(id, new Uint8Array(bytes))) : undefined;
   }
 
   #keep(seriesList: KnownSeriesList): KnownSeriesList {

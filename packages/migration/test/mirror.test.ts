@@ -1,0 +1,19 @@
+import { type Fragment, fragmentFromSamples, Kind } from "@mon/store";
+import { expect, it, vi } from "vitest";
+import { Mirror } from "../src/mirror.ts";
+
+it("writes what was offered, though the sender's Buffer is used again meanwhile", async () => {
+  const stored = { status: "stored", durability: "memory", copies: 1 } as const;
+  const write = vi.fn(async (fragments: readonly Fragment[]) => fragments.map(() => stored));
+  const mirror = new Mirror(
+    { write, setMetadata: async () => {} },
+    { bytesMax: 1_000, notedMax: 1, batchMax: 1 },
+  );
+  const sample = { name: "up", labels: [], kind: Kind.gauge, flags: 0, value: 1 };
+  const fragment = fragmentFromSamples("web-1", 1, [sample]);
+  const sent = { ...fragment, bytes: Buffer.from(fragment.bytes) };
+  mirror.offer([sent, sent], [stored, stored]);
+  sent.bytes.fill(0);
+  await vi.waitFor(() => expect(mirror.isWhole).toBe(true), { timeout: 30_000 });
+  expect([...write.mock.calls[1]![0][0]!.bytes]).toEqual([...fragment.bytes]);
+});
