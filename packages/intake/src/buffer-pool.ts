@@ -1,7 +1,7 @@
 /** Bytes that are allocated at a time for small buffers. */
 const blockBytes = 65_536;
 const partBytesMax = blockBytes / 8;
-/** Of large buffers that wait to be used again. */
+/** Limits for free large buffers: their total size, and the size of one. */
 const keptBytesMax = 8 * 1024 * 1024;
 const largestKeptBytes = 1024 * 1024;
 
@@ -38,7 +38,7 @@ export class BufferPool {
     return lent;
   }
 
-  /** Takes back what {@link takeLent} gave, once. Nobody may use these buffers any more. */
+  /** Returns the buffers of {@link takeLent} to the pool. Call it once, and do not use them afterwards. */
   give(lent: readonly ArrayBuffer[]): void {
     for (const memory of lent) {
       const size = memory.byteLength;

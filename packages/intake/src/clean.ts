@@ -237,7 +237,7 @@ export class ReportCleaner {
       good.push(place);
     }
     const places = mergeRuns(good, runStarts, isBefore);
-    // No sort gets by without comparing the samples that end up side by side.
+    // A sort compares all samples that end up adjacent, so it has seen any duplicate.
     if (!hasRepeats) {
       if (isFaultless) this.#order = places;
       return places;

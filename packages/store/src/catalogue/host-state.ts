@@ -16,7 +16,7 @@ const seriesAtOnce = 1_024;
 const sampleSteps = 16;
 /** What a host costs however few series it has. */
 const hostSteps = 32;
-/** No more last values are sorted by their keys. */
+/** The most last values that are sorted by key. */
 const fewSamples = 32;
 /** How often it is tried to gather those of a host in turns, while it changes. */
 const attemptsMax = 3;

@@ -9,7 +9,7 @@ const listsMax = 256;
 
 /** The conditions on series that only compare texts. Others take too long for one turn. */
 export class SeriesFilter {
-  /** Of the one name that series must have; undefined when they may have others. */
+  /** The hash of the required metric name; undefined when several names can match. */
   readonly nameHash: number | undefined;
   readonly #conditions: readonly Condition[];
   #table: SeriesTable | undefined;
