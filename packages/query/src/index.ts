@@ -16,7 +16,6 @@ export {
   queryLatest,
 } from "./latest-query.ts";
 export { defaultQueryLimits, type QueryLimits } from "./limits.ts";
-export { lookBackMs } from "./look-back.ts";
 export {
   listMetrics,
   type MetricList,
@@ -31,4 +30,5 @@ export { type QuerySummary, queryRange, type RangeQueryOptions } from "./range-q
 export type { Selection } from "./selection.ts";
 export type { SeriesSlice } from "./series-buffer.ts";
 export { isStaleMarker, withoutStaleMarkers } from "./stale-marker.ts";
-export { type Aggregation, aggregations } from "./window-function.ts";
+export { type Aggregation, aggregations } from "./window/functions.ts";
+export { lookBackMs } from "./window/window.ts";

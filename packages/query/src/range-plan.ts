@@ -1,12 +1,16 @@
 import type { Reduction, SeriesSelector, TimeRange } from "@mon/store";
 import { invalidField } from "./errors.ts";
-import type { Evaluator } from "./evaluator.ts";
 import { Instants } from "./instants.ts";
 import type { QueryLimits } from "./limits.ts";
-import { LookBack, lookBackMs } from "./look-back.ts";
 import { conditionsOf, type Selection } from "./selection.ts";
-import { type Aggregation, aggregations, createWindowFunction } from "./window-function.ts";
-import { Windows } from "./windows.ts";
+import { SeriesEvaluator } from "./series-evaluator.ts";
+import {
+  type Aggregation,
+  aggregationFunctions,
+  aggregations,
+  type WindowFunction,
+} from "./window/functions.ts";
+import { lookBackMs } from "./window/window.ts";
 
 /** Values of series over a range of time. Times are whole milliseconds since the Unix epoch. */
 export interface RangeRequest extends Selection {
@@ -34,20 +38,8 @@ export interface RangePlan {
   /** What the evaluators need of the samples; absent for samples as stored. */
   readonly reduction?: Reduction;
   /** Makes the evaluator of one series; absent for samples as stored. */
-  readonly createEvaluator?: () => Evaluator;
+  readonly createEvaluator?: () => SeriesEvaluator;
 }
-
-const needs: Readonly<Record<Aggregation, Reduction["keep"]>> = {
-  avg: "sum",
-  sum: "sum",
-  min: "min",
-  max: "max",
-  count: "ends",
-  first: "ends",
-  last: "ends",
-  rate: "counter",
-  increase: "counter",
-};
 
 /** @throws {QueryError} QUERY_INVALID */
 export function planRange(request: RangeRequest, limits: QueryLimits): RangePlan {
@@ -71,13 +63,14 @@ export function planRange(request: RangeRequest, limits: QueryLimits): RangePlan
       `${stepMs}, giving ${instants.count}`,
     );
   }
+  const windowFunction = aggregation === undefined ? undefined : functionOf(aggregation);
   // Windows and look-back are open on the left: the first sample that counts is a millisecond later.
   const windowMs = aggregation === undefined ? lookBackMs : stepMs;
   return {
     selector: { ...selection, range: { startMs: startMs - windowMs + 1, endMs: instants.lastMs } },
     ageMsMax,
-    createEvaluator: evaluatorFactory(instants, aggregation),
-    reduction: { keep: needs[aggregation ?? "last"], endMs: startMs, stepMs, rangeMs: stepMs },
+    createEvaluator: () => new SeriesEvaluator(instants, windowFunction),
+    reduction: { keep: windowFunction?.keep ?? "ends", endMs: startMs, stepMs, rangeMs: stepMs },
   };
 }
 
@@ -90,10 +83,7 @@ function assertTimes({ startMs, endMs, stepMs, ageMsMax = 0 }: RangeRequest): vo
   if (ageMsMax < 0) throw invalidField("ageMsMax", "≥ 0", ageMsMax);
 }
 
-function evaluatorFactory(instants: Instants, aggregation: Aggregation | undefined): () => Evaluator {
-  if (aggregation === undefined) return () => new LookBack(instants);
-  if (!aggregations.includes(aggregation)) {
-    throw invalidField("aggregation", `to be one of ${aggregations.join(", ")}`, aggregation);
-  }
-  return () => new Windows(instants, createWindowFunction(aggregation, instants.stepMs));
+function functionOf(aggregation: Aggregation): WindowFunction {
+  if (aggregations.includes(aggregation)) return aggregationFunctions[aggregation];
+  throw invalidField("aggregation", `to be one of ${aggregations.join(", ")}`, aggregation);
 }

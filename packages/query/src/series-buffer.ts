@@ -1,6 +1,6 @@
 import type { Series, SeriesColumn } from "@mon/store";
-import type { ValueSink } from "./evaluator.ts";
 import { free } from "./memory.ts";
+import type { ValueSink } from "./series-evaluator.ts";
 
 /** Values of one series; it may go on in later slices, with later instants. Its columns share nothing with others. */
 export interface SeriesSlice {

@@ -1,7 +1,7 @@
 import { type Series, seriesKey } from "@mon/store";
-import type { Evaluator } from "./evaluator.ts";
 import type { SampleSlice } from "./host-samples.ts";
 import { SeriesBuffer, type SeriesSlice } from "./series-buffer.ts";
+import type { SeriesEvaluator } from "./series-evaluator.ts";
 
 /** Bytes that a value takes: instant and number. */
 const valueBytes = 16;
@@ -10,7 +10,7 @@ const valueBytes = 16;
 interface SeriesState {
   readonly buffer: SeriesBuffer;
   /** Absent for samples as stored. */
-  readonly evaluator: Evaluator | undefined;
+  readonly evaluator: SeriesEvaluator | undefined;
 }
 
 /** Series of one host that are evaluated together, and their values that wait to be taken. */
@@ -19,11 +19,11 @@ export class SeriesPass {
   /** The same states by series object, as stores use the same object in each slice. */
   readonly #statesByObject: WeakMap<Series, SeriesState> = new WeakMap();
   readonly #hostId: string;
-  readonly #createEvaluator: (() => Evaluator) | undefined;
+  readonly #createEvaluator: (() => SeriesEvaluator) | undefined;
   #buffered = 0;
 
   /** @param createEvaluator - absent for samples as stored */
-  constructor(hostId: string, createEvaluator: (() => Evaluator) | undefined) {
+  constructor(hostId: string, createEvaluator: (() => SeriesEvaluator) | undefined) {
     this.#hostId = hostId;
     this.#createEvaluator = createEvaluator;
   }

@@ -247,6 +247,24 @@ describe("functions over a window", () => {
     expect(await valueAtMinute(timed, aggregation)).toBe(value);
   });
 
+  it.each([
+    ["sum", [1, 1e100, 1, -1e100], 16],
+    ["avg", [2 ** 1_023], 2 ** 1_023],
+    ["avg", [1, Number.NEGATIVE_INFINITY], Number.NEGATIVE_INFINITY],
+    ["max", [Number.NaN, 3, 2], 3],
+    ["count", [1, stale], 8],
+  ] as const)(
+    "%s of %j, eight times over, is the same when the window is cut into slices",
+    async (aggregation, samples, value) => {
+      const timed = Array.from({ length: 8 }, () => [...samples]).flat();
+      const found = await valueAtMinute(
+        timed.map((sample, index): Sample => [index + 1, sample]),
+        aggregation,
+      );
+      expect(found).toBe(value);
+    },
+  );
+
   it("knows a stale marker that arithmetic has quieted", async () => {
     const values = new Float64Array(new BigUint64Array([0x7ff8_0000_0000_0002n]).buffer);
     const source = new SlicedSource([

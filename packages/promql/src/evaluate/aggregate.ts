@@ -1,3 +1,4 @@
+import { Means, Sums } from "@mon/query/windows";
 import type { Budget } from "../budget.ts";
 import { PromqlError } from "../errors.ts";
 import { Labels } from "../labels.ts";
@@ -6,7 +7,6 @@ import { formatDecimal } from "../syntax/literals.ts";
 import { quantile } from "./quantile.ts";
 import { emptySeries, put, type SteppedSeries } from "./series.ts";
 import { sorted } from "./sort.ts";
-import { Means, Sums } from "./sums.ts";
 
 /** What an aggregation works with besides its series. */
 export interface AggregationContext {

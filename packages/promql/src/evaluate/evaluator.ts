@@ -24,7 +24,7 @@ import { applyToWindows, lastValues, readSeries, reductionFor, requestFor, type 
 import { emptySeries, hasValues, joinEqual, put, type SteppedSeries } from "./series.ts";
 import { sortByLabels, sortByValue } from "./sort.ts";
 import { calendarFunctions, scalarFunctions, valueFunctions } from "./value-functions.ts";
-import { windowFunctions, windowNeeds } from "./window-functions.ts";
+import { windowFunctions } from "./window-functions.ts";
 
 /** What a query is evaluated with. */
 export interface EvaluationContext {
@@ -345,8 +345,8 @@ export class Evaluator {
     if (name === "quantile_over_time") this.#checkShares(parameters[0]!, others[0]!);
     const ends = this.windowEnds(matrix, grid);
     const windows = { grid, ends, rangeMs: matrix.rangeMs, parameters };
-    const apply = windowFunctions.get(name)!;
-    const samples = this.samples(matrix, ends, windowNeeds.get(name));
+    const { apply, keep } = windowFunctions.get(name)!;
+    const samples = this.samples(matrix, ends, keep);
     async function* results(): Batches {
       for await (const batch of samples) {
         const applied: SteppedSeries[] = [];

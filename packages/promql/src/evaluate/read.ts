@@ -1,12 +1,12 @@
-import { isStaleMarker, withoutStaleMarkers } from "@mon/query";
+import { withoutStaleMarkers } from "@mon/query";
+import { lastValue, Window } from "@mon/query/windows";
 import { type Reduction, samplesIn, usefulReduction } from "@mon/store";
 import type { Budget } from "../budget.ts";
 import type { SelectRequest, SeriesSamples, SeriesSource } from "../source.ts";
 import type { LabelMatcher } from "../syntax/expression.ts";
-import { Cursor } from "./cursor.ts";
 import { endOf, type Grid, instantAt } from "./grid.ts";
 import { emptySeries, put, type SteppedSeries } from "./series.ts";
-import type { WindowFunction } from "./window-functions.ts";
+import type { RangeFunction } from "./window-functions.ts";
 
 /** What a selector reads to look so far back from each instant. */
 export function requestFor(matchers: readonly LabelMatcher[], instants: Grid, backMs: number): SelectRequest {
@@ -57,19 +57,17 @@ export interface Taking {
  * @returns undefined when it has none at any
  */
 export function lastValues(
-  { labels, timestampsMs, values }: SeriesSamples,
+  samples: SeriesSamples,
   instants: Grid,
   { backMs, budget, isTimestamp, passes }: Taking & { readonly backMs: number; readonly budget: Budget },
 ): SteppedSeries | undefined {
   let result: SteppedSeries | undefined;
-  const cursor = new Cursor(timestampsMs);
+  const window = new Window(samples, backMs);
   for (let i = 0; i < instants.count; i++) {
-    const instantMs = instantAt(instants, i);
-    const last = cursor.firstAfter(instantMs) - 1;
-    if (last < 0 || timestampsMs[last]! <= instantMs - backMs || isStaleMarker(values, last)) continue;
-    if (passes?.(values[last]!, i) === false) continue;
-    result ??= emptySeries(labels, instants.count, budget);
-    put(result, i, isTimestamp ? timestampsMs[last]! / 1_000 : values[last]!);
+    const value = window.moveTo(instantAt(instants, i)) ? lastValue(window) : undefined;
+    if (value === undefined || passes?.(value, i) === false) continue;
+    result ??= emptySeries(samples.labels, instants.count, budget);
+    put(result, i, isTimestamp ? samples.timestampsMs[window.end - 1]! / 1_000 : value);
   }
   return result;
 }
@@ -87,38 +85,20 @@ export interface Windows {
 
 /** Applies a function to the samples of a series before each instant. */
 export async function applyToWindows(
-  apply: WindowFunction,
+  apply: RangeFunction["apply"],
   samples: SeriesSamples,
   { grid, ends, rangeMs, parameters }: Windows,
   budget: Budget,
 ): Promise<SteppedSeries> {
-  const run = withoutStaleMarkers(samples);
-  const { timestampsMs, values } = run;
   const result = emptySeries(samples.labels, grid.count, budget);
+  const window = new Window(withoutStaleMarkers(samples), rangeMs);
   // One for all instants: most functions take no longer than making another would.
-  const window = {
-    timestampsMs,
-    values,
-    start: 0,
-    end: 0,
-    count: 0,
-    fromMs: Number.NaN,
-    toMs: Number.NaN,
-    instantMs: Number.NaN,
-    parameters: parameters.map(() => 0),
-  };
-  const starts = new Cursor(timestampsMs);
-  const stops = new Cursor(timestampsMs);
+  const call = { instantMs: Number.NaN, parameters: parameters.map(() => 0) };
   for (let i = 0; i < grid.count; i++) {
-    window.toMs = instantAt(ends, i);
-    window.fromMs = window.toMs - rangeMs;
-    window.start = starts.firstAfter(window.fromMs);
-    window.end = stops.firstAfter(window.toMs);
-    if (window.start >= window.end) continue;
-    window.count = samplesIn(run, window.start, window.end);
-    window.instantMs = instantAt(grid, i);
-    for (let j = 0; j < parameters.length; j++) window.parameters[j] = parameters[j]![i]!;
-    const value = apply(window);
+    if (!window.moveTo(instantAt(ends, i))) continue;
+    call.instantMs = instantAt(grid, i);
+    for (let j = 0; j < parameters.length; j++) call.parameters[j] = parameters[j]![i]!;
+    const value = apply(window, call);
     if (value !== undefined) put(result, i, value);
     if (budget.isSpent(window.end - window.start)) await budget.breathe();
   }

@@ -38,6 +38,11 @@ export class Sums {
     return this.#sums[column]! + this.#compensations[column]!;
   }
 
+  /** Two numbers whose exact total is the sum. */
+  termsOf(column: number): [number, number] {
+    return [this.#sums[column]!, this.#compensations[column]!];
+  }
+
   /** What was added, divided by a number. */
   quotient(column: number, divisor: number): number {
     return this.#sums[column]! / divisor + this.#compensations[column]! / divisor;

@@ -1,0 +1,109 @@
+import type { Reduction } from "@mon/store";
+import { isStaleMarker } from "../stale-marker.ts";
+import { Means, Sums } from "./sums.ts";
+import type { Window } from "./window.ts";
+
+/** All there are. */
+export const aggregations = [
+  "avg",
+  "min",
+  "max",
+  "sum",
+  "count",
+  "last",
+  "first",
+  "rate",
+  "increase",
+] as const;
+
+/**
+ * What becomes of the samples of a window: Prometheus's `avg_over_time`, `min_over_time` and so on; `rate` and
+ * `increase` are for counters.
+ */
+export type Aggregation = (typeof aggregations)[number];
+
+/** A function of a window that has samples. */
+export interface WindowFunction {
+  /** @returns undefined when the samples are too few */
+  readonly apply: (window: Window) => number | undefined;
+  /** What it needs of the samples. */
+  readonly keep: Reduction["keep"];
+}
+
+/** Their windows have no stale markers. */
+export const aggregationFunctions: Readonly<Record<Aggregation, WindowFunction>> = {
+  avg: { keep: "sum", apply: mean },
+  min: { keep: "min", apply: (window) => window.values[indexOfMost(window, (a, b) => a < b)] },
+  max: { keep: "max", apply: (window) => window.values[indexOfMost(window, (a, b) => a > b)] },
+  sum: { keep: "sum", apply: sum },
+  count: { keep: "ends", apply: ({ count }) => count },
+  last: { keep: "ends", apply: ({ values, end }) => values[end - 1] },
+  first: { keep: "ends", apply: ({ values, start }) => values[start] },
+  rate: { keep: "counter", apply: (window) => extrapolated(window, true, window.rangeMs / 1_000) },
+  increase: { keep: "counter", apply: (window) => extrapolated(window, true) },
+};
+
+/** The last value of a window, unless a stale marker has ended the series: Prometheus's instant vector selector. */
+export function lastValue({ values, end }: Window): number | undefined {
+  return isStaleMarker(values, end - 1) ? undefined : values[end - 1];
+}
+
+const sums = new Sums(1);
+const means = new Means(1);
+
+function sum({ values, start, end }: Window): number {
+  sums.setToSumOf(0, values, start, end);
+  return sums.at(0);
+}
+
+function mean({ values, start, end, count }: Window): number {
+  sums.setToSumOf(0, values, start, end);
+  const quotient = sums.quotient(0, count);
+  if (Number.isFinite(quotient)) return quotient;
+  // The sum may have overflowed where the mean does not.
+  means.reset(0);
+  for (let i = start; i < end; i++) means.add(0, values[i]!);
+  return means.at(0) * ((end - start) / count);
+}
+
+/** The index of the sample that wins over all others; NaN loses against every number. */
+export function indexOfMost({ values, start, end }: Window, wins: (a: number, b: number) => boolean): number {
+  let most = start;
+  for (let i = start + 1; i < end; i++) {
+    if (wins(values[i]!, values[most]!) || Number.isNaN(values[most])) most = i;
+  }
+  return most;
+}
+
+/** Adds the values that a counter had before its resets to a change. */
+export function withResets({ values, start, end }: Window, change: number): number {
+  let total = change;
+  for (let i = start + 1; i < end; i++) if (values[i]! < values[i - 1]!) total += values[i - 1]!;
+  return total;
+}
+
+/**
+ * By how much the value changed in the window, as if it had gone on like this up to edges that are about as near as samples are to
+ * each other, else half that distance; a counter is not taken to have been below 0.
+ *
+ * @param divisor - the window's seconds for a rate
+ * @see Prometheus 3 `promql/functions.go`, `extrapolatedRate`
+ */
+export function extrapolated(window: Window, isCounter: boolean, divisor = 1): number | undefined {
+  const { timestampsMs, values, start, end, count, fromMs, toMs } = window;
+  if (end - start < 2) return undefined;
+  const first = values[start]!;
+  const difference = values[end - 1]! - first;
+  const change = isCounter ? withResets(window, difference) : difference;
+  const sampledSeconds = (timestampsMs[end - 1]! - timestampsMs[start]!) / 1_000;
+  const meanDistance = sampledSeconds / (count - 1);
+  const reach = meanDistance * 1.1;
+  let secondsToStart = (timestampsMs[start]! - fromMs) / 1_000;
+  if (secondsToStart >= reach) secondsToStart = meanDistance / 2;
+  if (isCounter && change > 0 && first >= 0) {
+    secondsToStart = Math.min(secondsToStart, sampledSeconds * (first / change));
+  }
+  let secondsToEnd = (toMs - timestampsMs[end - 1]!) / 1_000;
+  if (secondsToEnd >= reach) secondsToEnd = meanDistance / 2;
+  return change * ((sampledSeconds + secondsToStart + secondsToEnd) / sampledSeconds / divisor);
+}

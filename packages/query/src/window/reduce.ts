@@ -1,0 +1,45 @@
+import type { Reduction } from "@mon/store";
+import { aggregationFunctions, withResets } from "./functions.ts";
+import { Sums } from "./sums.ts";
+import type { SampleRun, Window } from "./window.ts";
+
+/** Entries that a reduction leaves, at most. */
+export const reducedEntriesMax = 5;
+
+const sums = new Sums(1);
+
+/**
+ * A few entries that stand for the samples of a window, for functions that need `keep` of them. Later samples may follow them.
+ *
+ * @param window - has more than {@link reducedEntriesMax} entries
+ * @returns undefined for finite values whose sum overflows: their mean needs all of them
+ */
+export function reduce(window: Window, keep: Reduction["keep"]): SampleRun | undefined {
+  const values = valuesFor(window, keep);
+  if (values === undefined) return undefined;
+  const last = values.length - 1;
+  const timestampsMs = new Float64Array(values.length).fill(window.timestampsMs[window.start]!);
+  timestampsMs[last] = window.timestampsMs[window.end - 1]!;
+  const skipped = new Float64Array(values.length);
+  skipped[last] = window.count - values.length;
+  return { timestampsMs, values: Float64Array.from(values), skipped };
+}
+
+function valuesFor(window: Window, keep: Reduction["keep"]): readonly number[] | undefined {
+  const { values, start, end } = window;
+  switch (keep) {
+    case "ends":
+      return [values[start]!, values[end - 1]!];
+    case "counter":
+      // Nothing falls to or from NaN, and every number falls to −∞: these entries have one reset, as large as all together.
+      return [values[start]!, Number.NaN, withResets(window, 0), Number.NEGATIVE_INFINITY, values[end - 1]!];
+    case "sum": {
+      sums.setToSumOf(0, values, start, end);
+      if (Number.isFinite(sums.at(0))) return sums.termsOf(0);
+      const mean = aggregationFunctions.avg.apply(window)!;
+      return Number.isFinite(mean) ? undefined : [mean, 0];
+    }
+    default:
+      return Array(2).fill(aggregationFunctions[keep].apply(window));
+  }
+}
