@@ -59,8 +59,9 @@ export class GatheredHosts {
     }
   }
 
-  /** Notes that the chunk of a key is read with a reduction. */
-  reduce({ hostId, ...block }: ChunkKey): void {
+  /** Notes that the chunk of a key is read with a reduction, or omitted. */
+  reduce({ hostId, ...chunk }: ChunkKey, isOmitted: boolean): void {
+    const block = { ...chunk, isOmitted };
     const blocks = this.#reduced.get(hostId);
     if (blocks === undefined) this.#reduced.set(hostId, [block]);
     else blocks.push(block);

@@ -2,7 +2,7 @@ import { blockMs, type HostRuns, type SampleSelector } from "@mon/store";
 import type { BlockBatch, HostFragments } from "./batch-decoding.ts";
 import type { BatchDecoder } from "./block-decoder.ts";
 import { BlockWalk } from "./block-walk.ts";
-import { firstKeyOfBlock, isSamePartition, parseChunkKey } from "./chunk-key.ts";
+import { type ChunkKey, firstKeyOfBlock, isSamePartition, parseChunkKey } from "./chunk-key.ts";
 import { describeLoss, touches } from "./damage.ts";
 import type { Entry, Snapshot } from "./database.ts";
 import { GatheredHosts } from "./gathered-hosts.ts";
@@ -94,8 +94,9 @@ class HostSelection {
   readonly #listed: readonly ChunkKeys[] | undefined;
   readonly #decoder: BatchDecoder;
   readonly #isReducing: boolean;
+  readonly #omits: SampleSelector["omits"];
 
-  constructor(deps: ReadDeps, { matchers = [], range, reduction, signal }: SampleSelector) {
+  constructor(deps: ReadDeps, { matchers = [], range, reduction, omits, signal }: SampleSelector) {
     this.#deps = deps;
     this.numbersHeldMax = numbersHeldPerSliceSample * deps.maxSliceSamples;
     this.#signal = signal;
@@ -107,6 +108,7 @@ class HostSelection {
     const onSeries = matchers.filter(({ label }) => label !== "__host__");
     const wanted = { matchers: onSeries, range: { startMs: this.#startMs, endMs: this.#endMs }, reduction };
     this.#isReducing = reduction !== undefined;
+    this.#omits = omits;
     this.#listed = deps.recentChunks.within(wanted.range);
     this.#decoder = deps.decoder.beginBatches(wanted, signal);
   }
@@ -160,21 +162,29 @@ class HostSelection {
     areFew: boolean,
   ): AsyncGenerator<{ batch: BlockBatch; progress: number }> {
     for await (const { entries, alone, progress } of this.#chunks(hosts, areFew)) {
-      const reducible = entries.map(
-        (entry) => this.#isReducing && alone.has(entry) && this.#reduces(entry, hosts),
-      );
-      yield { batch: { records: joinOwn(entries), reducible, heads: [] }, progress };
+      const read: Entry[] = [];
+      const reducible: boolean[] = [];
+      for (const entry of entries) {
+        const chunk = this.#isReducing && alone.has(entry) ? this.#reducible(entry) : undefined;
+        const isOmitted = chunk !== undefined && this.#omits?.(chunk) === true;
+        if (chunk !== undefined) hosts.reduce(chunk, isOmitted);
+        if (isOmitted) {
+          freeOwn(entry[1]);
+          continue;
+        }
+        read.push(entry);
+        reducible.push(chunk !== undefined);
+      }
+      yield { batch: { records: joinOwn(read), reducible, heads: [] }, progress };
     }
     for (const heads of this.#heads(hosts)) yield { batch: { records: joinOwn([]), heads }, progress: 1 };
   }
 
-  /** Whether the only chunk of a block is reduced: not when reports in memory may repeat its samples. */
-  #reduces([key]: Entry, hosts: GatheredHosts): boolean {
+  /** The only chunk of a block, if it can be reduced: not when reports in memory may repeat its samples. */
+  #reducible([key]: Entry): ChunkKey | undefined {
     const chunk = parseChunkKey(key);
-    if (chunk === undefined) return false;
-    if (this.#head.has(chunk.hostId, chunk.blockStartMs, blockEnd(chunk.blockStartMs))) return false;
-    hosts.reduce(chunk);
-    return true;
+    if (chunk === undefined) return undefined;
+    return this.#head.has(chunk.hostId, chunk.blockStartMs, blockEnd(chunk.blockStartMs)) ? undefined : chunk;
   }
 
   #chunks(hosts: GatheredHosts, areFew: boolean): AsyncGenerator<FoundChunks> {

@@ -44,6 +44,8 @@ export interface PeerSelectRequest extends OfEpoch, TimeRange {
   readonly hostIds: readonly string[];
   readonly matchers: readonly Matcher[];
   readonly reduction?: Reduction | undefined;
+  /** The id of the member that is asked. Given, it reduces only blocks of which it is the first owner, and names the others. */
+  readonly owner?: string | undefined;
   /** Aborted when the answer is no longer wanted. */
   readonly signal: AbortSignal;
 }

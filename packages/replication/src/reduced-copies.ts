@@ -6,7 +6,7 @@ export type MemberParts = readonly Pick<HostRuns, "runs" | "reduced">[];
 /**
  * Whether what members have of a host can be folded although some have reduced blocks. A sum of one copy and the samples of another
  * would be counted twice, or miss a report. So a block that a member has reduced must be the same chunk, by its content id, at every
- * member that has anything of it.
+ * member that has anything of it. One of them must have given its samples.
  */
 export function haveEqualCopies(members: readonly MemberParts[]): boolean {
   const reduced = members.map(
@@ -19,7 +19,9 @@ export function haveEqualCopies(members: readonly MemberParts[]): boolean {
       if (own !== undefined) return own.idHigh === idHigh && own.idLow === idLow;
       return !parts.some(({ runs }) => runs.some(({ timestampsMs }) => overlaps(timestampsMs, blockStartMs)));
     });
-  return reduced.every((blocks) => [...blocks.values()].every(isAgreed));
+  const isGiven = ({ blockStartMs }: ReducedBlock): boolean =>
+    reduced.some((blocks) => blocks.has(blockStartMs) && !blocks.get(blockStartMs)!.isOmitted);
+  return reduced.every((blocks) => [...blocks.values()].every((block) => isAgreed(block) && isGiven(block)));
 }
 
 function overlaps(timestampsMs: Float64Array, blockStartMs: number): boolean {

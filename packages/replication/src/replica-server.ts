@@ -269,9 +269,13 @@ export class ReplicaServer implements Peer, ReadPeer {
     endMs,
     matchers,
     reduction,
+    owner,
     signal,
   }: PeerSelectRequest): Promise<PeerRuns | undefined> {
     if (this.#store.select === undefined) return undefined;
+    const { inForce } = this.#book.topology;
+    const isOthers = ({ hostId, blockStartMs }: Partition): boolean =>
+      inForce.owners(hostId, blockStartMs)[0] !== owner;
     const hosts: HostRuns[] = [];
     let samples = 0;
     for await (const host of this.#store.select({
@@ -279,6 +283,7 @@ export class ReplicaServer implements Peer, ReadPeer {
       matchers,
       range: { startMs, endMs },
       reduction,
+      omits: owner === undefined ? undefined : isOthers,
       signal,
     })) {
       hosts.push(host);

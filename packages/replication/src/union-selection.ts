@@ -28,7 +28,8 @@ const hostsAtOnce = 8;
  * members are absent, or one cannot answer such a request, this batch and all later ones are read host by host and bucket by
  * bucket, which finds out what is missing.
  *
- * Members reduce closed blocks where they are. Hosts of which they turn out to have different copies are asked for again, as samples.
+ * The first owner of a closed block reduces it, and other members name the chunk that they have of it. Hosts whose copies turn out
+ * to differ are asked for again, as samples. Once a member is absent, all others reduce what they have.
  */
 export class UnionSelection implements BatchReader {
   readonly samplesPerRead: number;
@@ -36,6 +37,7 @@ export class UnionSelection implements BatchReader {
   readonly #deps: UnionReaderDeps;
   readonly #options: UnionSelectionOptions;
   #isByHost = false;
+  #isByOwner = true;
 
   constructor(deps: UnionReaderDeps, options: UnionSelectionOptions) {
     this.#deps = deps;
@@ -80,14 +82,20 @@ export class UnionSelection implements BatchReader {
     for (let round = 1; round <= this.#options.roundsMax; round++) {
       const { epoch, topology } = book;
       const { nodeIds, quorum } = topology.allHolders();
-      const answers = await Promise.all(nodeIds.map((nodeId) => this.#ask(nodeId, epoch, wanted)));
+      const isByOwner = this.#isByOwner && wanted.reduction !== undefined;
+      const answers = await Promise.all(
+        nodeIds.map((nodeId) => this.#ask(nodeId, epoch, isByOwner ? { ...wanted, owner: nodeId } : wanted)),
+      );
       this.#options.signal?.throwIfAborted();
       if (book.epoch > epoch) continue;
       if (answers.includes("unable")) return undefined;
       const given = answers.filter((answer) => typeof answer === "object");
       // A member that has lost something counts as one that did not answer; what it has is folded in nevertheless.
       const absent = nodeIds.length - given.filter(({ missing }) => missing.length === 0).length;
-      return absent < quorum ? given : undefined;
+      if (absent >= quorum) return undefined;
+      if (absent === 0 || !isByOwner) return given;
+      this.#isByOwner = false;
+      return await this.#askAll(wanted);
     }
     return undefined;
   }

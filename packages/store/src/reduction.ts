@@ -25,6 +25,8 @@ export interface ReducedBlock {
   /** The chunk's id. */
   readonly idHigh: number;
   readonly idLow: number;
+  /** Whether the answer names the block only, and has none of its samples. */
+  readonly isOmitted?: boolean;
 }
 
 /** A column after a reduction. */

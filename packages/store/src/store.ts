@@ -99,6 +99,8 @@ export interface SampleSelector extends SeriesSelector {
   readonly range: TimeRange;
   /** Lets the store leave out samples; one that ignores it is right, too. */
   readonly reduction?: Reduction | undefined;
+  /** Selects blocks that are read from another copy. A store that could reduce such a block may name it in `reduced` only. */
+  readonly omits?: ((block: Partition) => boolean) | undefined;
 }
 
 /** The samples of one series in a range. Nothing in it is to be changed: series may share their instants. */

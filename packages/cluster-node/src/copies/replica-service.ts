@@ -71,8 +71,9 @@ export function createReplicaService(deps: ReplicaServiceDeps): ServiceImpl<type
         else {
           const { signal } = context;
           const reduction = reductionOf(selection.reduction);
+          const owner = selection.ownerNodeId || undefined;
           yield* selectedMessages(
-            await server.select({ ...asked, hostIds: selection.hosts, reduction, signal }),
+            await server.select({ ...asked, hostIds: selection.hosts, reduction, owner, signal }),
           );
         }
       }

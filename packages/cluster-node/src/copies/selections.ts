@@ -28,7 +28,7 @@ import {
 export async function selectOf(
   client: Client<typeof ReplicaService>,
   nodeId: string,
-  { epoch, hostIds, startMs, endMs, matchers, reduction, signal }: PeerSelectRequest,
+  { epoch, hostIds, startMs, endMs, matchers, reduction, owner = "", signal }: PeerSelectRequest,
 ): Promise<PeerReply<PeerRuns | undefined>> {
   async function* request() {
     yield {
@@ -40,6 +40,7 @@ export async function selectOf(
         hosts: [...hostIds],
         startMs: BigInt(startMs),
         endMs: BigInt(endMs),
+        ownerNodeId: owner,
         ...(reduction && { reduction: reductionMessage(reduction) }),
       },
     };
@@ -52,10 +53,11 @@ export async function selectOf(
       hosts.push({
         hostId,
         runs: series.map((column) => decoder.decodeRun(column)),
-        reduced: reduced.map(({ blockStartMs, idHigh, idLow }) => ({
+        reduced: reduced.map(({ blockStartMs, idHigh, idLow, isOmitted }) => ({
           blockStartMs: Number(blockStartMs),
           idHigh,
           idLow,
+          isOmitted,
         })),
       });
     }
@@ -67,7 +69,7 @@ export async function selectOf(
 
 type BlockMessage = MessageInitShape<typeof ReplicaReducedBlockSchema>;
 /** What a reduced block takes of a message. */
-const blockBytes = 20;
+const blockBytes = 22;
 
 function reductionMessage({
   keep,
