@@ -6,6 +6,7 @@ import { type ReadPeer, ReplicaServer, RingView, UnionReader } from "@mon/replic
 import { steadyClock as clock } from "@mon/runtime";
 import { blockMs, blockStart, fragmentFromSamples, samplesIn } from "@mon/store";
 import { expect, it, onTestFinished } from "vitest";
+import { collect } from "../../../tools/testing/collect.ts";
 import { TempDirectory } from "../../../tools/testing/temp-directory.ts";
 import { QueryReads } from "../src/copies/query-reads.ts";
 import { createReplicaService, type ReplicaServiceDeps } from "../src/copies/replica-service.ts";
@@ -82,7 +83,7 @@ async function cluster(lacks = (_place: number, _blockStartMs: number) => false)
   }
   async function read() {
     const reader = new UnionReader({ book, peers, clock });
-    const [host] = await Array.fromAsync(reader.select(hosts(), { range, reduction }, async () => {}));
+    const [host] = await collect(reader.select(hosts(), { range, reduction }, async () => {}));
     const run = host!.runs[0]!;
     const sum = run.values.reduce((total, value) => total + value);
     return { samples: samplesIn(run), sum, entries: run.values.length, entriesSent, missing: host!.missing };

@@ -43,12 +43,13 @@ export async function readSnappy(
   };
   try {
     await reserve(Math.min(declared * expectedRatio, bytesMax));
-    const compressed = await readBody(request, bytesMax);
+    const compressed = await readBody(request, bytesMax, (bytes) => buffers.take(bytes));
     if (compressed === undefined) throw tooLarge("more", bytesMax);
     const size = decompressedSize(compressed);
     if (size > bytesMax) throw tooLarge(size, bytesMax);
     await reserve(compressed.length + size);
     const bytes = decompressBody(compressed, buffers.take(size).subarray(0, size));
+    buffers.give(compressed);
     return {
       bytes,
       async [Symbol.asyncDispose]() {

@@ -1,10 +1,10 @@
 import type { IncomingMessage } from "node:http";
-import { setImmediate as nextTurn } from "node:timers/promises";
 import { type ByteBudget, HostNames, type Outcome, type ProtocolIntake } from "@mon/intake";
 import { type Route, stopping } from "@mon/rpc";
 import { readSnappy } from "./body.ts";
 import { buffers } from "./buffers.ts";
 import type { WritePart } from "./host-reports.ts";
+import { PartScheduler } from "./part-scheduler.ts";
 import { MalformedRequest } from "./proto-reader.ts";
 import { Refusal } from "./refusal.ts";
 import { WriteRequest, type WriteVersion } from "./write-request.ts";
@@ -45,12 +45,7 @@ const rejections: Readonly<Record<number, string>> = {
  */
 export function createRemoteWrite(deps: RemoteWriteDeps): Route {
   const hosts = new HostNames();
-  let lastTurn: Promise<void> = Promise.resolve();
-  /** Each part has a turn of the event loop to itself: the store goes on with one while the next is checked, and others are served. */
-  const ownTurn = (): Promise<void> => {
-    lastTurn = lastTurn.then(() => nextTurn());
-    return lastTurn;
-  };
+  const scheduler = new PartScheduler();
   return async (request, response, { caller }) => {
     const tally = new Tally();
     let version: WriteVersion = 1;
@@ -61,9 +56,9 @@ export function createRemoteWrite(deps: RemoteWriteDeps): Route {
       if (deps.draining.aborted) throw new Refusal(503, stopping().rawMessage);
       await using body = await readSnappy(request, deps.bodyBytesMax, deps.budget);
       const write = new WriteRequest(body.bytes, version, hosts, hosts.idOf(caller.name));
-      for (const part of write.parts(deps.samplesMax?.())) {
-        await ownTurn();
-        tally.add(part, await deps.submit(part.reports, caller.mayReportFor));
+      const submit = (part: WritePart): Promise<Outcome> => deps.submit(part.reports, caller.mayReportFor);
+      for await (const [part, outcome] of scheduler.run(write.parts(deps.samplesMax?.()), submit)) {
+        tally.add(part, outcome);
         // Not after a refusal: the store may still be at work on what took too long.
         buffers.give(part.reports[0]!);
       }

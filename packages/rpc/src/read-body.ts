@@ -1,11 +1,19 @@
 import type { IncomingMessage } from "node:http";
 
+/** Smaller parts cost more to free than to collect. */
+const freedBytesMin = 8_192;
+
 /**
  * Reads the body of a request.
  *
+ * @param allocate - returns memory of at least so many bytes
  * @returns undefined when it is larger than `bytesMax`. The rest is not read then: answer, and end the connection
  */
-export async function readBody(request: IncomingMessage, bytesMax: number): Promise<Buffer | undefined> {
+export async function readBody(
+  request: IncomingMessage,
+  bytesMax: number,
+  allocate: (bytes: number) => Buffer = Buffer.allocUnsafe,
+): Promise<Buffer | undefined> {
   const parts: Buffer[] = [];
   let length = 0;
   // A request that is destroyed takes its connection along, and the answer with it.
@@ -15,5 +23,17 @@ export async function readBody(request: IncomingMessage, bytesMax: number): Prom
     if (length > bytesMax) return undefined;
     parts.push(part);
   }
-  return Buffer.concat(parts, length);
+  const whole = allocate(length).subarray(0, length);
+  let at = 0;
+  for (const part of parts) {
+    at += part.copy(whole, at);
+    free(part);
+  }
+  return whole;
+}
+
+/** Left to the collector, large parts would begin a collection of the whole heap every few requests. */
+function free({ buffer, length }: Buffer): void {
+  if (length >= freedBytesMin && length === buffer.byteLength && buffer instanceof ArrayBuffer)
+    buffer.transfer(0);
 }
