@@ -1,5 +1,5 @@
 import type { Fragment } from "@mon/store";
-import { type Layout, murmur3Of, tag, WordBuffer } from "@mon/store/driver";
+import { beginsWithInstance, type Layout, murmur3Of, tag, WordBuffer } from "@mon/store/driver";
 import { BufferPool } from "./buffer-pool.ts";
 import { quotable } from "./check-sample.ts";
 import { type CleanedReport, checkedSamplesOf, ReportCleaner } from "./clean.ts";
@@ -193,6 +193,8 @@ export class BatchReader {
   /** Reads a report with a new layout, and learns the layout. @returns as {@link BatchReader.#take} */
   #takeUnknown(batch: ReadBatch, reportIndex: number, sent: SentReport, nowMs: number): number {
     const { host, samples } = sent;
+    // A scrape ends in series such as `up`, which are out of order: a scan would fail there, after all of its work.
+    if (beginsWithInstance(samples)) return this.#takeIrregular(batch, reportIndex, sent, nowMs, host);
     const count = this.#scanner.scan(samples, this.#samplesLeft);
     if (count > this.#samplesLeft) return count;
     if (count === 0) return this.#takeIrregular(batch, reportIndex, sent, nowMs, host);

@@ -1,11 +1,7 @@
-import { commonPrefixLength, compareRuns, tag } from "@mon/store/driver";
+import { commonPrefixLength, compareRuns, fieldEnd, isSameBytes, tag, varintEnd } from "@mon/store/driver";
 import { isLabelName, isMetricName, isUtf8 } from "./characters.ts";
 import { doubleAt, isFiniteAt, isZeroAt } from "./double.ts";
 import { type IntakeRules, isInRange, type RangeRules } from "./rules.ts";
-
-/** The positions that are kept of a label. */
-const field = { start: 0, name: 1, nameEnd: 2, value: 3, end: 4 } as const;
-const fields = 5;
 
 /**
  * Checks in one pass, without creating objects, whether samples are canonical (R2) and pass every rule, so that their bytes can
@@ -22,9 +18,11 @@ export class RunScanner {
   /** The name of the last sample; empty when there is none, or it was irregular. */
   #nameStart = 0;
   #nameEnd = 0;
-  /** The positions of its labels, and how many of these numbers are in use. */
-  readonly #labels: number[] = [];
-  #labelsSize = 0;
+  /** Its labels. */
+  #labelsStart = 0;
+  #labelsEnd = 0;
+  /** Whether the label that was checked last has the same name as that of the last sample in its place. */
+  #isNameKnown = false;
   /** Negative when the sample before comes first in canonical order; 0 until a text differs. */
   #order = 0;
 
@@ -58,7 +56,7 @@ export class RunScanner {
   }
 
   #forget(): void {
-    this.#nameStart = this.#nameEnd = this.#labelsSize = 0;
+    this.#nameStart = this.#nameEnd = this.#labelsStart = this.#labelsEnd = 0;
   }
 
   /** Whether the last two samples were regular, and in canonical order. */
@@ -125,88 +123,82 @@ export class RunScanner {
     return true;
   }
 
+  /** Checks the labels at the position. Those that the last sample has in the same places are stepped over. */
   #scanLabels(end: number): boolean {
     const bytes = this.#bytes;
-    const labels = this.#labels;
-    const lastSize = this.#labelsSize;
-    const lastEnd = lastSize === 0 ? 0 : labels[lastSize - fields + field.end]!;
-    let at = 0;
-    while (this.#position < end && bytes[this.#position] === tag.labels) {
-      const first = at;
-      if (at < lastSize) at = this.#skipRepeated(at, end, lastEnd);
-      if (at === first) {
-        if (!this.#scanLabel(at, end)) return false;
-        at += fields;
+    const lastEnd = this.#labelsEnd;
+    const start = this.#position;
+    let at = start;
+    // The last sample's label in the same place, and how far its bytes are known to be the same from there on.
+    let last = this.#labelsStart;
+    let sharedEnd = -1;
+    let previous = -1;
+    let isPreviousKnown = true;
+    for (let count = 0; at < end && bytes[at] === tag.labels; count++) {
+      if (count === this.#rules.labelsMax) return false;
+      if (last > sharedEnd)
+        sharedEnd = last + commonPrefixLength(this.#view, at, last, Math.min(end - at, lastEnd - last));
+      const restEnd = at + lastEnd - last;
+      // Most samples end in the same labels as the last.
+      if (sharedEnd === lastEnd && isPreviousKnown && (restEnd === end || bytes[restEnd] !== tag.labels)) {
+        at = restEnd;
+        break;
       }
-      if (first > 0 && this.#compareNames(first - fields, first) >= 0) return false;
+      const next = last < lastEnd ? fieldEnd(bytes, last) : last;
+      const isRepeated = last < next && next <= sharedEnd;
+      const labelEnd = isRepeated ? at + next - last : this.#scanLabel(at, end, last, next);
+      if (labelEnd < 0) return false;
+      // Two names that the last sample has in the same places are known to be in order.
+      const isKnown = isRepeated || this.#isNameKnown;
+      if (count > 0 && !(isKnown && isPreviousKnown) && compareLabelNames(bytes, previous, at) >= 0)
+        return false;
+      isPreviousKnown = isKnown;
+      previous = at;
+      at = labelEnd;
+      last = next;
     }
-    this.#labelsSize = at;
+    this.#position = at;
+    this.#labelsStart = start;
+    this.#labelsEnd = at;
     return true;
   }
 
   /**
-   * Steps over the labels that the last sample has in the same places.
+   * Checks a label, and compares it with the last sample's in the same place.
    *
-   * @param first - where the first of them stands in the list of labels
-   * @returns where the next stands
+   * @param last - where that begins; at `lastEnd` when there is none
+   * @returns where the label ends; −1 when it is irregular
    */
-  #skipRepeated(first: number, end: number, lastEnd: number): number {
-    const labels = this.#labels;
-    const start = this.#position;
-    const lastStart = labels[first + field.start]!;
-    const sharedEnd =
-      lastStart +
-      commonPrefixLength(this.#view, start, lastStart, Math.min(end - start, lastEnd - lastStart));
-    const shift = start - lastStart;
-    let at = first;
-    for (; at < this.#labelsSize && labels[at + field.end]! <= sharedEnd; at += fields) {
-      for (let i = at; i < at + fields; i++) labels[i]! += shift;
-      this.#position = labels[at + field.end]!;
-    }
-    return at;
-  }
-
-  /** Checks the label at the position, compares it with the last sample's, and takes its place in the list. */
-  #scanLabel(at: number, end: number): boolean {
+  #scanLabel(at: number, end: number, last: number, lastEnd: number): number {
     const bytes = this.#bytes;
-    if (at >= fields * this.#rules.labelsMax) return false;
-    const start = this.#position++;
+    this.#position = at + 1;
     const labelLength = this.#length(end);
-    if (labelLength < 0) return false;
-    const labelEnd = this.#position + labelLength;
-    if (bytes[this.#position++] !== tag.labelName) return false;
+    const nameField = this.#position;
+    const labelEnd = nameField + labelLength;
+    if (labelLength < 0 || bytes[this.#position++] !== tag.labelName) return -1;
     const nameLength = this.#length(labelEnd);
-    if (nameLength < 0 || nameLength > this.#rules.nameBytesMax) return false;
+    if (nameLength < 0 || nameLength > this.#rules.nameBytesMax) return -1;
     const nameStart = this.#position;
     const nameEnd = nameStart + nameLength;
-    this.#position = nameEnd;
     // A label without a value is none.
-    if (nameEnd === labelEnd || bytes[this.#position++] !== tag.labelValue) return false;
+    if (nameEnd === labelEnd || bytes[nameEnd] !== tag.labelValue) return -1;
+    this.#position = nameEnd + 1;
     const valueLength = this.#length(labelEnd);
-    if (valueLength <= 0 || valueLength > this.#rules.labelValueBytesMax) return false;
+    if (valueLength <= 0 || valueLength > this.#rules.labelValueBytesMax) return -1;
     const valueStart = this.#position;
-    if (valueStart + valueLength !== labelEnd) return false;
-    if (!isLabelName(bytes, nameStart, nameEnd) || !isUtf8(bytes, valueStart, labelEnd)) return false;
-    this.#position = labelEnd;
+    if (valueStart + valueLength !== labelEnd || !isUtf8(bytes, valueStart, labelEnd)) return -1;
 
-    const last = this.#labels;
-    if (at >= this.#labelsSize) this.#order ||= -1;
-    this.#order ||= compareRuns(bytes, last[at + field.name]!, last[at + field.nameEnd]!, nameStart, nameEnd);
-    this.#order ||= compareRuns(bytes, last[at + field.value]!, last[at + field.end]!, valueStart, labelEnd);
-    last[at + field.start] = start;
-    last[at + field.name] = nameStart;
-    last[at + field.nameEnd] = nameEnd;
-    last[at + field.value] = valueStart;
-    last[at + field.end] = labelEnd;
-    return true;
-  }
-
-  /** The order of two labels in the list by their names. */
-  #compareNames(a: number, b: number): number {
-    const labels = this.#labels;
-    const aStart = labels[a + field.name]!;
-    const aEnd = labels[a + field.nameEnd]!;
-    return compareRuns(this.#bytes, aStart, aEnd, labels[b + field.name]!, labels[b + field.nameEnd]!);
+    const lastNameField = last < lastEnd ? varintEnd(bytes, last + 1) : lastEnd;
+    const lastNameEnd = lastNameField + nameEnd - nameField;
+    const view = this.#view;
+    this.#isNameKnown =
+      lastNameEnd < lastEnd && isSameBytes(view, nameField, view, lastNameField, nameEnd - nameField);
+    if (this.#isNameKnown) {
+      this.#order ||= compareRuns(bytes, varintEnd(bytes, lastNameEnd + 1), lastEnd, valueStart, labelEnd);
+      return labelEnd;
+    }
+    this.#order ||= last < lastEnd ? compareLabelNames(bytes, last, at) : -1;
+    return isLabelName(bytes, nameStart, nameEnd) ? labelEnd : -1;
   }
 
   #isInRange(nameStart: number, nameEnd: number): boolean {
@@ -242,4 +234,13 @@ export class RunScanner {
 /** Whether eight bytes are a finite double other than +0, which canonical bytes leave out. */
 function isPlainNumber(bytes: Uint8Array, at: number): boolean {
   return isFiniteAt(bytes, at) && !isZeroAt(bytes, at);
+}
+
+/** The order of two regular labels by their names. */
+function compareLabelNames(bytes: Uint8Array, a: number, b: number): number {
+  const aField = varintEnd(bytes, a + 1);
+  const bField = varintEnd(bytes, b + 1);
+  const aStart = varintEnd(bytes, aField + 1);
+  const bStart = varintEnd(bytes, bField + 1);
+  return compareRuns(bytes, aStart, fieldEnd(bytes, aField), bStart, fieldEnd(bytes, bField));
 }

@@ -1,7 +1,8 @@
 import { isDeepStrictEqual } from "node:util";
-import { fromBinary } from "@bufbuild/protobuf";
+import { create, fromBinary, toBinary } from "@bufbuild/protobuf";
 import { ReportSchema } from "@mon/proto";
 import { decodeSamples, encodeSamples, type Sample, seriesKey } from "@mon/store";
+import { compareSeries } from "@mon/store/driver";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { BufferPool } from "../src/buffer-pool.ts";
@@ -123,6 +124,34 @@ describe("the slow way", () => {
 });
 
 describe("the byte scan", () => {
+  it("judges a sample behind a similar one as it does alone, and knows their order", () => {
+    const label = fc.record({
+      name: fc.constantFrom("a", "ab", "b", "c", "job", "z".repeat(130), "9"),
+      value: fc.constantFrom("1", "10", "2", "x".repeat(12), "y".repeat(140)),
+    });
+    const edit = fc.tuple(fc.nat(4), fc.nat(1), fc.array(label, { maxLength: 1 }));
+    const sorted = fc
+      .uniqueArray(label, { selector: ({ name }) => name, maxLength: 4, size: "max" })
+      .map((labels) => labels.toSorted((a, b) => (a.name < b.name ? -1 : 1)));
+    const rules = resolveRules({ labelsMax: 4 });
+    const scanner = new RunScanner(rules, new RangeRules([]));
+    const fieldOf = (labels: { name: string; value: string }[]) =>
+      toBinary(ReportSchema, create(ReportSchema, { samples: [{ name: "m", labels }] }));
+    fc.assert(
+      fc.property(sorted, fc.array(edit, { maxLength: 2 }), (labels, edits) => {
+        const edited = edits.reduce((all, [at, cut, added]) => all.toSpliced(at, cut, ...added), labels);
+        const [first, second] = [fieldOf(labels), fieldOf(edited)];
+        const both = Buffer.concat([first, second]);
+        const isRegular = scanner.scan(second, 1) === 1;
+        scanner.open(both);
+        fc.pre(scanner.scanSample(0) > 0);
+        if (scanner.scanSample(first.length) < 0) return !isRegular;
+        return isRegular && scanner.isAscending === compareSeries(both, 0, first.length) < 0;
+      }),
+      { numRuns, seed },
+    );
+  });
+
   it("calls a run of samples regular only when the plain way finds the same bytes and no fault", () => {
     let regular = 0;
     fc.assert(

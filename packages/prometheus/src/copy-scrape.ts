@@ -1,5 +1,5 @@
-import { commonPrefixLength, isSameBytes, tag } from "@mon/store/driver";
-import { copyWords, type Memory } from "./copy-bytes.ts";
+import { commonPrefixLength, copyWords, isSameBytes, tag } from "@mon/store/driver";
+import { Memory } from "./copy-bytes.ts";
 import { instanceRank, isNameLabel, noRank, rankOf } from "./host-labels.ts";
 
 /** The places in a request of what the series of one scrape share: the text that names the host, and the field with the time. */
@@ -48,8 +48,8 @@ export function copyScrape(source: Memory, target: Memory, scrape: Scrape, limit
     const start = from + (isLong ? 3 : 2);
     const end = start + (read.getUint8(from + 1) & 0x7f) + (isLong ? read.getUint8(from + 2) << 7 : 0);
     if (end > sourceEnd || to + end - from > targetEnd) break;
-    const labels = labelEnd(read, start, end);
-    if (labels < 0 || !isNameLabel(read, start + 4, read.getUint8(start + 3))) break;
+    const labels = nameLabelEnd(read, start, end);
+    if (labels < 0) break;
     const sample = scrapeLabels.endOf(labels, end);
     if (sample < 0 || read.getUint8(sample) !== sampleTag || sample + 2 + read.getUint8(sample + 1) !== end)
       break;
@@ -88,6 +88,24 @@ function labelEnd(read: DataView, at: number, limit: number): number {
   return isPlain && value + 2 + read.getUint8(value + 1) === end ? end : -1;
 }
 
+/** The field of the label name `__name__`, and the tag of its value, as three overlapping words. */
+const nameHead = new Memory(Buffer.from("\x0a\x08__name__\x12")).view;
+const nameHead0 = nameHead.getInt32(0, true);
+const nameHead4 = nameHead.getInt32(4, true);
+const nameHead7 = nameHead.getInt32(7, true);
+
+/** As {@link labelEnd}, for the label that holds the metric's name. */
+function nameLabelEnd(read: DataView, at: number, limit: number): number {
+  const length = read.getUint8(at + 1);
+  const end = at + 2 + length;
+  if (read.getUint8(at) !== labelTag || length >= 0x80 || length <= 12 || end >= limit) return -1;
+  const isName =
+    read.getInt32(at + 2, true) === nameHead0 &&
+    read.getInt32(at + 6, true) === nameHead4 &&
+    read.getInt32(at + 9, true) === nameHead7;
+  return isName && read.getUint8(at + 13) === length - 12 ? end : -1;
+}
+
 /** Checks the labels of the series of a scrape. They mostly end in the same labels, which are then compared at once. */
 class ScrapeLabels {
   readonly #read: DataView;
@@ -95,6 +113,7 @@ class ScrapeLabels {
   readonly #hostLength: number;
   /** Of the last series that was checked whole: its labels from the first that may name a host, and their length up to the last such. */
   #knownStart = 0;
+  #knownHead = 0;
   #knownLength = 0;
   #hostLabelsLength = 1;
 
@@ -108,18 +127,23 @@ class ScrapeLabels {
   endOf(start: number, limit: number): number {
     const read = this.#read;
     let at = start;
-    while (isOtherLabel(read, at, limit)) at += 2 + read.getUint8(at + 1);
+    let shared = this.#sharedAt(at, limit);
+    while (shared < this.#hostLabelsLength) {
+      if (!isOtherLabel(read, at, limit)) return this.#check(at, limit);
+      at += 2 + read.getUint8(at + 1);
+      shared = this.#sharedAt(at, limit);
+    }
     const first = at;
-    const shared = commonPrefixLength(
-      read,
-      first,
-      this.#knownStart,
-      Math.min(this.#knownLength, limit - first - 1),
-    );
-    if (shared < this.#hostLabelsLength) return this.#check(first, limit);
     at += shared === this.#knownLength ? shared : this.#hostLabelsLength;
     while (isOtherLabel(read, at, limit)) at += 2 + read.getUint8(at + 1);
     return read.getUint8(at) === labelTag ? this.#check(first, limit) : at;
+  }
+
+  /** How many bytes at a place are those of the known labels; 0 when their first lengths differ. */
+  #sharedAt(at: number, limit: number): number {
+    const read = this.#read;
+    if (read.getInt32(at, true) !== this.#knownHead) return 0;
+    return commonPrefixLength(read, at, this.#knownStart, Math.min(this.#knownLength, limit - at - 1));
   }
 
   /** As {@link endOf}, label by label. @param start - of the first label that may name a host */
@@ -147,6 +171,7 @@ class ScrapeLabels {
     }
     if (!hasInstance || !isOfHost) return -1;
     this.#knownStart = start;
+    this.#knownHead = read.getInt32(start, true);
     this.#knownLength = at - start;
     this.#hostLabelsLength = hostLabelsEnd - start;
     return at;

@@ -1,4 +1,5 @@
-import { copyBytes, copyWords, Memory } from "./copy-bytes.ts";
+import { copyWords } from "@mon/store/driver";
+import { copyBytes, Memory } from "./copy-bytes.ts";
 import { MalformedRequest } from "./proto-reader.ts";
 
 /** The size after decompression, which stands first; infinite when it is no varint of 32 bits. */
@@ -31,10 +32,30 @@ export function decompress(
   const end = compressed.length;
   let from = compressed.findIndex((byte) => byte < 0x80) + 1;
   let to = 0;
+  const safeEnd = end - 64;
+  const safeSize = size - 64;
   while (from < end) {
     const tag = read.getUint8(from++);
     const kind = tag & 3;
     let length = (tag >>> 2) + 1;
+    // Far from both ends, the usual elements need few checks, and may copy more than their length.
+    if (from < safeEnd && to < safeSize && kind !== 3) {
+      if (kind !== 0) {
+        const distance = kind === 2 ? read.getUint16(from, true) : read.getUint8(from) | ((tag >>> 5) << 8);
+        if (distance >= 8 && distance <= to) {
+          if (kind === 1) length = ((tag >>> 2) & 7) + 4;
+          copyWords(written, to - distance, written, to, length);
+          from += kind;
+          to += length;
+          continue;
+        }
+      } else if (length <= 60) {
+        copyWords(read, from, written, to, length);
+        from += length;
+        to += length;
+        continue;
+      }
+    }
     // A long literal has its length in the next bytes, and a copy its distance.
     const extraBytes = kind === 0 ? (length > 60 ? length - 60 : 0) : kind === 3 ? 4 : kind;
     if (from + extraBytes > end) throw malformed(from, "it ends in the middle of an element");

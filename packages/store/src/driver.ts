@@ -51,5 +51,5 @@ export {
 export { compareRuns, compareSeries } from "./series-order.ts";
 export { comparePartitions } from "./store.ts";
 export { tag } from "./tag.ts";
-export { commonPrefixLength, fieldEnd, isSameBytes, varintEnd } from "./wire-walk.ts";
+export { commonPrefixLength, copyWords, fieldEnd, isSameBytes, varintEnd } from "./wire-walk.ts";
 export { WordBuffer } from "./word-buffer.ts";

@@ -37,9 +37,13 @@ export function isSameBytes(
   bStart: number,
   length: number,
 ): boolean {
-  if (length < 8) {
+  if (length < 4) {
     for (let i = 0; i < length; i++) if (a.getUint8(aStart + i) !== b.getUint8(bStart + i)) return false;
     return true;
+  }
+  if (length < 8) {
+    const isSameEnd = a.getInt32(aStart + length - 4, true) === b.getInt32(bStart + length - 4, true);
+    return isSameEnd && a.getInt32(aStart, true) === b.getInt32(bStart, true);
   }
   // Compiled code keeps these in registers, and makes no `bigint`.
   const last = length - 8;
@@ -56,6 +60,15 @@ export function commonPrefixLength(view: DataView, a: number, b: number, lengthM
     length += 8;
   if (length >= last && last >= 0 && view.getBigInt64(a + last, true) === view.getBigInt64(b + last, true))
     return lengthMax;
+  for (; length + 4 <= lengthMax; length += 4) {
+    const difference = view.getInt32(a + length) ^ view.getInt32(b + length);
+    if (difference !== 0) return length + (Math.clz32(difference) >> 3);
+  }
   while (length < lengthMax && view.getUint8(a + length) === view.getUint8(b + length)) length++;
   return length;
+}
+
+/** Copies `length` bytes and up to seven more, for which both memories have room. */
+export function copyWords(read: DataView, from: number, written: DataView, to: number, length: number): void {
+  for (let i = 0; i < length; i += 8) written.setBigInt64(to + i, read.getBigInt64(from + i, true), true);
 }
