@@ -54,10 +54,8 @@ export function putReferences(
   for (let i = 0; i < count; i++) {
     const slot = slots[i]!;
     if (positions[slot] !== 0) continue;
-    const definition = dictionary.samples(slot, slot + 1);
     positions[slot] = bufferStart + at;
-    bytes.set(definition, at);
-    at += definition.length;
+    at = dictionary.write(slot, view, at);
   }
   view.setUint32(start, count, true);
   view.setUint32(start + 4, at - start - headBytes, true);
@@ -69,7 +67,7 @@ export function putReferences(
     const position = positions[slots[i]!]!;
     let length = 0;
     for (; i < count && positions[slots[i]!] === position + length; i++)
-      length += dictionary.startOf(slots[i]! + 1) - dictionary.startOf(slots[i]!);
+      length += dictionary.sizeOf(slots[i]!);
     view.setUint32(at, position, true);
     view.setUint32(at + 4, length, true);
     view.setUint32(at + 8, i - first, true);

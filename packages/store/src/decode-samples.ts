@@ -20,7 +20,7 @@ export function decodeSamples(bytes: Uint8Array): Sample[] {
     if (bytes[position++] !== tag.samples) throw invalid(start);
     const end = readLength(bytes, bytes.length);
     const body = position;
-    samples.push(readSample(bytes, end));
+    samples.push(readSample(bytes, end, samples[samples.length - 1]));
     if (start > 0 && compareSeries(bytes, previous, start) >= 0) throw invalid(body);
   }
   return samples;
@@ -30,7 +30,7 @@ export function decodeSamples(bytes: Uint8Array): Sample[] {
 let position = 0;
 const bits = new DataView(new ArrayBuffer(8));
 
-function readSample(bytes: Uint8Array, end: number): Sample {
+function readSample(bytes: Uint8Array, end: number, previous: Sample | undefined): Sample {
   const name = readText(bytes, end, tag.name);
   if (name === "") throw invalid(position);
   let value = 0;
@@ -42,7 +42,7 @@ function readSample(bytes: Uint8Array, end: number): Sample {
     if (Object.is(value, 0)) throw invalid(position);
     position += 9;
   }
-  const labels = readLabels(bytes, end);
+  const labels = readLabels(bytes, end, previous?.labels);
   // Which kinds there are is for intake to know: a newer one may let more pass.
   const kind = readNumber(bytes, end, tag.kind) as Kind;
   const flags = readNumber(bytes, end, tag.flags);
@@ -52,7 +52,8 @@ function readSample(bytes: Uint8Array, end: number): Sample {
   return { ...sample, nan: { high: bits.getUint32(4, true), low: bits.getUint32(0, true) } };
 }
 
-function readLabels(bytes: Uint8Array, limit: number): Label[] {
+/** @param previous - of the sample before, whose objects are used again where they are the same */
+function readLabels(bytes: Uint8Array, limit: number, previous: readonly Label[] | undefined): Label[] {
   const labels: Label[] = [];
   for (let lastStart = 0, lastEnd = 0; position < limit && bytes[position] === tag.labels; ) {
     const start = position++;
@@ -65,7 +66,8 @@ function readLabels(bytes: Uint8Array, limit: number): Label[] {
     if (position !== end) throw invalid(position);
     if (labels.length > 0 && compareRuns(bytes, lastStart, lastEnd, nameStart, nameEnd) >= 0)
       throw invalid(start);
-    labels.push({ name, value });
+    const other = previous?.[labels.length];
+    labels.push(other?.name === name && other.value === value ? other : { name, value });
     lastStart = nameStart;
     lastEnd = nameEnd;
   }

@@ -1,8 +1,8 @@
-import { copySample } from "../copy-sample.ts";
 import { compareBits } from "../fold.ts";
 import { compareSeries } from "../series-order.ts";
 import { tag } from "../tag.ts";
-import { fieldEnd, isSameBytes, varintEnd } from "../wire-walk.ts";
+import { copyWords, fieldEnd, isSameBytes, varintEnd } from "../wire-walk.ts";
+import { SharedTexts, spareBytes } from "./shared-texts.ts";
 
 /** The samples of a fragment as slots of a dictionary. Good until the next fragment is looked up, in any dictionary. */
 export interface SampleSlots {
@@ -25,9 +25,26 @@ export type LastValueVisitor = (
   flags: number,
 ) => void;
 
-/** The numbers of a slot. `follows` is 1 when its series comes after that of the slot before in canonical order. */
-const field = { end: 0, hash: 1, follows: 2, number: 3, flags: 4, low: 5, high: 6 } as const;
-const fields = 7;
+/**
+ * The numbers of a slot. `name` and `rest` say where two texts stand: the field with the name, and the fields behind the value.
+ * `follows` is 1 when its series comes after that of the slot before in canonical order.
+ */
+const field = {
+  name: 0,
+  nameBytes: 1,
+  rest: 2,
+  restBytes: 3,
+  hash: 4,
+  follows: 5,
+  number: 6,
+  flags: 7,
+  low: 8,
+  high: 9,
+} as const;
+const fields = 10;
+
+/** New series share their texts with those of so many slots before them. */
+const recalledSlotsMax = 2_048;
 
 let foundSlots = new Int32Array(1_024);
 let foundWords = new Int32Array(2 * foundSlots.length);
@@ -40,9 +57,8 @@ let foundWords = new Int32Array(2 * foundSlots.length);
  */
 export class SeriesDictionary {
   #size = 0;
-  /** The samples of all slots, one after another. */
-  #bytes = new Uint8Array(0);
-  #view = new DataView(this.#bytes.buffer);
+  /** The series of a host have few names and few lists of labels between them. */
+  readonly #texts = new SharedTexts();
   #slots = new Int32Array(0);
   #lastMs = new Float64Array(0);
   /** By slot, see {@link nameHashOf}. */
@@ -54,14 +70,41 @@ export class SeriesDictionary {
     return this.#size;
   }
 
-  /** Where the sample of a slot begins in {@link SeriesDictionary.samples}; the one before ends there. */
-  startOf(slot: number): number {
-    return slot === 0 ? 0 : this.#slots[fields * (slot - 1) + field.end]!;
+  /** The size of a slot's sample without a value. */
+  sizeOf(slot: number): number {
+    const own = fields * slot;
+    const length = this.#slots[own + field.nameBytes]! + this.#slots[own + field.restBytes]!;
+    let size = length + 2;
+    for (let high = length >>> 7; high > 0; high >>>= 7) size++;
+    return size;
   }
 
-  /** The samples of the slots from one to before another: a view. */
-  samples(from: number, to: number): Uint8Array {
-    return this.#bytes.subarray(this.startOf(from), this.startOf(to));
+  /**
+   * Writes the sample of a slot, and may overwrite seven bytes behind it.
+   *
+   * @param low - the lower half of the value's bits; +0 is left out, as canonical bytes have it
+   * @returns where it ends
+   */
+  write(slot: number, target: DataView, start: number, low = 0, high = 0): number {
+    const own = fields * slot;
+    const nameBytes = this.#slots[own + field.nameBytes]!;
+    const restBytes = this.#slots[own + field.restBytes]!;
+    const hasValue = (low | high) !== 0;
+    let at = start;
+    target.setUint8(at++, tag.samples);
+    let length = nameBytes + (hasValue ? 9 : 0) + restBytes;
+    for (; length >= 0x80; length >>>= 7) target.setUint8(at++, length | 0x80);
+    target.setUint8(at++, length);
+    copyWords(this.#texts.view, this.#slots[own + field.name]!, target, at, nameBytes);
+    at += nameBytes;
+    if (hasValue) {
+      target.setUint8(at, tag.value);
+      target.setInt32(at + 1, low, true);
+      target.setInt32(at + 5, high, true);
+      at += 9;
+    }
+    copyWords(this.#texts.view, this.#slots[own + field.rest]!, target, at, restBytes);
+    return at + restBytes;
   }
 
   /** Looks up the samples of any bytes. O(bytes); a sample that follows the same one as before costs one comparison. */
@@ -101,17 +144,19 @@ export class SeriesDictionary {
   }
 
   #holds(slot: number, view: DataView, name: number, nameEnd: number, rest: number, end: number): boolean {
-    const own = varintEnd(this.#bytes, this.startOf(slot) + 1);
-    const nameBytes = nameEnd - name;
+    const slots = this.#slots;
+    const texts = this.#texts.view;
+    const own = fields * slot;
     return (
-      this.#slots[fields * slot + field.end]! - own === nameBytes + end - rest &&
-      isSameBytes(view, rest, this.#view, own + nameBytes, end - rest) &&
-      isSameBytes(view, name, this.#view, own, nameBytes)
+      slots[own + field.nameBytes] === nameEnd - name &&
+      slots[own + field.restBytes] === end - rest &&
+      isSameBytes(view, rest, texts, slots[own + field.rest]!, end - rest) &&
+      isSameBytes(view, name, texts, slots[own + field.name]!, nameEnd - name)
     );
   }
 
   #search(view: DataView, name: number, nameEnd: number, rest: number, end: number): number {
-    const hash = hashOf(view, rest, end, hashOf(view, name, nameEnd, 0));
+    const hash = nameFieldHash(view, name, nameEnd) ^ restHash(view, rest, end);
     const table = this.#table;
     const mask = table.length - 1;
     for (let place = hash & mask; table[place] !== 0; place = (place + 1) & mask) {
@@ -136,40 +181,48 @@ export class SeriesDictionary {
     { count, slots }: SampleSlots,
     describe: (place: number) => { readonly number: number; readonly flags: number },
   ): void {
-    let [newSlots, newBytes] = [0, 0];
-    for (let place = 0, at = 0; place < count; place++) {
-      const end = fieldEnd(bytes, at);
-      if (slots[place]! < 0) [newSlots, newBytes] = [newSlots + 1, newBytes + end - at];
-      at = end;
+    const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
+    this.#reserve(slots.subarray(0, count).filter((slot) => slot < 0).length);
+    for (let slot = Math.max(0, this.#size - recalledSlotsMax); slot < this.#size; slot++) {
+      const own = fields * slot;
+      const nameHash = this.#nameHashes[slot]!;
+      this.#texts.recall(this.#slots[own + field.name]!, nameHash);
+      this.#texts.recall(this.#slots[own + field.rest]!, this.#slots[own + field.hash]! ^ nameHash);
     }
-    this.#reserve(newSlots, newBytes);
     for (let place = 0, at = 0; place < count; place++, at = fieldEnd(bytes, at)) {
       if (slots[place]! >= 0) continue;
-      const slot = this.#size;
-      const start = this.startOf(slot);
-      const end = copySample(bytes, at, this.#bytes, start, 0, 0);
-      const name = varintEnd(this.#bytes, start + 1);
-      const nameEnd = fieldEnd(this.#bytes, name);
+      const name = varintEnd(bytes, at + 1);
+      const nameEnd = fieldEnd(bytes, name);
+      const end = fieldEnd(bytes, at);
+      const rest = nameEnd < end && bytes[nameEnd] === tag.value ? nameEnd + 9 : nameEnd;
+      const slot = this.#append(view, name, nameEnd, rest, end);
       const { number, flags } = describe(place);
       const own = fields * slot;
-      this.#slots[own + field.end] = end;
-      this.#slots[own + field.hash] = hashOf(this.#view, nameEnd, end, hashOf(this.#view, name, nameEnd, 0));
       this.#slots[own + field.follows] = place > 0 && slots[place - 1] === slot - 1 ? 1 : 0;
       this.#slots[own + field.number] = number;
       this.#slots[own + field.flags] = flags;
       this.#lastMs[slot] = Number.NEGATIVE_INFINITY;
-      this.#nameHashes[slot] = hashOf(this.#view, varintEnd(this.#bytes, name + 1), nameEnd, 0);
-      this.#enter(this.#size++);
       slots[place] = slot;
     }
   }
 
-  #reserve(slots: number, bytes: number): void {
-    const used = this.startOf(this.#size);
-    if (used + bytes > this.#bytes.length) {
-      this.#bytes = grown(this.#bytes, new Uint8Array(used + Math.max(bytes, used >> 2)));
-      this.#view = new DataView(this.#bytes.buffer);
-    }
+  /** Gives the next slot, for which there is room, to the texts of a sample. */
+  #append(view: DataView, name: number, nameEnd: number, rest: number, end: number): number {
+    const slot = this.#size++;
+    const own = fields * slot;
+    const ofName = nameFieldHash(view, name, nameEnd);
+    const ofRest = restHash(view, rest, end);
+    this.#slots[own + field.name] = this.#texts.add(view, name, nameEnd - name, ofName);
+    this.#slots[own + field.nameBytes] = nameEnd - name;
+    this.#slots[own + field.rest] = this.#texts.add(view, rest, end - rest, ofRest);
+    this.#slots[own + field.restBytes] = end - rest;
+    this.#slots[own + field.hash] = ofName ^ ofRest;
+    this.#nameHashes[slot] = ofName;
+    this.#enter(slot);
+    return slot;
+  }
+
+  #reserve(slots: number): void {
     if (this.#size + slots <= this.#lastMs.length) return;
     const capacity = this.#size + Math.max(slots, this.#size >> 2);
     this.#slots = grown(this.#slots, new Int32Array(fields * capacity));
@@ -229,20 +282,16 @@ export class SeriesDictionary {
     return oldestMs;
   }
 
-  /** The last values as canonical fragments; several may have one instant. O(bytes). */
+  /** The last values as canonical fragments, in one new buffer that is the caller's; several may have one instant. O(bytes). */
   *fragments(): Generator<{ readonly timestampMs: number; readonly bytes: Uint8Array }> {
     const own = this.#slots;
-    const target = new Uint8Array(this.startOf(this.#size) + valueBytesMax * this.#size);
+    let size = spareBytes;
+    for (let slot = 0; slot < this.#size; slot++) size += this.sizeOf(slot) + valueBytesMax;
+    const target = new Uint8Array(size);
+    const view = new DataView(target.buffer);
     for (let slot = 0, start = 0, end = 0; slot < this.#size; slot++) {
       const at = fields * slot;
-      end = copySample(
-        this.#bytes,
-        this.startOf(slot),
-        target,
-        end,
-        own[at + field.low]!,
-        own[at + field.high]!,
-      );
+      end = this.write(slot, view, end, own[at + field.low], own[at + field.high]);
       const timestampMs = this.#lastMs[slot]!;
       const goesOn = slot + 1 < this.#size && own[at + fields + field.follows] === 1;
       if (goesOn && this.#lastMs[slot + 1] === timestampMs) continue;
@@ -255,24 +304,16 @@ export class SeriesDictionary {
   since(startMs: number): SeriesDictionary {
     if (!(this.oldestMs < startMs)) return this;
     const kept: number[] = [];
-    let bytes = 0;
-    for (let slot = 0; slot < this.#size; slot++) {
-      if (this.#lastMs[slot]! < startMs) continue;
-      kept.push(slot);
-      bytes += this.startOf(slot + 1) - this.startOf(slot);
-    }
+    for (let slot = 0; slot < this.#size; slot++) if (this.#lastMs[slot]! >= startMs) kept.push(slot);
     const other = new SeriesDictionary();
-    other.#reserve(kept.length, bytes);
+    other.#reserve(kept.length);
     for (const [to, from] of kept.entries()) {
-      const sample = this.samples(from, from + 1);
-      const start = other.startOf(to);
-      other.#bytes.set(sample, start);
-      for (let i = 0; i < fields; i++) other.#slots[fields * to + i] = this.#slots[fields * from + i]!;
-      other.#slots[fields * to + field.end] = start + sample.length;
+      const own = this.#slots.subarray(fields * from, fields * (from + 1));
+      const [name, rest] = [own[field.name]!, own[field.rest]!];
+      other.#append(this.#texts.view, name, name + own[field.nameBytes]!, rest, rest + own[field.restBytes]!);
+      other.#slots.set(own.subarray(field.follows), fields * to + field.follows);
       if (kept[to - 1] !== from - 1) other.#slots[fields * to + field.follows] = 0;
       other.#lastMs[to] = this.#lastMs[from]!;
-      other.#nameHashes[to] = this.#nameHashes[from]!;
-      other.#enter(other.#size++);
     }
     return other;
   }
@@ -286,7 +327,7 @@ function growFound(): void {
   foundWords = grown(foundWords, new Int32Array(2 * foundWords.length));
 }
 
-function grown<T extends Uint8Array | Int32Array | Float64Array>(from: T, to: T): T {
+function grown<T extends Int32Array | Float64Array>(from: T, to: T): T {
   to.set(from);
   return to;
 }
@@ -295,6 +336,17 @@ function grown<T extends Uint8Array | Int32Array | Float64Array>(from: T, to: T)
 export function nameHashOf(name: string): number {
   const { buffer, length } = new TextEncoder().encode(name);
   return hashOf(new DataView(buffer), 0, length, 0);
+}
+
+/** {@link nameHashOf} the field that holds a name. */
+function nameFieldHash(view: DataView, start: number, end: number): number {
+  let text = start + 2;
+  while (text < end && view.getUint8(text - 1) >= 0x80) text++;
+  return hashOf(view, text, end, 0);
+}
+
+function restHash(view: DataView, start: number, end: number): number {
+  return hashOf(view, start, end, 1);
 }
 
 function hashOf(view: DataView, start: number, end: number, seed: number): number {

@@ -27,6 +27,8 @@ export class SeriesTable {
   #hashes = new Int32Array(16);
   /** An open-addressed hash table of numbers, one added; 0 for none. Never more than half full. */
   #slots = new Int32Array(32);
+  /** By a hash of labels alone: the last new series that had them, unless its number is another's by now. */
+  readonly #byLabels = new Int32Array(8_192);
   #size = 0;
   /** By series the kinds that it has on other hosts than those of its description, and on how many. */
   readonly #otherKinds: Map<number, Map<Kind, number>> = new Map();
@@ -106,14 +108,22 @@ export class SeriesTable {
     const known = this.#find(hash, name, labels);
     if (known >= 0) return known;
     const number = this.#freeCount > 0 ? this.#free[--this.#freeCount]! : this.#series.length;
-    const shared = values.map((value) => value.label);
-    this.#series[number] = { name: nameValue.label.value, labels: shared, kind };
+    this.#series[number] = { name: nameValue.label.value, labels: this.#listOf(values, number), kind };
     this.#hosts[number] = undefined;
     this.#size++;
     this.#hash(number, hash);
     nameValue.add(number);
     for (const value of values) value.add(number);
     return number;
+  }
+
+  /** The labels of a new series. Most series of a scrape have the same as one shortly before them, and share its list. */
+  #listOf(values: readonly LabelValue[], number: number): readonly Label[] {
+    const place = values.reduce(hashed, 0) & (this.#byLabels.length - 1);
+    const other = this.#series[this.#byLabels[place]!]?.labels;
+    if (other?.length === values.length && values.every(({ label }, i) => label === other[i])) return other;
+    this.#byLabels[place] = number;
+    return values.map((value) => value.label);
   }
 
   /** How many hosts have a series. */
