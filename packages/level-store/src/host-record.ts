@@ -11,6 +11,7 @@ import {
 } from "@mon/store";
 import { beginsWithInstance, type Catalogue, type HostOutline, type HostState } from "@mon/store/driver";
 import { getInteger, hostKey, putInteger, space, viewOf } from "./key.ts";
+import { free } from "./memory.ts";
 import { jsonOfPayload, jsonPayload } from "./record.ts";
 
 /** Samples of one instant. */
@@ -31,7 +32,8 @@ export function encodeHostState(host: HostState): Uint8Array {
   for (const [timestampMs, samples] of unlisted) {
     instants.push({ timestampMs, bytes: encodeSamples(samples) });
   }
-  for (const fragment of host.dictionary?.fragments() ?? []) instants.push({ ...fragment });
+  const scraped = [...(host.dictionary?.fragments() ?? [])];
+  for (const fragment of scraped) instants.push({ ...fragment });
   if (host.series.hasMixedKinds)
     for (const instant of instants)
       instant.bytes = encodeSamples(decodeSamples(instant.bytes).map(ofItsKind));
@@ -46,6 +48,7 @@ export function encodeHostState(host: HostState): Uint8Array {
     bytes.set(instant.bytes, position + 12);
     position += 12 + instant.bytes.length;
   }
+  if (scraped.length > 0) free(scraped[0]!.bytes.buffer);
   return bytes;
 }
 

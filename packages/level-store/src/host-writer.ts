@@ -6,6 +6,7 @@ import type { BatchLog } from "./batch-log.ts";
 import { catalogueKey, encodeHostState, encodeSeries } from "./host-record.ts";
 import type { Journal } from "./journal.ts";
 import { hostKey, space } from "./key.ts";
+import { free } from "./memory.ts";
 import { sealed } from "./record.ts";
 import type { WriterHost } from "./writer-host.ts";
 
@@ -17,10 +18,12 @@ export interface HostWriterDeps {
   readonly batches: BatchLog;
 }
 
-/** Records that are encoded in one turn; more would hold up the event loop. */
+/** What is encoded in one turn; more would hold up the event loop. */
 const recordsPerTurn = 256;
-/** Bytes of host records in one batch: records are small, and each costs a call. */
-const batchBytes = 128 * 1024;
+const bytesPerTurn = 256 * 1024;
+/** A batch is handed to LevelDB in one turn, and waits for two syncs. */
+const batchRecords = 1_024;
+const batchBytes = 2 * 1024 * 1024;
 
 /**
  * Writes what is known of hosts: series that have no record yet, and last values. The catalogue is ahead of the journal;
@@ -29,15 +32,17 @@ const batchBytes = 128 * 1024;
 export async function writeHosts(deps: HostWriterDeps, hostIds: Iterable<string>): Promise<void> {
   let records: [Uint8Array, Uint8Array][] = [];
   let bytes = 0;
-  let encoded = 0;
+  let turnEnd = bytesPerTurn;
   /** Hosts, and how often they had changed before they were encoded. */
   const written: [WriterHost, number][] = [];
   const flush = async (): Promise<void> => {
     const flushed = records;
     records = [];
     bytes = 0;
+    turnEnd = bytesPerTurn;
     await deps.journal.sync();
     await deps.batches.append((batch) => putAll(batch, flushed));
+    for (const [, value] of flushed) free(value.buffer);
   };
   for (const hostId of hostIds) {
     const host = deps.hosts.get(hostId);
@@ -45,8 +50,11 @@ export async function writeHosts(deps: HostWriterDeps, hostIds: Iterable<string>
     for (const record of recordsOf(deps, hostId)) {
       records.push(record);
       bytes += record[0].length + record[1].length;
-      if (bytes >= batchBytes) await flush();
-      else if (++encoded % recordsPerTurn === 0) await nextTurn();
+      if (bytes >= batchBytes || records.length === batchRecords) await flush();
+      else if (bytes >= turnEnd || records.length % recordsPerTurn === 0) {
+        turnEnd = bytes + bytesPerTurn;
+        await nextTurn();
+      }
     }
   }
   if (records.length > 0) await flush();
@@ -75,5 +83,8 @@ function* recordsOf(
     }
   }
   const key = hostKey(space.latest, hostId);
-  yield [key, sealed(key, encodeHostState(state))];
+  const payload = encodeHostState(state);
+  const value = sealed(key, payload);
+  free(payload.buffer);
+  yield [key, value];
 }

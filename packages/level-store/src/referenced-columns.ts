@@ -1,4 +1,4 @@
-import { decodeSamples, mergeColumns, type SeriesColumn, seriesKey } from "@mon/store";
+import { decodeSamples, mergeColumns, type Sample, type SeriesColumn, seriesKey } from "@mon/store";
 import { fieldEnd } from "@mon/store/driver";
 import { viewOf } from "./key.ts";
 import { definitionsOf, type JournalMemory, runsOf, type SampleRun } from "./referenced-samples.ts";
@@ -73,30 +73,38 @@ export class ReferencedColumns {
     const { ends, rows, words } = this.#sorted();
     let instants: { timestampsMs: Float64Array; unmarked: Uint32Array; start: number } | undefined;
     for (let first = 0; first < ends.length; first += seriesAtOnce) {
-      const parts = new Map<string, SeriesColumn>();
-      for (let column = first; column < Math.min(first + seriesAtOnce, ends.length); column++) {
-        const count = this.#counts[column]!;
-        const start = ends[column]! - count;
+      const runs = this.#decode(first, Math.min(first + seriesAtOnce, ends.length));
+      const columns = runs.flat().map((sample, index): SeriesColumn => {
+        const count = this.#counts[first + index]!;
+        const start = ends[first + index]! - count;
         if (instants?.unmarked.length !== count || !isRepeated(rows, instants.start, start, count)) {
           const timestampsMs = new Float64Array(count).map(
             (_, i) => this.#rows[rows[start + i]!]!.timestampMs,
           );
           instants = { timestampsMs, unmarked: new Uint32Array(count), start };
         }
-        const definition = { position: this.#positions[column]!, length: this.#lengths[column]! };
-        const sample = decodeSamples(definitionsOf(this.#memory, definition))[0]!;
-        const own = {
+        return {
           series: sample,
           timestampsMs: instants.timestampsMs,
           values: new Float64Array(words.buffer, 8 * start, count),
           flags: sample.flags === 0 ? instants.unmarked : new Uint32Array(count).fill(sample.flags),
         };
-        const key = seriesKey(sample);
-        const other = parts.get(key);
-        parts.set(key, other === undefined ? own : mergeColumns([other, own]).column);
-      }
-      yield [...parts.values()];
+      });
+      // A run is canonical, so it has no series twice.
+      yield runs.length === 1 ? columns : merged(columns);
     }
+  }
+
+  /** The series of the columns from one to before another, in runs whose definitions follow each other. */
+  #decode(from: number, to: number): Sample[][] {
+    const runs: Sample[][] = [];
+    for (let column = from; column < to; ) {
+      const position = this.#positions[column]!;
+      let length = 0;
+      while (column < to && this.#positions[column] === position + length) length += this.#lengths[column++]!;
+      runs.push(decodeSamples(definitionsOf(this.#memory, { position, length })));
+    }
+    return runs;
   }
 
   /** All samples column by column: their rows, and the bits of their values. */
@@ -120,6 +128,17 @@ export class ReferencedColumns {
     }
     return { ends, rows, words };
   }
+}
+
+/** One column for each series. */
+function merged(columns: readonly SeriesColumn[]): SeriesColumn[] {
+  const bySeries = new Map<string, SeriesColumn>();
+  for (const column of columns) {
+    const key = seriesKey(column.series);
+    const other = bySeries.get(key);
+    bySeries.set(key, other === undefined ? column : mergeColumns([other, column]).column);
+  }
+  return [...bySeries.values()];
 }
 
 function isRepeated(numbers: Int32Array, a: number, b: number, count: number): boolean {
