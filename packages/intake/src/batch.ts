@@ -38,6 +38,8 @@ export interface ReadBatch {
 
 /** Hosts in the cache. */
 const hostsMax = 65_536;
+/** Layouts of larger scrapes are not learned: each host has its own, and learning one costs as much as checking several reports. */
+const scrapeBytesMax = 20_480;
 
 /** A report whose layout may be learned. */
 interface LearnableReport {
@@ -193,8 +195,7 @@ export class BatchReader {
   /** Reads a report with a new layout, and learns the layout. @returns as {@link BatchReader.#take} */
   #takeUnknown(batch: ReadBatch, reportIndex: number, sent: SentReport, nowMs: number): number {
     const { host, samples } = sent;
-    // A scrape ends in series such as `up`, which are out of order: a scan would fail there, after all of its work.
-    if (beginsWithInstance(samples)) return this.#takeIrregular(batch, reportIndex, sent, nowMs, host);
+    if (beginsWithInstance(samples)) return this.#takeScrape(batch, reportIndex, sent, nowMs);
     const count = this.#scanner.scan(samples, this.#samplesLeft);
     if (count > this.#samplesLeft) return count;
     if (count === 0) return this.#takeIrregular(batch, reportIndex, sent, nowMs, host);
@@ -204,6 +205,19 @@ export class BatchReader {
     if (timestampMs === undefined) return count;
     this.#push(batch, reportIndex, host, timestampMs, samples, known ?? { samples: count });
     return count;
+  }
+
+  /**
+   * Reads a scrape without a scan, which would fail only at its end, where series such as `up` are out of order. Senders cut scrapes
+   * at any place, so a layout is learned only when the host's last scrape had the same size.
+   *
+   * @returns as {@link BatchReader.#take}
+   */
+  #takeScrape(batch: ReadBatch, reportIndex: number, sent: SentReport, nowMs: number): number {
+    const { host, samples } = sent;
+    const isRepeated = samples.length === host.scrapeBytes && samples.length <= scrapeBytesMax;
+    host.scrapeBytes = samples.length;
+    return this.#takeIrregular(batch, reportIndex, sent, nowMs, isRepeated ? host : undefined);
   }
 
   /**

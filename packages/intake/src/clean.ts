@@ -216,12 +216,12 @@ export class ReportCleaner {
 
   /** The places of the samples in canonical order. Of a series that was sent twice the first stays, the others are faults. */
   #inOrder(samples: number, faults: Fault[]): readonly number[] {
-    const { bytes } = this.#buffer;
+    const { bytes, view } = this.#buffer;
     const starts = this.#starts;
     const ascends = this.#ascends;
     let hasRepeats = false;
     const isBefore = (a: number, b: number): boolean => {
-      const order = compareSeries(bytes, starts[a]!, starts[b]!);
+      const order = compareSeries(bytes, starts[a]!, starts[b]!, view);
       hasRepeats ||= order === 0;
       return order < 0;
     };

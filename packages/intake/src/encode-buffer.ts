@@ -1,4 +1,5 @@
 import type { ValueBits } from "@mon/store";
+import { copyWords } from "@mon/store/driver";
 
 const encoder = new TextEncoder();
 /** Runs up to this length are copied word by word, which is faster for them than a call. */
@@ -9,11 +10,11 @@ const shortBytesMax = 128;
  * position is enough to refer to either. It grows with the largest report, and does not shrink.
  */
 export class EncodeBuffer {
-  /** Replaced when the buffer grows. */
+  /** These two are replaced when the buffer grows. */
   bytes: Uint8Array = new Uint8Array(4_096);
+  view: DataView = new DataView(this.bytes.buffer);
   /** Bytes in use. */
   length = 0;
-  #words = new DataView(this.bytes.buffer);
 
   clear(): void {
     this.length = 0;
@@ -31,18 +32,9 @@ export class EncodeBuffer {
   copy(start: number, end: number): void {
     const size = end - start;
     this.#reserve(size);
-    const words = this.#words;
-    const to = this.length;
-    this.length = to + size;
-    if (size > shortBytesMax) {
-      this.bytes.copyWithin(to, start, end);
-      return;
-    }
-    // It copies up to seven bytes too many, which the next write replaces.
-    for (let i = 0; i < size; i += 8) {
-      words.setInt32(to + i, words.getInt32(start + i, true), true);
-      words.setInt32(to + i + 4, words.getInt32(start + i + 4, true), true);
-    }
+    if (size > shortBytesMax) this.bytes.copyWithin(this.length, start, end);
+    else copyWords(this.view, start, this.view, this.length, size);
+    this.length += size;
   }
 
   /** Appends a copy of other bytes. */
@@ -80,8 +72,8 @@ export class EncodeBuffer {
   /** Appends the eight bytes of a double. */
   addBits({ high, low }: ValueBits): void {
     this.#reserve(8);
-    this.#words.setUint32(this.length, low, true);
-    this.#words.setUint32(this.length + 4, high, true);
+    this.view.setUint32(this.length, low, true);
+    this.view.setUint32(this.length + 4, high, true);
     this.length += 8;
   }
 
@@ -112,6 +104,6 @@ export class EncodeBuffer {
     const larger = new Uint8Array(2 * needed);
     larger.set(this.bytes.subarray(0, this.length));
     this.bytes = larger;
-    this.#words = new DataView(larger.buffer);
+    this.view = new DataView(larger.buffer);
   }
 }

@@ -10,6 +10,8 @@ export interface KnownHost {
   readonly text: Uint8Array;
   /** The slot of the last layout that it sent: the first guess of {@link KnownLayouts.find}. */
   slot: number;
+  /** The size of its last scrape that had no known layout. */
+  scrapeBytes: number;
 }
 
 /** A cache of hosts by the bytes of their ids, so that an id is checked and decoded once, and not with each report. */
@@ -32,6 +34,7 @@ export class KnownHosts {
       hash: hostHash(hostId),
       text: bytes.slice(start, end),
       slot: 0,
+      scrapeBytes: 0,
     });
   }
 }

@@ -1,5 +1,5 @@
 import { decodeSamples } from "@mon/store";
-import { beginsWithInstance, Layout, tag, type WordBuffer } from "@mon/store/driver";
+import { Layout, tag, type WordBuffer } from "@mon/store/driver";
 import { doubleAt, isFiniteAt, isStaleMarkerAt, isZeroAt } from "./double.ts";
 import { type IntakeRules, isInRange, type RangeRule, type RangeRules } from "./rules.ts";
 import { SentSample } from "./sent-sample.ts";
@@ -140,8 +140,6 @@ function rangesOfValues(
 const perLengthMax = 8;
 /** Lengths in the index. With one more the index is emptied, and layouts are found by their host alone. */
 const lengthsMax = 4_096;
-/** Layouts of larger scrapes are not learned: each host has its own, and learning one costs as much as checking several reports. */
-const scrapeBytesMax = 131_072;
 
 /**
  * A cache of layouts that were checked by one set of rules, bounded in bytes. Eviction is CLOCK with random admission: when the
@@ -194,7 +192,6 @@ export class KnownLayouts {
     const size = memoryOf(checked);
     // A very large layout would replace too many others.
     if (size > this.#bytesMax / 16) return -1;
-    if (size > scrapeBytesMax && beginsWithInstance(checked.canonical)) return -1;
     if (this.#bytes + size > this.#bytesMax && !this.#isDrawn()) return -1;
     const layout = new KnownLayout(
       checked,

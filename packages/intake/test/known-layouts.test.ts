@@ -241,6 +241,14 @@ describe("a reader that knows layouts", () => {
     expect(layoutsOf(new BatchReader(defaultRules, 0), small, small)).toEqual([undefined, undefined]);
   });
 
+  it("learns the layout of a scrape once the next has the same size, and not of pieces that were cut anywhere", () => {
+    const piece = (...names: string[]) =>
+      report("h", ...names.map((name) => ({ name, value: 1, labels: { instance: "h" } })));
+    const pieces = [piece("a"), piece("b", "c"), piece("a"), piece("a"), piece("a")];
+    const layouts = layoutsOf(new BatchReader(defaultRules), ...pieces);
+    expect(layouts.map((layout) => layout !== undefined)).toEqual([false, false, false, true, true]);
+  });
+
   it("makes fragments that stay as they are when later reports are read", () => {
     const reader = new BatchReader(defaultRules);
     const reports = Array.from({ length: 3_000 }, (_, i) =>

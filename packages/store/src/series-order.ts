@@ -1,19 +1,24 @@
 import { tag } from "./tag.ts";
+import { commonPrefixLength } from "./wire-walk.ts";
 
 /**
  * The order of two samples in canonical bytes (R2): by name, then label by label, bytewise. 0 when they are of one series.
  *
  * @param a - the place of one in `bytes`, as a canonical field
  * @param b - the place of the other
+ * @param view - of `bytes`; with it names are compared word by word
  */
-export function compareSeries(bytes: Uint8Array, a: number, b: number): number {
+export function compareSeries(bytes: Uint8Array, a: number, b: number, view?: DataView): number {
   const aNameField = contentStart(bytes, a);
   const bNameField = contentStart(bytes, b);
   const aName = contentStart(bytes, aNameField);
   const bName = contentStart(bytes, bNameField);
   const aNameEnd = aName + contentLength(bytes, aNameField);
   const bNameEnd = bName + contentLength(bytes, bNameField);
-  const byName = compareRuns(bytes, aName, aNameEnd, bName, bNameEnd);
+  const shared = view
+    ? commonPrefixLength(view, aName, bName, Math.min(aNameEnd - aName, bNameEnd - bName))
+    : 0;
+  const byName = compareRuns(bytes, aName + shared, aNameEnd, bName + shared, bNameEnd);
   if (byName !== 0) return byName;
   const aEnd = aNameField + contentLength(bytes, a);
   const bEnd = bNameField + contentLength(bytes, b);
