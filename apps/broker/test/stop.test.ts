@@ -50,9 +50,11 @@ describe("a broker that is asked to stop", { timeout }, () => {
     const enough = Promise.withResolvers<void>();
     const failures: unknown[] = [];
     let stored = 0;
-    // A busy machine may stall the broker, which then rightly tells its callers to send again.
+    const refusals: string[] = [];
     const noteUnstored = (outcome: PushResponse["outcome"]): void => {
-      if (!outcome?.refusals?.[0]?.message.includes("process stalled")) failures.push(outcome);
+      const refusal = outcome?.refusals?.[0];
+      if (refusal === undefined) failures.push(outcome);
+      else refusals.push(refusal.message);
     };
     const push = async (connection: RawConnection): Promise<void> => {
       while (!connection.session.closed) {
@@ -97,6 +99,9 @@ describe("a broker that is asked to stop", { timeout }, () => {
     expect(await stopping.stop()).toEqual({ code: 0, signal: null });
     await calls;
     expect(failures).toEqual([]);
+    // A busy machine may stall any broker. One that stops takes no copies itself, so it then rightly tells its callers to send again.
+    if (!stopping.stdout.includes('"to":"suspect"'))
+      expect(refusals.filter((message) => !message.includes("process stalled"))).toEqual([]);
     expect(stopping.stdout).not.toContain("cutting off");
   });
 
