@@ -28,7 +28,7 @@ export class RawConnection implements AsyncDisposable {
   }
 
   static async open(url: string): Promise<RawConnection> {
-    const session = connect(url);
+    const session = connect(url, { maxSendHeaderBlockLength: 2 ** 24 });
     // What ends a connection shows in the calls on it.
     session.on("error", () => {});
     await once(session, "connect");

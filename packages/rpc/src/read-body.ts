@@ -1,7 +1,5 @@
 import type { IncomingMessage } from "node:http";
-
-/** Smaller parts cost more to free than to collect. */
-const freedBytesMin = 8_192;
+import { freeChunk } from "./free-chunk.ts";
 
 /**
  * Reads the body of a request.
@@ -27,13 +25,7 @@ export async function readBody(
   let at = 0;
   for (const part of parts) {
     at += part.copy(whole, at);
-    free(part);
+    freeChunk(part);
   }
   return whole;
-}
-
-/** Left to the collector, large parts would begin a collection of the whole heap every few requests. */
-function free({ buffer, length }: Buffer): void {
-  if (length >= freedBytesMin && length === buffer.byteLength && buffer instanceof ArrayBuffer)
-    buffer.transfer(0);
 }

@@ -11,7 +11,7 @@ import {
   type Principal,
   readToken,
 } from "@mon/cluster";
-import { type AuditLog, Caller, type CallerDeps } from "@mon/rpc";
+import { type AuditLog, Caller, type CallerDeps, socketOf } from "@mon/rpc";
 
 /** What access control works with. */
 export interface AccessControlDeps {
@@ -113,10 +113,10 @@ export class AccessControl {
     const key: object = "stream" in request ? (request.stream.session ?? request.stream) : request.socket;
     let known = this.#connections.get(key);
     if (known === undefined) {
-      const { remoteAddress = "" } = request.socket;
+      const socket = "stream" in request ? socketOf(request.stream.session) : request.socket;
       known = {
-        address: remoteAddress,
-        certified: certifiedOf(request),
+        address: socket?.remoteAddress ?? "",
+        certified: socket instanceof TLSSocket ? nameIn(socket) : undefined,
         authorization: undefined,
         principal: undefined,
       };
@@ -144,15 +144,6 @@ function ownTokens(adminToken: string | undefined): Tokens {
 }
 
 /** The name in the verified client certificate of a connection, if it has one. */
-function certifiedOf(request: IncomingMessage | Http2ServerRequest): CertifiedName | undefined {
-  if ("stream" in request) {
-    const { session } = request.stream;
-    if (session === undefined || session.destroyed || session.encrypted !== true) return undefined;
-    return nameIn(session.socket as TLSSocket);
-  }
-  return request.socket instanceof TLSSocket ? nameIn(request.socket) : undefined;
-}
-
 function nameIn(socket: TLSSocket): CertifiedName | undefined {
   return socket.authorized ? certifiedNameOf(socket.getPeerX509Certificate()?.subjectAltName) : undefined;
 }

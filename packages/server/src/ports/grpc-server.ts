@@ -1,5 +1,12 @@
 import { createSecureServer, createServer, type Http2Server } from "node:http2";
-import { guardRequests, listen, SessionGuard, sessionLimits, withHeaderLimits } from "@mon/rpc";
+import {
+  filterHeaders,
+  guardRequests,
+  listen,
+  SessionGuard,
+  sessionLimits,
+  withHeaderLimits,
+} from "@mon/rpc";
 import type { RpcHandler } from "./rpc-handler.ts";
 import { renewCertificates, type TlsFiles, tlsServerOptions } from "./server-tls.ts";
 
@@ -38,6 +45,7 @@ export class GrpcServer {
             ...tlsServerOptions(tls),
             ALPNProtocols: ["h2"],
           });
+    filterHeaders(this.#server);
     this.#server.on(
       "request",
       guardRequests((request, response) => rpc.handle(request, response), rpc.logger),
