@@ -3,7 +3,7 @@ import { OTLPMetricExporter as GrpcExporter } from "@opentelemetry/exporter-metr
 import { OTLPMetricExporter as ProtobufExporter } from "@opentelemetry/exporter-metrics-otlp-proto";
 import { MeterProvider, PeriodicExportingMetricReader } from "@opentelemetry/sdk-metrics";
 import { afterAll, beforeAll, expect, it, vi } from "vitest";
-import { compressed, encodeWrite } from "../../../packages/prometheus/test/support/encode-write.ts";
+import { writeBody } from "../../../tools/testing/write-body.ts";
 import { BrokerProcess } from "./support/broker-process.ts";
 
 // Debian has neither Telegraf nor the OpenTelemetry Collector. So other senders use the settings that the manual gives for them.
@@ -33,7 +33,7 @@ it("takes series as Telegraf has them, at the address and with the headers of th
     ([, name, value]) => [name!, value!] as [string, string],
   );
   const labels = { __name__: "cpu_usage_idle", cpu: "cpu-total", host: "web-1" };
-  const body = compressed(encodeWrite([{ labels, samples: [[Date.now(), 97.5]] }]));
+  const body = writeBody([{ labels, samples: [[Date.now(), 97.5]] }]);
   const response = await fetch(urlIn(output!), { method: "POST", headers, body });
   expect(response.status).toBe(204);
   expect(await resultOf("cpu_usage_idle")).toEqual([{ metric: labels, value: [expect.any(Number), "97.5"] }]);
