@@ -167,6 +167,8 @@ describe("brokers of a cluster", () => {
       expect([host?.state, host?.lastTransition?.reason]).toEqual([HostState.DOWN, "its reports stopped"]);
     }, waiting);
     expect(await states()).toEqual(healthy());
+    // Later tests must not see this change arrive.
+    await agreed("push-0", { state: HostState.DOWN });
   });
 
   // A host may be silent for nine seconds, and a broker for ten.
