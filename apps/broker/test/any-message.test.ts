@@ -49,6 +49,8 @@ beforeAll(async () => {
   ({ token } = await broker.admin.createToken({ role: mon.AccessRole.ADMIN }));
   overGrpc = await RawConnection.open(broker.grpcUrl);
   overPeer = await RawConnection.open(`http://127.0.0.1:${broker.peerPort}`);
+  // A client that has not got the broker's settings yet opens more streams than the broker takes.
+  for (const { session } of [overGrpc, overPeer]) await new Promise((resolve) => session.ping(resolve));
 });
 afterAll(async () => {
   await overGrpc[Symbol.asyncDispose]();
