@@ -1,5 +1,6 @@
 import { type Fragment, fragmentFromSamples, type MetricStore, type Sample, seriesKey } from "@mon/store";
 import { Layout } from "@mon/store/driver";
+import { collect } from "../../../tools/testing/collect.ts";
 
 const layouts: Layout[] = [];
 
@@ -43,11 +44,7 @@ export async function readAll(
   return { points: points.sort(), missing };
 }
 
-export async function collect<T>(items: AsyncIterable<T>): Promise<T[]> {
-  const collected: T[] = [];
-  for await (const item of items) collected.push(item);
-  return collected;
-}
+export { collect };
 
 /** Everything that a store tells. */
 export async function contentsOf(store: MetricStore, hostIds: readonly string[]): Promise<unknown> {

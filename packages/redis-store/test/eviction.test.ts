@@ -1,6 +1,7 @@
 import { blockMs, blockStart, type Fragment, fragmentFromSamples, Kind } from "@mon/store";
 import fc from "fast-check";
 import { expect, it, onTestFinished } from "vitest";
+import { collect } from "../../../tools/testing/collect.ts";
 import { RedisStore, type RedisStoreOptions } from "../src/index.ts";
 import { useStandalone } from "./support/standalone.ts";
 
@@ -16,12 +17,6 @@ async function open(options: RedisStoreOptions, now: () => number = Date.now): P
   onTestFinished(() => store.close());
   await store.open();
   return store;
-}
-
-async function collect<T>(items: AsyncIterable<T>): Promise<T[]> {
-  const all: T[] = [];
-  for await (const item of items) all.push(item);
-  return all;
 }
 
 const hostId = fc.constantFrom(...hostIds);

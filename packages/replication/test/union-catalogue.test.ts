@@ -1,6 +1,7 @@
 import { fragmentFromSamples, Kind, MemoryStore } from "@mon/store";
 import { expect, it } from "vitest";
 import { LoopClock } from "../../../tools/build/loop-clock.ts";
+import { collect } from "../../../tools/testing/collect.ts";
 import {
   type CataloguePeer,
   CatalogueServer,
@@ -36,12 +37,6 @@ async function members(has: Record<string, ReturnType<typeof report>[]>, rings: 
   const book = new RingView(rings);
   const catalogue = new UnionCatalogue({ book, peers: (id) => peers.get(id)!, clock });
   return { peers, catalogue, missing, complain, book };
-}
-
-async function collect<Item>(items: AsyncIterable<Item>): Promise<Item[]> {
-  const collected: Item[] = [];
-  for await (const item of items) collected.push(item);
-  return collected;
 }
 
 const abc = ringsOf("abc");

@@ -1,4 +1,5 @@
 import { beforeAll, describe, expect, it, onTestFinished } from "vitest";
+import { collect } from "../../../tools/testing/collect.ts";
 import { SeriesTable } from "../src/catalogue/series-table.ts";
 import { turnSteps } from "../src/catalogue/turns.ts";
 import {
@@ -91,12 +92,6 @@ const broad: readonly (readonly [string, SeriesSelector])[] = [
 
 function matching(...matchers: Matcher[]): SeriesSelector {
   return { matchers };
-}
-
-async function collect<T>(items: AsyncIterable<T>): Promise<T[]> {
-  const collected: T[] = [];
-  for await (const item of items) collected.push(item);
-  return collected;
 }
 
 describe("last values of a host that has many", () => {

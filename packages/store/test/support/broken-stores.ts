@@ -1,3 +1,4 @@
+import { collect } from "../../../../tools/testing/collect.ts";
 import type { CatalogueOptions } from "../../src/driver.ts";
 import {
   blockMs,
@@ -224,12 +225,6 @@ class TrimsMetadata extends MemoryStore {
     }
     return super.trim(beforeMs);
   }
-}
-
-async function collect<T>(items: AsyncIterable<T>): Promise<T[]> {
-  const collected: T[] = [];
-  for await (const item of items) collected.push(item);
-  return collected;
 }
 
 /** Goes on after it was closed. */
