@@ -26,14 +26,19 @@ type Growing = ts.ClassDeclaration | ts.TypeAliasDeclaration | ts.EnumDeclaratio
 export class KeptDeclarations {
   /** By package, the names that mean today's declaration, each with the module that exports it. */
   readonly #current: ReadonlyMap<string, ReadonlyMap<string, string>>;
+  readonly #packages: readonly BuiltPackage[];
 
   constructor(packages: readonly BuiltPackage[]) {
+    this.#packages = packages;
     this.#current = new Map(packages.map((built) => [built.name, growingNames(built)]));
   }
 
   /** The text to keep of one file of a package. */
   of(owner: string, file: ts.SourceFile): string {
-    const current = this.#current.get(owner)!;
+    // Two subpaths may export different types under one name. The file of a subpath means its own.
+    const built = this.#packages.find(({ name }) => name === owner)!;
+    const subpaths = built.subpaths.filter((subpath) => fileNameOf(subpath) === file.fileName);
+    const current = new Map([...this.#current.get(owner)!, ...growingNames({ ...built, subpaths })]);
     const exported = new Set(exportsOf(file).map(({ propertyName, name }) => (propertyName ?? name).text));
     const used = new Set<string>();
     const statements = file.statements.flatMap((statement): readonly ts.Statement[] => {
@@ -42,6 +47,8 @@ export class KeptDeclarations {
       if (!isGrowing(statement)) return [comparable(statement, used)];
       const name = statement.name!.text;
       if (exported.has(name) && current.has(name)) return [renamed(comparable(statement, used))];
+      // The bundler renames a type whose name is taken. It is kept as it is, and compared by its members.
+      if (exported.has(name) && !ts.isClassDeclaration(statement)) return [comparable(statement, used)];
       // Of a class without a public name, programs only pass on what they got.
       return current.has(name) || !ts.isClassDeclaration(statement) ? [] : [anything(name)];
     });
@@ -87,13 +94,18 @@ function growingNames({ name, subpaths, files }: BuiltPackage): ReadonlyMap<stri
   );
   const names = new Map<string, string>();
   for (const subpath of subpaths) {
-    const file = subpath === "." ? "index.d.ts" : `${path.basename(subpath)}.d.ts`;
-    for (const exported of exportsOf(files.find(({ fileName }) => fileName === file)!)) {
+    for (const exported of exportsOf(files.find(({ fileName }) => fileName === fileNameOf(subpath))!)) {
       const { text } = exported.name;
-      if (growing.has(text) && !names.has(text)) names.set(text, path.posix.join(name, subpath));
+      const isRenamed = exported.propertyName?.text.startsWith(`${text}$`) === true;
+      if (growing.has(text) && !isRenamed && !names.has(text))
+        names.set(text, path.posix.join(name, subpath));
     }
   }
   return names;
+}
+
+function fileNameOf(subpath: string): string {
+  return subpath === "." ? "index.d.ts" : `${path.basename(subpath)}.d.ts`;
 }
 
 /** What a file exports, re-exports included. */

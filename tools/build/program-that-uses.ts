@@ -23,7 +23,9 @@ export function programThatUses(module: string, file: string): string {
     const isAlias = (exported.flags & ts.SymbolFlags.Alias) !== 0;
     const { declarations = [] } = isAlias ? checker.getAliasedSymbol(exported) : exported;
     const isTypeOnly = exported.declarations!.some(ts.isTypeOnlyExportDeclaration);
-    return usesOf(exported.name, declarations[0]!, isTypeOnly);
+    if (declarations[0] === undefined)
+      throw new Error(`${file} exports ${exported.name} without a declaration`);
+    return usesOf(exported.name, declarations[0], isTypeOnly);
   });
   const helper = uses.some((use) => use.includes("Alike<"))
     ? [
