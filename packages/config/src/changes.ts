@@ -20,6 +20,7 @@ export function changesBetween<C>(before: LoadedConfig<C>, after: LoadedConfig<C
   return { live, restart };
 }
 
-function valueAt(config: unknown, path: string): unknown {
+/** The value of a key in a configuration, also that of a secret. */
+export function valueAt(config: unknown, path: string): unknown {
   return path.split(".").reduce((group, name) => (group as Record<string, unknown>)[name], config);
 }

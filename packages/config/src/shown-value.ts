@@ -12,19 +12,34 @@ export function oneLine(text: string): string {
   return text.replace(unprintable, (character) => `\\u{${character.codePointAt(0)!.toString(16)}}`);
 }
 
+/** Replaces the parts of a URL in `text` that may be secrets: the user and password, and an HTTP URL's path and query. */
+export function withoutUrlSecrets(text: string): string {
+  const scheme = /(https?)?:\/\//i.exec(text);
+  if (scheme === null) return text;
+  const start = scheme.index + scheme[0].length;
+  // A password may contain slashes and at signs, so the host starts after the last at sign.
+  const at = text.lastIndexOf("@");
+  const head = text.slice(0, start) + (at < start ? "" : `${redacted}@`);
+  const rest = text.slice(Math.max(start, at + 1));
+  return head + (scheme[1] === undefined ? rest : rest.replace(/[/?#].+/s, `/${redacted}`));
+}
+
 /** `text` as {@link oneLine} and cut to a readable length; for names that others chose. */
-export function shownName(text: string): string {
+export function shownName(name: string): string {
+  const text = withoutUrlSecrets(name);
   if (text.length <= shownCharactersMax) return oneLine(text);
   return `${oneLine(text.slice(0, shownCharactersMax))}…`;
 }
 
-/** A value as one bounded line: scalars themselves, the kind of anything else. */
+/** A value as one bounded line: scalars themselves, without the secrets of URLs, and the kind of anything else. */
 export function shownValue(value: unknown): string {
   switch (typeof value) {
-    case "string":
-      return value.length <= shownCharactersMax
-        ? `"${oneLine(value)}"`
-        : `"${oneLine(value.slice(0, shownCharactersMax))}…" (${value.length} characters)`;
+    case "string": {
+      const text = withoutUrlSecrets(value);
+      return text.length <= shownCharactersMax
+        ? `"${oneLine(text)}"`
+        : `"${oneLine(text.slice(0, shownCharactersMax))}…" (${value.length} characters)`;
+    }
     case "number":
     case "boolean":
       return String(value);

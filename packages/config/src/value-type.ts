@@ -18,7 +18,7 @@ export interface ValueType<T> {
   fromText(text: string): unknown;
   /** The value as it is written in a file. */
   toFile(value: T): unknown;
-  /** What of a raw text may be shown, where texts may hold a secret that is refused in them; all of it by default. */
+  /** The part of a text that may be shown. By default that is nothing of a secret, and all of any other text. */
   shown?(raw: string): string;
 }
 

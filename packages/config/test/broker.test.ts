@@ -118,7 +118,20 @@ describe("the broker's configuration", () => {
         email: {
           ...{ server: undefined, username: undefined, password: undefined },
           ...{ from: undefined, to: undefined },
+          allowCleartextPassword: false,
+          tls: {
+            startTls: "auto",
+            caFile: undefined,
+            serverName: undefined,
+            insecureSkipVerify: false,
+            certFile: undefined,
+            keyFile: undefined,
+          },
         },
+        dingtalk: { url: undefined, secret: undefined, keyword: undefined },
+        wecom: { url: undefined },
+        feishu: { url: undefined, secret: undefined, keyword: undefined },
+        slack: { url: undefined },
       },
       scaling: {
         provider: "process",

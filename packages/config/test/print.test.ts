@@ -127,12 +127,13 @@ describe("printing with references to secrets", () => {
   ];
   const options = { origins: true, secretReferences: true };
   const file = (text: string) => ({ path: "mon.yaml", text });
+  const secretOf = (path: string) => (path.endsWith(".url") ? `https://127.0.0.1/${token}` : token);
 
   test("names the file of each, and loads back to the same configuration", () => {
     const env = Object.fromEntries(
       secrets.map(({ path, variable }) => [`${variable}_FILE`, `/run/# ${path}`]),
     );
-    const readSecret = (path: string) => (path.startsWith("/run/# ") ? token : "");
+    const readSecret = (path: string) => (path.startsWith("/run/# ") ? secretOf(path) : "");
     const loaded = load({ env, set, readSecret });
     const printed = printConfig(loaded, options);
     expect(printed).not.toContain(token);
@@ -140,7 +141,7 @@ describe("printing with references to secrets", () => {
   });
 
   test("names the variable of each, and loads back with these variables", () => {
-    const env = Object.fromEntries(secrets.map(({ variable }) => [variable, token]));
+    const env = Object.fromEntries(secrets.map(({ path, variable }) => [variable, secretOf(path)]));
     const loaded = load({ env, set });
     const printed = printConfig(loaded, options);
     expect(printed).not.toContain(token);

@@ -46,7 +46,13 @@ const homes: ReadonlyMap<string, KeyHome> = new Map(
     alerts: "cluster",
     "alerts.ruleFiles": "node",
     "alerts.webhook": "node",
-    // A broker sends its password to this server, so both stay on its machine.
+    "alerts.dingtalk": "node",
+    "alerts.wecom": "node",
+    "alerts.feishu": "node",
+    "alerts.slack": "node",
+    // A broker sends its password to this server, so both stay on its machine, and so do the keys that protect the password.
+    "alerts.email.tls": "node",
+    "alerts.email.allowCleartextPassword": "node",
     "alerts.email.server": "node",
     "alerts.email.username": "node",
     "alerts.email.password": "node",

@@ -1,8 +1,8 @@
 import { isLoopback } from "../loopback.ts";
 import type { Rule } from "../schema.ts";
 import { hour, minute } from "../units.ts";
-import { alertsRules } from "./alerts.ts";
 import type { BrokerConfig } from "./config.ts";
+import { receiversRules } from "./receivers.ts";
 import { scalingRules } from "./scaling.ts";
 import { areAddresses, hasMulticast } from "./values.ts";
 
@@ -169,5 +169,5 @@ export const rules: readonly Rule<BrokerConfig>[] = [
     },
   },
   ...scalingRules,
-  ...alertsRules,
+  ...receiversRules,
 ];

@@ -3,6 +3,7 @@ import type { Keys, Rule } from "../schema.ts";
 import { day, minute, second } from "../units.ts";
 import { duration, integer, oneOf, text } from "../value-type.ts";
 import type { BrokerConfig } from "./config.ts";
+import { serverOfWebhook } from "./values.ts";
 
 /** How the cluster gets and loses brokers by itself. The leader's holds, so all brokers should have the same. */
 export interface ScalingConfig {
@@ -192,10 +193,12 @@ export const scalingKeys: Keys<ScalingConfig> = {
         what: "an http or https URL",
         lengthMax: 2_048,
         accepts: (url) => /^https?:$/.test(URL.parse(url)?.protocol ?? ""),
+        shown: serverOfWebhook,
       }),
       {
         optional: "none",
         restart: true,
+        secret: true,
         description: "For the provider `webhook`: receives signed requests to add and remove brokers.",
       },
     ),

@@ -57,6 +57,19 @@ export function withoutPassword(url: string): string {
   return at < 0 ? url : `<redacted>${url.slice(at)}`;
 }
 
+export const httpUrl = "an http or https URL without user and password";
+
+/** Whether a text is a URL with one of some protocols, and without user and password. */
+export function isPlainUrl(url: string, protocols: RegExp): boolean {
+  const parsed = URL.parse(url);
+  return parsed !== null && protocols.test(parsed.protocol) && `${parsed.username}${parsed.password}` === "";
+}
+
+/** The server of a webhook. The path and the query often contain the token that authorizes a sender. */
+export function serverOfWebhook(url: string): string {
+  return `${new URL(url).origin}/<redacted>`;
+}
+
 const hostPattern = "a host id of at most 128 characters, with * and ? as wildcards";
 export const retention: ValueType<number> = duration({ min: hour, max: 3_650 * day });
 export const retentionRule: z.ZodType<RetentionRule> = z.strictObject(

@@ -1,3 +1,4 @@
+import { valueAt } from "../changes.ts";
 import { clusterPlace } from "../cluster-layer.ts";
 import { ConfigError, ProblemList } from "../errors.ts";
 import { type ConfigFile, givenByFile } from "../file-layer.ts";
@@ -10,12 +11,12 @@ import { checked } from "../validation.ts";
 import { valueText } from "../value-text.ts";
 import type { Settings } from "./version.ts";
 
-/** The value of a key as text, for versions and answers. A secret is redacted; so is the path of a webhook, which often is one. */
-export function shownValueOf<C>({ schema, settings }: LoadedConfig<C>, key: string): string {
+/** The value of a key as text, for versions and responses. A secret is redacted, except for the part that its type allows to be shown. */
+export function shownValueOf<C>({ schema, settings, config }: LoadedConfig<C>, key: string): string {
   const { value } = settings.get(key)!;
-  if (value === redacted) return redacted;
-  const text = valueText(schema.entriesByPath.get(key)!.schemaKey.key.type, value);
-  return key.endsWith(".webhook.url") && text !== "" ? `${new URL(text).origin}/${redacted}` : text;
+  const { type } = schema.entriesByPath.get(key)!.schemaKey.key;
+  if (value !== redacted) return valueText(type, value);
+  return type.shown?.(valueText(type, valueAt(config, key))) ?? redacted;
 }
 
 /** @throws {ConfigError} with a suggestion, when the schema has no such key */
