@@ -1,4 +1,5 @@
 import { randomUUID } from "node:crypto";
+import { resolve } from "node:path";
 import { Code, ConnectError } from "@connectrpc/connect";
 import { applyCommand, ClusterRefusal } from "@mon/cluster";
 import {
@@ -108,7 +109,8 @@ export class ConfigChanges {
     const { number: newest, settings } = newestOf(state);
     assertMayFollow(state, baseVersion ?? newest, isRollback);
     const ring = cluster && { ...ringSettingsOf(cluster.state), ...state.ringChanges };
-    const base = { settings, ring, own: local.own };
+    const file = local.configFile && resolve(local.configFile.path);
+    const base = { settings, ring, own: local.own, file };
     const draft = { id: randomUUID(), atMs: now(), author, comment, ...edited(editOf(state, base), base) };
     if (draft.changes.length === 0) return { version: { ...draft, number: 0 }, brokers: [] };
     const brokers = await this.#validate(draft);

@@ -28,6 +28,8 @@ export interface EditBase {
   readonly ring: Settings | undefined;
   /** This broker's own sources. */
   readonly own: Loaded;
+  /** The path of this broker's configuration file; undefined when it has none. */
+  readonly file: string | undefined;
 }
 
 /** Keys that one edit may name: more than there are, with weights and zones of the largest cluster. */
@@ -86,19 +88,28 @@ export function refusal(problems: readonly string[]): ConnectError {
   return new ConnectError([...problems.slice(0, 10), ...more].join("\n"), Code.InvalidArgument);
 }
 
-function clusterChange(
-  key: string,
-  text: string | undefined,
-  { settings, own }: EditBase,
-): KeyChange | undefined {
+function clusterChange(key: string, text: string | undefined, base: EditBase): KeyChange | undefined {
+  const { settings, own } = base;
   // The value of a broker's own key may be a secret, so it is not looked at.
   assertKey(brokerSchema, key);
-  if (homeOf(key) === "node")
-    throw new Error(`${key} is each broker's own: change it in the broker's file, variables or flags`);
+  if (homeOf(key) === "node") throw new Error(`${key} is each broker's own: ${whereToChange(key, base)}`);
   const after = text === undefined ? undefined : shortestForm(brokerSchema, key, text);
   if (after === settings[key]) return undefined;
   const ownValue = shownValueOf(own, key);
   return { key, before: settings[key] ?? ownValue, after: after ?? ownValue };
+}
+
+/** Says where an operator changes a key that the cluster does not manage. */
+function whereToChange(key: string, { own, file }: EditBase): string {
+  if (file === undefined)
+    return "change it in the broker's variables or flags, or start the broker with a file: --config broker.yaml";
+  const {
+    path,
+    key: { options },
+  } = brokerSchema.entriesByPath.get(key)!.schemaKey;
+  const { origin, source } = own.settings.get(path)!;
+  if (origin === "flag" || origin === "environment") return `change ${source}, which overrides ${file}`;
+  return `change it in ${file}${options.restart ? " and restart the broker" : ", which the broker reloads within seconds"}`;
 }
 
 function ringChange(key: string, text: string | undefined, { ring }: EditBase): KeyChange | undefined {

@@ -92,7 +92,7 @@ it("refuses what cannot be set, with a line for each key, and never repeats a se
   expect(rawMessage.split("\n")).toEqual([
     expect.stringContaining("did you mean limits.labelsMax?"),
     "limits.labelsMax: expected an integer from 1 to 256, got 0 (cluster)",
-    "store.redis.password is each broker's own: change it in the broker's file, variables or flags",
+    `store.redis.password is each broker's own: change it in ${join(temp.path, "mon.yaml")} and restart the broker`,
     "cluster.copies is for clusters, and this broker is in none",
   ]);
   await expect(broker.set({ "scaling.minBrokers": "20" })).rejects.toThrow("one: scaling.");
