@@ -2,6 +2,7 @@ import { closeSync, mkdirSync, openSync, readFileSync } from "node:fs";
 import { homedir } from "node:os";
 import { dirname, join, resolve } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
+import { ensureConfigFile } from "./config-file.ts";
 import { isCheckout, type RunningProgram, startProgram } from "./programs.ts";
 
 /** A broker that replays a large store may take long; after this it is taken for stuck. */
@@ -22,6 +23,13 @@ interface Addresses {
   readonly grpc: string;
 }
 
+/** What the broker is started with. */
+interface BrokerSetup {
+  readonly args: readonly string[];
+  readonly env: NodeJS.ProcessEnv;
+  readonly configFile: string | undefined;
+}
+
 interface LoggedProgram extends RunningProgram {
   readonly log: string;
 }
@@ -33,7 +41,8 @@ interface LoggedProgram extends RunningProgram {
  * @returns the broker's exit code
  */
 export async function start(brokerArgs: readonly string[]): Promise<number> {
-  const broker = startLogged("broker", brokerArgs, brokerEnvironment(brokerArgs));
+  const { args, env, configFile } = brokerSetup(brokerArgs);
+  const broker = startLogged("broker", args, env);
   const running = [broker];
   let isStopping = false;
   onStopSignal((count) => {
@@ -58,7 +67,7 @@ export async function start(brokerArgs: readonly string[]): Promise<number> {
     if (!isStopping)
       console.error(`the agent stopped with code ${code}; the broker is still running\n${tailOf(agent.log)}`);
   });
-  greet(addresses);
+  greet(addresses, configFile);
 
   const code = await broker.exited;
   if (!isStopping) {
@@ -114,10 +123,23 @@ function tailOf(log: string): string {
   return `${readFileSync(log, "utf8").trimEnd().split("\n").slice(-20).join("\n")}\n`;
 }
 
-/** A default for the data directory. It must not outweigh a configuration file, as a variable would. */
-function brokerEnvironment(args: readonly string[]): NodeJS.ProcessEnv {
-  const hasFile = flagValue(args, "--config") !== undefined || process.env.MON_CONFIG !== undefined;
-  return hasFile ? process.env : { MON_DATA_DIR: join(homeFolder, "data"), ...process.env };
+/** Gives the broker a data directory and a configuration file in it, unless the user has named a file. */
+function brokerSetup(args: readonly string[]): BrokerSetup {
+  const named = flagValue(args, "--config") ?? (process.env.MON_CONFIG || undefined);
+  // A default data directory would override the one in that file.
+  if (named !== undefined) return { args, env: process.env, configFile: resolve(named) };
+  const env = { MON_DATA_DIR: join(homeFolder, "data"), ...process.env };
+  const assigned = args
+    .findLast((argument) => /^(--set=)?dataDir=/.test(argument))
+    ?.replace(/^.*?dataDir=/, "");
+  try {
+    const configFile = ensureConfigFile(flagValue(args, "--data-dir") ?? assigned ?? env.MON_DATA_DIR);
+    return { args: ["--config", configFile, ...args], env, configFile };
+  } catch (error) {
+    // If the directory is unusable, the broker says so and exits with the code for it.
+    console.error(`mon: could not create a configuration file: ${(error as Error).message}`);
+    return { args, env, configFile: undefined };
+  }
 }
 
 /** @returns the broker's addresses once it is ready, or undefined when it exits first */
@@ -175,9 +197,13 @@ function flagValue(args: readonly string[], name: string): string | undefined {
   return args[at] === name ? args[at + 1] : args[at]?.slice(name.length + 1);
 }
 
-function greet({ http, grpc }: Addresses): void {
+function greet({ http, grpc }: Addresses, configFile: string | undefined): void {
   const report = `{"reports":[{"hostId":"kitchen","time":"'$(date -u +%FT%TZ)'","samples":[{"name":"temperature_celsius","value":21.5}]}]}`;
   const monctl = `${monctlCommand()}${grpc === "http://127.0.0.1:7400" ? "" : ` --broker ${grpc}`}`;
+  const receivers =
+    configFile === undefined
+      ? ""
+      : `  get alerts       add a receiver to ${configFile}, then: ${monctl} alert send-test\n`;
   console.log(`
 mon is running: open ${http} in a browser to see this machine.
 
@@ -185,7 +211,7 @@ mon is running: open ${http} in a browser to see this machine.
                      -d '${report}'
   query it back    ${monctl} query temperature_celsius
   see the hosts    ${monctl} hosts
-
+${receivers}
 The agent reports to ${grpc} every second. Data and logs are in ${homeFolder}. Ctrl-C stops both.`);
 }
 
