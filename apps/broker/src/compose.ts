@@ -159,6 +159,7 @@ export function composeBroker(deps: BrokerDeps): BrokerParts {
       hostListProblems: hosts.watch.listProblems,
       silence: hosts.watch.silence,
       ruleProblems: alerts.problems,
+      deliveryProblems: alerts.deliveryProblems,
       config: configuration.facts,
       certificates: certificates(),
       cluster: cluster && clusterFactsOf(cluster, replication, knownNow()),

@@ -37,9 +37,9 @@ export function isAboutHosts({ kind }: Shown): boolean {
   return kind.startsWith("hosts_");
 }
 
-/** Whether a finding is an alert, or about monitored hosts: then it is more than the state of the broker. */
+/** Whether a finding is an alert, or about monitored hosts or receivers: then it is more than the state of the broker. */
 export function isAlert(finding: Shown): boolean {
-  return isAboutHosts(finding) || finding.kind === "broker_alert";
+  return isAboutHosts(finding) || finding.kind === "broker_alert" || finding.kind === "alert_delivery";
 }
 
 /** The first findings as a part of a sentence. */

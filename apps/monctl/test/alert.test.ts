@@ -22,6 +22,21 @@ const alert = (...args: string[]): Promise<Finished> =>
   runToEnd(["alert", ...args, "--broker", broker.address]);
 
 describe("alert", () => {
+  it("sends a test message, and lists its delivery", async () => {
+    expect(await alert("send-test")).toMatchObject({
+      code: 0,
+      stdout: expect.stringMatching(/^log +delivered +logged$/m),
+    });
+    expect(await alert("send-test", "slack")).toMatchObject({
+      code: 3,
+      stderr: expect.stringContaining("it has log"),
+    });
+    expect(JSON.parse((await alert("deliveries", "MonTest", "--json")).stdout)).toMatchObject({
+      deliveries: [{ receiver: "log", result: "delivered", test: true, alertNames: ["MonTest"] }],
+    });
+    expect((await alert("deliveries", "--failed")).stderr).toContain("no deliveries");
+  });
+
   it("makes, lists and ends silences", async () => {
     const { stdout } = await alert(
       "silence",

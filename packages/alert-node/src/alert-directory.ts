@@ -1,14 +1,21 @@
 import type { MessageInitShape } from "@bufbuild/protobuf";
-import type { DeliverySchema, RuleGroupSchema } from "@mon/proto";
+import type { RuleGroupSchema } from "@mon/proto";
 import type { AlertCluster } from "./alert-cluster.ts";
+import type { DeliveryMessage } from "./delivery-messages.ts";
+import type { DeliveryProblem, LabelFilter } from "./notifiers/delivery-log.ts";
 
 type GroupMessage = MessageInitShape<typeof RuleGroupSchema>;
-type DeliveryMessage = MessageInitShape<typeof DeliverySchema>;
+
+/** A problem of one broker with the notifications to one receiver. */
+export interface BrokerDeliveryProblem extends DeliveryProblem {
+  readonly brokerId: string;
+}
 
 /** What one broker knows of alerts. */
 export interface OwnAlerts {
   readonly groups: readonly GroupMessage[];
   readonly deliveries: readonly DeliveryMessage[];
+  readonly deliveryProblems: readonly BrokerDeliveryProblem[];
 }
 
 /** What all brokers know of alerts. */
@@ -19,11 +26,12 @@ export interface AllAlerts extends OwnAlerts {
 
 const timeoutMs = 3_000;
 
-/** Asks all brokers of the cluster for their alerts. */
+/** Asks all brokers of the cluster for their alerts. @param deliveryLabels - selects the deliveries of the others */
 export async function collectAlerts(
   nodeId: string,
   own: OwnAlerts,
   cluster: AlertCluster | undefined,
+  deliveryLabels: LabelFilter = {},
 ): Promise<AllAlerts> {
   const members = [...(cluster?.state.members.values() ?? [])];
   const others = members.filter((member) => member.nodeId !== nodeId && member.state === "active");
@@ -31,10 +39,12 @@ export async function collectAlerts(
   const answers = await Promise.all(
     others.map(async (member): Promise<OwnAlerts> => {
       try {
-        return await cluster!.alertPeerOf(member.nodeId).getOwnAlerts({ nodeId }, { timeoutMs });
+        return await cluster!
+          .alertPeerOf(member.nodeId)
+          .getOwnAlerts({ nodeId, deliveryLabels }, { timeoutMs });
       } catch {
         missingBrokerIds.push(member.nodeId);
-        return { groups: [], deliveries: [] };
+        return { groups: [], deliveries: [], deliveryProblems: [] };
       }
     }),
   );
@@ -48,6 +58,7 @@ export async function collectAlerts(
   return {
     groups: [...groups].sort(([a], [b]) => (a < b ? -1 : 1)).map(([, group]) => group),
     deliveries: deliveries.sort((a, b) => Number((b.atMs ?? 0n) - (a.atMs ?? 0n))),
+    deliveryProblems: [own, ...answers].flatMap((answer) => answer.deliveryProblems),
     missingBrokerIds,
   };
 }

@@ -19,8 +19,7 @@ import { type Logger, Recurring } from "@mon/runtime";
 import type { Registry } from "prom-client";
 import type { AlertAgreement } from "./agreement.ts";
 import { GroupRunner } from "./group-runner.ts";
-import type { Delivery } from "./notifiers/receiver.ts";
-import { Receivers } from "./notifiers/receivers.ts";
+import type { Receivers } from "./notifiers/receivers.ts";
 import { OwnMetrics } from "./own-metrics.ts";
 import { type LoadedFile, RuleFiles } from "./rule-files.ts";
 import { ruleMessage, withLateness } from "./rule-group-message.ts";
@@ -34,6 +33,8 @@ export interface AlertEngineDeps {
   /** This broker's own metrics. */
   readonly metrics: Pick<Registry, "getMetricsAsJSON">;
   readonly agreement: AlertAgreement;
+  /** The engine notifies, configures and stops them. */
+  readonly receivers: Receivers;
   /** Whether this broker evaluates the group with a key. */
   readonly isOwn: (key: string) => boolean;
   readonly clock: Clock;
@@ -82,18 +83,14 @@ export class AlertEngine {
       this.#follow();
     };
     this.#files = new RuleFiles(deps.config.ruleFiles, loaded, deps.logger);
-    this.#receivers = new Receivers(deps.config, deps.logger, () => this.#noteNotified());
+    this.#receivers = deps.receivers;
+    this.#receivers.onAnswered(() => this.#noteNotified());
     this.#notifying = new Recurring(async () => this.#notify(), notifyEveryMs);
   }
 
   /** What is wrong with rules, for people; empty when all is well. */
   get problems(): readonly string[] {
     return [...this.#files.problems, ...this.#agreedProblems];
-  }
-
-  /** The last ones, the newest first. */
-  get deliveries(): readonly Delivery[] {
-    return this.#receivers.deliveries;
   }
 
   /** The groups that this broker speaks for. */

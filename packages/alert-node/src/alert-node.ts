@@ -9,13 +9,21 @@ import type { Logger } from "@mon/runtime";
 import type { Registry } from "prom-client";
 import { OwnAgreement } from "./agreement.ts";
 import type { AlertCluster } from "./alert-cluster.ts";
-import { type AllAlerts, collectAlerts, type OwnAlerts } from "./alert-directory.ts";
+import {
+  type AllAlerts,
+  type BrokerDeliveryProblem,
+  collectAlerts,
+  type OwnAlerts,
+} from "./alert-directory.ts";
 import type { AlertEngine } from "./alert-engine.ts";
 import { createAlertService } from "./alert-service.ts";
 import { checkAlertsConfig } from "./check-config.ts";
+import { deliveryMessage } from "./delivery-messages.ts";
 import { type FiringAlert, firingAlertsOf } from "./firing-alerts.ts";
 import { GroupOwners } from "./group-owners.ts";
 import type { HostStates } from "./host-states.ts";
+import type { LabelFilter } from "./notifiers/delivery-log.ts";
+import type { Receivers } from "./notifiers/receivers.ts";
 import type { Recorder } from "./recorder.ts";
 import type { Senders } from "./sender-series.ts";
 import type { StoredRuleStoreDeps } from "./stored-rule-store.ts";
@@ -60,13 +68,15 @@ export class AlertNode {
   readonly routes: Routes;
   readonly #deps: AlertNodeDeps;
   readonly #own: OwnAgreement;
-  readonly #all: () => Promise<AllAlerts>;
+  readonly #all: (deliveryLabels?: LabelFilter) => Promise<AllAlerts>;
   #firing: readonly FiringAlert[] = [];
+  #deliveryProblems: readonly BrokerDeliveryProblem[] = [];
   #asking: Promise<void> | undefined;
   #config: AlertsConfig;
   /** Set from the start until the rules are loaded. */
   #loading: { readonly startedAtMs: number; readonly timer: Timer } | undefined;
   #engine: AlertEngine | undefined;
+  #receivers: Receivers | undefined;
   #recorder: Recorder | undefined;
   #isStopped = false;
 
@@ -75,10 +85,13 @@ export class AlertNode {
     this.#config = deps.config.alerts;
     const now = (): number => deps.clock.now();
     this.#own = new OwnAgreement(deps.file, now);
-    this.#all = (): Promise<AllAlerts> => collectAlerts(deps.config.nodeId, this.#ownAlerts(), deps.cluster);
+    this.#all = (labels): Promise<AllAlerts> =>
+      collectAlerts(deps.config.nodeId, this.#ownAlerts(labels), deps.cluster, labels);
     const agreement = deps.cluster?.alerts ?? this.#own;
     this.service = createAlertService({
       ...{ all: this.#all, agreement, now },
+      nodeId: deps.config.nodeId,
+      receivers: () => this.#loadReceivers(),
       problems: () => this.problems,
       alertmanagers: () => this.#config.alertmanagers,
     });
@@ -96,10 +109,16 @@ export class AlertNode {
     return this.#engine?.problems ?? [];
   }
 
+  /** The problems of all brokers with their notifications, as of the last call of {@link firing}. */
+  get deliveryProblems(): readonly BrokerDeliveryProblem[] {
+    return this.#deliveryProblems;
+  }
+
   /** Alerts of the whole cluster that fire, without silenced ones. Does not wait for brokers that are slow to answer. */
   async firing(): Promise<readonly FiringAlert[]> {
-    this.#asking ??= this.#all().then(({ groups }) => {
+    this.#asking ??= this.#all().then(({ groups, deliveryProblems }) => {
       this.#firing = firingAlertsOf(groups);
+      this.#deliveryProblems = deliveryProblems;
       this.#asking = undefined;
     });
     await Promise.race([this.#asking, delay(firingMsMax, undefined, { ref: false })]);
@@ -122,7 +141,7 @@ export class AlertNode {
     if (isDeepStrictEqual(config.alerts, this.#config)) return;
     checkAlertsConfig(config);
     this.#config = config.alerts;
-    this.#engine?.configure(config.alerts);
+    (this.#engine ?? this.#receivers)?.configure(config.alerts);
     this.#recorder?.setInterval(config.alerts.everyMs);
     if (this.#loading !== undefined) this.#loadLater(this.#loading.startedAtMs);
   }
@@ -131,16 +150,16 @@ export class AlertNode {
     this.#isStopped = true;
     this.#loading?.timer.cancel();
     this.#loading = undefined;
-    await Promise.all([this.#engine?.stop(), this.#recorder?.stop()]);
+    await Promise.all([(this.#engine ?? this.#receivers)?.stop(), this.#recorder?.stop()]);
   }
 
   /** Adds what other brokers ask to the peer port. */
   peerRoutes(router: ConnectRouter, gate: MemberGate): void {
     router.service(AlertPeerService, {
-      getOwnAlerts: async ({ nodeId }, context) => {
+      getOwnAlerts: async ({ nodeId, deliveryLabels }, context) => {
         gate.assertMember(context, nodeId);
-        const { groups, deliveries } = this.#ownAlerts();
-        return { groups: [...groups], deliveries: [...deliveries] };
+        const { groups, deliveries, deliveryProblems } = this.#ownAlerts(deliveryLabels);
+        return { groups: [...groups], deliveries: [...deliveries], deliveryProblems: [...deliveryProblems] };
       },
     });
   }
@@ -169,6 +188,7 @@ export class AlertNode {
     await import("@mon/alerts");
     await nextTurn();
     const { AlertEngine, Recorder, StoredRuleStore, withHostStates } = await import("./loaded-later.ts");
+    const receivers = await this.#loadReceivers();
     if (this.#isStopped) return;
     const owners =
       cluster &&
@@ -195,13 +215,28 @@ export class AlertNode {
         writer: "rules",
       }),
       agreement: cluster?.alerts ?? this.#own,
+      receivers,
     });
     await this.#engine.start();
   }
 
-  #ownAlerts(): OwnAlerts {
-    const { groups = [], deliveries = [] } = this.#engine ?? {};
+  /** A test message can be sent before the rules are loaded. */
+  async #loadReceivers(): Promise<Receivers> {
+    const { config, cluster, clock, logger } = this.#deps;
+    const { Receivers } = await import("./loaded-later.ts");
+    const senders = (): number =>
+      [...(cluster?.state.members.values() ?? [])].filter(({ state }) => state === "active").length;
+    this.#receivers ??= new Receivers(this.#config, { nodeId: config.nodeId, senders, clock, logger });
+    return this.#receivers;
+  }
+
+  #ownAlerts(deliveryLabels: LabelFilter = {}): OwnAlerts {
     const brokerId = this.#deps.config.nodeId;
-    return { groups, deliveries: deliveries.map((one) => ({ ...one, atMs: BigInt(one.atMs), brokerId })) };
+    const deliveries = this.#receivers?.deliveries(deliveryLabels) ?? [];
+    return {
+      groups: this.#engine?.groups ?? [],
+      deliveries: deliveries.map((delivery) => deliveryMessage(delivery, brokerId, deliveryLabels)),
+      deliveryProblems: (this.#receivers?.problems ?? []).map((problem) => ({ ...problem, brokerId })),
+    };
   }
 }

@@ -5,19 +5,30 @@ import type { Silence } from "@mon/alerts/agreed";
 import type { AlertService, SilenceSchema } from "@mon/proto";
 import type { Matcher } from "@mon/store";
 import type { AllAlerts } from "./alert-directory.ts";
+import { deliveryMessage, selectDeliveries } from "./delivery-messages.ts";
+import type { LabelFilter } from "./notifiers/delivery-log.ts";
+import type { Receivers } from "./notifiers/receivers.ts";
 import { refusing } from "./refusing.ts";
 import { Silences, type SilencesDeps } from "./silences.ts";
 
 /** What the service works with. */
 export interface AlertServiceDeps extends SilencesDeps {
-  readonly all: () => Promise<AllAlerts>;
+  readonly nodeId: string;
+  /** @param deliveryLabels - selects the deliveries */
+  readonly all: (deliveryLabels?: LabelFilter) => Promise<AllAlerts>;
+  readonly receivers: () => Promise<Pick<Receivers, "names" | "sendTest">>;
   /** What is wrong with this broker's rules. */
   readonly problems: () => readonly string[];
 }
 
+/** How long a test waits for receivers when the caller has set no deadline. */
+const testTimeoutMs = 30_000;
+
 /** `mon.v1.AlertService`. */
 export function createAlertService({
+  nodeId,
   all,
+  receivers,
   problems,
   agreement,
   alertmanagers,
@@ -30,9 +41,22 @@ export function createAlertService({
       return { groups: [...groups], missingBrokerIds: [...missingBrokerIds], problems: [...problems()] };
     },
 
-    async listDeliveries() {
-      const { deliveries, missingBrokerIds } = await all();
-      return { deliveries: [...deliveries], missingBrokerIds: [...missingBrokerIds] };
+    async listDeliveries(request) {
+      const { deliveries, missingBrokerIds } = await all(request.labels);
+      return { deliveries: selectDeliveries(deliveries, request), missingBrokerIds: [...missingBrokerIds] };
+    },
+
+    async sendTestNotification({ receiver }, context) {
+      const own = await receivers();
+      const names = own.names.filter((name) => receiver === "" || name === receiver);
+      if (names.length === 0) {
+        const known = own.names.length === 0 ? "none is configured" : `it has ${own.names.join(", ")}`;
+        throw new ConnectError(`broker ${nodeId} has no such receiver: ${known}`, Code.NotFound);
+      }
+      // A receiver that does not respond is reported before the caller's deadline, with the responses of the others.
+      const timeoutMs = Math.max(1, Math.floor(0.8 * (context.timeoutMs() ?? testTimeoutMs)));
+      const deliveries = await own.sendTest(names, AbortSignal.timeout(timeoutMs));
+      return { deliveries: deliveries.map((delivery) => deliveryMessage(delivery, nodeId)) };
     },
 
     async listSilences() {

@@ -10,6 +10,7 @@ import { Registry } from "prom-client";
 import { afterEach, beforeEach, expect, it, vi } from "vitest";
 import { OwnAgreement } from "../src/agreement.ts";
 import { AlertEngine } from "../src/alert-engine.ts";
+import { Receivers } from "../src/notifiers/receivers.ts";
 import { RuleFiles } from "../src/rule-files.ts";
 import { ManualClock } from "./support/manual-clock.ts";
 import { TestNode } from "./support/test-node.ts";
@@ -53,21 +54,25 @@ it("evaluates rule files, and sends alerts until receivers accept them", async (
   await writeFile(file, rule);
   const clock = new ManualClock();
   const store = new MemoryRuleStore();
+  const config = {
+    ...{
+      ruleFiles: [path.join(folder, "*.yaml")],
+      starterRules: false,
+      everyMs: 1_000,
+      externalUrl: undefined,
+    },
+    ...{ log: false, alertmanagers: [`${url}/am`], groupBy: ["alertname"], groupWaitMs: 0 },
+    ...{ groupIntervalMs: 0, repeatIntervalMs: 3_600_000 },
+    webhook: { url: `${url}/hook`, secret: undefined, bodyFile: undefined },
+    email: { server: undefined, username: undefined, password: undefined, from: undefined, to: undefined },
+  };
+  const logger = pino({ level: "silent" });
+  const receivers = new Receivers(config, { nodeId: "b1", senders: () => 1, clock, logger });
   engine = new AlertEngine({
     nodeId: "b1",
-    config: {
-      ...{
-        ruleFiles: [path.join(folder, "*.yaml")],
-        starterRules: false,
-        everyMs: 1_000,
-        externalUrl: undefined,
-      },
-      ...{ log: false, alertmanagers: [`${url}/am`], groupBy: ["alertname"], groupWaitMs: 0 },
-      ...{ groupIntervalMs: 0, repeatIntervalMs: 3_600_000 },
-      webhook: { url: `${url}/hook`, secret: undefined, bodyFile: undefined },
-      email: { server: undefined, username: undefined, password: undefined, from: undefined, to: undefined },
-    },
-    ...{ store, clock, metrics: new Registry(), logger: pino({ level: "silent" }), isOwn: () => true },
+    config,
+    receivers,
+    ...{ store, clock, metrics: new Registry(), logger, isOwn: () => true },
     agreement: new OwnAgreement(undefined, clock.now),
   });
   store.add(up, clock.nowMs, 0);
@@ -84,9 +89,12 @@ it("evaluates rule files, and sends alerts until receivers accept them", async (
     );
   };
   const accepted = (): string[] =>
-    engine!.deliveries.filter(({ delivered }) => delivered).map(({ receiver }) => receiver);
+    receivers
+      .deliveries()
+      .filter(({ delivered }) => delivered)
+      .map(({ receiver }) => receiver);
   await until(() => expect(accepted().sort()).toEqual([`${url}/am`, "webhook"]));
-  expect(engine.deliveries.filter(({ delivered }) => !delivered)).toHaveLength(2);
+  expect(receivers.deliveries().filter(({ delivered }) => !delivered)).toHaveLength(2);
   const last = (to: string): unknown => JSON.parse(received.findLast((one) => one.path === to)!.body);
   expect(last("/hook")).toMatchObject({
     status: "firing",

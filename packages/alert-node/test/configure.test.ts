@@ -176,7 +176,9 @@ describe("while an alert fires, a node takes", () => {
     test.set({ email: { server: `smtp://127.0.0.1:${first.port}`, from: "a@x.test", to: "b@x.test" } });
     await test.until(() => expect(first.messages).toEqual([expect.stringContaining("Down: 1 firing")]));
     const people = { from: "c@x.test", to: "d@x.test", username: "ann", password: "secret" };
-    test.set({ email: { server: `smtp://127.0.0.1:${second.port}`, ...people } });
+    test.set({
+      email: { server: `smtp://127.0.0.1:${second.port}`, allowCleartextPassword: true, ...people },
+    });
     await expectNoRepeat();
     await test.until(() => expect(second.messages).not.toEqual([]));
     expect(second.messages).toEqual([

@@ -163,6 +163,7 @@ describe("services", () => {
       "mon.v1.AlertService/ListRuleGroups unary",
       "mon.v1.AlertService/ListSilences unary",
       "mon.v1.AlertService/RemoveRules unary",
+      "mon.v1.AlertService/SendTestNotification unary",
       "mon.v1.ConfigPeerService/GetOwnConfig unary",
       "mon.v1.ConfigPeerService/ValidateConfig unary",
       "mon.v1.EnrollPeerService/EnrollFor unary",

@@ -76,10 +76,9 @@ export class Lifecycle {
     const facts = { ...this.#otherFacts(), store, alerts };
     const findings = findingsFrom(facts);
     const problems = findings
-      .filter(
-        (finding) =>
-          finding.severity !== "notice" && finding.kind !== "broker_alert" && !isAboutHosts(finding),
-      )
+      .filter((finding) => finding.severity !== "notice" && !isAboutHosts(finding))
+      // Alerts and their receivers say nothing about how this broker serves.
+      .filter(({ kind }) => kind !== "broker_alert" && kind !== "alert_delivery")
       .map(findingText);
     return {
       state: problems.length === 0 ? "serving" : "degraded",

@@ -280,3 +280,21 @@ describe("findings", () => {
     expect(down!.brokerIds).toEqual(["c"]);
   });
 });
+
+it("names the brokers whose notifications fail, once for each problem", () => {
+  const failing = { summary: "a notification to slack failed: HTTP 404", ongoing: true };
+  const deliveryProblems = [
+    { brokerId: "a", summary: "2 notifications wait for the rate limit of wecom", ongoing: false },
+    { brokerId: "a", ...failing },
+    { brokerId: "b", ...failing },
+  ];
+  expect(findings({ ...inCluster({}), deliveryProblems })).toMatchObject([
+    {
+      kind: "alert_delivery",
+      severity: "warning",
+      summary: `on a, b, ${failing.summary}`,
+      brokerIds: ["a", "b"],
+    },
+    { kind: "alert_delivery", severity: "notice", brokerIds: ["a"] },
+  ]);
+});

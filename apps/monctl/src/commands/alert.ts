@@ -1,6 +1,7 @@
 import type { Command } from "commander";
 import { type Choose, commonFormats, showOnce } from "../context.ts";
 import { examples, instantHelp } from "../help.ts";
+import { addDeliveries } from "./alert-deliveries.ts";
 import { addAlertLists } from "./alert-lists.ts";
 import { addRules } from "./alert-rules.ts";
 import { addSilence } from "./alert-silence.ts";
@@ -21,12 +22,14 @@ export function addAlert(program: Command, choose: Choose): void {
       examples(
         "monctl alert ls",
         "monctl alert silence instance=db-7 --for 12h",
+        "monctl alert deliveries --failed",
         "monctl alert test rules.yaml --since -7d",
       ),
     );
   addAlertLists(alert, choose);
   addSilence(alert, choose);
   addRules(alert, choose);
+  addDeliveries(alert, choose);
   addTest(alert, choose);
 }
 

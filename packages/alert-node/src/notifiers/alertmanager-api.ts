@@ -1,4 +1,4 @@
-import { assertOk } from "./receiver.ts";
+import { answerOf } from "./http-post.ts";
 
 export interface AlertmanagerCall {
   readonly method: "DELETE" | "GET" | "POST";
@@ -21,6 +21,6 @@ export async function callAlertmanager(
       body: JSON.stringify(body),
     }),
   });
-  if (!response.ok) await assertOk(response);
+  if (!response.ok) throw new Error(answerOf(response.status, await response.text()));
   return { status: response.status, text: await response.text() };
 }

@@ -14,6 +14,7 @@ const retryMsMax = 60_000;
 
 /** An Alertmanager, by version 2 of its API. Silences, grouping and routing are its own. */
 export class Alertmanager implements Receiver {
+  readonly waiting = 0;
   readonly #url: string;
   #externalUrl = "";
   readonly #feed = new AlertFeed(repeatMs);
@@ -40,20 +41,39 @@ export class Alertmanager implements Receiver {
     const deliveries: Delivery[] = [];
     for (let start = 0; start < due.length; start += alertsPerRequest) {
       const part = due.slice(start, start + alertsPerRequest);
-      const of = { atMs: nowMs, receiver: this.#url, summary: `${part.length} alerts` };
-      try {
-        const answer = await this.#post(part, nowMs, signal);
-        this.#feed.sent(part, nowMs);
-        this.#retryMs = retryMsMin;
-        deliveries.push({ ...of, delivered: true, answer });
-      } catch (error) {
+      const delivery = await this.#attempt(part, nowMs, signal);
+      deliveries.push(delivery);
+      if (!delivery.delivered) {
         this.#retryAtMs = nowMs + this.#retryMs;
         this.#retryMs = Math.min(2 * this.#retryMs, retryMsMax);
-        deliveries.push({ ...of, delivered: false, answer: reasonOf(error) });
         break;
       }
+      this.#feed.sent(part, nowMs);
+      this.#retryMs = retryMsMin;
     }
     return deliveries;
+  }
+
+  /** The alert is not repeated, so the Alertmanager resolves it after {@link validMs}. */
+  sendTest(alert: Alert, signal: AbortSignal): Promise<Delivery> {
+    return this.#attempt([alert], alert.activeAtMs, signal);
+  }
+
+  async #attempt(alerts: readonly Alert[], nowMs: number, signal: AbortSignal): Promise<Delivery> {
+    const result = await this.#post(alerts, nowMs, signal).then(
+      (answer) => ({ delivered: true, answer }),
+      (error: unknown) => ({ delivered: false, answer: reasonOf(error) }),
+    );
+    return {
+      ...result,
+      atMs: nowMs,
+      receiver: this.#url,
+      summary: alerts.length === 1 ? "1 alert" : `${alerts.length} alerts`,
+      partial: false,
+      alerts: alerts.map(({ labels, state }) => ({ labels, state })),
+      groupKey: "",
+      test: false,
+    };
   }
 
   async #post(alerts: readonly Alert[], nowMs: number, signal: AbortSignal): Promise<string> {

@@ -2,10 +2,8 @@ import { createHmac } from "node:crypto";
 import { readFile } from "node:fs/promises";
 import { WebhookTemplate, webhookMessage } from "@mon/alerts";
 import type { AlertsConfig } from "@mon/config";
-import type { SendMessage } from "./grouped-receiver.ts";
-import { assertOk } from "./receiver.ts";
-
-const timeoutMs = 10_000;
+import { postJson, resultCodeOf } from "./http-post.ts";
+import { RefusalError, type SendMessage } from "./send-message.ts";
 
 /** Posts messages to a URL, with Alertmanager's body or that of a template. */
 export function createWebhook(
@@ -13,6 +11,9 @@ export function createWebhook(
   { secret, bodyFile }: AlertsConfig["webhook"],
   externalUrl: string,
 ): SendMessage {
+  const target = new URL(url);
+  // DingTalk and WeCom refuse with HTTP 200 and `errcode`. Feishu does so with `code`, which other receivers use for success.
+  const codeField = target.pathname.startsWith("/open-apis/bot/v2/hook/") ? "code" : "errcode";
   return async (notification, signal) => {
     const message = webhookMessage(notification, externalUrl);
     // Read each time: a template is tried out by changing it.
@@ -20,14 +21,11 @@ export function createWebhook(
       bodyFile === undefined
         ? JSON.stringify(message)
         : new WebhookTemplate(await readFile(bodyFile, "utf8")).render(message);
-    const response = await fetch(url, {
-      method: "POST",
-      headers: { "content-type": "application/json", ...(secret !== undefined && signed(secret, body)) },
-      body,
-      redirect: "error",
-      signal: AbortSignal.any([signal, AbortSignal.timeout(timeoutMs)]),
-    });
-    return await assertOk(response);
+    const headers = secret === undefined ? {} : signed(secret, body);
+    const secrets = [secret, headers["x-mon-signature"]];
+    const { ok, json, answer } = await postJson({ url: target, body, headers, secrets }, signal);
+    if (!ok || (resultCodeOf(json[codeField]) ?? 0) !== 0) throw new RefusalError(answer);
+    return { answer };
   };
 }
 

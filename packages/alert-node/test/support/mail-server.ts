@@ -1,43 +1,69 @@
 import { type AddressInfo, createServer, type Socket } from "node:net";
 import { createInterface } from "node:readline";
+import { TLSSocket } from "node:tls";
 
 export interface MailServer extends Disposable {
   readonly port: number;
   /** Headers and text of each. */
   readonly messages: readonly string[];
-  /** User and password of each login, with a space between them. */
+  /** The recipients that were accepted, for all messages. */
+  readonly recipients: readonly string[];
+  /** User and password of each login, with a space between them, and ` (TLS)` if the connection was encrypted. */
   readonly logins: readonly string[];
+  /** Responses that reject recipients, by their addresses. */
+  readonly rejections: Map<string, string>;
 }
 
-/** A mail server that takes all messages. */
-export async function startMailServer(): Promise<MailServer> {
-  const [messages, logins]: [string[], string[]] = [[], []];
-  const answerTo = (line: string): string => {
-    if (line.startsWith("EHLO")) return "250-hello\r\n250 AUTH PLAIN";
+export interface MailServerOptions {
+  /** With a certificate the server offers STARTTLS. */
+  readonly tls?: { readonly cert: string; readonly key: string };
+  /** Whether connections start with TLS instead. */
+  readonly isImplicitTls?: boolean;
+}
+
+/** A mail server that takes all messages. It rejects the password `wrong-password`, and repeats the command in its response. */
+export async function startMailServer({
+  tls,
+  isImplicitTls = false,
+}: MailServerOptions = {}): Promise<MailServer> {
+  const [messages, recipients, logins]: [string[], string[], string[]] = [[], [], []];
+  const rejections = new Map<string, string>();
+  const answerTo = (line: string, isEncrypted: boolean): string => {
+    if (line.startsWith("EHLO"))
+      return `250-hello\r\n${tls && !isEncrypted ? "250-STARTTLS\r\n" : ""}250 AUTH PLAIN`;
+    if (line === "STARTTLS") return tls === undefined ? "502 not implemented" : "220 go on";
+    const recipient = /^RCPT TO:<(.*)>/.exec(line)?.[1];
+    if (recipient !== undefined && rejections.has(recipient)) return rejections.get(recipient)!;
+    if (recipient !== undefined) recipients.push(recipient);
     if (!line.startsWith("AUTH PLAIN ")) return line === "QUIT" ? "221 bye" : "250 ok";
-    logins.push(atob(line.slice("AUTH PLAIN ".length)).replaceAll("\0", " ").trim());
-    return "235 welcome";
+    const login = atob(line.slice("AUTH PLAIN ".length)).replaceAll("\0", " ").trim();
+    logins.push(isEncrypted ? `${login} (TLS)` : login);
+    return login.endsWith("wrong-password") ? `535 rejected: ${line}` : "235 welcome";
   };
-  const talk = async (socket: Socket): Promise<void> => {
+  const encrypted = (socket: Socket): Socket => new TLSSocket(socket, { isServer: true, ...tls });
+  const talk = (socket: Socket, greeting?: string): void => {
     const say = (line: string): void => void socket.write(`${line}\r\n`);
     let text: string[] | undefined;
-    say("220 ready");
-    for await (const line of createInterface(socket)) {
+    // A sender that stops, or that distrusts the certificate, resets its connection.
+    const lines = createInterface(socket.on("error", () => {})).on("error", () => {});
+    if (greeting !== undefined) say(greeting);
+    lines.on("line", (line) => {
       if (text === undefined && line === "DATA") {
         text = [];
         say("354 go on");
-      } else if (text === undefined) say(answerTo(line));
-      else if (line !== ".") text.push(line);
+      } else if (text === undefined) {
+        say(answerTo(line, socket instanceof TLSSocket));
+        if (line === "STARTTLS" && tls !== undefined) talk(encrypted(socket));
+      } else if (line !== ".") text.push(line);
       else {
         messages.push(text.join("\n"));
         text = undefined;
         say("250 taken as 42");
       }
-    }
+    });
   };
-  // A sender that stops resets its connection.
-  const server = createServer((socket) => void talk(socket).catch(() => {}));
+  const server = createServer((socket) => talk(isImplicitTls ? encrypted(socket) : socket, "220 ready"));
   await new Promise<void>((listening) => server.listen(0, "127.0.0.1", listening));
   const { port } = server.address() as AddressInfo;
-  return { port, messages, logins, [Symbol.dispose]: () => void server.close() };
+  return { port, messages, recipients, logins, rejections, [Symbol.dispose]: () => void server.close() };
 }

@@ -149,7 +149,7 @@ export class TestNode {
   }
 }
 
-function configOf(alerts: Settings): BrokerConfig {
+export function configOf(alerts: Settings): BrokerConfig {
   const file = { path: "mon.yaml", text: JSON.stringify({ nodeId: "b1", dataDir: "/unused", alerts }) };
   return loadConfig(brokerSchema, { file }).config;
 }

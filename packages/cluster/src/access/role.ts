@@ -99,6 +99,7 @@ export const audiences: ReadonlyMap<string, Audience> = new Map<string, Audience
   ["mon.v1.AlertService/ApplyRules", admins],
   ["mon.v1.AlertService/RemoveRules", admins],
   ["mon.v1.AlertService/ListDeliveries", readers],
+  ["mon.v1.AlertService/SendTestNotification", admins],
   ["mon.v1.ScalingService/GetScaling", readers],
   ["mon.v1.ScalingService/ListScalingDecisions", readers],
   ["mon.v1.ScalingService/SetBrokers", admins],

@@ -13,6 +13,8 @@ export interface HealthFacts {
   readonly silence?: SilenceFacts | undefined;
   /** What is wrong with rules for alerts. */
   readonly ruleProblems: readonly string[];
+  /** Problems of all brokers with the notifications of alerts. */
+  readonly deliveryProblems?: readonly DeliveryFacts[] | undefined;
   readonly config?: ConfigFacts | undefined;
   /** Alerts that fire, without silenced ones. */
   readonly alerts?: readonly AlertFacts[] | undefined;
@@ -46,6 +48,14 @@ export interface ConfigFacts {
   readonly overridden: readonly Readonly<Record<"key" | "value" | "source" | "inForce", string>>[];
   /** A version that is rolled back unless it is confirmed. */
   readonly unconfirmed: { readonly version: number; readonly leftMs: number } | undefined;
+}
+
+/** A problem of one broker with the notifications to one receiver. */
+export interface DeliveryFacts {
+  readonly brokerId: string;
+  readonly summary: string;
+  /** Whether notifications fail now. Otherwise they are only late, or have failed recently. */
+  readonly ongoing: boolean;
 }
 
 /** An alert that fires. */

@@ -30,6 +30,7 @@ export const findingKinds = [
   "hosts_alert",
   "broker_alert",
   "rule_file",
+  "alert_delivery",
   "config_unusable",
   "broker_silent",
   "broker_refusing",

@@ -7,6 +7,8 @@ import { hostFindings } from "./host-findings.ts";
 
 /** Findings of one kind that are listed; further ones are counted. */
 const sameKindMax = 3;
+/** Enough for one finding about each kind of receiver. */
+const deliveryFindingsMax = 8;
 const day = 86_400_000;
 const setClock = "set the clock, and have NTP keep it right";
 
@@ -22,6 +24,7 @@ export function findingsFrom(facts: HealthFacts): Finding[] {
     ...certificates.flatMap((certificate) => certificateFinding(certificate, nowMs) ?? []),
     ...few("host_list", "warning", facts.hostListProblems, ""),
     ...few("rule_file", "warning", facts.ruleProblems, "correct it: it is read again within seconds"),
+    ...deliveryFindings(facts),
     ...(facts.config === undefined ? [] : configFindings(facts.config)),
   ];
   return withAlerts(findings, facts).sort(
@@ -60,6 +63,27 @@ function configFindings({ problems, restartKeys, overridden, unconfirmed }: Conf
     ...few("restart_needed", "notice", [restart].flat(), "restart this broker"),
     ...few("setting_ignored", "notice", ignored, "remove it there, or run monctl config unset"),
   ];
+}
+
+/** Brokers that have the same problem share a finding. */
+function deliveryFindings({ deliveryProblems = [], cluster }: HealthFacts): Finding[] {
+  return [...Map.groupBy(deliveryProblems, ({ summary }) => summary)]
+    .map(([summary, problems]): Finding => {
+      const brokerIds = cluster === undefined ? [] : problems.map(({ brokerId }) => brokerId);
+      const { ongoing } = problems[0]!;
+      return {
+        kind: "alert_delivery",
+        severity: ongoing ? "warning" : "notice",
+        summary: brokerIds.length === 0 ? summary : `on ${brokerIds.join(", ")}, ${summary}`,
+        meaning: "",
+        remedy: ongoing
+          ? "see monctl alert deliveries, and check a correction with monctl alert send-test"
+          : "see monctl alert deliveries",
+        brokerIds,
+      };
+    })
+    .sort((a, b) => severities.indexOf(a.severity) - severities.indexOf(b.severity))
+    .slice(0, deliveryFindingsMax);
 }
 
 function refusalFindings({ refusal, clock }: HealthFacts): Finding[] {

@@ -10,7 +10,7 @@ import type { Message, UnknownEnum } from "@bufbuild/protobuf";
  * Describes the file mon/v1/alert.proto.
  */
 export const file_mon_v1_alert: GenFile = /*@__PURE__*/
-  fileDesc("ChJtb24vdjEvYWxlcnQucHJvdG8SBm1vbi52MSLvAgoFQWxlcnQSKQoGbGFiZWxzGAEgAygLMhkubW9uLnYxLkFsZXJ0LkxhYmVsc0VudHJ5EjMKC2Fubm90YXRpb25zGAIgAygLMh4ubW9uLnYxLkFsZXJ0LkFubm90YXRpb25zRW50cnkSIQoFc3RhdGUYAyABKA4yEi5tb24udjEuQWxlcnRTdGF0ZRINCgV2YWx1ZRgEIAEoARIUCgxhY3RpdmVfYXRfbXMYBSABKAMSEwoLZmlyZWRfYXRfbXMYBiABKAMSHAoUa2VlcF9maXJpbmdfc2luY2VfbXMYByABKAMSFgoOcmVzb2x2ZWRfYXRfbXMYCCABKAMSEAoIc2lsZW5jZWQYCSABKAgaLQoLTGFiZWxzRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ARoyChBBbm5vdGF0aW9uc0VudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCToCOAEisAMKCUFsZXJ0UnVsZRIeCgRraW5kGAEgASgOMhAubW9uLnYxLlJ1bGVLaW5kEgwKBG5hbWUYAiABKAkSDQoFcXVlcnkYAyABKAkSDgoGZm9yX21zGAQgASgDEhoKEmtlZXBfZmlyaW5nX2Zvcl9tcxgFIAEoAxItCgZsYWJlbHMYBiADKAsyHS5tb24udjEuQWxlcnRSdWxlLkxhYmVsc0VudHJ5EjcKC2Fubm90YXRpb25zGAcgAygLMiIubW9uLnYxLkFsZXJ0UnVsZS5Bbm5vdGF0aW9uc0VudHJ5Eg4KBmhlYWx0aBgIIAEoCRISCgpsYXN0X2Vycm9yGAkgASgJEhcKD2V2YWx1YXRlZF9hdF9tcxgKIAEoAxITCgtkdXJhdGlvbl9tcxgLIAEoARIdCgZhbGVydHMYDCADKAsyDS5tb24udjEuQWxlcnQaLQoLTGFiZWxzRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ARoyChBBbm5vdGF0aW9uc0VudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCToCOAEigAEKCVJ1bGVHcm91cBIMCgRuYW1lGAEgASgJEgwKBGZpbGUYAiABKAkSEwoLaW50ZXJ2YWxfbXMYAyABKAMSDQoFbGltaXQYBCABKA0SIAoFcnVsZXMYBSADKAsyES5tb24udjEuQWxlcnRSdWxlEhEKCWJyb2tlcl9pZBgGIAEoCSIXChVMaXN0UnVsZUdyb3Vwc1JlcXVlc3QiaQoWTGlzdFJ1bGVHcm91cHNSZXNwb25zZRIhCgZncm91cHMYASADKAsyES5tb24udjEuUnVsZUdyb3VwEhoKEm1pc3NpbmdfYnJva2VyX2lkcxgCIAMoCRIQCghwcm9ibGVtcxgDIAMoCSI8Cg5TaWxlbmNlTWF0Y2hlchINCgVsYWJlbBgBIAEoCRIMCgR0eXBlGAIgASgJEg0KBXZhbHVlGAMgASgJIo4BCgdTaWxlbmNlEgoKAmlkGAEgASgJEigKCG1hdGNoZXJzGAIgAygLMhYubW9uLnYxLlNpbGVuY2VNYXRjaGVyEhQKDHN0YXJ0c19hdF9tcxgDIAEoAxISCgplbmRzX2F0X21zGAQgASgDEhIKCmNyZWF0ZWRfYnkYBSABKAkSDwoHY29tbWVudBgGIAEoCSIVChNMaXN0U2lsZW5jZXNSZXF1ZXN0IksKFExpc3RTaWxlbmNlc1Jlc3BvbnNlEiEKCHNpbGVuY2VzGAEgAygLMg8ubW9uLnYxLlNpbGVuY2USEAoIcHJvYmxlbXMYAiADKAkiOAoUQ3JlYXRlU2lsZW5jZVJlcXVlc3QSIAoHc2lsZW5jZRgBIAEoCzIPLm1vbi52MS5TaWxlbmNlIksKFUNyZWF0ZVNpbGVuY2VSZXNwb25zZRIgCgdzaWxlbmNlGAEgASgLMg8ubW9uLnYxLlNpbGVuY2USEAoIcHJvYmxlbXMYAiADKAkiHwoRRW5kU2lsZW5jZVJlcXVlc3QSCgoCaWQYASABKAkiSAoSRW5kU2lsZW5jZVJlc3BvbnNlEiAKB3NpbGVuY2UYASABKAsyDy5tb24udjEuU2lsZW5jZRIQCghwcm9ibGVtcxgCIAMoCSIvChFBcHBseVJ1bGVzUmVxdWVzdBIMCgRuYW1lGAEgASgJEgwKBHRleHQYAiABKAkiFAoSQXBwbHlSdWxlc1Jlc3BvbnNlIiIKElJlbW92ZVJ1bGVzUmVxdWVzdBIMCgRuYW1lGAEgASgJIhUKE1JlbW92ZVJ1bGVzUmVzcG9uc2UicgoIRGVsaXZlcnkSDQoFYXRfbXMYASABKAMSEAoIcmVjZWl2ZXIYAiABKAkSDwoHc3VtbWFyeRgDIAEoCRIRCglkZWxpdmVyZWQYBCABKAgSDgoGYW5zd2VyGAUgASgJEhEKCWJyb2tlcl9pZBgGIAEoCSIXChVMaXN0RGVsaXZlcmllc1JlcXVlc3QiWgoWTGlzdERlbGl2ZXJpZXNSZXNwb25zZRIkCgpkZWxpdmVyaWVzGAEgAygLMhAubW9uLnYxLkRlbGl2ZXJ5EhoKEm1pc3NpbmdfYnJva2VyX2lkcxgCIAMoCSp0CgpBbGVydFN0YXRlEhsKF0FMRVJUX1NUQVRFX1VOU1BFQ0lGSUVEEAASFwoTQUxFUlRfU1RBVEVfUEVORElORxABEhYKEkFMRVJUX1NUQVRFX0ZJUklORxACEhgKFEFMRVJUX1NUQVRFX1JFU09MVkVEEAMqVgoIUnVsZUtpbmQSGQoVUlVMRV9LSU5EX1VOU1BFQ0lGSUVEEAASFgoSUlVMRV9LSU5EX0FMRVJUSU5HEAESFwoTUlVMRV9LSU5EX1JFQ09SRElORxACMpsECgxBbGVydFNlcnZpY2USTwoOTGlzdFJ1bGVHcm91cHMSHS5tb24udjEuTGlzdFJ1bGVHcm91cHNSZXF1ZXN0Gh4ubW9uLnYxLkxpc3RSdWxlR3JvdXBzUmVzcG9uc2USSQoMTGlzdFNpbGVuY2VzEhsubW9uLnYxLkxpc3RTaWxlbmNlc1JlcXVlc3QaHC5tb24udjEuTGlzdFNpbGVuY2VzUmVzcG9uc2USTAoNQ3JlYXRlU2lsZW5jZRIcLm1vbi52MS5DcmVhdGVTaWxlbmNlUmVxdWVzdBodLm1vbi52MS5DcmVhdGVTaWxlbmNlUmVzcG9uc2USQwoKRW5kU2lsZW5jZRIZLm1vbi52MS5FbmRTaWxlbmNlUmVxdWVzdBoaLm1vbi52MS5FbmRTaWxlbmNlUmVzcG9uc2USQwoKQXBwbHlSdWxlcxIZLm1vbi52MS5BcHBseVJ1bGVzUmVxdWVzdBoaLm1vbi52MS5BcHBseVJ1bGVzUmVzcG9uc2USRgoLUmVtb3ZlUnVsZXMSGi5tb24udjEuUmVtb3ZlUnVsZXNSZXF1ZXN0GhsubW9uLnYxLlJlbW92ZVJ1bGVzUmVzcG9uc2USTwoOTGlzdERlbGl2ZXJpZXMSHS5tb24udjEuTGlzdERlbGl2ZXJpZXNSZXF1ZXN0Gh4ubW9uLnYxLkxpc3REZWxpdmVyaWVzUmVzcG9uc2ViBnByb3RvMw");
+  fileDesc("ChJtb24vdjEvYWxlcnQucHJvdG8SBm1vbi52MSLvAgoFQWxlcnQSKQoGbGFiZWxzGAEgAygLMhkubW9uLnYxLkFsZXJ0LkxhYmVsc0VudHJ5EjMKC2Fubm90YXRpb25zGAIgAygLMh4ubW9uLnYxLkFsZXJ0LkFubm90YXRpb25zRW50cnkSIQoFc3RhdGUYAyABKA4yEi5tb24udjEuQWxlcnRTdGF0ZRINCgV2YWx1ZRgEIAEoARIUCgxhY3RpdmVfYXRfbXMYBSABKAMSEwoLZmlyZWRfYXRfbXMYBiABKAMSHAoUa2VlcF9maXJpbmdfc2luY2VfbXMYByABKAMSFgoOcmVzb2x2ZWRfYXRfbXMYCCABKAMSEAoIc2lsZW5jZWQYCSABKAgaLQoLTGFiZWxzRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ARoyChBBbm5vdGF0aW9uc0VudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCToCOAEisAMKCUFsZXJ0UnVsZRIeCgRraW5kGAEgASgOMhAubW9uLnYxLlJ1bGVLaW5kEgwKBG5hbWUYAiABKAkSDQoFcXVlcnkYAyABKAkSDgoGZm9yX21zGAQgASgDEhoKEmtlZXBfZmlyaW5nX2Zvcl9tcxgFIAEoAxItCgZsYWJlbHMYBiADKAsyHS5tb24udjEuQWxlcnRSdWxlLkxhYmVsc0VudHJ5EjcKC2Fubm90YXRpb25zGAcgAygLMiIubW9uLnYxLkFsZXJ0UnVsZS5Bbm5vdGF0aW9uc0VudHJ5Eg4KBmhlYWx0aBgIIAEoCRISCgpsYXN0X2Vycm9yGAkgASgJEhcKD2V2YWx1YXRlZF9hdF9tcxgKIAEoAxITCgtkdXJhdGlvbl9tcxgLIAEoARIdCgZhbGVydHMYDCADKAsyDS5tb24udjEuQWxlcnQaLQoLTGFiZWxzRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ARoyChBBbm5vdGF0aW9uc0VudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCToCOAEigAEKCVJ1bGVHcm91cBIMCgRuYW1lGAEgASgJEgwKBGZpbGUYAiABKAkSEwoLaW50ZXJ2YWxfbXMYAyABKAMSDQoFbGltaXQYBCABKA0SIAoFcnVsZXMYBSADKAsyES5tb24udjEuQWxlcnRSdWxlEhEKCWJyb2tlcl9pZBgGIAEoCSIXChVMaXN0UnVsZUdyb3Vwc1JlcXVlc3QiaQoWTGlzdFJ1bGVHcm91cHNSZXNwb25zZRIhCgZncm91cHMYASADKAsyES5tb24udjEuUnVsZUdyb3VwEhoKEm1pc3NpbmdfYnJva2VyX2lkcxgCIAMoCRIQCghwcm9ibGVtcxgDIAMoCSI8Cg5TaWxlbmNlTWF0Y2hlchINCgVsYWJlbBgBIAEoCRIMCgR0eXBlGAIgASgJEg0KBXZhbHVlGAMgASgJIo4BCgdTaWxlbmNlEgoKAmlkGAEgASgJEigKCG1hdGNoZXJzGAIgAygLMhYubW9uLnYxLlNpbGVuY2VNYXRjaGVyEhQKDHN0YXJ0c19hdF9tcxgDIAEoAxISCgplbmRzX2F0X21zGAQgASgDEhIKCmNyZWF0ZWRfYnkYBSABKAkSDwoHY29tbWVudBgGIAEoCSIVChNMaXN0U2lsZW5jZXNSZXF1ZXN0IksKFExpc3RTaWxlbmNlc1Jlc3BvbnNlEiEKCHNpbGVuY2VzGAEgAygLMg8ubW9uLnYxLlNpbGVuY2USEAoIcHJvYmxlbXMYAiADKAkiOAoUQ3JlYXRlU2lsZW5jZVJlcXVlc3QSIAoHc2lsZW5jZRgBIAEoCzIPLm1vbi52MS5TaWxlbmNlIksKFUNyZWF0ZVNpbGVuY2VSZXNwb25zZRIgCgdzaWxlbmNlGAEgASgLMg8ubW9uLnYxLlNpbGVuY2USEAoIcHJvYmxlbXMYAiADKAkiHwoRRW5kU2lsZW5jZVJlcXVlc3QSCgoCaWQYASABKAkiSAoSRW5kU2lsZW5jZVJlc3BvbnNlEiAKB3NpbGVuY2UYASABKAsyDy5tb24udjEuU2lsZW5jZRIQCghwcm9ibGVtcxgCIAMoCSIvChFBcHBseVJ1bGVzUmVxdWVzdBIMCgRuYW1lGAEgASgJEgwKBHRleHQYAiABKAkiFAoSQXBwbHlSdWxlc1Jlc3BvbnNlIiIKElJlbW92ZVJ1bGVzUmVxdWVzdBIMCgRuYW1lGAEgASgJIhUKE1JlbW92ZVJ1bGVzUmVzcG9uc2Ui1AEKCERlbGl2ZXJ5Eg0KBWF0X21zGAEgASgDEhAKCHJlY2VpdmVyGAIgASgJEg8KB3N1bW1hcnkYAyABKAkSEQoJZGVsaXZlcmVkGAQgASgIEg4KBmFuc3dlchgFIAEoCRIRCglicm9rZXJfaWQYBiABKAkSDwoHcGFydGlhbBgHIAEoCBIMCgR0ZXN0GAggASgIEhMKC2FsZXJ0X25hbWVzGAkgAygJEhQKDGZpcmluZ19jb3VudBgKIAEoDRIWCg5yZXNvbHZlZF9jb3VudBgLIAEoDSK3AQoVTGlzdERlbGl2ZXJpZXNSZXF1ZXN0EjkKBmxhYmVscxgBIAMoCzIpLm1vbi52MS5MaXN0RGVsaXZlcmllc1JlcXVlc3QuTGFiZWxzRW50cnkSEAoIcmVjZWl2ZXIYAiABKAkSEwoLZmFpbGVkX29ubHkYAyABKAgSDQoFbGltaXQYBCABKA0aLQoLTGFiZWxzRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ASJaChZMaXN0RGVsaXZlcmllc1Jlc3BvbnNlEiQKCmRlbGl2ZXJpZXMYASADKAsyEC5tb24udjEuRGVsaXZlcnkSGgoSbWlzc2luZ19icm9rZXJfaWRzGAIgAygJIi8KG1NlbmRUZXN0Tm90aWZpY2F0aW9uUmVxdWVzdBIQCghyZWNlaXZlchgBIAEoCSJEChxTZW5kVGVzdE5vdGlmaWNhdGlvblJlc3BvbnNlEiQKCmRlbGl2ZXJpZXMYASADKAsyEC5tb24udjEuRGVsaXZlcnkqdAoKQWxlcnRTdGF0ZRIbChdBTEVSVF9TVEFURV9VTlNQRUNJRklFRBAAEhcKE0FMRVJUX1NUQVRFX1BFTkRJTkcQARIWChJBTEVSVF9TVEFURV9GSVJJTkcQAhIYChRBTEVSVF9TVEFURV9SRVNPTFZFRBADKlYKCFJ1bGVLaW5kEhkKFVJVTEVfS0lORF9VTlNQRUNJRklFRBAAEhYKElJVTEVfS0lORF9BTEVSVElORxABEhcKE1JVTEVfS0lORF9SRUNPUkRJTkcQAjL+BAoMQWxlcnRTZXJ2aWNlEk8KDkxpc3RSdWxlR3JvdXBzEh0ubW9uLnYxLkxpc3RSdWxlR3JvdXBzUmVxdWVzdBoeLm1vbi52MS5MaXN0UnVsZUdyb3Vwc1Jlc3BvbnNlEkkKDExpc3RTaWxlbmNlcxIbLm1vbi52MS5MaXN0U2lsZW5jZXNSZXF1ZXN0GhwubW9uLnYxLkxpc3RTaWxlbmNlc1Jlc3BvbnNlEkwKDUNyZWF0ZVNpbGVuY2USHC5tb24udjEuQ3JlYXRlU2lsZW5jZVJlcXVlc3QaHS5tb24udjEuQ3JlYXRlU2lsZW5jZVJlc3BvbnNlEkMKCkVuZFNpbGVuY2USGS5tb24udjEuRW5kU2lsZW5jZVJlcXVlc3QaGi5tb24udjEuRW5kU2lsZW5jZVJlc3BvbnNlEkMKCkFwcGx5UnVsZXMSGS5tb24udjEuQXBwbHlSdWxlc1JlcXVlc3QaGi5tb24udjEuQXBwbHlSdWxlc1Jlc3BvbnNlEkYKC1JlbW92ZVJ1bGVzEhoubW9uLnYxLlJlbW92ZVJ1bGVzUmVxdWVzdBobLm1vbi52MS5SZW1vdmVSdWxlc1Jlc3BvbnNlEk8KDkxpc3REZWxpdmVyaWVzEh0ubW9uLnYxLkxpc3REZWxpdmVyaWVzUmVxdWVzdBoeLm1vbi52MS5MaXN0RGVsaXZlcmllc1Jlc3BvbnNlEmEKFFNlbmRUZXN0Tm90aWZpY2F0aW9uEiMubW9uLnYxLlNlbmRUZXN0Tm90aWZpY2F0aW9uUmVxdWVzdBokLm1vbi52MS5TZW5kVGVzdE5vdGlmaWNhdGlvblJlc3BvbnNlYgZwcm90bzM");
 
 /**
  * An alert.
@@ -651,6 +651,41 @@ export type Delivery = Message<"mon.v1.Delivery"> & {
    * @generated from field: string broker_id = 6;
    */
   brokerId: string;
+
+  /**
+   * Whether only some recipients got it. `delivered` is true then, and `answer` names the others.
+   *
+   * @generated from field: bool partial = 7;
+   */
+  partial: boolean;
+
+  /**
+   * Whether `SendTestNotification` sent it.
+   *
+   * @generated from field: bool test = 8;
+   */
+  test: boolean;
+
+  /**
+   * The names of its alerts, at most 20.
+   *
+   * @generated from field: repeated string alert_names = 9;
+   */
+  alertNames: string[];
+
+  /**
+   * The number of its alerts that were firing. With a filter by labels, only matching alerts are counted.
+   *
+   * @generated from field: uint32 firing_count = 10;
+   */
+  firingCount: number;
+
+  /**
+   * The number of its alerts that were resolved, counted in the same way.
+   *
+   * @generated from field: uint32 resolved_count = 11;
+   */
+  resolvedCount: number;
 };
 
 /**
@@ -661,11 +696,38 @@ export const DeliverySchema: GenMessage<Delivery> = /*@__PURE__*/
   messageDesc(file_mon_v1_alert, 17);
 
 /**
- * A request for the last notifications.
+ * A request for the last notifications. All conditions must hold.
  *
  * @generated from message mon.v1.ListDeliveriesRequest
  */
 export type ListDeliveriesRequest = Message<"mon.v1.ListDeliveriesRequest"> & {
+  /**
+   * Only notifications with an alert that has all of these labels: `alertname` for those of a rule, all labels for those of one alert.
+   *
+   * @generated from field: map<string, string> labels = 1;
+   */
+  labels: { [key: string]: string };
+
+  /**
+   * Only notifications to this receiver; empty for all.
+   *
+   * @generated from field: string receiver = 2;
+   */
+  receiver: string;
+
+  /**
+   * Only notifications that failed or were partial.
+   *
+   * @generated from field: bool failed_only = 3;
+   */
+  failedOnly: boolean;
+
+  /**
+   * The most notifications to return; 0 for all.
+   *
+   * @generated from field: uint32 limit = 4;
+   */
+  limit: number;
 };
 
 /**
@@ -702,6 +764,48 @@ export type ListDeliveriesResponse = Message<"mon.v1.ListDeliveriesResponse"> & 
  */
 export const ListDeliveriesResponseSchema: GenMessage<ListDeliveriesResponse> = /*@__PURE__*/
   messageDesc(file_mon_v1_alert, 19);
+
+/**
+ * A request to send a test alert.
+ *
+ * @generated from message mon.v1.SendTestNotificationRequest
+ */
+export type SendTestNotificationRequest = Message<"mon.v1.SendTestNotificationRequest"> & {
+  /**
+   * The receiver, as `Delivery` names it; empty for all.
+   *
+   * @generated from field: string receiver = 1;
+   */
+  receiver: string;
+};
+
+/**
+ * Describes the message mon.v1.SendTestNotificationRequest.
+ * Use `create(SendTestNotificationRequestSchema)` to create a new message.
+ */
+export const SendTestNotificationRequestSchema: GenMessage<SendTestNotificationRequest> = /*@__PURE__*/
+  messageDesc(file_mon_v1_alert, 20);
+
+/**
+ * The results of a test.
+ *
+ * @generated from message mon.v1.SendTestNotificationResponse
+ */
+export type SendTestNotificationResponse = Message<"mon.v1.SendTestNotificationResponse"> & {
+  /**
+   * One for each receiver.
+   *
+   * @generated from field: repeated mon.v1.Delivery deliveries = 1;
+   */
+  deliveries: Delivery[];
+};
+
+/**
+ * Describes the message mon.v1.SendTestNotificationResponse.
+ * Use `create(SendTestNotificationResponseSchema)` to create a new message.
+ */
+export const SendTestNotificationResponseSchema: GenMessage<SendTestNotificationResponse> = /*@__PURE__*/
+  messageDesc(file_mon_v1_alert, 21);
 
 /**
  * The state of an alert.
@@ -868,6 +972,17 @@ export const AlertService: GenService<{
     methodKind: "unary";
     input: typeof ListDeliveriesRequestSchema;
     output: typeof ListDeliveriesResponseSchema;
+  },
+  /**
+   * Sends a test alert to the receivers of the broker that is called, and returns their responses. A refusal by a receiver is a
+   * result, not an error. `NOT_FOUND` when the broker has no such receiver, or none at all.
+   *
+   * @generated from rpc mon.v1.AlertService.SendTestNotification
+   */
+  sendTestNotification: {
+    methodKind: "unary";
+    input: typeof SendTestNotificationRequestSchema;
+    output: typeof SendTestNotificationResponseSchema;
   },
 }> = /*@__PURE__*/
   serviceDesc(file_mon_v1_alert, 0);

@@ -12,7 +12,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file mon/v1/alert_peer.proto.
  */
 export const file_mon_v1_alert_peer: GenFile = /*@__PURE__*/
-  fileDesc("Chdtb24vdjEvYWxlcnRfcGVlci5wcm90bxIGbW9uLnYxIiYKE0dldE93bkFsZXJ0c1JlcXVlc3QSDwoHbm9kZV9pZBgBIAEoCSJfChRHZXRPd25BbGVydHNSZXNwb25zZRIhCgZncm91cHMYASADKAsyES5tb24udjEuUnVsZUdyb3VwEiQKCmRlbGl2ZXJpZXMYAiADKAsyEC5tb24udjEuRGVsaXZlcnkyXQoQQWxlcnRQZWVyU2VydmljZRJJCgxHZXRPd25BbGVydHMSGy5tb24udjEuR2V0T3duQWxlcnRzUmVxdWVzdBocLm1vbi52MS5HZXRPd25BbGVydHNSZXNwb25zZWIGcHJvdG8z", [file_mon_v1_alert]);
+  fileDesc("Chdtb24vdjEvYWxlcnRfcGVlci5wcm90bxIGbW9uLnYxIqcBChNHZXRPd25BbGVydHNSZXF1ZXN0Eg8KB25vZGVfaWQYASABKAkSSAoPZGVsaXZlcnlfbGFiZWxzGAIgAygLMi8ubW9uLnYxLkdldE93bkFsZXJ0c1JlcXVlc3QuRGVsaXZlcnlMYWJlbHNFbnRyeRo1ChNEZWxpdmVyeUxhYmVsc0VudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCToCOAEikwEKFEdldE93bkFsZXJ0c1Jlc3BvbnNlEiEKBmdyb3VwcxgBIAMoCzIRLm1vbi52MS5SdWxlR3JvdXASJAoKZGVsaXZlcmllcxgCIAMoCzIQLm1vbi52MS5EZWxpdmVyeRIyChFkZWxpdmVyeV9wcm9ibGVtcxgDIAMoCzIXLm1vbi52MS5EZWxpdmVyeVByb2JsZW0iRgoPRGVsaXZlcnlQcm9ibGVtEg8KB3N1bW1hcnkYASABKAkSDwoHb25nb2luZxgCIAEoCBIRCglicm9rZXJfaWQYAyABKAkyXQoQQWxlcnRQZWVyU2VydmljZRJJCgxHZXRPd25BbGVydHMSGy5tb24udjEuR2V0T3duQWxlcnRzUmVxdWVzdBocLm1vbi52MS5HZXRPd25BbGVydHNSZXNwb25zZWIGcHJvdG8z", [file_mon_v1_alert]);
 
 /**
  * A request for the receiver's groups.
@@ -26,6 +26,13 @@ export type GetOwnAlertsRequest = Message<"mon.v1.GetOwnAlertsRequest"> & {
    * @generated from field: string node_id = 1;
    */
   nodeId: string;
+
+  /**
+   * Restricts the notifications, as `ListDeliveriesRequest.labels` does.
+   *
+   * @generated from field: map<string, string> delivery_labels = 2;
+   */
+  deliveryLabels: { [key: string]: string };
 };
 
 /**
@@ -54,6 +61,13 @@ export type GetOwnAlertsResponse = Message<"mon.v1.GetOwnAlertsResponse"> & {
    * @generated from field: repeated mon.v1.Delivery deliveries = 2;
    */
   deliveries: Delivery[];
+
+  /**
+   * What the status says about its notifications.
+   *
+   * @generated from field: repeated mon.v1.DeliveryProblem delivery_problems = 3;
+   */
+  deliveryProblems: DeliveryProblem[];
 };
 
 /**
@@ -62,6 +76,41 @@ export type GetOwnAlertsResponse = Message<"mon.v1.GetOwnAlertsResponse"> & {
  */
 export const GetOwnAlertsResponseSchema: GenMessage<GetOwnAlertsResponse> = /*@__PURE__*/
   messageDesc(file_mon_v1_alert_peer, 1);
+
+/**
+ * A problem with the notifications to one receiver.
+ *
+ * @generated from message mon.v1.DeliveryProblem
+ */
+export type DeliveryProblem = Message<"mon.v1.DeliveryProblem"> & {
+  /**
+   * The problem, for people.
+   *
+   * @generated from field: string summary = 1;
+   */
+  summary: string;
+
+  /**
+   * Whether notifications fail now. Otherwise they are only late, or have failed recently.
+   *
+   * @generated from field: bool ongoing = 2;
+   */
+  ongoing: boolean;
+
+  /**
+   * The broker that sends them.
+   *
+   * @generated from field: string broker_id = 3;
+   */
+  brokerId: string;
+};
+
+/**
+ * Describes the message mon.v1.DeliveryProblem.
+ * Use `create(DeliveryProblemSchema)` to create a new message.
+ */
+export const DeliveryProblemSchema: GenMessage<DeliveryProblem> = /*@__PURE__*/
+  messageDesc(file_mon_v1_alert_peer, 2);
 
 /**
  * What a broker tells the others of the rules that it evaluates.

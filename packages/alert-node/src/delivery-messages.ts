@@ -1,0 +1,48 @@
+import type { MessageInitShape } from "@bufbuild/protobuf";
+import type { DeliverySchema, ListDeliveriesRequest } from "@mon/proto";
+import { hasLabels, type LabelFilter } from "./notifiers/delivery-log.ts";
+import type { Delivery } from "./notifiers/receiver.ts";
+
+export type DeliveryMessage = MessageInitShape<typeof DeliverySchema>;
+
+const alertNamesMax = 20;
+
+/** @param filter - selects the alerts that are named and counted */
+export function deliveryMessage(
+  delivery: Delivery,
+  brokerId: string,
+  filter: LabelFilter = {},
+): DeliveryMessage {
+  const { atMs, receiver, summary, delivered, partial, answer, test } = delivery;
+  const alerts = delivery.alerts.filter(hasLabels(filter));
+  const resolvedCount = alerts.filter(({ state }) => state === "resolved").length;
+  return {
+    atMs: BigInt(atMs),
+    receiver,
+    summary,
+    delivered,
+    partial,
+    answer,
+    test,
+    brokerId,
+    alertNames: [...new Set(alerts.map(({ labels }) => labels.get("alertname")))].slice(0, alertNamesMax),
+    firingCount: alerts.length - resolvedCount,
+    resolvedCount,
+  };
+}
+
+/** Applies the conditions of a request to the deliveries of all brokers, which have been filtered by labels already. */
+export function selectDeliveries(
+  deliveries: readonly DeliveryMessage[],
+  { labels, receiver, failedOnly, limit }: ListDeliveriesRequest,
+): DeliveryMessage[] {
+  const byLabels = Object.keys(labels).length > 0;
+  return (
+    deliveries
+      .filter((delivery) => receiver === "" || delivery.receiver === receiver)
+      .filter(({ delivered, partial }) => !failedOnly || !delivered || partial)
+      // Older brokers ignore the labels, and report no alerts with their deliveries.
+      .filter(({ firingCount = 0, resolvedCount = 0 }) => !byLabels || firingCount + resolvedCount > 0)
+      .slice(0, limit || undefined)
+  );
+}

@@ -1,0 +1,91 @@
+import type { Delivery } from "./receiver.ts";
+
+const deliveriesMax = 1_000;
+/** Bounds the memory of the log when messages have thousands of alerts each. */
+const alertsMax = 200_000;
+/** Failed messages are retried at least every five minutes. A group without an attempt for this long is no longer due. */
+const retriedWithinMs = 600_000;
+/** How long the status mentions failures after a receiver has recovered. */
+const recentMs = 3_600_000;
+
+/** Selects the alerts that have all of these labels. */
+export type LabelFilter = Readonly<Record<string, string>>;
+
+/** What the status says about a receiver. */
+export interface DeliveryProblem {
+  readonly summary: string;
+  /** Whether messages fail now. Otherwise they are only late, or have failed recently. */
+  readonly ongoing: boolean;
+}
+
+/** The latest deliveries of one broker, and the failures that no later delivery has made up for. */
+export class DeliveryLog {
+  /** The newest first. */
+  #deliveries: readonly Delivery[] = [];
+  /** By receiver, then by group; the newest last. */
+  readonly #failures = new Map<string, Map<string, Delivery>>();
+
+  /** @param deliveries - the oldest first */
+  add(deliveries: readonly Delivery[]): void {
+    for (const delivery of deliveries) this.#track(delivery);
+    const all = [...deliveries.toReversed(), ...this.#deliveries].slice(0, deliveriesMax);
+    let alerts = 0;
+    this.#deliveries = all.filter((delivery, index) => {
+      alerts += delivery.alerts.length;
+      return index === 0 || alerts <= alertsMax;
+    });
+  }
+
+  /** Returns the deliveries that had an alert with all of these labels, the newest first. */
+  list(filter: LabelFilter): readonly Delivery[] {
+    const matches = hasLabels(filter);
+    return this.#deliveries.filter(({ alerts }) => alerts.some(matches));
+  }
+
+  /** Forgets the failures of a receiver that is no longer configured. Its deliveries stay listed. */
+  removeReceiver(receiver: string): void {
+    this.#failures.delete(receiver);
+  }
+
+  /** @returns undefined when all messages of the last hour have reached the receiver */
+  problemOf(receiver: string, nowMs: number): DeliveryProblem | undefined {
+    const last = [...(this.#failures.get(receiver)?.values() ?? [])].at(-1);
+    if (last !== undefined) {
+      const outcome = last.partial ? "reached only some recipients" : "failed";
+      return { summary: `a notification to ${receiver} ${outcome}: ${last.answer}`, ongoing: true };
+    }
+    const { length } = this.#deliveries.filter(
+      (delivery) =>
+        delivery.receiver === receiver && !isComplete(delivery) && nowMs - delivery.atMs < recentMs,
+    );
+    if (length === 0) return undefined;
+    const attempts = length === 1 ? "1 attempt" : `${length} attempts`;
+    return {
+      summary: `${attempts} to notify ${receiver} failed in the last hour, and it works again`,
+      ongoing: false,
+    };
+  }
+
+  #track(delivery: Delivery): void {
+    const failures = this.#failures.get(delivery.receiver) ?? new Map<string, Delivery>();
+    this.#failures.set(delivery.receiver, failures);
+    failures.delete(delivery.groupKey);
+    for (const [key, { atMs, partial, test }] of failures) {
+      // A success says nothing about another group's message, which may be refused for its content and is still being retried.
+      const isDisproved = isComplete(delivery) && (partial || test);
+      if (isDisproved || delivery.atMs - atMs > retriedWithinMs) failures.delete(key);
+    }
+    if (!isComplete(delivery)) failures.set(delivery.groupKey, { ...delivery, alerts: [] });
+  }
+}
+
+/** Returns the test of a {@link LabelFilter}. */
+export function hasLabels(filter: LabelFilter): (alert: Delivery["alerts"][number]) => boolean {
+  const wanted = Object.entries(filter);
+  return ({ labels }) => wanted.every(([name, value]) => labels.get(name) === value);
+}
+
+/** Whether all recipients got a message. */
+export function isComplete({ delivered, partial }: Pick<Delivery, "delivered" | "partial">): boolean {
+  return delivered && !partial;
+}

@@ -1,0 +1,57 @@
+/** A receiver accepts at most `count` messages within any `windowMs`. */
+export interface RateLimit {
+  readonly count: number;
+  readonly windowMs: number;
+}
+
+/** What a {@link RateLimiter} works with. */
+export interface RateLimiterDeps {
+  /** A monotonic clock. */
+  readonly now: () => number;
+  /** The number of brokers that may send to the same receiver. Each uses an equal share of the limits. */
+  readonly senders: () => number;
+}
+
+/** Keeps the requests to one receiver within its limits, with sliding windows. */
+export class RateLimiter {
+  readonly #limits: readonly RateLimit[];
+  readonly #deps: RateLimiterDeps;
+  readonly #requestsMax: number;
+  /** The latest requests, oldest first. A finished one counts from its end: the receiver saw it no later than that. */
+  readonly #requests: { atMs: number }[] = [];
+  #pausedUntilMs = Number.NEGATIVE_INFINITY;
+
+  constructor(limits: readonly RateLimit[], deps: RateLimiterDeps) {
+    this.#limits = limits;
+    this.#deps = deps;
+    this.#requestsMax = Math.max(0, ...limits.map(({ count }) => count));
+  }
+
+  /** The time until the next request is allowed; 0 when it is allowed now. */
+  get waitMs(): number {
+    const nowMs = this.#deps.now();
+    const senders = Math.max(1, this.#deps.senders());
+    const freeAtMs = this.#limits.map(({ count, windowMs }) => {
+      const oldest = this.#requests.at(-Math.max(1, Math.floor(count / senders)));
+      // A share of less than one request stretches the window.
+      return oldest === undefined ? nowMs : oldest.atMs + windowMs * Math.max(1, senders / count);
+    });
+    return Math.max(nowMs, this.#pausedUntilMs, ...freeAtMs) - nowMs;
+  }
+
+  /** Runs a request and counts it, whether or not it succeeds. */
+  async count<Result>(request: () => Promise<Result>): Promise<Result> {
+    const entry = { atMs: this.#deps.now() };
+    if (this.#requests.push(entry) > this.#requestsMax) this.#requests.shift();
+    try {
+      return await request();
+    } finally {
+      entry.atMs = this.#deps.now();
+    }
+  }
+
+  /** Allows no request for a time. It replaces an earlier pause, so 0 ends that. */
+  pause(ms: number): void {
+    this.#pausedUntilMs = this.#deps.now() + ms;
+  }
+}

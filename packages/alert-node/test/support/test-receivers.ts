@@ -1,0 +1,96 @@
+import { createServer } from "node:http";
+import type { AddressInfo } from "node:net";
+import type { Alert } from "@mon/alerts";
+import { Labels } from "@mon/promql";
+import { pino } from "pino";
+import type { Delivery } from "../../src/notifiers/receiver.ts";
+import { Receivers } from "../../src/notifiers/receivers.ts";
+import { ManualClock } from "./manual-clock.ts";
+import { configOf, type Settings } from "./test-node.ts";
+
+/** An alert that fires since 2023-11-14 22:13:20 UTC, when a {@link ManualClock} starts. */
+export function firing(labels: Readonly<Record<string, string>>, summary = "no reports"): Alert {
+  return {
+    labels: Labels.from(Object.entries({ alertname: "HostDown", ...labels })),
+    annotations: new Map([["summary", summary]]),
+    state: "firing",
+    value: 0,
+    activeAtMs: 1_700_000_000_000,
+    firedAtMs: 1_700_000_000_000,
+    keepFiringSinceMs: undefined,
+    resolvedAtMs: undefined,
+    notifiedAtMs: undefined,
+  };
+}
+
+export function resolved(alert: Alert): Alert {
+  return { ...alert, state: "resolved", resolvedAtMs: alert.activeAtMs + 60_000 };
+}
+
+/** {@link Receivers} with a clock that the test moves. */
+export class TestReceivers {
+  readonly clock: ManualClock = new ManualClock();
+  readonly receivers: Receivers;
+  readonly logged: string[] = [];
+
+  constructor(settings: Settings, senders = 1) {
+    const { alerts } = configOf({ log: false, groupWaitMs: 0, groupIntervalMs: 0, ...settings });
+    const logger = pino({}, { write: (line) => this.logged.push(line) });
+    this.receivers = new Receivers(alerts, {
+      nodeId: "b1",
+      senders: () => senders,
+      clock: this.clock,
+      logger,
+    });
+  }
+
+  /** Lets a time pass, and sends what is due. @returns the new deliveries, the oldest first */
+  async notify(alerts: readonly Alert[], afterMs = 1_000): Promise<Delivery[]> {
+    const before = new Set(this.receivers.deliveries());
+    this.clock.move(afterMs);
+    this.receivers.notify({
+      alerts,
+      nowMs: this.clock.nowMs,
+      isSilenced: () => false,
+      isUnready: () => false,
+    });
+    await this.receivers.idle();
+    return this.receivers
+      .deliveries()
+      .filter((delivery) => !before.has(delivery))
+      .reverse();
+  }
+}
+
+export interface MockResponse {
+  readonly status?: number;
+  readonly headers?: Readonly<Record<string, string>>;
+  readonly body: string;
+}
+
+export interface MockService extends Disposable {
+  readonly origin: string;
+  readonly requests: readonly { readonly url: URL; readonly body: string }[];
+  response: MockResponse;
+}
+
+/** An HTTP server on loopback that records requests, and gives each the response that is set. */
+export async function startMockService(body: string): Promise<MockService> {
+  const requests: { url: URL; body: string }[] = [];
+  const server = createServer(async (request, response) => {
+    requests.push({
+      url: new URL(request.url!, mock.origin),
+      body: Buffer.concat(await request.toArray()).toString(),
+    });
+    response.writeHead(mock.response.status ?? 200, mock.response.headers).end(mock.response.body);
+  });
+  await new Promise<void>((listening) => server.listen(0, "127.0.0.1", listening));
+  const origin = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+  const mock: MockService = {
+    origin,
+    requests,
+    response: { body },
+    [Symbol.dispose]: () => void server.close(),
+  };
+  return mock;
+}
