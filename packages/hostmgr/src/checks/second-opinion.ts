@@ -44,11 +44,16 @@ export class SecondOpinions {
 
   /** Whether another broker found a host down lately. Sends a request if needed, and returns false until the answer arrives. */
   confirms(hostKey: string): boolean {
+    return this.opinionOf(hostKey) === "down";
+  }
+
+  /** What other brokers found lately. Sends a request if needed, and returns undefined until the response arrives. */
+  opinionOf(hostKey: string): "down" | "up" | "unknown" | undefined {
     const known = this.#opinions.get(hostKey);
     if (known !== undefined && "atMs" in known && this.#now() - known.atMs < this.#options.validMs)
-      return known.is === "down";
+      return known.is;
     if (known === undefined || "atMs" in known) this.#ask(hostKey);
-    return false;
+    return undefined;
   }
 
   /** Cancels all requests. Idempotent. */

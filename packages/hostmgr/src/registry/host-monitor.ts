@@ -526,10 +526,12 @@ export class HostMonitor {
       standing: this.#standing,
       looking: this.#failing.size,
     });
-    const isDoubtful = !this.#guard.isForced(atMs) && this.#doubt.doubt(atMs) !== undefined;
-    const mayFall = ({ key }: Host): boolean =>
-      (!isDoubtful && (isFree || this.#neverUp.has(key))) ||
-      ((this.#failing.has(key) || this.#neverUp.has(key)) && this.#opinions?.confirms(key) === true);
+    const isForced = this.#guard.isForced(atMs);
+    const isDoubtful = !isForced && this.#doubt.doubt(atMs) !== undefined;
+    const mayFall = ({ key }: Host): boolean => {
+      if (this.#neverUp.has(key)) return isForced || this.#mayFallUnseen(key, isDoubtful);
+      return (!isDoubtful && isFree) || (this.#failing.has(key) && this.#opinions?.confirms(key) === true);
+    };
     const transitions = this.#registry.judge(nowMs, mayFall, keys);
     for (const { key, from, to } of transitions) {
       if (to === "forgotten") this.#drop(key);
@@ -547,6 +549,15 @@ export class HostMonitor {
       if (atMs - goneAtMs > goneMs && this.#deps.agreed.record(key) === undefined) this.#gone.delete(key);
     this.#feed.publish(transitions);
     return fallen.length;
+  }
+
+  /**
+   * Whether a host that never answered may be marked as down. Neither the guard nor the doubt notices a broker that was cut off from its
+   * hosts from the start, so the other brokers are always asked. The host is down unless one of them reaches it.
+   */
+  #mayFallUnseen(key: string, isDoubtful: boolean): boolean {
+    const opinion = this.#opinions === undefined ? "unknown" : this.#opinions.opinionOf(key);
+    return opinion === "down" || (opinion === "unknown" && !isDoubtful);
   }
 
   /** After the clock was set, shifts the times of all hosts, so that none seems late or early. */

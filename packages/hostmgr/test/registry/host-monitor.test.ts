@@ -413,6 +413,20 @@ describe("brokers", () => {
 });
 
 describe("a broker that does not trust its results", () => {
+  it("asks the others about hosts that it has never reached", async () => {
+    await using world = new Brokers(["a", "b"], () => "a");
+    world.start();
+    const { monitor } = world.broker("a");
+    for (const hostId of hostIds(20)) {
+      monitor.see({ source: "file", hostId, atMs: world.clock.now() });
+      world.dead.add(`a>${hostId}`);
+    }
+    world.dead.add("host-3");
+    await world.clock.advance(6 * round);
+    expect(states(monitor)).toEqual({ suspect: 19, down: 1 });
+    expect(monitor.host("host-3")?.state).toBe("down");
+  });
+
   it("does not mark a host as down that another broker finds up", async () => {
     await using world = new Brokers(["a", "b"], () => "a", { guard: { shareMax: 1 } });
     world.start();
