@@ -195,10 +195,10 @@ async function installValkey(conda) {
 
 /**
  * Puts one of the {@link unpackedPrograms} into the repository's `.mon` if it is missing: out of apt's packages, or else
- * from conda-forge.
+ * as links to the system's own, or else from conda-forge. Tests look for programs there only.
  *
  * @param {keyof typeof unpackedPrograms} name
- * @returns {Promise<string>} how to call it
+ * @returns {Promise<string>} its path
  * @throws {SetupError} one line that says what to install, where neither has it
  */
 export async function ensureProgram(name) {
@@ -208,6 +208,8 @@ export async function ensureProgram(name) {
   if (findProgram(name) === undefined) {
     await withLock(async () => {
       if (findProgram(name) === undefined && apt !== undefined) await unpackProgram(apt, name);
+      // What only apt gives here comes with modules that the system's may lack.
+      if (findProgram(name) === undefined && names.length > 0) linkProgram(name);
       if (findProgram(name) === undefined && conda !== undefined)
         await installByConda(conda, names, path.join(root, ".mon", name));
     });
@@ -234,14 +236,24 @@ export async function ensureNeighbours() {
 
 /**
  * @param {keyof typeof unpackedPrograms} name
- * @returns {string | undefined} how to call a program, if it is there
+ * @returns {string | undefined} the path of a program, if it is set up
  */
 export function findProgram(name) {
-  const { files, conda } = unpackedPrograms[name];
-  const [program, ...others] = files.map((file) => path.join(root, ".mon", name, file));
-  if ([program, ...others].every((file) => fs.existsSync(file))) return program;
-  // What only apt gives here comes with modules that the system's may lack.
-  return conda.length > 0 && isOnPath(name) ? name : undefined;
+  const files = unpackedPrograms[name].files.map((file) => path.join(root, ".mon", name, file));
+  return files.every((file) => fs.existsSync(file)) ? files[0] : undefined;
+}
+
+/** Links all files of a program to those on PATH, if all of them are there. */
+function linkProgram(name) {
+  const { files } = unpackedPrograms[name];
+  const targets = files.map((file) => findOnPath(path.basename(file)));
+  if (targets.includes(undefined)) return;
+  const folder = path.join(root, ".mon", name);
+  fs.rmSync(folder, { recursive: true, force: true });
+  for (const [i, file] of files.entries()) {
+    fs.mkdirSync(path.dirname(path.join(folder, file)), { recursive: true });
+    fs.symlinkSync(targets[i], path.join(folder, file));
+  }
 }
 
 async function unpackProgram(apt, name) {
@@ -376,8 +388,12 @@ function areAptListsFresh() {
 }
 
 function isOnPath(command) {
+  return findOnPath(command) !== undefined;
+}
+
+function findOnPath(command) {
   const folders = (process.env.PATH ?? "").split(path.delimiter).filter((folder) => folder !== "");
-  return folders.some((folder) => fs.existsSync(path.join(folder, command)));
+  return folders.map((folder) => path.resolve(folder, command)).find((file) => fs.existsSync(file));
 }
 
 /** Runs a slow command with its output held back, and says every five seconds that it is still at it. */

@@ -1,5 +1,5 @@
 import { execFile } from "node:child_process";
-import { copyFile, mkdir, mkdtemp, readFile, rm, symlink, writeFile } from "node:fs/promises";
+import { copyFile, mkdir, mkdtemp, readFile, realpath, rm, symlink, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import path from "node:path";
 import { promisify } from "node:util";
@@ -81,6 +81,17 @@ test("promtool is unpacked from apt's package, and no Prometheus server is insta
     expect.stringMatching(/ --download-only .* prometheus$/),
   ]);
   expect(await setUp({}, 'ensureProgram("promtool")')).toEqual([]);
+});
+
+test("without apt, the system's Prometheus is linked to where tests look for it", async () => {
+  await addCommand("promtool", "exit 0");
+  await expect(setUp({}, 'ensureProgram("promtool")')).rejects.toThrow("promtool is missing");
+  await addCommand("prometheus", "exit 0");
+  await setUp({}, 'ensureProgram("promtool")');
+  for (const name of ["promtool", "prometheus"])
+    expect(await realpath(path.join(clone, ".mon/promtool/bin", name))).toBe(
+      await realpath(path.join(bin, name)),
+    );
 });
 
 test("where nothing can install promtool, one line says what to install, in CI and elsewhere", async () => {
