@@ -1,25 +1,28 @@
 import { randomUUID } from "node:crypto";
 import { createReadStream } from "node:fs";
-import { type FileHandle, open, rename, rm, stat } from "node:fs/promises";
+import { type FileHandle, open, readFile, rename, rm, stat } from "node:fs/promises";
 import { dirname } from "node:path";
 import { BackupError } from "@mon/store/backup";
 import { MonctlError } from "./errors.ts";
 
 /** What a read of a backup takes from its file at a time. */
 const pieceBytes = 131_072;
+/** A larger file is not a configuration file. */
+const configurationBytesMax = 4_194_304;
 
 /**
  * Makes a file of pieces, all or nothing: they go into a file beside it, which is synced and then takes its name, and
  * is removed when anything goes wrong. Only its owner may read it.
  *
  * @param consume - called with the pieces as they are written; the file stands when it resolves
- * @throws {MonctlError} MONCTL_FAILURE when the file cannot be written, else what `pieces` and `consume` throw
+ * @throws {MonctlError} MONCTL_CONFLICT when it is a configuration file, MONCTL_FAILURE when it cannot be written, else what `pieces` and `consume` throw
  */
 export async function writeWhole<T>(
   file: string,
   pieces: AsyncIterable<Uint8Array>,
   consume: (written: AsyncIterable<Uint8Array>) => Promise<T>,
 ): Promise<T> {
+  await assertNoConfiguration(file);
   // Not by process: in a container each has the same number, and one that was killed leaves its file behind.
   const partial = `${file}.${randomUUID()}.partial`;
   const handle = await open(partial, "wx", 0o600).catch((cause: unknown) => {
@@ -34,6 +37,21 @@ export async function writeWhole<T>(
     await rm(partial, { force: true });
     throw error;
   }
+}
+
+/** Backups are binary or JSON. A small text with a line `key:` or `KEY=` is taken for settings, whatever its name. */
+async function assertNoConfiguration(file: string): Promise<void> {
+  const found = await stat(file).catch(() => undefined);
+  if (found?.isFile() !== true || found.size > configurationBytesMax) return;
+  const text = await readFile(file, "utf8").catch(() => "");
+  if (text.includes("\0") || !(/\.(ya?ml|env)$/.test(file) || /^[A-Za-z][\w.]*(:\s|=)/m.test(text))) return;
+  throw new MonctlError(
+    "MONCTL_CONFLICT",
+    `${file} looks like a configuration file, which is never replaced`,
+    {
+      hint: "choose another name for the backup",
+    },
+  );
 }
 
 async function writeAndSync<T>(

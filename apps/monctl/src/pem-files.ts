@@ -1,4 +1,4 @@
-import { mkdir, open, rename } from "node:fs/promises";
+import { mkdir, open, readFile, rename } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { MonctlError } from "./errors.ts";
 
@@ -13,21 +13,45 @@ export interface NewFile {
   readonly isSecret: boolean;
 }
 
+/** What {@link writeFiles} has done, by the names of the files. */
+export interface WrittenFiles {
+  readonly written: readonly string[];
+  /** Existing files that differ and were not replaced. The new content of each is among the written, with {@link newSuffix}. */
+  readonly kept: readonly string[];
+}
+
+/** Ends the name of a file that has what would have replaced a configuration file. */
+export const newSuffix = ".new";
+
+/** The names of certificates, keys and tokens. Any other file may hold an operator's settings. */
+const replaceable = /\.(pem|key|crt|cer|p12|pfx|token|new)$/;
+
 /**
  * Writes files into a directory, which is made when it is not there, for its owner alone.
  *
- * @param mayReplace - whether files that are there may be replaced, each as a whole; else nothing is written
+ * @param mayReplace - whether existing certificates, keys and tokens are replaced, each as a whole; other existing files are kept.
+ * Without it nothing is written when a file exists.
  * @throws {MonctlError} MONCTL_CONFLICT for a file that is there, MONCTL_FAILURE when it cannot be written
  */
 export async function writeFiles(
   directory: string,
   files: readonly NewFile[],
   mayReplace: boolean,
-): Promise<void> {
+): Promise<WrittenFiles> {
   try {
     await mkdir(directory, { recursive: true, mode: 0o700 });
     if (!mayReplace) await assertAbsent(directory, files);
-    for (const file of files) await writeWhole(join(directory, file.name), file);
+    const written: string[] = [];
+    const kept: string[] = [];
+    for (const file of files) {
+      const existing = replaceable.test(file.name) ? undefined : await contentOf(join(directory, file.name));
+      if (existing?.equals(Buffer.from(file.text))) continue;
+      const name = existing === undefined ? file.name : file.name + newSuffix;
+      await writeWhole(join(directory, name), file);
+      written.push(name);
+      if (existing !== undefined) kept.push(file.name);
+    }
+    return { written, kept };
   } catch (error) {
     if (error instanceof MonctlError) throw error;
     const reason = error instanceof Error ? error.message : String(error);
@@ -45,15 +69,19 @@ export async function assertAbsent(
   for (const { name } of files) await assertNone(join(directory, name));
 }
 
-async function assertNone(path: string): Promise<void> {
-  const file = await open(path).catch((error: NodeJS.ErrnoException) => {
+/** @returns undefined when there is no such file */
+function contentOf(path: string): Promise<Buffer | undefined> {
+  return readFile(path).catch((error: NodeJS.ErrnoException) => {
     if (error.code === "ENOENT") return undefined;
     throw error;
   });
-  if (file === undefined) return;
-  await file.close();
+}
+
+async function assertNone(path: string): Promise<void> {
+  if ((await contentOf(path)) === undefined) return;
+  const forced = replaceable.test(path) ? "replace it" : "keep it and write the other files";
   throw new MonctlError("MONCTL_CONFLICT", `${path} already exists`, {
-    hint: `choose another directory with --out instead of ${dirname(path)}, or replace it with --force`,
+    hint: `choose another directory with --out instead of ${dirname(path)}, or ${forced} with --force`,
   });
 }
 

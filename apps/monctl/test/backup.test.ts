@@ -60,6 +60,15 @@ describe("backup create", () => {
     expect(await readFile(file)).toEqual(await backupOf(store));
   });
 
+  it("never replaces a configuration file", async () => {
+    await using store = await storeWithHours(1);
+    await using broker = await startBroker({ admin: backupService(store) });
+    await writeFile(file, "store:\n  retentionMs: 90d\n");
+    const refused = await runToEnd(["backup", "create", file, "--force", "--broker", broker.url]);
+    expect([refused.code, refused.stderr]).toEqual([6, expect.stringContaining("a configuration file")]);
+    expect(await readFile(file, "utf8")).toContain("90d");
+  });
+
   it("replaces no file unless it is forced to", async () => {
     await using store = await storeWithHours(1);
     await using broker = await startBroker({ admin: backupService(store) });

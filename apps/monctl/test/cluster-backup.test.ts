@@ -52,6 +52,12 @@ describe("the files of a backup", () => {
       expect((await stat(join(out, name))).mode).toBe((await stat(join(etc, name))).mode);
     }
     expect((await runToEnd([...restore, passphrase])).code).toBe(6);
+    for (const name of ["broker.yaml", "ca.key"]) await writeFile(join(out, name), "edited");
+    expect((await runToEnd([...restore, passphrase, "--force"])).stderr).toContain(
+      "kept the existing broker.yaml",
+    );
+    expect(await readFile(join(out, "broker.yaml"), "utf8")).toBe("edited");
+    expect(await readFile(join(out, "ca.key"))).toEqual(await readFile(join(etc, "ca.key")));
 
     for (const at of [4, 20, sealed.length - 1]) {
       const changed = Buffer.from(sealed);

@@ -1,5 +1,5 @@
 import { X509Certificate } from "node:crypto";
-import { mkdtemp, readFile, rm, stat } from "node:fs/promises";
+import { appendFile, mkdtemp, readFile, rm, stat } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it, vi } from "vitest";
@@ -170,6 +170,25 @@ describe("a cluster that was made secure", { timeout }, () => {
     const readmit = ["cluster", "readmit", "mon-2"];
     expect((await monctl(readmit, { env: admin })).stdout).toBe("mon-2: readmitted\n");
     expect((await monctl(readmit, { env: admin })).code).toBe(3);
+  });
+
+  it("replaces certificates with --force, and keeps the configuration", async () => {
+    const out = join(directory, "forced");
+    const read = (name: string): Promise<string> => readFile(join(out, name), "utf8");
+    const init = ["tls", "init", "--node-id", "mon-9", "--out", out];
+    await monctl(init);
+    const [certificate, generated] = [await read("broker.pem"), await read("broker.yaml")];
+    await appendFile(join(out, "broker.yaml"), "store.retentionMs: 90d\n");
+    const join9 = (await monctl(["token", "join", "mon-9"], { env: admin })).stdout
+      .split("\n")[0]!
+      .split(" ");
+    for (const args of [[...join9.slice(1), "--host", "127.0.0.1", "--out", out], init]) {
+      const { code, stderr } = await monctl([...args, "--force"]);
+      expect([code, stderr]).toEqual([0, expect.stringContaining("kept the existing broker.yaml")]);
+      expect(await read("broker.yaml")).toBe(`${generated}store.retentionMs: 90d\n`);
+      expect(await read("broker.pem")).not.toBe(certificate);
+    }
+    expect(await read("broker.yaml.new")).toBe(generated);
   });
 
   it("signs for agents, by the authority that was made", async () => {

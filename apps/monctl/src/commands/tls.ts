@@ -12,7 +12,7 @@ import { type Choose, type Context, commonFormats, showOnce } from "../context.t
 import { MonctlError } from "../errors.ts";
 import { examples, gather } from "../help.ts";
 import { readTextFile } from "../named-file.ts";
-import { assertAbsent, type NewFile, writeFiles } from "../pem-files.ts";
+import { assertAbsent, type NewFile, newSuffix, type WrittenFiles, writeFiles } from "../pem-files.ts";
 import { openSealedFiles, readPassphrase } from "../sealed-files.ts";
 import { authorityOf } from "../server-authority.ts";
 import { printable } from "../text.ts";
@@ -26,6 +26,8 @@ const certificateMs = 365 * day;
 
 /** The gRPC port of a broker, unless it was given another one. */
 const agentPort = 7_400;
+
+const forceHelp = "replace existing certificates, keys and tokens; a configuration file is kept";
 
 const roles: Readonly<Record<string, Role>> = {
   broker: "peer",
@@ -86,9 +88,9 @@ async function init(options: BrokerOptions, nowMs: number): Promise<View> {
     { name: "admin.token", text: `${text}\n`, isSecret: true },
     brokerFile({ nodeId, hosts, listen: options.listen, directory, join: [], isFirst: true }),
   ];
-  await writeFiles(directory, files, options.force ?? false);
+  const result = await writeFiles(directory, files, options.force ?? false);
   const path = (name: string): string => shellWord(join(directory, name));
-  const view = filesView(directory, files, [
+  const view = filesView(directory, result, [
     `mon-broker --config ${path("broker.yaml")}`,
     `export MON_BROKER=https://${formatHostAndPort({ host: hosts[0]!, port: agentPort })} MON_CA=${path("ca.pem")} MON_TOKEN_FILE=${path("admin.token")}`,
   ]);
@@ -143,8 +145,8 @@ async function issue(role: string, name: string, options: IssueOptions, nowMs: n
   const authority = checked(() => Authority.from(certificate, key));
   const validityMs = parseDuration(options.ttl, "--ttl");
   const files = certified(authority, role, { role: roles[role]!, name, hosts, nowMs, validityMs });
-  await writeFiles(options.out, files, options.force ?? false);
-  return filesView(options.out, files, []);
+  const result = await writeFiles(options.out, files, options.force ?? false);
+  return filesView(options.out, result, []);
 }
 
 function addJoin(tls: Command, choose: Choose): void {
@@ -193,8 +195,8 @@ async function enroll(
       { name: "broker.key", text: privateKey, isSecret: true },
       brokerFile({ nodeId, hosts, listen: options.listen, directory, join: peers, isFirst: false }),
     ];
-    await writeFiles(directory, files, options.force ?? false);
-    return filesView(directory, files, [`mon-broker --config ${shellWord(join(directory, "broker.yaml"))}`]);
+    const result = await writeFiles(directory, files, options.force ?? false);
+    return filesView(directory, result, [`mon-broker --config ${shellWord(join(directory, "broker.yaml"))}`]);
   } finally {
     broker.close();
   }
@@ -214,7 +216,7 @@ function addRestore(tls: Command, choose: Choose): void {
       "where to write them: where they were, as the configuration names them by path",
     )
     .requiredOption("--passphrase-file <file>", "what they were encrypted with")
-    .option("--force", "replace existing files")
+    .option("--force", forceHelp)
     .addHelpText(
       "after",
       examples("monctl tls restore /backups/files.backup --out /etc/mon --passphrase-file passphrase"),
@@ -234,8 +236,8 @@ async function restore(
   const files = await openSealedFiles(Buffer.concat(pieces), passphrase).catch((cause: Error) => {
     throw new MonctlError("MONCTL_FAILURE", `cannot decrypt ${file}: ${cause.message}`, { cause });
   });
-  await writeFiles(out, files, force);
-  return filesView(out, files, []);
+  const result = await writeFiles(out, files, force);
+  return filesView(out, result, []);
 }
 
 function brokerOptions(command: Command): Command {
@@ -248,7 +250,7 @@ function brokerOptions(command: Command): Command {
     )
     .option("--listen <address>", "the address that its ports listen on", "0.0.0.0")
     .option("--out <directory>", "where to write (default: a directory of the broker's id)")
-    .option("--force", "replace existing files");
+    .option("--force", forceHelp);
 }
 
 function brokerOf({ nodeId = hostname(), host = [hostname()], out = nodeId }: BrokerOptions) {
@@ -291,13 +293,19 @@ function checked<Result>(run: () => Result): Result {
   }
 }
 
-function filesView(directory: string, files: readonly NewFile[], commands: readonly string[]): View {
-  const paths = files.map(({ name }) => resolve(join(directory, name)));
+function filesView(directory: string, { written, kept }: WrittenFiles, commands: readonly string[]): View {
+  const pathOf = (name: string): string => resolve(join(directory, name));
+  const paths = written.map(pathOf);
   return {
-    document: { files: paths, commands },
+    document: { files: paths, keptFiles: kept.map(pathOf), commands },
     rows: paths.map((file) => ({ file })),
     ids: paths.map(printable),
-    notes: [`wrote ${files.map(({ name }) => name).join(", ")} to ${printable(resolve(directory))}`],
+    notes: [
+      `wrote ${written.join(", ") || "nothing"} to ${resolve(directory)}`,
+      ...kept.map(
+        (name) => `kept the existing ${name}: compare it with ${name}${newSuffix}, and copy what you need`,
+      ),
+    ].map(printable),
     table: () => commands.map((line) => `${printable(line)}\n`).join(""),
   };
 }
