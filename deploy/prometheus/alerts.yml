@@ -56,7 +56,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} has {{ $value | humanizePercentage }} of its disk left"
-          action: Give it a larger disk, or lower `store.retentionMs`.
+          action: Give it a larger disk, or lower `store.retentionMs` and run `monctl store apply-retention`.
       - alert: MonDataDamaged
         expr: mon_store_damages > 0
         labels: { severity: critical }

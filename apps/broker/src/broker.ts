@@ -28,7 +28,7 @@ export class Broker {
     const { created, cluster } = this.#deps;
     const { telemetry, clockWatch, store, ports, hosts, configuration } = this.#parts;
     telemetry.start();
-    await store.store.open();
+    await store.open();
     try {
       await clockWatch.start(created.ownStore);
       await this.#rehearse();
@@ -127,7 +127,7 @@ export class Broker {
   }
 
   #join(agentPort: number): Promise<number> {
-    const { replication, sharedWatches, hosts, alerts, configuration, enrolment, readiness, load } =
+    const { replication, sharedWatches, hosts, alerts, configuration, enrolment, readiness, load, store } =
       this.#parts;
     return this.#deps.cluster!.start({
       agentPort,
@@ -136,7 +136,12 @@ export class Broker {
       hosts: hosts.watch,
       watches: sharedWatches,
       alerts: { routes: (router, gate) => alerts.peerRoutes(router, gate) },
-      config: configuration,
+      config: {
+        routes: (router, gate) => {
+          configuration.routes(router, gate);
+          store.routes(router, gate);
+        },
+      },
       certificates: {
         routes: (router, gate) =>
           void router.service(EnrollPeerService, createEnrollPeerService(enrolment, gate)),

@@ -161,6 +161,7 @@ export function composeBroker(deps: BrokerDeps): BrokerParts {
       ruleProblems: alerts.problems,
       deliveryProblems: alerts.deliveryProblems,
       config: configuration.facts,
+      pendingRetentions: storeNode.pendingRetentions,
       certificates: certificates(),
       cluster: cluster && clusterFactsOf(cluster, replication, knownNow()),
       nowMs: clock.now(),
@@ -200,7 +201,7 @@ export function composeBroker(deps: BrokerDeps): BrokerParts {
         draining,
         logger,
       },
-      retentionMs: () => inForce.config.store.retentionMs,
+      retentionMs: () => storeNode.copyRetentionMs,
       copyBytesPerSecondMax: config.cluster.copyBytesPerSecondMax,
       epochChanged: forgetRepeats,
     });
@@ -218,7 +219,8 @@ export function composeBroker(deps: BrokerDeps): BrokerParts {
       },
       ringChanged: forgetRepeats,
     });
-  const storeNode = new StoreNode({
+  const followRetention = (): void => intake.configure(intakeRules(inForce.config, storeNode.retention));
+  const storeNode: StoreNode = new StoreNode({
     ...{
       config,
       identity,
@@ -239,8 +241,10 @@ export function composeBroker(deps: BrokerDeps): BrokerParts {
     contentChanged: forgetRepeats,
     switched: () => {
       forgetRepeats();
-      intake.configure(intakeRules(inForce.config, storeNode.retention));
+      followRetention();
     },
+    retentionChanged: followRetention,
+    cluster,
   });
   const intake = new Intake(
     {
@@ -380,6 +384,7 @@ export function composeBroker(deps: BrokerDeps): BrokerParts {
   const configuration = new ConfigNode({
     ...{ local: deps.local, cluster, now: knownNow, logger },
     configure: (loaded) => configure(fitToMemory(loaded, memoryLimitBytes())),
+    previewRetention: (changed) => storeNode.previewRetention(changed),
   });
   configuration.addMetrics(metrics);
   const lifetimes = (): BrokerConfig["access"] => inForce.config.access;
@@ -394,6 +399,7 @@ export function composeBroker(deps: BrokerDeps): BrokerParts {
       admin: {
         ...admin,
         ...storeNode.migrationService,
+        ...storeNode.retentionService,
         ...createClusterService(cluster),
         ...createTokenService({
           cluster,

@@ -58,7 +58,7 @@ it("a clock 30 days ahead deletes nothing that is not old by the time that was k
   }
   await setClock(30 * day);
   {
-    await using broker = await start("--set", "store.retentionMs=2h");
+    await using broker = await start("--set", "store.retentionMs=2h", "--set", "store.retentionGraceMs=0");
     await broker.logged("removed what is past retention");
     expect((await broker.admin.status({})).problems).toEqual([
       expect.stringMatching(/^this clock is 30 days ahead/),

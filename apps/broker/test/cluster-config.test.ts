@@ -62,6 +62,17 @@ describe("the configuration of three brokers", () => {
     ]);
   });
 
+  it("keeps the previous retention on all brokers until one of them applies the shorter one", async () => {
+    const retentions = () =>
+      Promise.all(ids.map(async (id) => (await admin(id).status({})).store!.retentionMs));
+    const { pendingRetentions } = await set("b", { "store.retentionMs": "14h" });
+    expect(pendingRetentions).toMatchObject([{ summary: expect.stringContaining("from 14d to 14h") }]);
+    expect(await retentions()).toEqual(ids.map(() => 14n * day));
+    expect(await admin("c").applyRetention({})).toMatchObject({ applied: [{}], absentBrokerIds: [] });
+    expect(await retentions()).toEqual(ids.map(() => (14n * day) / 24n));
+    await set("b", { "store.retentionMs": "14d" });
+  });
+
   it("takes one of two changes against the same version, and refuses the other with the difference", async () => {
     const options = { baseVersion: (await newest()).version };
     const results = await Promise.allSettled([

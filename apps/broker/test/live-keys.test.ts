@@ -113,7 +113,7 @@ const file = () => join(temp.path, "broker.yaml");
 beforeAll(async () => {
   temp = await TempDirectory.create();
   await writeFile(file(), 'hosts.ranges: ["127.0.0.1"]');
-  broker = await BrokerProcess.start({ args: ["--config", file()] });
+  broker = await BrokerProcess.start({ args: ["--config", file(), "--set", "store.retentionGraceMs=0"] });
 });
 afterEach(async () => {
   if (broker.stdout.includes('"msg":"stopping"')) return;

@@ -304,6 +304,29 @@ describe.concurrent("a broker on Redis", { timeout }, () => {
     expect((await broker.monitor.push(old)).outcome).toMatchObject({ reportsStored: 1 });
   });
 
+  it("expires data by the previous retention during the grace period, which can be ended when Redis is full", async () => {
+    await using deployment = await startDeployment("standalone");
+    await using broker = await brokerOn(deployment, "store.retentionMs=30d");
+    await vi.waitFor(async () => expect((await readiness(broker))[0]).toBe(200), waiting);
+    const redis = new Redis({ port: deployment.servers[0]!.port });
+    using _ = { [Symbol.dispose]: () => redis.disconnect() };
+    await broker.admin.changeConfig({ set: { "store.retentionMs": "1d" } });
+    await broker.monitor.push({
+      reports: [reportOf("db-1", Date.now() - 10 * 86_400_000, [{ name: "v", value: 1 }])],
+    });
+    for await (const _progress of broker.admin.cleanStore({}));
+    const [key] = await redis.keys("monitor:metrics:{db-1}:*");
+    expect(await redis.pttl(key!)).toBeGreaterThan(19 * 86_400_000);
+
+    await redis.config("SET", "maxmemory", "1");
+    await vi.waitFor(async () => {
+      const [full] = (await broker.admin.status({})).findings;
+      expect(full?.remedy).toMatch(/^raise maxmemory, .* monctl store apply-retention$/);
+    }, waiting);
+    expect((await broker.admin.applyRetention({})).applied).toHaveLength(1);
+    await vi.waitFor(async () => expect(await redis.exists(key!)).toBe(0), waiting);
+  });
+
   it("keeps hosts as long as the rule says that names them first, and takes reports as old as any", async () => {
     await using deployment = await startDeployment("standalone");
     const rules = JSON.stringify([

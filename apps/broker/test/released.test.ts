@@ -65,6 +65,24 @@ describe.each(commits)("what a broker of %s left behind", (commit) => {
     await expectAll(await samplesOf(broker));
   });
 
+  it.runIf(process.env.MON_TEST === "full")(
+    "a data directory keeps its data when the retention is too short for it",
+    async () => {
+      await using directory = await TempDirectory.create();
+      await promisify(execFile)("tar", ["-xzf", fixture("killed.tar.gz"), "-C", directory.path]);
+      await using broker = await BrokerProcess.start({
+        dataDir: join(directory.path, "killed"),
+        args: ["--set", "store.retentionMs=1h"],
+      });
+      await vi.waitFor(
+        () => expect(broker.stdout).toContain("has older data than its retention allows"),
+        waiting,
+      );
+      expect(Number((await broker.admin.status({})).store!.retentionMs)).toBeGreaterThan(86_400_000);
+      await expectAll(await samplesOf(broker));
+    },
+  );
+
   it("a cluster of one goes on, with its token", async () => {
     await using directory = await TempDirectory.create();
     await promisify(execFile)("tar", ["-xzf", fixture("cluster.tar.gz"), "-C", directory.path]);

@@ -15,7 +15,7 @@ export function changeText({ key, before, after, isUnset }: ConfigChange): strin
 
 /** The notice of a change that the brokers accepted, or of its dry run. */
 export function outcomeNotice(
-  { version, brokers, rollback }: ConfigOutcome,
+  { version, brokers, rollback, pendingRetentions }: ConfigOutcome,
   isDryRun: boolean,
 ): ConfigNotice {
   const changes = (version?.changes ?? []).map(changeText);
@@ -32,13 +32,14 @@ export function outcomeNotice(
     if (!hasResponded) return [`${brokerId} did not answer; it catches up when it is back`];
     return restartKeys.length === 0 ? [] : [`${brokerId} needs a restart for ${restartKeys.join(", ")}`];
   });
+  const deletions = pendingRetentions.map(({ summary, consequence }) => `${summary}: ${consequence}`);
   const applied = brokers.filter((broker) => broker.version >= version.version).length;
   return {
-    level: remarks.length + problems.length === 0 ? "good" : "warning",
+    level: remarks.length + problems.length + deletions.length === 0 ? "good" : "warning",
     title: isDryRun
       ? "The brokers accept this. Nothing has changed yet."
       : `Version ${version.version} is in force on ${applied}/${brokers.length} brokers.`,
-    lines: [...changes, ...problems, ...remarks],
+    lines: [...changes, ...deletions, ...problems, ...remarks],
   };
 }
 

@@ -6,6 +6,7 @@ import type {
   GetConfigStatusResponse,
 } from "@mon/proto";
 import { jsonInteger } from "./json.ts";
+import { retentionDocument, retentionText } from "./retention-view.ts";
 import { formatTable } from "./table.ts";
 import { printable } from "./text.ts";
 import { formatAge, formatDuration, formatInstant } from "./time.ts";
@@ -34,7 +35,8 @@ export function keysView({ version, brokerId, confirmByMs, keys }: GetConfigResp
 }
 
 /** What became of a change. */
-export function outcomeView({ version, brokers, rollback, confirmByMs }: ConfigOutcome, nowMs: number): View {
+export function outcomeView(outcome: ConfigOutcome, nowMs: number): View {
+  const { version, brokers, rollback, confirmByMs, pendingRetentions } = outcome;
   const { version: number, changes } = version!;
   const document = {
     ...{
@@ -46,6 +48,7 @@ export function outcomeView({ version, brokers, rollback, confirmByMs }: ConfigO
       rollback: rollback === undefined ? null : versionDocument(rollback),
       confirmByMs: instant(confirmByMs),
     },
+    pendingRetentions: pendingRetentions.map(retentionDocument),
   };
   const answering = brokers.filter(({ hasResponded }) => hasResponded);
   const count = (wanted: number): string =>
@@ -58,7 +61,11 @@ export function outcomeView({ version, brokers, rollback, confirmByMs }: ConfigO
   };
   return {
     ...{ document, rows: [document], ids: number === 0 ? [] : [`${number}`] },
-    notes: [...brokerNotes(brokers), ...confirmNotes(number, confirmByMs, nowMs)],
+    notes: [
+      ...brokerNotes(brokers),
+      ...retentionNotes(outcome, nowMs),
+      ...confirmNotes(number, confirmByMs, nowMs),
+    ],
     table: () => linesOf([...changes.map(changeText), ...result().split("\n")]),
   };
 }
@@ -191,6 +198,14 @@ function brokerNotes(brokers: readonly BrokerConfigStatus[]): string[] {
     ...brokers.flatMap(({ brokerId, problems }) => problems.map((problem) => `${brokerId}: ${problem}`)),
     ...(waiting.length === 0 ? [] : [restart]),
   ].map(printable);
+}
+
+function retentionNotes({ version, pendingRetentions }: ConfigOutcome, nowMs: number): string[] {
+  const remedy =
+    "to keep the data, restore the previous value before then; to delete it now, run: monctl store apply-retention";
+  const isWaiting =
+    version?.version !== 0 && pendingRetentions.some(({ effectiveAtMs }) => effectiveAtMs > nowMs);
+  return [...pendingRetentions.map(retentionText), ...(isWaiting ? [remedy] : [])];
 }
 
 function confirmNotes(version: number, confirmByMs: bigint, nowMs: number): string[] {

@@ -67,6 +67,21 @@ it("changes, shows, compares and rolls back the configuration of a real broker",
     { version: 1, author: "anonymous", comment: "audit" },
   ]);
 
+  const shortened = /from 14d to 14h\): .* in 24 hours/;
+  expect((await config("set", "store.retentionMs=14h", "--dry-run")).stderr).toMatch(shortened);
+  const apply = (...args: string[]) =>
+    runToEnd(["store", "apply-retention", ...args, "--broker", broker.address]);
+  expect((await apply()).stdout).toBe("no shorter retention is pending\n");
+  const typo = await config("set", "store.retentionMs=14h");
+  expect([typo.code, typo.stderr]).toEqual([0, expect.stringMatching(shortened)]);
+  expect(typo.stderr).toContain("monctl store apply-retention");
+  expect(JSON.parse((await apply("--dry-run", "--json")).stdout)).toMatchObject({
+    dryRun: true,
+    applied: [{ bytes: 0 }],
+  });
+  expect((await runToEnd(["status", "--broker", broker.address])).stdout).toMatch(shortened);
+  expect((await apply()).stdout).toContain("the shorter retention is in force");
+
   await writeFile(file, (await config("example")).stdout);
   expect((await config("apply", file)).stdout).toBe("nothing differs\n");
 });

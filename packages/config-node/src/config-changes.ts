@@ -1,7 +1,9 @@
 import { randomUUID } from "node:crypto";
 import { resolve } from "node:path";
+import type { MessageInitShape } from "@bufbuild/protobuf";
 import { Code, ConnectError } from "@connectrpc/connect";
 import { applyCommand, ClusterRefusal } from "@mon/cluster";
+import type { BrokerConfig } from "@mon/config";
 import {
   type ConfigVersion,
   differenceOf,
@@ -10,12 +12,18 @@ import {
   type VersionDraft,
   type VersionsState,
 } from "@mon/config/versions";
+import type { PendingRetentionSchema } from "@mon/proto";
 import type { ConfigCluster } from "./config-cluster.ts";
 import { type BrokerReport, type ConfigPeers, plainStatus } from "./config-peers.ts";
 import { type Edit, type EditBase, edited, refusal, rollbackEdit } from "./edit.ts";
 import type { LocalConfig } from "./local-config.ts";
 import { ringCommandOf, ringSettingsOf } from "./ring-keys.ts";
 import type { VersionLog } from "./version-log.ts";
+
+type PendingRetentions = readonly MessageInitShape<typeof PendingRetentionSchema>[];
+
+/** Says what the retention of a configuration would delete, and when. It changes nothing and does not reject. */
+export type PreviewRetention = (config: BrokerConfig) => Promise<PendingRetentions>;
 
 /** What {@link ConfigChanges} works with. */
 export interface ConfigChangesDeps {
@@ -26,6 +34,7 @@ export interface ConfigChangesDeps {
   readonly cluster: ConfigCluster | undefined;
   /** Resolves when the versions are as wanted, or after a few seconds. */
   readonly until: (isWanted: (state: VersionsState) => boolean) => Promise<void>;
+  readonly previewRetention: PreviewRetention;
   readonly now: () => number;
 }
 
@@ -48,7 +57,16 @@ export interface ChangeOutcome {
   /** The version that undid it at once. */
   readonly rollback?: ConfigVersion | undefined;
   readonly confirmByMs?: number | undefined;
+  readonly pendingRetentions?: PendingRetentions;
 }
+
+/** The keys that decide when stored data is deleted. */
+const retentionKeys: ReadonlySet<string> = new Set([
+  "store.retentionMs",
+  "store.retentionRules",
+  "store.retentionGraceMs",
+  "store.redis.hostRetentionMs",
+]);
 
 /** How often a commit is proposed whose outcome is unknown, as when the leader dies. */
 const attemptsMax = 3;
@@ -103,7 +121,7 @@ export class ConfigChanges {
     isRollback: boolean,
     { author, comment, baseVersion, confirmWithinMs, isDryRun }: ChangeOptions,
   ): Promise<ChangeOutcome> {
-    const { local, log, cluster, now } = this.#deps;
+    const { local, log, cluster, previewRetention, now } = this.#deps;
     await log.catchUp();
     const { state } = log;
     const { number: newest, settings } = newestOf(state);
@@ -114,10 +132,14 @@ export class ConfigChanges {
     const draft = { id: randomUUID(), atMs: now(), author, comment, ...edited(editOf(state, base), base) };
     if (draft.changes.length === 0) return { version: { ...draft, number: 0 }, brokers: [] };
     const brokers = await this.#validate(draft);
-    if (isDryRun) return { version: { ...draft, number: 0 }, brokers };
+    const pendingRetentions = draft.changes.some(({ key }) => retentionKeys.has(key))
+      ? await previewRetention(local.validate(draft.settings).config)
+      : [];
+    if (isDryRun) return { version: { ...draft, number: 0 }, brokers, pendingRetentions };
     const confirmByMs = confirmWithinMs === 0 ? undefined : now() + confirmWithinMs;
     await this.#commit(draft, newest, isRollback, confirmByMs);
-    return await this.#outcomeOf({ ...draft, number: newest + 1 });
+    const outcome = await this.#outcomeOf({ ...draft, number: newest + 1 });
+    return outcome.rollback === undefined ? { ...outcome, pendingRetentions } : outcome;
   }
 
   async #validate({ id, settings, changes }: VersionDraft): Promise<ChangeOutcome["brokers"]> {

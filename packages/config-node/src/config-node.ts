@@ -2,7 +2,7 @@ import { EventEmitter, once } from "node:events";
 import type { ConnectRouter } from "@connectrpc/connect";
 import { type ConfigVersion, newestOf, type Settings } from "@mon/config/versions";
 import { addGauge, type Logger, Recurring } from "@mon/runtime";
-import { ConfigChanges } from "./config-changes.ts";
+import { ConfigChanges, type PreviewRetention } from "./config-changes.ts";
 import type { ConfigCluster } from "./config-cluster.ts";
 import { ConfigFileWatch } from "./config-file-watch.ts";
 import { type BrokerReport, ConfigPeers, type MemberGate } from "./config-peers.ts";
@@ -17,6 +17,8 @@ export interface ConfigNodeDeps {
   /** Undefined for a standalone broker. */
   readonly cluster: ConfigCluster | undefined;
   readonly configure: Configure;
+  /** Without it the result of a change does not say what a shorter retention deletes. */
+  readonly previewRetention?: PreviewRetention;
   /** Milliseconds since the Unix epoch. */
   readonly now: () => number;
   readonly logger: Logger;
@@ -71,6 +73,7 @@ export class ConfigNode {
     this.#peers = peers;
     const changes = new ConfigChanges({
       ...{ local, log, peers, cluster, now },
+      previewRetention: deps.previewRetention ?? (async () => []),
       until: (isWanted) => this.#until(() => isWanted(log.state), waitMs),
     });
     this.service = createConfigService({ nodeId, local, log, changes, peers, cluster });

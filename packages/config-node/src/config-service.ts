@@ -131,9 +131,11 @@ function outcomeMessage({
   brokers,
   rollback,
   confirmByMs = 0,
+  pendingRetentions = [],
 }: ChangeOutcome): MessageInitShape<typeof ConfigOutcomeSchema> {
   return {
     ...{ version: versionMessage(version), brokers: [...brokers], confirmByMs: BigInt(confirmByMs) },
+    pendingRetentions: [...pendingRetentions],
     ...(rollback !== undefined && { rollback: versionMessage(rollback) }),
   };
 }

@@ -33,6 +33,7 @@ describe("the broker's configuration", () => {
         kind: "level",
         retentionMs: 7 * 86_400_000,
         retentionRules: [],
+        retentionGraceMs: 86_400_000,
         backup: { everyMs: 0, keep: 7, directory: undefined },
         level: {
           generationBytes: 32 * 2 ** 20,

@@ -23,5 +23,7 @@ export * from "./gen/mon/v1/query_pb.ts";
 export * from "./gen/mon/v1/raft_pb.ts";
 export * from "./gen/mon/v1/replica_pb.ts";
 export * from "./gen/mon/v1/report_pb.ts";
+export * from "./gen/mon/v1/retention_pb.ts";
+export * from "./gen/mon/v1/retention_peer_pb.ts";
 export * from "./gen/mon/v1/scaling_pb.ts";
 export * from "./gen/mon/v1/scan_peer_pb.ts";

@@ -59,6 +59,7 @@ import { describeGap, type LastWrites, touches, WriteMarks } from "./servers/wri
 import { type RedisStoreOptions, type ResolvedStoreOptions, resolveStoreOptions } from "./store-options.ts";
 import { Pace } from "./upkeep/pace.ts";
 import { Packer } from "./upkeep/packer.ts";
+import { RetentionRecords } from "./upkeep/retention-records.ts";
 import { type ServerHealth, ServerHealthWatch } from "./upkeep/server-health.ts";
 import { Trimmer } from "./upkeep/trimmer.ts";
 import { describeHost } from "./write/describe-host.ts";
@@ -188,6 +189,11 @@ export class RedisStore implements MetricStore {
   /** The queue of reports beside the store; undefined while the store is not open. */
   get queue(): ReportQueue | undefined {
     return this.#parts?.queue;
+  }
+
+  /** Where brokers record the retention that they use this store with. @throws {StoreError} STORE_NOT_OPEN */
+  get retentionRecords(): RetentionRecords {
+    return new RetentionRecords(this.#usable().servers, this.#keys.retention());
   }
 
   /** Identifies the content of the servers, the same for all brokers that share it; an emptied store gets a new one. */

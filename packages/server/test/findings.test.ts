@@ -58,6 +58,21 @@ describe("findings", () => {
     ["nothing of a broker that is well", {}, []],
     ["nothing of a cluster that is well", inCluster({}), []],
     [
+      "that reports are refused while a shared store is down",
+      {
+        ...inCluster({ scope: "shared", copies: undefined }),
+        store: { damage: [], unavailable: "redis is down" },
+      },
+      ["critical: redis is down: reports are refused"],
+    ],
+    [
+      "a shorter retention, with what it deletes",
+      {
+        pendingRetentions: [{ summary: "the retention is shortened", consequence: "2 GiB will be deleted" }],
+      },
+      ["notice: the retention is shortened: 2 GiB will be deleted"],
+    ],
+    [
       "hosts that fell silent, event by event",
       {
         silence: {

@@ -50,10 +50,16 @@ export class Cleaning {
   start(): void {
     this.#timer = setTimeout(() => {
       this.#timer = undefined;
-      this.#running = this.#run().then(() => {
+      this.#running = this.#running.then(async () => {
+        await this.#run(false);
         if (!this.#stopped.signal.aborted) this.start();
       });
     }, this.#intervalMs).unref();
+  }
+
+  /** Cleans once more, after any cleaning that is under way. @param isForced - also when it is another broker's to do */
+  runNow(isForced: boolean): void {
+    this.#running = this.#running.then(() => this.#run(isForced));
   }
 
   /** Uses another interval, counted from now. */
@@ -72,11 +78,11 @@ export class Cleaning {
     await this.#running;
   }
 
-  async #run(): Promise<void> {
+  async #run(isForced: boolean): Promise<void> {
     const { store: current, isMine, now, logger } = this.#deps;
     const { signal } = this.#stopped;
     const store = current();
-    if (store === undefined || !isMine()) return;
+    if (store === undefined || signal.aborted || !(isForced || isMine())) return;
     const beganMs = performance.now();
     try {
       const result = await store.clean({ signal });

@@ -4,6 +4,8 @@ import type { BrokerConfig } from "@mon/config";
 import { LevelStore } from "@mon/level-store";
 import { makeDataDirectory } from "@mon/runtime";
 import { MemoryStore, type MetricStore } from "@mon/store";
+import { GracePeriod, type RecordedStore } from "./grace/grace-period.ts";
+import { noRecordStorage, recordFile } from "./grace/record-storage.ts";
 import { hostBytesMax } from "./host-memory.ts";
 import { RedisPart, type RedisPartDeps } from "./redis-part.ts";
 import { Retention } from "./retention.ts";
@@ -18,6 +20,8 @@ export interface CreatedStore {
   readonly redis?: RedisPart;
   /** How long it keeps data. */
   readonly retention: Retention;
+  /** Delays a shorter retention. A store without it applies one at once. */
+  readonly grace?: GracePeriod;
   /** Where it is, for people; without passwords. */
   readonly location: string;
   /** What names its content; empty when nothing does. Asked while the store is open. */
@@ -35,25 +39,33 @@ export function createStore(config: BrokerConfig, deps: RedisPartDeps): CreatedS
   switch (config.store.kind) {
     case "memory": {
       const store = new MemoryStore({ ...limits, breathe: setImmediate, now });
-      return { store, retention: withoutRules(config), location: "memory", storeId: () => "" };
+      const kept = localRetention(config, { store, storage: noRecordStorage }, now);
+      return { ...kept, store, location: "memory", storeId: () => "" };
     }
     case "redis": {
       const redis = new RedisPart(config, deps);
-      const { store, retention, location } = redis;
-      return { store, redis, retention, location, storeId: () => redis.storeId };
+      const { store, retention, grace, location } = redis;
+      return { store, redis, retention, grace, location, storeId: () => redis.storeId };
     }
     case "level": {
       const directory = resolve(config.dataDir, "store");
       makeDataDirectory(config.dataDir);
       const options = { ...config.store.level, ...limits, hostBytesMax: hostBytesMax() };
       const store = new LevelStore({ directory, now, logger, chunkVersion, options });
-      const retention = withoutRules(config);
-      return { store, ownStore: store, retention, location: directory, storeId: () => store.storeId };
+      const kept = localRetention(config, { store, storage: recordFile(config.dataDir, config.nodeId) }, now);
+      return { ...kept, store, ownStore: store, location: directory, storeId: () => store.storeId };
     }
   }
 }
 
 /** Stores that keep all hosts equally long have no use for rules, which may be another's. */
-function withoutRules({ store }: BrokerConfig): Retention {
-  return new Retention({ ...store, retentionRules: [] });
+function localRetention(
+  { nodeId, store: config }: BrokerConfig,
+  recorded: RecordedStore,
+  now: () => number,
+): { retention: Retention; grace: GracePeriod } {
+  const retention = new Retention({ ...config, retentionRules: [] });
+  const grace = new GracePeriod({ brokerId: nodeId, config, retention, now });
+  grace.attach(recorded);
+  return { retention, grace };
 }

@@ -313,6 +313,8 @@ export class Migrations {
       const target = this.#deps.create(configWithStore(this.#config, noted.spec));
       target.redis?.use({ owns: () => true, isCleaner: () => true, changed: () => this.#use?.changed() });
       await openNow(target, this.#created.storeId());
+      // Data in its grace period is moved too, so that restoring the previous retention still loses nothing.
+      if (this.#created.grace !== undefined) target.grace?.inherit(this.#created.grace);
       return { noted, target };
     } finally {
       this.#isStarting = false;
@@ -383,7 +385,7 @@ function unexpected({ phase, from, to }: MigrationRecord, got: string, path: str
 }
 
 /** Opens a store that has to answer now, and to be another than the one in use. @throws {StoreError} and leaves it closed */
-async function openNow({ store, storeId, location }: CreatedStore, idInUse: string): Promise<void> {
+async function openNow({ store, storeId, location, grace }: CreatedStore, idInUse: string): Promise<void> {
   try {
     await store.open();
     const { unavailable } = await store.stats();
@@ -393,6 +395,7 @@ async function openNow({ store, storeId, location }: CreatedStore, idInUse: stri
         "STORE_UNUSABLE",
         `${location} has the store in use, or a copy of it: name another one`,
       );
+    await grace?.read();
   } catch (error) {
     await store.close();
     throw error;

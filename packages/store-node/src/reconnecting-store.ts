@@ -32,6 +32,8 @@ export interface LateStoreDeps<S extends MetricStore> {
   readonly durability: Durability;
   /** Makes a store that is not open yet; one for each attempt. */
   readonly create: () => Promise<S>;
+  /** Runs after a store has opened and before anything else uses it. It must not reject. */
+  readonly prepare?: (store: S) => Promise<void>;
   /** Told of a store that has opened. */
   readonly opened: (store: S) => void;
   /** Asked before it is closed, to end what uses it. */
@@ -114,6 +116,7 @@ export class ReconnectingStore<S extends MetricStore> implements MetricStore {
       this.#noteFailure(error, retryDelayMsMin);
       return false;
     }
+    await this.#deps.prepare?.(store);
     if (this.#closed.signal.aborted) {
       await store.close();
       return false;

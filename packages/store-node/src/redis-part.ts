@@ -5,10 +5,11 @@ import type { RedisStore, Servers } from "@mon/redis-store";
 import type { Logger } from "@mon/runtime";
 import { type ChunkVersion, type Partition, StoreError } from "@mon/store";
 import { Cleaning, type CleaningCounters } from "./cleaning.ts";
+import { GracePeriod } from "./grace/grace-period.ts";
 import { hostBytesMax, rememberedHostsMax } from "./host-memory.ts";
 import { ReconnectingStore } from "./reconnecting-store.ts";
 import { redisLocation, redisServersOptions } from "./redis-options.ts";
-import { Retention } from "./retention.ts";
+import { longestRetentionMs, Retention } from "./retention.ts";
 import { limitsOf } from "./series-limits.ts";
 import { StoreIdFile } from "./store-id-file.ts";
 import type { KeptStore } from "./upkeep.ts";
@@ -37,6 +38,7 @@ export interface RedisStoreUse {
 export class RedisPart {
   readonly store: ReconnectingStore<RedisStore>;
   readonly retention: Retention;
+  readonly grace: GracePeriod;
   /** Where it is, for people. */
   readonly location: string;
   /** Servers that must have a report before it is acknowledged. */
@@ -53,11 +55,15 @@ export class RedisPart {
     this.location = redisLocation(redis);
     this.copies = copies;
     this.#logger = logger;
-    this.retention = new Retention(config.store);
+    const retention = new Retention(config.store);
+    const grace = new GracePeriod({ brokerId: config.nodeId, config: config.store, retention, now });
+    this.retention = retention;
+    this.grace = grace;
     const options = {
       ...{ prefix, bucketMs, copies },
-      retentionMs: (hostId: string) => this.retention.of(hostId),
-      hostRetentionMs: (hostId: string) => this.retention.ofHost(hostId),
+      // An expiry that is too early deletes data, whereas the next cleaning corrects one that is too late.
+      retentionMs: (hostId: string) => (grace.isLoaded ? retention.of(hostId) : longestRetentionMs),
+      hostRetentionMs: (hostId: string) => retention.ofHost(hostId),
       ...limitsOf(config),
       rememberedHosts: rememberedHostsMax(),
       hostBytesMax: hostBytesMax(),
@@ -80,6 +86,11 @@ export class RedisPart {
           lastWrites: last.lastWrites,
           onLastWrites: (writes) => last.noteWrites(writes, isClosing),
         });
+      },
+      prepare: async (store) => {
+        grace.attach({ store, storage: store.retentionRecords });
+        // A part of a Redis cluster may be away. `GraceNode` then tries again, and logs the failure.
+        await grace.read().catch(() => {});
       },
       opened: (store) => {
         last.note(store.storeId!);
@@ -144,6 +155,11 @@ export class RedisPart {
   /** Has the store cleaned at another interval, in milliseconds. */
   setCleanInterval(intervalMs: number): void {
     this.#cleaning.setInterval(intervalMs);
+  }
+
+  /** Starts a cleaning now. @param isForced - also when cleaning is another broker's to do */
+  cleanNow(isForced: boolean): void {
+    this.#cleaning.runNow(isForced);
   }
 
   /** Tells it who uses it. */

@@ -1,30 +1,49 @@
-import type { BrokerConfig, RetentionRule } from "@mon/config";
-import { matchesGlob } from "@mon/intake";
+import type { BrokerConfig } from "@mon/config";
+import { dataRetentionOf, hostRetentionOf, type RetentionPolicy } from "./grace/policy.ts";
 
 /** The keys that say how long data is kept. */
 type RetentionConfig = Pick<BrokerConfig["store"], "retentionMs" | "retentionRules" | "redis">;
 
-/** How long the data of each host is kept. It can change at any time. */
+/** The largest value of `store.retentionMs`. It applies while the retention in force is not known. */
+export const longestRetentionMs: number = 3_650 * 86_400_000;
+
+/**
+ * How long the data of each host is kept: the longest of what the configuration says and what it said before, while that is in its
+ * grace period. It can change at any time.
+ */
 export class Retention {
   #config: RetentionConfig;
+  /** The configured policy, then the held ones. */
+  #policies: readonly RetentionPolicy[];
 
   constructor(config: RetentionConfig) {
     this.#config = config;
+    this.#policies = [policyOf(config)];
   }
 
   /** Holds for what is written, and cleaned, from now on. */
   set(config: RetentionConfig): void {
     this.#config = config;
+    this.#policies = this.#policies.with(0, policyOf(config));
+  }
+
+  /** Replaces the earlier policies that are still in force. */
+  hold(policies: readonly RetentionPolicy[]): void {
+    this.#policies = [this.#policies[0]!, ...policies];
   }
 
   /** How long the data of a host is kept, in milliseconds. O(rules). */
   of(hostId: string): number {
-    return this.#ruleFor(hostId)?.retentionMs ?? this.#config.retentionMs;
+    let longestMs = 0;
+    for (const policy of this.#policies) longestMs = Math.max(longestMs, dataRetentionOf(policy, hostId));
+    return longestMs;
   }
 
   /** How long what Redis knows of a host outlives its newest data, in milliseconds. O(rules). */
   ofHost(hostId: string): number {
-    return this.#ruleFor(hostId)?.hostRetentionMs ?? this.#config.redis.hostRetentionMs;
+    let longestMs = 0;
+    for (const policy of this.#policies) longestMs = Math.max(longestMs, hostRetentionOf(policy, hostId));
+    return longestMs;
   }
 
   /** How long reports are kept that are queued, in milliseconds. */
@@ -34,21 +53,22 @@ export class Retention {
 
   /** How long data is kept that no rule names. */
   get defaultMs(): number {
-    return this.#config.retentionMs;
+    return Math.max(...this.#policies.map(({ retentionMs }) => retentionMs));
   }
 
   /** How long the data of every host is kept at least. */
   get shortestMs(): number {
-    const { retentionMs, retentionRules } = this.#config;
-    return Math.min(retentionMs, ...retentionRules.map((rule) => rule.retentionMs));
+    const shortestOf = ({ retentionMs, rules }: RetentionPolicy): number =>
+      Math.min(retentionMs, ...rules.map((rule) => rule.retentionMs));
+    return Math.max(...this.#policies.map(shortestOf));
   }
 
   /** Whether the data of some hosts may be kept otherwise. */
   get hasRules(): boolean {
-    return this.#config.retentionRules.length > 0;
+    return this.#policies.some(({ rules }) => rules.length > 0);
   }
+}
 
-  #ruleFor(hostId: string): RetentionRule | undefined {
-    return this.#config.retentionRules.find(({ hosts }) => matchesGlob(hosts, hostId));
-  }
+function policyOf({ retentionMs, retentionRules, redis }: RetentionConfig): RetentionPolicy {
+  return { retentionMs, hostRetentionMs: redis.hostRetentionMs, rules: retentionRules };
 }

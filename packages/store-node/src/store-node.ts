@@ -1,5 +1,5 @@
 import { join } from "node:path";
-import type { ServiceImpl } from "@connectrpc/connect";
+import type { ConnectRouter, ServiceImpl } from "@connectrpc/connect";
 import type { BrokerConfig } from "@mon/config";
 import type { Clock } from "@mon/intake";
 import type { AdminService } from "@mon/proto";
@@ -10,13 +10,15 @@ import type { RestoreTarget } from "@mon/store/backup";
 import type { Registry } from "prom-client";
 import { BackupDirectory } from "./backup-directory.ts";
 import type { CreatedStore } from "./create-store.ts";
+import { GraceNode, type PendingMessage } from "./grace/grace-node.ts";
+import type { GraceCluster, PeerGate } from "./grace/grace-peers.ts";
 import type { Migrations } from "./migrations.ts";
 import { QueueDrain } from "./queue/queue-drain.ts";
 import { addQueueMetrics } from "./queue/queue-metrics.ts";
 import { addRedisMetrics } from "./redis-metrics.ts";
 import type { RedisPart } from "./redis-part.ts";
 import { redisServers } from "./redis-status.ts";
-import type { Retention } from "./retention.ts";
+import { longestRetentionMs, type Retention } from "./retention.ts";
 import { ScheduledBackups } from "./scheduled-backups.ts";
 import { limitsOf } from "./series-limits.ts";
 import { createBackupService } from "./services/backup-service.ts";
@@ -53,6 +55,10 @@ export interface StoreNodeDeps {
   readonly contentChanged: () => void;
   /** Called when the store is another one: how long it keeps data may have changed, too. */
   readonly switched: () => void;
+  /** Called when a grace period has begun or ended, which changes how long data is kept. */
+  readonly retentionChanged?: () => void;
+  /** Undefined for a standalone broker. */
+  readonly cluster?: GraceCluster | undefined;
   /** Aborted when the broker begins to stop. */
   readonly draining: AbortSignal;
   readonly logger: Logger;
@@ -85,9 +91,12 @@ export class StoreNode {
   readonly migrationService: Handlers<"startMigration" | "getMigration" | "cancelMigration">;
   /** Calls that stream for long. */
   readonly streamingService: Handlers<"backup" | "restore" | "cleanStore">;
+  /** `ApplyRetention`. */
+  readonly retentionService: Handlers<"applyRetention">;
   /** Reports that are acknowledged before they are stored. */
   readonly queue: QueueDrain;
   readonly #deps: StoreNodeDeps;
+  readonly #grace: GraceNode;
   readonly #upkeep: Upkeep;
   readonly #backups: ScheduledBackups;
   /** What begins as soon as the store is one in Redis. */
@@ -97,7 +106,10 @@ export class StoreNode {
     this.#deps = deps;
     const { created, migrations, share, clock, clockProblem, clockCheck, draining, logger } = deps;
     const { contentChanged: changed } = deps;
-    const mayDelete = (): boolean => clockProblem() === undefined && deps.isConfigSettled();
+    this.#grace = this.#graceNode();
+    this.retentionService = this.#grace.service;
+    const mayDelete = (): boolean =>
+      clockProblem() === undefined && deps.isConfigSettled() && this.#grace.isKnown;
     created.redis?.use({
       owns: (partition) => share?.owns(partition) ?? true,
       isCleaner: () => mayDelete() && !clockCheck.isAhead && (share?.isCaretaker ?? true),
@@ -159,6 +171,16 @@ export class StoreNode {
     return this.retention.defaultMs;
   }
 
+  /** How old the data may be that is copied between brokers. Nothing is left out while the retention in force is not known. */
+  get copyRetentionMs(): number {
+    return this.#grace.isKnown ? this.retentionMs : longestRetentionMs;
+  }
+
+  /** The shorter retentions that wait for the end of their grace period. */
+  get pendingRetentions(): readonly PendingMessage[] {
+    return this.#grace.pending;
+  }
+
   /** Where the store is, for people. */
   get location(): string {
     return this.#inUse.location;
@@ -179,14 +201,34 @@ export class StoreNode {
     return redisServers(this.redis?.store.current);
   }
 
+  /** What {@link pendingRetentions} would be with another configuration. Changes nothing. */
+  previewRetention(config: BrokerConfig): Promise<readonly PendingMessage[]> {
+    return this.#grace.preview(config);
+  }
+
+  /** Adds what other brokers ask to the peer port. */
+  routes(router: ConnectRouter, gate: PeerGate): void {
+    this.#grace.routes(router, gate);
+  }
+
   addMetrics(registry: Registry): void {
+    this.#grace.addMetrics(registry);
     addQueueMetrics(registry, this.queue);
     this.#backups.addMetrics(registry);
     this.#onceInRedis(() => addRedisMetrics(registry, () => this.redis));
   }
 
+  /** Opens the store, and puts the retention in force that it was last used with, if that is longer. */
+  async open(): Promise<void> {
+    await this.store.open();
+    // After a failure nothing is deleted, and the grace node tries again and logs it. A Redis has read its records when it opened.
+    if (this.redis === undefined) await this.#inUse.grace?.read().catch(() => {});
+    this.#deps.retentionChanged?.();
+  }
+
   /** Begins all that runs beside the store, which is open. */
   start(): void {
+    this.#grace.start();
     this.#upkeep.start();
     this.#onceInRedis(() => this.queue.start());
     this.#backups.start();
@@ -200,10 +242,12 @@ export class StoreNode {
    * @throws {ConfigError | StoreError} when a store that it names cannot be made
    */
   prepare(config: BrokerConfig): () => void {
-    const { redis, retention } = this.#inUse;
+    const { redis, retention, grace } = this.#inUse;
     const { store } = this.#deps.migrations?.configure(config) ?? config;
     return () => {
       retention.set(redis === undefined ? { ...store, retentionRules: [] } : store);
+      grace?.configure(store);
+      this.#grace.wake();
       redis?.setCleanInterval(store.redis.cleanIntervalMs);
       this.#backups.configure(config.store.backup);
       this.store.configure(limitsOf(config));
@@ -213,6 +257,7 @@ export class StoreNode {
   /** Ends all that {@link start} has begun. The store stays open. */
   async stop(): Promise<void> {
     this.#upkeep.stop();
+    await this.#grace.stop();
     await this.#backups.stop();
     await this.queue.stop();
     await this.#deps.migrations?.stop();
@@ -227,6 +272,25 @@ export class StoreNode {
   /** The store in use: a migration may have put another one in its place. */
   get #inUse(): CreatedStore {
     return this.#deps.migrations?.created ?? this.#deps.created;
+  }
+
+  #graceNode(): GraceNode {
+    const { config, cluster, clock, clockProblem, clockCheck, isConfigSettled, retentionChanged, logger } =
+      this.#deps;
+    return new GraceNode({
+      brokerId: config.nodeId,
+      grace: () => this.#inUse.grace,
+      cluster,
+      now: () => clock.now(),
+      clockProblem,
+      isConfigSettled,
+      changed: () => retentionChanged?.(),
+      deleteNow: (isRequested) => {
+        if (this.redis === undefined) this.#upkeep.trimNow();
+        else this.redis.cleanNow(isRequested && !clockCheck.isAhead);
+      },
+      logger,
+    });
   }
 
   #scheduledBackups(): ScheduledBackups {
@@ -247,6 +311,7 @@ export class StoreNode {
   }
 
   #noteSwitch(): void {
+    this.#grace.start();
     this.#deps.switched();
     if (this.redis !== undefined) for (const begin of this.#awaitingRedis.splice(0)) begin();
   }

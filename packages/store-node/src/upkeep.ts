@@ -54,8 +54,8 @@ export class Upkeep {
     this.#timers = [setInterval(() => this.#beginPack(), packIntervalMs).unref()];
     if (this.#deps.store.trim !== undefined) {
       this.#timers.push(
-        setTimeout(() => this.#beginTrim(), trimDelayMs).unref(),
-        setInterval(() => this.#beginTrim(), trimIntervalMs).unref(),
+        setTimeout(() => this.trimNow(), trimDelayMs).unref(),
+        setInterval(() => this.trimNow(), trimIntervalMs).unref(),
       );
     }
     if (this.#deps.store.verify !== undefined) this.#verifyAfter(verifyDelayMs);
@@ -67,6 +67,11 @@ export class Upkeep {
     this.#stopped.abort();
     for (const timer of this.#timers) clearInterval(timer);
     clearTimeout(this.#verifyTimer);
+  }
+
+  /** Removes what is past retention, after any work that is under way. */
+  trimNow(): void {
+    this.#running = this.#running.then(() => this.#trim());
   }
 
   /** Resolves when nothing is under way. */
@@ -92,10 +97,6 @@ export class Upkeep {
       logger.warn({ err: error }, "could not verify what is stored");
     }
     if (!this.#isStopped) this.#verifyAfter(verifyIntervalMs);
-  }
-
-  #beginTrim(): void {
-    this.#running = this.#running.then(() => this.#trim());
   }
 
   #beginPack(): void {

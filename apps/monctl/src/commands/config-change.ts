@@ -39,7 +39,8 @@ export function addConfigChanges(config: Command, choose: Choose): void {
     .summary("change keys on all brokers")
     .description(
       "Has every broker validate the keys, commits them as a new version, and waits until all have applied it. If one cannot, the old " +
-        "values are restored everywhere, and the exit code is 1. Weight and zone name their broker: cluster.zone@mon-3=east.",
+        "values are restored everywhere, and the exit code is 1. Weight and zone name their broker: cluster.zone@mon-3=east. " +
+        "A shorter retention deletes data only after store.retentionGraceMs; the command says how much, and when.",
     )
     .argument("<key=value...>", "lists are YAML or JSON")
     .addHelpText(

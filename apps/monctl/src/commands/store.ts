@@ -10,19 +10,23 @@ import { printable } from "../text.ts";
 import { formatDuration } from "../time.ts";
 import { formatBytes } from "../units.ts";
 import type { View } from "../view.ts";
+import { addApplyRetention } from "./store-retention.ts";
 
 interface CleanFlags {
   readonly dryRun?: boolean;
   readonly purgeMemory?: boolean;
 }
 
-/** Adds `store clean`. */
+/** Adds `store clean` and `store apply-retention`. */
 export function addStore(program: Command, choose: Choose): void {
   const store = program
     .command("store")
-    .summary("clean a broker's store")
-    .description("Cleans a broker's store.")
-    .addHelpText("after", examples("monctl store clean --dry-run"));
+    .summary("clean a broker's store, apply a shorter retention")
+    .description(
+      "Cleans a broker's store, or applies a shorter retention without waiting for its grace period.",
+    )
+    .addHelpText("after", examples("monctl store clean --dry-run", "monctl store apply-retention --dry-run"));
+  addApplyRetention(store, choose);
   store
     .command("clean")
     .summary("remove from Redis what expiry has missed")

@@ -98,6 +98,8 @@ export interface BrokerConfig {
     readonly retentionMs: number;
     /** The first rule that names a host holds; `retentionMs` for all others. Empty where `kind` is not `redis`. */
     readonly retentionRules: readonly RetentionRule[];
+    /** How long the previous retention stays in force after it was shortened; 0 for no grace period. The schema always sets it. */
+    readonly retentionGraceMs?: number;
     readonly backup: {
       /** 0: none are made. */
       readonly everyMs: number;

@@ -20,6 +20,7 @@ const homes: ReadonlyMap<string, KeyHome> = new Map(
     "cluster.copyBytesPerSecondMax": "cluster",
     "store.retentionMs": "cluster",
     "store.retentionRules": "cluster",
+    "store.retentionGraceMs": "cluster",
     "store.backup.everyMs": "cluster",
     "store.backup.keep": "cluster",
     "store.level": "cluster",

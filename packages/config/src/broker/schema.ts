@@ -283,13 +283,19 @@ export const brokerSchema: Schema<BrokerConfig> = defineSchema<BrokerConfig>({
         default: 7 * day,
         restart: false,
         description:
-          "Samples are deleted at this age, and older reports are refused. A shorter value deletes data.",
+          "Samples are deleted at this age, and older reports are refused. A shorter value deletes data after `store.retentionGraceMs`.",
       }),
       retentionRules: key(list(retentionRule, { of: "retention rules", itemsMax: 1_000 }), {
         default: [],
         restart: false,
         description:
           "Other ages for some hosts: `{ hosts, retentionMs, hostRetentionMs }`, where `hosts` takes `*` and `?`. The first rule that matches counts. Only with Redis.",
+      }),
+      retentionGraceMs: key(duration({ min: 0, max: 365 * day }), {
+        default: day,
+        restart: false,
+        description:
+          "How long the previous retention stays in force after it was shortened; 0: no grace period. `monctl store apply-retention` ends it early.",
       }),
       backup: {
         everyMs: key(duration({ min: 0, max: 365 * day }), {

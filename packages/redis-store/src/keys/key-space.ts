@@ -51,6 +51,11 @@ export class KeySpace {
     return `${this.prefix}:probe:{${tag}}`;
   }
 
+  /** Hash: the retention record of each broker. */
+  retention(): string {
+    return `${this.prefix}:retention:{0}`;
+  }
+
   /** Hash: fragments of one bucket. */
   metrics(hostId: string, bucketStartMs: number): string {
     return `${this.prefix}:metrics:{${hostId}}:${bucketStartMs}`;

@@ -16,6 +16,8 @@ export interface HealthFacts {
   /** Problems of all brokers with the notifications of alerts. */
   readonly deliveryProblems?: readonly DeliveryFacts[] | undefined;
   readonly config?: ConfigFacts | undefined;
+  /** Shorter retentions that wait for the end of their grace period: what is shortened, and how much that deletes when. */
+  readonly pendingRetentions?: readonly Readonly<Record<"summary" | "consequence", string>>[] | undefined;
   /** Alerts that fire, without silenced ones. */
   readonly alerts?: readonly AlertFacts[] | undefined;
   readonly certificates: readonly CertificateFacts[];

@@ -36,6 +36,7 @@ export const findingKinds = [
   "broker_refusing",
   "versions_differ",
   "setting_ignored",
+  "retention_pending",
   "config_unconfirmed",
   "restart_needed",
   "store_at_risk",

@@ -1,7 +1,7 @@
 import { lengthOfTime } from "@mon/runtime";
 import { withAlerts } from "./alert-findings.ts";
 import { clusterFindings } from "./cluster-findings.ts";
-import type { CertificateFacts, ConfigFacts, HealthFacts, StoreFacts } from "./facts.ts";
+import type { CertificateFacts, ClusterFacts, ConfigFacts, HealthFacts, StoreFacts } from "./facts.ts";
 import { type Finding, type FindingKind, severities } from "./finding.ts";
 import { hostFindings } from "./host-findings.ts";
 
@@ -10,13 +10,14 @@ const sameKindMax = 3;
 /** Enough for one finding about each kind of receiver. */
 const deliveryFindingsMax = 8;
 const day = 86_400_000;
+const keepLess = "lower store.retentionMs and run monctl store apply-retention";
 const setClock = "set the clock, and have NTP keep it right";
 
 /** What an operator should know, the worst first; empty when all is well. The length is bounded. */
 export function findingsFrom(facts: HealthFacts): Finding[] {
   const { cluster, certificates, silence, nowMs } = facts;
   const findings = [
-    ...storeFindings(facts.store, (cluster?.members.length ?? 1) > 1),
+    ...storeFindings(facts.store, cluster),
     ...refusalFindings(facts),
     ...(cluster === undefined ? [] : clusterFindings(cluster)),
     ...(silence === undefined ? [] : hostFindings(silence, nowMs)),
@@ -25,6 +26,7 @@ export function findingsFrom(facts: HealthFacts): Finding[] {
     ...few("host_list", "warning", facts.hostListProblems, ""),
     ...few("rule_file", "warning", facts.ruleProblems, "correct it: it is read again within seconds"),
     ...deliveryFindings(facts),
+    ...retentionFindings(facts),
     ...(facts.config === undefined ? [] : configFindings(facts.config)),
   ];
   return withAlerts(findings, facts).sort(
@@ -32,13 +34,18 @@ export function findingsFrom(facts: HealthFacts): Finding[] {
   );
 }
 
-function storeFindings({ unavailable, damage, warnings = [] }: StoreFacts, hasOthers: boolean): Finding[] {
+function storeFindings(
+  { unavailable, damage, warnings = [] }: StoreFacts,
+  cluster: ClusterFacts | undefined,
+): Finding[] {
+  // Where brokers share a store, no other broker can store a report elsewhere.
+  const hasOthers = cluster?.scope === "local" && cluster.members.length > 1;
   const away: Finding = {
     kind: "store_unavailable",
     severity: "critical",
     summary: unavailable ?? "",
     meaning: hasOthers ? "other brokers store what this one takes in" : "reports are refused",
-    remedy: "this ends by itself when the cause is gone",
+    remedy: remedyFor(unavailable ?? ""),
     brokerIds: [],
   };
   return [
@@ -46,6 +53,26 @@ function storeFindings({ unavailable, damage, warnings = [] }: StoreFacts, hasOt
     ...few("data_damaged", "warning", damage, "restore a backup if no other broker has the data"),
     ...few("store_at_risk", "notice", warnings, ""),
   ];
+}
+
+/** Recognizes a full store by the error message of the operating system or of Redis. */
+function remedyFor(unavailable: string): string {
+  if (/\bOOM\b/.test(unavailable)) return `raise maxmemory, or ${keepLess}`;
+  if (/ENOSPC|no space left|disk is full/i.test(unavailable))
+    return `free some space or enlarge the disk; to need less afterwards, ${keepLess}`;
+  return "this ends by itself when the cause is gone";
+}
+
+function retentionFindings({ pendingRetentions = [] }: HealthFacts): Finding[] {
+  return pendingRetentions.slice(0, sameKindMax).map(({ summary, consequence }) => ({
+    kind: "retention_pending",
+    severity: "notice",
+    summary,
+    meaning: consequence,
+    remedy:
+      "to keep the data, restore the previous value before then; to delete it now, run monctl store apply-retention",
+    brokerIds: [],
+  }));
 }
 
 function configFindings({ problems, restartKeys, overridden, unconfirmed }: ConfigFacts): Finding[] {

@@ -1,0 +1,230 @@
+import type { MessageInitShape } from "@bufbuild/protobuf";
+import { Code, ConnectError, type ConnectRouter, type ServiceImpl } from "@connectrpc/connect";
+import type { BrokerConfig } from "@mon/config";
+import type { AdminService, PendingRetentionSchema } from "@mon/proto";
+import { addGauge, type Logger, Recurring } from "@mon/runtime";
+import type { Registry } from "prom-client";
+import { type GraceCluster, GracePeers, type PeerGate } from "./grace-peers.ts";
+import type { GracePeriod } from "./grace-period.ts";
+import { consequenceOf, type PendingRetention } from "./pending.ts";
+import type { RetentionRecord } from "./record.ts";
+import type { Survey } from "./survey.ts";
+
+/** What a {@link GraceNode} needs of the broker that it runs in. */
+export interface GraceNodeDeps {
+  readonly brokerId: string;
+  /** That of the store in use, which a migration may replace; undefined for a store without one. */
+  readonly grace: () => GracePeriod | undefined;
+  /** Undefined for a standalone broker. */
+  readonly cluster: GraceCluster | undefined;
+  /** The time that ages are counted from, in milliseconds since the Unix epoch. */
+  readonly now: () => number;
+  /** Why the clock cannot be trusted; undefined when it can. */
+  readonly clockProblem: () => string | undefined;
+  /** Whether the configuration is the newest, and will stay. */
+  readonly isConfigSettled: () => boolean;
+  /** Called when the retention in force may have changed. */
+  readonly changed: () => void;
+  /** Starts to delete what is past retention. @param isRequested - whether an operator has asked this broker for it */
+  readonly deleteNow: (isRequested: boolean) => void;
+  readonly logger: Logger;
+}
+
+/** A pending retention as it is shown and sent. */
+export type PendingMessage = MessageInitShape<typeof PendingRetentionSchema> & {
+  readonly summary: string;
+  readonly consequence: string;
+};
+
+/** How often records are read and exchanged: once a second until that has succeeded, then every tenth time. */
+const periodMs = 1_000;
+const periodsPerRound = 10;
+/** How long the estimate of a pending retention is used before the store is surveyed again. */
+const surveyAgeMsMax = 600_000;
+
+/** The grace period in a running broker: it keeps records stored and exchanged, reports what is pending, and ends it on request. */
+export class GraceNode {
+  readonly service: Pick<ServiceImpl<typeof AdminService>, "applyRetention"> = {
+    applyRetention: ({ dryRun }) => this.#apply(dryRun),
+  };
+  readonly #deps: GraceNodeDeps;
+  readonly #peers: GracePeers | undefined;
+  readonly #rounds: Recurring = new Recurring(() => this.#tick(), periodMs);
+  #isStarted = false;
+  #periodsLeft = 0;
+  /** Rounds run one after another, so that records are written in order. */
+  #lastRound: Promise<unknown> = Promise.resolve();
+  #survey: Survey | undefined;
+  #pending: readonly PendingRetention[] = [];
+  /** The record that the last round saw. */
+  #seen: RetentionRecord | undefined;
+  #problem: string | undefined;
+
+  constructor(deps: GraceNodeDeps) {
+    this.#deps = deps;
+    const { brokerId, cluster } = deps;
+    const grace = deps.grace();
+    this.#peers =
+      cluster !== undefined && grace?.isShared === false
+        ? new GracePeers(brokerId, cluster, grace)
+        : undefined;
+  }
+
+  /** Whether the broker knows of all earlier retentions that apply to its data. Until then it deletes nothing for its age. */
+  get isKnown(): boolean {
+    const grace = this.#deps.grace();
+    if (grace === undefined) return true;
+    return grace.isLoaded && (grace.record !== undefined || (this.#peers?.hasExchanged ?? true));
+  }
+
+  /** The shorter retentions that wait for the end of their grace period. */
+  get pending(): PendingMessage[] {
+    return this.#messagesOf(this.#pending);
+  }
+
+  /** The same as it would be with another configuration. Changes nothing. */
+  async preview({ store: config }: BrokerConfig): Promise<PendingMessage[]> {
+    const grace = this.#deps.grace();
+    if (grace === undefined || grace.pending(undefined, { config }).length === 0) return [];
+    return this.#messagesOf(grace.pending(await surveyOf(grace), { config }));
+  }
+
+  addMetrics(registry: Registry): void {
+    addGauge(
+      registry,
+      "mon_retention_pending_timestamp_seconds",
+      "When a shorter retention takes effect and deletes data; 0 when none is pending.",
+      () => (this.#pending[0]?.effectiveAtMs ?? 0) / 1_000,
+    );
+  }
+
+  /** Adds what other brokers ask to the peer port. */
+  routes(router: ConnectRouter, gate: PeerGate): void {
+    this.#peers?.routes(router, gate, () => {
+      if (this.#deps.grace()?.record !== this.#seen) this.wake();
+    });
+  }
+
+  /** Starts to drive the store in use. Call it again when that is another one. */
+  start(): void {
+    const { cluster, now, clockProblem, isConfigSettled } = this.#deps;
+    this.#deps.grace()?.use({
+      now,
+      mayExpire: () => clockProblem() === undefined && isConfigSettled(),
+      mayBegin: () => isConfigSettled() && (this.#peers?.hasExchanged ?? true),
+      isMember: (id) => (cluster?.state.members.get(id)?.state ?? "left") !== "left",
+    });
+    this.#isStarted = true;
+    this.#seen = undefined;
+    this.wake();
+  }
+
+  /** Has a round run now, as after a change of the configuration. */
+  wake(): void {
+    this.#periodsLeft = 0;
+    if (this.#isStarted) this.#rounds.wake();
+  }
+
+  async stop(): Promise<void> {
+    await this.#rounds.stop();
+    await this.#lastRound;
+  }
+
+  async #tick(): Promise<void> {
+    if (--this.#periodsLeft > 0 && this.#deps.grace()?.record !== undefined) return;
+    this.#periodsLeft = periodsPerRound;
+    await this.#round();
+  }
+
+  /** Never rejects. @returns the members that did not respond */
+  #round(): Promise<string[]> {
+    const round = this.#lastRound.then(async () => {
+      const grace = this.#deps.grace();
+      if (grace === undefined) return [];
+      // The record is stored first: peers may take seconds to time out.
+      await this.#synchronize(grace);
+      const absent = (await this.#peers?.exchange()) ?? [];
+      grace.advance();
+      await this.#report(grace);
+      if (this.#peers !== undefined) await this.#synchronize(grace);
+      return absent;
+    });
+    this.#lastRound = round;
+    return round;
+  }
+
+  async #synchronize(grace: GracePeriod): Promise<void> {
+    try {
+      await grace.read();
+      await grace.write();
+      this.#problem = undefined;
+    } catch (error) {
+      // The record in memory stays in force, and the next round tries again. A restart before then begins a new grace period.
+      const problem = error instanceof Error ? error.message : String(error);
+      if (problem !== this.#problem) this.#deps.logger.warn({ err: error }, "could not record the retention");
+      this.#problem = problem;
+    }
+  }
+
+  /** Updates what is pending, and acts on grace periods that have begun or ended. */
+  async #report(grace: GracePeriod): Promise<void> {
+    const { now, changed, deleteNow, logger } = this.#deps;
+    const before = this.#pending;
+    const isNew = ({ summary }: PendingRetention): boolean => before.every((old) => old.summary !== summary);
+    const found = grace.pending(undefined);
+    if (found.length === 0) this.#survey = undefined;
+    else if (found.some(isNew) || now() - (this.#survey?.atMs ?? 0) > surveyAgeMsMax)
+      this.#survey = await surveyOf(grace);
+    this.#pending = grace.pending(this.#survey);
+    for (const { summary, consequence } of this.#messagesOf(this.#pending.filter(isNew)))
+      logger.warn(
+        `${summary}: ${consequence}; restore the previous value to keep the data, or run monctl store apply-retention to delete it now`,
+      );
+
+    const seen = this.#seen;
+    const { record } = grace;
+    this.#seen = record;
+    if (record === undefined || record === seen) return;
+    changed();
+    const isOver = seen?.holds.some(
+      ({ sinceMs, untilMs }) => sinceMs <= record.appliedAtMs || untilMs <= now(),
+    );
+    if (seen === undefined || record.holds.length >= seen.holds.length) return;
+    logger.info(isOver ? "the shorter retention is in force" : "the shorter retention is no longer pending");
+    if (isOver) deleteNow(false);
+  }
+
+  async #apply(isDryRun: boolean): Promise<{ applied: PendingMessage[]; absentBrokerIds: string[] }> {
+    const { clockProblem, isConfigSettled, deleteNow } = this.#deps;
+    const problem = isConfigSettled()
+      ? clockProblem()
+      : "the configuration may still change: run monctl config status, and confirm a version that waits for it";
+    if (problem !== undefined) throw new ConnectError(problem, Code.FailedPrecondition);
+    if (!this.#isStarted) throw new ConnectError("the broker is starting", Code.Unavailable);
+    const absentBrokerIds = await this.#round();
+    const grace = this.#deps.grace();
+    if (!this.isKnown) throw new ConnectError("the earlier retention is not known yet", Code.Unavailable);
+    if (grace === undefined || this.#pending.length === 0) return { applied: [], absentBrokerIds };
+    const applied = this.#messagesOf(grace.pending(await surveyOf(grace), { isApplied: true }));
+    if (isDryRun) return { applied, absentBrokerIds };
+    grace.apply();
+    deleteNow(true);
+    return { applied, absentBrokerIds: await this.#round() };
+  }
+
+  #messagesOf(pending: readonly PendingRetention[]): PendingMessage[] {
+    const nowMs = this.#deps.now();
+    return pending.map((each) => ({
+      brokerId: each.brokerId,
+      summary: each.summary,
+      consequence: consequenceOf(each, nowMs),
+      effectiveAtMs: BigInt(each.effectiveAtMs),
+      ...(each.loss !== undefined && { bytes: BigInt(each.loss.bytes), share: each.loss.share }),
+    }));
+  }
+}
+
+/** @returns undefined when the store cannot be read; its status says why, and the amount is left out */
+function surveyOf(grace: GracePeriod): Promise<Survey | undefined> {
+  return grace.survey().catch(() => undefined);
+}

@@ -1,0 +1,74 @@
+import { formatDuration } from "@mon/config";
+import { lengthOfTime } from "@mon/runtime";
+import { shorteningsOf } from "./policy.ts";
+import type { Hold, RetentionRecord } from "./record.ts";
+import { type Loss, lossOf, type Survey } from "./survey.ts";
+
+/** A shorter retention that waits for the end of its grace period. */
+export interface PendingRetention {
+  /** The broker that the change was made on. */
+  readonly brokerId: string;
+  /** What is shortened, for people. */
+  readonly summary: string;
+  /** When it takes effect, in milliseconds since the Unix epoch. */
+  readonly effectiveAtMs: number;
+  /** Undefined while the store could not be read. */
+  readonly loss: Loss | undefined;
+}
+
+/** A summary names so many changes. */
+const shorteningsMax = 3;
+
+/**
+ * Describes the holds of a record.
+ *
+ * @param options.isOwn - whether the record is this broker's; the summary names any other broker
+ * @param options.appliedAtMs - describes what ending the holds at this time deletes
+ */
+export function pendingOf(
+  brokerId: string,
+  { policy, holds }: RetentionRecord,
+  survey: Survey | undefined,
+  { isOwn, appliedAtMs }: { readonly isOwn: boolean; readonly appliedAtMs?: number | undefined },
+): PendingRetention[] {
+  const summaryOf = (hold: Hold): string => {
+    if (hold.isInferred)
+      return `the store has older data than its retention allows (store.retentionMs is ${formatDuration(policy.retentionMs)})`;
+    const phrases = shorteningsOf(hold.policy, policy, shorteningsMax + 1);
+    const more = phrases.length > shorteningsMax ? ", and more" : "";
+    return `the retention is shortened (${phrases.slice(0, shorteningsMax).join(", ")}${more})`;
+  };
+  return holds.map((hold, index) => {
+    const effectiveAtMs = appliedAtMs ?? hold.untilMs;
+    const staying = [policy, ...holds.slice(index + 1).map((later) => later.policy)];
+    return {
+      brokerId,
+      summary: `${isOwn ? "" : `on broker ${brokerId} `}${summaryOf(hold)}`,
+      effectiveAtMs,
+      loss: survey && lossOf(survey, hold.policy, staying, effectiveAtMs),
+    };
+  });
+}
+
+/** Says how much is deleted and when. */
+export function consequenceOf({ effectiveAtMs, loss }: PendingRetention, nowMs: number): string {
+  const instant = new Date(effectiveAtMs).toISOString().replace(/\.\d+Z$/, "Z");
+  const when = effectiveAtMs > nowMs ? `at ${instant}, in ${lengthOfTime(effectiveAtMs - nowMs)}` : "now";
+  if (loss === undefined) return `older data will be deleted ${when}`;
+  const { share, bytes, hosts } = loss;
+  const amounts = [
+    ...(share === 0
+      ? []
+      : [`about ${sizeOf(bytes)} (${Math.max(1, Math.round(share * 100))}% of this broker's store)`]),
+    ...(hosts === 0 ? [] : [`${hosts} silent ${hosts === 1 ? "host" : "hosts"}`]),
+  ];
+  if (amounts.length === 0)
+    return `it takes effect ${when}; none of the data in this broker's store is affected yet`;
+  return `${amounts.join(" and ")} will be deleted ${when}`;
+}
+
+function sizeOf(bytes: number): string {
+  const units = ["B", "KiB", "MiB", "GiB", "TiB"];
+  const power = Math.min(units.length - 1, Math.floor(Math.log2(Math.max(1, bytes)) / 10));
+  return `${Number((bytes / 1_024 ** power).toPrecision(2))} ${units[power]}`;
+}
