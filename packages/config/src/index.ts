@@ -36,6 +36,7 @@ export {
   type SchemaGroup,
   type SchemaKey,
 } from "./schema.ts";
+export { withoutUrlSecrets } from "./shown-value.ts";
 export {
   type Bounds,
   boolean,

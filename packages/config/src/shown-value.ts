@@ -21,7 +21,7 @@ export function withoutUrlSecrets(text: string): string {
   const at = text.lastIndexOf("@");
   const head = text.slice(0, start) + (at < start ? "" : `${redacted}@`);
   const rest = text.slice(Math.max(start, at + 1));
-  return head + (scheme[1] === undefined ? rest : rest.replace(/[/?#].+/s, `/${redacted}`));
+  return head + (scheme[1] === undefined ? rest : rest.replace(/[/?#].+?(?="?$)/s, `/${redacted}`));
 }
 
 /** `text` as {@link oneLine} and cut to a readable length; for names that others chose. */

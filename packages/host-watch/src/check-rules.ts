@@ -1,4 +1,10 @@
-import { type BrokerConfig, ConfigError, type HostCheckRule, type Setting } from "@mon/config";
+import {
+  type BrokerConfig,
+  ConfigError,
+  type HostCheckRule,
+  type Setting,
+  withoutUrlSecrets,
+} from "@mon/config";
 import { parseHostAndPort } from "@mon/config/address";
 import { type CheckInput, type CheckSpec, type Host, resolveCheck } from "@mon/hostmgr/hosts";
 import { AddressChooser } from "@mon/hostmgr-node";
@@ -44,7 +50,7 @@ export class CheckRules {
       } catch (error) {
         if (!(error instanceof RangeError)) throw error;
         const [, expected = "a check", value = ""] = /^expected (.*), got (.*)$/s.exec(error.message) ?? [];
-        throw invalid(expected, value);
+        throw invalid(expected, withoutUrlSecrets(value));
       }
       const host = fixedHostOf(rule);
       const refusal = host === undefined ? undefined : addresses.refusalOf(host);

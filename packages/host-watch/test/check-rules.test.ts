@@ -66,6 +66,16 @@ describe("rules for checks", () => {
     expect(() => checksOf([rule])).toThrow(message);
   });
 
+  it("do not repeat the password of a URL that they refuse", () => {
+    const rule: HostCheckRule = {
+      hosts: "*",
+      checkId: "a",
+      kind: "http",
+      url: "http://ann:hunter2@127.0.0.1/?key=1",
+    };
+    expect(() => checksOf([rule])).toThrow('got "http://<redacted>@127.0.0.1/<redacted>" (default)');
+  });
+
   // Nothing is connected to: the address alone decides.
   it.each<[Partial<HostCheckRule>, string]>([
     [{ kind: "http", url: "http://169.254.169.254/latest/{host}" }, "169.254.169.254 is link-local"],
