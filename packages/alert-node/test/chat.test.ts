@@ -86,8 +86,8 @@ describe.each(services)(
       mock.response = refusal;
       const [failed] = await mock.test.notify([db7]);
       expect(failed).toMatchObject({ delivered: false, answer: expect.stringContaining(refusal.body) });
-      expect(mock.test.receivers.problems).toEqual([
-        { ongoing: true, summary: expect.stringContaining(advice) },
+      expect(mock.test.receivers.problems).toMatchObject([
+        { ongoing: true, answer: expect.stringContaining(advice) },
       ]);
       expect(mock.test.receivers.haveTold(db7)).toBe(false);
       mock.response = { body: success };
@@ -113,7 +113,7 @@ describe.each(services)(
       for (let second = 0; second < 60; second++)
         expect((await mock.test.notify(alerts)).length).toBeLessThanOrEqual(name === "feishu" ? 5 : 20);
       expect(mock.requests).toHaveLength(perMinute);
-      expect(mock.test.receivers.problems).toEqual([
+      expect(mock.test.receivers.problems).toMatchObject([
         { ongoing: false, summary: `1 notification waits for the rate limit of ${name}` },
       ]);
       await mock.test.notify(alerts);

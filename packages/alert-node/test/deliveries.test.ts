@@ -26,7 +26,7 @@ it("sends a test to each receiver before the rules are loaded, and reports a fai
   ]);
   await test.node.firing();
   expect(test.node.deliveryProblems).toEqual([
-    { brokerId: "b1", ongoing: true, summary: "a notification to slack failed: HTTP 404" },
+    { brokerId: "b1", ongoing: true, summary: "a notification to slack failed", answer: "HTTP 404" },
   ]);
   test.set({ slack: undefined });
   await test.node.firing();

@@ -107,8 +107,8 @@ it("reports a rejected recipient until a message reaches all, and does not write
   const test = sendingTo(server);
   expect(await test.notify(alerts)).toMatchObject([{ delivered: true, partial: true }]);
   expect(await test.notify(alerts, 7_200_000)).toEqual([]);
-  expect(test.receivers.problems).toEqual([
-    { ongoing: true, summary: expect.stringContaining("bob@example.org was rejected: 550 no such user") },
+  expect(test.receivers.problems).toMatchObject([
+    { ongoing: true, answer: expect.stringContaining("bob@example.org was rejected: 550 no such user") },
   ]);
   server.rejections.clear();
   await test.receivers.sendTest(["e-mail"], new AbortController().signal);

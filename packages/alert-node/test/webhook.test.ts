@@ -35,3 +35,15 @@ it.each(["webhook", "dingtalk", "feishu"])("shows no secret that a response of %
   expect(shown).toContain("HTTP 404: Cannot POST");
   expect(shown).not.toContain("HIDDEN");
 });
+
+it("reports a failure as ongoing until another broker has taken its alerts over", async () => {
+  using mock = await startMockService('{"errcode":1}');
+  const test = new TestReceivers({ webhook: { url: mock.origin } });
+  await test.notify(alerts);
+  await test.notify(alerts);
+  expect(test.receivers.problems).toMatchObject([{ ongoing: true }]);
+  await test.notify([]);
+  expect(test.receivers.problems).toMatchObject([
+    { ongoing: false, summary: "1 attempt to notify webhook failed in the last hour" },
+  ]);
+});

@@ -297,9 +297,14 @@ describe("findings", () => {
 });
 
 it("names the brokers whose notifications fail, once for each problem", () => {
-  const failing = { summary: "a notification to slack failed: HTTP 404", ongoing: true };
+  const failing = { summary: "a notification to slack failed", answer: "HTTP 404", ongoing: true };
   const deliveryProblems = [
-    { brokerId: "a", summary: "2 notifications wait for the rate limit of wecom", ongoing: false },
+    {
+      brokerId: "a",
+      summary: "2 notifications wait for the rate limit of wecom",
+      answer: "",
+      ongoing: false,
+    },
     { brokerId: "a", ...failing },
     { brokerId: "b", ...failing },
   ];
@@ -308,6 +313,7 @@ it("names the brokers whose notifications fail, once for each problem", () => {
       kind: "alert_delivery",
       severity: "warning",
       summary: `on a, b, ${failing.summary}`,
+      meaning: "HTTP 404",
       brokerIds: ["a", "b"],
     },
     { kind: "alert_delivery", severity: "notice", brokerIds: ["a"] },

@@ -14,6 +14,8 @@ export type LabelFilter = Readonly<Record<string, string>>;
 /** What the status says about a receiver. */
 export interface DeliveryProblem {
   readonly summary: string;
+  /** The response or the error of the last failure; empty unless the problem is ongoing. */
+  readonly answer: string;
   /** Whether messages fail now. Otherwise they are only late, or have failed recently. */
   readonly ongoing: boolean;
 }
@@ -47,12 +49,30 @@ export class DeliveryLog {
     this.#failures.delete(receiver);
   }
 
+  /**
+   * Forgets failed messages that this broker will not retry, because it no longer has their firing alerts: another broker has
+   * taken the rule over, and reports the receiver if it still fails.
+   *
+   * @param alerts - all alerts of this broker
+   */
+  retainFailuresOf(alerts: Delivery["alerts"]): void {
+    let keys: ReadonlySet<string> | undefined;
+    const isOwed = ({ labels, state }: Delivery["alerts"][number]): boolean => {
+      keys ??= new Set(alerts.map((alert) => alert.labels.key));
+      return state === "resolved" || keys.has(labels.key);
+    };
+    for (const failures of this.#failures.values()) {
+      for (const [key, failure] of failures)
+        if (!failure.partial && !failure.test && !failure.alerts.some(isOwed)) failures.delete(key);
+    }
+  }
+
   /** @returns undefined when all messages of the last hour have reached the receiver */
   problemOf(receiver: string, nowMs: number): DeliveryProblem | undefined {
     const last = [...(this.#failures.get(receiver)?.values() ?? [])].at(-1);
     if (last !== undefined) {
       const outcome = last.partial ? "reached only some recipients" : "failed";
-      return { summary: `a notification to ${receiver} ${outcome}: ${last.answer}`, ongoing: true };
+      return { summary: `a notification to ${receiver} ${outcome}`, answer: last.answer, ongoing: true };
     }
     const { length } = this.#deliveries.filter(
       (delivery) =>
@@ -61,7 +81,8 @@ export class DeliveryLog {
     if (length === 0) return undefined;
     const attempts = length === 1 ? "1 attempt" : `${length} attempts`;
     return {
-      summary: `${attempts} to notify ${receiver} failed in the last hour, and it works again`,
+      summary: `${attempts} to notify ${receiver} failed in the last hour`,
+      answer: "",
       ongoing: false,
     };
   }
@@ -75,7 +96,7 @@ export class DeliveryLog {
       const isDisproved = isComplete(delivery) && (partial || test);
       if (isDisproved || delivery.atMs - atMs > retriedWithinMs) failures.delete(key);
     }
-    if (!isComplete(delivery)) failures.set(delivery.groupKey, { ...delivery, alerts: [] });
+    if (!isComplete(delivery)) failures.set(delivery.groupKey, delivery);
   }
 }
 

@@ -58,7 +58,7 @@ export class Receivers {
       ]) => {
         const failure = this.#log.problemOf(name, this.#deps.clock.now());
         const messages = waiting === 1 ? "1 notification waits" : `${waiting} notifications wait`;
-        const delay = { summary: `${messages} for the rate limit of ${name}`, ongoing: false };
+        const delay = { summary: `${messages} for the rate limit of ${name}`, answer: "", ongoing: false };
         return [...(failure === undefined ? [] : [failure]), ...(waiting === 0 ? [] : [delay])];
       },
     );
@@ -92,6 +92,7 @@ export class Receivers {
 
   /** Has each receiver that is free take what is due. One that is slow holds no other up. */
   notify(snapshot: Omit<AlertSnapshot, "signal">): void {
+    this.#log.retainFailuresOf(snapshot.alerts);
     for (const active of this.#active.values()) {
       if (!this.#busy.has(active)) this.#busy.set(active, this.#notify(active, snapshot));
     }

@@ -56,6 +56,8 @@ export interface ConfigFacts {
 export interface DeliveryFacts {
   readonly brokerId: string;
   readonly summary: string;
+  /** The response or the error of the last failure; may be empty. */
+  readonly answer: string;
   /** Whether notifications fail now. Otherwise they are only late, or have failed recently. */
   readonly ongoing: boolean;
 }

@@ -96,13 +96,13 @@ function configFindings({ problems, restartKeys, overridden, unconfirmed }: Conf
 function deliveryFindings({ deliveryProblems = [], cluster }: HealthFacts): Finding[] {
   return [...Map.groupBy(deliveryProblems, ({ summary }) => summary)]
     .map(([summary, problems]): Finding => {
-      const brokerIds = cluster === undefined ? [] : problems.map(({ brokerId }) => brokerId);
+      const brokerIds = cluster === undefined ? [] : problems.map(({ brokerId }) => brokerId).sort();
       const { ongoing } = problems[0]!;
       return {
         kind: "alert_delivery",
         severity: ongoing ? "warning" : "notice",
         summary: brokerIds.length === 0 ? summary : `on ${brokerIds.join(", ")}, ${summary}`,
-        meaning: "",
+        meaning: [...new Set(problems.map(({ answer }) => answer))].slice(0, sameKindMax).join("; "),
         remedy: ongoing
           ? "see monctl alert deliveries, and check a correction with monctl alert send-test"
           : "see monctl alert deliveries",

@@ -19,6 +19,7 @@ export const dingtalk: ChatService = {
   textBytesMax: 19_000,
   errors: new Map([
     [-1, { advice: "DingTalk is busy" }],
+    [130_101, throttled],
     [300_005, unknownToken],
     [
       310_000,
