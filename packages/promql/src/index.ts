@@ -8,6 +8,7 @@ export type { BudgetOptions } from "./budget.ts";
 export { type Position, PromqlError, type PromqlErrorCode } from "./errors.ts";
 export { type ExplainedRead, explain } from "./evaluate/explain.ts";
 export type { QueryRange } from "./evaluate/grid.ts";
+export { expandReplacement } from "./evaluate/label-functions.ts";
 export {
   type QueryNotes,
   type QueryOptions,
@@ -23,11 +24,13 @@ export { hostLabels, hostMatchers } from "./host-series.ts";
 export { Labels } from "./labels.ts";
 export type { SelectEstimate, SelectRequest, SeriesSamples, SeriesSource } from "./source.ts";
 export { typeOf } from "./syntax/check-types.ts";
+export type { QueryTimes } from "./syntax/duration-expression.ts";
 export type * from "./syntax/expression.ts";
 export { format } from "./syntax/format.ts";
 export {
   formatNumber,
   isLabelName,
+  isUtf8Name,
   parseDuration,
   parseNumber,
   parseString,

@@ -1,3 +1,5 @@
+import { formatLabelName } from "./syntax/literals.ts";
+
 /** The labels of a series; `__name__` is the metric's name. Sorted by name, none empty, and never changed. */
 export class Labels {
   static readonly empty: Labels = new Labels([]);
@@ -83,7 +85,7 @@ export class Labels {
 
   /** As Prometheus writes a series in errors: `{__name__="up", job="api"}`. */
   toString(): string {
-    return `{${[...this].map(([name, value]) => `${name}=${JSON.stringify(value)}`).join(", ")}}`;
+    return `{${[...this].map(([name, value]) => `${formatLabelName(name)}=${JSON.stringify(value)}`).join(", ")}}`;
   }
 
   #filtered(isKept: (name: string) => boolean): Labels {

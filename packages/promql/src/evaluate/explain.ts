@@ -3,7 +3,7 @@ import type { SelectEstimate, SelectRequest, SeriesSource } from "../source.ts";
 import type { Expression } from "../syntax/expression.ts";
 import { format } from "../syntax/format.ts";
 import { parse } from "../syntax/parse.ts";
-import { type Grid, gridOf, type QueryRange, shiftedGrid, subqueryGrid } from "./grid.ts";
+import { type Grid, gridOf, type QueryRange, shiftedGrid, subqueryGrid, timesOf } from "./grid.ts";
 import { defaultSubqueryStepMs, type QueryOptions } from "./query.ts";
 import { requestFor } from "./read.ts";
 
@@ -30,7 +30,7 @@ export async function explain(
 ): Promise<ExplainedRead[]> {
   const reads: ExplainedRead[] = [];
   const grid = gridOf(range);
-  for (const { selector, request } of readsOf(parse(query), grid, {
+  for (const { selector, request } of readsOf(parse(query, timesOf(range)), grid, {
     query: grid,
     lookBackMs,
     subqueryStepMs,

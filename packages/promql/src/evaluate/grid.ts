@@ -1,3 +1,4 @@
+import type { QueryTimes } from "../syntax/duration-expression.ts";
 import type { Subquery, TimeShift } from "../syntax/expression.ts";
 
 /** The instants at which an expression is evaluated, in milliseconds since the Unix epoch. */
@@ -58,4 +59,9 @@ export function subqueryGrid(
   const startMs = (Math.floor((ends.startMs - rangeMs) / stepMs) + 1) * stepMs;
   const count = Math.floor((endOf(ends) - startMs) / stepMs) + 1;
   return count < 1 ? undefined : { startMs, stepMs, count };
+}
+
+/** The values of `step()` and `range()` in the durations of a range query. */
+export function timesOf({ startMs, endMs, stepMs }: QueryRange): QueryTimes {
+  return { stepMs, rangeMs: endMs - startMs };
 }

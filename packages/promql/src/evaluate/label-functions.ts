@@ -2,11 +2,10 @@ import { compileMatchers, StoreError } from "@mon/store";
 import { RE2JS } from "re2js";
 import { PromqlError } from "../errors.ts";
 import type { Labels } from "../labels.ts";
-import { isLabelName } from "../syntax/literals.ts";
+import { isUtf8Name } from "../syntax/literals.ts";
 
 function assertLabelName(name: string): void {
-  if (!isLabelName(name))
-    throw new PromqlError("PROMQL_FAILED", `invalid label name ${JSON.stringify(name)}`);
+  if (!isUtf8Name(name)) throw new PromqlError("PROMQL_FAILED", `invalid label name ${JSON.stringify(name)}`);
 }
 
 /** `label_join`: sets a label to the values of others with a text between them. */
@@ -27,7 +26,7 @@ export function labelReplace(parameters: readonly string[]): (labels: Labels) =>
       const value = labels.get(source);
       if (!matchers.matchesSeries({ name: value, labels: [{ name: source, value }] })) return labels;
       const match = pattern.matcher(value);
-      return match.matches() ? labels.with(target, expanded(template, match, pattern)) : labels;
+      return match.matches() ? labels.with(target, expandReplacement(template, match, pattern)) : labels;
     };
   } catch (error) {
     if (!(error instanceof StoreError)) throw error;
@@ -35,13 +34,17 @@ export function labelReplace(parameters: readonly string[]): (labels: Labels) =>
   }
 }
 
-/** Fills in `$1`, `${1}`, `$name`, `${name}`; `$$` is a dollar. Groups that there are not are empty. */
-function expanded(template: string, match: ReturnType<RE2JS["matcher"]>, pattern: RE2JS): string {
+/** Expands `$1`, `${1}`, `$name`, `${name}` and `$$` as Go's `Regexp.Expand` does. An unknown group is empty. */
+export function expandReplacement(
+  template: string,
+  match: ReturnType<RE2JS["matcher"]>,
+  pattern: RE2JS,
+): string {
   return template.replace(/\$(?:\$|(\w+)|\{(\w+)\})/g, (_, plain?: string, braced?: string) => {
     const name = plain ?? braced;
     if (name === undefined) return "$";
     if (/^\d+$/.test(name))
       return Number(name) <= match.groupCount() ? (match.group(Number(name)) ?? "") : "";
-    return name in pattern.namedGroups() ? (match.group(name) ?? "") : "";
+    return Object.hasOwn(pattern.namedGroups(), name) ? (match.group(name) ?? "") : "";
   });
 }

@@ -9,7 +9,7 @@ import { unwrapped } from "../syntax/expression-kind.ts";
 import { parse } from "../syntax/parse.ts";
 import { Annotations } from "./annotations.ts";
 import { Evaluator } from "./evaluator.ts";
-import { type Grid, gridOf, instantAt, type QueryRange } from "./grid.ts";
+import { type Grid, gridOf, instantAt, type QueryRange, timesOf } from "./grid.ts";
 import type { SteppedSeries } from "./series.ts";
 import { sorted } from "./sort.ts";
 
@@ -68,7 +68,7 @@ export async function queryInstant(
   timeMs: number,
   options: QueryOptions = {},
 ): Promise<QueryResult> {
-  const expression = parse(query);
+  const expression = parse(query, { stepMs: 0, rangeMs: 0 });
   const grid: Grid = { startMs: timeMs, stepMs: 0, count: 1 };
   return await evaluate({ source, query, grid, options }, async (evaluator, budget) => {
     const inner = unwrapped(expression);
@@ -111,7 +111,7 @@ export async function queryRange(
   options: QueryOptions = {},
 ): Promise<Extract<QueryValue, { type: "matrix" }> & QueryNotes> {
   const grid = gridOf(range);
-  const expression = parse(query);
+  const expression = parse(query, timesOf(range));
   const type = typeOf(expression);
   if (type !== "scalar" && type !== "vector") {
     const got = type === "matrix" ? "range vector" : type;

@@ -22,8 +22,11 @@ export function reachOf(expression: Expression, lookBackMs: number = defaultLook
     case "vectorSelector":
       return shifted(lookBackMs, expression);
     case "matrixSelector":
-      return shifted(expression.rangeMs, expression.selector);
+      return expression.rangeExpression?.usesRange
+        ? undefined
+        : shifted(expression.rangeMs, expression.selector);
     case "subquery": {
+      if (expression.rangeExpression?.usesRange || expression.stepExpression?.usesRange) return undefined;
       const reach = reachOf(expression.body, lookBackMs);
       return reach === undefined ? undefined : shifted(reach + expression.rangeMs, expression);
     }
@@ -43,8 +46,8 @@ export function reachOf(expression: Expression, lookBackMs: number = defaultLook
   }
 }
 
-function shifted(reachMs: number, { offsetMs, at }: TimeShift): number | undefined {
-  return at !== undefined || offsetMs < 0 ? undefined : reachMs + offsetMs;
+function shifted(reachMs: number, { offsetMs, offsetExpression, at }: TimeShift): number | undefined {
+  return at !== undefined || offsetMs < 0 || offsetExpression?.usesRange ? undefined : reachMs + offsetMs;
 }
 
 function longest(expressions: readonly Expression[], lookBackMs: number): number | undefined {

@@ -2,7 +2,7 @@ import { compileMatchers, StoreError } from "@mon/store";
 import { invalidAt, type PromqlError } from "../errors.ts";
 import type { Aggregation, Binary, Call, Expression, Span, ValueType, VectorSelector } from "./expression.ts";
 import { isComparison, isSetOperator, unwrapped } from "./expression-kind.ts";
-import { isLabelName } from "./literals.ts";
+import { isUtf8Name } from "./literals.ts";
 import { type Signature, signatures } from "./signatures.ts";
 import { unknownFunction } from "./syntax-error.ts";
 
@@ -145,7 +145,7 @@ class TypeChecker {
       const wanted = operator === "count_values" ? "string" : "scalar";
       this.#expect(parameter, wanted, `parameter of ${operator}`);
       const label = unwrapped(parameter);
-      if (label.kind === "string" && !isLabelName(label.value)) {
+      if (label.kind === "string" && !isUtf8Name(label.value)) {
         throw this.#error(label, `invalid label name ${this.#text.slice(label.start, label.end)}`);
       }
     }

@@ -14,9 +14,18 @@ export interface LabelMatcher {
   readonly value: string;
 }
 
+/** A duration that is computed, such as `5m + 1m`. Its value is in the field of milliseconds beside it. */
+export interface DurationExpression {
+  /** The expression, formatted. */
+  readonly text: string;
+  /** Whether it calls `range()`, so that its value depends on the start and the end of the query. */
+  readonly usesRange: boolean;
+}
+
 /** What moves the instant that a selector or a subquery looks at. */
 export interface TimeShift {
   readonly offsetMs: number;
+  readonly offsetExpression?: DurationExpression;
   /** A fixed instant of `@`, in milliseconds since the Unix epoch, or an end of the query's range. */
   readonly at: number | "start" | "end" | undefined;
 }
@@ -44,6 +53,7 @@ export interface MatrixSelector extends Span {
   readonly kind: "matrixSelector";
   readonly selector: VectorSelector;
   readonly rangeMs: number;
+  readonly rangeExpression?: DurationExpression;
 }
 
 /** `expression[1h:5m]`: an expression's values at instants before an instant. */
@@ -51,8 +61,10 @@ export interface Subquery extends Span, TimeShift {
   readonly kind: "subquery";
   readonly body: Expression;
   readonly rangeMs: number;
+  readonly rangeExpression?: DurationExpression;
   /** Undefined for the default. */
   readonly stepMs: number | undefined;
+  readonly stepExpression?: DurationExpression;
 }
 
 export interface Parentheses extends Span {

@@ -1,5 +1,5 @@
-import type { Expression, Grouping, LabelMatcher, Matching, TimeShift } from "./expression.ts";
-import { formatDuration, formatNumber } from "./literals.ts";
+import type { Expression, Grouping, LabelMatcher, Matching, Subquery, TimeShift } from "./expression.ts";
+import { formatDuration, formatLabelName, formatNumber } from "./literals.ts";
 
 /** Characters of an expression that stay on one line. */
 const lineLengthMax = 100;
@@ -49,8 +49,8 @@ function onOneLine(expression: Expression): string {
     case "vectorSelector":
       return selectorText(expression) + shiftText(expression);
     case "matrixSelector": {
-      const { selector, rangeMs } = expression;
-      return `${selectorText(selector)}[${formatDuration(rangeMs)}]${shiftText(selector)}`;
+      const { selector, rangeMs, rangeExpression } = expression;
+      return `${selectorText(selector)}[${rangeExpression?.text ?? formatDuration(rangeMs)}]${shiftText(selector)}`;
     }
     case "subquery":
       return onOneLine(expression.body) + subqueryText(expression);
@@ -85,23 +85,25 @@ function selectorText({
 }): string {
   const conditions = matchers
     .filter(({ label, type, value }) => label !== "__name__" || type !== "=" || value !== name)
-    .map(({ label, type, value }) => `${label}${type}${JSON.stringify(value)}`)
+    .map(({ label, type, value }) => `${formatLabelName(label)}${type}${JSON.stringify(value)}`)
     .sort();
+  if (!/^(?:[a-zA-Z_:][\w:]*)?$/.test(name)) return `{${[JSON.stringify(name), ...conditions].join(",")}}`;
   return conditions.length === 0 ? name : `${name}{${conditions.join(",")}}`;
 }
 
-function shiftText({ offsetMs, at }: TimeShift): string {
+function shiftText({ offsetMs, offsetExpression, at }: TimeShift): string {
   const fixed = at === undefined ? "" : ` @ ${typeof at === "number" ? (at / 1_000).toFixed(3) : `${at}()`}`;
+  if (offsetExpression !== undefined) return `${fixed} offset ${offsetExpression.text}`;
   return offsetMs === 0 ? fixed : `${fixed} offset ${formatDuration(offsetMs)}`;
 }
 
-function subqueryText({
-  rangeMs,
-  stepMs,
-  ...shift
-}: TimeShift & { readonly rangeMs: number; readonly stepMs: number | undefined }): string {
-  const step = stepMs === undefined ? "" : formatDuration(stepMs);
-  return `[${formatDuration(rangeMs)}:${step}]${shiftText(shift)}`;
+function subqueryText({ rangeMs, rangeExpression, stepMs, stepExpression, ...shift }: Subquery): string {
+  const step = stepExpression?.text ?? (stepMs === undefined ? "" : formatDuration(stepMs));
+  return `[${rangeExpression?.text ?? formatDuration(rangeMs)}:${step}]${shiftText(shift)}`;
+}
+
+function namesText(labels: readonly string[]): string {
+  return labels.map(formatLabelName).join(", ");
 }
 
 function operatorText({
@@ -116,12 +118,12 @@ function operatorText({
   const bool = returnsBool ? " bool" : "";
   if (matching === undefined) return operator + bool;
   const { on, labels, many, include } = matching;
-  const group = many === undefined ? "" : ` group_${many} (${include.join(", ")})`;
-  return `${operator}${bool} ${on ? "on" : "ignoring"} (${labels.join(", ")})${group}`;
+  const group = many === undefined ? "" : ` group_${many} (${namesText(include)})`;
+  return `${operator}${bool} ${on ? "on" : "ignoring"} (${namesText(labels)})${group}`;
 }
 
 function groupingText(grouping: Grouping | undefined): string {
   return grouping === undefined
     ? ""
-    : ` ${grouping.without ? "without" : "by"} (${grouping.labels.join(", ")}) `;
+    : ` ${grouping.without ? "without" : "by"} (${namesText(grouping.labels)}) `;
 }

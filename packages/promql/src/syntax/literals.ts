@@ -36,7 +36,7 @@ export function formatDuration(durationMs: number): string {
   return text;
 }
 
-/** The number that a literal stands for: decimal, hexadecimal, `Inf`, `NaN`, or a duration in seconds. */
+/** The number that a literal stands for: decimal, octal, hexadecimal, `Inf`, `NaN`, or a duration in seconds. */
 export function parseNumber(text: string): number {
   const unsigned = text
     .replace(/^[+-]\s*/, "")
@@ -45,6 +45,7 @@ export function parseNumber(text: string): number {
   const sign = text.startsWith("-") ? -1 : 1;
   if (unsigned === "inf") return sign * Number.POSITIVE_INFINITY;
   if (unsigned === "nan") return Number.NaN;
+  if (/^0[0-7]+$/.test(unsigned)) return sign * Number.parseInt(unsigned, 8);
   const durationMs = parseDuration(unsigned);
   return sign * (durationMs === undefined ? Number(unsigned) : durationMs / 1_000);
 }
@@ -131,7 +132,17 @@ function codePointText(codePoint: number): string | undefined {
     : String.fromCodePoint(codePoint);
 }
 
-/** Whether a text can be the name of a label. */
+/** Whether a label name can be written without quotes. */
 export function isLabelName(text: string): boolean {
   return /^[a-zA-Z_][a-zA-Z0-9_]*$/.test(text);
+}
+
+/** Whether Prometheus 3 accepts a name for a metric or a label: any UTF-8 that is not empty. Invalid bytes decode to U+FFFD. */
+export function isUtf8Name(text: string): boolean {
+  return text !== "" && !text.includes("\ufffd");
+}
+
+/** Writes a label name as PromQL does, in quotes if it needs them. */
+export function formatLabelName(name: string): string {
+  return isLabelName(name) ? name : JSON.stringify(name);
 }

@@ -1,7 +1,8 @@
 /// <reference path="./grammar.d.ts" />
-import { parser, type SyntaxNode } from "@prometheus-io/lezer-promql";
+import type { SyntaxNode } from "@prometheus-io/lezer-promql";
 import { invalidAt, type PromqlError } from "../errors.ts";
 import { checkTypes } from "./check-types.ts";
+import { DurationReader, type QueryTimes } from "./duration-expression.ts";
 import type {
   Aggregation,
   AggregationOperator,
@@ -17,20 +18,21 @@ import type {
   TimeShift,
   VectorSelector,
 } from "./expression.ts";
-import { parseDuration, parseNumber, parseString } from "./literals.ts";
+import { parseNumber, parseString } from "./literals.ts";
 import { nativeHistogramFunctions } from "./signatures.ts";
 import { levelsMax, syntaxError, tooManyLevels, unknownFunction, youngerError } from "./syntax-error.ts";
+import { childrenOf, syntaxTree } from "./syntax-tree.ts";
 
 /** Characters that a query may have: a parse of so many takes a few milliseconds. */
 const queryLengthMax = 65_536;
-const strictParser = parser.configure({ strict: true, top: "PromQL" });
 
 /**
  * Parses PromQL and checks its types.
  *
+ * @param times - the values of `step()` and `range()` in durations; without them, both count as 0 and such durations are not validated
  * @throws {PromqlError} PROMQL_INVALID, with the position and, where there is one, a suggestion
  */
-export function parse(text: string): Expression {
+export function parse(text: string, times?: QueryTimes): Expression {
   if (text.length > queryLengthMax) {
     throw invalidAt(
       text,
@@ -38,35 +40,9 @@ export function parse(text: string): Expression {
       `the query has ${text.length} characters, more than ${queryLengthMax}: shorten it`,
     );
   }
-  const expression = new Reader(text).expression(syntaxTree(text), 0);
+  const expression = new Reader(text, times).expression(syntaxTree(text), 0);
   checkTypes(text, expression);
   return expression;
-}
-
-/**
- * What PromQL has and the grammar lacks is parsed as something of the same length: `holt_winters`, which was renamed, as another
- * function, and `2.` as `20`. Names and numbers are then read from the query itself.
- */
-function withoutLacks(text: string): string {
-  return text.replace(/\bholt_winters(?=\s*\()/g, "day_of_month").replace(/(?<=\d)\.(?![\d.])/g, "0");
-}
-
-function syntaxTree(text: string): SyntaxNode {
-  try {
-    return childrenOf(strictParser.parse(withoutLacks(text)).topNode).at(-1)!;
-  } catch (error) {
-    if (!(error instanceof SyntaxError)) throw error;
-    throw syntaxError(text, Number(/\d+$/.exec(error.message)?.[0] ?? 0));
-  }
-}
-
-/** The nodes below one, without comments. */
-function childrenOf(node: SyntaxNode): SyntaxNode[] {
-  const children: SyntaxNode[] = [];
-  for (let child = node.firstChild; child !== null; child = child.nextSibling) {
-    if (child.name !== "LineComment") children.push(child);
-  }
-  return children;
 }
 
 const noShift: TimeShift = { offsetMs: 0, at: undefined };
@@ -112,9 +88,11 @@ const precedences: Readonly<Record<BinaryOperator, number>> = {
  */
 class Reader {
   readonly #text: string;
+  readonly #durations: DurationReader;
 
-  constructor(text: string) {
+  constructor(text: string, times: QueryTimes | undefined) {
     this.#text = text;
+    this.#durations = new DurationReader(text, times);
   }
 
   expression(node: SyntaxNode, depth: number): Expression {
@@ -250,26 +228,9 @@ class Reader {
     }
   }
 
-  /** A duration in milliseconds; plain numbers are seconds. */
-  #duration(node: SyntaxNode): number {
-    const children = childrenOf(node);
-    if (node.name === "NumberDurationLiteralInDurationContext") {
-      const literal = this.#textOf(node);
-      const durationMs = parseDuration(literal) ?? Math.round(parseNumber(literal) * 1_000);
-      if (Number.isSafeInteger(durationMs)) return durationMs;
-      throw invalidAt(this.#text, node.from, `the duration ${literal} is out of range`);
-    }
-    if (children.length === 1) return this.#duration(children[0]!);
-    if (children.length === 2 && children[0]!.name === "UnaryOp") {
-      return (this.#textOf(children[0]!) === "-" ? -1 : 1) * this.#duration(children[1]!);
-    }
-    throw this.#younger(node);
-  }
-
-  #positiveDuration(node: SyntaxNode): number {
-    const durationMs = this.#duration(node);
-    if (durationMs > 0) return durationMs;
-    throw invalidAt(this.#text, node.from, "duration must be greater than 0");
+  #range(node: SyntaxNode): Pick<MatrixSelector, "rangeExpression" | "rangeMs"> {
+    const { durationMs, expression } = this.#durations.read(node, "positive");
+    return { rangeMs: durationMs, ...(expression && { rangeExpression: expression }) };
   }
 
   #vectorSelector(span: Span, children: readonly SyntaxNode[]): VectorSelector {
@@ -317,31 +278,35 @@ class Reader {
         "ranges only allowed for vector selectors: for an expression write a subquery, such as [5m:1m]",
       );
     }
-    if (selector.offsetMs !== 0 || selector.at !== undefined) {
+    if (selector.offsetMs !== 0 || selector.offsetExpression !== undefined || selector.at !== undefined) {
       throw invalidAt(
         this.#text,
         span.start,
         "no offset or @ modifiers allowed before range: write them after it",
       );
     }
-    return { kind: "matrixSelector", ...span, selector, rangeMs: this.#positiveDuration(range) };
+    return { kind: "matrixSelector", ...span, selector, ...this.#range(range) };
   }
 
-  #subquery(span: Span, body: Expression, [range, step]: readonly SyntaxNode[]): Subquery {
+  #subquery(span: Span, body: Expression, [range, stepNode]: readonly SyntaxNode[]): Subquery {
+    const step = stepNode && this.#durations.read(stepNode, "positive");
     return {
       kind: "subquery",
       ...span,
       ...noShift,
       body,
-      rangeMs: this.#positiveDuration(range!),
-      stepMs: step === undefined ? undefined : this.#positiveDuration(step),
+      ...this.#range(range!),
+      stepMs: step?.durationMs,
+      ...(step?.expression && { stepExpression: step.expression }),
     };
   }
 
   #offset(span: Span, of: Expression, [, duration]: readonly SyntaxNode[]): Expression {
-    const offsetMs = this.#duration(duration!);
+    const { durationMs: offsetMs, expression } = this.#durations.read(duration!, "any");
     return this.#shifted(span, of, "offset", (shift) =>
-      shift.offsetMs === 0 ? { ...shift, offsetMs } : undefined,
+      shift.offsetMs === 0 && shift.offsetExpression === undefined
+        ? { ...shift, offsetMs, ...(expression && { offsetExpression: expression }) }
+        : undefined,
     );
   }
 
@@ -364,8 +329,8 @@ class Reader {
     modifier: string,
     change: (shift: TimeShift) => TimeShift | undefined,
   ): Expression {
-    const shiftOf = (target: VectorSelector | Subquery): TimeShift => {
-      const changed = change({ offsetMs: target.offsetMs, at: target.at });
+    const shiftOf = ({ offsetMs, at, offsetExpression }: TimeShift): TimeShift => {
+      const changed = change({ offsetMs, at, ...(offsetExpression && { offsetExpression }) });
       if (changed !== undefined) return changed;
       throw invalidAt(this.#text, span.start, `${modifier} may not be set multiple times`);
     };

@@ -38,7 +38,7 @@ export async function queryKnownRange(
   options: QueryOptions,
 ): Promise<MatrixResult> {
   const { startMs, stepMs } = range;
-  const expression = parse(query);
+  const expression = parse(query, { stepMs, rangeMs: range.endMs - startMs });
   const reachMs = Number.isInteger(startMs) && Number.isInteger(stepMs) ? reachOf(expression) : undefined;
   if (changes === undefined || reachMs === undefined) return await queryRange(source, query, range, options);
   const change = changes.last;
