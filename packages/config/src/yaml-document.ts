@@ -1,16 +1,8 @@
-import {
-  isAlias,
-  isMap,
-  isScalar,
-  isSeq,
-  LineCounter,
-  type Pair,
-  type ParsedNode,
-  parseDocument,
-} from "yaml";
+import { isAlias, isMap, isScalar, isSeq, LineCounter, type Pair, type ParsedNode } from "yaml";
 import { reservedNames } from "./reserved-names.ts";
 import { shownName } from "./shown-value.ts";
 import { oddityOf } from "./text.ts";
+import { parseYaml } from "./yaml.ts";
 
 /** A value in a YAML text and the line it stands on. */
 export interface YamlNode {
@@ -50,13 +42,7 @@ export function readYaml(text: string): YamlReading {
     return { root: undefined, faults: [{ path: "", line: 1, expected, value: `${text.length}` }] };
   }
   const lines = new LineCounter();
-  const document = parseDocument(text, {
-    lineCounter: lines,
-    prettyErrors: false,
-    uniqueKeys: false,
-    // Not "silent", which would let a second document pass unread.
-    logLevel: "error",
-  });
+  const document = parseYaml(text, { lineCounter: lines, uniqueKeys: false });
   const broken = document.errors[0] ?? document.warnings[0];
   if (broken !== undefined) {
     const { line } = lines.linePos(broken.pos[0]);

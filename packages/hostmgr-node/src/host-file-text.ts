@@ -1,6 +1,7 @@
 import { oddityOf, textOf } from "@mon/config/text";
+import { parseYaml } from "@mon/config/yaml";
 import { type AddressRefusal, type HostListProblem, type ListedHost, readHostList } from "@mon/hostmgr/hosts";
-import { type Document, isNode, isSeq, LineCounter, parseDocument, type SchemaOptions } from "yaml";
+import { type Document, isNode, isSeq, LineCounter, type SchemaOptions } from "yaml";
 
 /** An invalid part of a file of hosts. */
 export interface HostFileProblem extends HostListProblem {
@@ -67,7 +68,7 @@ function withTexts(json: string): string {
 
 function readYaml(text: string, refusalOf: AddressRefusal | undefined): HostFileReading {
   const lines = new LineCounter();
-  const document = parseDocument(text, { ...texts, lineCounter: lines, prettyErrors: false });
+  const document = parseYaml(text, { ...texts, lineCounter: lines });
   const lineOf = (offset: number): number => lines.linePos(offset).line;
   const broken = document.errors.find(({ code }) => code !== "DUPLICATE_KEY");
   if (broken !== undefined) {

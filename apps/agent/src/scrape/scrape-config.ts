@@ -1,4 +1,5 @@
-import { parse } from "yaml";
+import { parseYaml } from "@mon/config/yaml";
+import { LineCounter } from "yaml";
 import { durationMs } from "../duration.ts";
 import { type SampleRule, type Target, targetOf } from "./target.ts";
 
@@ -17,13 +18,7 @@ type Fields = Readonly<Record<string, unknown>>;
  * @throws {RangeError} that names the field
  */
 export function targetsOfConfig(text: string, defaults: ScrapeDefaults): Target[] {
-  let file: unknown;
-  try {
-    file = parse(text);
-  } catch (error) {
-    throw new RangeError(`it is no YAML: ${(error as Error).message}`);
-  }
-  const { global = {}, scrape_configs } = fieldsOf(file, "the file");
+  const { global = {}, scrape_configs } = fieldsOf(contentOf(text), "the file");
   const { scrape_interval } = fieldsOf(global, "global");
   const intervalMs = intervalOf(scrape_interval, "global.scrape_interval") ?? defaults.intervalMs;
   const targets = listOf(scrape_configs, "scrape_configs").flatMap((config, i) =>
@@ -32,6 +27,19 @@ export function targetsOfConfig(text: string, defaults: ScrapeDefaults): Target[
   if (targets.length === 0)
     throw new RangeError("expected scrape_configs with static_configs, got no target");
   return targets;
+}
+
+function contentOf(text: string): unknown {
+  const lineCounter = new LineCounter();
+  const document = parseYaml(text, { lineCounter, merge: true });
+  const [error] = document.errors;
+  if (error !== undefined)
+    throw new RangeError(`it is no YAML: ${error.message} at line ${lineCounter.linePos(error.pos[0]).line}`);
+  try {
+    return document.toJS();
+  } catch (cause) {
+    throw new RangeError(`it is no YAML: ${(cause as Error).message}`, { cause });
+  }
 }
 
 function jobTargets(config: unknown, path: string, defaults: ScrapeDefaults): Target[] {
