@@ -21,9 +21,9 @@ export {
   notificationText,
   type WebhookAlert,
   type WebhookMessage,
-  WebhookTemplate,
   webhookMessage,
 } from "./notify/webhook-message.ts";
+export { WebhookTemplate } from "./notify/webhook-template.ts";
 export { type Firing, type ReplayedRule, type ReplayOptions, replayRules } from "./replay/replay-rules.ts";
 export {
   type AlertExpectation,
@@ -39,3 +39,4 @@ export { parseRuleFile, type RuleFile } from "./rules/rule-file.ts";
 export type { Problem } from "./rules/yaml-file.ts";
 export { starterRules } from "./starter-rules.ts";
 export type { TemplateSettings } from "./template/alert-template.ts";
+export { TemplateError } from "./template/template-error.ts";

@@ -4,7 +4,8 @@ import { type Alert, fingerprintOf } from "../src/evaluate/alert.ts";
 import { AlertFeed } from "../src/notify/alert-feed.ts";
 import { groupingDefaults, NotificationGroups } from "../src/notify/notification-groups.ts";
 import { createSilencer } from "../src/notify/silence.ts";
-import { WebhookTemplate, webhookMessage } from "../src/notify/webhook-message.ts";
+import { webhookMessage } from "../src/notify/webhook-message.ts";
+import { WebhookTemplate } from "../src/notify/webhook-template.ts";
 
 const second = 1_000;
 const minute = 60_000;

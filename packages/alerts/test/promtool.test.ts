@@ -1,5 +1,6 @@
 import { describe, expect, it } from "vitest";
 import { parseRuleFile, parseRuleTestFile, runRuleTest } from "../src/index.ts";
+import { formatTests, templateTest } from "./support/format-tests.ts";
 import { promtool, runPromtool } from "./support/promtool.ts";
 import { randomRuleTests } from "./support/random-rule-tests.ts";
 import { ruleSnippets } from "./support/rule-snippets.ts";
@@ -16,6 +17,24 @@ describe.runIf(promtool !== undefined)("beside promtool", () => {
     const theirs = files.filter((_, i) => passes[i]);
     const ours = files.filter((file) => parseRuleFile(file).problems.length === 0);
     expect(ours, output).toEqual(theirs);
+  });
+
+  it("expands templates to the same text", async () => {
+    const { rules, test } = await templateTest("rules.yml");
+    const { passes, output } = await runPromtool(["test", "rules"], [test], { "rules.yml": rules });
+    expect(passes, output).toEqual([true]);
+  });
+
+  it("passes and fails the same tests of rules", async () => {
+    const { rules, tests } = formatTests("rules.yml");
+    const { passes, output } = await runPromtool(["test", "rules"], tests, { "rules.yml": rules });
+    const ours: string[] = [];
+    for (const text of tests) {
+      const file = parseRuleTestFile(text);
+      const failures = await runRuleTest(file.tests[0]!, file, parseRuleFile(rules).groups);
+      if (file.problems.length === 0 && failures.length === 0) ours.push(text);
+    }
+    expect(ours, output).toEqual(tests.filter((_, i) => passes[i]));
   });
 
   it("has the same result for random tests of rules, with their series ALERTS and ALERTS_FOR_STATE", async () => {

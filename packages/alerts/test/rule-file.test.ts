@@ -63,6 +63,53 @@ groups:
     );
   });
 
+  it("keeps the text of quoted strings whose lines are not indented, and the places after them", () => {
+    const text = `groups:
+- name: a
+  rules:
+  - alert: A
+    expr: 'sum(
+  up
+)'
+    annotations:
+      summary: "It\\'s
+      down"
+`;
+    expect(parseRuleFile(text).groups[0]?.rules).toMatchObject([
+      { query: "sum( up )", annotations: [["summary", "It's down"]] },
+    ]);
+    expect(placesOf(`${text}    for: soon\n`)).toEqual(['11:10: not a valid duration string: "soon"']);
+  });
+
+  it("accepts any UTF-8 name, as Prometheus 3 does", () => {
+    const { groups } = parseRuleFile(`
+groups:
+  - name: a
+    labels: { k8s.cluster: a }
+    rules:
+      - { record: http.requests, expr: 'label_replace(up, "a.b", "c", "", "")', labels: { größe: b } }
+      - { alert: A, record: null, expr: up, annotations: { runbook-url: c } }
+`);
+    expect(groups[0]?.rules).toMatchObject([
+      {
+        name: "http.requests",
+        labels: [
+          ["k8s.cluster", "a"],
+          ["größe", "b"],
+        ],
+      },
+      { kind: "alerting", annotations: [["runbook-url", "c"]] },
+    ]);
+  });
+
+  it.each([
+    ["groups: [{name: a, rules: *rules}]", '1:27: unknown anchor "rules"'],
+    ["groups: [&a {<<: *a}]", "1:13: groupname must not be empty"],
+    ["groups:\n- name: a\n\trules: []", "3:1: the line has a tab before the text: indent it with spaces"],
+  ])("reports one problem for %j", (text, problem) => {
+    expect(placesOf(text)).toEqual([problem]);
+  });
+
   it("is refused with a second document, which Prometheus leaves out without a word", () => {
     expect(placesOf("groups: []\n---\ngroups: []\n")).toEqual([expect.stringContaining("2:1: ")]);
   });

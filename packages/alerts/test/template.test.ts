@@ -8,6 +8,7 @@ const data = {
     ["job", "node"],
   ]),
   value: 1_234.5,
+  nowMs: 1_700_000_090_500,
   externalLabels: Labels.empty,
   externalUrl: "https://mon.example.org/alerts/",
 };
@@ -47,7 +48,27 @@ it.each([
     "{{ pathPrefix }} {{ externalURL }} {{ graphLink `up == 0` }}",
     "/alerts https://mon.example.org/alerts/ /graph?g0.expr=up+%3D%3D+0&g0.tab=0",
   ],
-  ["{{ if gt $value 1000 }}{{ end }}", "<error expanding template: incompatible types for comparison>"],
+  [
+    "{{ if gt $value 1000 }}{{ end }}",
+    "<error expanding template: error calling gt: incompatible types for comparison>",
+  ],
+  [
+    "{{ humanize 1 2 }}",
+    "<error expanding template: error calling humanize: wrong number of args: want 1 got 2>",
+  ],
+  // The rest is newer than the promtool that the other tests compare with.
+  ["{{ now }} {{ (now | toTime).Sub (toTime 1700000000) }}", "1.7000000905e+09 1m30.5s"],
+  [
+    "{{ $value | toDuration }} {{ (toDuration `90`).Minutes }} {{ toDuration -0.0015 }}",
+    "20m34.5s 1.5 -1.5ms",
+  ],
+  ["{{ urlQueryEscape `a b&c=ü` }} {{ parseDuration `-1h30m` }}", "a+b%26c%3D%C3%BC -5400"],
+  ["{{ title `web.example.org is DOWN, it's a_b 1st` }}", "Web.example.org Is DOWN, It's A_b 1St"],
+  [
+    "{{ with $labels.a }}a{{ else with $labels.job }}{{ . }}{{ end }}{{ range 3 }}{{ . }}{{ end }}",
+    "node012",
+  ],
+  ["{{ (toTime 2).Compare (toTime 1) }}", "1"],
 ])("%s", (template, text) => {
   expect(expand(template)).toBe(text);
 });
@@ -63,5 +84,7 @@ it("ends what would not end by itself", () => {
   expect(expand('{{ define "a" }}{{ template "a" }}{{ end }}{{ template "a" }}')).toContain(
     "more than 100 levels deep",
   );
+  expect(expand("{{ range 9999999999 }}{{ end }}")).toContain("more than 1000000 actions");
+  expect(expand("{{ $x := `a` }}{{ range 99 }}{{ $x = print $x $x }}{{ end }}")).toContain("is longer than");
   expect(expand('{{ printf "%999999999d" 1 }}')).toContain("at most 1000");
 });

@@ -95,7 +95,7 @@ export class AlertingEvaluator extends RuleEvaluator<AlertingRule> {
     { labels, value }: Pick<VectorSample, "labels" | "value">,
     readMs: number,
   ): Promise<[string, string][]> {
-    const data = { ...this.deps.settings, labels, value };
+    const data = { ...this.deps.settings, labels, value, nowMs: readMs };
     const query = async (text: string): Promise<readonly VectorSample[]> =>
       (await this.deps.store.query(text, readMs)).samples;
     const expanded: [string, string][] = [];

@@ -1,10 +1,5 @@
 import type { Labels } from "@mon/promql";
 import { type Alert, fingerprintOf } from "../evaluate/alert.ts";
-import { execute } from "../template/execute.ts";
-import { functionNames, templateFunctions } from "../template/functions.ts";
-import { parseTemplate } from "../template/parse.ts";
-import type { ParsedTemplate } from "../template/syntax.ts";
-import type { Value } from "../template/value.ts";
 import { commonLabels, type Notification } from "./notification-groups.ts";
 
 /** An alert as Alertmanager's webhooks have it. */
@@ -73,49 +68,6 @@ function commonAnnotations(alerts: readonly Alert[]): Record<string, string> {
       others.every(({ annotations }) => annotations.get(name) === text),
     ),
   );
-}
-
-/** A body of messages for those who do not take {@link WebhookMessage}: a template with the fields that Alertmanager's have. */
-export class WebhookTemplate {
-  readonly #parsed: ParsedTemplate;
-
-  /** @throws {TemplateError} */
-  constructor(text: string) {
-    this.#parsed = parseTemplate(text, new Set([...functionNames, "toJson"]), []);
-  }
-
-  /** @throws {TemplateError} for a field that there is not */
-  render(message: WebhookMessage): string {
-    const functions = templateFunctions({ query: () => [], externalUrl: message.externalURL });
-    functions.set("toJson", (value) => JSON.stringify(plain(value)));
-    const alerts = message.alerts.map((alert) => ({
-      Status: alert.status,
-      Labels: new Map(Object.entries(alert.labels)),
-      Annotations: new Map(Object.entries(alert.annotations)),
-      ...{ StartsAt: alert.startsAt, EndsAt: alert.endsAt },
-      ...{ GeneratorURL: alert.generatorURL, Fingerprint: alert.fingerprint },
-    }));
-    const data = {
-      ...{ Status: message.status, Receiver: message.receiver, ExternalURL: message.externalURL },
-      GroupLabels: new Map(Object.entries(message.groupLabels)),
-      CommonLabels: new Map(Object.entries(message.commonLabels)),
-      CommonAnnotations: new Map(Object.entries(message.commonAnnotations)),
-      Alerts: alerts,
-      Firing: alerts.filter(({ Status }) => Status === "firing"),
-      Resolved: alerts.filter(({ Status }) => Status === "resolved"),
-    };
-    return execute(this.#parsed, { functions, data, variables: [] });
-  }
-}
-
-/** A value as JSON can write it. */
-function plain(value: Value): unknown {
-  if (typeof value === "bigint") return Number(value);
-  if (value instanceof Map)
-    return Object.fromEntries([...value].map(([key, one]) => [key, plain(one as Value)]));
-  if (Array.isArray(value)) return value.map(plain);
-  if (typeof value !== "object") return value;
-  return Object.fromEntries(Object.entries(value).map(([key, one]) => [key, plain(one as Value)]));
 }
 
 /** A message in plain text: a line for the whole, and one for each alert. */

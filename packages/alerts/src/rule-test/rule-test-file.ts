@@ -1,7 +1,8 @@
 import { Labels } from "@mon/promql";
 import type { Alert } from "../evaluate/alert.ts";
 import { type Field, type Problem, YamlFile } from "../rules/yaml-file.ts";
-import { parseMetric, parseValues, type SeriesValue } from "./series-notation.ts";
+import { Time } from "../template/time.ts";
+import { noHistograms, parseMetric, parseValues, type SeriesValue } from "./series-notation.ts";
 
 /** A series that a test begins with: a value at 0, one an interval later, and so on. */
 export interface InputSeries {
@@ -29,6 +30,8 @@ export interface RuleTest {
   /** Empty for one without a name. */
   readonly name: string;
   readonly intervalMs: number;
+  /** The timestamp of the first sample, from which the times of expectations count. Default 0. */
+  readonly startMs?: number;
   readonly series: readonly InputSeries[];
   readonly alerts: readonly AlertExpectation[];
   readonly queries: readonly QueryExpectation[];
@@ -43,6 +46,8 @@ export interface RuleTestFile {
   readonly evaluationIntervalMs: number;
   /** Groups that are evaluated in this order. */
   readonly groupOrder: readonly string[];
+  /** Whether values that differ only in their last bit count as equal. Default false. */
+  readonly fuzzyCompare?: boolean;
   readonly tests: readonly RuleTest[];
   /** In the order of the file; run no tests where there are some. */
   readonly problems: readonly Problem[];
@@ -51,8 +56,14 @@ export interface RuleTestFile {
 const minuteMs = 60_000;
 
 const testFields = [
-  ...["name", "interval", "input_series", "alert_rule_test", "promql_expr_test"],
-  ...["external_labels", "external_url"],
+  "name",
+  "interval",
+  "start_timestamp",
+  "input_series",
+  "alert_rule_test",
+  "promql_expr_test",
+  "external_labels",
+  "external_url",
 ] as const;
 
 /**
@@ -62,29 +73,35 @@ const testFields = [
  */
 export function parseRuleTestFile(text: string): RuleTestFile {
   const file = new YamlFile(text);
-  const names = ["rule_files", "evaluation_interval", "group_eval_order", "tests"] as const;
+  const names = ["rule_files", "evaluation_interval", "group_eval_order", "fuzzy_compare", "tests"] as const;
   const fields = file.fields(file.root, names, "a test file");
   const groupOrder = file.list(fields.group_eval_order).map((name) => file.text(name));
   const repeated = groupOrder.find((name, i) => groupOrder.indexOf(name) < i);
   if (repeated !== undefined)
     file.report(fields.group_eval_order, `group name repeated in evaluation order: ${repeated}`);
+  const evaluationIntervalMs = file.durationMs(fields.evaluation_interval) || minuteMs;
   return {
     ruleFiles: file.list(fields.rule_files).map((path) => file.text(path)),
-    evaluationIntervalMs: file.durationMs(fields.evaluation_interval) || minuteMs,
+    evaluationIntervalMs,
     groupOrder,
-    tests: file.list(fields.tests).map((test) => testOf(file, test)),
+    fuzzyCompare: file.boolean(fields.fuzzy_compare),
+    tests: file.list(fields.tests).map((test) => testOf(file, test, evaluationIntervalMs)),
     problems: file.problems,
   };
 }
 
-function testOf(file: YamlFile, item: Field): RuleTest {
+function testOf(file: YamlFile, item: Field, evaluationIntervalMs: number): RuleTest {
   const fields = file.fields(item, testFields, "a test");
   return {
     line: file.lineOf(item),
     name: file.text(fields.name),
-    intervalMs: file.durationMs(fields.interval) || minuteMs,
+    intervalMs: file.durationMs(fields.interval) || evaluationIntervalMs,
+    startMs: file.isNull(fields.start_timestamp)
+      ? 0
+      : (read(file, fields.start_timestamp, parseTimestamp) ?? 0),
     series: file.list(fields.input_series).map((one) => {
       const { series, values } = file.fields(one, ["series", "values"], "a series");
+      if (file.text(series) === "") file.report(one, "field 'series' must be set in input_series");
       return {
         labels: read(file, series, parseMetric) ?? Labels.empty,
         values: read(file, values, parseValues) ?? [],
@@ -117,10 +134,21 @@ function queryExpectationOf(file: YamlFile, item: Field): QueryExpectation {
     atMs: file.durationMs(fields.eval_time) ?? 0,
     query: file.text(fields.expr),
     samples: file.list(fields.exp_samples).map((one) => {
-      const { labels, value } = file.fields(one, ["labels", "value"], "a sample");
+      const { labels, value, histogram } = file.fields(one, ["labels", "value", "histogram"], "a sample");
+      if (file.text(histogram) !== "") file.report(histogram, noHistograms);
       return { labels: read(file, labels, parseMetric) ?? Labels.empty, value: file.number(value) };
     }),
   };
+}
+
+function parseTimestamp(text: string): number {
+  const timestampMs = /^[+-]?\d+(?:\.\d*)?(?:e[+-]?\d+)?$/i.test(text)
+    ? Math.floor(Number(text) * 1_000)
+    : Time.parse(text)?.unixMs;
+  if (Number.isSafeInteger(timestampMs)) return timestampMs!;
+  throw new SyntaxError(
+    `expected a Unix timestamp in seconds or a time such as 2025-01-02T15:04:05Z, got "${text}"`,
+  );
 }
 
 function labelsOf(file: YamlFile, field: Field): Labels {

@@ -1,13 +1,20 @@
-import { formatNumber, type Labels, type QueryOptions } from "@mon/promql";
+import { formatNumber, Labels, type QueryOptions, type VectorSample } from "@mon/promql";
 import { GroupEvaluator } from "../evaluate/group-evaluator.ts";
 import { MemoryRuleStore } from "../memory-rule-store.ts";
 import type { RuleGroup } from "../rules/rule.ts";
-import type { AlertExpectation, QueryExpectation, RuleTest, RuleTestFile } from "./rule-test-file.ts";
+import type {
+  AlertExpectation,
+  InputSeries,
+  QueryExpectation,
+  RuleTest,
+  RuleTestFile,
+} from "./rule-test-file.ts";
 
 /** An expectation of a test that does not hold. */
 export interface RuleTestFailure {
   /** What was looked at: an alert's name, or a query. */
   readonly subject: string;
+  /** Counted from the start of the test. */
   readonly atMs: number;
   /** Undefined where a rule or a query failed, and `got` says why. */
   readonly expected: readonly string[] | undefined;
@@ -15,13 +22,17 @@ export interface RuleTestFailure {
 }
 
 /**
- * Runs a test in virtual time, as `promtool test rules` does: all groups at each interval from 0, whatever their own interval is.
+ * Runs a test in virtual time, as `promtool test rules` does: all groups at each interval from the start, whatever their own interval is.
  *
  * @returns what did not hold; empty for a test that passes
  */
 export async function runRuleTest(
   test: RuleTest,
-  { evaluationIntervalMs, groupOrder }: Pick<RuleTestFile, "evaluationIntervalMs" | "groupOrder">,
+  {
+    evaluationIntervalMs,
+    groupOrder,
+    fuzzyCompare = false,
+  }: Pick<RuleTestFile, "evaluationIntervalMs" | "fuzzyCompare" | "groupOrder">,
   groups: readonly RuleGroup[],
   query: QueryOptions = {},
 ): Promise<RuleTestFailure[]> {
@@ -37,10 +48,11 @@ export async function runRuleTest(
   const failures: RuleTestFailure[] = [];
   const alerts = [...test.alerts].sort((a, b) => a.atMs - b.atMs);
   const endMs = Math.max(0, ...[...test.alerts, ...test.queries].map(({ atMs }) => atMs));
+  const { startMs = 0 } = test;
   const input = new Input(test, store);
   for (let atMs = 0; atMs <= endMs; atMs += evaluationIntervalMs) {
     input.load(atMs);
-    for (const evaluator of evaluators) await evaluator.evaluate(atMs);
+    for (const evaluator of evaluators) await evaluator.evaluate(startMs + atMs);
     const failed = evaluators.flatMap(({ rules }) => rules).filter(({ health }) => health === "err");
     if (failed.length > 0) {
       return [
@@ -57,8 +69,9 @@ export async function runRuleTest(
       failures.push(...compareAlerts(alerts.shift()!, evaluators));
     }
   }
-  input.load(endMs);
-  for (const expectation of test.queries) failures.push(...(await compareQuery(expectation, store)));
+  // As in promtool, queries see no input sample that is newer than the last evaluation.
+  for (const expectation of test.queries)
+    failures.push(...(await compareQuery(expectation, store, { startMs, fuzzyCompare })));
   return failures;
 }
 
@@ -71,20 +84,23 @@ function ordered(groups: readonly RuleGroup[], order: readonly string[]): RuleGr
 class Input {
   readonly #test: RuleTest;
   readonly #store: MemoryRuleStore;
+  readonly #series: readonly InputSeries[];
   #next = 0;
 
   constructor(test: RuleTest, store: MemoryRuleStore) {
     this.#test = test;
     this.#store = store;
+    // As in promtool, a series that is listed again replaces the earlier one.
+    this.#series = [...new Map(test.series.map((series) => [series.labels.key, series])).values()];
   }
 
   load(untilMs: number): void {
-    const { intervalMs, series } = this.#test;
+    const { intervalMs, startMs = 0 } = this.#test;
     for (; this.#next * intervalMs <= untilMs; this.#next++) {
-      for (const { labels, values } of series) {
+      for (const { labels, values } of this.#series) {
         const value = values[this.#next];
         if (value === undefined || value === "missing") continue;
-        this.#store.add(labels, this.#next * intervalMs, value === "stale" ? undefined : value);
+        this.#store.add(labels, startMs + this.#next * intervalMs, value === "stale" ? undefined : value);
       }
     }
   }
@@ -107,12 +123,20 @@ function compareAlerts(
 async function compareQuery(
   { atMs, query, samples }: QueryExpectation,
   store: MemoryRuleStore,
+  { startMs, fuzzyCompare }: { readonly startMs: number; readonly fuzzyCompare: boolean },
 ): Promise<RuleTestFailure[]> {
-  const textOf = ({ labels, value }: { labels: Labels; value: number }): string =>
-    `${labels} ${formatNumber(value)}`;
+  const textOf = ({ labels, value }: VectorSample): string => `${labels} ${formatNumber(value)}`;
+  const sorted = (list: readonly VectorSample[]): VectorSample[] =>
+    list.toSorted((a, b) => Labels.compare(a.labels, b.labels));
   try {
-    const { samples: got } = await store.query(query, atMs);
-    return compare(query, atMs, samples.map(textOf), got.map(textOf));
+    const [expected, got] = [sorted(samples), sorted((await store.query(query, startMs + atMs)).samples)];
+    const isSame =
+      expected.length === got.length &&
+      expected.every(
+        ({ labels, value }, i) =>
+          labels.key === got[i]!.labels.key && isEqual(value, got[i]!.value, fuzzyCompare),
+      );
+    return isSame ? [] : [{ subject: query, atMs, expected: expected.map(textOf), got: got.map(textOf) }];
   } catch (error) {
     return [
       {
@@ -123,6 +147,14 @@ async function compareQuery(
       },
     ];
   }
+}
+
+/** @param isFuzzy - whether adjacent floating-point numbers are equal */
+function isEqual(a: number, b: number, isFuzzy: boolean): boolean {
+  if (Number.isNaN(a) || Number.isNaN(b)) return Number.isNaN(a) && Number.isNaN(b);
+  if (a === b || !isFuzzy) return a === b;
+  const [aBits, bBits] = new BigInt64Array(Float64Array.of(a, b).buffer);
+  return Math.abs(Number(aBits! - bBits!)) === 1;
 }
 
 function compare(subject: string, atMs: number, expected: string[], got: string[]): RuleTestFailure[] {

@@ -1,24 +1,24 @@
-import { isLabelName, Labels, parseNumber, parseString } from "@mon/promql";
+import { isUtf8Name, Labels, parseNumber, parseString } from "@mon/promql";
 
-const stringPattern = /"(?:[^"\\]|\\.)*"|'(?:[^'\\]|\\.)*'|`[^`]*`/y;
+const string = String.raw`"(?:[^"\\]|\\.)*"|'(?:[^'\\]|\\.)*'|${"`[^`]*`"}`;
+/** `name="value"`, `"quoted.name"="value"`, or a quoted metric name alone. */
+const labelPattern = new RegExp(
+  String.raw`^(?:(?:([a-zA-Z_]\w*)|(${string}))\s*=\s*)?(${string})\s*(?:,\s*|$)`,
+);
 
-/** Reads a series such as `up{job="api"}`; `{}` has no labels. @throws {SyntaxError} */
+/** Parses a series such as `up{job="api"}` or `{"http.requests", "service.name"="api"}`. @throws {SyntaxError} */
 export function parseMetric(text: string): Labels {
-  const [, name = "", body] = /^\s*([a-zA-Z_:][\w:]*)?\s*(?:\{([\s\S]*)\})?\s*$/.exec(text) ?? [];
-  const labels = new Map<string, string>(name === "" ? [] : [["__name__", name]]);
+  const [whole, name, body = ""] = /^\s*([a-zA-Z_:][\w:]*)?\s*(?:\{([\s\S]*)\})?\s*$/.exec(text) ?? [];
   const invalid = (): SyntaxError => new SyntaxError(`expected a series such as up{job="api"}, got ${text}`);
-  if (name === "" && body === undefined) throw invalid();
-  let rest = (body ?? "").trim();
+  if (whole === undefined) throw invalid();
+  const labels = new Map<string, string>(name === undefined ? [] : [["__name__", name]]);
+  let rest = body.trim();
   while (rest !== "") {
-    const [start, label = ""] = /^([a-zA-Z_]\w*)\s*=\s*/.exec(rest) ?? [];
-    stringPattern.lastIndex = start?.length ?? 0;
-    const value = stringPattern.exec(rest)?.[0];
-    if (start === undefined || value === undefined || !isLabelName(label) || labels.has(label))
-      throw invalid();
-    labels.set(label, parseString(value));
-    rest = rest.slice(start.length + value.length).trim();
-    if (rest !== "" && !rest.startsWith(",")) throw invalid();
-    rest = rest.slice(1).trim();
+    const [item, plain, quoted, value] = labelPattern.exec(rest) ?? [];
+    const label = plain ?? (quoted === undefined ? "__name__" : parseString(quoted));
+    if (item === undefined || !isUtf8Name(label) || labels.has(label)) throw invalid();
+    labels.set(label, parseString(value!));
+    rest = rest.slice(item.length);
   }
   return Labels.from(labels);
 }
@@ -26,10 +26,15 @@ export function parseMetric(text: string): Labels {
 /** A value of a series at one of its instants. */
 export type SeriesValue = number | "missing" | "stale";
 
+export const noHistograms =
+  "native histograms are not supported: use series with the suffixes _bucket, _sum and _count";
+
 /** Values of one series. */
 const valuesMax = 10_000_000;
 
-const number = String.raw`(?:0[xX][\da-fA-F]+|(?:\d+\.?\d*|\.\d+)(?:[eE][+-]?\d+)?|[iI][nN][fF]|[nN][aA][nN])`;
+const digits = String.raw`\d+(?:_\d+)*`;
+/** There are no hexadecimal numbers here: `0x10` is a zero and ten more. */
+const number = String.raw`(?:(?:${digits}(?:\.(?:${digits})?)?|\.${digits})(?:[eE][+-]?${digits})?|[iI][nN][fF]|[nN][aA][nN])`;
 const itemPattern = new RegExp(`^(?:(_)|(stale)|([+-]?${number})([+-]${number})?)(?:x(\\d+))?$`);
 
 /**
@@ -38,6 +43,7 @@ const itemPattern = new RegExp(`^(?:(_)|(stale)|([+-]?${number})([+-]${number})?
  * @throws {SyntaxError}
  */
 export function parseValues(text: string): SeriesValue[] {
+  if (text.includes("{{")) throw new SyntaxError(noHistograms);
   const values: SeriesValue[] = [];
   for (const item of text.split(/\s+/)) {
     if (item === "") continue;

@@ -1,4 +1,4 @@
-import { isLabelName, PromqlError, parse } from "@mon/promql";
+import { isUtf8Name, PromqlError, parse } from "@mon/promql";
 import { AlertTemplate } from "../template/alert-template.ts";
 import { TemplateError } from "../template/template-error.ts";
 import { type NamedText, noDataChoices, type Rule, type RuleGroup } from "./rule.ts";
@@ -55,9 +55,7 @@ export function parseRuleFile(text: string): RuleFile {
 
 function ruleOf(file: YamlFile, item: Field, groupLabels: readonly NamedText[]): Rule | undefined {
   const fields = file.fields(item, ruleFields, "a rule");
-  const [record, alert, query] = [fields.record, fields.alert, fields.expr].map((field) =>
-    file.rawText(field),
-  );
+  const [record, alert, query] = [fields.record, fields.alert, fields.expr].map((field) => file.text(field));
   if (record !== "" && alert !== "") file.report(item, "only one of 'record' and 'alert' must be set");
   else if (record === "" && alert === "") file.report(item, "one of 'record' or 'alert' must be set");
   if (query === "") file.report(fields.expr ?? item, "field 'expr' must be set in rule");
@@ -67,7 +65,7 @@ function ruleOf(file: YamlFile, item: Field, groupLabels: readonly NamedText[]):
   const labels = [...new Map([...groupLabels, ...own])];
   const forMs = file.durationMs(fields.for) ?? 0;
   const keepFiringForMs = file.durationMs(fields.keep_firing_for) ?? 0;
-  const annotations = namedTexts(file, fields.annotations, "annotation", isLabelName);
+  const annotations = namedTexts(file, fields.annotations, "annotation", isUtf8Name);
   if (record !== "") {
     checkRecording(file, fields, record!);
     return { kind: "recording", name: record!, query: query!, labels };
@@ -98,8 +96,8 @@ function ruleOf(file: YamlFile, item: Field, groupLabels: readonly NamedText[]):
 }
 
 function checkRecording(file: YamlFile, fields: Fields<(typeof ruleFields)[number]>, name: string): void {
-  if (!/^[a-zA-Z_:][a-zA-Z0-9_:]*$/.test(name))
-    file.report(fields.record, `invalid recording rule name: ${name}`);
+  if (/[{}]/.test(name))
+    file.report(fields.record, `braces present in the recording rule name; should it be in expr?: ${name}`);
   for (const field of ["annotations", "for", "keep_firing_for"] as const) {
     const isThere =
       field === "annotations"
@@ -121,7 +119,7 @@ function checkQuery(file: YamlFile, field: Field, query: string): void {
 }
 
 function labelsOf(file: YamlFile, field: Field): readonly NamedText[] {
-  return namedTexts(file, field, "label", (name) => isLabelName(name) && name !== "__name__");
+  return namedTexts(file, field, "label", (name) => isUtf8Name(name) && name !== "__name__");
 }
 
 function namedTexts(

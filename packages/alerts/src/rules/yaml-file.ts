@@ -1,15 +1,8 @@
-import { parseDuration } from "@mon/promql";
-import {
-  type Document,
-  isAlias,
-  isMap,
-  isScalar,
-  isSeq,
-  LineCounter,
-  type ParsedNode,
-  parseDocument,
-  Scalar,
-} from "yaml";
+import { oddityOf } from "@mon/config/text";
+import { parseYaml } from "@mon/config/yaml";
+import { parseNumber } from "@mon/promql";
+import { type Document, isAlias, isMap, isScalar, isSeq, LineCounter, type ParsedNode, Scalar } from "yaml";
+import { parseStrictDuration } from "./duration.ts";
 
 /** Something that a file may not have, and where. */
 export interface Problem {
@@ -32,9 +25,6 @@ export interface Member {
   readonly value: Field;
 }
 
-/** Prometheus wants the units of a duration in their order, each once. */
-const durationPattern = /^(?=\d)(?:\d+y)?(?:\d+w)?(?:\d+d)?(?:\d+h)?(?:\d+m)?(?:\d+s)?(?:\d+ms)?$/;
-
 const charactersMax = 16 * 2 ** 20;
 const problemsMax = 100;
 
@@ -45,6 +35,7 @@ const problemsMax = 100;
 export class YamlFile {
   readonly root: Field;
   readonly #found = new Map<string, Problem>();
+  readonly #members = new Map<ParsedNode, readonly Member[]>();
   readonly #text: string;
   readonly #lines = new LineCounter();
   readonly #document: Document.Parsed | undefined;
@@ -55,16 +46,18 @@ export class YamlFile {
       this.#add(0, `expected at most ${charactersMax} characters, got ${text.length}`);
       return;
     }
-    // "error" and not "silent", which would let a second document pass unread.
-    const options = {
-      lineCounter: this.#lines,
-      prettyErrors: false,
-      merge: true,
-      logLevel: "error",
-    } as const;
-    this.#document = parseDocument(text, options);
-    for (const { pos, message } of this.#document.errors) this.#add(pos[0], message);
-    if (this.#document.errors.length === 0) this.root = this.#document.contents;
+    this.#document = parseYaml(text, { lineCounter: this.#lines, merge: true });
+    const { errors, contents } = this.#document;
+    // A repeated key does not keep the rest of the file from being checked.
+    const isReadable = errors.every(({ code }) => code === "DUPLICATE_KEY");
+    const oddity = isReadable ? undefined : oddityOf(text);
+    // A syntax error causes further ones, which would only mislead.
+    for (const { pos, message, code } of errors) {
+      const { line } = this.#lines.linePos(pos[0]);
+      this.#add(pos[0], oddity?.line === line ? `the line has ${oddity.value}` : message);
+      if (code !== "DUPLICATE_KEY") break;
+    }
+    if (isReadable) this.root = contents;
   }
 
   /** In the order of the file. */
@@ -84,32 +77,48 @@ export class YamlFile {
 
   /** What stands there as a text; empty for what is not there. */
   text(field: Field): string {
-    return this.isNull(field) ? "" : this.rawText(field);
+    return this.isNull(field) ? "" : this.#rawText(field);
   }
 
   /** As {@link text}, but `null` is a text like others. */
-  rawText(field: Field): string {
+  #rawText(field: Field): string {
     const value = this.#resolved(field);
     if (value === null || value === undefined) return "";
     if (isScalar(value)) return value.source;
-    this.report(field, "expected a text");
+    this.report(field, "expected a string");
     return "";
   }
 
   integer(field: Field): number {
-    if (this.isNull(field)) return 0;
-    const value = this.#resolved(field);
-    if (isScalar(value) && Number.isSafeInteger(value.value)) return value.value as number;
-    this.report(field, "expected a whole number");
+    const value = this.#numberOf(field);
+    if (Number.isSafeInteger(value)) return value!;
+    this.report(field, `expected a whole number, got "${this.text(field)}"`);
     return 0;
   }
 
   number(field: Field): number {
+    const value = this.#numberOf(field);
+    if (value === undefined) this.report(field, `expected a number, got "${this.text(field)}"`);
+    return value ?? 0;
+  }
+
+  /** Go reads numbers as YAML 1.1 does: `1_000` is a thousand, and `010` is eight. */
+  #numberOf(field: Field): number | undefined {
     if (this.isNull(field)) return 0;
     const value = this.#resolved(field);
-    if (isScalar(value) && typeof value.value === "number") return value.value;
-    this.report(field, "expected a number");
-    return 0;
+    if (!isScalar(value) || value.type !== Scalar.PLAIN) return undefined;
+    const digits = value.source.replaceAll("_", "");
+    if (/^[+-]?(?:0[0-7]+|0b[01]+|0x[\da-f]+)$/i.test(digits)) return parseNumber(digits);
+    if (typeof value.value === "number") return value.value;
+    return /^[+-]?\d/.test(value.source) && Number.isFinite(Number(digits)) ? Number(digits) : undefined;
+  }
+
+  /** Accepts the words of YAML 1.1, such as `yes` and `off`, as Go does. */
+  boolean(field: Field): boolean {
+    const text = this.text(field);
+    if (/^(?:true|yes|y|on)$/i.test(text)) return true;
+    if (!/^(?:false|no|n|off|)$/i.test(text)) this.report(field, `expected true or false, got "${text}"`);
+    return false;
   }
 
   /** From 1. */
@@ -121,18 +130,18 @@ export class YamlFile {
   durationMs(field: Field): number | undefined {
     if (this.isNull(field)) return undefined;
     const text = this.text(field);
-    if (text === "0") return 0;
-    const durationMs = durationPattern.test(text) ? parseDuration(text) : undefined;
+    const durationMs = parseStrictDuration(text);
     if (durationMs === undefined) {
       this.report(field, text === "" ? "empty duration string" : `not a valid duration string: "${text}"`);
     }
     return durationMs;
   }
 
+  /** The items of a list, without empty ones such as a lone `-`. */
   list(field: Field): readonly Field[] {
     if (this.isNull(field)) return [];
     const value = this.#resolved(field);
-    if (isSeq(value)) return value.items as ParsedNode[];
+    if (isSeq(value)) return (value.items as ParsedNode[]).filter((item) => !this.isNull(item));
     this.report(field, "expected a list");
     return [];
   }
@@ -154,20 +163,31 @@ export class YamlFile {
       this.report(field, "expected a mapping");
       return [];
     }
+    const known = this.#members.get(value);
+    if (known !== undefined) return known;
+    // A mapping that merges itself gets nothing from that merge.
+    this.#members.set(value, []);
     const members = new Map<string, Member>();
     for (const pair of value.items) {
       const [key, member] = [pair.key as ParsedNode, pair.value as ParsedNode | null];
-      const name = this.rawText(key);
-      if (name !== "<<") members.set(name, { name, key, value: member });
-      else
-        for (const merged of this.members(member))
-          if (!members.has(merged.name)) members.set(merged.name, merged);
+      const name = this.#rawText(key);
+      if (name !== "<<") {
+        members.set(name, { name, key, value: member });
+        continue;
+      }
+      const sources = isSeq(this.#resolved(member)) ? this.list(member) : [member];
+      for (const merged of sources.flatMap((source) => this.members(source)))
+        if (!members.has(merged.name)) members.set(merged.name, merged);
     }
+    this.#members.set(value, [...members.values()]);
     return [...members.values()];
   }
 
   #resolved(field: Field): ParsedNode | null | undefined {
-    return isAlias(field) ? (field.resolve(this.#document!) as ParsedNode | undefined) : field;
+    if (!isAlias(field)) return field;
+    const value = field.resolve(this.#document!) as ParsedNode | undefined;
+    if (value === undefined) this.report(field, `unknown anchor "${field.source}"`);
+    return value;
   }
 
   #offsetIn(field: Field, inText: { readonly line: number; readonly column: number } | undefined): number {

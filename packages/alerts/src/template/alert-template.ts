@@ -1,7 +1,7 @@
 import type { Labels } from "@mon/promql";
 import { execute } from "./execute.ts";
-import { functionNames, templateFunctions } from "./functions.ts";
 import { parseTemplate } from "./parse.ts";
+import { prometheusFunctions } from "./prometheus-functions.ts";
 import type { ParsedTemplate } from "./syntax.ts";
 import { TemplateError } from "./template-error.ts";
 import type { Struct } from "./value.ts";
@@ -18,11 +18,16 @@ export interface AlertData extends TemplateSettings {
   /** Of the series that the alert's query gave. */
   readonly labels: Labels;
   readonly value: number;
+  /** The time of the evaluation, in milliseconds since the Unix epoch. */
+  readonly nowMs: number;
 }
 
 /** Evaluates a query of a template. */
 export type TemplateQuery = (query: string) => Promise<readonly { labels: Labels; value: number }[]>;
 
+const functionNames: ReadonlySet<string> = new Set(
+  Object.keys(prometheusFunctions({ query: () => [], externalUrl: "", nowMs: 0 })),
+);
 const variables = ["$labels", "$externalLabels", "$externalURL", "$value"];
 
 /** Queries of one template. */
@@ -72,7 +77,7 @@ export class AlertTemplate {
   }
 
   #execute(data: AlertData, answers: ReadonlyMap<string, readonly Struct[]>): string {
-    const { externalUrl, value } = data;
+    const { externalUrl, value, nowMs } = data;
     const [labels, externalLabels] = [new Map(data.labels), new Map(data.externalLabels)];
     const ask = (query: string): readonly Struct[] => {
       const answer = answers.get(query);
@@ -80,7 +85,7 @@ export class AlertTemplate {
       return answer;
     };
     return execute(this.#parsed!, {
-      functions: templateFunctions({ query: ask, externalUrl }),
+      functions: prometheusFunctions({ query: ask, externalUrl, nowMs }),
       data: { Labels: labels, ExternalLabels: externalLabels, ExternalURL: externalUrl, Value: value },
       variables: [
         ["$labels", labels],

@@ -1,13 +1,20 @@
-import { textOfValue, typeName } from "./format-value.ts";
+import { textOfValue } from "./format-value.ts";
 import type { Branch, Command, Node, Operand, ParsedTemplate, Pipeline } from "./syntax.ts";
 import { TemplateError } from "./template-error.ts";
-import { isStruct, isTrue, type Value } from "./value.ts";
-
-/** A function of a template; throws a {@link TemplateError} for arguments that it does not take. */
-export type TemplateFunction = (...values: Value[]) => Value;
+import {
+  type Functions,
+  isStruct,
+  isTrue,
+  NamedValue,
+  sortedEntries,
+  type TemplateFunction,
+  typeName,
+  underlyingOf,
+  type Value,
+} from "./value.ts";
 
 export interface Scope {
-  readonly functions: ReadonlyMap<string, TemplateFunction>;
+  readonly functions: Functions;
   /** What `.` and `$` are. */
   readonly data: Value;
   /** By name, with `$`. */
@@ -34,11 +41,11 @@ type Jump = "break" | "continue" | undefined;
 class Execution {
   text = "";
   readonly #template: ParsedTemplate;
-  readonly #functions: ReadonlyMap<string, TemplateFunction>;
+  readonly #functions: Functions;
   #steps = 0;
   #calls = 0;
 
-  constructor(template: ParsedTemplate, functions: ReadonlyMap<string, TemplateFunction>) {
+  constructor(template: ParsedTemplate, functions: Functions) {
     this.#template = template;
     this.#functions = functions;
   }
@@ -46,7 +53,7 @@ class Execution {
   /** @param variables - changed; the innermost is the last */
   run(nodes: readonly Node[], dot: Value, variables: Variables): Jump {
     for (const node of nodes) {
-      if (++this.#steps > stepsMax) throw new TemplateError(`more than ${stepsMax} actions`);
+      this.#step();
       const jump = this.#runNode(node, dot, variables);
       if (jump !== undefined) return jump;
     }
@@ -87,16 +94,17 @@ class Execution {
     const outer = variables.length;
     const { variables: names, assigns } = node.pipeline;
     const value = this.#evaluate({ ...node.pipeline, variables: [] }, dot, variables);
-    const entries = entriesOf(value);
-    if (entries.length === 0) return this.run(node.otherwise, dot, variables);
-    for (const [key, one] of entries) {
+    let isEmpty = true;
+    for (const [key, one] of entriesOf(value)) {
+      isEmpty = false;
+      this.#step();
       const given = names.length === 2 ? [key, one] : [one];
       for (const [i, name] of names.entries()) set(variables, name, given[i], assigns);
       const jump = this.run(node.body, one, variables);
       variables.length = outer;
       if (jump === "break") break;
     }
-    return undefined;
+    return isEmpty ? this.run(node.otherwise, dot, variables) : undefined;
   }
 
   #call(name: string, dot: Value): void {
@@ -117,21 +125,20 @@ class Execution {
   }
 
   #command([first, ...rest]: Command, dot: Value, variables: Variables, piped: readonly Value[]): Value {
+    const values = (): Value[] => [
+      ...rest.map((operand) => this.#operand(operand, dot, variables)),
+      ...piped,
+    ];
     if (first.kind === "function") {
-      // These look at no more than they need.
+      // These two evaluate only the operands that they need.
       if (first.name === "and" || first.name === "or")
         return this.#choose(first.name, rest, dot, variables, piped);
-      return this.#functions.get(first.name)!(
-        ...rest.map((operand) => this.#operand(operand, dot, variables)),
-        ...piped,
-      );
+      return call(first.name, this.#functions[first.name]!, values());
     }
+    if (first.kind === "field") return select(this.#operand(first.of, dot, variables), first.name, values());
     if (first.kind === "nil") throw new TemplateError("nil is not a command");
-    if (rest.length + piped.length > 0) {
-      throw new TemplateError(
-        `can't give argument to non-function ${first.kind === "field" ? first.name : first.kind}`,
-      );
-    }
+    if (rest.length + piped.length > 0)
+      throw new TemplateError(`can't give argument to non-function ${first.kind}`);
     return this.#operand(first, dot, variables);
   }
 
@@ -162,13 +169,16 @@ class Execution {
         return dot;
       case "variable":
         return variables.findLast(([name]) => name === operand.name)?.[1];
+      case "field":
       case "function":
         return this.#command([operand], dot, variables, []);
       case "pipeline":
         return this.#evaluate(operand.pipeline, dot, variables);
-      case "field":
-        return fieldOf(this.#operand(operand.of, dot, variables), operand.name);
     }
+  }
+
+  #step(): void {
+    if (++this.#steps > stepsMax) throw new TemplateError(`more than ${stepsMax} actions`);
   }
 
   #write(text: string): void {
@@ -187,16 +197,37 @@ function set(variables: Variables, name: string, value: Value, assigns: boolean)
   variables[at] = [name, value];
 }
 
-function fieldOf(value: Value, name: string): Value {
-  if (value instanceof Map) return value.get(name) ?? "";
-  if (value === undefined) throw new TemplateError(`nil data; no entry for key ${JSON.stringify(name)}`);
-  if (isStruct(value) && Object.hasOwn(value, name)) return value[name];
-  throw new TemplateError(`can't evaluate field ${name} in type ${typeName(value)}`);
+/** Calls a function or a method, and adds its name to its errors. */
+function call(name: string, callee: TemplateFunction, values: readonly Value[]): Value {
+  let result: Value;
+  try {
+    result = callee(...values);
+  } catch (cause) {
+    if (!(cause instanceof TemplateError)) throw cause;
+    throw new TemplateError(`error calling ${name}: ${cause.message}`, { cause });
+  }
+  // A loop can double a variable in each round without writing anything.
+  if ((typeof result === "string" || Array.isArray(result)) && result.length > charactersMax)
+    throw new TemplateError(`the result of ${name} is longer than ${charactersMax}`);
+  return result;
 }
 
-function entriesOf(value: Value): readonly (readonly [Value, Value])[] {
-  if (value === undefined) return [];
-  if (value instanceof Map) return [...value].sort(([a], [b]) => (a < b ? -1 : 1));
-  if (Array.isArray(value)) return value.map((one: Value, i) => [BigInt(i), one]);
-  throw new TemplateError(`range can't iterate over ${textOfValue(value)}`);
+/** Evaluates `.name`: a method if the value has one of that name, otherwise a field or the key of a map. */
+function select(named: Value, name: string, values: readonly Value[]): Value {
+  const method = named instanceof NamedValue ? named.method(name) : undefined;
+  if (method !== undefined) return call(name, method, values);
+  const value = underlyingOf(named);
+  if (value === undefined) throw new TemplateError(`nil data; no entry for key ${JSON.stringify(name)}`);
+  const hasField = value instanceof Map || (isStruct(value) && Object.hasOwn(value, name));
+  if (!hasField) throw new TemplateError(`can't evaluate field ${name} in type ${typeName(named)}`);
+  if (values.length > 0) throw new TemplateError(`${name} is not a method but has arguments`);
+  return isStruct(value) ? value[name] : (value.get(name) ?? "");
+}
+
+function* entriesOf(named: Value): Generator<readonly [Value, Value]> {
+  const value = underlyingOf(named);
+  if (value instanceof Map) yield* sortedEntries<Value>(value);
+  else if (Array.isArray(value)) yield* value.map((one: Value, i) => [BigInt(i), one] as const);
+  else if (typeof value === "bigint") for (let i = 0n; i < value; i++) yield [i, i];
+  else if (value !== undefined) throw new TemplateError(`range can't iterate over ${textOfValue(named)}`);
 }

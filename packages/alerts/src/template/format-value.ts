@@ -1,153 +1,176 @@
-import { TemplateError } from "./template-error.ts";
-import { isStruct, type Value } from "./value.ts";
+import { floatText } from "./float-text.ts";
+import { fail } from "./template-error.ts";
+import { isStruct, NamedValue, sortedEntries, typeName, type Value } from "./value.ts";
 
-/** Writes a value as Go's `%v` does. */
+/** Formats the result of an action. */
 export function textOfValue(value: Value): string {
-  if (value === undefined) return "<no value>";
-  if (typeof value === "number") return floatText(value, "g", undefined);
-  if (typeof value !== "object") return String(value);
-  if (value instanceof Map) {
-    const sorted = [...value].sort(([a], [b]) => (a < b ? -1 : 1));
-    return `map[${sorted.map(([key, one]) => `${key}:${textOfValue(one)}`).join(" ")}]`;
-  }
-  if (isStruct(value)) return `{${Object.values(value).map(textOfValue).join(" ")}}`;
-  return `[${(value as readonly Value[]).map(textOfValue).join(" ")}]`;
+  return value === undefined ? "<no value>" : textOfArgument(value);
 }
 
-/** Characters that a width or a precision may ask for. */
+/** Formats a value as Go's `%v` does. */
+export function textOfArgument(value: Value): string {
+  return typeof value === "string" ? value : formatted(value, plain);
+}
+
+/** Go's `fmt.Sprint`, which puts a space between two operands when neither is a string. */
+export function sprint(values: readonly Value[]): string {
+  return values
+    .map((value, i) => {
+      const isApart = i > 0 && typeof value !== "string" && typeof values[i - 1] !== "string";
+      return (isApart ? " " : "") + textOfArgument(value);
+    })
+    .join("");
+}
+
+/** One `%…` of a format. */
+interface Directive {
+  readonly verb: string;
+  readonly flags: string;
+  readonly width: number;
+  readonly precision: number | undefined;
+}
+
+const plain: Directive = { verb: "v", flags: "", width: 0, precision: undefined };
+
+/** The largest width or precision. */
 const lengthMax = 1_000;
 
-const verbPattern = /%([-+# 0]*)(\d+)?(?:\.(\d*))?([\s\S]|$)/g;
+const directivePattern = /%([-+# 0]*)(\d+|\*)?(?:\.(\*|\d*))?(?:\[(\d+)\])?([\s\S]|$)/gu;
 
 /** Go's `fmt.Sprintf`, for the types that templates have. @throws {TemplateError} for a width beyond 1,000 */
 export function sprintf(format: string, values: readonly Value[]): string {
-  let used = 0;
-  const text = format.replaceAll(
-    verbPattern,
-    (_, flags: string, width: string | undefined, precision: string | undefined, verb: string) => {
-      if (verb === "%") return "%";
-      if (verb === "") return "%!(NOVERB)";
-      if (used >= values.length) return `%!${verb}(MISSING)`;
-      const digits = precision === undefined ? undefined : Number(precision);
-      if (Math.max(Number(width ?? 0), digits ?? 0) > lengthMax) {
-        throw new TemplateError(`printf: expected a width and a precision of at most ${lengthMax}`);
-      }
-      const value = values[used++];
-      return pad(formatted(verb, value, flags, digits), flags, Number(width ?? 0), value);
-    },
-  );
-  if (used >= values.length) return text;
-  const extra = values.slice(used).map((value) => `${typeName(value)}=${textOfValue(value)}`);
+  let next = 0;
+  let hasIndex = false;
+  const lengthOf = (text: string): number => {
+    const length = Number(text === "*" ? values[next++] : text);
+    return Math.abs(length) <= lengthMax
+      ? length
+      : fail(`expected a width and a precision of at most ${lengthMax}`);
+  };
+  const replace = (_: string, flags: string, ...groups: (string | undefined)[]): string => {
+    const [widthText = "", precisionText, index, verb = ""] = groups;
+    const width = lengthOf(widthText);
+    const precision = precisionText === undefined ? undefined : Math.max(lengthOf(precisionText), 0);
+    if (verb === "%") return "%";
+    if (verb === "") return "%!(NOVERB)";
+    if (index !== undefined) {
+      hasIndex = true;
+      if (Number(index) < 1 || Number(index) > values.length) return `%!${verb}(BADINDEX)`;
+      next = Number(index) - 1;
+    }
+    if (next >= values.length) return `%!${verb}(MISSING)`;
+    const directive = { verb, flags: width < 0 ? `${flags}-` : flags, width: Math.abs(width), precision };
+    return formatted(values[next++], directive);
+  };
+  const text = format.replaceAll(directivePattern, replace);
+  if (hasIndex || next >= values.length) return text;
+  const extra = values.slice(next).map((value) => `${typeName(value)}=${textOfArgument(value)}`);
   return `${text}%!(EXTRA ${extra.join(", ")})`;
 }
 
-function formatted(verb: string, value: Value, flags: string, digits: number | undefined): string {
-  const plus = (text: string): string => {
-    if (text.startsWith("-") || text.startsWith("+")) return text;
-    return flags.includes("+") ? `+${text}` : flags.includes(" ") ? ` ${text}` : text;
-  };
-  if (verb === "v")
-    return typeof value === "number" ? plus(floatText(value, "g", digits)) : textOfValue(value);
-  if (typeof value === "string") {
-    const cut = digits === undefined ? value : [...value].slice(0, digits).join("");
-    if (verb === "s") return cut;
-    if (verb === "q") return JSON.stringify(cut);
-    if (verb === "x" || verb === "X") return cased(Buffer.from(cut).toString("hex"), verb);
+function formatted(value: Value, directive: Directive): string {
+  const { verb } = directive;
+  if (verb === "T") return pad(typeName(value), directive, false);
+  if (value === undefined) return verb === "v" ? pad("<nil>", directive, false) : `%!${verb}(<nil>)`;
+  if (value instanceof NamedValue) {
+    const text = "vsqxX".includes(verb) ? value.method("String")?.() : undefined;
+    return formatted(text ?? value.underlying, directive);
   }
-  if (typeof value === "number" && "eEfFgG".includes(verb)) {
-    const text = floatText(
-      value,
-      verb.toLowerCase() as "e" | "f" | "g",
-      digits ?? (verb === "g" || verb === "G" ? undefined : 6),
-    );
-    return plus(verb === "E" || verb === "G" ? text.toUpperCase() : text);
+  if (typeof value === "object") {
+    // The verb applies to each element.
+    const each = (member: Value): string => formatted(member, directive);
+    if (value instanceof Map)
+      return `map[${Array.from(sortedEntries<Value>(value), (entry) => entry.map(each).join(":")).join(" ")}]`;
+    if (isStruct(value)) return `{${Object.values(value).map(each).join(" ")}}`;
+    return `[${(value as readonly Value[]).map(each).join(" ")}]`;
   }
-  if (typeof value === "bigint") {
-    const radix = { b: 2, d: 10, o: 8, x: 16, X: 16 }[verb];
-    if (radix !== undefined) return plus(cased(value.toString(radix), verb));
-    if (verb === "c") return String.fromCodePoint(Number(value));
+  const text = scalarText(value, directive);
+  if (text === undefined)
+    return `%!${verb}(${typeName(value)}=${formatted(value, { ...directive, verb: "v" })})`;
+  if (typeof value === "number" && !Number.isFinite(value))
+    return pad(text, { ...directive, flags: directive.flags.replaceAll("0", "") }, false);
+  return pad(text, directive, typeof value !== "string");
+}
+
+/** Returns undefined if the verb does not apply to the type of the value. */
+function scalarText(value: string | number | bigint | boolean, directive: Directive): string | undefined {
+  const { verb, flags, precision } = directive;
+  switch (typeof value) {
+    case "boolean":
+      return "tv".includes(verb) ? String(value) : undefined;
+    case "string": {
+      const text = precision === undefined ? value : [...value].slice(0, precision).join("");
+      if (verb === "q" || (verb === "v" && flags.includes("#"))) return quote(text);
+      if ("xX".includes(verb)) return cased(Buffer.from(text).toString("hex"), verb);
+      return "sv".includes(verb) ? text : undefined;
+    }
+    case "number": {
+      if (!"veEfFgG".includes(verb)) return undefined;
+      const style = verb === "v" ? "g" : (verb.toLowerCase() as "e" | "f" | "g");
+      const text = floatText(value, style, precision ?? (style === "g" ? undefined : 6));
+      return signed(Number.isFinite(value) ? cased(text, verb) : text, directive);
+    }
+    default:
+      return integerText(value, directive);
   }
-  if (typeof value === "boolean" && verb === "t") return String(value);
-  if (typeof value === "object" && verb === "s") return textOfValue(value);
-  return `%!${verb}(${typeName(value)}=${textOfValue(value)})`;
+}
+
+const radixes: Readonly<Record<string, readonly [radix: number, prefix: string]>> = {
+  b: [2, "0b"],
+  d: [10, ""],
+  o: [8, "0"],
+  v: [10, ""],
+  x: [16, "0x"],
+  X: [16, "0x"],
+};
+
+function integerText(value: bigint, directive: Directive): string | undefined {
+  const { verb, flags, precision = 0 } = directive;
+  if (verb === "c") return value >= 0n && value <= 0x10ffffn ? String.fromCodePoint(Number(value)) : "\ufffd";
+  if (verb === "U") return `U+${value.toString(16).toUpperCase().padStart(4, "0")}`;
+  const [radix, prefix] = radixes[verb] ?? [];
+  if (radix === undefined) return undefined;
+  const digits = (value < 0n ? -value : value).toString(radix).padStart(precision, "0");
+  return signed(
+    cased(`${value < 0n ? "-" : ""}${flags.includes("#") ? prefix : ""}${digits}`, verb),
+    directive,
+  );
+}
+
+function signed(text: string, { verb, flags }: Directive): string {
+  if (/^[+-]/.test(text)) return text;
+  // With %v, the plus flag asks for field names instead.
+  if (flags.includes("+") && verb !== "v") return `+${text}`;
+  return flags.includes(" ") ? ` ${text}` : text;
 }
 
 function cased(text: string, verb: string): string {
-  return verb === "X" ? text.toUpperCase() : text;
+  return "EGX".includes(verb) ? text.toUpperCase() : text;
 }
 
-function pad(text: string, flags: string, width: number, value: Value): string {
-  const missing = width - [...text].length;
+function pad(text: string, { flags, width }: Directive, isNumber: boolean): string {
+  const missing = width === 0 ? 0 : width - [...text].length;
   if (missing <= 0) return text;
   if (flags.includes("-")) return text + " ".repeat(missing);
   if (!flags.includes("0")) return " ".repeat(missing) + text;
-  const isNumber = (typeof value === "number" && Number.isFinite(value)) || typeof value === "bigint";
-  const sign = isNumber && /^[+-]/.test(text) ? text[0]! : "";
+  const sign = isNumber && /^[-+ ]/.test(text) ? text[0]! : "";
   return sign + "0".repeat(missing) + text.slice(sign.length);
 }
 
-/** What Go calls the type of a value. */
-export function typeName(value: Value): string {
-  if (value === undefined) return "<nil>";
-  if (value instanceof Map) return "map[string]string";
-  const names = { string: "string", number: "float64", bigint: "int", boolean: "bool" } as Record<
-    string,
-    string
-  >;
-  return names[typeof value] ?? (Array.isArray(value) ? "list" : "struct");
+/** Go's `unicode.IsPrint`. */
+export function isPrintable(character: string): boolean {
+  return /^[\p{L}\p{M}\p{N}\p{P}\p{S} ]$/u.test(character);
 }
 
-/**
- * Writes a float as Go's verbs `%e`, `%f` and `%g` do.
- *
- * @param digits - after the point, for `g` in all; undefined for as many as tell the number from its neighbours
- */
-export function floatText(value: number, verb: "e" | "f" | "g", digits: number | undefined): string {
-  if (Number.isNaN(value)) return "NaN";
-  if (!Number.isFinite(value)) return value > 0 ? "+Inf" : "-Inf";
-  const sign = value < 0 || Object.is(value, -0) ? "-" : "";
-  const size = Math.abs(value);
-  if (verb === "f") return sign + fixed(size, digits ?? 6);
-  const places = verb === "e" ? digits : digits === undefined ? undefined : Math.max(digits, 1) - 1;
-  const [mantissa = "", exponentText] = exponential(size, places).split("e");
-  const exponent = Number(exponentText);
-  const withExponent = (text: string): string =>
-    `${sign}${text}e${exponent < 0 ? "-" : "+"}${String(Math.abs(exponent)).padStart(2, "0")}`;
-  if (verb === "e") return withExponent(mantissa);
-  const significant = mantissa.replace(".", "").replace(/0+$/, "") || "0";
-  const exponentMax = digits === undefined ? 6 : Math.max(digits, 1);
-  if (exponent < -4 || exponent >= exponentMax) {
-    return withExponent(significant.length > 1 ? `${significant[0]}.${significant.slice(1)}` : significant);
-  }
-  if (exponent < 0) return `${sign}0.${"0".repeat(-exponent - 1)}${significant}`;
-  const whole = significant.slice(0, exponent + 1).padEnd(exponent + 1, "0");
-  const fraction = significant.slice(exponent + 1);
-  return sign + whole + (fraction === "" ? "" : `.${fraction}`);
-}
-
-/** What JavaScript writes at most after the point. */
-const placesMax = 100;
-
-function exponential(size: number, places: number | undefined): string {
-  if (places === undefined) return size.toExponential();
-  const [exact = "", exponent] = size.toExponential(placesMax).split("e");
-  const even = evenTie(exact, places);
-  return even === undefined ? size.toExponential(Math.min(places, placesMax)) : `${even}e${exponent}`;
-}
-
-function fixed(size: number, places: number): string {
-  // toFixed writes larger ones with an exponent; they are whole.
-  if (size >= 1e21) return BigInt(size).toString() + (places > 0 ? `.${"0".repeat(places)}` : "");
-  return evenTie(size.toFixed(placesMax), places) ?? size.toFixed(Math.min(places, placesMax));
-}
-
-/**
- * Go rounds what is halfway between two numbers to the even one, JavaScript to the larger.
- *
- * @returns the number with so many places where it is halfway and the smaller one is even, else undefined
- */
-function evenTie(exact: string, places: number): string | undefined {
-  const end = exact.indexOf(".") + 1 + places;
-  const kept = exact.slice(0, places === 0 ? end - 1 : end);
-  return /^50*$/.test(exact.slice(end)) && /[02468]$/.test(kept) ? kept : undefined;
+/** Go's `strconv.Quote`. */
+function quote(text: string): string {
+  const escaped = Array.from(text, (character) => {
+    if (character === '"' || character === "\\") return `\\${character}`;
+    if (isPrintable(character)) return character;
+    const code = character.codePointAt(0)!;
+    if (code >= 7 && code <= 13) return `\\${"abtnvfr"[code - 7]}`;
+    const [letter, length] = code < 0x80 ? ["x", 2] : code < 0x10000 ? ["u", 4] : ["U", 8];
+    return `\\${letter}${code.toString(16).padStart(length, "0")}`;
+  });
+  return `"${escaped.join("")}"`;
 }

@@ -1,27 +1,43 @@
-import type { TemplateFunction } from "./execute.ts";
-import { floatText, textOfValue, typeName } from "./format-value.ts";
-import { TemplateError } from "./template-error.ts";
-import type { Value } from "./value.ts";
+import { Duration } from "./duration.ts";
+import { floatText } from "./float-text.ts";
+import { textOfValue } from "./format-value.ts";
+import { typed } from "./signature.ts";
+import { fail } from "./template-error.ts";
+import { Time } from "./time.ts";
+import { type Functions, typeName, type Value } from "./value.ts";
 
-/** The functions of templates that write numbers for people. */
-export const humanFunctions: readonly (readonly [string, TemplateFunction])[] = [
-  ["humanize", (value) => scaled(toFloat(value))],
-  ["humanize1024", (value) => scaled1024(toFloat(value))],
-  ["humanizeDuration", (value) => duration(toFloat(value))],
-  ["humanizePercentage", (value) => `${short(toFloat(value) * 100)}%`],
-  ["humanizeTimestamp", (value) => timestamp(toFloat(value))],
-  ["toTime", (value) => timestamp(toFloat(value))],
-];
+/** The template functions that present a number as a quantity, a duration or a time. */
+export const humanFunctions: Functions = {
+  humanize: typed([asFloat], scaled),
+  humanize1024: typed([asFloat], scaled1024),
+  humanizeDuration: typed([asFloat], duration),
+  humanizePercentage: typed([asFloat], (ratio) => `${short(ratio * 100)}%`),
+  humanizeTimestamp: typed([asFloat], (seconds) =>
+    Number.isFinite(seconds) ? textOfValue(timeOf(seconds)) : short(seconds),
+  ),
+  toTime: typed([asFloat], timeOf),
+  toDuration: typed([asFloat], (seconds) => new Duration(nanosecondsOf(seconds))),
+};
 
-function toFloat(value: Value): number {
+function asFloat(value: Value): number {
   if (typeof value === "number" || typeof value === "bigint") return Number(value);
-  if (typeof value !== "string") throw new TemplateError(`can't convert ${typeName(value)} to float`);
-  const number = /^[+-]?inf(?:inity)?$/i.test(value)
-    ? Number(`${value.startsWith("-") ? "-" : ""}Infinity`)
-    : Number(value);
-  const isNumber = value.trim() === value && value !== "" && (!Number.isNaN(number) || /^nan$/i.test(value));
-  if (isNumber) return number;
-  throw new TemplateError(`strconv.ParseFloat: parsing ${JSON.stringify(value)}: invalid syntax`);
+  if (value instanceof Duration) return value.seconds;
+  if (typeof value !== "string") fail(`can't convert ${typeName(value)} to float`);
+  if (/^[+-]?inf(?:inity)?$/i.test(value)) return Number(`${value.startsWith("-") ? "-" : ""}Infinity`);
+  if (/^(?:[+-]?(?:\d+(?:\.\d*)?|\.\d+)(?:e[+-]?\d+)?|nan)$/i.test(value)) return Number(value);
+  return fail(`strconv.ParseFloat: parsing ${JSON.stringify(value)}: invalid syntax`);
+}
+
+function nanosecondsOf(seconds: number): bigint {
+  if (!Number.isFinite(seconds)) fail("value is NaN or Inf");
+  const ns = Math.trunc(seconds * 1e9);
+  if (Math.abs(ns) > 2 ** 63) fail(`${textOfValue(seconds)} cannot be represented in nanoseconds`);
+  return BigInt(ns);
+}
+
+/** Prometheus truncates a time to milliseconds. */
+function timeOf(seconds: number): Time {
+  return Time.fromMs(Number(nanosecondsOf(seconds) / 1_000_000n));
 }
 
 /** Four digits. */
@@ -89,14 +105,4 @@ function duration(seconds: number): string {
       .map(([count, unit]) => `${count}${unit}`)
       .join(" ")
   );
-}
-
-/** As Go writes a time: `2015-01-01 00:00:00.5 +0000 UTC`. */
-function timestamp(seconds: number): string {
-  if (!Number.isFinite(seconds)) return short(seconds);
-  const date = new Date(Math.trunc(seconds * 1_000));
-  if (Number.isNaN(date.getTime()))
-    throw new TemplateError(`${textOfValue(seconds)} cannot be represented as a timestamp`);
-  const [day, time = ""] = date.toISOString().split("T");
-  return `${day} ${time.slice(0, -1).replace(/\.?0+$/, "")} +0000 UTC`;
 }

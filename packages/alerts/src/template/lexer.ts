@@ -28,7 +28,10 @@ const patterns: readonly (readonly [Token["type"], RegExp])[] = [
   ["space", /\s+/y],
   ["string", /"(?:[^"\\\n]|\\[^\n])*"|`[^`]*`/y],
   ["character", /'(?:[^'\\\n]|\\[^\n])+'/y],
-  ["number", /[+-]?(?:0[xX][\da-fA-F_]+|(?:\d[\d_]*(?:\.\d*)?|\.\d+)(?:[eE][+-]?\d+)?)/y],
+  [
+    "number",
+    /[+-]?(?:0[xX][\da-fA-F_]+|0[bB][01_]+|0[oO][0-7_]+|(?:\d[\d_]*(?:\.\d*)?|\.\d+)(?:[eE][+-]?\d+)?)/y,
+  ],
   ["field", /\.[\p{L}_][\p{L}\p{Nd}_]*/uy],
   ["dot", /\./y],
   ["variable", /\$[\p{L}\p{Nd}_]*/uy],

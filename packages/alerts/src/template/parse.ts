@@ -120,10 +120,10 @@ class Parser {
     let otherwise: readonly Node[] = [];
     if (ending === "else") {
       const next = this.#peek();
-      if (kind === "if" && next.type === "identifier" && next.text === "if") {
+      if (kind !== "range" && next.type === "identifier" && next.text === kind) {
         // Its `end` is that of the whole.
         this.#next();
-        otherwise = [this.#branch("if")];
+        otherwise = [this.#branch(kind)];
       } else {
         this.#expectEnd("else");
         const rest = this.#list();
@@ -311,7 +311,8 @@ function characterOf(token: Token): bigint {
 
 function numberOf({ text }: Token): bigint | number {
   const digits = text.replaceAll("_", "");
-  const [, sign = "", whole = ""] = /^([+-]?)(0[xX][\da-fA-F]+|\d+)$/.exec(digits) ?? [];
+  const [, sign = "", whole = ""] =
+    /^([+-]?)(0[xX][\da-fA-F]+|0[bB][01]+|0[oO][0-7]+|\d+)$/.exec(digits) ?? [];
   if (whole === "") return Number(digits);
   const isOctal = /^0\d/.test(whole);
   if (isOctal && /[89]/.test(whole)) throw new TemplateError(`integer overflow: ${JSON.stringify(text)}`);

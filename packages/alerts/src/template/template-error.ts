@@ -1,4 +1,9 @@
-/** A template that cannot be read, or whose data does not suit it. The message is worded as Go's. */
+/** A template cannot be parsed, or cannot be executed with its data. The message follows Go's wording. */
 export class TemplateError extends Error {
   override readonly name = "TemplateError";
+}
+
+/** @throws {TemplateError} always */
+export function fail(message: string): never {
+  throw new TemplateError(message);
 }

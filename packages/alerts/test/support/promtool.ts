@@ -4,13 +4,16 @@ import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import os from "node:os";
 import path from "node:path";
 
-const own = path.join(import.meta.dirname, "../../../../.mon/promtool/bin/promtool");
+/** Finds a program in the repository's own folder or on PATH; undefined if it is not installed. */
+function findProgram(folder: string, name: string): string | undefined {
+  const own = path.join(import.meta.dirname, "../../../../.mon", folder, "bin");
+  return [own, ...(process.env.PATH ?? "").split(path.delimiter)]
+    .map((directory) => path.join(directory, name))
+    .find((file) => existsSync(file));
+}
 
-/** The repository's own, or the one on PATH; undefined where there is none. */
-export const promtool: string | undefined = [
-  own,
-  ...(process.env.PATH ?? "").split(path.delimiter).map((folder) => path.join(folder, "promtool")),
-].find((file) => existsSync(file));
+export const promtool: string | undefined = findProgram("promtool", "promtool");
+export const amtool: string | undefined = findProgram("alertmanager", "amtool");
 
 /** What promtool says of some files. */
 export interface Verdicts {
