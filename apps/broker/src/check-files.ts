@@ -1,5 +1,5 @@
 import { accessSync, constants } from "node:fs";
-import { checkAlertsConfig } from "@mon/alert-node";
+import { checkAlertFiles, checkAlertsConfig } from "@mon/alert-node";
 import { readPeerTls } from "@mon/cluster-node";
 import { type BrokerConfig, ConfigError, type ConfigProblem, type LoadedConfig } from "@mon/config";
 import { AddressChooser, type HostFileProblem, readHostFile } from "@mon/hostmgr-node";
@@ -31,6 +31,21 @@ export function checkFiles({ config, settings }: LoadedConfig<BrokerConfig>): vo
     ...hosts.checks.map((check, i) => () => check.kind === "script" && assertScript(i, check.path)),
   ];
   const problems = [...unreadable, ...uses.flatMap(problemsOf).filter(({ path }) => !known.has(path))];
+  if (problems.length > 0) throw new ConfigError(problems);
+}
+
+/**
+ * Does what {@link checkFiles} does, and also checks the content of rule files and templates. This is `--check-config`.
+ *
+ * @throws {ConfigError} with the problems of all files
+ */
+export async function checkFilesAndRules(loaded: LoadedConfig<BrokerConfig>): Promise<void> {
+  const found = problemsOf(() => checkFiles(loaded));
+  const known = new Set(found.map(({ path }) => path));
+  const problems = [
+    ...found,
+    ...(await checkAlertFiles(loaded.config)).filter(({ path }) => !known.has(path)),
+  ];
   if (problems.length > 0) throw new ConfigError(problems);
 }
 

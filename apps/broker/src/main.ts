@@ -22,7 +22,7 @@ import { type CreatedStore, createStore, Migrations } from "@mon/store-node";
 import { readAuthority } from "./authority-files.ts";
 import { Broker } from "./broker.ts";
 import { Certificates } from "./certificates.ts";
-import { checkFiles } from "./check-files.ts";
+import { checkFiles, checkFilesAndRules } from "./check-files.ts";
 import { loadBrokerConfig, readCommandLine } from "./command-line.ts";
 import { ExitCode } from "./exit-code.ts";
 import { stopPretenuring } from "./garbage-collection.ts";
@@ -55,7 +55,7 @@ try {
 async function main(): Promise<void> {
   const { read, action, recovery } = readCommandLine(process.argv.slice(2), process.env);
   if (action === "check") {
-    checkFiles(loadBrokerConfig(read()));
+    await checkFilesAndRules(loadBrokerConfig(read()));
     process.stdout.write("the configuration is valid\n");
     return;
   }

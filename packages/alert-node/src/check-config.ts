@@ -1,4 +1,4 @@
-import type { BrokerConfig } from "@mon/config";
+import type { BrokerConfig, ConfigProblem } from "@mon/config";
 import { readNamed } from "@mon/runtime";
 
 /**
@@ -9,4 +9,14 @@ import { readNamed } from "@mon/runtime";
  */
 export function checkAlertsConfig({ alerts: { webhook } }: Pick<BrokerConfig, "alerts">): void {
   if (webhook.bodyFile !== undefined) readNamed("alerts.webhook.bodyFile", webhook.bodyFile, () => {});
+}
+
+/**
+ * Returns the problems in the content of rule files and body templates, for `--check-config`. They do not keep a broker from starting:
+ * it reports them in its status.
+ */
+export async function checkAlertFiles({ alerts }: Pick<BrokerConfig, "alerts">): Promise<ConfigProblem[]> {
+  // The rule engine is loaded only by processes that need it.
+  const { problemsOfAlertFiles } = await import("./check-alert-files.ts");
+  return await problemsOfAlertFiles(alerts);
 }

@@ -7,5 +7,5 @@
 export type { AlertAgreement } from "./agreement.ts";
 export type { AlertCluster } from "./alert-cluster.ts";
 export { AlertNode, type AlertNodeDeps, type MemberGate } from "./alert-node.ts";
-export { checkAlertsConfig } from "./check-config.ts";
+export { checkAlertFiles, checkAlertsConfig } from "./check-config.ts";
 export type { StoredSeries } from "./stored-rule-store.ts";

@@ -1,6 +1,8 @@
+import { existsSync } from "node:fs";
 import { glob, readFile } from "node:fs/promises";
 import { isDeepStrictEqual } from "node:util";
 import { parseRuleFile, type RuleGroup } from "@mon/alerts";
+import { textOf } from "@mon/config/text";
 import { type Logger, Recurring } from "@mon/runtime";
 
 /** The groups of a file. */
@@ -10,13 +12,13 @@ export interface LoadedFile {
 }
 
 const readEveryMs = 5_000;
-/** Problems of a file that are described. */
-const describedMax = 3;
+/** Problems of one file that are listed; the others are counted. */
+const describedMax = 10;
 
 interface Known extends LoadedFile {
   readonly text: string;
   /** Why the last valid rules are in force instead of those in the file; empty when they are the same. */
-  readonly problem: string;
+  readonly problems: readonly string[];
 }
 
 /** Reads rule files again and again. One with a problem leaves its last valid rules in force. */
@@ -38,10 +40,7 @@ export class RuleFiles {
 
   /** For people; empty when all is well. */
   get problems(): readonly string[] {
-    return [
-      ...[...this.#files.values()].flatMap(({ problem }) => (problem === "" ? [] : [problem])),
-      ...this.#unmatched,
-    ];
+    return [...[...this.#files.values()].flatMap(({ problems }) => problems), ...this.#unmatched];
   }
 
   start(): void {
@@ -64,7 +63,7 @@ export class RuleFiles {
     const files = new Map<string, Known>();
     const unmatched: string[] = [];
     for (const pattern of this.#patterns) {
-      const found = pattern.includes("*") ? await matchesOf(pattern) : [pattern];
+      const found = await filesOfPattern(pattern);
       if (found.length === 0) unmatched.push(`no rule file matches ${pattern}`);
       for (const file of found) files.set(file, await this.#load(file));
     }
@@ -81,37 +80,43 @@ export class RuleFiles {
     const known = this.#files.get(file);
     let text: string;
     try {
-      text = await readFile(file, "utf8");
+      text = textOf(await readFile(file));
     } catch (error) {
       const reason = error instanceof Error ? error.message : String(error);
-      return this.#faulty(file, known, known?.text ?? "", reason);
+      return this.#faulty(file, known, known?.text ?? "", [reason]);
     }
-    if (known?.text === text && known.problem === "") return known;
+    if (known?.text === text && known.problems.length === 0) return known;
     const { groups, problems } = parseRuleFile(text);
     if (problems.length === 0) {
       this.#logger.info({ file, groups: groups.length }, "read a rule file");
-      return { file, text, groups, problem: "" };
+      return { file, text, groups, problems: [] };
     }
     const described = problems
       .slice(0, describedMax)
       .map(({ line, column, message }) => `${line}:${column}: ${message}`);
     const more = problems.length - described.length;
-    return this.#faulty(file, known, text, [...described, ...(more > 0 ? [`${more} more`] : [])].join("; "));
+    return this.#faulty(file, known, text, [...described, ...(more > 0 ? [`${more} more`] : [])]);
   }
 
-  #faulty(file: string, known: Known | undefined, text: string, reason: string): Known {
+  #faulty(file: string, known: Known | undefined, text: string, reasons: readonly string[]): Known {
     const inForce =
       known === undefined || known.groups.length === 0
         ? "none of its rules is in force"
         : "its last valid rules stay in force";
-    const problem = `${file} has a problem, and ${inForce}: ${reason}`;
-    if (known?.problem !== problem) this.#logger.error({ file, reason }, "a rule file has a problem");
-    return { file, text, groups: known?.groups ?? [], problem };
+    const problems = reasons.map((reason) => {
+      const problem = `${file} has a problem, and ${inForce}: ${reason}`;
+      if (!known?.problems.includes(problem))
+        this.#logger.error({ file, reason }, "a rule file has a problem");
+      return problem;
+    });
+    return { file, text, groups: known?.groups ?? [], problems };
   }
 }
 
-async function matchesOf(pattern: string): Promise<string[]> {
-  const found: string[] = [];
-  for await (const file of glob(pattern)) found.push(file);
-  return found.sort();
+/** Expands `*`, `?` and `[…]`, as Prometheus does. A path without them is returned whether or not the file exists. */
+export async function filesOfPattern(pattern: string): Promise<string[]> {
+  if (!/[*?[]/.test(pattern) || existsSync(pattern)) return [pattern];
+  const files: string[] = [];
+  for await (const file of glob(pattern)) files.push(file);
+  return files.sort();
 }

@@ -6,6 +6,7 @@ import { hourlyRuleHostId, noInstance, ruleHostPrefix } from "@mon/store";
 import { murmur3 } from "@mon/store/driver";
 import { QueryQueue } from "./query-queue.ts";
 import { SharedReads } from "./shared-reads.ts";
+import { originalLabels, storedLabels } from "./stored-names.ts";
 
 /** What is stored, for one reader. */
 export interface StoredSeries {
@@ -64,10 +65,15 @@ export class StoredRuleStore implements RuleStore {
 
   async *select(request: SelectRequest): AsyncGenerator<readonly SeriesSamples[]> {
     const { source } = await this.#deps.series();
-    yield* source.select(request);
+    for await (const batch of source.select(request))
+      yield batch.map((series) => ({ ...series, labels: originalLabels(series.labels) }));
   }
 
-  async write(samples: readonly RuleSample[], timestampMs: number): Promise<void> {
+  async write(results: readonly RuleSample[], timestampMs: number): Promise<void> {
+    const samples = results.map(({ labels, value }) => ({
+      labels: storedLabels(labels, alertSeriesNames.has(labels.get("__name__"))),
+      value,
+    }));
     const { submit, writer } = this.#deps;
     const problems: { readonly message: string }[] = [];
     // Batch by batch: the intake limits the samples of each, and other work goes on in between.

@@ -110,7 +110,7 @@ it("keeps the last valid rules of a file that has a problem, and says where it i
   const file = path.join(folder, "rules.yaml");
   const loaded: string[][] = [];
   const files = new RuleFiles(
-    [file],
+    [file.replace("rules.yaml", "rule?.yaml")],
     (all) => loaded.push(all.flatMap(({ groups }) => groups.map(({ name }) => name))),
     pino({ level: "silent" }),
   );
@@ -119,6 +119,12 @@ it("keeps the last valid rules of a file that has a problem, and says where it i
   await writeFile(file, "groups: [{name: b}");
   await files.read();
   expect(files.problems).toEqual([expect.stringContaining("its last valid rules stay in force: 1:")]);
+  await writeFile(file, "groups: [{name: Büro}]", "latin1");
+  await files.read();
+  expect(files.problems).toEqual([expect.stringContaining("expected UTF-8, got Latin-1")]);
+  await writeFile(file, "groups: [{}, {name: b, limit: x}]");
+  await files.read();
+  expect(files.problems).toEqual([expect.stringContaining(": 1:10: "), expect.stringContaining(": 1:31: ")]);
   await writeFile(file, "groups: [{name: b}]");
   await files.read();
   expect([loaded, files.problems]).toEqual([[["a"], ["b"]], []]);

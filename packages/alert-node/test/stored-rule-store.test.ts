@@ -1,3 +1,4 @@
+import { MemoryRuleStore } from "@mon/alerts";
 import type { Outcome } from "@mon/intake";
 import { Labels } from "@mon/promql";
 import { expect, it } from "vitest";
@@ -21,4 +22,41 @@ it.each([
   const labels = Labels.from(Object.entries({ __name__: name, instance: "web-1" }));
   for (const minute of [0, 59, 60, 119]) await store.write([{ labels, value: 1 }], minute * 60_000);
   expect(ids.size).toBe(count);
+});
+
+it("stores UTF-8 names with underscores, and reads an alert back with its own names", async () => {
+  const source = new MemoryRuleStore();
+  const store = new StoredRuleStore({
+    writer: "rules",
+    samplesMax: 100,
+    timeoutMs: 60_000,
+    signal: new AbortController().signal,
+    series: async () => ({ source, missing: () => [] }),
+    submit: async (reports) => {
+      for (const { name, labels = [] } of reports.flatMap(({ samples }) => samples))
+        source.add(
+          Labels.of([
+            ...(labels as readonly { name: string; value: string }[]),
+            { name: "__name__", value: String(name) },
+          ]),
+          1,
+          1,
+        );
+      return { refusals: [], rejections: [] } as unknown as Outcome;
+    },
+  });
+  const alert = Labels.from(
+    Object.entries({ __name__: "ALERTS", instance: "a", "a.b": "1", a_b: "2", 团队: "3" }),
+  );
+  const recorded = Labels.from(Object.entries({ __name__: "http.rate", instance: "a", "a.b": "1" }));
+  await store.write(
+    [alert, recorded].map((labels) => ({ labels, value: 1 })),
+    1,
+  );
+  const { samples } = await source.query('http_rate{a_b="1"} or ALERTS{a_b_="1"}', 1);
+  expect(samples).toHaveLength(2);
+  for (const [name] of samples.flatMap(({ labels }) => [...labels])) expect(name).toMatch(/^\w+$/);
+  const matchers = [{ label: "__name__", type: "=", value: "ALERTS" }] as const;
+  const { value: batch } = await store.select({ matchers, afterMs: 0, untilMs: 1, lastOnly: true }).next();
+  expect(batch).toMatchObject([{ labels: { key: alert.key } }]);
 });

@@ -2,6 +2,7 @@ import { createHmac } from "node:crypto";
 import { readFile } from "node:fs/promises";
 import { WebhookTemplate, webhookMessage } from "@mon/alerts";
 import type { AlertsConfig } from "@mon/config";
+import { textOf } from "@mon/config/text";
 import { postJson, resultCodeOf } from "./http-post.ts";
 import { RefusalError, type SendMessage } from "./send-message.ts";
 
@@ -20,7 +21,7 @@ export function createWebhook(
     const body =
       bodyFile === undefined
         ? JSON.stringify(message)
-        : new WebhookTemplate(await readFile(bodyFile, "utf8")).render(message);
+        : new WebhookTemplate(textOf(await readFile(bodyFile))).render(message, Date.now());
     const headers = secret === undefined ? {} : signed(secret, body);
     const secrets = [secret, headers["x-mon-signature"]];
     const { ok, json, answer } = await postJson({ url: target, body, headers, secrets }, signal);

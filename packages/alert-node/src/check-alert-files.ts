@@ -1,0 +1,46 @@
+import { readFile } from "node:fs/promises";
+import { parseRuleFile, TemplateError, WebhookTemplate } from "@mon/alerts";
+import { type BrokerConfig, type ConfigProblem, fileProblem } from "@mon/config";
+import { textOf } from "@mon/config/text";
+import { filesOfPattern } from "./rule-files.ts";
+
+/** Parses the rule files, and renders each body template with sample alerts. */
+export async function problemsOfAlertFiles({
+  ruleFiles,
+  webhook,
+}: BrokerConfig["alerts"]): Promise<ConfigProblem[]> {
+  const problems: ConfigProblem[] = [];
+  for (const pattern of ruleFiles)
+    for (const file of await filesOfPattern(pattern)) problems.push(...(await problemsOfRuleFile(file)));
+  if (webhook.bodyFile !== undefined)
+    problems.push(...(await problemsOfTemplate("alerts.webhook.bodyFile", webhook.bodyFile)));
+  return problems;
+}
+
+async function problemsOfRuleFile(file: string): Promise<ConfigProblem[]> {
+  const place = { path: "alerts.ruleFiles", origin: "file", source: file } as const;
+  try {
+    return parseRuleFile(textOf(await readFile(file))).problems.map(({ line, column, message }) => ({
+      ...place,
+      source: `${file}:${line}:${column}`,
+      expected: "a valid rule file",
+      value: message,
+      message,
+    }));
+  } catch (error) {
+    // A rule file may be deployed after the configuration; the broker loads it when it appears.
+    return (error as NodeJS.ErrnoException).code === "ENOENT" ? [] : [fileProblem(error, place)];
+  }
+}
+
+async function problemsOfTemplate(key: string, file: string): Promise<ConfigProblem[]> {
+  const place = { path: key, origin: "file", source: file } as const;
+  try {
+    new WebhookTemplate(textOf(await readFile(file))).check();
+    return [];
+  } catch (error) {
+    if (!(error instanceof TemplateError)) return [fileProblem(error, place)];
+    const message = `the template cannot be rendered with a sample alert: ${error.message}`;
+    return [{ ...place, expected: "a valid template", value: error.message, message }];
+  }
+}

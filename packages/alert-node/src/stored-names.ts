@@ -1,0 +1,45 @@
+import { prometheusLabel } from "@mon/intake";
+import { isLabelName, Labels } from "@mon/promql";
+
+/** The label of an alert's series that maps stored label names to the alert's own, as a JSON object. */
+const originalNamesLabel = "mon_original_names";
+
+/**
+ * Converts the labels of a rule's result to names that the store accepts. Rules may use any UTF-8 name; as for OpenTelemetry's names,
+ * the store has an underscore for other characters. A name that is taken gets further underscores.
+ *
+ * @param isReversible - whether {@link originalLabels} must be able to undo the conversion
+ */
+export function storedLabels(labels: Labels, isReversible: boolean): Labels {
+  const metric = labels.get("__name__");
+  let stored = labels.with("__name__", metric.replaceAll(/[^\w:]+/g, "_").replace(/^(?=\d)/, "_"));
+  const originals = new Map<string, string>();
+  for (const [name, value] of labels) {
+    if (isLabelName(name)) continue;
+    let storedName = prometheusLabel(name);
+    while (stored.get(storedName) !== "") storedName += "_";
+    stored = stored.with(name, "").with(storedName, value);
+    originals.set(storedName, name);
+  }
+  if (!isReversible || originals.size === 0) return stored;
+  return stored.with(originalNamesLabel, JSON.stringify(Object.fromEntries(originals)));
+}
+
+/** Undoes {@link storedLabels}, so that an alert that is restored from its series has the labels that its rule gave it. */
+export function originalLabels(stored: Labels): Labels {
+  const text = stored.get(originalNamesLabel);
+  if (text === "") return stored;
+  const originals = parseNames(text);
+  return Labels.from(
+    Array.from(stored.with(originalNamesLabel, ""), ([name, value]) => [originals.get(name) ?? name, value]),
+  );
+}
+
+function parseNames(text: string): ReadonlyMap<string, string> {
+  try {
+    return new Map(Object.entries(JSON.parse(text)).map(([stored, original]) => [stored, String(original)]));
+  } catch {
+    // Any sender can store a label of this name.
+    return new Map();
+  }
+}
