@@ -1,9 +1,9 @@
 import { glob } from "node:fs/promises";
 import path from "node:path";
 import { parseRuleTestFile, type RuleTestFailure, runRuleTest } from "@mon/alerts";
-import { MonctlError } from "./errors.ts";
+import { MonctlError, problemsError } from "./errors.ts";
 import { readTextFile } from "./named-file.ts";
-import { assertNoProblems, readRuleFiles } from "./rule-files.ts";
+import { problemLines, readRuleFiles } from "./rule-files.ts";
 import { printable } from "./text.ts";
 import { formatDuration } from "./time.ts";
 import type { View } from "./view.ts";
@@ -16,32 +16,52 @@ interface TestResult {
   readonly failures: readonly RuleTestFailure[];
 }
 
-/** Runs files of promtool's tests of rules. @throws {MonctlError} MONCTL_USAGE for a file that is none */
-export async function runTestFiles(files: readonly string[]): Promise<TestResult[]> {
+/**
+ * Runs rule tests in promtool's format.
+ *
+ * @param patterns - regular expressions, one of which the name of a test must match; empty to run all tests
+ * @throws {MonctlError} MONCTL_USAGE for an invalid file or pattern
+ */
+export async function runTestFiles(
+  files: readonly string[],
+  patterns: readonly string[],
+): Promise<TestResult[]> {
+  const names = namePattern(patterns);
   const results: TestResult[] = [];
   for (const file of files) {
     const parsed = parseRuleTestFile(await readTextFile(file, file));
-    assertNoProblems(file, parsed.problems);
+    if (parsed.problems.length > 0) throw problemsError(problemLines(file, parsed.problems));
     const groups = await readRuleFiles(await filesOf(parsed.ruleFiles, file));
-    for (const test of parsed.tests) {
+    for (const test of parsed.tests.filter(({ name }) => names.test(name))) {
       const failures = await runRuleTest(test, parsed, groups);
       results.push({ file, line: test.line, name: test.name, failures });
     }
   }
+  if (results.length === 0 && patterns.length > 0)
+    throw new MonctlError("MONCTL_USAGE", `no test has a name that matches --run ${patterns.join("|")}`);
   return results;
 }
 
-/** The files that patterns of a test file name, beside it. */
+function namePattern(patterns: readonly string[]): RegExp {
+  try {
+    return new RegExp(patterns.join("|"));
+  } catch (cause) {
+    throw new MonctlError("MONCTL_USAGE", `--run: ${(cause as SyntaxError).message}`, { cause });
+  }
+}
+
+/** Returns each file that the patterns match once. Patterns are relative to the test file. */
 async function filesOf(patterns: readonly string[], testFile: string): Promise<string[]> {
   const files: string[] = [];
   for (const pattern of patterns) {
-    const whole = path.resolve(path.dirname(testFile), pattern);
+    // The directory is no part of the pattern: its name may contain characters such as `[`.
+    const cwd = path.dirname(testFile);
     const found: string[] = [];
-    for await (const match of glob(whole)) found.push(match);
+    for await (const match of glob(pattern, { cwd })) found.push(path.resolve(cwd, match));
     if (found.length === 0) throw new MonctlError("MONCTL_USAGE", `${testFile}: no file matches ${pattern}`);
     files.push(...found.sort());
   }
-  return files;
+  return [...new Set(files)];
 }
 
 export function testView(results: readonly TestResult[]): View {

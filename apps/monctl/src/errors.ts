@@ -70,6 +70,13 @@ export class MonctlError extends Error {
   }
 }
 
+/** The error for the problems of files. Each problem is printed on its own line. */
+export function problemsError(lines: readonly string[], cause?: unknown): MonctlError {
+  return lines.length === 1
+    ? new MonctlError("MONCTL_USAGE", lines[0]!, { cause })
+    : new MonctlError("MONCTL_USAGE", `${lines.length} problems:`, { details: lines, cause });
+}
+
 const codes: ReadonlyMap<Code, { code: MonctlErrorCode; hint?: string }> = new Map([
   [Code.InvalidArgument, { code: "MONCTL_USAGE" }],
   [Code.OutOfRange, { code: "MONCTL_USAGE" }],

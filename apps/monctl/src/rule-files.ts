@@ -1,21 +1,21 @@
 import { type Problem, parseRuleFile, type RuleGroup } from "@mon/alerts";
-import { MonctlError } from "./errors.ts";
+import { problemsError } from "./errors.ts";
 import { readTextFile } from "./named-file.ts";
 
-/** Reads the groups of rule files. @throws {MonctlError} MONCTL_USAGE with each problem and its place */
+/** Reads the groups of rule files. @throws {MonctlError} MONCTL_USAGE with the problems of all of them */
 export async function readRuleFiles(files: readonly string[]): Promise<RuleGroup[]> {
   const groups: RuleGroup[] = [];
+  const lines: string[] = [];
   for (const file of files) {
     const { groups: own, problems } = parseRuleFile(await readTextFile(file, file));
-    assertNoProblems(file, problems);
+    lines.push(...problemLines(file, problems));
     groups.push(...own);
   }
+  if (lines.length > 0) throw problemsError(lines);
   return groups;
 }
 
-/** @throws {MonctlError} MONCTL_USAGE for a file that has some */
-export function assertNoProblems(file: string, problems: readonly Problem[]): void {
-  if (problems.length === 0) return;
-  const lines = problems.map(({ line, column, message }) => `${file}:${line}:${column}: ${message}`);
-  throw new MonctlError("MONCTL_USAGE", lines.join("\n"));
+/** Formats problems as compilers do, so that editors can jump to them. */
+export function problemLines(file: string, problems: readonly Problem[]): string[] {
+  return problems.map(({ line, column, message }) => `${file}:${line}:${column}: ${message}`);
 }

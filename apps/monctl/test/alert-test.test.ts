@@ -73,11 +73,30 @@ tests:
     expect(idle).toMatch(/^Idle +0$/);
   });
 
-  it("names the place of each problem of a rule file", async () => {
-    const file = await write("broken.yaml", "groups: [{name: a, rules: [{alert: A, expr: up ==}]}]");
-    expect(await runToEnd(["alert", "test", file, "--since", "1h"])).toMatchObject({
-      code: 2,
-      stderr: expect.stringContaining(`${file}:1:`),
+  it("prints each problem of each rule file on its own line", async () => {
+    const first = await write("first.yaml", "groups: [{name: a, rules: [{alert: A}, {expr: up}]}]");
+    const second = await write("second.yaml", "groups: [{}]");
+    const { code, stderr } = await runToEnd(["alert", "test", first, second, "--since", "1h"]);
+    expect(code).toBe(2);
+    expect(stderr.split("\n")).toEqual([
+      expect.stringContaining("3 problems:"),
+      expect.stringContaining(`${first}:1:28: field 'expr' must be set in rule`),
+      expect.stringContaining(`${first}:1:40: one of 'record' or 'alert' must be set`),
+      expect.stringContaining(`${second}:1:10: groupname must not be empty`),
+      "",
+    ]);
+  });
+
+  it("runs the tests that --run names, and loads a rule file once if two patterns match it", async () => {
+    await write("always.yaml", "groups: [{name: a, rules: [{alert: A, expr: vector(1)}]}]");
+    const tests =
+      "[{name: good, alert_rule_test: [{alertname: A, exp_alerts: [{}]}]}, {name: bad, alert_rule_test: [{alertname: A}]}]";
+    const file = await write("two.yaml", `{rule_files: [always.yaml, "alway?.yaml"], tests: ${tests}}`);
+    expect(await runToEnd(["alert", "test", file, "--run", "^go"])).toMatchObject({
+      code: 0,
+      stdout: "1 of 1 tests passed\n",
     });
+    expect((await runToEnd(["alert", "test", file, "--run", "^go", "--run", "bad"])).code).toBe(1);
+    expect((await runToEnd(["alert", "test", file, "--run", "typo"])).code).toBe(2);
   });
 });

@@ -40,8 +40,7 @@ describe("alert", () => {
   it("makes, lists and ends silences", async () => {
     const { stdout } = await alert(
       "silence",
-      "instance=~db-.*",
-      "severity!=page",
+      'instance=~"db-.*",severity!=page',
       "--for",
       "2h",
       "--comment",
@@ -70,10 +69,10 @@ describe("alert", () => {
     expect((await alert("show", "Always")).stdout).toMatch(/^summary +as expected$/m);
     expect((await alert("rules")).stdout).toMatch(/^Always +a .* ok$/m);
     expect(await alert("remove", "shop")).toMatchObject({ code: 0, stdout: "removed shop\n" });
-    await writeFile(file, "groups: [{name: a, rules: [{alert: A}]}]");
+    await writeFile(file, "groups: [{name: a, rules: [{alert: A}, {alert: B}]}]");
     expect(await alert("apply", "shop", file)).toMatchObject({
       code: 2,
-      stderr: expect.stringContaining("shop:1:28: field 'expr' must be set in rule"),
+      stderr: expect.stringMatching(/shop:1:28: field 'expr' must be set in rule\n.*shop:1:40: /),
     });
   });
 

@@ -1,5 +1,6 @@
 import type { Delivery } from "@mon/proto";
 import type { Command } from "commander";
+import { parseAlertMatchers } from "../alert-matchers.ts";
 import { type Choose, commonFormats, showOnce, showRepeatedly } from "../context.ts";
 import { MonctlError } from "../errors.ts";
 import { examples, gather, watchOption } from "../help.ts";
@@ -49,7 +50,7 @@ export function addDeliveries(alert: Command, choose: Choose): void {
       choose(commonFormats, async (context) => {
         const { label = [], receiver = "", failed: failedOnly = false, watch } = options;
         const labels = {
-          ...Object.fromEntries(label.map(parseLabel)),
+          ...Object.fromEntries(label.flatMap(parseLabels)),
           ...(name !== undefined && { alertname: name }),
         };
         const limit = parseLimit(options.limit);
@@ -84,9 +85,10 @@ export function addDeliveries(alert: Command, choose: Choose): void {
     );
 }
 
-function parseLabel(text: string): [name: string, value: string] {
-  const [, name, value] = /^([^=!~]+)=(?!~)(.*)$/s.exec(text) ?? [];
-  if (name !== undefined && value !== undefined) return [name, value];
+function parseLabels(text: string): [name: string, value: string][] {
+  const matchers = text.includes("=") ? parseAlertMatchers(text) : [];
+  if (matchers.length > 0 && matchers.every(({ type }) => type === "="))
+    return matchers.map(({ label, value }) => [label, value]);
   throw new MonctlError("MONCTL_USAGE", `expected --label as name=value, got "${printable(text)}"`);
 }
 

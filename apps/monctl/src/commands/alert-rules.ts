@@ -1,6 +1,8 @@
+import { Code, ConnectError } from "@connectrpc/connect";
 import { type AlertRule, type ListRuleGroupsResponse, RuleKind } from "@mon/proto";
 import type { Command } from "commander";
 import { type Choose, commonFormats, showOnce } from "../context.ts";
+import { problemsError } from "../errors.ts";
 import { examples } from "../help.ts";
 import { enumWord, jsonInteger } from "../json.ts";
 import { readTextFile } from "../named-file.ts";
@@ -35,7 +37,10 @@ export function addRules(alert: Command, choose: Choose): void {
         showOnce(context, async () => {
           const text = await readTextFile(file, file);
           const { alerts, call } = await context.broker();
-          await alerts.applyRules({ name, text }, call);
+          await alerts.applyRules({ name, text }, call).catch((error: unknown) => {
+            const isInvalid = error instanceof ConnectError && error.code === Code.InvalidArgument;
+            throw isInvalid ? problemsError(error.rawMessage.split("\n"), error) : error;
+          });
           return doneView(name, "applied");
         }),
       ),

@@ -1,8 +1,8 @@
 import { userInfo } from "node:os";
 import type { Silence } from "@mon/proto";
 import type { Command } from "commander";
+import { parseAlertMatchers } from "../alert-matchers.ts";
 import { type Choose, commonFormats, showOnce } from "../context.ts";
-import { MonctlError } from "../errors.ts";
 import { examples } from "../help.ts";
 import { jsonInteger } from "../json.ts";
 import { formatTable } from "../table.ts";
@@ -17,6 +17,7 @@ export function addSilence(alert: Command, choose: Choose): void {
     .summary("hold back notifications for a time")
     .description(
       "Holds back the notifications of alerts whose labels match all of some conditions, such as instance=db-7 or 'instance=~db-.*'. " +
+        "One argument can hold several conditions separated by commas, as in PromQL. " +
         "The broker passes the silence on to its Alertmanagers.",
     )
     .option("--for <duration>", "how long", "1h")
@@ -26,6 +27,7 @@ export function addSilence(alert: Command, choose: Choose): void {
       examples(
         "monctl alert silence instance=db-7 --for 12h --comment moving",
         "monctl alert silence alertname=HostDown 'instance=~rack7-.*' --for 30m",
+        `monctl alert silence '{alertname="HostDiskFull", instance="db-7"}'`,
       ),
     )
     .action((matchers: string[], options: { for: string; comment: string }) =>
@@ -34,7 +36,7 @@ export function addSilence(alert: Command, choose: Choose): void {
           const endsAtMs = BigInt(context.now() + parseDuration(options.for, "--for"));
           const { alerts, call } = await context.broker();
           const silence = {
-            matchers: matchers.map(parseMatcher),
+            matchers: matchers.flatMap(parseAlertMatchers),
             endsAtMs,
             createdBy: userName(),
             comment: options.comment,
@@ -72,14 +74,6 @@ export function addSilence(alert: Command, choose: Choose): void {
         }),
       ),
     );
-}
-
-function parseMatcher(text: string): { label: string; type: string; value: string } {
-  const [, label, type, value] = /^([a-zA-Z_]\w*)(=~|!~|!=|=)([\s\S]*)$/.exec(text) ?? [];
-  if (label === undefined || type === undefined || value === undefined) {
-    throw new MonctlError("MONCTL_USAGE", `expected a condition such as instance=db-7, got "${text}"`);
-  }
-  return { label, type, value: value.replace(/^"(.*)"$/s, "$1") };
 }
 
 /** A container may have no name for its user. */

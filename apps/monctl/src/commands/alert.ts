@@ -9,6 +9,7 @@ import { addSilence } from "./alert-silence.ts";
 interface TestOptions {
   readonly since?: string;
   readonly until?: string;
+  readonly run?: string[];
 }
 
 /** Adds `alert` and what is below it. */
@@ -41,6 +42,11 @@ function addTest(alert: Command, choose: Choose): void {
       "Runs files of tests as `promtool test rules` does, without a broker. With --since the files are rule files, and the answer " +
         "says which alerts they would have raised since then on the data of a broker. Exits 1 when a test fails.",
     )
+    .option(
+      "--run <regexp>",
+      "run only the tests whose name matches; can be repeated",
+      (pattern: string, others: string[] = []) => [...others, pattern],
+    )
     .option("--since <time>", `evaluate rules on a broker's data from then on: ${instantHelp}`)
     .option("--until <time>", "and up to then (default: now)")
     .addHelpText(
@@ -51,7 +57,7 @@ function addTest(alert: Command, choose: Choose): void {
         "monctl alert test rules.yaml --since yesterday --json",
       ),
     )
-    .action((files: string[], { since, until = "now" }: TestOptions) =>
+    .action((files: string[], { since, until = "now", run = [] }: TestOptions) =>
       choose(commonFormats, async (context) => {
         // The engine takes longer to load than all other commands.
         if (since !== undefined) {
@@ -59,7 +65,7 @@ function addTest(alert: Command, choose: Choose): void {
           return await showOnce(context, () => replayView(context, files, since, until));
         }
         const { runTestFiles, testView } = await import("../alert-test.ts");
-        const results = await runTestFiles(files);
+        const results = await runTestFiles(files, run);
         await showOnce(context, async () => testView(results));
         return results.some(({ failures }) => failures.length > 0) ? 1 : 0;
       }),
