@@ -9,6 +9,7 @@ import {
   type ConfiguredRing,
   type IdleSetting,
   idleSettings,
+  type MemberState,
   type PeerHealth,
   type StoreScope,
 } from "@mon/cluster";
@@ -43,6 +44,7 @@ import { memberFacts } from "./joining/member-facts.ts";
 import { Membership } from "./joining/membership.ts";
 import { PeerSearch } from "./joining/peer-search.ts";
 import { answered } from "./members/cluster-service.ts";
+import { reportedState } from "./members/departures.ts";
 import { Heartbeats } from "./members/heartbeats.ts";
 import { MembershipReconciler } from "./members/membership-reconciler.ts";
 import { reportRingOf } from "./members/report-ring.ts";
@@ -393,6 +395,11 @@ export class ClusterNode {
     return this.#heartbeats?.silentMsOf(nodeId);
   }
 
+  /** The state of a member as operators see it: one that has left is still `leaving` while it must keep running. */
+  reportedStateOf(nodeId: string): MemberState {
+    return reportedState(this, this.state, nodeId);
+  }
+
   /** Signs that the cluster was split; undefined before it has met another member. */
   get splits(): SplitWatch | undefined {
     return this.#heartbeats?.splits;
@@ -491,6 +498,8 @@ export class ClusterNode {
       // Without what hands data over a share would hide what others hold.
       mayActivate: scope === "shared" || replicas !== undefined,
       propose: (command, options) => this.propose(command, options),
+      monotonicNow: () => performance.now(),
+      wallNow: () => Date.now(),
     });
     return this.#reconciler;
   }

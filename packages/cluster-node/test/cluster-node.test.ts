@@ -31,10 +31,12 @@ describe.concurrent("members that share a store", { timeout }, () => {
     for (const nodeId of ["a", "b", "c"])
       await vi.waitFor(() => expect(idsOnRing(cluster, nodeId)).toEqual(["a", "b", "c"]), waiting);
     expect(a.state.ring.members[1]).toEqual({ id: "b", weight: 2, zone: "east" });
+    await vi.waitFor(() => expect(a.raftStatus()?.conf.voters).toHaveLength(3), waiting);
     await c.propose({ kind: "leave", nodeId: "b", atMs: Date.now() });
     await vi.waitFor(() => expect(idsOnRing(cluster, "a")).toEqual(["a", "c"]), waiting);
-    // One voter for two members, and the one that left gets no log any more.
-    await vi.waitFor(() => expect(a.raftStatus()?.conf).toMatchObject({ learners: ["c"] }), waiting);
+    // Both others keep their votes, and the one that left gets no log any more.
+    const conf = { voters: ["a", "c"], votersOutgoing: [], learners: [] };
+    await vi.waitFor(() => expect(a.raftStatus()?.conf).toMatchObject(conf), waiting);
     expect((await c.read()).members.get("b")?.state).toBe("left");
   });
 

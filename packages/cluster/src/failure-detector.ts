@@ -27,6 +27,15 @@ export const defaultFailureDetectorOptions: FailureDetectorOptions = Object.free
   skewMsMax: 30_000,
 });
 
+/**
+ * Whether a peer has been silent for long enough to be taken for dead. Unlike the health `down`, this can hold for any number of peers.
+ *
+ * @param silentMs - undefined for a broker that is not watched
+ */
+export function isLongSilence(silentMs: number | undefined): boolean {
+  return silentMs !== undefined && silentMs >= defaultFailureDetectorOptions.downAfterMs;
+}
+
 /** The health of a peer. */
 export type PeerHealth =
   | "alive"
@@ -67,6 +76,7 @@ interface Peer {
 export class FailureDetector {
   readonly #options: FailureDetectorOptions;
   readonly #peers = new Map<string, Peer>();
+  #departed: ReadonlySet<string> = new Set();
   #askedMs: number;
   #isDoubtful = false;
 
@@ -76,8 +86,13 @@ export class FailureDetector {
     this.#askedMs = nowMs;
   }
 
-  /** Sets the peers: all members but this one, without those that have left. New ones are alive at first. */
-  setPeers(nodeIds: Iterable<string>, nowMs: number): void {
+  /**
+   * Sets the peers: the other members. New ones are alive at first.
+   *
+   * @param departed - peers that have left. They do not count towards the third of the members that can be down.
+   */
+  setPeers(nodeIds: Iterable<string>, nowMs: number, departed: ReadonlySet<string> = new Set()): void {
+    this.#departed = departed;
     const wanted = new Set(nodeIds);
     for (const nodeId of this.#peers.keys()) if (!wanted.has(nodeId)) this.#peers.delete(nodeId);
     for (const nodeId of wanted) {
@@ -202,10 +217,9 @@ export class FailureDetector {
   }
 
   #mayFall(): boolean {
-    const members = this.#peers.size + 1;
-    let down = 0;
-    for (const { health } of this.#peers.values()) if (health === "down") down++;
-    return down < Math.max(1, Math.floor(members / 3));
+    const peers = [...this.#peers].filter(([nodeId]) => !this.#departed.has(nodeId));
+    const down = peers.filter(([, { health }]) => health === "down").length;
+    return down < Math.max(1, Math.floor((peers.length + 1) / 3));
   }
 }
 

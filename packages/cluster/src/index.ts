@@ -34,10 +34,18 @@ export {
 } from "./access/token.ts";
 export { type CopyCount, countCopies } from "./copy-count.ts";
 export {
+  type DepartureSituation,
+  isStillNeeded,
+  leaveCommands,
+  type RemovalRequest,
+  removalCommands,
+} from "./departure.ts";
+export {
   defaultFailureDetectorOptions,
   FailureDetector,
   type FailureDetectorOptions,
   type HealthChange,
+  isLongSilence,
   type PeerHealth,
 } from "./failure-detector.ts";
 export {
@@ -76,6 +84,7 @@ export {
   type RingState,
   type RingWish,
   type StoreScope,
+  unclearedMembers,
 } from "./state/cluster-state.ts";
 export {
   type ClusterCommand,
@@ -92,6 +101,7 @@ export { decodeStateBackup, encodeStateBackup, type StateBackup } from "./state/
 export { agreedCommandVersion, announcedVersion, softwareVersion } from "./state/version.ts";
 export {
   defaultVoterOptions,
+  planSuccessor,
   planVoters,
   type VoterOptions,
   type VoterPlan,

@@ -1,7 +1,8 @@
-import type { PeerHealth } from "./failure-detector.ts";
+import { isLongSilence, type PeerHealth } from "./failure-detector.ts";
 import type { ClusterState } from "./state/cluster-state.ts";
 import type { ClusterCommand } from "./state/command.ts";
 import type { Member } from "./state/member.ts";
+import { isBeingRemoved } from "./state/membership.ts";
 import { agreedCommandVersion, commonCommandVersion } from "./state/version.ts";
 
 /** What a leader knows about the members. */
@@ -50,7 +51,7 @@ export function nextMembershipChange(situation: MembershipSituation): ClusterCom
       if (command !== undefined) return command;
     }
   }
-  return abortStale(situation);
+  return unblock(situation) ?? abortStale(situation);
 }
 
 type Way = (member: Member, situation: MembershipSituation) => ClusterCommand | undefined;
@@ -71,7 +72,7 @@ const rise: Way = (
 
 const share: Way = ({ nodeId, state, incarnation }, situation) => {
   const { answeringAs, caughtUp, leaderId, mayActivate, nowMs: atMs } = situation;
-  if (state !== "joining" || !mayActivate) return undefined;
+  if (state !== "joining" || !mayActivate || isBeingRemoved(situation.state, nodeId)) return undefined;
   const isReady = nodeId === leaderId || (answeringAs(nodeId) === incarnation && caughtUp.has(nodeId));
   return isReady ? { kind: "activate", nodeId, atMs } : undefined;
 };
@@ -104,6 +105,28 @@ const replace: Way = (
 /** By the first version of commands: members of the ring from which on there are as many copies as are wanted. */
 const replicatedFrom = 3;
 
+/** Whether a member is down and about to lose its share, so that a change of the ring need not wait for it. */
+function isGivenUp({ state, silentMsOf }: MembershipSituation, nodeId: string): boolean {
+  const isSilent = silentMsOf === undefined || isLongSilence(silentMsOf(nodeId));
+  return state.members.get(nodeId)?.state === "down" && isSilent && isBeingRemoved(state, nodeId);
+}
+
+/**
+ * Ends a change that could never finish. The removal of a dead member is queued behind the pending change, which waits for that
+ * member's copies. The leader reports them in its name: no data is deleted without a receipt, and the removal then makes the copies
+ * on other members.
+ */
+function unblock(situation: MembershipSituation): ClusterCommand | undefined {
+  const { state, nowMs: atMs } = situation;
+  if (state.change === undefined) return undefined;
+  const { ring, undrained, uncopied } = state.change;
+  const { epoch } = ring;
+  // The member that was to take over has not joined the ring after all.
+  if (ring.members.length === 0) return { kind: "abort", epoch, reason: "no broker would remain", atMs };
+  if (undrained.length > 0 || !uncopied.every((id) => isGivenUp(situation, id))) return undefined;
+  return { kind: "copied", epoch, nodeId: uncopied[0]!, partitions: 0, bytes: 0, atMs };
+}
+
 /** Aborts a change that has waited for long for a member that is down, or that removes a member which is back. */
 function abortStale(situation: MembershipSituation): ClusterCommand | undefined {
   const { state, healthOf, silentMsOf, replaceAfterMs, nowMs } = situation;
@@ -114,7 +137,9 @@ function abortStale(situation: MembershipSituation): ClusterCommand | undefined 
   if (change === undefined || replaceAfterMs === 0 || nowMs - change.sinceMs < replaceAfterMs)
     return undefined;
   const isAbsent = (id: string): boolean =>
-    healthOf(id) === "down" && (silentMsOf?.(id) ?? replaceAfterMs) >= replaceAfterMs;
+    healthOf(id) === "down" &&
+    (silentMsOf?.(id) ?? replaceAfterMs) >= replaceAfterMs &&
+    !isGivenUp(situation, id);
   const absent = [...change.undrained, ...change.uncopied].find(isAbsent);
   if (absent === undefined) return undefined;
   const reason = `${absent} does not answer`;

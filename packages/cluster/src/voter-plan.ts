@@ -13,8 +13,10 @@ export interface VoterSituation {
   readonly live: ReadonlySet<string>;
   /** Since when those that do not answer have been silent; by the same clock as `nowMs`. */
   readonly silentSinceMs: ReadonlyMap<string, number>;
-  /** Learners whose log is close enough to the leader's to count on them. */
+  /** Members whose log is close enough to the leader's to count on them. */
   readonly caughtUp: ReadonlySet<string>;
+  /** Members that may still hold data of an earlier ring. One that has left stays a learner until it has handed that data over. */
+  readonly uncleared?: ReadonlySet<string>;
   readonly nowMs: number;
 }
 
@@ -52,8 +54,9 @@ export function voterCount(members: number, maxVoters: number): number {
  * The next change of Raft's membership, or undefined when there is nothing to do, or nothing that is safe now. A plan needs answers from
  * a majority of the voters before it and of those after it: otherwise it would not commit, or nothing after it would.
  *
- * In this order: members that left are removed; new members become learners; a voter that has been silent for long is replaced by a
- * learner; learners become voters until there are {@link voterCount}, spread over the zones; surplus voters become learners.
+ * In this order: learners that left are removed; new members become learners; departing voters give up their votes; a voter that has
+ * been silent for long is replaced by a learner; learners become voters until there are {@link voterCount}, spread over the zones;
+ * surplus voters become learners. No plan takes the leader's vote: a departing leader first hands over to {@link planSuccessor}.
  * O(members²), for some dozens.
  *
  * @throws {RangeError} for `maxVoters` that is not 1, 3, 5 or 7
@@ -66,7 +69,7 @@ export function planVoters(
   if (![1, 3, 5, 7].includes(resolved.maxVoters)) {
     throw new RangeError(`expected maxVoters of 1, 3, 5 or 7, got ${resolved.maxVoters}`);
   }
-  const ways = [removal, newcomers, replacement, addition, reduction];
+  const ways = [removal, newcomers, departure, replacement, addition, reduction];
   for (const way of ways) {
     const plan = way(situation, resolved);
     if (plan !== undefined && isSafe(situation, plan.steps)) return plan;
@@ -74,12 +77,20 @@ export function planVoters(
   return undefined;
 }
 
+/**
+ * The voter to which a departing leader should transfer the leadership. Undefined when the leader stays, or when no voter that stays
+ * can lead yet; {@link planVoters} then promotes one.
+ */
+export function planSuccessor(situation: VoterSituation): string | undefined {
+  const { members, leaderId, live, caughtUp } = situation;
+  if (candidates(members).some(({ nodeId }) => nodeId === leaderId)) return undefined;
+  return stayingVoters(situation).find((nodeId) => live.has(nodeId) && caughtUp.has(nodeId));
+}
+
 type Way = (situation: VoterSituation, options: VoterOptions) => VoterPlan | undefined;
 
-const removal: Way = ({ members, voters, learners, leaderId }) => {
-  const staying = new Set(members.filter(({ state }) => state !== "left").map(({ nodeId }) => nodeId));
-  // The leader is last: it hands the leadership over first, and the next leader removes it.
-  const gone = [...learners, ...voters].filter((nodeId) => !staying.has(nodeId) && nodeId !== leaderId);
+const removal: Way = (situation) => {
+  const gone = situation.learners.filter((nodeId) => !needsLog(situation, nodeId));
   return gone.length === 0 ? undefined : { steps: gone.map(remove), reason: `${gone.join(", ")} left` };
 };
 
@@ -88,10 +99,38 @@ const newcomers: Way = ({ members, voters, learners }) => {
   const added = candidates(members).filter(({ nodeId }) => !known.has(nodeId));
   if (added.length === 0) return undefined;
   const names = added.map(({ nodeId }) => nodeId);
-  return {
-    steps: names.map((nodeId) => ({ kind: "addLearner", nodeId })),
-    reason: `${names.join(", ")} joined`,
-  };
+  return { steps: names.map(addLearner), reason: `${names.join(", ")} joined` };
+};
+
+/** Moves the votes of members that are leaving or have left to members that stay. */
+const departure: Way = (situation, { maxVoters }) => {
+  const { members, voters, live, leaderId } = situation;
+  const staying = stayingVoters(situation);
+  const departing = voters.filter((nodeId) => !staying.includes(nodeId));
+  if (departing.length === 0) return undefined;
+  const reason = `${departing.join(", ")} ${departing.length === 1 ? "departs" : "depart"}`;
+  const wanted = remainingVoterCount(members, maxVoters);
+  const promoted = spread(situation, staying, wanted - staying.length);
+  if (departing.includes(leaderId)) {
+    const needsSuccessor = promoted.length > 0 && !staying.some((nodeId) => live.has(nodeId));
+    return needsSuccessor ? { steps: promoted.map(addVoter), reason } : undefined;
+  }
+  const demoted = surplus(situation, staying, wanted);
+  const remaining = staying.length + promoted.length - demoted.length;
+  // A member that still hands over its data keeps a vote that no other can take: three voters tolerate a failure, and two do not.
+  const vacant = (wanted === 2 ? 3 : wanted) - remaining;
+  const kept = departing
+    .filter((id) => members.some(({ nodeId, state }) => nodeId === id && state === "leaving"))
+    .sort((a, b) => Number(live.has(b)) - Number(live.has(a)))
+    .slice(0, vacant);
+  if (remaining + kept.length < Math.min(wanted, 2)) return undefined;
+  const released = departing.filter((nodeId) => !kept.includes(nodeId));
+  const steps = [
+    ...promoted.map(addVoter),
+    ...released.map((nodeId) => (needsLog(situation, nodeId) ? addLearner(nodeId) : remove(nodeId))),
+    ...demoted.map(addLearner),
+  ];
+  return steps.length === 0 ? undefined : { steps, reason };
 };
 
 const replacement: Way = (situation, { replaceAfterMs }) => {
@@ -104,10 +143,7 @@ const replacement: Way = (situation, { replaceAfterMs }) => {
   const kept = voters.filter((nodeId) => nodeId !== dead);
   const [successor] = spread(situation, kept, 1);
   if (successor === undefined) return undefined;
-  const steps: VoterStep[] = [
-    { kind: "addVoter", nodeId: successor },
-    { kind: "addLearner", nodeId: dead },
-  ];
+  const steps = [addVoter(successor), addLearner(dead)];
   return { steps, reason: `${dead} has been silent for ${nowMs - silentSinceMs.get(dead)!} ms` };
 };
 
@@ -119,37 +155,59 @@ const addition: Way = (situation, { maxVoters }) => {
   // From one odd number to the next: an even one survives no more and needs one more to agree.
   const count = found.length - ((voters.length + found.length) % 2 === 0 ? 1 : 0);
   if (count <= 0) return undefined;
-  const steps = found.slice(0, count).map((nodeId): VoterStep => ({ kind: "addVoter", nodeId }));
+  const steps = found.slice(0, count).map(addVoter);
   return { steps, reason: `${wanted} voters for ${candidates(members).length} members` };
 };
 
 const reduction: Way = (situation, { maxVoters }) => {
-  const { members, voters, live, leaderId } = situation;
-  const standing = new Map(candidates(members).map((member) => [member.nodeId, member]));
-  const wanted = voterCount(standing.size, maxVoters);
-  const excess = voters.length - wanted;
-  if (excess <= 0) return undefined;
-  const perZone = new Map<string, number>();
-  const zoneOf = (nodeId: string): string => standing.get(nodeId)?.zone ?? "";
-  for (const nodeId of voters) perZone.set(zoneOf(nodeId), (perZone.get(zoneOf(nodeId)) ?? 0) + 1);
-  const demoted: string[] = [];
-  const left = voters.filter((nodeId) => nodeId !== leaderId);
-  while (demoted.length < excess) {
-    left.sort(
-      (a, b) =>
-        Number(standing.has(a)) - Number(standing.has(b)) ||
-        Number(live.has(a)) - Number(live.has(b)) ||
-        perZone.get(zoneOf(b))! - perZone.get(zoneOf(a))! ||
-        (a < b ? 1 : -1),
-    );
-    const next = left.shift();
-    if (next === undefined) break;
-    perZone.set(zoneOf(next), perZone.get(zoneOf(next))! - 1);
-    demoted.push(next);
-  }
-  const steps = demoted.map((nodeId): VoterStep => ({ kind: "addLearner", nodeId }));
-  return { steps, reason: `${wanted} voters for ${standing.size} members` };
+  const { members, voters } = situation;
+  // While a voter departs, `departure` decides which voters remain.
+  if (stayingVoters(situation).length < voters.length) return undefined;
+  const wanted = remainingVoterCount(members, maxVoters);
+  const steps = surplus(situation, voters, wanted).map(addLearner);
+  if (steps.length === 0) return undefined;
+  return { steps, reason: `${wanted} voters for ${candidates(members).length} members` };
 };
+
+/**
+ * The number of voters that remain when members depart. When two stay and a third has not been removed, it may return with another disk. Both
+ * vote until then, so that every committed entry is on two disks.
+ */
+function remainingVoterCount(members: readonly Member[], maxVoters: number): number {
+  const staying = candidates(members).length;
+  return staying === 2 && members.length > 2 ? Math.min(2, maxVoters) : voterCount(staying, maxVoters);
+}
+
+/** The voters above the wanted number: first those that do not answer, then those of the zones with most voters; never the leader. */
+function surplus(
+  { members, live, leaderId }: VoterSituation,
+  voters: readonly string[],
+  wanted: number,
+): string[] {
+  const zones = new Map(members.map(({ nodeId, zone }) => [nodeId, zone]));
+  const demoted: string[] = [];
+  const load = (nodeId: string): number =>
+    voters.filter((other) => !demoted.includes(other) && zones.get(other) === zones.get(nodeId)).length;
+  const followers = voters.filter((nodeId) => nodeId !== leaderId);
+  while (voters.length - demoted.length > wanted && followers.length > 0) {
+    followers.sort(
+      (a, b) => Number(live.has(a)) - Number(live.has(b)) || load(b) - load(a) || (a < b ? 1 : -1),
+    );
+    demoted.push(followers.shift()!);
+  }
+  return demoted;
+}
+
+/** The voters that are neither leaving nor have left. */
+function stayingVoters({ members, voters }: VoterSituation): string[] {
+  const staying = new Set(candidates(members).map(({ nodeId }) => nodeId));
+  return voters.filter((nodeId) => staying.has(nodeId));
+}
+
+/** Whether a broker must keep applying the log: it is a member that has not left, or it still has data to hand over. */
+function needsLog({ members, uncleared }: VoterSituation, id: string): boolean {
+  return members.some(({ nodeId, state }) => nodeId === id && (state !== "left" || uncleared?.has(id)));
+}
 
 /** Members that are not leaving. */
 function candidates(members: readonly Member[]): Member[] {
@@ -199,6 +257,14 @@ function isSafe({ voters, votersOutgoing = [], live }: VoterSituation, steps: re
 
 function hasMajority(voters: readonly string[], live: ReadonlySet<string>): boolean {
   return voters.filter((nodeId) => live.has(nodeId)).length > voters.length / 2;
+}
+
+function addVoter(nodeId: string): VoterStep {
+  return { kind: "addVoter", nodeId };
+}
+
+function addLearner(nodeId: string): VoterStep {
+  return { kind: "addLearner", nodeId };
 }
 
 function remove(nodeId: string): VoterStep {

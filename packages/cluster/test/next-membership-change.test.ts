@@ -171,6 +171,40 @@ describe("where brokers have stores of their own, a leader", () => {
     expect(nextMembershipChange(slow)).toBeUndefined();
   });
 
+  it("does not let a change wait for a dead broker whose removal is queued behind it", () => {
+    const leave: ClusterCommand = { kind: "leave", nodeId: "b", atMs: 1 };
+    const queued = local(["a", "b", "c", "d"], leave, down, { kind: "remove", nodeId: "d", atMs: 1_000 });
+    const about = { epoch: queued.change!.ring.epoch, atMs: 1_500 };
+    const copied = (nodeId: string): ClusterCommand => ({
+      kind: "copied",
+      nodeId,
+      partitions: 0,
+      bytes: 0,
+      ...about,
+    });
+    const drained = ["a", "b", "c"].map((nodeId): ClusterCommand => ({ kind: "drained", nodeId, ...about }));
+    const copying = [...drained, copied("a")].reduce(applyCommand, queued);
+    expect(nextMembershipChange(seen(copying, gone))).toBeUndefined();
+    expect(nextMembershipChange(seen(applyCommand(copying, copied("c")), gone))).toEqual(copied("d"));
+  });
+
+  it("aborts the leave of the last broker with a share when the one that was to take over has failed", () => {
+    const atMs = 1;
+    const adding = local(
+      ["a"],
+      { kind: "join", clusterId: "c1", member: facts("d"), atMs },
+      { kind: "activate", nodeId: "d", atMs },
+      { kind: "leave", nodeId: "a", atMs },
+    );
+    const aborted = applyCommand(adding, {
+      kind: "abort",
+      epoch: adding.change!.ring.epoch,
+      reason: "",
+      atMs,
+    });
+    expect(nextMembershipChange(seen(aborted, gone))).toMatchObject({ reason: "no broker would remain" });
+  });
+
   it("goes by the silence that the leader measured, and not by a clock that was set", () => {
     const silentMsOf = (ms: number) => (nodeId: string) => (nodeId === "d" ? ms : 0);
     const month = 30 * 86_400_000;

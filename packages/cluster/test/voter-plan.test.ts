@@ -1,6 +1,13 @@
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { type Member, planVoters, type VoterOptions, type VoterSituation, voterCount } from "../src/index.ts";
+import {
+  type Member,
+  planSuccessor,
+  planVoters,
+  type VoterOptions,
+  type VoterSituation,
+  voterCount,
+} from "../src/index.ts";
 
 function member(nodeId: string, more: Partial<Member> = {}): Member {
   const addresses = { agentAddress: "127.0.0.1:7400", peerAddress: "127.0.0.1:7401" };
@@ -144,6 +151,45 @@ describe("voters", () => {
   });
 });
 
+describe("a departing voter", () => {
+  const three = (state: Member["state"], more: Partial<VoterSituation>): VoterSituation =>
+    situation([...named("ab"), member("c", { state })], { voters: [..."abc"], ...more });
+
+  it.each(["leaving", "left"] as const)("that leads and is %s hands over before any vote moves", (state) => {
+    const now = three(state, { leaderId: "c" });
+    expect([planVoters(now), planSuccessor(now)]).toEqual([undefined, "a"]);
+    expect(planSuccessor({ ...now, live: new Set("bc") })).toBe("b");
+    expect(planSuccessor({ ...now, leaderId: "a" })).toBeUndefined();
+  });
+
+  it("that is the only voter has a successor promoted, which then takes its vote", () => {
+    const now = settle(situation([member("a", { state: "left" }), member("b")], { learners: ["b"] }));
+    expect([now.voters, planSuccessor(now)]).toEqual([["a", "b"], "b"]);
+    expect(settle({ ...now, leaderId: "b" })).toMatchObject({ voters: ["b"], learners: [] });
+  });
+
+  it("of three votes while it hands over, and leaves two voters until it is removed", () => {
+    expect(planVoters(three("leaving", {}))).toBeUndefined();
+    const uncleared = settle(three("left", { uncleared: new Set("c") }));
+    expect(uncleared).toMatchObject({ voters: ["a", "b"], learners: ["c"] });
+    const cleared = settle({ ...uncleared, uncleared: new Set() });
+    expect(cleared).toMatchObject({ voters: ["a", "b"], learners: [] });
+    expect(settle({ ...cleared, members: named("ab") })).toMatchObject({ voters: ["a"], learners: ["b"] });
+  });
+
+  it("keeps its vote while one of the two that stay does not answer", () => {
+    expect(planVoters(three("left", { live: new Set("ac") }))).toBeUndefined();
+  });
+
+  it("is replaced by a learner in one change", () => {
+    const members = [...named("abd"), member("c", { state: "leaving" })];
+    expect(planVoters(situation(members, { voters: [..."abc"], learners: ["d"] }))?.steps).toEqual([
+      { kind: "addVoter", nodeId: "d" },
+      { kind: "addLearner", nodeId: "c" },
+    ]);
+  });
+});
+
 it("always come to the number that is called for, without a step that would lose the quorum", () => {
   const ids = [..."abcdefghi"];
   const state = fc.constantFrom("active", "joining", "down", "leaving", "left") as fc.Arbitrary<
@@ -175,7 +221,9 @@ it("always come to the number that is called for, without a step that would lose
       const wanted = voterCount(standing.length, 5);
       // Members that are down keep their vote when none can replace them.
       if (able >= wanted) {
-        expect(end.voters).toHaveLength(wanted);
+        // Two that stay keep their votes, and a third that is still leaving keeps its own.
+        const counts = standing.length === 2 ? [1, 2, 3] : [wanted];
+        expect(counts).toContain(end.voters.length);
         expect(end.voters.every((nodeId) => start.live.has(nodeId))).toBe(true);
       }
       expect(end.voters.filter((nodeId) => start.live.has(nodeId)).length * 2).toBeGreaterThan(

@@ -3,7 +3,14 @@
  *
  * @packageDocumentation
  */
-export { type ConfState, decodeConfState, emptyConfState, encodeConfState } from "./conf-state.ts";
+export {
+  type ConfState,
+  decodeConfState,
+  emptyConfState,
+  encodeConfState,
+  isMember,
+  isVoter,
+} from "./conf-state.ts";
 export {
   type Entry,
   type EntryType,

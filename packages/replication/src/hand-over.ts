@@ -264,10 +264,12 @@ function oldHolders({ ring, past }: Rings): Set<string> {
 }
 
 /** Whether a member is removed because it is dead: what only it had is lost, and copying does not wait for it. */
-function isGone({ members }: Rings, { wish }: RingChange, nodeId: string): boolean {
+function isGone({ members, wishes = [] }: Rings, { wish }: RingChange, nodeId: string): boolean {
   const state = members.get(nodeId)?.state;
   if (state === undefined) return true;
-  return state === "down" && wish.kind === "remove" && wish.nodeId === nodeId;
+  const isRemoved = [wish, ...wishes].some((each) => each.kind === "remove" && each.nodeId === nodeId);
+  // A dead member is joining again after the change that added it was aborted.
+  return isRemoved && (state === "down" || state === "joining");
 }
 
 /** Whether a failure means that the hand-over has changed, or was aborted. */

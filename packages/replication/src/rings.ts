@@ -2,8 +2,8 @@ import type { ClusterState } from "@mon/cluster";
 
 /** The part of a cluster's state that says where data is stored; a `ClusterState` is one. Only committed state may be used. */
 export type Rings = Pick<ClusterState, "members" | "ring" | "change" | "past"> &
-  // Peers do not send it.
-  Partial<Pick<ClusterState, "parameters">>;
+  // Peers do not send these.
+  Partial<Pick<ClusterState, "parameters" | "wishes">>;
 
 /** The epoch under which data is written and fetched: that of the pending ring, if there is one. */
 export function epochOf({ ring, change }: Rings): number {

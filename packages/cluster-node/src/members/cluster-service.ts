@@ -1,12 +1,14 @@
 import { Code, ConnectError, type ServiceImpl } from "@connectrpc/connect";
 import {
-  agreedCommandVersion,
+  type ClusterCommand,
   ClusterRefusal,
   type ClusterState,
   encodeStateBackup,
+  leaveCommands,
   type Member,
   type RefusalCode,
   type RingState,
+  removalCommands,
   ringOf,
   type MemberState as State,
   softwareVersion,
@@ -15,6 +17,7 @@ import { newestOf } from "@mon/config/versions";
 import { type AdminService, MemberState, PeerHealth } from "@mon/proto";
 import { RaftError, type RaftErrorCode } from "@mon/raft/storage";
 import type { ClusterNode } from "../cluster-node.ts";
+import { departureOf, reportedState } from "./departures.ts";
 
 /** The methods of `mon.v1.AdminService` that are about the cluster. */
 type ClusterService = Pick<
@@ -55,14 +58,20 @@ export function createClusterService(cluster: ClusterNode | undefined): ClusterS
   const member = (): ClusterNode => memberOf(cluster);
   const stateFor = (stale: boolean): Promise<ClusterState> =>
     answered(async () => (stale ? member().state : await member().read()));
+  const proposeAll = async (commands: readonly ClusterCommand[]): Promise<void> => {
+    for (const command of commands) await answered(() => member().propose(command));
+  };
   return {
     async listMembers({ stale }) {
-      const { clusterId, members, scope, removed } = await stateFor(stale);
+      const state = await stateFor(stale);
+      const { clusterId, members, scope, removed } = state;
       return {
         clusterId,
         members: [...members.values()]
           .sort((a, b) => (a.nodeId < b.nodeId ? -1 : 1))
-          .map((each) => memberMessage(each, member())),
+          .map((each) =>
+            memberMessage({ ...each, state: reportedState(member(), state, each.nodeId) }, member()),
+          ),
         leaderId: member().raftStatus()?.leaderId ?? "",
         isStoreShared: scope === "shared",
         removed: [...(removed?.values() ?? [])]
@@ -123,8 +132,8 @@ export function createClusterService(cluster: ClusterNode | undefined): ClusterS
     },
 
     async leave({ nodeId }) {
-      const { members } = await answered(() => member().propose({ kind: "leave", nodeId, atMs: Date.now() }));
-      return { state: memberStates[members.get(nodeId)?.state ?? "left"] };
+      await proposeAll(leaveCommands(departureOf(member(), await stateFor(false), nodeId), Date.now()));
+      return { state: memberStates[reportedState(member(), member().state, nodeId)] };
     },
 
     async setRing({ copies, members }) {
@@ -135,13 +144,8 @@ export function createClusterService(cluster: ClusterNode | undefined): ClusterS
     },
 
     async remove({ nodeId, mayReturn }) {
-      if (mayReturn) {
-        await answered(() => member().propose({ kind: "evict", nodeId, atMs: Date.now() }));
-        return {};
-      }
-      // Until all brokers know how to keep one out it is only forgotten.
-      const kind = agreedCommandVersion(member().state) < 2 ? "remove" : "expel";
-      await answered(() => member().propose({ kind, nodeId, atMs: Date.now() }));
+      const departure = departureOf(member(), await stateFor(false), nodeId);
+      await proposeAll(removalCommands(departure, { mayReturn, atMs: Date.now() }));
       return {};
     },
 

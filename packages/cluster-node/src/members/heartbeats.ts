@@ -5,6 +5,7 @@ import {
   FailureDetector,
   type HealthChange,
   type PeerHealth,
+  unclearedMembers,
 } from "@mon/cluster";
 import { type BrokerLoad, type CopyProgress, PeerService } from "@mon/proto";
 import type { PeerClients, PeerConnection } from "../peers/peer-clients.ts";
@@ -140,15 +141,16 @@ export class Heartbeats {
     return answer !== undefined && answer.epoch >= this.#deps.epoch();
   }
 
-  /** Takes the members of a new state. */
-  follow({ members }: ClusterState): void {
+  /** Takes the members of a new state. A member that has left is pinged for as long as others may need its data. */
+  follow(state: ClusterState): void {
     const { nodeId: self, monotonicNow, clients } = this.#deps;
-    this.#addresses = new Map(
-      [...members.values()]
-        .filter(({ nodeId, state }) => nodeId !== self && state !== "left")
-        .map(({ nodeId, peerAddress }) => [nodeId, peerAddress]),
+    const uncleared = unclearedMembers(state);
+    const peers = [...state.members.values()].filter(
+      (member) => member.nodeId !== self && (member.state !== "left" || uncleared.has(member.nodeId)),
     );
-    this.#detector.setPeers(this.#addresses.keys(), monotonicNow());
+    const departed = peers.filter((member) => member.state === "left").map(({ nodeId }) => nodeId);
+    this.#addresses = new Map(peers.map(({ nodeId, peerAddress }) => [nodeId, peerAddress]));
+    this.#detector.setPeers(this.#addresses.keys(), monotonicNow(), new Set(departed));
     clients.retain(new Set(this.#addresses.keys()));
     for (const known of [this.#answers, this.#silentSinceMs]) {
       for (const nodeId of known.keys()) if (!this.#addresses.has(nodeId)) known.delete(nodeId);

@@ -2,20 +2,22 @@ import {
   type ClusterCommand,
   ClusterRefusal,
   type ClusterState,
-  type Member,
   nextMembershipChange,
+  planSuccessor,
   planVoters,
+  unclearedMembers,
 } from "@mon/cluster";
 import { type CallOptions, RaftError, type RaftNode, type Status, sameConf } from "@mon/raft";
 import type { Logger } from "@mon/runtime";
-import type { PartOutcome } from "../agreement/replicated-parts.ts";
 import type { Heartbeats } from "./heartbeats.ts";
+
+type Raft = Pick<RaftNode, "status" | "transferLeadership" | "changeMembership">;
 
 /** What {@link MembershipReconciler} works with. */
 export interface MembershipReconcilerDeps {
   readonly nodeId: string;
   /** The member of Raft; undefined while its log cannot be used. */
-  readonly raft: () => RaftNode<PartOutcome> | undefined;
+  readonly raft: () => Raft | undefined;
   readonly state: () => ClusterState;
   readonly heartbeats: Heartbeats;
   /** See `MembershipSituation.mayActivate`. */
@@ -23,6 +25,9 @@ export interface MembershipReconcilerDeps {
   /** See `MembershipSituation.replaceAfterMs` and `VoterOptions.maxVoters`. Read for each check. */
   readonly options: () => { readonly replaceAfterMs: number; readonly votersMax: number };
   readonly propose: (command: ClusterCommand, options: CallOptions) => Promise<unknown>;
+  /** A clock that only goes forward, and the wall clock; milliseconds. */
+  readonly monotonicNow: () => number;
+  readonly wallNow: () => number;
   readonly logger: Logger;
 }
 
@@ -36,6 +41,8 @@ const timeoutMs = 3_000;
 export class MembershipReconciler {
   readonly #deps: MembershipReconcilerDeps;
   #working: Promise<void> | undefined;
+  /** The state and the term of the last plan, and the last entry of the log when they were first seen. */
+  #seen: { readonly state: ClusterState; readonly term: number; readonly index: number } | undefined;
 
   constructor(deps: MembershipReconcilerDeps) {
     this.#deps = deps;
@@ -58,7 +65,7 @@ export class MembershipReconciler {
     await this.#working;
   }
 
-  async #work(node: RaftNode<PartOutcome>, status: Status): Promise<void> {
+  async #work(node: Raft, status: Status): Promise<void> {
     const { logger } = this.#deps;
     const signal = AbortSignal.timeout(timeoutMs);
     try {
@@ -71,8 +78,8 @@ export class MembershipReconciler {
     }
   }
 
-  async #do(node: RaftNode<PartOutcome>, status: Status, options: CallOptions): Promise<void> {
-    const { nodeId, heartbeats, logger, mayActivate, propose } = this.#deps;
+  async #do(node: Raft, status: Status, options: CallOptions): Promise<void> {
+    const { nodeId, heartbeats, logger, mayActivate, propose, monotonicNow, wallNow } = this.#deps;
     const { replaceAfterMs, votersMax } = this.#deps.options();
     const state = this.#deps.state();
     if (state.clusterId === "") return;
@@ -91,7 +98,7 @@ export class MembershipReconciler {
       mayActivate,
       replaceAfterMs,
       // By the clocks of the others: the state is theirs, too.
-      nowMs: Date.now() - (heartbeats.skewMs ?? 0),
+      nowMs: wallNow() - (heartbeats.skewMs ?? 0),
     });
     if (change !== undefined) {
       logger.info(change, "changing a member");
@@ -100,14 +107,20 @@ export class MembershipReconciler {
     }
     const { conf, committedConf, transferTarget } = status;
     if (!sameConf(conf, committedConf) || transferTarget !== undefined) return;
-    const own = state.members.get(nodeId);
-    if ((own === undefined || own.state === "left") && conf.voters.length > 1) {
-      logger.info("handing leadership over: this broker has left");
-      await node.transferLeadership(undefined, options);
-      return;
-    }
-    const members = heldOn(state);
+    const members = [...state.members.values()];
     const answering = members.map((member) => member.nodeId).filter((id) => heartbeats.answerOf(id));
+    // A broker that has left gets no heartbeats, but its vote may be needed to remove it.
+    const departed = status.progress
+      .filter(({ id, recentlyActive }) => recentlyActive && heartbeats.healthOf(id) === undefined)
+      .map(({ id }) => id);
+    // A member that died a moment ago still counts as answering. It must not be counted on for a change that was agreed on since.
+    const isNews = this.#seen?.state !== state || this.#seen.term !== status.term;
+    if (isNews) this.#seen = { state, term: status.term, index: status.last.index };
+    const { index } = this.#seen!;
+    const behind = new Set(status.progress.filter(({ match }) => match < index).map(({ id }) => id));
+    const responsive = [...answering, ...departed];
+    // Members that run get one heartbeat interval to acknowledge the entry.
+    if (isNews && responsive.some((id) => behind.has(id))) return;
     const situation = {
       members,
       voters: conf.voters,
@@ -115,11 +128,18 @@ export class MembershipReconciler {
       votersOutgoing: conf.votersOutgoing,
       learners: [...conf.learners, ...conf.learnersNext],
       leaderId: nodeId,
-      live: new Set([nodeId, ...answering]),
+      live: new Set([nodeId, ...responsive.filter((id) => !behind.has(id))]),
       silentSinceMs: heartbeats.silentSinceMs,
       caughtUp,
-      nowMs: performance.now(),
+      uncleared: unclearedMembers(state),
+      nowMs: monotonicNow(),
     };
+    const successor = planSuccessor(situation);
+    if (successor !== undefined) {
+      logger.info({ successor }, "transferring the leadership: this broker is leaving");
+      await node.transferLeadership(successor, options);
+      return;
+    }
     const plan = planVoters(situation, { maxVoters: votersMax });
     if (plan === undefined) return;
     logger.info(plan, "changing who votes");
@@ -128,12 +148,4 @@ export class MembershipReconciler {
       options,
     );
   }
-}
-
-/** The members. One that has left counts as leaving while it may hold data of others: it has to apply the log until then. */
-function heldOn({ members, past }: ClusterState): Member[] {
-  const uncleared = new Set(past.flatMap((old) => old.uncleared));
-  return [...members.values()].map((member) =>
-    member.state === "left" && uncleared.has(member.nodeId) ? { ...member, state: "leaving" } : member,
-  );
 }

@@ -1,10 +1,11 @@
 import { Code, ConnectError, type ServiceImpl } from "@connectrpc/connect";
-import { assertNotRemoved, ClusterRefusal, type ClusterState, type Member } from "@mon/cluster";
+import { assertNotRemoved, ClusterRefusal, type ClusterState } from "@mon/cluster";
 import type { PeerService } from "@mon/proto";
 import { RaftError } from "@mon/raft";
 import type { ClusterNode } from "../cluster-node.ts";
 import type { ClusterIdentity } from "../joining/identity-file.ts";
 import type { FoundPeer } from "../joining/peer-survey.ts";
+import { admit, reportedState } from "../members/departures.ts";
 import type { PeerGate } from "./peer-gate.ts";
 
 /** The trailer that carries the code of a refusal. */
@@ -14,7 +15,15 @@ export const refusalTrailer = "mon-cluster-code";
 export interface PeerServiceDeps {
   readonly member: Pick<
     ClusterNode,
-    "nodeId" | "state" | "propose" | "raftStatus" | "takesReports" | "copyingOf" | "loadOf"
+    | "nodeId"
+    | "state"
+    | "read"
+    | "propose"
+    | "raftStatus"
+    | "silentMsOf"
+    | "takesReports"
+    | "copyingOf"
+    | "loadOf"
   >;
   readonly identity: () => ClusterIdentity;
   /** Who this broker is, for any that asks, also while it is in no cluster; undefined while it starts. */
@@ -43,9 +52,11 @@ export function createPeerService({
       const { $typeName: _, $unknown: __, ...facts } = member;
       try {
         const wanted = clusterId || known.clusterId;
-        const command = { kind: "join", clusterId: wanted, member: facts, atMs: Date.now() } as const;
-        const state = await node.propose(command);
-        return { clusterId: state.clusterId, members: [...state.members.values()].filter(isThere) };
+        const state = await admit(node, { kind: "join", clusterId: wanted, member: facts, atMs: Date.now() });
+        const members = [...state.members.values()].filter(
+          ({ nodeId }) => reportedState(node, state, nodeId) !== "left",
+        );
+        return { clusterId: state.clusterId, members };
       } catch (error) {
         throw connectErrorOf(error);
       }
@@ -101,10 +112,6 @@ function assertSameStore({ clusterId, scope }: ClusterState, isShared: boolean):
   throw new ConnectError(`${reason}: see store.kind`, Code.FailedPrecondition, {
     [refusalTrailer]: "STORE_MISMATCH",
   });
-}
-
-function isThere({ state }: Member): boolean {
-  return state !== "left";
 }
 
 function connectErrorOf(error: unknown): ConnectError {

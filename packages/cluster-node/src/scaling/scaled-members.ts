@@ -1,6 +1,7 @@
 import { ClusterRefusal, type ClusterState, type Member } from "@mon/cluster";
 import type { ScaledBroker, ScaledCluster, ScalingMembers } from "@mon/hostmgr/scaling";
 import type { ClusterNode } from "../cluster-node.ts";
+import { departureOf } from "../members/departures.ts";
 
 /** Voters that outlive the loss of one. More of them go as brokers do. */
 const votersMin = 3;
@@ -11,7 +12,10 @@ export function scaledMembers(cluster: ClusterNode): ScalingMembers {
   return {
     of(nodeId) {
       const { state } = cluster;
-      return { member: state.members.get(nodeId)?.state, isHandingOver: isHandingOver(state, nodeId) };
+      const member = state.members.get(nodeId)?.state;
+      // The provider must not delete a broker before another has taken over its vote.
+      const keepsVote = member === "left" && departureOf(cluster, state, nodeId).isVoter;
+      return { member, isHandingOver: keepsVote || isHandingOver(state, nodeId) };
     },
     async leave(nodeId, options) {
       const member = cluster.state.members.get(nodeId)?.state;

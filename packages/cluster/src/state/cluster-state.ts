@@ -134,6 +134,11 @@ export function originOf(clusterId: string): string {
   return clusterId.split(".", 1)[0]!;
 }
 
+/** The members that may still hold data of an earlier ring. */
+export function unclearedMembers({ past }: Pick<ClusterState, "past">): Set<string> {
+  return new Set(past.flatMap(({ uncleared }) => uncleared));
+}
+
 /** Changes of the ring that may wait. */
 export const wishesMax = 64;
 /** Tokens of each sort that are kept. */

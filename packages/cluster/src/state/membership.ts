@@ -143,7 +143,10 @@ export function evict(state: ClusterState, { nodeId, atMs }: CommandOf<"evict">)
 }
 
 /** Whether the ring is about to be without a member. */
-function isBeingRemoved({ change, wishes }: ClusterState, nodeId: string): boolean {
+export function isBeingRemoved(
+  { change, wishes }: Pick<ClusterState, "change" | "wishes">,
+  nodeId: string,
+): boolean {
   const wanted = change === undefined ? wishes : [change.wish, ...wishes];
   return wanted.some((each) => each.kind === "remove" && each.nodeId === nodeId);
 }

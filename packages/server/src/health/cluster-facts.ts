@@ -20,6 +20,8 @@ export interface ObservedMember {
   raftStatus(): { readonly leaderId: string | undefined } | undefined;
   /** How long ago another member answered, in milliseconds; undefined for the broker itself. */
   silentMsOf(nodeId: string): number | undefined;
+  /** The state of a member as operators should see it. Default: the state that the cluster has agreed on. */
+  reportedStateOf?(nodeId: string): Member["state"];
   takesReports(nodeId: string): boolean;
   /** What a member copies, and whose data it lacks. */
   copyingOf(nodeId: string): { readonly absent?: readonly string[] | undefined } | undefined;
@@ -44,7 +46,7 @@ export function clusterFactsOf(
     idleSettings: cluster.idleSettings,
     members: [...state.members.values()].sort(byId).map((member) => ({
       nodeId: member.nodeId,
-      state: member.state,
+      state: cluster.reportedStateOf?.(member.nodeId) ?? member.state,
       version: softwareVersion(member.version),
       agentAddress: member.agentAddress,
       silentMs: cluster.silentMsOf(member.nodeId),

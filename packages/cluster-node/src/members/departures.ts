@@ -1,0 +1,67 @@
+import {
+  ClusterRefusal,
+  type ClusterState,
+  type CommandOf,
+  type DepartureSituation,
+  isLongSilence,
+  isStillNeeded,
+  type MemberState,
+  removalCommands,
+} from "@mon/cluster";
+import { type ConfState, isMember, isVoter } from "@mon/raft/storage";
+import type { ClusterNode } from "../cluster-node.ts";
+
+/** The broker that judges a departure. */
+type Observer = Pick<ClusterNode, "raftStatus" | "silentMsOf">;
+
+/** What this broker knows about a member that departs. */
+export function departureOf(node: Observer, state: ClusterState, nodeId: string): DepartureSituation {
+  return {
+    state,
+    nodeId,
+    isVoter: inRaft(node, (conf) => isVoter(conf, nodeId)),
+    isSilent: isLongSilence(node.silentMsOf(nodeId)),
+  };
+}
+
+/** The state that operators see. They stop or wipe a broker when it is `left`, so it is `leaving` for as long as it is needed. */
+export function reportedState(node: Observer, state: ClusterState, nodeId: string): MemberState {
+  const agreed = state.members.get(nodeId)?.state ?? "left";
+  return agreed === "left" && isStillNeeded(departureOf(node, state, nodeId)) ? "leaving" : agreed;
+}
+
+/**
+ * Lets a broker join. Raft refuses a new disk under a known id until it has removed that id (ADR 9), and it removes only members that
+ * have left. So a broker with a new disk must wait until its predecessor is out of Raft.
+ *
+ * @throws {ClusterRefusal} CLUSTER_NOT_YET until then; otherwise as `ClusterNode.propose`
+ */
+export async function admit(
+  node: Observer & Pick<ClusterNode, "state" | "read" | "propose">,
+  join: CommandOf<"join">,
+): Promise<ClusterState> {
+  const { nodeId, incarnation } = join.member;
+  const isKnownDisk = node.state.members.get(nodeId)?.incarnation === incarnation;
+  if (isKnownDisk || join.clusterId !== node.state.clusterId) return await node.propose(join);
+  const state = await node.read();
+  const predecessor = state.members.get(nodeId);
+  const isVacant = predecessor === undefined || predecessor.state === "left";
+  if (!isVacant || state.removed?.has(incarnation) || !inRaft(node, (conf) => isMember(conf, nodeId)))
+    return await node.propose(join);
+  const departure = departureOf(node, state, nodeId);
+  // A disk that was wiped before it had handed over the rest of its data never will.
+  if (predecessor !== undefined && departure.isSilent) {
+    for (const command of removalCommands(departure, { mayReturn: true, atMs: join.atMs }))
+      await node.propose(command);
+  }
+  throw new ClusterRefusal(
+    "CLUSTER_NOT_YET",
+    `${nodeId} may join with its new disk as soon as the cluster has released the previous one`,
+  );
+}
+
+/** Whether the newest or the committed membership of Raft passes a test. True while the log cannot be used, which is the safe answer. */
+function inRaft(node: Observer, test: (conf: ConfState) => boolean): boolean {
+  const status = node.raftStatus();
+  return status === undefined || test(status.conf) || test(status.committedConf);
+}
