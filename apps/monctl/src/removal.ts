@@ -1,16 +1,12 @@
 import { setTimeout as delay } from "node:timers/promises";
-import {
-  type ClusterMember,
-  type GetRingResponse,
-  type ListMembersResponse,
-  MemberState,
-  PeerHealth,
-} from "@mon/proto";
+import { type ClusterMember, MemberState, PeerHealth } from "@mon/proto";
 import type { Broker } from "./broker.ts";
 import { confirmed } from "./confirm.ts";
 import type { Context } from "./context.ts";
 import { MonctlError } from "./errors.ts";
 import { enumWord } from "./json.ts";
+import { isAlive, isDead, lossOf, nextRemovalStep, type RemovalSituation } from "./removal-step.ts";
+import { printable } from "./text.ts";
 
 /** How a removal is done. */
 export interface RemovalOptions {
@@ -24,10 +20,26 @@ export interface RemovalOptions {
 
 /** How a removal ended, or stands. */
 export interface Removal {
-  /** `removed`, or the state of the member. */
+  /** `removed`, `replaced` when it has already joined with its new disk, or the state of the member. */
   readonly state: string;
   /** Whether the broker answered while it had a share: its process may still run. */
   readonly wasAlive: boolean;
+}
+
+/** What a removal works with. */
+export interface RemovalDeps {
+  /** A broker other than the one that is removed, where there is one. */
+  readonly broker: Pick<Broker, "call"> & {
+    readonly admin: Pick<Broker["admin"], "listMembers" | "getRing" | "getRaftStatus" | "leave" | "remove">;
+  };
+  /** Whether a member answers this program. */
+  readonly answers: (member: ClusterMember) => Promise<boolean>;
+  /** Asks the operator whether reports may be lost. */
+  readonly confirm: (loss: string) => Promise<boolean>;
+  readonly onWait: (reason: string) => void;
+  /** Called when the removal begins to wait for other brokers that are dead, and when these change. */
+  readonly onBlocked: (nodeIds: readonly string[]) => void;
+  readonly pause: (delayMs: number) => Promise<void>;
 }
 
 /** How often the cluster is asked, in milliseconds, and how often in a row it may fail to answer: its leader may be the one that goes. */
@@ -36,137 +48,136 @@ const failuresMax = 60;
 /** How often in a row one that has left may not answer this program before it is taken for dead: for ten seconds. */
 const silencesMax = 20;
 
-/**
- * Removes a broker from its cluster, from whatever state it is in. A living one hands its share over first; one that is down is taken
- * off the ring, and the others copy what it had from each other. What was begun before goes on where it is.
- *
- * @throws {MonctlError} MONCTL_NOT_FOUND for a broker that never was a member, MONCTL_CONFLICT when the cluster or the user refuses
- */
+/** Runs {@link runRemoval} for a command. */
 export async function removeBroker(
   context: Context,
   nodeId: string,
-  { wait, yes, mayReturn = false }: RemovalOptions,
+  options: RemovalOptions,
 ): Promise<Removal> {
   const { output, stop, now } = context;
   const { broker, close } = await brokerBeside(context, nodeId);
-  let isConfirmed = yes;
-  let last: ClusterMember | undefined;
-  let requested: string | undefined;
-  let wasAlive = false;
-  let silences = 0;
   try {
-    for (;;) {
-      const situation = await situationOf(broker, nodeId, last === undefined ? 0 : failuresMax);
-      const { member } = situation;
-      if (member === undefined) {
-        if (last === undefined && !situation.members.removed.some((removed) => removed.nodeId === nodeId))
-          throw new MonctlError("MONCTL_NOT_FOUND", `${nodeId} is not a member of the cluster`);
-        return { state: "removed", wasAlive };
-      }
-      last = member;
-      // The others do not ask one that has left whether it is there.
-      if (member.state === MemberState.LEFT && situation.ring.uncleared.includes(nodeId))
-        silences = (await answersHere(context, member)) ? 0 : silences + 1;
-      else if (member.state !== MemberState.LEFT) wasAlive = isAlive(member);
-      const isThere = member.state === MemberState.LEFT ? silences < silencesMax : isAlive(member);
-      if (mayReturn && (member.state === MemberState.LEFT || member.state === MemberState.JOINING))
-        return { state: enumWord(MemberState, member.state), wasAlive };
-      const step = nextStep(nodeId, situation, isThere);
-      if ("waitsFor" in step) {
-        if (!wait) return { state: enumWord(MemberState, member.state), wasAlive };
-        output.progress(`${nodeId}: ${step.waitsFor}`, now());
-        await delay(pollMs, undefined, { signal: stop });
-        continue;
-      }
-      if (step.request === requested) await delay(pollMs, undefined, { signal: stop });
-      requested = step.request;
-      const loss = isConfirmed || isThere ? undefined : lossOf(nodeId, situation);
-      if (loss !== undefined) {
-        isConfirmed = await confirmed(context, loss, `remove ${nodeId}?`);
-        if (!isConfirmed) throw new MonctlError("MONCTL_CONFLICT", `${nodeId} was not removed`);
-      }
-      if (step.request === "leave") await broker.admin.leave({ nodeId }, broker.call);
-      else await broker.admin.remove({ nodeId, mayReturn }, broker.call);
-    }
+    return await runRemoval(nodeId, options, {
+      broker,
+      answers: (member) => answersHere(context, member),
+      confirm: (loss) => confirmed(context, loss, `remove ${nodeId}?`),
+      onWait: (reason) => output.progress(`${nodeId}: ${reason}`, now()),
+      onBlocked: (nodeIds) => {
+        output.endProgress();
+        for (const id of nodeIds.map(printable))
+          output.note(
+            `${id} does not answer, and may hold up this command: start it, or run ` +
+              `monctl cluster replace ${id} or monctl cluster remove ${id} in another terminal`,
+          );
+      },
+      pause: (delayMs) => delay(delayMs, undefined, { signal: stop }),
+    });
   } finally {
     output.endProgress();
     close();
   }
 }
 
-/** The cluster's state of a broker that is being removed. */
-interface Situation {
-  readonly members: ListMembersResponse;
-  readonly ring: GetRingResponse;
-  /** Undefined when it is no member. */
-  readonly member: ClusterMember | undefined;
+/**
+ * Removes a broker from its cluster, from whatever state it is in. A running one hands over its leadership, its share and its vote; a
+ * dead one is taken off the ring, and the others copy its data from each other. A removal that was begun before is continued.
+ *
+ * @throws {MonctlError} MONCTL_NOT_FOUND for a broker that never was a member, MONCTL_CONFLICT when the cluster or the user refuses
+ */
+export async function runRemoval(
+  nodeId: string,
+  { wait, yes, mayReturn = false }: RemovalOptions,
+  deps: RemovalDeps,
+): Promise<Removal> {
+  const { broker, pause } = deps;
+  let isConfirmed = yes;
+  let first: ClusterMember | undefined;
+  let requested: string | undefined;
+  let blocked = "";
+  let wasAlive = false;
+  let silences = 0;
+  let failures = 0;
+  for (;;) {
+    const cluster = await readCluster(deps, first === undefined ? 0 : failuresMax);
+    const { members, removed } = cluster.members;
+    const member = members.find(({ facts }) => facts?.nodeId === nodeId);
+    if (member === undefined) {
+      if (first === undefined && !removed.some((each) => each.nodeId === nodeId))
+        throw new MonctlError("MONCTL_NOT_FOUND", `${nodeId} is not a member of the cluster`);
+      return { state: "removed", wasAlive };
+    }
+    first ??= member;
+    // A broker that was waiting with a new disk has taken the place.
+    if (member.facts?.incarnation !== first.facts?.incarnation)
+      return { state: mayReturn ? "replaced" : "removed", wasAlive: false };
+    const state = enumWord(MemberState, member.state);
+    // Brokers of earlier releases do not ping a member that has left.
+    const isUnwatched =
+      member.state === MemberState.LEFT &&
+      member.silentMs === undefined &&
+      cluster.ring.uncleared.includes(nodeId);
+    silences = isUnwatched && !(await deps.answers(member)) ? silences + 1 : 0;
+    if (member.state !== MemberState.LEFT && member.health !== PeerHealth.UNSPECIFIED)
+      wasAlive = isAlive(member);
+    const situation = {
+      ...cluster,
+      nodeId,
+      member,
+      mayReturn,
+      isDead: isDead(member) || silences >= silencesMax,
+    };
+    const step = nextRemovalStep(situation);
+    if (step.kind === "done") return { state, wasAlive };
+    if (step.kind === "wait") {
+      if (step.blockers.length > 0 && step.blockers.join() !== blocked) deps.onBlocked(step.blockers);
+      blocked = step.blockers.join();
+      if (!wait) return { state: member.state === MemberState.LEFT ? "leaving" : state, wasAlive };
+      deps.onWait(step.reason);
+      await pause(pollMs);
+      continue;
+    }
+    const loss = isConfirmed || !situation.isDead ? undefined : lossOf(situation);
+    if (loss !== undefined) {
+      isConfirmed = await deps.confirm(loss);
+      if (!isConfirmed) throw new MonctlError("MONCTL_CONFLICT", `${nodeId} was not removed`);
+    }
+    const request = `${step.kind} ${state}`;
+    const isRepeated = request === requested;
+    requested = request;
+    try {
+      if (step.kind === "leave") await broker.admin.leave({ nodeId }, broker.call);
+      else await broker.admin.remove({ nodeId, mayReturn }, broker.call);
+      if (mayReturn && member.state === MemberState.LEFT) return { state, wasAlive };
+      failures = 0;
+    } catch (reason) {
+      // The first refusal may be due to a change since the state was read.
+      const isStale = MonctlError.from(reason).code === "MONCTL_CONFLICT" && !isRepeated;
+      if (!isStale && (!isRetryable(reason) || failures++ >= failuresMax)) throw reason;
+    }
+    if (isRepeated) await pause(pollMs);
+  }
 }
 
-/** @param retries - how often it may fail to answer before that is an error */
-async function situationOf({ admin, call }: Broker, nodeId: string, retries: number): Promise<Situation> {
+/** @param retries - how often the broker may fail to answer before that is an error */
+async function readCluster(
+  { broker: { admin, call }, pause }: RemovalDeps,
+  retries: number,
+): Promise<Pick<RemovalSituation, "members" | "ring" | "raft">> {
   for (let failures = 0; ; failures++) {
     try {
-      const [members, ring] = [await admin.listMembers({}, call), await admin.getRing({}, call)];
-      return { members, ring, member: members.members.find(({ facts }) => facts?.nodeId === nodeId) };
+      const members = await admin.listMembers({}, call);
+      return { members, ring: await admin.getRing({}, call), raft: await admin.getRaftStatus({}, call) };
     } catch (reason) {
-      const passes = ["MONCTL_UNREACHABLE", "MONCTL_NOT_LEADER", "MONCTL_TIMEOUT"];
-      if (failures >= retries || !passes.includes(MonctlError.from(reason).code)) throw reason;
-      await delay(pollMs);
+      if (failures >= retries || !isRetryable(reason)) throw reason;
+      await pause(pollMs);
     }
   }
 }
 
-/** What comes next: a request, or only to wait. */
-type Step = { readonly request: "leave" | "remove" } | { readonly waitsFor: string };
-
-function nextStep(nodeId: string, { member, ring }: Situation, isThere: boolean): Step {
-  switch (member?.state) {
-    case MemberState.ACTIVE:
-      return isThere
-        ? { request: "leave" }
-        : { waitsFor: "does not answer; waiting until the cluster takes it for down" };
-    case MemberState.LEAVING:
-      return {
-        waitsFor: isThere
-          ? `hands over its share; brokers that have yet to copy theirs: ${ring.uncopied.length}`
-          : "does not answer while it hands over its share: start it, or run monctl ring abort",
-      };
-    case MemberState.DOWN: {
-      const isLeavingRing = ring.pending?.members.every((other) => other.nodeId !== nodeId) ?? false;
-      return isLeavingRing || ring.waiting.includes(`remove ${nodeId}`)
-        ? { waitsFor: `its copies are made again; brokers that have yet to finish: ${ring.uncopied.length}` }
-        : { request: "remove" };
-    }
-    case MemberState.LEFT:
-      return isThere && ring.uncleared.includes(nodeId)
-        ? { waitsFor: "gives the others what it still holds of theirs" }
-        : { request: "remove" };
-    default:
-      return { request: "remove" };
-  }
-}
-
-/** What is lost with a broker that does not answer, for people; undefined when others have all that it has. */
-function lossOf(nodeId: string, { members, ring, member }: Situation): string | undefined {
-  if (members.isStoreShared || member === undefined) return undefined;
-  if (member.state === MemberState.LEFT)
-    return ring.uncleared.includes(nodeId)
-      ? `${nodeId} does not answer, and may hold reports that no other broker has: they are lost with it`
-      : undefined;
-  if (member.state !== MemberState.DOWN) return undefined;
-  if ((ring.ring?.parameters?.replicationFactor ?? 1) < 2)
-    return `${nodeId} is down and has the only copy of its reports: they are lost with it`;
-  const others = members.members.filter(
-    ({ state, facts }) => state === MemberState.DOWN && facts?.nodeId !== nodeId,
+function isRetryable(reason: unknown): boolean {
+  return ["MONCTL_UNREACHABLE", "MONCTL_NOT_LEADER", "MONCTL_TIMEOUT"].includes(
+    MonctlError.from(reason).code,
   );
-  if (others.length === 0) return undefined;
-  const names = others.map(({ facts }) => facts?.nodeId).join(", ");
-  return `${names} is down, too: reports that only ${nodeId} and ${names} have are lost if ${names} does not come back`;
-}
-
-/** Whether a member with a share answers the broker that is asked, or is that one. */
-function isAlive({ health }: ClusterMember): boolean {
-  return health === PeerHealth.ALIVE || health === PeerHealth.UNSPECIFIED;
 }
 
 /** Whether a broker answers this program. */
@@ -189,7 +200,8 @@ async function brokerBeside(
   const isAsked = members.some(
     ({ facts, health }) => facts?.nodeId === nodeId && health === PeerHealth.UNSPECIFIED,
   );
-  const other = isAsked ? members.find(({ health }) => health === PeerHealth.ALIVE) : undefined;
+  const others = isAsked ? members.filter(({ health }) => health === PeerHealth.ALIVE) : [];
+  const other = others.find(({ state }) => state === MemberState.ACTIVE) ?? others[0];
   if (other?.facts === undefined) return { broker, close: () => {} };
   const beside = await context.brokerAt(other.facts.agentAddress);
   return { broker: beside, close: () => beside.close() };

@@ -126,6 +126,41 @@ describe("cluster remove", () => {
     expect(stderr).toContain("run monctl cluster remove b3 again");
   });
 
+  it("waits for a broker that still votes, and names the dead one that holds it up", async () => {
+    await using broker = await startBroker({
+      admin: {
+        listMembers: () => ({
+          members: [
+            { facts: { nodeId: "b1" }, state: MemberState.ACTIVE },
+            {
+              facts: { nodeId: "b2" },
+              state: MemberState.ACTIVE,
+              health: PeerHealth.SUSPECT,
+              silentMs: 60_000n,
+            },
+            // As a broker of an earlier release reports it.
+            { facts: { nodeId: "b3" }, state: MemberState.LEFT, health: PeerHealth.ALIVE },
+          ],
+        }),
+        getRing: () => ({}),
+        getRaftStatus: () => ({ voters: ["b1", "b2", "b3"] }),
+      },
+    });
+    for (const command of ["remove", "replace"]) {
+      const { stdout, stderr } = await runToEnd([
+        "cluster",
+        command,
+        "b3",
+        "--no-wait",
+        "--broker",
+        broker.url,
+      ]);
+      expect([stdout, requestsOf(broker)]).toEqual(["b3: leaving\n", []]);
+      expect(stderr).toContain("b2 does not answer, and may hold up this command: start it, or run");
+      expect(stderr).not.toContain("empty data directory");
+    }
+  });
+
   it("asks before the only copy of reports is lost; a script is warned", async () => {
     const run = async (options: object, ...more: string[]) => {
       await using broker = await cluster(dead, { copies: 1 });

@@ -59,8 +59,8 @@ function addLeave(cluster: Command, choose: Choose): void {
     .command("leave")
     .summary("let a broker give up its data, and remain a member")
     .description(
-      "Lets a broker hand over its share of the data. With a shared store this is done at once. Stop the broker when its " +
-        "state is left.",
+      "Lets a broker hand over its leadership, its share of the data and its vote. The command does not wait: stop the " +
+        "broker when monctl cluster shows it as left.",
     )
     .argument("<broker>", "its id")
     .addHelpText("after", examples("monctl cluster leave mon-3"))
@@ -69,7 +69,9 @@ function addLeave(cluster: Command, choose: Choose): void {
         showOnce(context, async () => {
           const { admin, call } = await context.broker();
           const { state } = await admin.leave({ nodeId }, call);
-          return outcomeView({ broker: nodeId, state: enumWord(MemberState, state) });
+          const note = `keep ${nodeId} running until monctl cluster shows it as left`;
+          const notes = state === MemberState.LEAVING ? [printable(note)] : [];
+          return { ...outcomeView({ broker: nodeId, state: enumWord(MemberState, state) }), notes };
         }),
       ),
     );
@@ -80,7 +82,7 @@ function addRemove(cluster: Command, choose: Choose): void {
     .command("remove")
     .summary("remove a broker, whether it runs or is dead")
     .description(
-      "Removes a broker, and waits until that is done. A running broker hands over its data first; the data of a dead one is " +
+      "Removes a broker, and waits until that is done. A running broker first hands over its data and its vote; the data of a dead one is " +
         "copied again from others. The broker cannot come back until cluster readmit. If the command is interrupted run it " +
         "again. It asks before it gives up the only copy of reports.",
     )
@@ -107,7 +109,7 @@ function addReplace(cluster: Command, choose: Choose): void {
     .command("replace")
     .summary("replace the disk of a broker")
     .description(
-      "Prepares a broker for another disk, and waits until that is done. A running broker hands over its data first; the data of a " +
+      "Prepares a broker for another disk, and waits until that is done. A running broker first hands over its data and its vote; the data of a " +
         "dead one is copied again from others. Then start it with an empty data directory. No step reduces the number of " +
         "copies. If the command is interrupted run it again.",
     )
@@ -120,10 +122,9 @@ function addReplace(cluster: Command, choose: Choose): void {
         showOnce(context, async () => {
           const wanted = { wait: options.wait, yes: options.yes ?? false, mayReturn: true };
           const { state } = await removeBroker(context, nodeId, wanted);
-          const isDone = state === "left" || state === "joining";
-          const note = isDone
-            ? `stop ${nodeId} if it runs, and start it with an empty data directory`
-            : `to go on, run monctl cluster replace ${nodeId} again`;
+          let note = `to go on, run monctl cluster replace ${nodeId} again`;
+          if (state === "left") note = `stop ${nodeId} if it runs, and start it with an empty data directory`;
+          if (state === "replaced") note = `${nodeId} has joined with its new disk`;
           return { ...outcomeView({ broker: nodeId, state }), notes: [printable(note)] };
         }),
       ),
