@@ -1,8 +1,8 @@
 import { rename, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { Code, createClient } from "@connectrpc/connect";
-import { ringOf } from "@mon/cluster";
-import { AccessRole, HostService } from "@mon/proto";
+import { decodeStateBackup, ringOf } from "@mon/cluster";
+import { AccessRole, AlertService, HostService } from "@mon/proto";
 import { afterAll, beforeAll, describe, expect, it, vi } from "vitest";
 import { startDeployment } from "../../../tools/redis/deployment.ts";
 import { redisSettings } from "../../../tools/redis/settings.ts";
@@ -160,14 +160,30 @@ it("a lost cluster starts again from a backup of its state, on the Redis that it
   {
     await using lost = await BrokerProcess.start({ args: [...args, "--bootstrap"] });
     await lost.monitor.push({ reports: [reportOf("web-1", startMs, [{ name: "load", value: 7 }])] });
+    const alerts = createClient(AlertService, lost.transport);
+    const text = "groups: [{name: g, rules: [{alert: Mine, expr: vector(1)}]}]";
+    // Rules are refused until the cluster has agreed on the version of its commands.
+    await vi.waitFor(() => alerts.applyRules({ name: "mine", text }), waiting);
+    const matchers = [{ label: "alertname", type: "=", value: "Mine" }];
+    await alerts.createSilence({ silence: { matchers, endsAtMs: BigInt(Date.now() + 86_400_000) } });
+    await createClient(HostService, lost.transport).registerHost({ hostId: "db-1" });
     const { token } = await lost.admin.createToken({ role: AccessRole.ADMIN });
     headers = { authorization: `Bearer ${token}` };
-    const { backup } = await lost.admin.backupCluster({}, { headers });
-    await writeFile(file, backup);
+    // Brokers replicate changes of hosts in batches, about once a second.
+    await vi.waitFor(async () => {
+      const { backup } = await lost.admin.backupCluster({}, { headers });
+      expect(Buffer.from(decodeStateBackup(backup, Number.POSITIVE_INFINITY).snapshot!).toString()).toContain(
+        "db-1",
+      );
+      await writeFile(file, backup);
+    }, waiting);
   }
   const dataDir = join(temp.path, "data");
   const recovery = ["--data-dir", dataDir, ...args, "--recover-cluster", file];
-  expect(await runBroker(recovery)).toMatchObject({ code: 0, stdout: expect.stringContaining("tokens (1)") });
+  expect(await runBroker(recovery)).toMatchObject({
+    code: 0,
+    stdout: expect.stringMatching(/tokens \(1\)\n.*rule files \(1\), silences \(1\)/),
+  });
   expect((await runBroker([...recovery, "--yes"])).code).toBe(0);
   // What is there is not replaced.
   expect((await runBroker([...recovery, "--yes"])).code).toBe(73);
@@ -181,4 +197,12 @@ it("a lost cluster starts again from a backup of its state, on the Redis that it
   await expect(begun.admin.listMembers({})).rejects.toMatchObject({ code: Code.Unauthenticated });
   const { hosts } = await begun.query.listHosts({}, { headers });
   expect(hosts.map(({ hostId }) => hostId)).toEqual(["web-1"]);
+  const alerts = createClient(AlertService, begun.transport);
+  expect((await alerts.listSilences({}, { headers })).silences).toMatchObject([
+    { matchers: [{ value: "Mine" }] },
+  ]);
+  await vi.waitFor(async () => {
+    expect((await alerts.listRuleGroups({}, { headers })).groups.map(({ file }) => file)).toContain("mine");
+    await createClient(HostService, begun.transport).getHost({ key: "db-1" }, { headers });
+  }, waiting);
 });

@@ -247,6 +247,11 @@ export class ClusterNode {
     return await this.#log.read(options);
   }
 
+  /** The cluster's state and all replicated parts in one piece, as {@link state}. */
+  snapshot(): Promise<Uint8Array> {
+    return this.#log.snapshot();
+  }
+
   /**
    * Has a command agreed on. Works on every member.
    *
@@ -339,7 +344,10 @@ export class ClusterNode {
   get alerts(): AgreedAlerts {
     const part = this.part(replicatedParts.alerts);
     return {
-      machine: part.machine,
+      // The log creates a new state machine each time it is opened.
+      get machine() {
+        return part.machine;
+      },
       propose: (change) =>
         part.propose({ atMs: Date.now(), change }, { signal: AbortSignal.timeout(proposeTimeoutMs) }),
       subscribe: (listener) => part.subscribe(listener),

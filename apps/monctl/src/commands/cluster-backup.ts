@@ -34,7 +34,8 @@ export function addClusterBackup(cluster: Command, choose: Choose): void {
     .command("backup")
     .summary("back up what the brokers agree on, or all there is")
     .description(
-      "Writes what the brokers agree on to a file: members, ring, tokens as hashes. With it mon-broker --recover-cluster <file> " +
+      "Writes what the brokers agree on to a file: members, ring, tokens as hashes, settings, hosts, applied rules and silences. " +
+        "With it mon-broker --recover-cluster <file> " +
         "starts the cluster again when all brokers are lost. With --all it writes a directory: that, the reports of each broker, or once " +
         "where brokers share a store, and with --files the certificates and keys of this machine, encrypted. Exits 1 when " +
         "something could not be saved, and names it; the rest is there.",

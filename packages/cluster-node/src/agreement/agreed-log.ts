@@ -197,6 +197,11 @@ export class AgreedLog {
     return await this.#running().read(() => this.known.cluster.state, options);
   }
 
+  /** The cluster's state and all replicated parts in one piece, as this member knows them. */
+  snapshot(): Promise<Uint8Array> {
+    return this.known.toBytes();
+  }
+
   /** Hands the leadership over, to the fittest member unless one is named. @throws {RaftError} as `RaftNode.transferLeadership` */
   async transferLeadership(to?: string, options?: CallOptions): Promise<void> {
     await this.#running().transferLeadership(to, options);

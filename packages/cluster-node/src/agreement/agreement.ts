@@ -60,6 +60,23 @@ export class Agreement implements FSM<PartOutcome> {
     await this.cluster.restore(once(encodeState(state)));
   }
 
+  /** The snapshot in one piece, for a backup. */
+  async toBytes(): Promise<Uint8Array> {
+    const snapshot = await this.snapshot();
+    try {
+      const chunks: Uint8Array[] = [];
+      for await (const chunk of snapshot.chunks()) chunks.push(chunk);
+      return Buffer.concat(chunks);
+    } finally {
+      snapshot.release?.();
+    }
+  }
+
+  /** Restores what {@link toBytes} returned. @throws {RangeError} when a newer version wrote it */
+  async restoreBytes(bytes: Uint8Array): Promise<void> {
+    await this.restore(once(bytes));
+  }
+
   async apply(entries: readonly Entry[]): Promise<readonly PartOutcome[]> {
     return await new FsmParts(this.#machines).apply(entries);
   }

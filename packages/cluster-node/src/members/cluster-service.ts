@@ -162,8 +162,15 @@ export function createClusterService(cluster: ClusterNode | undefined): ClusterS
     async backupCluster() {
       const state = await stateFor(false);
       const { number, settings } = newestOf(member().configVersions.state);
+      const snapshot = await member().snapshot();
       return {
-        backup: encodeStateBackup({ state, createdAtMs: Date.now(), ...(number > 0 && { settings }) }),
+        // The snapshot has the settings too. Earlier releases read only these.
+        backup: encodeStateBackup({
+          state,
+          snapshot,
+          createdAtMs: Date.now(),
+          ...(number > 0 && { settings }),
+        }),
       };
     },
   };

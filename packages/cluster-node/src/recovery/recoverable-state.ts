@@ -16,6 +16,8 @@ export interface RecoverableState {
   readonly last: LogPosition;
   /** As of when it is, in milliseconds since the Unix epoch; undefined where the log does not say. */
   readonly atMs: number | undefined;
+  /** False for a backup of an earlier release, which has only the cluster's state and its settings. */
+  readonly hasAllParts: boolean;
 }
 
 /** Bytes of entries that are read at a time. */
@@ -55,19 +57,23 @@ export async function readRecoverableState({
   if (agreement.cluster.state.clusterId === "")
     throw new ClusterStartError("data", `nothing was agreed on yet in ${directory}: recover another broker`);
   const last = { index: lastIndex, term: terms.at(-1)?.term ?? base.term };
-  return { agreement, conf, last, atMs };
+  return { agreement, conf, last, atMs, hasAllParts: true };
 }
 
 /** Reads a backup of a cluster's state. @throws {ClusterStartError} when the file cannot be read, or is none */
 export async function readRecoverableStateIn(backup: string): Promise<RecoverableState> {
   try {
     const agreement = new Agreement();
-    const { state, createdAtMs, settings } = decodeStateBackup(readFileSync(backup), agreement.knownVersion);
+    const { state, createdAtMs, settings, snapshot } = decodeStateBackup(
+      readFileSync(backup),
+      agreement.knownVersion,
+    );
     const voters = [...state.members.values()].filter((member) => member.state !== "left");
     const conf = { ...emptyConfState, voters: voters.map(({ nodeId }) => nodeId) };
+    if (snapshot !== undefined) await agreement.restoreBytes(snapshot);
+    else if (settings !== undefined) restoreSettings(agreement, settings, createdAtMs);
     await agreement.replaceCluster(state);
-    if (settings !== undefined) restoreSettings(agreement, settings, createdAtMs);
-    return { agreement, conf, last: origin, atMs: createdAtMs };
+    return { agreement, conf, last: origin, atMs: createdAtMs, hasAllParts: snapshot !== undefined };
   } catch (cause) {
     const reason = cause instanceof Error ? cause.message : String(cause);
     throw new ClusterStartError("data", `${backup}: ${reason}`, { cause });

@@ -3,10 +3,12 @@ import { rm } from "node:fs/promises";
 import { Code, ConnectError } from "@connectrpc/connect";
 import { recoveredState } from "@mon/cluster";
 import type { BrokerConfig } from "@mon/config";
+import { newestOf } from "@mon/config/versions";
 import { emptyConfState, type LogPosition } from "@mon/raft";
 import { LevelStorage } from "@mon/raft-level";
 import { makeDirectory } from "@mon/runtime";
 import type { Agreement } from "../agreement/agreement.ts";
+import { replicatedParts } from "../agreement/replicated-parts.ts";
 import { ClusterStartError } from "../joining/cluster-start-error.ts";
 import { IdentityFile, newIncarnation, raftDirectory } from "../joining/identity-file.ts";
 import { memberFacts } from "../joining/member-facts.ts";
@@ -152,7 +154,7 @@ async function assertLost(
   throw new ClusterStartError("configuration", reason);
 }
 
-function summaryOf({ agreement, conf, last, atMs }: RecoverableState, nodeId: string): string {
+function summaryOf({ agreement, conf, last, atMs, hasAllParts }: RecoverableState, nodeId: string): string {
   const { state } = agreement.cluster;
   const others = [...state.members.values()]
     .filter((member) => member.nodeId !== nodeId)
@@ -161,10 +163,17 @@ function summaryOf({ agreement, conf, last, atMs }: RecoverableState, nodeId: st
   const what = isBackup ? "a backup" : `entry ${last.index} of term ${last.term}`;
   const when = atMs === undefined ? "" : `, of ${new Date(atMs).toISOString()}`;
   const doubt = isBackup || conf.voters.includes(nodeId) ? "" : `; ${nodeId} had no vote, and may be behind`;
+  const { rules, silences } = agreement.machineOf(replicatedParts.alerts);
+  const hosts = agreement.machineOf(replicatedParts.hosts);
+  const { settings } = newestOf(agreement.machineOf(replicatedParts.config).state);
   const lines = [
     `cluster ${state.clusterId}`,
     `up to:  ${what}${when}${doubt}`,
     `stays:  ${nodeId}, alone, with the whole ring; its parameters; tokens (${state.tokens.size})`,
+    `stays:  changed settings (${Object.keys(settings).length}), hosts (${hosts.size}), rule files (${rules.size}), silences (${silences.length})`,
+    ...(hasAllParts
+      ? []
+      : ["lost:   registered hosts, applied rules and silences, which an earlier release did not back up"]),
     ...others.map((other) => `goes:   ${other.nodeId} at ${other.peerAddress}, ${other.state}`),
     "lost:   what was agreed on after that. If another broker is left, recover the one with the higher term, then entry",
     ...(state.scope === "local" ? [`lost:   reports that ${nodeId} has no copy of`] : []),

@@ -8,6 +8,11 @@ export interface StateBackup {
   readonly createdAtMs: number;
   /** The keys that the newest version of the configuration sets; absent for none. */
   readonly settings?: Readonly<Record<string, string>> | undefined;
+  /**
+   * A snapshot of the members' whole state machine, with every replicated part: hosts, rules, silences and so on. Backups of earlier
+   * releases have none, and those releases ignore it.
+   */
+  readonly snapshot?: Uint8Array | undefined;
 }
 
 /** The first line of a backup, without the time. */
@@ -17,8 +22,9 @@ const format = { mon: "cluster state", version: 1 };
  * The bytes of a file with a state in it: a line of JSON that says what it is, the state, and the SHA-256 of both. It holds no
  * secret, only hashes of tokens.
  */
-export function encodeStateBackup({ state, createdAtMs, settings }: StateBackup): Uint8Array {
-  const head = JSON.stringify({ ...format, createdAtMs, settings });
+export function encodeStateBackup({ state, createdAtMs, settings, snapshot }: StateBackup): Uint8Array {
+  const encoded = snapshot && Buffer.from(snapshot).toString("base64");
+  const head = JSON.stringify({ ...format, createdAtMs, settings, snapshot: encoded });
   const lines = `${head}\n${Buffer.from(encodeState(state)).toString()}\n`;
   return Buffer.from(`${lines}${hash("sha256", lines)}\n`);
 }
@@ -35,10 +41,15 @@ export function decodeStateBackup(bytes: Uint8Array, knownVersion?: number): Sta
     throw new RangeError("this is no backup of a cluster's state");
   if (end !== "" || more.length > 0 || sum !== hash("sha256", `${head}\n${image}\n`))
     throw new RangeError("the backup is cut short or has changed: use another");
-  const { version, createdAtMs, settings } = JSON.parse(head);
+  const { version, createdAtMs, settings, snapshot } = JSON.parse(head);
   if (version > format.version)
     throw new RangeError(
       `the backup has version ${version}, and this program reads up to ${format.version}: upgrade it`,
     );
-  return { state: decodeState(Buffer.from(image), knownVersion), createdAtMs, ...(settings && { settings }) };
+  return {
+    state: decodeState(Buffer.from(image), knownVersion),
+    createdAtMs,
+    ...(settings && { settings }),
+    ...(snapshot && { snapshot: Buffer.from(snapshot, "base64") }),
+  };
 }
