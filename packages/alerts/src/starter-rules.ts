@@ -85,7 +85,7 @@ groups:
         labels: { severity: warning }
         annotations: { summary: "broker {{ $labels.instance }} gets less than half of the samples that it got before" }
 `),
-  /** The broker that owns the group tells of these. */
+  /** The broker that owns the group evaluates these. */
   cluster: withRunbooks(`
 groups:
   - name: cluster
@@ -95,7 +95,7 @@ groups:
         labels: { severity: none }
         annotations: { summary: "alerts reach you" }
       - alert: MonBrokerDown
-        expr: max without (instance) (mon_cluster_members{state="down"}) > 0
+        expr: max without (instance) (mon_cluster_members_unreachable) > 0
         for: 15s
         labels: { severity: critical }
         annotations: { summary: "{{ $value }} brokers of the cluster are down" }

@@ -67,7 +67,7 @@ const failures: Readonly<
   MonThroughputFallen: { series: { mon_intake_samples_total: rising(100, 1) }, firesMs: 7.5 * minute },
   // It fires from the first evaluation on.
   MonWatchdog: { series: {}, firesMs: -2 * minute },
-  MonBrokerDown: { series: { 'mon_cluster_members{state="down"}': steady(0, 1) }, firesMs: stepMs },
+  MonBrokerDown: { series: { mon_cluster_members_unreachable: steady(0, 1) }, firesMs: stepMs },
   MonNoLeader: { series: { mon_raft_leader_known: steady(1, 0) }, firesMs: 30_000 },
   MonElections: {
     series: { mon_raft_term: (ms) => Math.max(0, Math.floor(ms / minute)) },

@@ -1,4 +1,4 @@
-import { type CopyCount, countCopies, type MemberState } from "@mon/cluster";
+import { type CopyCount, countCopies, defaultFailureDetectorOptions, type MemberState } from "@mon/cluster";
 import { isOver } from "@mon/hostmgr/scaling";
 import { addCounter, addGauge } from "@mon/runtime";
 import { Gauge, type Registry } from "prom-client";
@@ -31,6 +31,17 @@ export function addClusterMetrics(
         this.set({ state }, members.filter((member) => member.state === state).length);
     },
   });
+  gauge(
+    "mon_cluster_members_unreachable",
+    "Members that are down, or that have not answered this broker for 10 s. Unlike the state down, it needs no majority.",
+    () =>
+      [...cluster.state.members.values()].filter(
+        ({ nodeId, state }) =>
+          state === "down" ||
+          (state !== "left" &&
+            (cluster.silentMsOf(nodeId) ?? 0) >= defaultFailureDetectorOptions.downAfterMs),
+      ).length,
+  );
   gauge("mon_cluster_ring_epoch", "The epoch of the ring in force.", () => cluster.state.ring.epoch);
   gauge("mon_raft_term", "The term of Raft.", () => cluster.raftStatus()?.term ?? 0);
   gauge("mon_raft_leader", "Whether this broker leads.", () =>
