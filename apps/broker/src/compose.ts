@@ -1,3 +1,4 @@
+import { existsSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { AlertNode } from "@mon/alert-node";
 import type { Authority } from "@mon/certificates";
@@ -356,6 +357,8 @@ export function composeBroker(deps: BrokerDeps): BrokerParts {
   const alerts = new AlertNode({
     ...{ config, cluster, metrics, clock: knownClock, draining, logger },
     file: fileOf(config, "alerts.json"),
+    // Every start writes this file, and this one has not done so yet.
+    isRestart: existsSync(fileOf(config, "clock.json") ?? ""),
     series: () => openSeries(source),
     hostStates: () => hosts.watch.upByKey(),
     senders: () => liveness.senders(clock.now()),

@@ -7,6 +7,8 @@ import type { AlertAgreement } from "./agreement.ts";
 export interface AlertCluster {
   readonly state: ClusterState;
   healthOf(nodeId: string): PeerHealth | undefined;
+  /** How long ago another member last answered a heartbeat, in milliseconds. */
+  silentMsOf?(nodeId: string): number | undefined;
   /** @throws {ConnectError} UNAVAILABLE at once when it does not answer heartbeats */
   alertPeerOf(nodeId: string): Client<typeof AlertPeerService>;
   readonly alerts: AlertAgreement;

@@ -26,43 +26,56 @@ export interface AllAlerts extends OwnAlerts {
 
 const timeoutMs = 3_000;
 
-/** Asks all brokers of the cluster for their alerts. @param deliveryLabels - selects the deliveries of the others */
+/** What brokers are asked for. */
+export interface AlertsRequest {
+  /** Selects the deliveries. */
+  readonly deliveryLabels?: LabelFilter;
+  /** Whether a broker that has just started loads its rules now, in order to list them. */
+  readonly loadRules?: boolean;
+}
+
+/** Asks all brokers of the cluster for their alerts. */
 export async function collectAlerts(
   nodeId: string,
-  own: OwnAlerts,
+  own: Promise<OwnAlerts>,
   cluster: AlertCluster | undefined,
-  deliveryLabels: LabelFilter = {},
+  request: AlertsRequest = {},
 ): Promise<AllAlerts> {
   const members = [...(cluster?.state.members.values() ?? [])];
   const others = members.filter((member) => member.nodeId !== nodeId && member.state === "active");
   const missingBrokerIds: string[] = [];
-  const answers = await Promise.all(
-    others.map(async (member): Promise<OwnAlerts> => {
+  const answers = await Promise.all([
+    own,
+    ...others.map(async (member): Promise<OwnAlerts> => {
       try {
-        return await cluster!
-          .alertPeerOf(member.nodeId)
-          .getOwnAlerts({ nodeId, deliveryLabels }, { timeoutMs });
+        return await cluster!.alertPeerOf(member.nodeId).getOwnAlerts({ nodeId, ...request }, { timeoutMs });
       } catch {
         missingBrokerIds.push(member.nodeId);
         return { groups: [], deliveries: [], deliveryProblems: [] };
       }
     }),
-  );
+  ]);
   const groups = new Map<string, GroupMessage>();
-  for (const group of [own, ...answers].flatMap((answer) => answer.groups)) {
+  for (const group of answers.flatMap((answer) => answer.groups)) {
     // While a group moves, two brokers may have it. Those on a broker itself are each broker's.
     const key = JSON.stringify([group.file, group.name, isOwnOfBroker(group) ? group.brokerId : ""]);
-    if (!groups.has(key)) groups.set(key, group);
+    // A broker that has just started lists stored alerts of groups that another one still evaluates.
+    const known = groups.get(key);
+    if (known === undefined || evaluatedAtMsOf(group) > evaluatedAtMsOf(known)) groups.set(key, group);
   }
-  const deliveries = [own, ...answers].flatMap((answer) => answer.deliveries);
+  const deliveries = answers.flatMap((answer) => answer.deliveries);
   return {
     groups: [...groups].sort(([a], [b]) => (a < b ? -1 : 1)).map(([, group]) => group),
     deliveries: deliveries.sort((a, b) => Number((b.atMs ?? 0n) - (a.atMs ?? 0n))),
-    deliveryProblems: [own, ...answers].flatMap((answer) => answer.deliveryProblems),
+    deliveryProblems: answers.flatMap((answer) => answer.deliveryProblems),
     missingBrokerIds,
   };
 }
 
 function isOwnOfBroker({ file, name }: GroupMessage): boolean {
   return file === "starter" && name === "broker";
+}
+
+function evaluatedAtMsOf({ rules = [] }: GroupMessage): bigint {
+  return rules[0]?.evaluatedAtMs ?? 0n;
 }

@@ -1,90 +1,61 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
 import type { MessageInitShape } from "@bufbuild/protobuf";
-import {
-  type Alert,
-  createSilencer,
-  GroupEvaluator,
-  parseRuleFile,
-  type RuleAnswer,
-  type RuleGroup,
-  type RuleStatus,
-  type RuleStore,
-  starterRules,
-} from "@mon/alerts";
+import { type Alert, createSilencer, parseRuleFile, type RuleStatus, starterRules } from "@mon/alerts";
 import type { AlertsConfig } from "@mon/config";
-import type { Clock } from "@mon/intake";
-import { Labels } from "@mon/promql";
+import type { Labels } from "@mon/promql";
 import type { RuleGroupSchema } from "@mon/proto";
-import { type Logger, Recurring } from "@mon/runtime";
-import type { Registry } from "prom-client";
+import { Recurring } from "@mon/runtime";
 import type { AlertAgreement } from "./agreement.ts";
-import { GroupRunner } from "./group-runner.ts";
 import type { Receivers } from "./notifiers/receivers.ts";
-import { OwnMetrics } from "./own-metrics.ts";
 import { type LoadedFile, RuleFiles } from "./rule-files.ts";
 import { ruleMessage, withLateness } from "./rule-group-message.ts";
+import { RuleGroups, type RuleGroupsDeps, type ScopedFile } from "./rule-groups.ts";
 
 /** What rules are evaluated with. */
-export interface AlertEngineDeps {
-  readonly nodeId: string;
+export interface AlertEngineDeps extends Omit<RuleGroupsDeps, "changed" | "config" | "hasAllRules"> {
   readonly config: AlertsConfig;
-  /** The data of the cluster. */
-  readonly store: RuleStore;
-  /** This broker's own metrics. */
-  readonly metrics: Pick<Registry, "getMetricsAsJSON">;
   readonly agreement: AlertAgreement;
   /** The engine notifies, configures and stops them. */
   readonly receivers: Receivers;
-  /** Whether this broker evaluates the group with a key. */
-  readonly isOwn: (key: string) => boolean;
-  readonly clock: Clock;
-  readonly logger: Logger;
 }
-
-/** A group and how this broker deals with it. */
-interface Running {
-  readonly file: string;
-  readonly group: RuleGroup;
-  readonly runner: GroupRunner;
-  /** Whether this broker tells of the group's alerts, and lists them. */
-  readonly speaks: () => boolean;
-}
-
-/** What the rules of a file read: a broker's own metrics, also about its cluster, or what is stored. */
-type Scope = "broker" | "cluster" | "data";
-type ScopedFile = LoadedFile & { readonly scope: Scope };
 
 const notifyEveryMs = 1_000;
 /** How long the first message about an alert waits for a store that is slow. */
 const storedMsMax = 5_000;
 
-/** Evaluates this broker's share of all groups, and notifies receivers of their alerts. */
+/** Collects the rules from all sources, evaluates this broker's share of the groups, and notifies receivers of their alerts. */
 export class AlertEngine {
   readonly #deps: AlertEngineDeps;
-  readonly #own: OwnMetrics;
+  readonly #groups: RuleGroups;
   readonly #files: RuleFiles;
   readonly #receivers: Receivers;
   readonly #notifying: Recurring;
   #config: AlertsConfig;
-  #isStopped = false;
-  /** By file, group and its content, so that a group that has not changed goes on. */
-  #running = new Map<string, Running>();
+  #state: "listing" | "evaluating" | "stopped" = "listing";
   /** Parsed when they are first wanted. */
   readonly #starter = new Map<keyof typeof starterRules, ScopedFile>();
   #loaded: readonly LoadedFile[] = [];
   #agreedProblems: readonly string[] = [];
+  /** False until the broker has caught up with its cluster's log, which takes a leader. */
+  #hasAgreedRules = false;
 
   constructor(deps: AlertEngineDeps) {
     this.#deps = deps;
     this.#config = deps.config;
-    this.#own = new OwnMetrics(deps.metrics, deps.nodeId);
+    this.#groups = new RuleGroups({
+      ...deps,
+      config: () => this.#config,
+      hasAllRules: () =>
+        this.#hasAgreedRules && this.#agreedProblems.length === 0 && this.#files.areAllInForce,
+      changed: () => this.#notifySoon(),
+    });
     const loaded = (files: readonly LoadedFile[]): void => {
       this.#loaded = files;
       this.#follow();
     };
     this.#files = new RuleFiles(deps.config.ruleFiles, loaded, deps.logger);
     this.#receivers = deps.receivers;
-    this.#receivers.onAnswered(() => this.#noteNotified());
+    this.#receivers.onAnswered(() => this.#groups.noteNotified((alert) => this.#receivers.haveTold(alert)));
     this.#notifying = new Recurring(async () => this.#notify(), notifyEveryMs);
   }
 
@@ -93,50 +64,63 @@ export class AlertEngine {
     return [...this.#files.problems, ...this.#agreedProblems];
   }
 
-  /** The groups that this broker speaks for. */
+  /** The groups that are this broker's. */
   get groups(): MessageInitShape<typeof RuleGroupSchema>[] {
     const isSilenced = this.#silencer();
     const nowMs = this.#deps.clock.now();
-    return [...this.#running.values()].flatMap(({ file, group, runner, speaks }) => {
-      const { evaluator, intervalMs } = runner;
-      if (evaluator === undefined || !speaks()) return [];
+    return this.#groups.own.map(({ file, evaluator, intervalMs }) => {
       const rules = evaluator.rules.map((rule) =>
         ruleMessage(withLateness(rule, intervalMs, nowMs), isSilenced),
       );
-      const { name, limit } = group;
-      return [{ name, file, limit, rules, intervalMs: BigInt(intervalMs), brokerId: this.#deps.nodeId }];
+      const { name, limit } = evaluator.group;
+      return { name, file, limit, rules, intervalMs: BigInt(intervalMs), brokerId: this.#deps.nodeId };
     });
   }
 
+  /** Reads the rules, and resolves when they are listed with their stored alerts. */
   async start(): Promise<void> {
     // One at a time, so that callers are answered in between.
     for (const name of this.#starterNames()) {
       this.#starterFile(name);
       await nextTurn();
     }
-    if (this.#isStopped) return;
-    this.#deps.agreement.subscribe(() => this.#follow());
+    await this.#files.read();
+    if (this.#state === "stopped") return;
+    this.#deps.agreement.subscribe(() => {
+      this.#hasAgreedRules = true;
+      this.#follow();
+    });
+    // A broker that starts without a majority goes by the rules that it knows.
+    if (!this.#hasAgreedRules) this.#follow();
     this.#files.start();
-    this.#notifying.wake();
+    await this.#groups.idle();
+  }
+
+  /** Begins to evaluate rules and to notify receivers. Call it after {@link start}. */
+  startEvaluating(): void {
+    if (this.#state !== "listing") return;
+    this.#state = "evaluating";
+    this.#follow();
+    this.#groups.startEvaluating();
   }
 
   /** Puts other settings in force. Groups that stay keep their alerts, and receivers that stay are not told of them again. */
   configure(config: AlertsConfig): void {
-    if (this.#isStopped) return;
+    if (this.#state === "stopped") return;
     this.#config = config;
     this.#receivers.configure(config);
     this.#files.setPatterns(config.ruleFiles);
     this.#follow();
-    this.#notifying.wake();
+    this.#notifySoon();
   }
 
   /** Breaks off what is under way. */
   async stop(): Promise<void> {
-    this.#isStopped = true;
+    this.#state = "stopped";
     await this.#notifying.stop();
     await this.#receivers.stop();
     await this.#files.stop();
-    await Promise.all([...this.#running.values()].map(({ runner }) => runner.stop()));
+    await this.#groups.stop();
   }
 
   #starterNames(): readonly (keyof typeof starterRules)[] {
@@ -153,21 +137,8 @@ export class AlertEngine {
     return file;
   }
 
-  /** Starts groups that are new or have changed, and stops those that are gone. */
   #follow(): void {
-    if (this.#isStopped) return;
-    const before = this.#running;
-    this.#running = new Map();
-    for (const { file, groups, scope } of this.#sources()) {
-      for (const group of groups) {
-        const key = JSON.stringify([file, group]);
-        const running = before.get(key) ?? this.#run(file, group, scope);
-        running.runner.setInterval(this.#intervalOf(group));
-        this.#running.set(key, running);
-        before.delete(key);
-      }
-    }
-    for (const { runner } of before.values()) void runner.stop();
+    if (this.#state !== "stopped") this.#groups.follow(this.#sources());
   }
 
   #sources(): ScopedFile[] {
@@ -184,77 +155,26 @@ export class AlertEngine {
     return [...this.#starterNames().map((name) => this.#starterFile(name)), ...files, ...agreed];
   }
 
-  #intervalOf({ intervalMs }: RuleGroup): number {
-    return intervalMs ?? this.#config.everyMs;
-  }
-
-  #run(file: string, group: RuleGroup, scope: Scope): Running {
-    const { store, isOwn, clock, logger } = this.#deps;
-    // Brokers may have the same file at different places.
-    const key = group.name;
-    const config = (): AlertsConfig => this.#config;
-    const settings = {
-      externalLabels: Labels.empty,
-      get externalUrl(): string {
-        return config().externalUrl ?? "";
-      },
-    };
-    const runner = new GroupRunner({
-      ...{ key, intervalMs: this.#intervalOf(group), clock, logger },
-      create: () =>
-        new GroupEvaluator(group, {
-          store: scope === "data" ? store : this.#ownStore(),
-          ...{ settings, breathe: nextTurn, monotonicNow: () => performance.now() },
-        }),
-      // Every broker knows its own metrics only, so it evaluates these even where another one tells of them.
-      isOwn: () => scope !== "data" || isOwn(key),
-      changed: () => this.#notifying.wake(),
-    });
-    runner.start();
-    return { file, group, runner, speaks: () => scope === "broker" || isOwn(key) };
-  }
-
-  /** This broker's metrics, taken again for each evaluation. */
-  #ownStore(): RuleStore {
-    const { store } = this.#own;
-    return {
-      query: async (query, atMs): Promise<RuleAnswer> => {
-        await this.#own.sample(atMs);
-        return await store.query(query, atMs);
-      },
-      select: (request) => store.select(request),
-      write: (samples, atMs) => store.write(samples, atMs),
-    };
-  }
-
   #silencer(): (labels: Labels) => boolean {
     return createSilencer(this.#deps.agreement.machine.silences, this.#deps.clock.now());
   }
 
+  #notifySoon(): void {
+    if (this.#state === "evaluating") this.#notifying.wake();
+  }
+
   #notify(): void {
     const nowMs = this.#deps.clock.now();
-    const rules = [...this.#running.values()].flatMap(({ runner, speaks }) =>
-      speaks() ? (runner.evaluator?.rules ?? []) : [],
-    );
+    const rules = this.#groups.own.flatMap(({ evaluator }) => evaluator.rules);
     const unready = new Set(
       rules.flatMap((rule) => unreadyAlertsOf(rule, nowMs)).map(({ labels }) => labels.key),
     );
     this.#receivers.notify({
-      ...{ alerts: rules.flatMap(({ alerts }) => alerts), isSilenced: this.#silencer(), nowMs },
+      alerts: this.#groups.alerts,
+      isSilenced: this.#silencer(),
       isUnready: ({ key }) => unready.has(key),
+      nowMs,
     });
-  }
-
-  /** Stores of which alerts all receivers know, so that a broker that takes over neither repeats them nor leaves out their end. */
-  #noteNotified(): void {
-    const nowMs = this.#deps.clock.now();
-    for (const { runner } of this.#running.values()) {
-      for (const alert of runner.evaluator?.alerts ?? []) {
-        const awaited = alert.notifiedAtMs === undefined ? "firing" : "resolved";
-        if (alert.state === awaited && this.#receivers.haveTold(alert))
-          runner.evaluator?.notified(alert, nowMs);
-      }
-    }
   }
 }
 

@@ -1,6 +1,7 @@
 import { setTimeout as delay, setImmediate as nextTurn } from "node:timers/promises";
 import { isDeepStrictEqual } from "node:util";
 import type { ConnectRouter, HandlerContext, ServiceImpl } from "@connectrpc/connect";
+import { defaultFailureDetectorOptions } from "@mon/cluster";
 import type { AlertsConfig, BrokerConfig } from "@mon/config";
 import type { Clock, Timer } from "@mon/intake";
 import { AlertPeerService, type AlertService } from "@mon/proto";
@@ -10,6 +11,7 @@ import type { Registry } from "prom-client";
 import { OwnAgreement } from "./agreement.ts";
 import type { AlertCluster } from "./alert-cluster.ts";
 import {
+  type AlertsRequest,
   type AllAlerts,
   type BrokerDeliveryProblem,
   collectAlerts,
@@ -22,7 +24,6 @@ import { deliveryMessage } from "./delivery-messages.ts";
 import { type FiringAlert, firingAlertsOf } from "./firing-alerts.ts";
 import { GroupOwners } from "./group-owners.ts";
 import type { HostStates } from "./host-states.ts";
-import type { LabelFilter } from "./notifiers/delivery-log.ts";
 import type { Receivers } from "./notifiers/receivers.ts";
 import type { Recorder } from "./recorder.ts";
 import type { Senders } from "./sender-series.ts";
@@ -35,6 +36,8 @@ export interface AlertNodeDeps extends Pick<StoredRuleStoreDeps, "series" | "sub
   readonly cluster: AlertCluster | undefined;
   /** Where a standalone broker keeps silences and rules; undefined to keep them in memory. */
   readonly file: string | undefined;
+  /** Whether the broker has run on its data directory before, so that alerts may be firing when it starts. Default: false. */
+  readonly isRestart?: boolean;
   readonly metrics: Pick<Registry, "getMetricsAsJSON">;
   /** Of all hosts that the cluster watches. */
   readonly hostStates: HostStates;
@@ -53,13 +56,15 @@ export interface MemberGate {
 }
 
 /**
- * How long after the start rules are loaded, in intervals: loading the query engine takes processor time that a broker has better use for
- * while it joins its cluster. Rules of the operator go first.
+ * How long after the start rules are evaluated, in intervals. Senders reconnect meanwhile, and the broker needs its processor time to join
+ * its cluster. Until then the rules are loaded only when a caller asks for them.
  */
 const startIntervals = { ownRules: 1, starterRules: 4 } as const;
 
 /** How long {@link AlertNode.firing} waits for other brokers; then it gives what they said last. */
 const firingMsMax = 500;
+/** How long a listing waits for the rules to be loaded and their alerts to be read from the store. */
+const loadMsMax = 2_500;
 
 /** All that a broker does about alerts: evaluates rules, notifies receivers, and answers questions about both. */
 export class AlertNode {
@@ -68,13 +73,13 @@ export class AlertNode {
   readonly routes: Routes;
   readonly #deps: AlertNodeDeps;
   readonly #own: OwnAgreement;
-  readonly #all: (deliveryLabels?: LabelFilter) => Promise<AllAlerts>;
   #firing: readonly FiringAlert[] = [];
   #deliveryProblems: readonly BrokerDeliveryProblem[] = [];
   #asking: Promise<void> | undefined;
   #config: AlertsConfig;
-  /** Set from the start until the rules are loaded. */
-  #loading: { readonly startedAtMs: number; readonly timer: Timer } | undefined;
+  /** Set from the start until the rules are evaluated. */
+  #waiting: { readonly startedAtMs: number; readonly timer: Timer } | undefined;
+  #loading: Promise<void> | undefined;
   #engine: AlertEngine | undefined;
   #receivers: Receivers | undefined;
   #recorder: Recorder | undefined;
@@ -85,11 +90,11 @@ export class AlertNode {
     this.#config = deps.config.alerts;
     const now = (): number => deps.clock.now();
     this.#own = new OwnAgreement(deps.file, now);
-    this.#all = (labels): Promise<AllAlerts> =>
-      collectAlerts(deps.config.nodeId, this.#ownAlerts(labels), deps.cluster, labels);
     const agreement = deps.cluster?.alerts ?? this.#own;
     this.service = createAlertService({
-      ...{ all: this.#all, agreement, now },
+      all: (request) => this.#all(request),
+      agreement,
+      now,
       nodeId: deps.config.nodeId,
       receivers: () => this.#loadReceivers(),
       problems: () => this.problems,
@@ -99,7 +104,7 @@ export class AlertNode {
       (endpoint: "alerts" | "rules"): Route =>
       async (request, response) => {
         const { answerAlerts } = await import("./loaded-later.ts");
-        answerAlerts(endpoint, await this.#all(), request, response);
+        answerAlerts(endpoint, await this.#all({ loadRules: true }), request, response);
       };
     this.routes = { "GET /api/v1/rules": answering("rules"), "GET /api/v1/alerts": answering("alerts") };
   }
@@ -116,7 +121,7 @@ export class AlertNode {
 
   /** Alerts of the whole cluster that fire, without silenced ones. Does not wait for brokers that are slow to answer. */
   async firing(): Promise<readonly FiringAlert[]> {
-    this.#asking ??= this.#all().then(({ groups, deliveryProblems }) => {
+    this.#asking ??= this.#all({}).then(({ groups, deliveryProblems }) => {
       this.#firing = firingAlertsOf(groups);
       this.#deliveryProblems = deliveryProblems;
       this.#asking = undefined;
@@ -128,7 +133,7 @@ export class AlertNode {
   async start(): Promise<void> {
     const { clock, logger, cluster } = this.#deps;
     if (cluster === undefined) await this.#own.open(logger);
-    this.#loadLater(clock.now());
+    this.#evaluateLater(clock.now());
   }
 
   /**
@@ -143,43 +148,55 @@ export class AlertNode {
     this.#config = config.alerts;
     (this.#engine ?? this.#receivers)?.configure(config.alerts);
     this.#recorder?.setInterval(config.alerts.everyMs);
-    if (this.#loading !== undefined) this.#loadLater(this.#loading.startedAtMs);
+    if (this.#waiting !== undefined) this.#evaluateLater(this.#waiting.startedAtMs);
   }
 
   async stop(): Promise<void> {
     this.#isStopped = true;
-    this.#loading?.timer.cancel();
-    this.#loading = undefined;
+    this.#waiting?.timer.cancel();
+    this.#waiting = undefined;
     await Promise.all([(this.#engine ?? this.#receivers)?.stop(), this.#recorder?.stop()]);
   }
 
   /** Adds what other brokers ask to the peer port. */
   peerRoutes(router: ConnectRouter, gate: MemberGate): void {
     router.service(AlertPeerService, {
-      getOwnAlerts: async ({ nodeId, deliveryLabels }, context) => {
+      getOwnAlerts: async ({ nodeId, deliveryLabels, loadRules }, context) => {
         gate.assertMember(context, nodeId);
-        const { groups, deliveries, deliveryProblems } = this.#ownAlerts(deliveryLabels);
+        const { groups, deliveries, deliveryProblems } = await this.#ownAlerts({ deliveryLabels, loadRules });
         return { groups: [...groups], deliveries: [...deliveries], deliveryProblems: [...deliveryProblems] };
       },
     });
   }
 
-  /** How long after the start rules are loaded. */
+  /** How long after the start rules are evaluated. */
   #startMs(): number {
     const { everyMs, ruleFiles } = this.#config;
     return everyMs * startIntervals[ruleFiles.length > 0 ? "ownRules" : "starterRules"];
   }
 
-  #loadLater(startedAtMs: number): void {
+  #evaluateLater(startedAtMs: number): void {
     const { clock } = this.#deps;
     const atMs = startedAtMs + this.#startMs();
-    this.#loading?.timer.cancel();
-    const timer = clock.setTimeout(() => void this.#load(), Math.max(0, atMs - clock.now()));
-    this.#loading = { startedAtMs, timer };
+    this.#waiting?.timer.cancel();
+    const timer = clock.setTimeout(() => void this.#startEvaluating(), Math.max(0, atMs - clock.now()));
+    this.#waiting = { startedAtMs, timer };
+  }
+
+  async #startEvaluating(): Promise<void> {
+    this.#waiting = undefined;
+    await this.#loaded();
+    if (this.#isStopped) return;
+    this.#recorder?.start();
+    this.#engine?.startEvaluating();
+  }
+
+  #loaded(): Promise<void> {
+    this.#loading ??= this.#load();
+    return this.#loading;
   }
 
   async #load(): Promise<void> {
-    this.#loading = undefined;
     const { config, cluster, series, hostStates, submit, metrics, clock, draining, logger } = this.#deps;
     const { nodeId, query } = config;
     // Piece by piece, so that callers and other brokers are answered in between.
@@ -195,7 +212,10 @@ export class AlertNode {
       new GroupOwners({
         nodeId,
         state: () => cluster.state,
-        isDown: (id) => cluster.healthOf(id) === "down",
+        // The failure detector calls at most a third of the members down. The groups of the others need an evaluator too.
+        isDown: (id) =>
+          cluster.healthOf(id) === "down" ||
+          (cluster.silentMsOf?.(id) ?? 0) >= defaultFailureDetectorOptions.downAfterMs,
         startMs: () => this.#startMs(),
         now: () => clock.now(),
       });
@@ -206,7 +226,6 @@ export class AlertNode {
       senders: this.#deps.senders,
       store: new StoredRuleStore({ ...stored, series, writer: "recorder" }),
     });
-    this.#recorder.start();
     this.#engine = new AlertEngine({
       ...{ nodeId, config: this.#config, metrics, isOwn, clock, logger },
       store: new StoredRuleStore({
@@ -230,7 +249,15 @@ export class AlertNode {
     return this.#receivers;
   }
 
-  #ownAlerts(deliveryLabels: LabelFilter = {}): OwnAlerts {
+  async #all(request: AlertsRequest): Promise<AllAlerts> {
+    const { config, cluster } = this.#deps;
+    return await collectAlerts(config.nodeId, this.#ownAlerts(request), cluster, request);
+  }
+
+  async #ownAlerts({ deliveryLabels = {}, loadRules }: AlertsRequest): Promise<OwnAlerts> {
+    const hasStarted = this.#waiting !== undefined || this.#loading !== undefined;
+    if (hasStarted && (loadRules || this.#deps.isRestart))
+      await Promise.race([this.#loaded(), delay(loadMsMax, undefined, { ref: false })]);
     const brokerId = this.#deps.config.nodeId;
     const deliveries = this.#receivers?.deliveries(deliveryLabels) ?? [];
     return {

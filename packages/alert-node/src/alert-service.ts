@@ -4,9 +4,8 @@ import { Code, ConnectError, type ServiceImpl } from "@connectrpc/connect";
 import type { Silence } from "@mon/alerts/agreed";
 import type { AlertService, SilenceSchema } from "@mon/proto";
 import type { Matcher } from "@mon/store";
-import type { AllAlerts } from "./alert-directory.ts";
+import type { AlertsRequest, AllAlerts } from "./alert-directory.ts";
 import { deliveryMessage, selectDeliveries } from "./delivery-messages.ts";
-import type { LabelFilter } from "./notifiers/delivery-log.ts";
 import type { Receivers } from "./notifiers/receivers.ts";
 import { refusing } from "./refusing.ts";
 import { Silences, type SilencesDeps } from "./silences.ts";
@@ -14,8 +13,7 @@ import { Silences, type SilencesDeps } from "./silences.ts";
 /** What the service works with. */
 export interface AlertServiceDeps extends SilencesDeps {
   readonly nodeId: string;
-  /** @param deliveryLabels - selects the deliveries */
-  readonly all: (deliveryLabels?: LabelFilter) => Promise<AllAlerts>;
+  readonly all: (request: AlertsRequest) => Promise<AllAlerts>;
   readonly receivers: () => Promise<Pick<Receivers, "names" | "sendTest">>;
   /** What is wrong with this broker's rules. */
   readonly problems: () => readonly string[];
@@ -37,12 +35,12 @@ export function createAlertService({
   const silences = new Silences({ agreement, alertmanagers, now });
   return {
     async listRuleGroups() {
-      const { groups, missingBrokerIds } = await all();
+      const { groups, missingBrokerIds } = await all({ loadRules: true });
       return { groups: [...groups], missingBrokerIds: [...missingBrokerIds], problems: [...problems()] };
     },
 
     async listDeliveries(request) {
-      const { deliveries, missingBrokerIds } = await all(request.labels);
+      const { deliveries, missingBrokerIds } = await all({ deliveryLabels: request.labels });
       return { deliveries: selectDeliveries(deliveries, request), missingBrokerIds: [...missingBrokerIds] };
     },
 

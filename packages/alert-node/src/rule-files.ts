@@ -43,6 +43,11 @@ export class RuleFiles {
     return [...[...this.#files.values()].flatMap(({ problems }) => problems), ...this.#unmatched];
   }
 
+  /** False while a file has a problem and no earlier rules of it are known. */
+  get areAllInForce(): boolean {
+    return [...this.#files.values()].every(({ problem, groups }) => problem === "" || groups.length > 0);
+  }
+
   start(): void {
     if (this.#patterns.length > 0) this.#reading.wake();
   }

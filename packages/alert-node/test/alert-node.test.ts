@@ -78,6 +78,7 @@ it("evaluates rule files, and sends alerts until receivers accept them", async (
   store.add(up, clock.nowMs, 0);
   statuses = [500, 500];
   await engine.start();
+  engine.startEvaluating();
   /** Moves the clock until something is so. */
   const until = async (check: () => void): Promise<void> => {
     await vi.waitFor(

@@ -55,7 +55,9 @@ it("gives another broker the deliveries of one alert, and its problems", async (
     alertPeerOf: () => createClient(AlertPeerService, transport),
   } as unknown as AlertCluster;
   const own = { groups: [], deliveries: [], deliveryProblems: [] };
-  const { deliveries, deliveryProblems } = await collectAlerts("b2", own, cluster, { instance: "db-8" });
+  const { deliveries, deliveryProblems } = await collectAlerts("b2", Promise.resolve(own), cluster, {
+    deliveryLabels: { instance: "db-8" },
+  });
   expect(new Set(deliveries.flatMap(({ alertNames }) => alertNames))).toEqual(new Set(["B"]));
   expect(deliveries[0]).toMatchObject({ brokerId: "b1", delivered: false, firingCount: 1 });
   expect(deliveryProblems).toMatchObject([{ brokerId: "b1", ongoing: true }]);

@@ -7,6 +7,7 @@
 export type { Alert } from "./evaluate/alert.ts";
 export { alertSeriesNames } from "./evaluate/alert-series.ts";
 export { GroupEvaluator } from "./evaluate/group-evaluator.ts";
+export { RemovedRules, type RemovedRulesDeps } from "./evaluate/removed-rules.ts";
 export type { RuleEvaluatorDeps, RuleStatus } from "./evaluate/rule-evaluator.ts";
 export { queryVector, type RuleAnswer, type RuleSample, type RuleStore } from "./evaluate/rule-store.ts";
 export { MemoryRuleStore } from "./memory-rule-store.ts";

@@ -1,10 +1,6 @@
-import type { Labels } from "@mon/promql";
-import type { AlertingRule } from "../rules/rule.ts";
+import type { Labels, SelectRequest } from "@mon/promql";
 import type { Alert } from "./alert.ts";
 import type { RuleSample, RuleStore } from "./rule-store.ts";
-
-/** How old the last sample of an alert may be for it to go on. */
-const restoreMsMax = 3_600_000;
 
 const series = {
   /** Prometheus's: 1, with the state as `alertstate`. */
@@ -39,71 +35,105 @@ export function samplesOfAlert(alert: Alert): RuleSample[] {
   ];
 }
 
-interface StoredAlert {
+/** The labels of all series of some alerts. */
+export function seriesOfAlerts(alerts: readonly Alert[]): Labels[] {
+  return alerts.flatMap(samplesOfAlert).map(({ labels }) => labels);
+}
+
+/** An alert as its series describe it. It has no annotations and no value, and `firedAtMs` does not include its rule's `for`. */
+export interface StoredAlert {
+  readonly alert: Alert;
+  /** The timestamp of its last sample. */
+  readonly writtenAtMs: number;
+}
+
+/** The last values of an alert's series. */
+interface Parts {
   readonly labels: Labels;
+  writtenAtMs: number;
   state?: "firing" | "pending";
   activeAtMs?: number;
   keptSinceMs?: number;
   notifiedAtMs?: number;
 }
 
-/**
- * The alerts of a rule as their series tell.
- *
- * @param atMs - the instant from which the rule is evaluated again
- */
-export async function restoreAlerts(
+const unknown = { annotations: new Map<string, string>(), value: Number.NaN } as const;
+
+/** Reads the alerts with a name whose series have not ended. An alert that only waits for the notice of its end is resolved. */
+export async function readAlerts(
   store: Pick<RuleStore, "select">,
-  rule: AlertingRule,
-  atMs: number,
-): Promise<Alert[]> {
-  const found = new Map<string, StoredAlert>();
-  const request = {
-    matchers: [
-      { label: "__name__", type: "=~", value: [...alertSeriesNames].join("|") },
-      { label: "alertname", type: "=", value: rule.name },
-    ],
-    ...{ afterMs: atMs - restoreMsMax, untilMs: atMs, lastOnly: true },
-  } as const;
-  for await (const batch of store.select(request)) {
-    for (const { labels: stored, values } of batch) {
-      const last = values.length - 1;
-      // The rule ended this series itself, with a stale marker; its values are never NaN.
-      if (last < 0 || Number.isNaN(values[last])) continue;
-      const labels = stored.with("__name__", "").with("alertstate", "");
-      if (!isOfRule(labels, rule)) continue;
-      const alert = found.get(labels.key) ?? { labels };
-      found.set(labels.key, alert);
-      const name = stored.get("__name__");
-      if (name === series.active) alert.activeAtMs = Math.round(values[last]! * 1_000);
-      else if (name === series.kept) alert.keptSinceMs = Math.round(values[last]! * 1_000);
-      else if (name === series.notified) alert.notifiedAtMs = Math.round(values[last]! * 1_000);
-      // Where one process wrote that it is pending and another that it fires, it fires.
-      else if (alert.state !== "firing")
-        alert.state = stored.get("alertstate") === "firing" ? "firing" : "pending";
-    }
-  }
-  return [...found.values()].flatMap(({ labels, state, activeAtMs, keptSinceMs, notifiedAtMs }): Alert[] => {
-    // The first evaluation gives it its value and its annotations, unless it has ended meanwhile.
-    const unknown = { annotations: new Map<string, string>(), value: Number.NaN };
-    if (state === undefined && notifiedAtMs !== undefined) {
-      const times = { activeAtMs: notifiedAtMs, firedAtMs: notifiedAtMs, notifiedAtMs, resolvedAtMs: atMs };
-      return [{ labels, state: "resolved", keepFiringSinceMs: undefined, ...unknown, ...times }];
-    }
+  name: string,
+  afterMs: number,
+  untilMs: number,
+): Promise<StoredAlert[]> {
+  const matchers = [
+    { label: "__name__", type: "=~", value: [...alertSeriesNames].join("|") },
+    { label: "alertname", type: "=", value: name },
+  ] as const;
+  const found = await readParts(store, { matchers, afterMs, untilMs, lastOnly: true });
+  return found.flatMap((parts): StoredAlert[] => {
+    const { labels, state, activeAtMs, keptSinceMs, notifiedAtMs, writtenAtMs } = parts;
+    if (state === undefined && notifiedAtMs !== undefined)
+      return [{ alert: { ...notifiedAlert(parts), state: "resolved", resolvedAtMs: untilMs }, writtenAtMs }];
     if (state === undefined || activeAtMs === undefined) return [];
-    const firedAtMs = state === "firing" ? activeAtMs + rule.forMs : undefined;
-    const times = {
+    const alert: Alert = {
+      ...unknown,
+      labels,
+      state,
       activeAtMs,
-      firedAtMs,
+      firedAtMs: state === "firing" ? activeAtMs : undefined,
       keepFiringSinceMs: keptSinceMs,
       resolvedAtMs: undefined,
       notifiedAtMs,
     };
-    return [{ labels, state, ...unknown, ...times }];
+    return [{ alert, writtenAtMs }];
   });
 }
 
-/** Whether the labels that a rule sets are there: another one may have the same name. */
-function isOfRule(labels: Labels, rule: AlertingRule): boolean {
-  return rule.labels.every(([name, text]) => text.includes("{{") || labels.get(name) === text);
+/** Reads the alerts of all rules that receivers take for firing. Alerts that a Prometheus sent are not among them. */
+export async function readNotifiedAlerts(
+  store: Pick<RuleStore, "select">,
+  afterMs: number,
+  untilMs: number,
+): Promise<StoredAlert[]> {
+  const matchers = [{ label: "__name__", type: "=", value: series.notified }] as const;
+  const found = await readParts(store, { matchers, afterMs, untilMs, lastOnly: true });
+  return found.map((parts) => ({ alert: notifiedAlert(parts), writtenAtMs: parts.writtenAtMs }));
+}
+
+/** A firing alert of which only the time of its notification is known. */
+function notifiedAlert({ labels, notifiedAtMs = 0 }: Parts): Alert {
+  return {
+    ...unknown,
+    labels,
+    state: "firing",
+    activeAtMs: notifiedAtMs,
+    firedAtMs: notifiedAtMs,
+    keepFiringSinceMs: undefined,
+    resolvedAtMs: undefined,
+    notifiedAtMs,
+  };
+}
+
+async function readParts(store: Pick<RuleStore, "select">, request: SelectRequest): Promise<Parts[]> {
+  const found = new Map<string, Parts>();
+  for await (const batch of store.select(request)) {
+    for (const { labels: stored, timestampsMs, values } of batch) {
+      const last = values.length - 1;
+      // The values of these series are never NaN, so NaN is the stale marker with which the rule ended one.
+      if (last < 0 || Number.isNaN(values[last])) continue;
+      const labels = stored.with("__name__", "").with("alertstate", "");
+      const parts = found.get(labels.key) ?? { labels, writtenAtMs: 0 };
+      found.set(labels.key, parts);
+      parts.writtenAtMs = Math.max(parts.writtenAtMs, timestampsMs[last]!);
+      const name = stored.get("__name__");
+      if (name === series.active) parts.activeAtMs = Math.round(values[last]! * 1_000);
+      else if (name === series.kept) parts.keptSinceMs = Math.round(values[last]! * 1_000);
+      else if (name === series.notified) parts.notifiedAtMs = Math.round(values[last]! * 1_000);
+      // Where one process wrote that it is pending and another that it fires, it fires.
+      else if (parts.state !== "firing")
+        parts.state = stored.get("alertstate") === "firing" ? "firing" : "pending";
+    }
+  }
+  return [...found.values()];
 }

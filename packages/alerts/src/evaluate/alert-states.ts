@@ -58,6 +58,11 @@ export class AlertStates {
     if (alert?.state === "resolved") this.#alerts.set(key, { ...alert, notifiedAtMs: undefined });
   }
 
+  /** Removes an alert without resolving it. @param key - of its labels */
+  forget(key: string): void {
+    this.#alerts.delete(key);
+  }
+
   clear(): void {
     this.#alerts.clear();
   }

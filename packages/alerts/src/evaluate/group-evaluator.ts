@@ -1,4 +1,5 @@
-import type { RuleGroup } from "../rules/rule.ts";
+import type { Labels } from "@mon/promql";
+import type { Rule, RuleGroup } from "../rules/rule.ts";
 import type { Alert } from "./alert.ts";
 import { AlertingEvaluator } from "./alerting-evaluator.ts";
 import { RecordingEvaluator } from "./recording-evaluator.ts";
@@ -14,10 +15,11 @@ export class GroupEvaluator {
 
   constructor(group: RuleGroup, deps: RuleEvaluatorDeps) {
     this.group = group;
+    const ruleDeps = { rules: (): readonly Rule[] => group.rules, ...deps };
     this.#rules = group.rules.map((rule) =>
       rule.kind === "alerting"
-        ? new AlertingEvaluator(rule, group.limit, deps)
-        : new RecordingEvaluator(rule, group.limit, deps),
+        ? new AlertingEvaluator(rule, group.limit, ruleDeps)
+        : new RecordingEvaluator(rule, group.limit, ruleDeps),
     );
   }
 
@@ -30,9 +32,38 @@ export class GroupEvaluator {
     return this.rules.flatMap(({ alerts }) => alerts);
   }
 
-  /** Goes on from what is stored of the alerts, as if this process had evaluated them. @throws errors of the store */
-  async restore(atMs: number): Promise<void> {
-    for (const rule of this.#rules) await rule.restore(atMs);
+  /** The series that the rules have written and not ended. */
+  get series(): readonly Labels[] {
+    return this.#rules.flatMap(({ series }) => series);
+  }
+
+  /**
+   * Continues with the state of groups that this one replaces. Each rule gets the alerts of rules with its name and labels, from any of
+   * these groups. Call it before {@link restore} and the first evaluation.
+   */
+  adopt(previous: readonly GroupEvaluator[]): void {
+    const alerts = Map.groupBy(
+      previous.flatMap((group) => group.alerts),
+      ({ labels }) => labels.get("alertname"),
+    );
+    // A recording rule of another group may have the same name, and may still write the series.
+    const series = Map.groupBy(
+      previous.filter(({ group }) => group.name === this.group.name).flatMap((group) => group.series),
+      (labels) => labels.get("__name__"),
+    );
+    for (const [i, { name }] of this.group.rules.entries())
+      this.#rules[i]!.adopt(alerts.get(name) ?? [], series.get(name) ?? []);
+  }
+
+  /**
+   * Continues with the alerts that are stored, as if this process had evaluated them. Adopted alerts stay as they are. It may be called
+   * again until the first evaluation.
+   *
+   * @param intervalMs - how often the group is evaluated. Default: the group's own interval, or a minute.
+   * @throws errors of the store
+   */
+  async restore(atMs: number, intervalMs: number = this.group.intervalMs ?? 60_000): Promise<void> {
+    for (const rule of this.#rules) await rule.restore(atMs, intervalMs);
   }
 
   /** Notes that all receivers were told that an alert fires or has ended, for those who go on from its states. */

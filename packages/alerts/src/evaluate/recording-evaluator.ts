@@ -16,7 +16,7 @@ export class RecordingEvaluator extends RuleEvaluator<RecordingRule> {
     if (this.limit > 0 && recorded.length > this.limit) {
       throw new Error(`exceeded limit of ${this.limit} with ${recorded.length} series`);
     }
-    await this.write(recorded, readMs);
+    await this.written.write(recorded, readMs);
     return missing;
   }
 }

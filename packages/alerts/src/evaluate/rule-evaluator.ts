@@ -2,7 +2,9 @@ import type { Labels } from "@mon/promql";
 import type { Rule } from "../rules/rule.ts";
 import type { TemplateSettings } from "../template/alert-template.ts";
 import type { Alert } from "./alert.ts";
-import type { RuleSample, RuleStore } from "./rule-store.ts";
+import { canProduce } from "./rule-identity.ts";
+import type { RuleStore } from "./rule-store.ts";
+import { WrittenSeries } from "./written-series.ts";
 
 /** What rules are evaluated with. */
 export interface RuleEvaluatorDeps {
@@ -12,6 +14,8 @@ export interface RuleEvaluatorDeps {
   readonly breathe?: () => Promise<void>;
   /** Milliseconds of a clock that only goes forward, for the time that rules take. */
   readonly monotonicNow: () => number;
+  /** All rules that are in force, to tell apart the alerts of rules with the same name. Default: those of the group. */
+  readonly rules?: () => readonly Rule[];
 }
 
 /** How a rule does. */
@@ -33,23 +37,28 @@ export abstract class RuleEvaluator<Kind extends Rule = Rule> {
   protected readonly rule: Kind;
   protected readonly limit: number;
   protected readonly deps: RuleEvaluatorDeps;
+  protected readonly written: WrittenSeries;
   #outcome: Omit<RuleStatus, "alerts" | "rule"> = {
     health: "unknown",
     lastError: "",
     evaluatedAtMs: 0,
     durationMs: 0,
   };
-  /** The series that the last evaluation stored, by key. */
-  #stored = new Map<string, Labels>();
 
   constructor(rule: Kind, limit: number, deps: RuleEvaluatorDeps) {
     this.rule = rule;
     this.limit = limit;
     this.deps = deps;
+    this.written = new WrittenSeries(deps.store);
   }
 
   get status(): RuleStatus {
     return { rule: this.rule, ...this.#outcome, alerts: this.alerts };
+  }
+
+  /** The series that the rule has written and not ended. */
+  get series(): readonly Labels[] {
+    return this.written.all;
   }
 
   async evaluate(atMs: number, readMs: number): Promise<void> {
@@ -67,7 +76,12 @@ export abstract class RuleEvaluator<Kind extends Rule = Rule> {
     this.#outcome = { health, lastError, evaluatedAtMs: atMs, durationMs: monotonicNow() - begun };
   }
 
-  async restore(_atMs: number): Promise<void> {}
+  /** Continues with those alerts and series of earlier evaluators that this rule can have produced. */
+  adopt(_alerts: readonly Alert[], series: readonly Labels[]): void {
+    this.written.add(series.filter((labels) => canProduce(this.rule, labels)));
+  }
+
+  async restore(_atMs: number, _intervalMs: number): Promise<void> {}
 
   /** Notes that all receivers were told that an alert fires, or that it has ended. @param _key - of its labels */
   notified(_key: string, _atMs: number): void {}
@@ -78,22 +92,6 @@ export abstract class RuleEvaluator<Kind extends Rule = Rule> {
 
   /** @returns what could not be read */
   protected abstract run(atMs: number, readMs: number): Promise<readonly string[]>;
-
-  /** Stores samples, and ends the series that the evaluation before stored and this one does not. */
-  protected async write(samples: readonly RuleSample[], atMs: number): Promise<void> {
-    const now = new Set(samples.map(({ labels }) => labels.key));
-    const ended = [...this.#stored.values()].filter(({ key }) => !now.has(key));
-    const all = [...samples, ...ended.map((labels) => ({ labels, value: undefined }))];
-    // Where this fails, some of it may be stored: all of it is ended when its time comes.
-    for (const { labels } of samples) this.#stored.set(labels.key, labels);
-    if (all.length > 0) await this.deps.store.write(all, atMs);
-    this.noteStored(samples);
-  }
-
-  /** Says which series the last evaluation has stored. */
-  protected noteStored(samples: readonly RuleSample[]): void {
-    this.#stored = new Map(samples.map(({ labels }) => [labels.key, labels]));
-  }
 }
 
 /** Labels with others set. */

@@ -1,0 +1,214 @@
+import { setImmediate as nextTurn } from "node:timers/promises";
+import {
+  type Alert,
+  GroupEvaluator,
+  RemovedRules,
+  type Rule,
+  type RuleGroup,
+  type RuleStore,
+} from "@mon/alerts";
+import type { AlertsConfig } from "@mon/config";
+import type { Clock } from "@mon/intake";
+import { Labels } from "@mon/promql";
+import type { Logger } from "@mon/runtime";
+import type { Registry } from "prom-client";
+import { type Evaluated, GroupRunner } from "./group-runner.ts";
+import { OwnMetrics } from "./own-metrics.ts";
+import type { LoadedFile } from "./rule-files.ts";
+import { StarterRuleStore } from "./starter-rule-store.ts";
+
+/**
+ * What the rules of a file read, and who evaluates them. Each broker evaluates `broker` on its own metrics. The owner of a group evaluates
+ * `cluster` on its own metrics, and `data` on what is stored.
+ */
+export type Scope = "broker" | "cluster" | "data";
+export type ScopedFile = LoadedFile & { readonly scope: Scope };
+
+/** What {@link RuleGroups} works with. */
+export interface RuleGroupsDeps {
+  readonly nodeId: string;
+  readonly config: () => AlertsConfig;
+  /** The data of the cluster. */
+  readonly store: RuleStore;
+  /** This broker's own metrics. */
+  readonly metrics: Pick<Registry, "getMetricsAsJSON">;
+  /** Whether this broker evaluates the group with a key. */
+  readonly isOwn: (key: string) => boolean;
+  /** Whether all rules that should be in force are: no file is unread or broken. */
+  readonly hasAllRules: () => boolean;
+  /** Called when alerts may have changed. */
+  readonly changed: () => void;
+  readonly clock: Clock;
+  readonly logger: Logger;
+}
+
+/** A group that is this broker's now. */
+export interface OwnGroup {
+  readonly file: string;
+  readonly evaluator: GroupEvaluator;
+  readonly intervalMs: number;
+}
+
+interface Running {
+  readonly file: string;
+  readonly group: RuleGroup;
+  readonly runner: GroupRunner;
+}
+
+/** The owner of this key searches the store for alerts without a rule. */
+const removedKey = "removed rules";
+/** How often it does, and how long such an alert must have been without a sample, in intervals. */
+const collectIntervals = 4;
+/** How far back it looks the first time after a start, which may follow an outage, and later. */
+const collectBackMs = { first: 86_400_000, later: 3_600_000 } as const;
+
+/** Runs the groups of all rule files. When the files change, alerts continue under the rules with their name and labels, or are resolved. */
+export class RuleGroups {
+  readonly #deps: RuleGroupsDeps;
+  readonly #own: OwnMetrics;
+  readonly #removed: RemovedRules;
+  readonly #removedRunner: GroupRunner<Evaluated>;
+  /** By file and content, so that a group that has not changed continues. */
+  #running = new Map<string, Running>();
+  /** Resolves when the runners of replaced groups have stopped. */
+  #stopping: Promise<unknown> = Promise.resolve();
+  #rules: readonly Rule[] = [];
+  #collectedAtMs: number | undefined;
+  #isEvaluating = false;
+
+  constructor(deps: RuleGroupsDeps) {
+    const { nodeId, metrics, store, config, changed, clock, logger } = deps;
+    this.#deps = deps;
+    this.#own = new OwnMetrics(metrics, nodeId);
+    this.#removed = new RemovedRules({ store, rules: () => this.#rules });
+    this.#removedRunner = new GroupRunner({
+      key: removedKey,
+      intervalMs: config().everyMs,
+      create: () => ({ restore: async () => {}, evaluate: (atMs) => this.#endRemoved(atMs) }),
+      isOwn: () => true,
+      changed,
+      clock,
+      logger,
+    });
+  }
+
+  get own(): OwnGroup[] {
+    return [...this.#running.values()].flatMap(({ file, runner: { evaluator, intervalMs } }) =>
+      evaluator === undefined ? [] : [{ file, evaluator, intervalMs }],
+    );
+  }
+
+  /** The alerts of this broker's groups and of removed rules. Of several with the same labels, one that fires counts. */
+  get alerts(): Alert[] {
+    const byKey = new Map<string, Alert>();
+    for (const alert of this.#evaluators.flatMap(({ alerts }) => alerts))
+      if (byKey.get(alert.labels.key)?.state !== "firing") byKey.set(alert.labels.key, alert);
+    return [...byKey.values()];
+  }
+
+  /** Until this is called, groups are restored and listed, but not evaluated. */
+  startEvaluating(): void {
+    this.#isEvaluating = true;
+    this.#removedRunner.start();
+  }
+
+  /** Starts groups that are new or have changed, and stops those that are gone. */
+  follow(files: readonly ScopedFile[]): void {
+    const gone = this.#running;
+    const wanted = files.flatMap(({ file, groups, scope }) =>
+      groups.map((group) => ({ key: JSON.stringify([file, group]), file, group, scope })),
+    );
+    this.#running = new Map(wanted.flatMap(({ key }) => (gone.has(key) ? [[key, gone.get(key)!]] : [])));
+    for (const key of this.#running.keys()) gone.delete(key);
+    const previous = [...gone.values()].flatMap(({ runner }) => runner.evaluator ?? []);
+    const stops = [...gone.values()].map(({ runner }) => runner.stop());
+    this.#stopping = Promise.all([this.#stopping, ...stops]).then(() => undefined);
+
+    for (const { key, file, group, scope } of wanted) {
+      const running = this.#running.get(key) ?? { file, group, runner: this.#start(group, scope, previous) };
+      running.runner.setInterval(this.#intervalOf(group));
+      this.#running.set(key, running);
+    }
+    this.#rules = [...this.#running.values()].flatMap(({ group }) => group.rules);
+    for (const evaluator of previous) this.#removed.add(evaluator);
+    this.#removedRunner.setInterval(this.#deps.config().everyMs);
+  }
+
+  /** Stores which alerts all receivers know of, so that a broker that takes over neither repeats them nor leaves out their end. */
+  noteNotified(haveTold: (alert: Alert) => boolean): void {
+    const nowMs = this.#deps.clock.now();
+    for (const evaluator of this.#evaluators) {
+      for (const alert of evaluator.alerts) {
+        const awaited = alert.notifiedAtMs === undefined ? "firing" : "resolved";
+        if (alert.state === awaited && haveTold(alert)) evaluator.notified(alert, nowMs);
+      }
+    }
+  }
+
+  /** Resolves when the restores and evaluations that are under way have ended. */
+  async idle(): Promise<void> {
+    await Promise.all([...this.#running.values()].map(({ runner }) => runner.idle()));
+  }
+
+  async stop(): Promise<void> {
+    const runners = [this.#removedRunner, ...[...this.#running.values()].map(({ runner }) => runner)];
+    await Promise.all([this.#stopping, ...runners.map((runner) => runner.stop())]);
+  }
+
+  get #evaluators(): (GroupEvaluator | RemovedRules)[] {
+    return [this.#removed, ...this.own.map(({ evaluator }) => evaluator)];
+  }
+
+  #intervalOf({ intervalMs }: RuleGroup): number {
+    return intervalMs ?? this.#deps.config().everyMs;
+  }
+
+  #start(group: RuleGroup, scope: Scope, previous: readonly GroupEvaluator[]): GroupRunner {
+    const { config, isOwn, changed, clock, logger } = this.#deps;
+    // Brokers may have the same file at different places, so the key is only the group's name.
+    const key = group.name;
+    const runner = new GroupRunner({
+      key,
+      intervalMs: this.#intervalOf(group),
+      checkEveryMs: () => config().everyMs,
+      create: () => this.#evaluatorOf(group, scope),
+      isOwn: () => scope === "broker" || isOwn(key),
+      mayEvaluate: () => this.#isEvaluating,
+      changed,
+      clock,
+      logger,
+    });
+    runner.startRestored(this.#stopping);
+    runner.evaluator?.adopt(previous);
+    return runner;
+  }
+
+  #evaluatorOf(group: RuleGroup, scope: Scope): GroupEvaluator {
+    const { nodeId, config, store: stored, clock } = this.#deps;
+    const instance = scope === "broker" ? nodeId : undefined;
+    return new GroupEvaluator(group, {
+      store:
+        scope === "data" ? stored : new StarterRuleStore({ metrics: this.#own, stored, instance, clock }),
+      settings: {
+        externalLabels: Labels.empty,
+        get externalUrl(): string {
+          return config().externalUrl ?? "";
+        },
+      },
+      rules: () => this.#rules,
+      breathe: nextTurn,
+      monotonicNow: () => performance.now(),
+    });
+  }
+
+  async #endRemoved(atMs: number): Promise<void> {
+    const { config, isOwn, hasAllRules } = this.#deps;
+    await this.#removed.evaluate(atMs);
+    const idleMs = collectIntervals * config().everyMs;
+    const isDue = this.#collectedAtMs === undefined || atMs - this.#collectedAtMs >= idleMs;
+    if (!isDue || !isOwn(removedKey) || !hasAllRules()) return;
+    const backMs = this.#collectedAtMs === undefined ? collectBackMs.first : collectBackMs.later;
+    await this.#removed.collect({ afterMs: atMs - idleMs - backMs, untilMs: atMs - idleMs }, atMs);
+    this.#collectedAtMs = atMs;
+  }
+}

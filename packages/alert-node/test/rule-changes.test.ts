@@ -1,0 +1,234 @@
+import { MemoryRuleStore, type WebhookMessage } from "@mon/alerts";
+import { Labels } from "@mon/promql";
+import { AlertState } from "@mon/proto";
+import { Gauge } from "prom-client";
+import { beforeEach, describe, expect, it } from "vitest";
+import type { AlertCluster } from "../src/index.ts";
+import { ManualClock } from "./support/manual-clock.ts";
+import { TestNode } from "./support/test-node.ts";
+
+const minute = 60_000;
+const hour = 60 * minute;
+
+let store: MemoryRuleStore;
+let nowMs: number;
+/** What the webhooks of the brokers that have stopped were told. */
+let toldBefore: string[];
+
+beforeEach(() => {
+  store = new MemoryRuleStore();
+  nowMs = new ManualClock().nowMs;
+  toldBefore = [];
+});
+
+const setQueue = (team: string, value: number, atMs = nowMs) =>
+  store.add(Labels.from(Object.entries({ __name__: "queue", team })), atMs, value);
+const group = (name: string, rules: string | string[], more = "") =>
+  `{name: ${name}, ${more} rules: [${rules}]}`;
+const file = (...groups: string[]) => `groups: [${groups}]`;
+const rule = (team: string, { name = "Long", limit = 10, more = "" } = {}) =>
+  `{alert: ${name}, expr: 'last_over_time(queue{team="${team}"}[1y]) > ${limit}', ${more}}`;
+
+function told(test: TestNode) {
+  const alerts = test.bodies<WebhookMessage>("hook").flatMap(({ alerts }) => alerts);
+  return [...toldBefore, ...alerts.map(({ status, labels }) => `${status} ${labels.alertname}`)];
+}
+
+/** The firing alerts that are listed, each with the query of its rule. */
+async function listed(test: TestNode) {
+  return (await test.groups())
+    .flatMap(({ rules }) => rules)
+    .flatMap(({ query, alerts }) =>
+      alerts.filter(({ state }) => state === AlertState.FIRING).map(() => query),
+    );
+}
+
+async function stored(query: string, atMs: number) {
+  return (await store.query(query, atMs)).samples.map(({ labels }) => labels.get("alertname") || `${labels}`);
+}
+
+/** Runs a broker on the common store. When the work is done, it stores what it has sent and stops. */
+async function run(rules: string, work: (test: TestNode) => Promise<unknown>, settings = {}) {
+  await using test = await TestNode.start({}, store);
+  test.clock.nowMs = nowMs;
+  const ruleFiles = [await test.file("rules.yaml", rules)];
+  test.set({ ruleFiles, webhook: { url: test.url("hook") }, ...settings });
+  await work(test);
+  await steps(test, 3);
+  nowMs = test.clock.nowMs;
+  toldBefore = told(test);
+}
+
+/** Moves the clock second by second. */
+async function steps(test: TestNode, count: number) {
+  const endMs = test.clock.nowMs + count * 1_000;
+  await test.until(() => expect(test.clock.nowMs).toBeGreaterThanOrEqual(endMs));
+}
+
+async function untilTold(test: TestNode, expected: string[]) {
+  await test.until(() => expect(told(test).length).toBeGreaterThanOrEqual(expected.length));
+  await test.until(async () => expect((await test.client.listDeliveries({})).deliveries).not.toEqual([]));
+  expect(told(test).toSorted()).toEqual(expected.toSorted());
+}
+
+let edits = 0;
+/** Replaces the rules, and waits until they are in force. */
+async function edit(test: TestNode, rules: string) {
+  const path = await test.file(`rules-${edits++}.yaml`, rules);
+  test.set({ ruleFiles: [path] });
+  await expect.poll(async () => (await test.groups()).every(({ file }) => file === path)).toBe(true);
+}
+
+describe.each([
+  [
+    "in one group",
+    (a: string, b: string) => file(group("g", [a, b])),
+    (a: string, b: string) => file(group("g", [b, a])),
+  ],
+  [
+    "in two groups",
+    (a: string, b: string) => file(group("g", a), group("h", b)),
+    (a: string, b: string) => file(group("g", b), group("h", a)),
+  ],
+])("two rules with the same name and labels %s", (_, before, swapped) => {
+  it("keep their own alerts through restarts and edits", async () => {
+    const [a, b, edited] = [rule("a"), rule("b"), rule("a", { limit: 20, more: "for: 1h" })];
+    setQueue("a", 99);
+    setQueue("b", 1);
+    await run(before(a, b), (test) => untilTold(test, ["firing Long"]));
+    await run(swapped(a, b), async (test) => {
+      expect(await listed(test)).toEqual([expect.stringContaining('team="a"')]);
+      await test.pass(0);
+      await edit(test, before(edited, b));
+      await test.pass(0);
+      expect(await listed(test)).toEqual([expect.stringContaining("> 20")]);
+      expect(await stored("ALERTS", test.clock.nowMs)).toEqual(["Long"]);
+      setQueue("a", 1, test.clock.nowMs);
+      await untilTold(test, ["firing Long", "resolved Long"]);
+    });
+    expect(toldBefore).toEqual(["firing Long", "resolved Long"]);
+  });
+});
+
+it("a group with a long interval is evaluated soon, and keeps its alerts through an edit and a restart", async () => {
+  const slow = (limit: number) => file(group("g", rule("a", { limit }), "interval: 1d,"));
+  setQueue("a", 99);
+  await run(slow(10), async (test) => {
+    await untilTold(test, ["firing Long"]);
+    await edit(test, slow(20));
+    expect(await listed(test)).toEqual([expect.stringContaining("> 20")]);
+  });
+  nowMs += 3 * hour;
+  await run(slow(20), async (test) => expect(await listed(test)).toHaveLength(1));
+  expect(toldBefore).toEqual(["firing Long"]);
+});
+
+describe.each([
+  ["deleted", file(), []],
+  ["renamed", file(group("g", rule("a", { name: "New" }))), ["New"]],
+  ["given other labels", file(group("g", rule("a", { more: "labels: {severity: page}" }))), ["Long"]],
+])("the alert of a rule that is %s is resolved", (_, after, firing) => {
+  const before = file(group("g", rule("a", { more: "labels: {severity: ticket}" })));
+  const expected = ["firing Long", "resolved Long", ...firing.map((name) => `firing ${name}`)];
+  const settings = { groupBy: ["alertname", "severity"] };
+
+  it.each(["while the broker runs", "while it is down"])("%s", async (when) => {
+    setQueue("a", 99);
+    await run(
+      before,
+      async (test) => {
+        await untilTold(test, ["firing Long"]);
+        if (when === "while it is down") return;
+        await edit(test, after);
+        await untilTold(test, expected);
+      },
+      settings,
+    );
+    nowMs += minute;
+    await run(
+      after,
+      async (test) => {
+        await test.until(() => expect(told(test).toSorted()).toEqual(expected.toSorted()));
+        await steps(test, 10);
+        expect(await stored("ALERTS", test.clock.nowMs)).toEqual(firing);
+      },
+      settings,
+    );
+    expect(toldBefore.toSorted()).toEqual(expected.toSorted());
+  });
+});
+
+it("a rule file that is broken at the start resolves nothing", async () => {
+  setQueue("a", 99);
+  await run(file(group("g", rule("a"))), (test) => untilTold(test, ["firing Long"]));
+  await run("groups: [", (test) => steps(test, 20));
+  expect(toldBefore).toEqual(["firing Long"]);
+});
+
+it("the series of a recording rule end when the rule is removed, or no longer records them", async () => {
+  const record = (name: string, expr: string) =>
+    `{record: ${name}, expr: '${expr}(last_over_time(queue[1y]))'}`;
+  setQueue("a", 1);
+  await run(file(group("g", [record("total", "sum by (team)"), record("gone", "sum")])), async (test) => {
+    await test.pass(0);
+    await edit(test, file(group("g", record("total", "sum"))));
+    await test.until(
+      async () => expect(await stored('{__name__=~"total|gone"}', test.clock.nowMs)).toHaveLength(1),
+      100,
+    );
+    expect(test.clock.nowMs - nowMs).toBeLessThan(4 * minute);
+  });
+});
+
+it("after an outage of hours, an alert waits for its data, and is resolved when that says so", async () => {
+  const rules = file(group("g", '{alert: Long, expr: "queue > 10"}'));
+  setQueue("a", 99);
+  await run(rules, (test) => untilTold(test, ["firing Long"]));
+  nowMs += 3 * hour;
+  await run(rules, async (test) => {
+    await test.until(
+      async () => expect(await test.groups()).toMatchObject([{ rules: [{ health: "ok" }] }]),
+      100,
+    );
+    expect(await listed(test)).toHaveLength(1);
+    setQueue("a", 1, test.clock.nowMs);
+    await untilTold(test, ["firing Long", "resolved Long"]);
+  });
+});
+
+it("a starter alert about the broker is resolved after a restart", async () => {
+  const withDamages = (count: number, expected: string[]) => async (test: TestNode) => {
+    new Gauge({ name: "mon_store_damages", help: "-", registers: [test.metrics] }).set(count);
+    await untilTold(test, expected);
+  };
+  const settings = { starterRules: true };
+  await run(file(), withDamages(1, ["firing MonStoreDamaged"]), settings);
+  await run(file(), withDamages(0, ["firing MonStoreDamaged", "resolved MonStoreDamaged"]), settings);
+});
+
+it("the last broker of three evaluates all groups, although only one other is called down", async () => {
+  const ids = ["b1", "b2", "b3"];
+  const cluster = {
+    state: {
+      members: new Map(ids.map((nodeId) => [nodeId, { nodeId, state: "active" }])),
+      ring: { epoch: 1, members: ids.map((id) => ({ id, weight: 1, zone: "" })), parameters: {} },
+    },
+    healthOf: (id: string) => (id === "b2" ? "down" : "suspect"),
+    silentMsOf: () => minute,
+    alertPeerOf: () => {
+      throw new Error("does not answer");
+    },
+    // Without a leader the listener is never called.
+    alerts: { machine: { rules: new Map(), silences: [] }, subscribe: () => {} },
+  };
+  await using test = await TestNode.start({ cluster: cluster as unknown as AlertCluster });
+  new Gauge({ name: "mon_raft_leader_known", help: "-", registers: [test.metrics] }).set(0);
+  test.set({ starterRules: true, webhook: { url: test.url("hook") } });
+  await untilTold(test, ["firing MonNoLeader"]);
+  expect((await test.groups()).map(({ name }) => name)).toEqual([
+    "broker",
+    "cluster",
+    "host-resources",
+    "hosts",
+  ]);
+});

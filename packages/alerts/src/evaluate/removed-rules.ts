@@ -1,0 +1,81 @@
+import type { Labels } from "@mon/promql";
+import type { Rule } from "../rules/rule.ts";
+import type { Alert } from "./alert.ts";
+import { readNotifiedAlerts, samplesOfAlert, seriesOfAlerts } from "./alert-series.ts";
+import { AlertStates } from "./alert-states.ts";
+import type { GroupEvaluator } from "./group-evaluator.ts";
+import { canProduce } from "./rule-identity.ts";
+import type { RuleStore } from "./rule-store.ts";
+import { WrittenSeries } from "./written-series.ts";
+
+/** What {@link RemovedRules} works with. */
+export interface RemovedRulesDeps {
+  readonly store: Pick<RuleStore, "select" | "write">;
+  /** All rules that are in force, whichever process evaluates them. */
+  readonly rules: () => readonly Rule[];
+}
+
+/**
+ * Resolves the alerts and ends the series of rules that were removed or renamed. It acts as a rule whose query returns nothing, so a
+ * resolved alert stays until all receivers were notified. Alerts and series that a rule in force can produce are left to that rule.
+ */
+export class RemovedRules {
+  readonly #deps: RemovedRulesDeps;
+  readonly #states = new AlertStates({ forMs: 0, keepFiringForMs: 0 });
+  readonly #written: WrittenSeries;
+
+  constructor(deps: RemovedRulesDeps) {
+    this.#deps = deps;
+    this.#written = new WrittenSeries(deps.store);
+  }
+
+  /** They keep their states until the next {@link evaluate}. */
+  get alerts(): readonly Alert[] {
+    return this.#states.alerts;
+  }
+
+  /** Takes over the alerts and series of a group that is no longer evaluated in this form. */
+  add(group: GroupEvaluator): void {
+    this.#take(group.alerts, group.series);
+  }
+
+  /**
+   * Takes over stored alerts that receivers know of and that no process has written for a while: their rule was removed while no
+   * process evaluated it.
+   *
+   * @param range - in which the last sample of such an alert lies
+   * @throws errors of the store
+   */
+  async collect(range: { afterMs: number; untilMs: number }, atMs: number): Promise<void> {
+    const known = new Set(this.alerts.map(({ labels }) => labels.key));
+    const stored = await readNotifiedAlerts(this.#deps.store, range.afterMs, atMs);
+    const alerts = stored
+      .filter(({ alert, writtenAtMs }) => writtenAtMs <= range.untilMs && !known.has(alert.labels.key))
+      .map(({ alert }) => alert);
+    this.#take(alerts, seriesOfAlerts(alerts));
+  }
+
+  /** Notes that all receivers were told that an alert has ended. */
+  notified({ labels }: Alert, atMs: number): void {
+    this.#states.notified(labels.key, atMs);
+  }
+
+  /** @throws errors of the store; the alerts are resolved all the same */
+  async evaluate(atMs: number): Promise<void> {
+    // A rule may have come back, as when it was moved to another file in two steps.
+    this.#take([], []);
+    this.#states.update([], atMs, false);
+    await this.#written.write(this.alerts.flatMap(samplesOfAlert), atMs);
+  }
+
+  #take(alerts: readonly Alert[], series: readonly Labels[]): void {
+    const byName = Map.groupBy(this.#deps.rules(), ({ name }) => name);
+    const hasRule = (labels: Labels): boolean =>
+      [labels.get("alertname"), labels.get("__name__")].some((name) =>
+        byName.get(name)?.some((rule) => canProduce(rule, labels)),
+      );
+    this.#states.restore([...this.alerts, ...alerts].filter(({ labels }) => !hasRule(labels)));
+    this.#written.add(series);
+    this.#written.forget(this.#written.all.filter(hasRule));
+  }
+}

@@ -1,0 +1,19 @@
+import type { Labels } from "@mon/promql";
+import type { Rule } from "../rules/rule.ts";
+import { alertSeriesNames } from "./alert-series.ts";
+
+/**
+ * Whether a rule can have produced an alert or a series. As in Prometheus, a rule is identified by its name and its labels, so it
+ * keeps its state when its query, durations or annotations are edited. Labels that are templates may have any value.
+ *
+ * @param labels - of an alert, of one of an alert's series, or of a recorded series
+ */
+export function canProduce(rule: Rule, labels: Labels): boolean {
+  const metric = labels.get("__name__");
+  const hasName =
+    rule.kind === "recording"
+      ? metric === rule.name
+      : labels.get("alertname") === rule.name && (metric === "" || alertSeriesNames.has(metric));
+  const isTemplate = (text: string): boolean => rule.kind === "alerting" && text.includes("{{");
+  return hasName && rule.labels.every(([name, text]) => isTemplate(text) || labels.get(name) === text);
+}

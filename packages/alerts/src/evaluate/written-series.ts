@@ -1,0 +1,39 @@
+import type { Labels } from "@mon/promql";
+import type { RuleSample, RuleStore } from "./rule-store.ts";
+
+/** The series that a rule has written and not ended yet. A series that the next write lacks gets a stale marker. */
+export class WrittenSeries {
+  readonly #store: Pick<RuleStore, "write">;
+  /** By the key of their labels. */
+  #series = new Map<string, Labels>();
+
+  constructor(store: Pick<RuleStore, "write">) {
+    this.#store = store;
+  }
+
+  get all(): readonly Labels[] {
+    return [...this.#series.values()];
+  }
+
+  /** Takes over series that another evaluator has written. */
+  add(series: Iterable<Labels>): void {
+    for (const labels of series) this.#series.set(labels.key, labels);
+  }
+
+  /** Leaves series to another evaluator, without ending them. */
+  forget(series: Iterable<Labels>): void {
+    for (const { key } of series) this.#series.delete(key);
+  }
+
+  /** Stores samples, and ends all other series. @throws errors of the store */
+  async write(samples: readonly RuleSample[], atMs: number): Promise<void> {
+    const written = samples.map(({ labels }) => labels);
+    const keys = new Set(written.map(({ key }) => key));
+    const ended = this.all.filter(({ key }) => !keys.has(key));
+    // A write that fails may have stored some samples, so their series must be ended later too.
+    this.add(written);
+    const all = [...samples, ...ended.map((labels) => ({ labels, value: undefined }))];
+    if (all.length > 0) await this.#store.write(all, atMs);
+    this.forget(ended);
+  }
+}
