@@ -11,7 +11,8 @@ import { freePorts, RedisServer } from "../../../tools/redis/redis-server.ts";
 import { metricValue, parseMetrics } from "../../../tools/testing/metrics-text.ts";
 import { TempDirectory } from "../../../tools/testing/temp-directory.ts";
 import { waiting } from "../../../tools/testing/waiting.ts";
-import released from "./fixtures/released/ae59091/metrics.json" with { type: "json" };
+import secondRelease from "./fixtures/released/92889b4/metrics.json" with { type: "json" };
+import firstRelease from "./fixtures/released/ae59091/metrics.json" with { type: "json" };
 import { BrokerCluster } from "./support/broker-cluster.ts";
 import { BrokerProcess } from "./support/broker-process.ts";
 import { promtoolWarnings } from "./support/promtool.ts";
@@ -24,7 +25,7 @@ const releasedWarnings = ["handles", "requests", "resources"].map(
 
 const authority = new TestAuthority();
 
-type SetUp = Exclude<keyof typeof released, "every">;
+type SetUp = Exclude<keyof typeof firstRelease, "every">;
 
 /** The ways in which a broker keeps data, each with metrics of its own. */
 const setUps: Record<SetUp, () => Promise<BrokerProcess>> = {
@@ -86,7 +87,11 @@ describe.each(Object.keys(setUps) as SetUp[])("the metrics of a broker %s", (set
         return labelNames.length === 0 ? name : `${name}{${labelNames}}`;
       }),
     );
-    expect([...released.every, ...released[setUp]].filter((name) => !names.has(name))).toEqual([]);
+    const released = [firstRelease, secondRelease].flatMap((release) => [
+      ...release.every,
+      ...release[setUp],
+    ]);
+    expect(released.filter((name) => !names.has(name))).toEqual([]);
   });
 
   it("tell of what it did", () => {

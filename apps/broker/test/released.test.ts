@@ -3,8 +3,8 @@ import { mkdir, readdir, readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { gunzipSync } from "node:zlib";
-import { Code } from "@connectrpc/connect";
-import { AccessRole } from "@mon/proto";
+import { Code, createClient } from "@connectrpc/connect";
+import { AccessRole, AlertService } from "@mon/proto";
 import { describe, expect, it, vi } from "vitest";
 import { freePorts, RedisServer } from "../../../tools/redis/redis-server.ts";
 import { TempDirectory } from "../../../tools/testing/temp-directory.ts";
@@ -20,6 +20,36 @@ const keepsAll = ["--set", "store.retentionMs=3650d"];
 const waiting = { timeout: 60_000, interval: 100 };
 const firstMs = Date.UTC(2026, 11, 19);
 const lastMs = Date.UTC(2026, 11, 22);
+
+/** The id of the token in each release's cluster. */
+const tokenIds: Readonly<Record<string, string>> = {
+  ae59091: "391a9a61fd040ef2",
+  "92889b4": "ba62bbe5adde225a",
+};
+
+/** What `92889b4` stored besides samples: an applied rule file with its alert, a silence, and a version of the configuration. */
+async function expectReplicatedParts(broker: BrokerProcess, headers: Record<string, string>): Promise<void> {
+  const alerts = createClient(AlertService, broker.transport);
+  expect((await alerts.listSilences({}, { headers })).silences).toMatchObject([
+    { comment: "kept silence", matchers: [{ label: "alertname", value: "KeptRule" }] },
+  ]);
+  await vi.waitFor(async () => {
+    const { groups } = await alerts.listRuleGroups({}, { headers });
+    expect(groups.find(({ file }) => file === "kept")).toMatchObject({ rules: [{ name: "KeptRule" }] });
+  }, waiting);
+  const { versions } = await broker.admin.listConfigVersions({}, { headers });
+  expect(versions).toMatchObject([
+    { comment: "kept version", changes: [{ key: "limits.labelsMax", after: "47" }] },
+  ]);
+  const time = Date.UTC(2026, 11, 26, 16, 46, 8) / 1_000;
+  const response = await fetch(
+    `${broker.httpUrl}/api/v1/query?query=ALERTS{alertname="KeptRule"}&time=${time}`,
+    {
+      headers,
+    },
+  );
+  expect(await response.json()).toMatchObject({ data: { result: [{ metric: { alertstate: "firing" } }] } });
+}
 
 /** Every sample of a broker, one a line, sorted. */
 async function samplesOf(broker: BrokerProcess, headers: Record<string, string> = {}): Promise<string[]> {
@@ -97,10 +127,11 @@ describe.each(commits)("what a broker of %s left behind", (commit) => {
     const headers = { authorization: `Bearer ${token}` };
     // It knows its tokens when it has read its log.
     const { tokens } = await vi.waitFor(() => broker.admin.listTokens({}, { headers }), waiting);
-    expect(tokens).toMatchObject([{ id: "391a9a61fd040ef2", role: AccessRole.ADMIN }]);
+    expect(tokens).toMatchObject([{ id: tokenIds[commit], role: AccessRole.ADMIN }]);
     await expect(samplesOf(broker)).rejects.toMatchObject({ code: Code.Unauthenticated });
     // Its answers are partial until it has looked for data that is not its own.
     await expectAll(await vi.waitFor(() => samplesOf(broker, headers), waiting));
+    if (commit === "92889b4") await expectReplicatedParts(broker, headers);
   });
 
   it("a Redis server's snapshot has all", async () => {
