@@ -3,6 +3,9 @@ import { parseRuleFile, parseRuleTestFile, type RuleTestFailure, runRuleTest } f
 
 const { groups } = parseRuleFile(`
 groups:
+  - name: b
+    query_offset: 5m
+    rules: [{ alert: Late, expr: vector(time()), annotations: { at: "{{ $value }} {{ now }}" } }]
   - name: a
     rules:
       - alert: Down
@@ -36,6 +39,13 @@ tests:
       expect(await run(test)).toEqual([]);
     },
   );
+
+  it("applies query_offset to a rule's query, but not to the time of its templates", async () => {
+    const alerts = "[{ exp_annotations: { at: 60 360 } }]";
+    expect(
+      await run(`tests: [{ alert_rule_test: [{ alertname: Late, eval_time: 6m, exp_alerts: ${alerts} }] }]`),
+    ).toEqual([]);
+  });
 
   it("takes the interval of its series from evaluation_interval by default", async () => {
     const test = `

@@ -95,7 +95,7 @@ export class AlertingEvaluator extends RuleEvaluator<AlertingRule> {
   }
 
   protected override async run(atMs: number, readMs: number): Promise<readonly string[]> {
-    const result = await this.#query(readMs);
+    const result = await this.#query(readMs, atMs);
     assertDifferent(result.findings, "alert labels");
     if (this.#inherited.size > 0) await this.#leaveToNamesakes(result, readMs);
     const isPartial = result.isPartial || atMs < this.#heldUntilMs;
@@ -149,23 +149,23 @@ export class AlertingEvaluator extends RuleEvaluator<AlertingRule> {
     return this.#query(readMs).catch(() => undefined);
   }
 
-  async #query(readMs: number): Promise<Result> {
+  async #query(readMs: number, atMs: number = readMs): Promise<Result> {
     const { samples, missing, hasData } = await this.deps.store.query(this.rule.query, readMs);
     const findings: Finding[] = [];
     for (const [i, sample] of samples.entries()) {
       if (i % alertsPerTurn === alertsPerTurn - 1) await this.deps.breathe?.();
-      findings.push(await this.#findingOf(sample, readMs));
+      findings.push(await this.#findingOf(sample, atMs));
     }
     const choice = this.rule.annotations.find(([name]) => name === "no_data")?.[1] ?? "resolve";
     const isHeld = !hasData && samples.length === 0 && choice !== "resolve";
-    if (isHeld && choice === "fire") findings.push(await this.#noDataFinding(readMs));
+    if (isHeld && choice === "fire") findings.push(await this.#noDataFinding(atMs));
     return { findings, missing, isPartial: isHeld || missing.length > 0 };
   }
 
-  async #noDataFinding(readMs: number): Promise<Finding> {
+  async #noDataFinding(atMs: number): Promise<Finding> {
     const finding = await this.#findingOf(
       { labels: Labels.empty.with("no_data", "true"), value: Number.NaN },
-      readMs,
+      atMs,
     );
     // The rule's own summary would speak of a value.
     return {
@@ -174,26 +174,27 @@ export class AlertingEvaluator extends RuleEvaluator<AlertingRule> {
     };
   }
 
-  async #findingOf(sample: VectorSample, readMs: number): Promise<Finding> {
+  async #findingOf(sample: VectorSample, atMs: number): Promise<Finding> {
     const own = withLabels(
       sample.labels.with("__name__", ""),
-      await this.#expand(this.#labels, sample, readMs),
+      await this.#expand(this.#labels, sample, atMs),
     );
     return {
       labels: own.with("alertname", this.rule.name),
-      annotations: new Map(await this.#expand(this.#annotations, sample, readMs)),
+      annotations: new Map(await this.#expand(this.#annotations, sample, atMs)),
       value: sample.value,
     };
   }
 
+  /** As in Prometheus, `now` and `query` in templates use the time of the evaluation, without the group's query offset. */
   async #expand(
     templates: readonly (readonly [string, AlertTemplate])[],
     { labels, value }: Pick<VectorSample, "labels" | "value">,
-    readMs: number,
+    atMs: number,
   ): Promise<[string, string][]> {
-    const data = { ...this.deps.settings, labels, value, nowMs: readMs };
+    const data = { ...this.deps.settings, labels, value, nowMs: atMs };
     const query = async (text: string): Promise<readonly VectorSample[]> =>
-      (await this.deps.store.query(text, readMs)).samples;
+      (await this.deps.store.query(text, atMs)).samples;
     const expanded: [string, string][] = [];
     for (const [name, template] of templates) {
       const text = template.expand(data, query);
