@@ -26,6 +26,7 @@ const samples: Readonly<Record<string, readonly unknown[]>> = {
   RingError: ["RING_MALFORMED", "malformed"],
   ServerError: ["STORE_UNAVAILABLE", "busy", { fault: "busy", isRetryable: true, isInDoubt: false }],
   StoreError: ["STORE_NOT_OPEN", "closed"],
+  TemplateError: ["unclosed action"],
   Violation: ["bounds", "too much"],
 };
 

@@ -229,5 +229,5 @@ function* entriesOf(named: Value): Generator<readonly [Value, Value]> {
   if (value instanceof Map) yield* sortedEntries<Value>(value);
   else if (Array.isArray(value)) yield* value.map((one: Value, i) => [BigInt(i), one] as const);
   else if (typeof value === "bigint") for (let i = 0n; i < value; i++) yield [i, i];
-  else if (value !== undefined) throw new TemplateError(`range can't iterate over ${textOfValue(named)}`);
+  else if (value !== undefined) throw new TemplateError(`range can't iterate over type ${typeName(named)}`);
 }
