@@ -36,11 +36,11 @@ export type PendingMessage = MessageInitShape<typeof PendingRetentionSchema> & {
   readonly consequence: string;
 };
 
-/** How often records are read and exchanged: once a second until that has succeeded, then every tenth time. */
+/** Records are read and exchanged in every period until the broker has made its own, and then in every tenth. */
 const periodMs = 1_000;
 const periodsPerRound = 10;
 /** How long the estimate of a pending retention is used before the store is surveyed again. */
-const surveyAgeMsMax = 600_000;
+const surveyAgeMsMax = 60_000;
 
 /** The grace period in a running broker: it keeps records stored and exchanged, reports what is pending, and ends it on request. */
 export class GraceNode {
@@ -168,7 +168,7 @@ export class GraceNode {
 
   /** Updates what is pending, and acts on grace periods that have begun or ended. */
   async #report(grace: GracePeriod): Promise<void> {
-    const { now, changed, deleteNow, logger } = this.#deps;
+    const { brokerId, now, changed, deleteNow, logger } = this.#deps;
     const before = this.#pending;
     const isNew = ({ summary }: PendingRetention): boolean => before.every((old) => old.summary !== summary);
     const found = grace.pending(undefined);
@@ -176,7 +176,8 @@ export class GraceNode {
     else if (found.some(isNew) || now() - (this.#survey?.atMs ?? 0) > surveyAgeMsMax)
       this.#survey = await surveyOf(grace);
     this.#pending = grace.pending(this.#survey);
-    for (const { summary, consequence } of this.#messagesOf(this.#pending.filter(isNew)))
+    const begun = this.#pending.filter((each) => each.brokerId === brokerId && isNew(each));
+    for (const { summary, consequence } of this.#messagesOf(begun))
       logger.warn(
         `${summary}: ${consequence}; restore the previous value to keep the data, or run monctl store apply-retention to delete it now`,
       );
@@ -186,6 +187,8 @@ export class GraceNode {
     this.#seen = record;
     if (record === undefined || record === seen) return;
     changed();
+    // A change usually reaches all brokers at once, so their records are read again soon.
+    this.#periodsLeft = 0;
     const isOver = seen?.holds.some(
       ({ sinceMs, untilMs }) => sinceMs <= record.appliedAtMs || untilMs <= now(),
     );

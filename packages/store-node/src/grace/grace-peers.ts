@@ -45,8 +45,9 @@ export class GracePeers {
 
   /** @returns the members that did not respond */
   async exchange(): Promise<string[]> {
+    // A joining broker refuses calls until it has the cluster's state, and asks the others by itself.
     const ids = [...this.#cluster.state.members.values()].flatMap(({ nodeId, state }) =>
-      nodeId === this.#brokerId || state === "left" ? [] : nodeId,
+      nodeId === this.#brokerId || state === "left" || state === "joining" ? [] : nodeId,
     );
     const responded = await Promise.all(ids.map((id) => this.#exchangeWith(id)));
     // A broker that has not received the cluster's state yet sees no members at all.
