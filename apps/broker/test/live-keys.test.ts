@@ -228,10 +228,12 @@ describe("takes effect without a restart:", () => {
   it("query.concurrencyMax", async () => {
     await set("query.concurrencyMax", 1);
     const ended = new AbortController();
-    const both = [1, 2].map(async () => await (await promql(slowQuery, { signal: ended.signal })).text());
-    expect(await Promise.race(both)).toContain("more than 1 queries at a time");
+    const slow = promql(slowQuery, { signal: ended.signal }).catch(() => undefined);
+    const quick = async () =>
+      await (await fetch(`${broker.httpUrl}/api/v1/query?query=1&timeout=50ms`)).text();
+    await expect.poll(quick).toContain("of which 1 run at a time");
     ended.abort();
-    await Promise.allSettled(both);
+    await slow;
   });
 
   it("query.cacheBytesMax", async () => {

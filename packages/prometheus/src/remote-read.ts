@@ -17,7 +17,8 @@ export interface StoredSeries {
 /** What remote read works with. */
 export interface RemoteReadDeps {
   readonly open: () => Promise<StoredSeries>;
-  readonly limiter: Pick<ConcurrencyLimiter, "enter">;
+  /** With `wait`, a request waits for its turn. Without, it is refused while too many others run. */
+  readonly limiter: Pick<ConcurrencyLimiter, "enter"> & Partial<Pick<ConcurrencyLimiter, "wait">>;
   /** Bounds what is under way of requests. */
   readonly budget: ByteBudget;
   /** Of one answer. */
@@ -48,7 +49,7 @@ export function createRemoteRead(deps: RemoteReadDeps): Route {
     try {
       await using body = await readSnappy(request, requestBytesMax, deps.budget);
       const wanted = readRequestOf(body.bytes);
-      leave = deps.limiter.enter();
+      leave = (await deps.limiter.wait?.(signal)) ?? deps.limiter.enter();
       // The engine that knows series is loaded when it is needed: a broker starts faster without it.
       const [{ readAnswer }, { source, missing }] = await Promise.all([
         import("./read-answer.ts"),

@@ -167,11 +167,57 @@ describe("query", () => {
     expect([status, (body as { errorType: string }).errorType]).toEqual([422, "execution"]);
   });
 
-  it("refuses a query while too many are under way", async () => {
+  it("lets a query wait for its turn, until its timeout", async () => {
     const leave = limiter.enter();
-    const { status, body } = await get("query", { query: "1" });
+    const patient = get("query", { query: "1" });
+    expect(await get("query", { query: "1", timeout: "10ms" })).toMatchObject({
+      status: 503,
+      body: { errorType: "timeout", error: expect.stringContaining("while waiting for other queries") },
+    });
+    expect(await get("status/buildinfo", {})).toMatchObject({ status: 200 });
+    await expect.poll(() => limiter.waiting).toBe(1);
     leave();
-    expect([status, (body as { errorType: string }).errorType]).toEqual([503, "unavailable"]);
+    expect(await patient).toMatchObject({ status: 200 });
+  });
+
+  it.each([
+    "1700000000.000",
+    "1.7e9",
+    "1_700_000_000",
+    "0x1.954fc4p30",
+    "2023-11-14T22:13:20.000000001Z",
+    "2023-11-14T23:13:20,000+01:00",
+  ])("takes the time %s", async (time) => {
+    expect(await get("query", { query: "time()", time })).toMatchObject({
+      body: { data: { result: [1_700_000_000, "1700000000"] } },
+    });
+  });
+
+  it.each([
+    ["-292273086-05-16T16:47:06Z", "292277025-08-18T07:12:54.999999999Z"],
+    ["-9223309901257974", "9223309901257974"],
+    ["0001-01-01T00:00:00Z", "9999-12-31T23:59:59Z"],
+    ["-Inf", "+Inf"],
+  ])("takes the range from %s to %s", async (start, end) => {
+    for (const path of ["series", "labels", "label/instance/values"]) {
+      const all = await get(path, { "match[]": "load" });
+      expect(await get(path, { "match[]": "load", start, end })).toEqual(all);
+    }
+    for (const time of [start, end])
+      expect(await get("query", { query: "load or rate(load[5m])", time })).toMatchObject({
+        body: { data: { result: [] } },
+      });
+  });
+
+  it("looks back as far as lookback_delta says", async () => {
+    const time = String(at + 600);
+    const asked = { query: "count(load)", time, start: time, end: time, step: "1" };
+    for (const path of ["query", "query_range"]) {
+      expect(await get(path, asked)).toMatchObject({ body: { data: { result: [] } } });
+      expect(await get(path, { ...asked, lookback_delta: "1h" })).toMatchObject({
+        body: { data: { result: [{}] } },
+      });
+    }
   });
 });
 

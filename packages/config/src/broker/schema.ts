@@ -628,7 +628,8 @@ export const brokerSchema: Schema<BrokerConfig> = defineSchema<BrokerConfig>({
       concurrencyMax: key(integer({ min: 1, max: 256 }), {
         default: 8,
         restart: false,
-        description: "Most queries at a time.",
+        description:
+          "Most queries at a time. Up to 1,024 more wait until their timeout. Rules do not wait for them.",
       }),
       timeoutMs: key(duration({ min: 100, max: 10 * minute }), {
         default: 30 * second,

@@ -14,6 +14,9 @@ export interface ApiRequest {
   readonly key: string;
 }
 
+/** These endpoints do not wait for queries. Grafana tests a data source with one of them. */
+const readsNothing: ReadonlySet<Endpoint> = new Set(["buildInfo", "formatQuery", "parseQuery"]);
+
 /** Answers a request as Prometheus does: `{"status":"success","data":…}`, or an error with its type. */
 export async function answer(
   deps: EndpointDeps,
@@ -26,8 +29,8 @@ export async function answer(
   try {
     const parameters = await Parameters.of(request);
     timeoutMs = Math.min(timeoutMs, parameters.duration("timeout", timeoutMs));
-    leave = deps.limiter.enter();
     const signal = AbortSignal.any([gone.signal, deps.draining, AbortSignal.timeout(timeoutMs)]);
+    if (!readsNothing.has(endpoint)) leave = await deps.limiter.wait(signal);
     const missing = new Set<string>();
     const found = await endpoints[endpoint]({ deps, parameters, key, signal, missing });
     const problem = deps.clockProblem();

@@ -13,6 +13,12 @@ const statuses = {
 
 export type ApiErrorType = keyof typeof statuses;
 
+const typesByCode: Readonly<Partial<Record<Code, ApiErrorType>>> = {
+  [Code.Unavailable]: "unavailable",
+  [Code.DeadlineExceeded]: "timeout",
+  [Code.Canceled]: "canceled",
+};
+
 /** An error as Prometheus's API answers it. */
 export class ApiError extends Error {
   override readonly name = "ApiError";
@@ -31,7 +37,7 @@ export class ApiError extends Error {
   static from(error: unknown, timeoutMs: number): ApiError | undefined {
     if (error instanceof ApiError) return error;
     if (error instanceof ConnectError) {
-      return new ApiError(error.code === Code.Unavailable ? "unavailable" : "internal", error.rawMessage, {
+      return new ApiError(typesByCode[error.code] ?? "internal", error.rawMessage, {
         cause: error,
       });
     }

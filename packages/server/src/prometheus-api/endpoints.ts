@@ -48,7 +48,12 @@ export const endpoints: Readonly<Record<Endpoint, (call: Call) => Promise<Answer
     const timeMs = parameters.time("time", deps.clock.now());
     const view = deps.source.view();
     const source = new HostSeriesSource(view, nextTurn, missing);
-    const result = await queryInstant(source, parameters.text("query"), timeMs, engineOptions(deps, signal));
+    const result = await queryInstant(
+      source,
+      parameters.text("query"),
+      timeMs,
+      engineOptions(deps, parameters, signal),
+    );
     for (const reason of view.missing) missing.add(reason);
     return resultAnswer(result, timeMs, parameters.limit());
   },
@@ -57,12 +62,16 @@ export const endpoints: Readonly<Record<Endpoint, (call: Call) => Promise<Answer
     const range = rangeOf(parameters);
     const view = deps.source.view();
     const source = new HostSeriesSource(view, nextTurn, missing);
+    // The cache holds results for the default look-back only.
+    const isCached = parameters.lookBackMs() === undefined;
     const known = {
-      ...{ source, changes: view.changes ?? (await view.askChanges?.(signal)), results: deps.results },
+      source,
+      changes: isCached ? (view.changes ?? (await view.askChanges?.(signal))) : undefined,
+      results: deps.results,
       isPartial: () => missing.size > 0 || view.missing.size > 0,
     };
     const query = parameters.text("query");
-    const result = await queryKnownRange(known, query, range, engineOptions(deps, signal));
+    const result = await queryKnownRange(known, query, range, engineOptions(deps, parameters, signal));
     for (const reason of view.missing) missing.add(reason);
     return resultAnswer(result, range.endMs, parameters.limit());
   },
@@ -181,8 +190,9 @@ function rangeOf(parameters: Parameters): QueryRange {
   return range;
 }
 
-function engineOptions({ samplesMax }: EndpointDeps, signal: AbortSignal) {
-  return { signal, breathe: nextTurn, samplesMax };
+function engineOptions({ samplesMax }: EndpointDeps, parameters: Parameters, signal: AbortSignal) {
+  const lookBackMs = parameters.lookBackMs();
+  return { signal, breathe: nextTurn, samplesMax, ...(lookBackMs !== undefined && { lookBackMs }) };
 }
 
 function resultAnswer(

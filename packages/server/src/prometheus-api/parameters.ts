@@ -6,6 +6,14 @@ import { ApiError } from "./api-error.ts";
 /** The largest form: queries have far less. */
 const bodyBytesMax = 262_144;
 
+/** Later and earlier times are clamped to the range of `Date`. No sample lies outside of it. */
+const timeMsMax = 8_640_000_000_000_000;
+/** Prometheus's `MinTime` and `MaxTime`, which its Go client and Thanos send for a range without bounds. */
+const boundaryTimes: ReadonlyMap<string, number> = new Map([
+  ["-292273086-05-16T16:47:06Z", -timeMsMax],
+  ["292277025-08-18T07:12:54.999999999Z", timeMsMax],
+]);
+
 /** The parameters of a request, in its address or in the form that is its body. */
 export class Parameters {
   readonly #values: URLSearchParams;
@@ -45,9 +53,8 @@ export class Parameters {
   time(name: string, otherwiseMs?: number): number {
     const text = this.text(name);
     if (text === "" && otherwiseMs !== undefined) return otherwiseMs;
-    const timeMs =
-      /^[-+]?[\d.]/.test(text) && !/^\d{4}-/.test(text) ? Number(text) * 1_000 : Date.parse(text);
-    if (Number.isSafeInteger(Math.round(timeMs))) return Math.round(timeMs);
+    const timeMs = timeMsOf(text);
+    if (!Number.isNaN(timeMs)) return Math.max(-timeMsMax, Math.min(timeMsMax, Math.round(timeMs)));
     throw new ApiError(
       "bad_data",
       `invalid parameter "${name}": cannot parse "${text}" to a valid timestamp: write seconds since 1970, or 2026-01-31T12:00:00Z`,
@@ -58,7 +65,7 @@ export class Parameters {
   duration(name: string, otherwiseMs?: number): number {
     const text = this.text(name);
     if (text === "" && otherwiseMs !== undefined) return otherwiseMs;
-    const durationMs = parseDuration(text) ?? (text === "" ? Number.NaN : Math.round(Number(text) * 1_000));
+    const durationMs = parseDuration(text) ?? Math.round(floatOf(text) * 1_000);
     if (!Number.isSafeInteger(durationMs)) {
       throw new ApiError(
         "bad_data",
@@ -72,6 +79,13 @@ export class Parameters {
     );
   }
 
+  /** The parameter `lookback_delta`. As in Prometheus, zero means the default. @throws {ApiError} */
+  lookBackMs(): number | undefined {
+    const text = this.text("lookback_delta");
+    const isDefault = text === "" || (parseDuration(text) ?? floatOf(text)) <= 0;
+    return isDefault ? undefined : this.duration("lookback_delta");
+  }
+
   /** The most results wanted; 0 or nothing for all. @throws {ApiError} */
   limit(): number {
     const text = this.text("limit");
@@ -83,4 +97,24 @@ export class Parameters {
     }
     return Number(text) || Number.POSITIVE_INFINITY;
   }
+}
+
+/** Reads seconds or a date. Returns NaN for anything else. */
+function timeMsOf(text: string): number {
+  const isDate = /^\d{4}-|^[A-Za-z]{3}[ ,]/.test(text);
+  // Go accepts a comma before the fraction of a second too.
+  return (
+    boundaryTimes.get(text) ?? (isDate ? Date.parse(text.replace(/(?<=:\d\d),/, ".")) : floatOf(text) * 1_000)
+  );
+}
+
+/** Reads a number, also in the spellings of Go's `ParseFloat` that `Number` lacks. Returns NaN for anything else. */
+function floatOf(given: string): number {
+  const text = given.replace(/(?<=[\da-fx])_(?=[\da-f])/gi, "");
+  const sign = text.startsWith("-") ? -1 : 1;
+  if (/^[-+]?inf(?:inity)?$/i.test(text)) return sign * Number.POSITIVE_INFINITY;
+  const hex = /^[-+]?0x([\da-f]*)(?:\.([\da-f]*))?p([-+]?\d+)$/i.exec(text);
+  if (hex === null) return text.trim() === "" ? Number.NaN : Number(text);
+  const [, whole = "", fraction = "", exponent] = hex;
+  return sign * Number.parseInt(whole + fraction, 16) * 2 ** (Number(exponent) - 4 * fraction.length);
 }

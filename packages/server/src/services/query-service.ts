@@ -164,10 +164,10 @@ export function createQueryService(deps: QueryDeps): ServiceImpl<typeof QuerySer
 
 async function* answerRange(deps: QueryDeps, request: QueryRangeRequest, context: HandlerContext) {
   const { samplesMax, clock } = deps;
-  const view = deps.source.view();
-  const leave = deps.limiter.enter();
   const signal = AbortSignal.any([context.signal, AbortSignal.timeout(deps.timeoutMs)]);
+  const leave = await deps.limiter.wait(signal);
   try {
+    const view = deps.source.view();
     if (!(request.aggregation in aggregations)) {
       throw new ConnectError(
         `aggregation: expected 0 to 9, got ${request.aggregation}`,
@@ -227,9 +227,10 @@ async function guarded<T>(
   context: HandlerContext,
   run: (signal: AbortSignal) => Promise<T>,
 ): Promise<T> {
-  const leave = deps.limiter.enter();
+  const signal = AbortSignal.any([context.signal, AbortSignal.timeout(deps.timeoutMs)]);
+  const leave = await deps.limiter.wait(signal);
   try {
-    return await run(AbortSignal.any([context.signal, AbortSignal.timeout(deps.timeoutMs)]));
+    return await run(signal);
   } catch (error) {
     throw callError(error, deps.timeoutMs);
   } finally {
