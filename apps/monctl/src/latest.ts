@@ -62,7 +62,7 @@ export function latestView(
         rows.map((row) => [
           printable(row.host),
           formatSeries(row.name, row.labels),
-          formatValue(row.value, unitFromName(row.name)),
+          formatValue(row.value, row.isCount ? "none" : unitFromName(row.name)),
           formatAge(row.timeMs, nowMs),
         ]),
         { headers, styleHeader: (line) => style("dim", line) },

@@ -89,8 +89,9 @@ async function instantView(
       return latestView([row], partial, missing, timeMs);
     }
     case "vector": {
+      const isCount = isCounting(query);
       const rows = result.samples.map(
-        ({ labels, value }): SampleRow => ({ ...seriesOf(labels), timeMs, value }),
+        ({ labels, value }): SampleRow => ({ ...seriesOf(labels), timeMs, value, isCount }),
       );
       return latestView(rows, partial, missing, timeMs);
     }
@@ -117,8 +118,17 @@ async function overRange(
     ...seriesOf(labels),
     timesMs: [...timestampsMs],
     values: [...values],
+    isCount: isCounting(query),
   }));
   return rangeView(collected, { ...source.summary, series: series.length }, range, points);
+}
+
+/** Whether a query counts series or samples. `count by (__name__)` keeps the name of a metric, but not its unit. */
+function isCounting(query: string): boolean {
+  const withoutStrings = query.replace(/"(?:[^"\\]|\\.)*"|'(?:[^'\\]|\\.)*'|`[^`]*`/g, "");
+  return /(?<![\w:])(?:count|count_values|count_over_time|group|changes|resets)\s*(?:\(|by\b|without\b)/i.test(
+    withoutStrings,
+  );
 }
 
 /** A result's labels as monctl shows a series: the host apart. */

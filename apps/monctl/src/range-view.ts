@@ -87,7 +87,7 @@ function trendRows(series: readonly CollectedSeries[], range: Range): string[][]
 
 function trendRow(series: CollectedSeries, range: Range, trend: string): string[] {
   const { values } = series;
-  const unit = range.aggregationName === "count" ? "none" : unitFromName(series.name);
+  const unit = series.isCount || range.aggregationName === "count" ? "none" : unitFromName(series.name);
   const write = (value: number): string => formatValue(value, unit, range.aggregationName === "rate");
   let min = Number.POSITIVE_INFINITY;
   let max = Number.NEGATIVE_INFINITY;

@@ -12,6 +12,8 @@ export interface SampleRow {
   kind: Kind;
   timeMs: number;
   value: number;
+  /** Whether the value is a count, whatever unit the name has. */
+  isCount?: boolean;
 }
 
 /** A value in JSON; exact. */

@@ -11,6 +11,8 @@ export interface CollectedSeries {
   /** Rising, in milliseconds since the epoch. */
   timesMs: number[];
   values: number[];
+  /** Whether the values are counts, whatever unit the name has. */
+  isCount?: boolean;
 }
 
 /**

@@ -27,9 +27,9 @@ const suffixes: readonly (readonly [string, Unit])[] = [
   ["_joules", "joules"],
 ];
 
-/** Reads the unit off a metric's name, as Prometheus ends names: `_seconds`, `_bytes`, `_bytes_total`, `_ratio`. */
+/** Reads the unit off a metric's name, as Prometheus ends names: `_seconds`, `_bytes`, `_bytes_total`, `_ratio`. Buckets are counts. */
 export function unitFromName(name: string): Unit {
-  const base = name.replace(/_(?:total|sum|bucket)$/, "");
+  const base = name.replace(/_(?:total|sum)$/, "");
   return suffixes.find(([suffix]) => base.endsWith(suffix))?.[1] ?? "none";
 }
 

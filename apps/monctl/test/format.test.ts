@@ -77,6 +77,7 @@ describe("a value", () => {
     ["requests_total", 9_999, "9999"],
     ["cpu_frequency_hertz", 2_400_000_000, "2.4 GHz"],
     ["x", Number.NaN, "NaN"],
+    ["latency_seconds_bucket", 400, "400"],
     ["x", Number.NEGATIVE_INFINITY, "-Inf"],
   ])("of %s, %d, is written %s", (name, value, text) => {
     expect(formatValue(value, unitFromName(name))).toBe(text);
@@ -102,6 +103,12 @@ describe("text from elsewhere", () => {
 describe("CSV", () => {
   it("quotes what needs it", () => {
     expect(csvLine(['a{b="c"}', "x,y", 1.5])).toBe('"a{b=""c""}","x,y",1.5\r\n');
+  });
+
+  it("marks text that a spreadsheet would evaluate, and leaves numbers alone", () => {
+    expect(csvLine(["=1+1", "+x", "-x", " @x", "a;=1", "a=1", -1])).toBe(
+      "'=1+1,'+x,'-x,' @x,a;'=1,a=1,-1\r\n",
+    );
   });
 });
 

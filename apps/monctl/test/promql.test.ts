@@ -22,6 +22,15 @@ describe("query with PromQL", () => {
     ]);
   });
 
+  it.each([[[]], [["--start", "-10s"]]])(
+    "prints a count without the unit of its metric: %j",
+    async (range) => {
+      const { stdout } = await query("count by (__name__) (system_cpu_utilization_ratio)", ...range);
+      expect(stdout).toMatch(/system_cpu_utilization_ratio .* 6\b/);
+      expect(stdout).not.toContain("%");
+    },
+  );
+
   it("evaluates it over a range of time when one is given", async () => {
     const { stdout } = await query(
       "sum by (instance) (system_cpu_utilization_ratio)",
