@@ -44,6 +44,7 @@ import {
   ProtocolActivity,
   type QueryDeps,
   Readiness,
+  RefusedNames,
   ReportAges,
   Senders,
   Telemetry,
@@ -152,6 +153,7 @@ export function composeBroker(deps: BrokerDeps): BrokerParts {
   const accessProblem = (): string | undefined =>
     cluster?.knowsTokens === false ? "this broker does not know yet who may call it" : undefined;
   const certificates = () => certificateFactsOf({ callers: tls, peers: peerTls });
+  const refusedNames = new RefusedNames(monotonicNow);
   const lifecycle = new Lifecycle(
     store,
     () => ({
@@ -161,6 +163,7 @@ export function composeBroker(deps: BrokerDeps): BrokerParts {
       silence: hosts.watch.silence,
       ruleProblems: alerts.problems,
       deliveryProblems: alerts.deliveryProblems,
+      refusedNames: refusedNames.facts,
       config: configuration.facts,
       pendingRetentions: storeNode.pendingRetentions,
       certificates: certificates(),
@@ -347,6 +350,7 @@ export function composeBroker(deps: BrokerDeps): BrokerParts {
   });
   addProtocolMetrics(metrics, intake.counters, protocols);
   ages.addTo(metrics);
+  refusedNames.addTo(metrics);
   availability.addTo(metrics);
   storeNode.addMetrics(metrics);
   hosts.addMetrics(metrics);
@@ -369,6 +373,7 @@ export function composeBroker(deps: BrokerDeps): BrokerParts {
   const configure = (changed: BrokerConfig): void => {
     const configureStore = storeNode.prepare(changed);
     for (const part of [hosts, alerts, scaling, cluster]) part?.configure(changed);
+    if (`${changed.listen.hostNames}` !== `${inForce.config.listen.hostNames}`) refusedNames.clear();
     inForce.config = changed;
     configureStore();
     intake.configure(intakeRules(changed, storeNode.retention));
@@ -427,6 +432,11 @@ export function composeBroker(deps: BrokerDeps): BrokerParts {
       ...alerts.routes,
     },
     hostNames: [...deps.hostNames, config.cluster.advertisedHost ?? []].flat(),
+    refusedName: (header, value, path) => {
+      refusedNames.add(header, value);
+      if (path === "/api/v1/write") protocols.remote_write.rejected("name_refused", 1);
+      if (path === "/v1/metrics") protocols.otlp.rejected("name_refused", 1);
+    },
     ...{ page, access, limits, samplesMax, lifecycle, tls, telemetry, logger },
   });
   ports.setHostNames(config.listen.hostNames);

@@ -398,9 +398,24 @@ describe("the ports of a broker", { timeout }, () => {
     ["a path that climbs", { path: "/../package.json" }, 404],
     ["headers of more than 8 KiB", { headers: { "x-large": "x".repeat(8_200) } }, 431],
     ["localhost", { path: "/healthz", headers: { host: "localhost:1" } }, 200],
+    ["Prometheus's health check", { path: "/-/healthy" }, 200],
+    ["Prometheus's readiness check", { path: "/-/ready" }, 200],
     ["an IPv6 address", { path: "/healthz", headers: { host: "[::1]:7480" } }, 200],
   ] as const)("7480 answers %s", async (_, options, status) => {
     expect((await http(options)).status).toBe(status);
+  });
+
+  it("7480 counts a request that it refuses for its Host, and names it in the status", async () => {
+    await http({ path: "/api/v1/write", method: "POST", headers: { host: "mon-service:7480" } });
+    const { body } = await http({ path: "/metrics" });
+    expect(body).toMatch(/^mon_http_name_refusals_total\{header="Host"\} [1-9]/m);
+    expect(body).toContain('mon_protocol_rejections_total{protocol="remote_write",reason="name_refused"} 1');
+    expect((await broker.admin.status({})).findings).toContainEqual(
+      expect.objectContaining({
+        summary: 'refused 1 HTTP request with the Host "mon-service:7480"',
+        remedy: expect.stringContaining("listen.hostNames"),
+      }),
+    );
   });
 
   it("7480 takes an Origin that is its own (R32)", async () => {

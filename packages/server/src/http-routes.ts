@@ -1,5 +1,5 @@
 import type { ServerResponse } from "node:http";
-import type { Routes } from "@mon/rpc";
+import type { Route, Routes } from "@mon/rpc";
 import type { Registry } from "prom-client";
 import { findingText } from "./health/finding.ts";
 import type { Lifecycle } from "./lifecycle.ts";
@@ -12,15 +12,19 @@ export interface HttpRouteDeps {
 
 /** What says how the broker does. */
 export function httpRoutes({ lifecycle, metrics }: HttpRouteDeps): Routes {
+  /** Reports whether the process is alive. */
+  const healthy: Route = async (_request, response) => sendText(response, 200, "ok\n");
+  /** Reports whether the broker accepts reports, and lists its findings. */
+  const ready: Route = async (_request, response) => {
+    const { state, findings, isReady } = await lifecycle.health();
+    sendText(response, isReady ? 200 : 503, `${[state, ...findings.map(findingText)].join("\n")}\n`);
+  };
   return {
-    /** Whether the process is alive. */
-    "GET /healthz": async (_request, response) => sendText(response, 200, "ok\n"),
-
-    /** Whether reports are taken; and in words, what an operator should know of. */
-    "GET /readyz": async (_request, response) => {
-      const { state, findings, isReady } = await lifecycle.health();
-      sendText(response, isReady ? 200 : 503, `${[state, ...findings.map(findingText)].join("\n")}\n`);
-    },
+    "GET /healthz": healthy,
+    "GET /readyz": ready,
+    // These are Prometheus's names for the same.
+    "GET /-/healthy": healthy,
+    "GET /-/ready": ready,
 
     "GET /metrics": async (_request, response) => {
       response.writeHead(200, { "content-type": metrics.contentType });

@@ -18,6 +18,7 @@ export { ReportAges } from "./observe/report-ages.ts";
 export { Telemetry } from "./observe/telemetry.ts";
 export { CallerPorts } from "./ports/caller-ports.ts";
 export { Page } from "./ports/page.ts";
+export { RefusedNames } from "./ports/refused-names.ts";
 export type { TlsFiles } from "./ports/server-tls.ts";
 export { Readiness } from "./readiness.ts";
 export { createAdminService } from "./services/admin-service.ts";

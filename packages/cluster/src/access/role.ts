@@ -23,6 +23,8 @@ const peers: Audience = ["peer"];
 const routes: readonly (readonly [operation: string, Audience])[] = [
   ["GET /healthz", "anyone"],
   ["GET /readyz", "anyone"],
+  ["GET /-/healthy", "anyone"],
+  ["GET /-/ready", "anyone"],
   ["GET /metrics", ["metrics", "admin"]],
   ["GET /api/v1/openapi.json", "anyone"],
   ["GET /api/v1/hosts", readers],

@@ -15,6 +15,8 @@ export interface HealthFacts {
   readonly ruleProblems: readonly string[];
   /** Problems of all brokers with the notifications of alerts. */
   readonly deliveryProblems?: readonly DeliveryFacts[] | undefined;
+  /** Names in the headers of HTTP requests that were refused lately. */
+  readonly refusedNames?: readonly RefusedNameFacts[] | undefined;
   readonly config?: ConfigFacts | undefined;
   /** Shorter retentions that wait for the end of their grace period: what is shortened, and how much that deletes when. */
   readonly pendingRetentions?: readonly Readonly<Record<"summary" | "consequence", string>>[] | undefined;
@@ -60,6 +62,14 @@ export interface DeliveryFacts {
   readonly answer: string;
   /** Whether notifications fail now. Otherwise they are only late, or have failed recently. */
   readonly ongoing: boolean;
+}
+
+/** A name under which the broker refuses HTTP requests. */
+export interface RefusedNameFacts {
+  readonly header: "Host" | "Origin";
+  /** The header's value, shortened and in printable ASCII. */
+  readonly value: string;
+  readonly requests: number;
 }
 
 /** An alert that fires. */

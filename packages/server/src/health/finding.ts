@@ -36,6 +36,7 @@ export const findingKinds = [
   "broker_refusing",
   "versions_differ",
   "setting_ignored",
+  "name_refused",
   "retention_pending",
   "config_unconfirmed",
   "restart_needed",

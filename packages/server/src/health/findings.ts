@@ -27,6 +27,7 @@ export function findingsFrom(facts: HealthFacts): Finding[] {
     ...few("rule_file", "warning", facts.ruleProblems, "correct it: it is read again within seconds"),
     ...deliveryFindings(facts),
     ...retentionFindings(facts),
+    ...refusedNameFindings(facts),
     ...(facts.config === undefined ? [] : configFindings(facts.config)),
   ];
   return withAlerts(findings, facts).sort(
@@ -73,6 +74,15 @@ function retentionFindings({ pendingRetentions = [] }: HealthFacts): Finding[] {
       "to keep the data, restore the previous value before then; to delete it now, run monctl store apply-retention",
     brokerIds: [],
   }));
+}
+
+/** These are only notices: any web page can make a browser send such a request. */
+function refusedNameFindings({ refusedNames = [] }: HealthFacts): Finding[] {
+  const summaries = refusedNames.map(
+    ({ header, value, requests }) =>
+      `refused ${requests} HTTP ${requests === 1 ? "request" : "requests"} with the ${header} ${JSON.stringify(value)}`,
+  );
+  return few("name_refused", "notice", summaries, "if this name is the broker's, add it to listen.hostNames");
 }
 
 function configFindings({ problems, restartKeys, overridden, unconfirmed }: ConfigFacts): Finding[] {

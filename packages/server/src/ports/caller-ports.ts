@@ -22,7 +22,7 @@ import { createHealthService } from "../services/health-service.ts";
 import type { MonitorHandlers } from "../services/monitor-service.ts";
 import { createReflectionServices } from "../services/reflection-service.ts";
 import { GrpcServer, type SocketLimits } from "./grpc-server.ts";
-import { HttpServer } from "./http-server.ts";
+import { HttpServer, type HttpServerDeps } from "./http-server.ts";
 import type { Page } from "./page.ts";
 import { RpcHandler, type RpcLimits, type RpcOptions } from "./rpc-handler.ts";
 import type { TlsFiles } from "./server-tls.ts";
@@ -60,6 +60,7 @@ export interface CallerPortsDeps {
   readonly access: AccessControl;
   /** Names of this machine that a `Host` header may carry. */
   readonly hostNames: readonly string[];
+  readonly refusedName?: HttpServerDeps["refusedName"];
   readonly limits: CallerLimits;
   /** Samples that a message may have now. */
   readonly samplesMax: () => number;
@@ -153,9 +154,13 @@ export class CallerPorts {
         router.rpc(twinOfPush, (batch, context) => monitor.pushBatch(batch, context));
       },
     });
-    const { page, routes, hostNames } = deps;
+    const { page, routes, hostNames, refusedName } = deps;
     this.#grpc = new GrpcServer(byGrpc, limits, tls);
-    this.#http = new HttpServer({ rpc: byHttp, page, routes, admit, hostNames, logger }, limits, tls);
+    this.#http = new HttpServer(
+      { rpc: byHttp, page, routes, admit, hostNames, refusedName, logger },
+      limits,
+      tls,
+    );
     const only = (services: RpcOptions["routes"]): RpcHandler =>
       new RpcHandler({ ...options, routes: services, twinRoutes: () => {} });
     const byOtlp = only(deps.services.others);
@@ -165,6 +170,7 @@ export class CallerPorts {
     this.#otlpHttp = new HttpServer(
       {
         ...{ rpc: only(() => {}), page: { serve: () => false }, admit, hostNames, logger },
+        refusedName,
         routes: Object.fromEntries(Object.entries(routes).filter(([operation]) => operation === otlpRoute)),
       },
       limits,

@@ -29,6 +29,8 @@ export interface HttpServerDeps {
   readonly admit: (operation: string, request: IncomingMessage) => Caller;
   /** Names that a `Host` header may have, in addition to addresses, `localhost` and the names of the certificate. */
   readonly hostNames: readonly string[];
+  /** Called for each request that is refused for the name in one of its headers. */
+  readonly refusedName?: ((header: "Host" | "Origin", value: string, path: string) => void) | undefined;
   readonly logger: Logger;
 }
 
@@ -142,7 +144,7 @@ export class HttpServer {
   async #handle(request: IncomingMessage, response: ServerResponse): Promise<void> {
     for (const [name, value] of Object.entries(securityHeaders)) response.setHeader(name, value);
     if (this.#isClosing) response.setHeader("connection", "close");
-    const { rpc, page, routes, admit } = this.#deps;
+    const { rpc, page, routes, admit, refusedName } = this.#deps;
     const { host, origin } = request.headers;
     // Load balancers send health checks in HTTP/1.0 without a Host. Browsers always send one.
     if (host === undefined && request.httpVersion !== "1.0") {
@@ -150,6 +152,7 @@ export class HttpServer {
       return;
     }
     if (host !== undefined && !this.#names.allowsHost(host)) {
+      refusedName?.("Host", host, pathOf(request));
       refuse(
         response,
         421,
@@ -158,6 +161,7 @@ export class HttpServer {
       return;
     }
     if (origin !== undefined && !this.#names.allowsOrigin(origin, host)) {
+      refusedName?.("Origin", origin, pathOf(request));
       refuse(response, 403, `expected an Origin that is this broker's, got ${origin}; ${wayIn}`);
       return;
     }
