@@ -45,7 +45,9 @@ export class RuleFiles {
 
   /** False while a file has a problem and no earlier rules of it are known. */
   get areAllInForce(): boolean {
-    return [...this.#files.values()].every(({ problem, groups }) => problem === "" || groups.length > 0);
+    return [...this.#files.values()].every(
+      ({ problems, groups }) => problems.length === 0 || groups.length > 0,
+    );
   }
 
   start(): void {
