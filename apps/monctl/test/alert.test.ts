@@ -3,7 +3,7 @@ import os from "node:os";
 import path from "node:path";
 import { afterAll, beforeAll, describe, expect, it, vi } from "vitest";
 import { waiting } from "../../../tools/testing/waiting.ts";
-import { type BrokerProcess, startBrokerProcess } from "./support/broker-process.ts";
+import { type BrokerProcess, deployments, startDeployment } from "./support/broker-process.ts";
 import type { Finished } from "./support/monctl.ts";
 import { runToEnd } from "./support/run.ts";
 
@@ -11,17 +11,28 @@ let broker: BrokerProcess;
 let folder: string;
 beforeAll(async () => {
   folder = await mkdtemp(path.join(os.tmpdir(), "monctl-alert-"));
-  broker = await startBrokerProcess(undefined, ["--set", "alerts.everyMs=1s"]);
 });
 afterAll(async () => {
-  await broker[Symbol.asyncDispose]();
   await rm(folder, { recursive: true });
 });
 
 const alert = (...args: string[]): Promise<Finished> =>
   runToEnd(["alert", ...args, "--broker", broker.address]);
 
-describe("alert", () => {
+describe.each(deployments)("alert on %s", (deployment) => {
+  beforeAll(async () => {
+    broker = await startDeployment(deployment, ["--set", "alerts.everyMs=1s"]);
+    return () => broker[Symbol.asyncDispose]();
+  });
+
+  it("pushes a value, queries it, and shows it among the metrics", async () => {
+    const run = (...args: string[]) => runToEnd([...args, "--broker", broker.address], { now: Date.now() });
+    expect((await run("push", "--host", "web-1", "queue_length=7")).code).toBe(0);
+    expect((await run("query", "queue_length", "--latest")).stdout).toMatch(/^web-1 +queue_length +7 /m);
+    expect((await run("query", "sum(queue_length) * 2")).stdout).toMatch(/ 14 /);
+    expect((await run("metrics", "--host", "web-1")).stdout).toContain("queue_length");
+  });
+
   it("sends a test message, and lists its delivery", async () => {
     expect(await alert("send-test")).toMatchObject({
       code: 0,

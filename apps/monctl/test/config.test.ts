@@ -3,88 +3,93 @@ import { join } from "node:path";
 import { MemberState, PeerHealth } from "@mon/proto";
 import { expect, it } from "vitest";
 import { startBroker } from "./support/broker.ts";
-import { startBrokerProcess } from "./support/broker-process.ts";
+import { deployments, startDeployment } from "./support/broker-process.ts";
 import { runToEnd } from "./support/run.ts";
 
-it("changes, shows, compares and rolls back the configuration of a real broker", async () => {
-  const own = ["--node-id", "one", "--set", "query.timeoutMs=20s"];
-  await using broker = await startBrokerProcess(undefined, own);
-  const config = (...args: string[]) =>
-    runToEnd(["config", ...args, "--broker", broker.address], { now: Date.now() });
-  const json = async (...args: string[]) => JSON.parse((await config(...args, "--json")).stdout);
+it.each(deployments)(
+  "changes, shows, compares and rolls back the configuration of %s",
+  async (deployment) => {
+    await using broker = await startDeployment(deployment, ["--set", "query.timeoutMs=20s"]);
+    const all = deployment === "a cluster" ? "2/2" : "1/1";
+    const config = (...args: string[]) =>
+      runToEnd(["config", ...args, "--broker", broker.address], { now: Date.now() });
+    const json = async (...args: string[]) => JSON.parse((await config(...args, "--json")).stdout);
 
-  expect(
-    await config("set", "store.retentionMs=2w", "query.timeoutMs=5s", "--comment", "audit"),
-  ).toMatchObject({
-    code: 0,
-    stdout: "store.retentionMs: 7d → 14d\nquery.timeoutMs: 20s → 5s\nversion 1 is in force on 1/1 brokers\n",
-  });
-  expect((await config("get", "store.retentionMs", "--no-headers")).stdout).toBe(
-    "store.retentionMs  14d  cluster\n",
-  );
-  expect((await config("diff", "--nodes")).stdout).toMatch(
-    /query.timeoutMs +one +20s +--set query.timeoutMs +5s, the cluster's/,
-  );
+    expect(
+      await config("set", "store.retentionMs=2w", "query.timeoutMs=5s", "--comment", "audit"),
+    ).toMatchObject({
+      code: 0,
+      stdout: `store.retentionMs: 7d → 14d\nquery.timeoutMs: 20s → 5s\nversion 1 is in force on ${all} brokers\n`,
+    });
+    expect((await config("get", "store.retentionMs", "--no-headers")).stdout).toBe(
+      "store.retentionMs  14d  cluster\n",
+    );
+    expect((await config("diff", "--nodes")).stdout).toMatch(
+      /query.timeoutMs +one +20s +--set query.timeoutMs +5s, the cluster's/,
+    );
 
-  const late = await config("set", "limits.labelsMax=8", "--base", "0");
-  expect([late.code, late.stderr]).toEqual([6, expect.stringContaining("  store.retentionMs: 7d → 14d\n")]);
-  const wrong = await config("set", "limits.labelsMax=0", "store.redis.password=hunter2");
-  expect([wrong.code, wrong.stderr.trimEnd().split("\n").length]).toEqual([2, 3]);
-  expect(wrong.stderr).not.toContain("hunter2");
-  for (const args of [
-    ["set", "limits.labelsMax", "8"],
-    ["show", "one"],
-    ["set", "a=1", "a=2"],
-  ])
-    expect((await config(...args)).code).toBe(2);
-  for (const args of [
-    ["get", "nothing"],
-    ["show", "9"],
-    ["rollback", "9"],
-  ])
-    expect((await config(...args)).code).toBe(3);
+    const late = await config("set", "limits.labelsMax=8", "--base", "0");
+    expect([late.code, late.stderr]).toEqual([6, expect.stringContaining("  store.retentionMs: 7d → 14d\n")]);
+    const wrong = await config("set", "limits.labelsMax=0", "store.redis.password=hunter2");
+    expect([wrong.code, wrong.stderr.trimEnd().split("\n").length]).toEqual([2, 3]);
+    expect(wrong.stderr).not.toContain("hunter2");
+    for (const args of [
+      ["set", "limits.labelsMax", "8"],
+      ["show", "one"],
+      ["set", "a=1", "a=2"],
+    ])
+      expect((await config(...args)).code).toBe(2);
+    for (const args of [
+      ["get", "nothing"],
+      ["show", "9"],
+      ["rollback", "9"],
+    ])
+      expect((await config(...args)).code).toBe(3);
 
-  const file = join(broker.directory, "mon.yaml");
-  await writeFile(file, "listen.grpcPort: 1\nstore: { retentionMs: 14d, level: { cacheBytes: 8MiB } }\n");
-  expect((await config("apply", file, "--dry-run")).stdout).toContain(
-    "valid on 1/1 brokers; nothing was changed",
-  );
-  const applied = await config("apply", file, "--prune", "--confirm-within", "1h");
-  expect(applied.stdout).toContain("query.timeoutMs: 5s → 20s (each broker's own)");
-  expect(applied.stderr).toMatch(/left out.*listen.grpcPort.*needs a restart of one.*monctl config confirm/s);
-  expect((await config("confirm")).stdout).toBe("version 2 stays\n");
-  expect((await config("confirm")).code).toBe(6);
-  expect((await config("status")).stdout).toMatch(/one +2 +needs a restart for store.level.cacheBytes/);
+    const file = join(broker.directory, "mon.yaml");
+    await writeFile(file, "listen.grpcPort: 1\nstore: { retentionMs: 14d, level: { cacheBytes: 8MiB } }\n");
+    expect((await config("apply", file, "--dry-run")).stdout).toContain(
+      `valid on ${all} brokers; nothing was changed`,
+    );
+    const applied = await config("apply", file, "--prune", "--confirm-within", "1h");
+    expect(applied.stdout).toContain("query.timeoutMs: 5s → 20s (each broker's own)");
+    expect(applied.stderr).toMatch(
+      /left out.*listen.grpcPort.*needs a restart of one.*monctl config confirm/s,
+    );
+    expect((await config("confirm")).stdout).toBe("version 2 stays\n");
+    expect((await config("confirm")).code).toBe(6);
+    expect((await config("status")).stdout).toMatch(/one +2 +needs a restart for store.level.cacheBytes/);
 
-  expect((await json("diff", "0")).changes.map(({ key }: { key: string }) => key)).toEqual([
-    ...["store.level.cacheBytes", "store.retentionMs"],
-  ]);
-  expect((await config("rollback", "1")).code).toBe(0);
-  expect((await json("show", "3")).settings).toEqual((await json("show", "1")).settings);
-  expect((await json("history")).versions).toMatchObject([
-    { version: 3, comment: "rollback to version 1" },
-    { version: 2 },
-    { version: 1, author: "anonymous", comment: "audit" },
-  ]);
+    expect((await json("diff", "0")).changes.map(({ key }: { key: string }) => key)).toEqual([
+      ...["store.level.cacheBytes", "store.retentionMs"],
+    ]);
+    expect((await config("rollback", "1")).code).toBe(0);
+    expect((await json("show", "3")).settings).toEqual((await json("show", "1")).settings);
+    expect((await json("history")).versions).toMatchObject([
+      { version: 3, comment: "rollback to version 1" },
+      { version: 2 },
+      { version: 1, author: "anonymous", comment: "audit" },
+    ]);
 
-  const shortened = /from 14d to 14h\): .* in 24 hours/;
-  expect((await config("set", "store.retentionMs=14h", "--dry-run")).stderr).toMatch(shortened);
-  const apply = (...args: string[]) =>
-    runToEnd(["store", "apply-retention", ...args, "--broker", broker.address]);
-  expect((await apply()).stdout).toBe("no shorter retention is pending\n");
-  const typo = await config("set", "store.retentionMs=14h");
-  expect([typo.code, typo.stderr]).toEqual([0, expect.stringMatching(shortened)]);
-  expect(typo.stderr).toContain("monctl store apply-retention");
-  expect(JSON.parse((await apply("--dry-run", "--json")).stdout)).toMatchObject({
-    dryRun: true,
-    applied: [{ bytes: 0 }],
-  });
-  expect((await runToEnd(["status", "--broker", broker.address])).stdout).toMatch(shortened);
-  expect((await apply()).stdout).toContain("the shorter retention is in force");
+    const shortened = /from 14d to 14h\): .* in 24 hours/;
+    expect((await config("set", "store.retentionMs=14h", "--dry-run")).stderr).toMatch(shortened);
+    const apply = (...args: string[]) =>
+      runToEnd(["store", "apply-retention", ...args, "--broker", broker.address]);
+    expect((await apply()).stdout).toBe("no shorter retention is pending\n");
+    const typo = await config("set", "store.retentionMs=14h");
+    expect([typo.code, typo.stderr]).toEqual([0, expect.stringMatching(shortened)]);
+    expect(typo.stderr).toContain("monctl store apply-retention");
+    expect(JSON.parse((await apply("--dry-run", "--json")).stdout)).toMatchObject({
+      dryRun: true,
+      applied: [{ bytes: 0 }],
+    });
+    expect((await runToEnd(["status", "--broker", broker.address])).stdout).toMatch(shortened);
+    expect((await apply()).stdout).toContain("the shorter retention is in force");
 
-  await writeFile(file, (await config("example")).stdout);
-  expect((await config("apply", file)).stdout).toBe("nothing differs\n");
-});
+    await writeFile(file, (await config("example")).stdout);
+    expect((await config("apply", file)).stdout).toBe("nothing differs\n");
+  },
+);
 
 it("exits 1 when a change was rolled back, and names brokers that do not answer", async () => {
   const outcome = {

@@ -6,7 +6,7 @@ import { createGrpcTransport } from "@connectrpc/connect-node";
 import { MonitorService } from "@mon/proto";
 import { afterAll, beforeAll, describe, expect, it, vi } from "vitest";
 import { startBroker } from "./support/broker.ts";
-import { type BrokerProcess, startBrokerProcess } from "./support/broker-process.ts";
+import { type BrokerProcess, deployments, startDeployment } from "./support/broker-process.ts";
 import type { Finished } from "./support/monctl.ts";
 import { runToEnd, start } from "./support/run.ts";
 
@@ -24,10 +24,8 @@ beforeAll(async () => {
   await once(agent, "listening");
   port = String((agent.address() as AddressInfo).port);
   stranger.listen(Number(port), "127.9.0.9");
-  broker = await startBrokerProcess(undefined, ["--set", 'hosts.ranges=["127.9.0.0/16"]']);
 }, timeout);
-afterAll(async () => {
-  await broker[Symbol.asyncDispose]();
+afterAll(() => {
   agent.close();
   stranger.close();
 });
@@ -35,7 +33,12 @@ afterAll(async () => {
 const run = (...args: string[]): Promise<Finished> =>
   runToEnd(["hosts", ...args, "--broker", broker.address], { now: Date.now() });
 
-describe("monctl hosts", { timeout }, () => {
+describe.each(deployments)("monctl hosts on %s", { timeout }, (deployment) => {
+  beforeAll(async () => {
+    broker = await startDeployment(deployment, ["--set", 'hosts.ranges=["127.9.0.0/16"]']);
+    return () => broker[Symbol.asyncDispose]();
+  }, timeout);
+
   it("scan finds an agent, and says who was turned down and why", async () => {
     const { code, stdout } = await run("scan", "127.9.0.0/28", "--port", port, "--rate", "1000");
     expect(code).toBe(0);

@@ -4,8 +4,10 @@ import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
-import { inject } from "vitest";
+import { expect, inject, vi } from "vitest";
 import type { TestAuthority } from "../../../../tools/build/certificate.ts";
+import { waiting } from "../../../../tools/testing/waiting.ts";
+import { runToEnd } from "./run.ts";
 
 const program = inject("programs").broker!;
 
@@ -13,6 +15,8 @@ const program = inject("programs").broker!;
 export interface BrokerProcess extends AsyncDisposable {
   /** Its gRPC port, with the host. */
   readonly address: string;
+  /** Its peer port, with the host, if it is in a cluster. */
+  readonly peerAddress: string;
   /** For data, and for whatever a test keeps. */
   readonly directory: string;
 }
@@ -40,15 +44,16 @@ export async function startBrokerProcess(
   child.stderr.setEncoding("utf8").on("data", (text: string) => {
     errors += text;
   });
-  const port = await new Promise<number>((resolve, reject) => {
+  const [port, peer] = await new Promise<number[]>((resolve, reject) => {
     createInterface(child.stdout).on("line", (line) => {
-      const { msg, grpcPort } = JSON.parse(line);
-      if (msg === "serving") resolve(grpcPort);
+      const { msg, grpcPort, peerPort } = JSON.parse(line);
+      if (msg === "serving") resolve([grpcPort, peerPort]);
     });
     exited.then(() => reject(new Error(`expected a broker that serves, got ${errors}`)), reject);
   });
   return {
     address: `127.0.0.1:${port}`,
+    peerAddress: `127.0.0.1:${peer}`,
     directory,
     async [Symbol.asyncDispose]() {
       child.kill("SIGKILL");
@@ -56,6 +61,31 @@ export async function startBrokerProcess(
       await rm(directory, { recursive: true });
     },
   };
+}
+
+/** What the tests of commands run against. */
+export const deployments = ["a single broker", "a cluster"] as const;
+
+/** Starts the broker `one`. In a cluster it joins the leader `zero`, so that its changes and reads take the longer way. */
+export async function startDeployment(
+  deployment: (typeof deployments)[number],
+  args: readonly string[] = [],
+): Promise<BrokerProcess> {
+  if (deployment === "a single broker")
+    return await startBrokerProcess(undefined, ["--node-id", "one", ...args]);
+  const member = (nodeId: string, ...how: string[]): Promise<BrokerProcess> =>
+    startBrokerProcess(undefined, ["--node-id", nodeId, "--peer-port", "0", ...how, ...args]);
+  await using started = new AsyncDisposableStack();
+  const leader = started.use(await member("zero", "--bootstrap"));
+  const broker = started.use(await member("one", "--join", leader.peerAddress));
+  await vi.waitFor(async () => {
+    const { stdout } = await runToEnd(["cluster", "members", "--broker", broker.address]);
+    expect(stdout.match(/\bactive\b/g)).toHaveLength(2);
+    // Rules, silences and settings are refused until the members have agreed on the version of their commands.
+    expect((await runToEnd(["alert", "remove", "none", "--broker", broker.address])).code).toBe(3);
+  }, waiting);
+  const all = started.move();
+  return { ...broker, [Symbol.asyncDispose]: () => all.disposeAsync() };
 }
 
 async function tlsFlags(directory: string, authority: TestAuthority | undefined): Promise<string[]> {
