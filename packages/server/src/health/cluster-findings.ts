@@ -150,9 +150,9 @@ function isDown(member: MemberFacts): boolean {
   return isSilent(member) && (member.state === "down" || member.silentMs! >= downAfterMs);
 }
 
-/** Whether a member does not answer. The broker itself is never silent. */
-function isSilent({ state, silentMs = 0 }: MemberFacts): boolean {
-  return state !== "left" && silentMs > silentMsMax;
+/** Whether a member does not answer. The broker itself is never silent, nor is one that has left and handed over all its data. */
+function isSilent({ silentMs = 0 }: MemberFacts): boolean {
+  return silentMs > silentMsMax;
 }
 
 function about(

@@ -142,7 +142,7 @@ export interface MemberFacts {
   readonly version: string;
   /** Where `monctl` reaches it. */
   readonly agentAddress: string;
-  /** How long ago it answered last; undefined for the broker itself. */
+  /** How long ago it answered last; undefined for the broker itself, and for one that has left and holds no data. */
   readonly silentMs: number | undefined;
   /** Whether it stores what it is sent. */
   readonly takesReports: boolean;

@@ -544,7 +544,7 @@ export const RemoveRequestSchema: GenMessage<RemoveRequest> = /*@__PURE__*/
   messageDesc(file_mon_v1_admin, 15);
 
 /**
- * The member is removed, or will be when others have its share.
+ * The member is removed, or has begun to give up its share or its vote. In that case repeat the request when it has left.
  *
  * @generated from message mon.v1.RemoveResponse
  */

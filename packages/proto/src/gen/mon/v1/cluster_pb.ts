@@ -111,7 +111,7 @@ export type ClusterMember = Message<"mon.v1.ClusterMember"> & {
 
   /**
    * The time since its last heartbeat to the responding broker, in milliseconds; absent for that broker itself and for one that
-   * has left.
+   * has left and holds no data.
    *
    * @generated from field: optional uint64 silent_ms = 5;
    */
@@ -356,14 +356,14 @@ export const MemberState = {
   ACTIVE: 2,
 
   /**
-   * It transfers its share to others.
+   * It transfers its share, the rest of its data or its vote to others, and must keep running.
    *
    * @generated from enum value: MEMBER_STATE_LEAVING = 3;
    */
   LEAVING: 3,
 
   /**
-   * It has no share any more.
+   * It has no share and no vote any more, and may be stopped.
    *
    * @generated from enum value: MEMBER_STATE_LEFT = 4;
    */
