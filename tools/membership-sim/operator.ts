@@ -15,8 +15,9 @@ export type Departure = (typeof departures)[number];
 export class Operator {
   readonly #world: World;
   /** Brokers on their way out, which commands are not sent to. */
-  readonly departing = new Set<string>();
+  readonly #departing = new Set<string>();
   #brokerCount = 0;
+  #departureCount = 0;
 
   constructor(world: World) {
     this.#world = world;
@@ -40,11 +41,14 @@ export class Operator {
   async depart(nodeId: string, departure: Departure, disk: string): Promise<void> {
     const world = this.#world;
     const voters = world.leader?.raftStatus()?.conf.voters.length ?? 0;
-    this.departing.add(nodeId);
+    const isFirst = this.#departing.size === 0;
+    const number = ++this.#departureCount;
+    this.#departing.add(nodeId);
     while (!(await this.#attempt(nodeId, departure, disk))) await world.pause(2_000);
     world.trace(`${departure} ${nodeId} is done`);
     if (!this.#hasNewDisk(nodeId, disk)) {
-      this.#assertDispensable(nodeId, departure, voters);
+      const isOnlyOne = isFirst && number === this.#departureCount;
+      this.#assertDispensable(nodeId, departure === "replace" && isOnlyOne && voters >= 3 ? 2 : 1);
       world.stop(nodeId, true);
       world.disks.delete(nodeId);
     }
@@ -52,7 +56,7 @@ export class Operator {
       await world.pause(world.random.pick([0, 0, 20_000]));
       world.start(nodeId);
     }
-    this.departing.delete(nodeId);
+    this.#departing.delete(nodeId);
   }
 
   /** @returns whether the disk may be destroyed; if not, the command is run again */
@@ -72,7 +76,7 @@ export class Operator {
     } catch (error) {
       if (error instanceof TypeError) throw error;
       world.trace(`${departure} ${nodeId} failed: ${error}`);
-      const isGrowing = [...world.running.keys()].some((id) => !this.departing.has(id));
+      const isGrowing = [...world.running.keys()].some((id) => !this.#departing.has(id));
       if (String(error).includes("add another first") && !isGrowing) this.join();
       return false;
     }
@@ -129,7 +133,7 @@ export class Operator {
   #brokerToAsk(): SimBroker {
     const { running, random } = this.#world;
     const up = [...running.values()].filter(({ isUp }) => isUp);
-    const staying = up.filter(({ nodeId }) => !this.departing.has(nodeId));
+    const staying = up.filter(({ nodeId }) => !this.#departing.has(nodeId));
     if (up.length === 0) throw new Error("no broker runs");
     return random.pick(staying.length > 0 ? staying : up);
   }
@@ -140,16 +144,15 @@ export class Operator {
     return disk?.hasJoined === true && disk.incarnation !== before;
   }
 
-  #assertDispensable(nodeId: string, departure: Departure, votersBefore: number): void {
+  #assertDispensable(nodeId: string, votersMin: number): void {
     const { leader, running } = this.#world;
     const conf = leader?.raftStatus()?.conf;
     // A dead broker is kept out at once, and Raft removes it afterwards.
     if (leader === undefined || conf === undefined || !running.has(nodeId)) return;
-    assert(leader.nodeId !== nodeId && !isVoter(conf, nodeId), `${nodeId} still votes after ${departure}`);
-    const staying = [...leader.state.members.values()].filter(
-      ({ state }) => state === "active" || state === "down",
+    assert(
+      leader.nodeId !== nodeId && !isVoter(conf, nodeId),
+      `${nodeId} still votes when it may be stopped`,
     );
-    if (departure === "replace" && votersBefore >= 3 && staying.length >= 2 && this.departing.size === 1)
-      assert(conf.voters.length >= 2, `only ${conf.voters} votes while ${nodeId} is replaced`);
+    assert(conf.voters.length >= votersMin, `only ${conf.voters} votes while ${nodeId} is replaced`);
   }
 }

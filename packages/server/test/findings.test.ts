@@ -183,6 +183,11 @@ describe("findings", () => {
       ["notice: cluster.copies is 3 here, which has no effect: the cluster has 2"],
     ],
     [
+      "a broker that has left, and died before it had handed over all its data",
+      inCluster({ members: [member("a"), member("b"), member("c", { ...dead, state: "left" })] }),
+      ["warning: broker c is down: others take its part"],
+    ],
+    [
       "an upgrade that is not done",
       inCluster({
         members: [
