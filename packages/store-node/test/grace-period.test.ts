@@ -1,4 +1,4 @@
-import { mkdir, rm, writeFile } from "node:fs/promises";
+import { copyFile, mkdir, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { Code, ConnectError, createClient, createRouterTransport } from "@connectrpc/connect";
 import type { Member } from "@mon/cluster";
@@ -285,6 +285,17 @@ describe("the grace period", () => {
     broker.configure("limits.labelsMax=8");
     await expect(broker.apply()).rejects.toMatchObject({ code: Code.FailedPrecondition });
     expect(broker.node.retentionMs).toBe(90 * day);
+  });
+
+  it("continues from a record of version 1", async () => {
+    const site = new Site("level");
+    await mkdir(site.dataDirOf("a"));
+    const fixture = join(import.meta.dirname, "fixtures/retention-1.json");
+    await copyFile(fixture, join(site.dataDirOf("a"), "retention.json"));
+    // The record was written at this time, when the retention was shortened from 90 to 7 days.
+    site.aheadMs = Date.UTC(2026, 11, 26, 19) - Date.now();
+    await using broker = await site.start("a");
+    expect([await broker.pending(), broker.node.retentionMs]).toEqual([[shortened], 90 * day]);
   });
 
   it("does not depend on a readable or writable record", async () => {
