@@ -31,6 +31,7 @@ export class Broker {
     await store.open();
     try {
       await clockWatch.start(created.ownStore);
+      await this.#parts.descriptions.start();
       await this.#rehearse();
       const addresses = await this.#listen();
       // A broker that has just joined did not know its cluster when it opened the store.
@@ -50,7 +51,12 @@ export class Broker {
       telemetry.stop();
       clockWatch.stop();
       configuration.stop();
-      await Promise.all([ports.close(), hosts.discovery.stop(), cluster?.stop()]);
+      await Promise.all([
+        ports.close(),
+        hosts.discovery.stop(),
+        this.#parts.descriptions.stop(),
+        cluster?.stop(),
+      ]);
       await store.close();
       throw error;
     }
@@ -80,10 +86,10 @@ export class Broker {
     ports.endCalls();
 
     const { telemetry, load, scaling, clockWatch, availability, readiness, metadataWriter } = this.#parts;
-    const { replication } = this.#parts;
+    const { replication, descriptions } = this.#parts;
     const running = [
       ...[telemetry, load, scaling, hosts, clockWatch, availability, readiness, metadataWriter],
-      ...[store, replication, cluster],
+      ...[descriptions, store, replication, cluster],
     ];
     for (const part of running) await part?.stop();
     await store.close();
@@ -140,6 +146,7 @@ export class Broker {
         routes: (router, gate) => {
           configuration.routes(router, gate);
           store.routes(router, gate);
+          this.#parts.descriptions.routes(router, gate);
         },
       },
       certificates: {

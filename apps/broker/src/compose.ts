@@ -39,6 +39,7 @@ import {
   Lifecycle,
   Liveness,
   MetadataWriter,
+  MetricDescriptions,
   MonitorHandlers,
   type Page,
   ProtocolActivity,
@@ -98,6 +99,7 @@ export interface BrokerParts {
   readonly store: StoreNode;
   readonly intake: Intake;
   readonly metadataWriter: MetadataWriter;
+  readonly descriptions: MetricDescriptions;
   readonly hosts: HostNode;
   readonly alerts: AlertNode;
   readonly queries: QueryDeps;
@@ -261,6 +263,15 @@ export function composeBroker(deps: BrokerDeps): BrokerParts {
   );
   const telemetry = new Telemetry(steadyClock, intake.counters);
   const metadataWriter = new MetadataWriter({ store: replication ?? store, logger });
+  const descriptions = new MetricDescriptions({
+    brokerId: nodeId,
+    cluster,
+    file: fileOf(config, "metric-metadata.json"),
+    storedName: (name, kind) => intake.storedName(name, kind),
+    retentionMs: () => inForce.config.store.retentionMs,
+    now: () => Math.round(knownNow()),
+    logger,
+  });
 
   // Hosts.
   const source = replication ?? new StoreSource(store);
@@ -319,6 +330,7 @@ export function composeBroker(deps: BrokerDeps): BrokerParts {
     ...{ source, liveness, watch: hosts.watch, clock: knownClock, clockProblem, draining, version, results },
     watchHub: replication?.watches ?? sharedWatches?.union ?? watchHub,
     limiter: new ConcurrencyLimiter(config.query.concurrencyMax, "queries"),
+    descriptions,
     samplesMax: config.query.samplesMax,
     timeoutMs: config.query.timeoutMs,
   };
@@ -334,6 +346,7 @@ export function composeBroker(deps: BrokerDeps): BrokerParts {
   const protocols = { remote_write: new ProtocolActivity(), otlp: new ProtocolActivity() };
   const writesBy = ({ counters, rejected }: ProtocolActivity) => ({
     ...{ rejected, draining, budget, samplesMax, bodyBytesMax: writeBytesMax },
+    describe: descriptions.describe,
     submit: (
       reports: Parameters<typeof foreign.submit>[0],
       mayReportFor: ((hostId: string) => boolean) | undefined,
@@ -401,6 +414,7 @@ export function composeBroker(deps: BrokerDeps): BrokerParts {
     services: {
       monitor,
       query: telemetry.queries.measured(createQueryService(queries)),
+      metadata: descriptions.service,
       hosts: hosts.service,
       scaling: createScalingService({ config, cluster, scaling }),
       alerts: alerts.service,
@@ -442,6 +456,7 @@ export function composeBroker(deps: BrokerDeps): BrokerParts {
   ports.setHostNames(config.listen.hostNames);
   return {
     ...{ inForce, lifecycle, readiness, availability, telemetry, store: storeNode, intake, metadataWriter },
+    descriptions,
     clockWatch: new ClockWatch({ check: clockCheck, file: fileOf(config, "clock.json"), logger }),
     ...{
       configuration,

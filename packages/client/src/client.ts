@@ -1,9 +1,10 @@
 import { EventEmitter } from "node:events";
 import { createClient as createCalls } from "@connectrpc/connect";
-import { MonitorService, type RegisterResponse, type Rejection } from "@mon/proto";
+import { MetadataService, MonitorService, type RegisterResponse, type Rejection } from "@mon/proto";
 import { BrokerRotation } from "./backoff.ts";
 import { type Clock, monotonicNow, type Random, systemClock, systemRandom, type Timer } from "./clock.ts";
 import { BrokerConnection } from "./connection.ts";
+import { Descriptions, type MetricDescription } from "./descriptions.ts";
 import { abortError, ClientError } from "./errors.ts";
 import type { Count, LedgerSnapshot } from "./ledger.ts";
 import { Link, type LinkEnd } from "./link.ts";
@@ -77,6 +78,7 @@ export class MonClient extends EventEmitter<MonClientEvents> implements AsyncDis
   readonly #rotation: BrokerRotation;
   readonly #patience: RefusalPatience;
   readonly #presence: Presence;
+  readonly #descriptions: Descriptions;
   readonly #placement = new Placement();
   readonly #halt = new AbortController();
   readonly #flushes = new Set<Waiter>();
@@ -105,6 +107,7 @@ export class MonClient extends EventEmitter<MonClientEvents> implements AsyncDis
     );
     this.#patience = new RefusalPatience(random);
     this.#presence = new Presence(this.#clock);
+    this.#descriptions = new Descriptions(this.#clock);
   }
 
   /** The state of the client. */
@@ -225,6 +228,14 @@ export class MonClient extends EventEmitter<MonClientEvents> implements AsyncDis
   }
 
   /**
+   * Sends the type, help text and unit of metrics, which brokers serve at `/api/v1/metadata`. Call it as often as you report: each
+   * description is sent once in ten minutes, in the background and without an acknowledgement. Beyond 50,000, further ones are ignored.
+   */
+  describe(metrics: Iterable<MetricDescription>): void {
+    this.#descriptions.add(metrics);
+  }
+
+  /**
    * Accepts no more reports, waits up to `stopTimeoutMs` for the outcomes of those in the buffer, drops the rest and closes the
    * connection. Never rejects; safe in every state, and a second call waits for the first.
    */
@@ -277,6 +288,7 @@ export class MonClient extends EventEmitter<MonClientEvents> implements AsyncDis
       this.#link = undefined;
       this.#broker = undefined;
       this.#presence.disconnect();
+      this.#descriptions.disconnect();
       this.#followTimer?.clear();
       if (end.why === "failed") this.#placement.shun(broker, monotonicNow(this.#clock));
       const isLast = signal.aborted || (this.#state === "stopping" && this.#session.bufferedReports === 0);
@@ -324,6 +336,9 @@ export class MonClient extends EventEmitter<MonClientEvents> implements AsyncDis
     this.#presence.connect(this.#callsOf(connection), (hostId, response) =>
       this.#noteRegistered(hostId, response),
     );
+    const calls = createCalls(MetadataService, connection.transport);
+    const options = { headers: this.#options.headers, timeoutMs: this.#options.ackTimeoutMs };
+    this.#descriptions.connect((metrics) => calls.describeMetrics({ metrics }, options));
   }
 
   #callsOf(connection: BrokerConnection): PresenceCalls {

@@ -16,6 +16,7 @@ export {
   type MonClientEvents,
 } from "./client.ts";
 export type { Clock, Random, Timer } from "./clock.ts";
+export type { MetricDescription } from "./descriptions.ts";
 export { ClientError, type ClientErrorCode } from "./errors.ts";
 export type { Count, LedgerSnapshot, Tally } from "./ledger.ts";
 export {

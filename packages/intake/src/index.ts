@@ -23,6 +23,13 @@ export {
   type IntakeRoutes,
   type ProtocolIntake,
 } from "./intake.ts";
+export {
+  type DescribeMetrics,
+  familyName,
+  type MetricMetadata,
+  type MetricType,
+  metricTypes,
+} from "./metric-metadata.ts";
 export type { Outcome, Refusal } from "./outcome.ts";
 export type { PlainLabel, PlainReport, PlainSample, PlainText, TextRange } from "./plain-report.ts";
 export { type OpenTelemetryMetric, prometheusLabel, prometheusName } from "./prometheus-name.ts";

@@ -1,4 +1,4 @@
-import type { Fragment, MetricStore, WriteFate } from "@mon/store";
+import type { Fragment, Kind, MetricStore, WriteFate } from "@mon/store";
 import { keepHosts } from "./allowed-hosts.ts";
 import { BatchReader } from "./batch.ts";
 import { Batcher, type BatcherOptions, defaultBatcherOptions } from "./batcher.ts";
@@ -10,10 +10,11 @@ import { guardedWrite } from "./guarded-write.ts";
 import { assertIntegers } from "./integer-bounds.ts";
 import type { Outcome } from "./outcome.ts";
 import type { PlainReport } from "./plain-report.ts";
-import { type IntakeRules, resolveRules } from "./rules.ts";
+import { defaultRules, type IntakeRules, resolveRules } from "./rules.ts";
 import { storedOf } from "./stored-fragments.ts";
 import { type FateListener, Submission } from "./submission.ts";
 import type { TimeJudge } from "./time-judge.ts";
+import { isTranslated, translatedName } from "./translate.ts";
 
 /** How an intake is set up. */
 export interface IntakeOptions extends Partial<BatcherOptions> {
@@ -237,6 +238,12 @@ export class Intake {
     this.#replaced.add(before);
     await before.drain();
     this.#replaced.delete(before);
+  }
+
+  /** The name under which the samples of a metric family are stored. @param kind - of its samples as they are sent */
+  storedName(name: string, kind: Kind): string {
+    const { names = defaultRules.names, units = defaultRules.units } = this.#rules;
+    return names === "translate" && isTranslated(name) ? translatedName(name, kind, units) : name;
   }
 
   /** Forgets the recent fragments, see {@link Deduplicator.clear}. */

@@ -33,7 +33,7 @@ export class Translator {
 
   /** @param units - tried before the conventional ones */
   constructor(units: readonly UnitRule[]) {
-    this.#units = [...units, ...conventionalUnits];
+    this.#units = units;
   }
 
   /**
@@ -70,15 +70,22 @@ export class Translator {
 
   #learn(text: Uint8Array, type: NameType): KnownName {
     const name = asciiText(text, 0, text.length);
-    const translation = type === "label" ? prometheusLabel(name) : this.#metric(name, type);
+    const translation = type === "label" ? prometheusLabel(name) : translatedName(name, type, this.#units);
     return this.#names[type].add({ text, translation: encoder.encode(translation) });
   }
+}
 
-  #metric(name: string, kind: Kind): string {
-    const unit = this.#units.find(({ metric }) => matchesGlob(metric, name))?.unit ?? "";
-    // A metric without a kind is treated as a gauge.
-    return prometheusName({ name, unit, kind: kind === Kind.unspecified ? Kind.gauge : kind });
-  }
+/** Whether the name of a metric is valid in OpenTelemetry, and not in Prometheus's classic syntax. */
+export function isTranslated(name: string): boolean {
+  return /[./-]/.test(name) && /^[a-zA-Z][\w./-]*$/.test(name);
+}
+
+/** Prometheus's name for a metric of OpenTelemetry. @param units - tried before the conventional ones */
+export function translatedName(name: string, kind: Kind, units: readonly UnitRule[]): string {
+  const matches = ({ metric }: UnitRule): boolean => matchesGlob(metric, name);
+  const unit = (units.find(matches) ?? conventionalUnits.find(matches))?.unit ?? "";
+  // A metric without a kind is treated as a gauge.
+  return prometheusName({ name, unit, kind: kind === Kind.unspecified ? Kind.gauge : kind });
 }
 
 /** Makes one label of those that have one name. */

@@ -1,5 +1,11 @@
 import type { IncomingMessage } from "node:http";
-import { type ByteBudget, HostNames, type Outcome, type ProtocolIntake } from "@mon/intake";
+import {
+  type ByteBudget,
+  type DescribeMetrics,
+  HostNames,
+  type Outcome,
+  type ProtocolIntake,
+} from "@mon/intake";
 import { type Route, stopping } from "@mon/rpc";
 import { readSnappy } from "./body.ts";
 import { buffers } from "./buffers.ts";
@@ -7,6 +13,7 @@ import type { WritePart } from "./host-reports.ts";
 import { PartScheduler } from "./part-scheduler.ts";
 import { MalformedRequest } from "./proto-reader.ts";
 import { Refusal } from "./refusal.ts";
+import { RecentMetadata } from "./sent-metadata.ts";
 import { WriteRequest, type WriteVersion } from "./write-request.ts";
 
 /** What remote write works with. */
@@ -15,6 +22,8 @@ export interface RemoteWriteDeps {
   readonly submit: ProtocolIntake["submit"];
   /** Called with what is turned away before it is submitted: samples, or requests. */
   readonly rejected: (reason: string, count: number) => void;
+  /** Takes the type, help text and unit of metrics. */
+  readonly describe?: DescribeMetrics;
   /** Bounds what is under way. */
   readonly budget: ByteBudget;
   /** Of a request, before and after decompression. */
@@ -45,17 +54,20 @@ const rejections: Readonly<Record<number, string>> = {
  */
 export function createRemoteWrite(deps: RemoteWriteDeps): Route {
   const hosts = new HostNames();
+  const recent = new RecentMetadata();
   const scheduler = new PartScheduler();
   return async (request, response, { caller }) => {
     const tally = new Tally();
     let version: WriteVersion = 1;
     let status = 204;
     let problem = "";
+    let write: WriteRequest | undefined;
     try {
       version = versionOf(request);
       if (deps.draining.aborted) throw new Refusal(503, stopping().rawMessage);
       await using body = await readSnappy(request, deps.bodyBytesMax, deps.budget);
-      const write = new WriteRequest(body.bytes, version, hosts, hosts.idOf(caller.name));
+      recent.advance(performance.now());
+      write = new WriteRequest(body.bytes, version, hosts, hosts.idOf(caller.name), recent);
       const submit = (part: WritePart): Promise<Outcome> => deps.submit(part.reports, caller.mayReportFor);
       for await (const [part, outcome] of scheduler.run(write.parts(deps.samplesMax?.()), submit)) {
         tally.add(part, outcome);
@@ -73,6 +85,8 @@ export function createRemoteWrite(deps: RemoteWriteDeps): Route {
       if (reason !== undefined) deps.rejected(reason, 1);
       problem = error.message;
     }
+    // Also after a refusal: what was read is skipped when the request is sent again.
+    if (write !== undefined && write.metadata.length > 0) deps.describe?.(write.metadata);
     if (status === 503) response.setHeader("retry-after", retryAfterSeconds);
     if (status === 413) response.setHeader("connection", "close");
     if (status === 415) response.setHeader("accept", accepted).setHeader("accept-encoding", "snappy");

@@ -4,6 +4,7 @@ import { isSameBytes, tag } from "@mon/store/driver";
 import { copyBytes, Memory } from "./copy-bytes.ts";
 import { instanceRank, isNameLabel, noRank, rankOf } from "./host-labels.ts";
 import { MalformedRequest } from "./proto-reader.ts";
+import type { Span } from "./sent-metadata.ts";
 
 const instanceLabel = Buffer.from("instance");
 const noInstanceField = Uint8Array.of(
@@ -94,6 +95,11 @@ export class SentSeries {
         this.#hosts.idOf(this.#bytes.toString("utf8", last.start, last.end)) || this.#fallbackHost;
     }
     return last.hostId;
+  }
+
+  /** The place of its metric's name. */
+  get nameSpan(): Span {
+    return [this.#nameStart, this.#nameEnd];
   }
 
   /** The place of the text that names its host. */

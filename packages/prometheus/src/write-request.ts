@@ -1,7 +1,8 @@
-import type { HostNames } from "@mon/intake";
+import type { HostNames, MetricMetadata } from "@mon/intake";
 import { Memory } from "./copy-bytes.ts";
 import { HostReports, type WritePart } from "./host-reports.ts";
 import { MalformedRequest, ProtoReader } from "./proto-reader.ts";
+import { RecentMetadata, SentMetadata, type Span } from "./sent-metadata.ts";
 import { SentSeries } from "./sent-series.ts";
 
 /** The messages of remote write: 1 is `prometheus.WriteRequest`, 2 is `io.prometheus.write.v2.Request`. */
@@ -16,8 +17,8 @@ const partBytesMax = 2_097_152;
 
 /** Field tags of both versions: of the request, of a series, of a label, and of a sample. */
 const tags = {
-  1: { series: 0x0a, symbol: undefined, histogram: 0x22 },
-  2: { series: 0x2a, symbol: 0x22, histogram: 0x1a },
+  1: { series: 0x0a, symbol: undefined, histogram: 0x22, family: 0x1a, metadata: undefined },
+  2: { series: 0x2a, symbol: 0x22, histogram: 0x1a, family: undefined, metadata: 0x2a },
 } as const;
 const labelsTag = 0x0a;
 const samplesTag = 0x12;
@@ -35,17 +36,33 @@ export class WriteRequest {
   /** Of version 2: start and end of each text in the request's list. */
   readonly #symbols: number[] = [];
   readonly #series: SentSeries;
+  readonly #metadata: SentMetadata;
   #hostId = "";
   readonly #reports = new HostReports();
 
-  /** @param fallbackHost - for series without a label that names a host */
-  constructor(bytes: Buffer, version: WriteVersion, hosts: HostNames, fallbackHost: string) {
+  /**
+   * @param fallbackHost - for series without a label that names a host
+   * @param recent - descriptions that earlier requests had
+   */
+  constructor(
+    bytes: Buffer,
+    version: WriteVersion,
+    hosts: HostNames,
+    fallbackHost: string,
+    recent: RecentMetadata = new RecentMetadata(),
+  ) {
     this.#version = version;
     this.#request = new ProtoReader(bytes);
     this.#memory = new Memory(bytes);
     this.#seriesFields = new ProtoReader(bytes, 0, 0);
     this.#innerFields = new ProtoReader(bytes, 0, 0);
     this.#series = new SentSeries(bytes, hosts, fallbackHost);
+    this.#metadata = new SentMetadata(bytes, recent);
+  }
+
+  /** The descriptions of metrics that were read so far. */
+  get metadata(): readonly MetricMetadata[] {
+    return this.#metadata.found;
   }
 
   /** Its samples, part by part. @param samplesMax - of a part. @throws {MalformedRequest} */
@@ -61,7 +78,7 @@ export class WriteRequest {
   #readPart(samplesMax: number): void {
     const reports = this.#reports;
     const fields = this.#seriesFields;
-    const { histogram } = tags[this.#version];
+    const { histogram, metadata } = tags[this.#version];
     while (reports.samples < samplesMax && reports.bytes < partBytesMax) {
       if (!fields.hasMore) {
         if (!this.#beginSeries()) return;
@@ -71,6 +88,7 @@ export class WriteRequest {
       }
       const field = fields.varint();
       if (field === samplesTag) this.#readSample(fields.enter(this.#innerFields), samplesMax);
+      else if (field === metadata) this.#readMetadata(fields.enter(this.#innerFields));
       else {
         if (field === histogram) this.histograms++;
         fields.skipField(field);
@@ -85,6 +103,7 @@ export class WriteRequest {
     while (request.hasMore) {
       const tag = request.varint();
       if (tag === known.symbol) this.#symbols.push(request.block(), request.position);
+      else if (tag === known.family) this.#metadata.readFamily(request.enter(this.#innerFields));
       else if (tag !== known.series) request.skipField(tag);
       else {
         this.#readLabels(request.enter(this.#seriesFields));
@@ -135,9 +154,30 @@ export class WriteRequest {
     }
   }
 
-  #symbolAt(place: number): number {
+  /** The description of a series as version 2 has it. */
+  #readMetadata(fields: ProtoReader): void {
+    let type = 0;
+    let help = 0;
+    let unit = 0;
+    while (fields.hasMore) {
+      const field = fields.varint();
+      if (field === 0x08) type = fields.varint();
+      else if (field === 0x18) help = fields.varint();
+      else if (field === 0x20) unit = fields.varint();
+      else fields.skipField(field);
+    }
+    if (type + help + unit === 0) return;
+    this.#metadata.addOfSeries(type, this.#series.nameSpan, this.#spanOf(help), this.#spanOf(unit));
+  }
+
+  #spanOf(place: number): Span {
+    const at = this.#symbolAt(place, "metadata");
+    return [this.#symbols[at]!, this.#symbols[at + 1]!];
+  }
+
+  #symbolAt(place: number, field = "labels_refs"): number {
     const count = this.#symbols.length / 2;
-    if (place >= count) throw new MalformedRequest(`labels_refs: expected 0 to ${count - 1}, got ${place}`);
+    if (place >= count) throw new MalformedRequest(`${field}: expected 0 to ${count - 1}, got ${place}`);
     return 2 * place;
   }
 

@@ -17,6 +17,8 @@ export * from "./gen/mon/v1/finding_pb.ts";
 export * from "./gen/mon/v1/flush_pb.ts";
 export * from "./gen/mon/v1/host_pb.ts";
 export * from "./gen/mon/v1/host_peer_pb.ts";
+export * from "./gen/mon/v1/metadata_pb.ts";
+export * from "./gen/mon/v1/metadata_peer_pb.ts";
 export * from "./gen/mon/v1/monitor_pb.ts";
 export * from "./gen/mon/v1/peer_pb.ts";
 export * from "./gen/mon/v1/query_pb.ts";

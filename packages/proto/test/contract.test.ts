@@ -187,6 +187,8 @@ describe("services", () => {
       "mon.v1.HostService/UnregisterHost unary",
       "mon.v1.HostService/UpdateHost unary",
       "mon.v1.HostService/WatchHosts server_streaming",
+      "mon.v1.MetadataPeerService/PullMetadata unary",
+      "mon.v1.MetadataService/DescribeMetrics unary",
       "mon.v1.MonitorService/Heartbeat unary",
       "mon.v1.MonitorService/Push unary",
       "mon.v1.MonitorService/Register unary",

@@ -11,6 +11,7 @@ export { certificateFactsOf } from "./health/certificate-facts.ts";
 export { clusterFactsOf } from "./health/cluster-facts.ts";
 export { httpRoutes } from "./http-routes.ts";
 export { Lifecycle } from "./lifecycle.ts";
+export { MetricDescriptions } from "./metric-metadata/metric-descriptions.ts";
 export { BrokerAvailability } from "./observe/broker-availability.ts";
 export { createMetrics } from "./observe/metrics.ts";
 export { addProtocolMetrics, ProtocolActivity } from "./observe/protocol-metrics.ts";

@@ -6,6 +6,19 @@ export interface SentSeries {
   readonly samples: readonly (readonly [timestampMs: number, value: number])[];
   /** Whether it has a native histogram as well. */
   readonly histogram?: boolean;
+  /** Sent by version 2 only. */
+  readonly metadata?: Description;
+}
+
+interface Description {
+  readonly type: number;
+  readonly help: string;
+  readonly unit: string;
+}
+
+/** A `prometheus.WriteRequest` that describes one metric family. */
+export function encodeFamily(name: string, { type, help, unit }: Description): Buffer {
+  return block(3, [Buffer.of(0x08, type), text(2, name), text(4, help), text(5, unit)]);
 }
 
 /** A `prometheus.WriteRequest`. */
@@ -23,10 +36,16 @@ export function encodeWrite(series: readonly SentSeries[]): Buffer {
 
 /** An `io.prometheus.write.v2.Request`. */
 export function encodeWrite2(series: readonly SentSeries[]): Buffer {
-  const symbols = ["", ...new Set(series.flatMap(({ labels }) => Object.entries(labels).flat()))];
+  const textsOf = ({ labels, metadata }: SentSeries): string[] =>
+    Object.entries(labels)
+      .flat()
+      .concat(metadata === undefined ? [] : [metadata.help, metadata.unit]);
+  const symbols = ["", ...new Set(series.flatMap(textsOf))];
+  const encodeMetadata = ({ type, help, unit }: Description): Buffer =>
+    block(5, [0x08, type, 0x18, symbols.indexOf(help), 0x20, symbols.indexOf(unit)].map(varint));
   return Buffer.concat([
     ...symbols.map((symbol) => text(4, symbol)),
-    ...series.map(({ labels, samples, histogram = false }) =>
+    ...series.map(({ labels, samples, histogram = false, metadata }) =>
       block(5, [
         block(
           1,
@@ -36,6 +55,7 @@ export function encodeWrite2(series: readonly SentSeries[]): Buffer {
         ),
         ...samples.map(encodeSample),
         ...(histogram ? [block(3, [])] : []),
+        ...(metadata === undefined ? [] : [encodeMetadata(metadata)]),
       ]),
     ),
   ]);

@@ -6,6 +6,7 @@ import {
   AlertService,
   EnrollService,
   HostService,
+  MetadataService,
   MonitorService,
   QueryService,
   ScalingService,
@@ -33,6 +34,7 @@ type Handlers<Service extends DescService> = Partial<ServiceImpl<Service>>;
 export interface CallerServices {
   readonly monitor: MonitorHandlers;
   readonly query: Handlers<typeof QueryService>;
+  readonly metadata?: Handlers<typeof MetadataService>;
   readonly hosts: Handlers<typeof HostService>;
   readonly scaling: Handlers<typeof ScalingService>;
   readonly alerts: Handlers<typeof AlertService>;
@@ -247,10 +249,11 @@ function httpLimits(limits: CallerLimits): RpcLimits {
 /** What both ports answer. */
 function addServices(
   router: ConnectRouter,
-  { monitor, query, hosts, scaling, alerts }: CallerServices,
+  { monitor, query, metadata, hosts, scaling, alerts }: CallerServices,
 ): void {
   router.service(MonitorService, monitor.typed);
   router.service(QueryService, query);
+  if (metadata !== undefined) router.service(MetadataService, metadata);
   router.service(HostService, hosts);
   router.service(ScalingService, scaling);
   router.service(AlertService, alerts);

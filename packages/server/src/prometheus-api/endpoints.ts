@@ -10,10 +10,11 @@ import {
   queryInstant,
   typeOf,
 } from "@mon/promql";
-import { Kind } from "@mon/store";
+import type { Matcher, MetricEntry } from "@mon/store";
 import { ApiError } from "./api-error.ts";
 import { HostSeriesSource } from "./host-series-source.ts";
 import { queryKnownRange } from "./known-range.ts";
+import { metadataText } from "./metadata-answer.ts";
 import type { Parameters } from "./parameters.ts";
 import { parseTree } from "./parse-tree.ts";
 import type { Endpoint, EndpointDeps } from "./prometheus-routes.ts";
@@ -117,14 +118,15 @@ export const endpoints: Readonly<Record<Endpoint, (call: Call) => Promise<Answer
   },
 
   async metadata(call) {
-    const limit = call.parameters.limit();
-    const wanted = call.parameters.text("metric");
-    const types = new Map<string, string>();
-    for await (const { name, kind } of eachMetric(call)) {
-      if (wanted === "" || name === wanted) types.set(name, kindNames[kind] ?? "unknown");
-    }
-    const entries = [...types].slice(0, limit).map(([name, type]) => [name, [{ type, help: "", unit: "" }]]);
-    return { data: JSON.stringify(Object.fromEntries(entries)) };
+    const { deps, parameters, signal } = call;
+    const request = {
+      metric: parameters.text("metric"),
+      limit: parameters.integer("limit", -1),
+      limitPerMetric: parameters.integer("limit_per_metric", -1),
+    };
+    const stored: MetricEntry[] = [];
+    for await (const entry of eachMetric(call, request.metric)) stored.push(entry);
+    return { data: metadataText((await deps.descriptions?.read(signal)) ?? new Map(), stored, request) };
   },
 
   async formatQuery({ parameters }) {
@@ -169,8 +171,6 @@ export const endpoints: Readonly<Record<Endpoint, (call: Call) => Promise<Answer
     return { data: JSON.stringify(info) };
   },
 };
-
-const kindNames: Readonly<Record<number, string>> = { [Kind.gauge]: "gauge", [Kind.counter]: "counter" };
 
 function rangeOf(parameters: Parameters): QueryRange {
   const range = {
@@ -252,8 +252,11 @@ async function* eachHost(call: Call, label?: string) {
   for (const reason of view.missing) call.missing.add(reason);
 }
 
-async function* eachMetric(call: Call) {
+/** The metrics chosen. @param name - only this one, unless it is empty */
+async function* eachMetric(call: Call, name = "") {
+  const named: Matcher[] = name === "" ? [] : [{ label: "__name__", type: "=", value: name }];
   const view = call.deps.source.view();
-  for (const selector of selectorsOf(call)) yield* await view.metrics(selector);
+  for (const selector of selectorsOf(call))
+    yield* await view.metrics({ ...selector, matchers: [...selector.matchers, ...named] });
   for (const reason of view.missing) call.missing.add(reason);
 }

@@ -86,6 +86,14 @@ export class Parameters {
     return isDefault ? undefined : this.duration("lookback_delta");
   }
 
+  /** A whole number, which may be negative. @throws {ApiError} */
+  integer(name: string, otherwise: number): number {
+    const text = this.text(name);
+    if (text === "") return otherwise;
+    if (/^[-+]?\d+$/.test(text)) return Number(text);
+    throw new ApiError("bad_data", `invalid parameter "${name}": expected a whole number, got "${text}"`);
+  }
+
   /** The most results wanted; 0 or nothing for all. @throws {ApiError} */
   limit(): number {
     const text = this.text("limit");

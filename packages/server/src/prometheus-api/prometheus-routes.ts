@@ -1,4 +1,5 @@
 import type { Route, Routes } from "@mon/rpc";
+import type { MetricDescriptions } from "../metric-metadata/metric-descriptions.ts";
 import type { QueryDeps } from "../services/query-service.ts";
 import { ResultCache } from "./result-cache.ts";
 
@@ -12,6 +13,8 @@ export interface PrometheusRoutesDeps
   readonly version: string;
   /** Default: one of its own, whose hit rate is in no metrics. */
   readonly results?: ResultCache;
+  /** Without it, `metadata` has only the kinds of the stored metrics. */
+  readonly descriptions?: Pick<MetricDescriptions, "read">;
 }
 
 /** The same with all defaults. */

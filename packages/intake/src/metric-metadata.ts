@@ -1,0 +1,35 @@
+/** The types of Prometheus's metric families. The index of each is its number in both versions of remote write. */
+export const metricTypes = [
+  "unknown",
+  "counter",
+  "gauge",
+  "histogram",
+  "gaugehistogram",
+  "summary",
+  "info",
+  "stateset",
+] as const;
+
+/** See {@link metricTypes}. */
+export type MetricType = (typeof metricTypes)[number];
+
+/** The description of a metric family. */
+export interface MetricMetadata {
+  /** The name of a histogram or a summary has no `_bucket`, `_sum` or `_count`. */
+  readonly name: string;
+  readonly type: MetricType;
+  /** Empty when there is none. */
+  readonly help: string;
+  /** Spelled out, such as `seconds`; empty when there is none. */
+  readonly unit: string;
+}
+
+/** Takes descriptions from any protocol. It never throws, and a description that is known costs one look-up. */
+export type DescribeMetrics = (metadata: readonly MetricMetadata[]) => void;
+
+/** The name of the family that a series belongs to, if the family has this type. */
+export function familyName(seriesName: string, type: MetricType): string {
+  if (type === "histogram") return seriesName.replace(/_(?:bucket|sum|count)$/, "");
+  if (type === "gaugehistogram") return seriesName.replace(/_(?:bucket|g?sum|g?count)$/, "");
+  return type === "summary" ? seriesName.replace(/_(?:sum|count)$/, "") : seriesName;
+}

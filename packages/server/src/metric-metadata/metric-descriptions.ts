@@ -1,0 +1,110 @@
+import type { ConnectRouter, ServiceImpl } from "@connectrpc/connect";
+import type { DescribeMetrics, MetricMetadata } from "@mon/intake";
+import type { MetadataService } from "@mon/proto";
+import { type Logger, Recurring } from "@mon/runtime";
+import { Kind } from "@mon/store";
+import { loadMetadata, saveMetadata } from "./metadata-file.ts";
+import { type MemberGate, type MetadataCluster, MetadataPeers } from "./metadata-peers.ts";
+import { MetadataTable, type SentMetadata } from "./metadata-table.ts";
+
+/** What {@link MetricDescriptions} works with. */
+export interface MetricDescriptionsDeps {
+  readonly brokerId: string;
+  /** Undefined for a broker that is alone. */
+  readonly cluster: MetadataCluster | undefined;
+  /** Undefined for a broker that keeps no files. */
+  readonly file: string | undefined;
+  /** The name under which the samples of a metric are stored. */
+  readonly storedName: (sent: string, kind: Kind) => string;
+  /** How long a description is kept after it was last sent. */
+  readonly retentionMs: () => number;
+  /** Whole milliseconds since the Unix epoch. */
+  readonly now: () => number;
+  readonly logger: Logger;
+}
+
+/** How often descriptions are copied from other members, expired and saved. */
+const upkeepMs = 5_000;
+
+/** The type, help text and unit of metrics. Every broker keeps all of them, in memory and in a file. */
+export class MetricDescriptions {
+  readonly #deps: MetricDescriptionsDeps;
+  readonly #table = new MetadataTable();
+  readonly #peers: MetadataPeers | undefined;
+  readonly #upkeep = new Recurring((signal) => this.#keepUp(signal), upkeepMs);
+  #savedVersion = 0;
+  #isSaveFailing = false;
+
+  constructor(deps: MetricDescriptionsDeps) {
+    this.#deps = deps;
+    this.#peers = deps.cluster && new MetadataPeers(deps.brokerId, deps.cluster, this.#table);
+  }
+
+  /** Takes descriptions from other protocols than mon's own. */
+  readonly describe: DescribeMetrics = (metadata) => this.#add(metadata, () => Kind.unspecified);
+
+  /** `mon.v1.MetadataService`. */
+  get service(): ServiceImpl<typeof MetadataService> {
+    return {
+      describeMetrics: ({ metrics }) => {
+        this.#add(metrics, (type) => (type === "counter" ? Kind.counter : Kind.gauge));
+        return {};
+      },
+    };
+  }
+
+  /** The descriptions of each metric, the most recently seen first, including what other members have just received. */
+  async read(signal: AbortSignal): Promise<ReadonlyMap<string, readonly MetricMetadata[]>> {
+    await this.#peers?.pull(signal);
+    return this.#table.byName;
+  }
+
+  /** Adds the service for other members to the peer port. */
+  routes(router: ConnectRouter, gate: MemberGate): void {
+    this.#peers?.routes(router, gate);
+  }
+
+  /** Reads the file and begins the upkeep. A damaged file does not keep the broker from starting. */
+  async start(): Promise<void> {
+    const { file, now, logger } = this.#deps;
+    try {
+      if (file !== undefined) await loadMetadata(file, this.#table, now());
+    } catch (error) {
+      logger.warn({ err: error, file }, "could not read the metadata of metrics; senders will send it again");
+    }
+    this.#upkeep.wake();
+  }
+
+  /** Ends the upkeep and saves the last changes. */
+  async stop(): Promise<void> {
+    await this.#upkeep.stop();
+    await this.#save();
+  }
+
+  /** @param kindOf - the kind that the protocol gives the samples of a type, which a translated name depends on */
+  #add(metadata: readonly SentMetadata[], kindOf: (type: string) => Kind): void {
+    const nowMs = this.#deps.now();
+    for (const { name, type, help, unit } of metadata)
+      this.#table.add({ name: this.#deps.storedName(name, kindOf(type)), type, help, unit }, nowMs);
+  }
+
+  async #keepUp(signal: AbortSignal): Promise<void> {
+    await this.#peers?.pull(signal);
+    this.#table.expire(this.#deps.now() - this.#deps.retentionMs());
+    await this.#save();
+  }
+
+  async #save(): Promise<void> {
+    const { file, logger } = this.#deps;
+    const { version } = this.#table;
+    if (file === undefined || version === this.#savedVersion) return;
+    try {
+      await saveMetadata(file, this.#table.since(0));
+      this.#savedVersion = version;
+      this.#isSaveFailing = false;
+    } catch (error) {
+      if (!this.#isSaveFailing) logger.warn({ err: error, file }, "could not save the metadata of metrics");
+      this.#isSaveFailing = true;
+    }
+  }
+}
