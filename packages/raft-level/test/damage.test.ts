@@ -89,7 +89,6 @@ it.each(kinds)(
     expect([...found].sort()).toEqual(expect.arrayContaining([...outcomes.slice(0, 1)]));
     expect([...found].filter((outcome) => !outcomes.includes(outcome))).toEqual([]);
   },
-  60_000,
 );
 
 it("refuses a flipped bit in the last batch, though nothing follows it", async () => {
