@@ -301,7 +301,10 @@ export function composeBroker(deps: BrokerDeps): BrokerParts {
     elsewhere: clockCheck.judgeOf("elsewhere"),
   };
   const samplesMax = (): number => inForce.config.limits.samplesPerMessageMax;
+  // Other protocols: there NaN and the infinities have a meaning.
+  const foreign = intake.forProtocol({ nan: "keep", infinite: "keep" });
   const monitor = new MonitorHandlers({
+    scrapeProtocol: foreign,
     ...{
       identity,
       intake,
@@ -341,8 +344,6 @@ export function composeBroker(deps: BrokerDeps): BrokerParts {
     memoryBoundsBytes: memoryBoundsBytes(config, budget.max + peerBudget.max),
   });
 
-  // Other protocols: there NaN and the infinities have a meaning.
-  const foreign = intake.forProtocol({ nan: "keep", infinite: "keep" });
   const protocols = { remote_write: new ProtocolActivity(), otlp: new ProtocolActivity() };
   const writesBy = ({ counters, rejected }: ProtocolActivity) => ({
     ...{ rejected, draining, budget, samplesMax, bodyBytesMax: writeBytesMax },

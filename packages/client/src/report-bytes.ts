@@ -14,10 +14,12 @@ export interface SampleInput {
   readonly labels?: Readonly<Record<string, string>> | undefined;
   /** Default: none, which brokers treat as a gauge. */
   readonly kind?: SampleKind | undefined;
+  /** If true, the sample is a stale marker, which ends its series in queries, and `value` is ignored. Default false. */
+  readonly stale?: boolean | undefined;
 }
 
 /** A sample whose labels and kind may also have the form of `@mon/proto` and `@mon/store`: a list, and a number of `Kind`. */
-export interface AnySampleInput extends Pick<SampleInput, "name" | "value"> {
+export interface AnySampleInput extends Pick<SampleInput, "name" | "value" | "stale"> {
   readonly labels?: SampleInput["labels"] | readonly { readonly name: string; readonly value: string }[];
   readonly kind?: SampleInput["kind"] | 0 | 1 | 2;
 }
@@ -30,6 +32,11 @@ export interface ReportInput<Sample extends AnySampleInput = SampleInput> {
   readonly timestampMs?: number | Date | undefined;
   /** At least one; a series may appear once. */
   readonly samples: readonly Sample[];
+  /**
+   * Whether the samples were scraped from a Prometheus exporter. A broker then checks them as it checks remote write, and stores
+   * NaN and infinities. Default false.
+   */
+  readonly scraped?: boolean | undefined;
 }
 
 const kinds: ReadonlyMap<AnySampleInput["kind"], number> = new Map<AnySampleInput["kind"], number>([
@@ -40,6 +47,9 @@ const kinds: ReadonlyMap<AnySampleInput["kind"], number> = new Map<AnySampleInpu
   [1, 1],
   [2, 2],
 ]);
+
+/** Prometheus's stale marker is a NaN with these bits, which a JavaScript number does not preserve. */
+const staleMarkerBits = 0x7ff0000000000002n;
 
 type LabelEntry = readonly [name: string, value: string];
 
@@ -68,7 +78,11 @@ export function reportBytes(report: ReportInput<AnySampleInput>, nowMs: number):
   if (timestampMs !== 0n) writer.tag(2, WireType.Bit64).fixed64(timestampMs);
   const samples = report.samples.map((sample: AnySampleInput, index) => sortableSample(sample, index));
   for (const sample of sorted(samples, compareSamples)) writeSample(writer, sample);
-  return { bytes: writer.finish(), samples: samples.length };
+  return {
+    bytes: writer.finish(),
+    samples: samples.length,
+    ...(report.scraped === true && { scraped: true }),
+  };
 }
 
 function timestampMsOf(timestamp: number | Date | undefined, nowMs: number): bigint {
@@ -102,8 +116,9 @@ function labelEntries(labels: NonNullable<AnySampleInput["labels"]>): LabelEntry
 function writeSample(writer: BinaryWriter, { sample, kind, labels }: SortableSample): void {
   writer.tag(3, WireType.LengthDelimited).fork();
   if (sample.name !== "") writer.tag(1, WireType.LengthDelimited).string(sample.name);
+  if (sample.stale === true) writer.tag(2, WireType.Bit64).fixed64(staleMarkerBits);
   // Minus zero is encoded; only plus zero is the default.
-  if (!Object.is(sample.value, 0)) writer.tag(2, WireType.Bit64).double(sample.value);
+  else if (!Object.is(sample.value, 0)) writer.tag(2, WireType.Bit64).double(sample.value);
   for (const [name, value] of labels) {
     writer.tag(3, WireType.LengthDelimited).fork();
     if (name !== "") writer.tag(1, WireType.LengthDelimited).string(name);

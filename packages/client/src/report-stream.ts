@@ -41,6 +41,11 @@ async function* requestsOf(
   durability: Durability,
 ): AsyncGenerator<MessageInitShape<typeof ReportBatchSchema>> {
   for await (const { sequence, reports } of batches) {
-    yield { sequence, durability, reports: reports.map(({ bytes }) => bytes) };
+    yield {
+      sequence,
+      durability,
+      scraped: reports[0]?.scraped === true,
+      reports: reports.map(({ bytes }) => bytes),
+    };
   }
 }

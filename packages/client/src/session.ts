@@ -9,6 +9,8 @@ export interface EncodedReport {
   /** A `mon.v1.Report` on the wire. The session keeps the array and does not change it. */
   readonly bytes: Uint8Array;
   readonly samples: number;
+  /** See `ReportInput.scraped`. It applies to a whole batch, so the reports of a batch agree in it. */
+  readonly scraped?: boolean | undefined;
 }
 
 /** A numbered batch of reports, as it goes on the stream. */
@@ -171,6 +173,7 @@ export class ReportSession {
     const held: Held = {
       bytes: report.bytes,
       samples: report.samples,
+      scraped: report.scraped,
       order: this.#nextOrder,
       pushedAtMs: nowMs,
     };
@@ -341,6 +344,7 @@ export class ReportSession {
       if (held === undefined || reports.length >= this.#options.batchReportsMax) return false;
       if (reports.length === 0) return true;
       return (
+        held.scraped === reports[0]?.scraped &&
         samples + held.samples <= this.#batchSamplesMax &&
         bytes + held.bytes.length + reportOverheadBytes <= this.#batchBytes()
       );

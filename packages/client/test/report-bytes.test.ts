@@ -26,6 +26,11 @@ function bytewise(a: string, b: string): number {
   return Buffer.compare(Buffer.from(a), Buffer.from(b));
 }
 
+test("a stale sample has the bits of Prometheus's stale marker", () => {
+  const { bytes } = reportBytes({ hostId: "a", samples: [{ name: "b", value: 0, stale: true }] }, 1);
+  expect(Buffer.from(bytes).readBigUInt64LE(bytes.length - 8)).toBe(0x7ff0000000000002n);
+});
+
 test("the bytes are those that protobuf-es writes for the same report, sorted bytewise (R2)", () => {
   fc.assert(
     fc.property(report, (input) => {

@@ -47,6 +47,12 @@ test("what is pushed while the window is full makes the next batch", () => {
   expect(idsOf(it.next(1))).toEqual([2, 3]);
 });
 
+test("scraped and native reports are in separate batches", () => {
+  const it = session();
+  for (const id of [1, 2, 3, 4]) it.push({ ...reportOf(id), ...(id > 1 && id < 4 && { scraped: true }) }, 0);
+  expect([it.next(0), it.next(0), it.next(0)].map(idsOf)).toEqual([[1], [2, 3], [4]]);
+});
+
 test("a batch ends before its reports, samples or bytes exceed their bounds", () => {
   const byReports = session({ batchReportsMax: 2 });
   const bySamples = session({ batchSamplesMax: 5 });

@@ -200,14 +200,17 @@ export class Intake {
    * @param mayReportFor - whether the sender may report for a host; by default for all
    * @param mayQueue - whether the sender accepts that reports are only queued; without a queue they are stored
    * @param judge - judges the times of this sender's reports; by default `IntakeDeps.judge`
+   * @param protocol - one from {@link forProtocol} whose rules apply; by default the intake's own
    */
   submit(
     reports: readonly (Uint8Array | PlainReport)[],
     mayReportFor?: ((hostId: string) => boolean) | undefined,
     mayQueue = false,
     judge: TimeJudge | undefined = this.#judge,
+    protocol?: ProtocolIntake | undefined,
   ): Promise<Outcome> {
-    return this.#submit(this.#reader, reports, { mayReportFor, mayQueue, judge });
+    const reader = (protocol && this.#protocols.get(protocol)) ?? this.#reader;
+    return this.#submit(reader, reports, { mayReportFor, mayQueue, judge });
   }
 
   /**

@@ -14,7 +14,11 @@ const uint32 = fc.integer({ min: 0, max: 0xffffffff });
 describe("a report batch", () => {
   it("is decoded as protobuf-es decodes it, whatever the bytes, or refused when the check refuses them", () => {
     const batch = fc
-      .record({ sequence: uint32, reports: fc.array(fc.uint8Array({ maxLength: 200 }), { maxLength: 4 }) })
+      .record({
+        sequence: uint32,
+        scraped: fc.boolean(),
+        reports: fc.array(fc.uint8Array({ maxLength: 200 }), { maxLength: 4 }),
+      })
       .map((message) => toBinary(ReportBatchSchema, create(ReportBatchSchema, message)));
     // Bytes of a good batch with some changed; and anything.
     const changed = fc
@@ -25,7 +29,7 @@ describe("a report batch", () => {
       });
     fc.assert(
       fc.property(fc.oneof(batch, changed, fc.uint8Array({ maxLength: 30 })), (bytes) => {
-        let expected: { sequence: number; reports: Uint8Array[] };
+        let expected: { sequence: number; scraped: boolean; reports: Uint8Array[] };
         try {
           checkBinary(ReportBatchSchema, bytes, 100);
           expected = fromBinary(ReportBatchSchema, bytes);
@@ -35,7 +39,8 @@ describe("a report batch", () => {
           );
           return;
         }
-        const { sequence, reports } = decodeReportBatch(bytes, 100);
+        const { sequence, scraped, reports } = decodeReportBatch(bytes, 100);
+        expect(scraped).toBe(expected.scraped);
         expect(sequence).toBe(expected.sequence);
         expect(reports.map((report) => [...report])).toEqual(expected.reports.map((report) => [...report]));
       }),

@@ -2,7 +2,7 @@ import type { Http2ServerRequest, Http2ServerResponse } from "node:http2";
 import { setTimeout as delay, setImmediate as nextTurn } from "node:timers/promises";
 import { create, type MessageInitShape } from "@bufbuild/protobuf";
 import { Code, ConnectError, type HandlerContext, type ServiceImpl } from "@connectrpc/connect";
-import type { ByteBudget, Clock, Intake, TimeJudge } from "@mon/intake";
+import type { ByteBudget, Clock, Intake, ProtocolIntake, TimeJudge } from "@mon/intake";
 import {
   type HeartbeatRequest,
   HeartbeatResponseSchema,
@@ -41,6 +41,8 @@ import { mayQueue } from "./report-batch.ts";
 export interface MonitorDeps {
   readonly identity: BrokerIdentity;
   readonly intake: Intake;
+  /** The rules for batches of scraped samples. By default they are checked like any other batch. */
+  readonly scrapeProtocol?: ProtocolIntake | undefined;
   /** A judge for the times of reports from an address and, if the program sent it, a machine. */
   readonly judgeOf?: ((address: string, bootId: string | undefined) => TimeJudge) | undefined;
   readonly budget: ByteBudget;
@@ -114,7 +116,7 @@ export class MonitorHandlers {
     telemetry.streams++;
     try {
       yield* answerReports(batches, {
-        intake: this.#intakeFor(caller, context.requestHeader.get(bootIdHeader)),
+        ...this.#intakesFor(caller, context.requestHeader.get(bootIdHeader)),
         admission: new Admission(connectionBudget, budget),
         mayReportFor: caller?.mayReportFor,
         acked: (durationMs) => telemetry.ackLatency.record(durationMs),
@@ -137,7 +139,7 @@ export class MonitorHandlers {
     const { budget, telemetry, draining, messageBytesMax } = this.#deps;
     telemetry.streams++;
     const call = new ReportCall(request, response, {
-      intake: this.#intakeFor(connection.caller, request.headers[bootIdHeader]),
+      ...this.#intakesFor(connection.caller, request.headers[bootIdHeader]),
       admission: new Admission(connection.budget, budget),
       mayReportFor: connection.caller?.mayReportFor,
       assertAllowed: () => connection.caller?.assertAllowed(),
@@ -171,7 +173,7 @@ export class MonitorHandlers {
       this.#countRefused(reports.length);
       return refusedOutcome(reports.length, refusal);
     }
-    const intake = this.#intakeFor(caller, context.requestHeader.get(bootIdHeader));
+    const { intake } = this.#intakesFor(caller, context.requestHeader.get(bootIdHeader));
     try {
       const outcome = await intake.submit(reports, caller?.mayReportFor, mayQueue(batch));
       telemetry.ackLatency.record(performance.now() - arrivedAt);
@@ -181,16 +183,18 @@ export class MonitorHandlers {
     }
   }
 
-  /** The intake, with the time judge for a caller. */
-  #intakeFor(
+  /** The intakes for native and for scraped reports, with the time judge for a caller. */
+  #intakesFor(
     caller: Caller | undefined,
     bootId: string | string[] | null | undefined,
-  ): Pick<Intake, "submit"> {
-    const { intake, judgeOf } = this.#deps;
+  ): Record<"intake" | "scrapeIntake", Pick<Intake, "submit">> {
+    const { intake, judgeOf, scrapeProtocol } = this.#deps;
     const judge = caller && judgeOf?.(caller.address, typeof bootId === "string" ? bootId : undefined);
-    return {
-      submit: (reports, mayReportFor, mayQueue) => intake.submit(reports, mayReportFor, mayQueue, judge),
-    };
+    const intakeOf = (protocol: ProtocolIntake | undefined): Pick<Intake, "submit"> => ({
+      submit: (reports, mayReportFor, mayQueue) =>
+        intake.submit(reports, mayReportFor, mayQueue, judge, protocol),
+    });
+    return { intake: intakeOf(undefined), scrapeIntake: intakeOf(scrapeProtocol) };
   }
 
   /** Counts a batch that was not admitted, which the intake does not see. */

@@ -11,6 +11,8 @@ export interface ReportBatch {
   readonly reports: readonly Uint8Array[];
   /** The number of the weakest `Durability` that the sender accepts. */
   readonly durability: number;
+  /** Whether the samples were scraped from Prometheus exporters. */
+  readonly scraped?: boolean;
   /** The bytes that the reports are views of, when their memory may be used again once all of them are stored. */
   readonly message?: Uint8Array;
 }
@@ -19,6 +21,7 @@ export interface ReportBatch {
 const sequenceTag = 0x08;
 const reportsTag = 0x12;
 const durabilityTag = 0x18;
+const scrapedTag = 0x20;
 
 /**
  * Decodes a `ReportRequest` and leaves its reports as views of `bytes`. Unusual encodings go to protobuf-es.
@@ -31,10 +34,11 @@ export function decodeReportBatch(bytes: Uint8Array, elementsMax: number): Repor
   const reports: Uint8Array[] = [];
   let sequence = 0;
   let durability = 0;
+  let scraped = false;
   let position = 0;
   while (position < bytes.length) {
     const tag = bytes[position++];
-    if (tag !== sequenceTag && tag !== reportsTag && tag !== durabilityTag)
+    if (tag !== sequenceTag && tag !== reportsTag && tag !== durabilityTag && tag !== scrapedTag)
       return decodeAny(bytes, elementsMax);
     let value = 0;
     for (let shift = 0; ; shift += 7) {
@@ -46,6 +50,7 @@ export function decodeReportBatch(bytes: Uint8Array, elementsMax: number): Repor
     value >>>= 0;
     if (tag !== reportsTag) {
       if (tag === sequenceTag) sequence = value;
+      else if (tag === scrapedTag) scraped = value !== 0;
       else durability = value;
       continue;
     }
@@ -55,7 +60,7 @@ export function decodeReportBatch(bytes: Uint8Array, elementsMax: number): Repor
     reports.push(new Uint8Array(memory, memoryStart + position, value));
     position += value;
   }
-  return { sequence, reports, durability, message: bytes };
+  return { sequence, reports, durability, scraped, message: bytes };
 }
 
 /** Whether the sender of a batch accepts that its reports are only queued. */
@@ -66,10 +71,10 @@ export function mayQueue({ durability }: { readonly durability: number }): boole
 function decodeAny(bytes: Uint8Array, elementsMax: number): ReportBatch {
   try {
     checkBinary(ReportBatchSchema, bytes, elementsMax);
-    const { sequence, reports, durability } = fromBinary(ReportBatchSchema, bytes, {
+    const { sequence, reports, durability, scraped } = fromBinary(ReportBatchSchema, bytes, {
       readUnknownFields: false,
     });
-    return { sequence, reports, durability, message: bytes };
+    return { sequence, reports, durability, scraped, message: bytes };
   } catch (error) {
     throw refusalOf(error);
   }

@@ -9,6 +9,8 @@ const unansweredMax = 256;
 /** What a report stream works with. */
 export interface ReportStreamDeps {
   readonly intake: Pick<Intake, "submit">;
+  /** Takes batches of scraped samples. By default `intake` does. */
+  readonly scrapeIntake?: Pick<Intake, "submit"> | undefined;
   readonly admission: Admission;
   /** Asked for the host of each report; absent when the caller may report for all. */
   readonly mayReportFor?: ((hostId: string) => boolean) | undefined;
@@ -113,7 +115,8 @@ export class ReportStream {
   }
 
   #submit(batch: ReportBatch, bytes: number, arrivedAt: number): void {
-    const { intake, admission, mayReportFor, acked } = this.#deps;
+    const { admission, mayReportFor, acked } = this.#deps;
+    const intake = (batch.scraped ? this.#deps.scrapeIntake : undefined) ?? this.#deps.intake;
     const failed = (error: unknown): void => {
       admission.leave(bytes);
       this.#unanswered--;

@@ -13,7 +13,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file mon/wire/v1/batch.proto.
  */
 export const file_mon_wire_v1_batch: GenFile = /*@__PURE__*/
-  fileDesc("Chdtb24vd2lyZS92MS9iYXRjaC5wcm90bxILbW9uLndpcmUudjEiRAoLUmVwb3J0QmF0Y2gSEAoIc2VxdWVuY2UYASABKA0SDwoHcmVwb3J0cxgCIAMoDBISCgpkdXJhYmlsaXR5GAMgASgNIjAKCVB1c2hCYXRjaBIPCgdyZXBvcnRzGAEgAygMEhIKCmR1cmFiaWxpdHkYAiABKA1iBnByb3RvMw");
+  fileDesc("Chdtb24vd2lyZS92MS9iYXRjaC5wcm90bxILbW9uLndpcmUudjEiVQoLUmVwb3J0QmF0Y2gSEAoIc2VxdWVuY2UYASABKA0SDwoHcmVwb3J0cxgCIAMoDBISCgpkdXJhYmlsaXR5GAMgASgNEg8KB3NjcmFwZWQYBCABKAgiMAoJUHVzaEJhdGNoEg8KB3JlcG9ydHMYASADKAwSEgoKZHVyYWJpbGl0eRgCIAEoDWIGcHJvdG8z");
 
 /**
  * Twin of mon.v1.ReportRequest.
@@ -41,6 +41,13 @@ export type ReportBatch = Message<"mon.wire.v1.ReportBatch"> & {
    * @generated from field: uint32 durability = 3;
    */
   durability: number;
+
+  /**
+   * As mon.v1.ReportRequest.scraped.
+   *
+   * @generated from field: bool scraped = 4;
+   */
+  scraped: boolean;
 };
 
 /**
