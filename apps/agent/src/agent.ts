@@ -1,6 +1,6 @@
 import { arch, cpus, release, type } from "node:os";
 import type { AckDurability, MonClient, ReportInput } from "@mon/client";
-import { Reason } from "@mon/proto";
+import { Reason, type Rejection } from "@mon/proto";
 import type { Logger } from "pino";
 import type { Collection } from "./collection.ts";
 import { exitCodes } from "./exit-code.ts";
@@ -31,7 +31,7 @@ export interface AgentDeps {
   /** Gets the id of the cluster that the agent reports to. */
   readonly identityServer?: Pick<IdentityServer, "clusterId"> | undefined;
   /** Reads exporters, and gives the client what they print; undefined where there are none. */
-  readonly scraper?: Pick<Scraper, "run" | "once"> | undefined;
+  readonly scraper?: Pick<Scraper, "run" | "once" | "keepsNonFinite"> | undefined;
 }
 
 /** What became of the one report of `--once`. */
@@ -72,6 +72,7 @@ export class Agent {
   async run(intervalMs: number, signal: AbortSignal): Promise<void> {
     const { client, collection, log, hostId, scraper } = this.#deps;
     this.#logEvents();
+    this.#adaptToOlderBrokers();
     client.start();
     this.#register(signal);
     const summary = setInterval(() => log.info({ ledger: client.ledger }, "ledger"), summaryMs);
@@ -99,8 +100,11 @@ export class Agent {
       if (failures.size === new Set(brokers).size) abort.abort();
     });
     const reasons: string[] = [];
+    let nonFinite = 0;
     client.on("rejected", ({ rejections }) => {
       for (const { field, message } of rejections) reasons.push(`${field}: ${message}`);
+      // An older broker cannot store a scraped NaN or infinity, which is not a failure of the agent.
+      if (scraper !== undefined) nonFinite += rejections.filter(isNonFinite).length;
     });
     await takeFirstReading(collection, firstReadingMs, signal);
     client.report(await readMachine(collection, hostId));
@@ -123,7 +127,7 @@ export class Agent {
     const taken = durability === "queued" ? "queued or stored" : "stored";
     const summary = `${hostId}: ${samples.sent} samples sent, ${samples.acked} ${taken}, ${samples.rejected} rejected`;
     return {
-      exitCode: samples.acked === samples.sent ? exitCodes.ok : exitCodes.incomplete,
+      exitCode: samples.acked + nonFinite === samples.sent ? exitCodes.ok : exitCodes.incomplete,
       summary: [summary, ...reasons].join("\n"),
     };
   }
@@ -145,6 +149,18 @@ export class Agent {
         if (error.name !== "AbortError") log.warn({ err: error }, "the broker did not take the registration");
       },
     );
+  }
+
+  /** Older brokers reject scraped NaN and infinities. After the first such rejection, stale markers are sent in their place. */
+  #adaptToOlderBrokers(): void {
+    const { client, scraper } = this.#deps;
+    if (scraper === undefined) return;
+    client.on("rejected", ({ rejections }) => {
+      if (rejections.some(isNonFinite)) scraper.keepsNonFinite = false;
+    });
+    client.on("connected", () => {
+      scraper.keepsNonFinite = true;
+    });
   }
 
   #logEvents(): void {
@@ -169,6 +185,10 @@ export class Agent {
       else log.debug(drop, "dropped");
     });
   }
+}
+
+function isNonFinite({ reason }: Rejection): boolean {
+  return reason === Reason.VALUE_NAN || reason === Reason.VALUE_INFINITE;
 }
 
 function reasonName(reason: Reason): string {

@@ -2,12 +2,23 @@ import type { SampleInput } from "@mon/client";
 
 /** Samples as text, one a line, in the way of Prometheus's exposition format. */
 export function expositionOf(samples: readonly SampleInput[]): string {
-  return samples.map(({ name, value, labels }) => `${name}${labelsOf(labels ?? {})} ${value}\n`).join("");
+  return samples
+    .map(
+      ({ name, value, labels }) =>
+        `${seriesOf(name, labels ?? {})} ${String(value)
+          .replace(/^Infinity/, "+Inf")
+          .replace("-Infinity", "-Inf")}\n`,
+    )
+    .join("");
 }
 
-function labelsOf(labels: Readonly<Record<string, string>>): string {
-  const pairs = Object.entries(labels).map(([name, value]) => `${name}="${escaped(value)}"`);
-  return pairs.length === 0 ? "" : `{${pairs.join(",")}}`;
+/** Names outside the classic character set are quoted, and such a metric name moves inside the braces. */
+function seriesOf(metric: string, labels: Readonly<Record<string, string>>): string {
+  const pairs = Object.entries(labels).map(
+    ([name, value]) => `${/^[a-z_]\w*$/i.test(name) ? name : `"${escaped(name)}"`}="${escaped(value)}"`,
+  );
+  if (!/^[a-z_:][\w:]*$/i.test(metric)) return `{${[`"${escaped(metric)}"`, ...pairs].join(",")}}`;
+  return pairs.length === 0 ? metric : `${metric}{${pairs.join(",")}}`;
 }
 
 function escaped(value: string): string {

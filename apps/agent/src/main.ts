@@ -2,20 +2,17 @@
 import "./footprint.ts";
 import { constants } from "node:os";
 import { createClient, type ReportInput } from "@mon/client";
-import { textOf } from "@mon/config/text";
 import { destination, type Logger, pino } from "pino";
 import manifest from "../package.json" with { type: "json" };
 import { Agent, readMachine, takeFirstReading } from "./agent.ts";
 import type { Beacon } from "./beacon.ts";
 import { Collection } from "./collection.ts";
-import { beaconSecretOf, type Credentials, credentialsOf, readNamed } from "./credentials.ts";
+import { beaconSecretOf, type Credentials, credentialsOf } from "./credentials.ts";
 import { exitCodes } from "./exit-code.ts";
 import { expositionOf } from "./exposition.ts";
 import { IdentityServer } from "./identity-server.ts";
-import { LogLimiter } from "./log-limiter.ts";
 import { collectorsOf } from "./platform.ts";
-import type { ScrapeDefaults } from "./scrape/scrape-config.ts";
-import type { Scraper } from "./scrape/scraper.ts";
+import { scraperOf, targetsOf } from "./scrape/setup.ts";
 import type { Target } from "./scrape/target.ts";
 import { type Settings, settingsFrom } from "./settings.ts";
 
@@ -36,23 +33,23 @@ async function main(): Promise<number> {
     error: (text) => process.stderr.write(text),
   });
   if ("isUsageError" in settings) return settings.isUsageError ? exitCodes.usage : exitCodes.ok;
+  // Written at once: a line that explains an exit must not be lost by it.
+  const log = pino(
+    { level: settings.logLevel, base: { hostId: settings.hostId } },
+    destination({ fd: 2, sync: true }),
+  );
   let credentials: Credentials;
   let beaconSecret: string | undefined;
   let targets: readonly Target[];
   try {
     credentials = credentialsOf(settings);
     beaconSecret = beaconSecretOf(settings);
-    targets = await targetsOf(settings);
+    targets = await targetsOf(settings, log);
   } catch (error) {
     if (!(error instanceof RangeError)) throw error;
     process.stderr.write(`error: ${error.message}\n`);
     return exitCodes.usage;
   }
-  // Written at once: a line that explains an exit must not be lost by it.
-  const log = pino(
-    { level: settings.logLevel, base: { hostId: settings.hostId } },
-    destination({ fd: 2, sync: true }),
-  );
   process.on("uncaughtException", (error) => {
     log.fatal({ err: error }, "broken");
     process.exit(exitCodes.broken);
@@ -86,7 +83,7 @@ async function run(
       process.stdout.write(json ? `${JSON.stringify(report, null, 2)}\n` : expositionOf(report.samples));
     };
     print(await readMachine(collection, hostId));
-    await (await scraperOf(targets, print, log))?.once(signal);
+    await (await scraperOf(targets, { report: print }, log))?.once(signal);
     return exitCodes.ok;
   }
   // With `--once` what is not settled at the end is lost, and waiting longer would not help.
@@ -99,7 +96,11 @@ async function run(
     ...credentials,
   });
   const identityServer = settings.listen && new IdentityServer(settings.listen, { version, hostId });
-  const scraper = await scraperOf(targets, (report) => void client.report(report), log);
+  const scraper = await scraperOf(
+    targets,
+    { report: (report) => void client.report(report), describe: (metrics) => client.describe(metrics) },
+    log,
+  );
   const agent = new Agent({
     ...{ client, collection, log, hostId, version, brokers, durability, identityServer, scraper },
   });
@@ -130,39 +131,6 @@ async function run(
   const text = json ? JSON.stringify({ exitCode, summary, ledger: client.ledger }) : summary;
   (exitCode === exitCodes.ok || json ? process.stdout : process.stderr).write(`${text}\n`);
   return exitCode;
-}
-
-/** The exporters that the agent reads. @throws {RangeError} that names the flag or the field */
-async function targetsOf(settings: Settings): Promise<readonly Target[]> {
-  const { scrape, scrapeConfigFile: file, hostId: ownHostId, intervalMs } = settings;
-  if (scrape.length === 0 && file === undefined) return [];
-  // Most agents read none, and need not hold what reads them.
-  const [{ targetOf }, fromFile] = await Promise.all([
-    import("./scrape/target.ts"),
-    file === undefined ? [] : readScrapeConfig(file, { ownHostId, intervalMs }),
-  ]);
-  return [...scrape.map((url) => targetOf(url, { ownHostId, intervalMs })), ...fromFile];
-}
-
-async function readScrapeConfig(file: string, defaults: ScrapeDefaults): Promise<readonly Target[]> {
-  const { targetsOfConfig } = await import("./scrape/scrape-config.ts");
-  return readNamed("--scrape-config", file, (bytes) => targetsOfConfig(textOf(bytes), defaults));
-}
-
-async function scraperOf(
-  targets: readonly Target[],
-  report: (report: ReportInput) => void,
-  log: Logger,
-): Promise<Scraper | undefined> {
-  if (targets.length === 0) return undefined;
-  const { Scraper } = await import("./scrape/scraper.ts");
-  const limiter = new LogLimiter();
-  return new Scraper(targets, {
-    report,
-    onFailed: ({ url }, { message: reason }) => {
-      if (limiter.allows(url.href, performance.now())) log.warn({ url, reason }, "cannot scrape");
-    },
-  });
 }
 
 /** Without beacons the agent reports all the same: why none go out is logged. */

@@ -128,12 +128,12 @@ export function settingsFrom(args: readonly string[], version: string, console: 
         .default(15_000, "15s"),
     )
     .addOption(
-      new Option("--scrape <url>", "read this exporter of Prometheus as well; repeat it for more")
+      new Option("--scrape <url>", "scrape this Prometheus exporter as well; repeat it for more")
         .env("MON_AGENT_SCRAPE")
         .argParser(collectUrls),
     )
     .addOption(
-      new Option("--scrape-config <file>", "read the targets in this configuration of Prometheus").env(
+      new Option("--scrape-config <file>", "scrape the static targets of this Prometheus configuration").env(
         "MON_AGENT_SCRAPE_CONFIG",
       ),
     )
@@ -246,7 +246,11 @@ function collectList(value: string, before: readonly string[] | undefined): stri
 }
 
 function collectUrls(value: string, before: readonly URL[] | undefined): URL[] {
-  const urls = collectList(value, undefined).map((item) => {
+  // A comma in a query belongs to its URL, unless another URL follows.
+  const items = value
+    .split(/,(?=\s*(?:https?:\/\/|,|$))/i)
+    .flatMap((item) => (item.includes("?") ? [item] : collectList(item, undefined)));
+  const urls = items.map((item) => {
     const url = URL.parse(item);
     if (url !== null && /^https?:$/.test(url.protocol)) return url;
     throw new InvalidArgumentError("Expected a URL, such as http://127.0.0.1:9100/metrics.");

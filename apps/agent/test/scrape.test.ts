@@ -1,176 +1,219 @@
 import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
 import { existsSync } from "node:fs";
+import { writeFile } from "node:fs/promises";
 import { createServer, type RequestListener } from "node:http";
-import type { AddressInfo } from "node:net";
-import { resolve } from "node:path";
+import { createServer as createTlsServer } from "node:https";
+import type { AddressInfo, Server } from "node:net";
+import { join, resolve } from "node:path";
 import { createInterface } from "node:readline";
+import { gzipSync } from "node:zlib";
 import type { ReportInput, SampleInput } from "@mon/client";
-import { describe, expect, it, test } from "vitest";
+import { describe, expect, it, onTestFinished, test } from "vitest";
+import { TestAuthority } from "../../../tools/build/certificate.ts";
+import { TempDirectory } from "../../../tools/testing/temp-directory.ts";
 import { targetsOfConfig } from "../src/scrape/scrape-config.ts";
 import { Scraper } from "../src/scrape/scraper.ts";
-import { type Target, targetOf } from "../src/scrape/target.ts";
-import { TextFormat } from "../src/scrape/text-format.ts";
 
-const defaults = { ownHostId: "web-1", intervalMs: 10_000 };
 const exporter = resolve(import.meta.dirname, "../../../.mon/node-exporter/bin/prometheus-node-exporter");
 
-describe("what exporters print", () => {
-  const read = (...lines: string[]) => {
-    const format = new TextFormat(false);
-    return lines.map((line) => format.read(line)).filter((sample) => sample !== undefined);
-  };
+/** A scraper of one job. */
+class TestScraper {
+  readonly scraper: Scraper;
+  reports: ReportInput[] = [];
+  failure: string | undefined;
 
-  it.each([
-    ["up 1", { name: "up", labels: {}, value: 1, timestampMs: undefined }],
-    ['  spaced  {  a = "1" , b="2" , }  3  ', { name: "spaced", labels: { a: "1", b: "2" }, value: 3 }],
-    [
-      'path{p="C:\\\\new",q="a\\"}b\\nc",empty=""} 1e-3',
-      { labels: { p: "C:\\new", q: 'a"}b\nc' }, value: 0.001 },
-    ],
-    ["timed{} -1.5 1395066363000", { value: -1.5, timestampMs: 1_395_066_363_000 }],
-    ["full +Inf", { value: Number.POSITIVE_INFINITY }],
-    ["none NaN", { value: Number.NaN }],
-    ['traced_bucket{le="1"} 5 # {trace_id="a}b"} 0.5 1.5', { labels: { le: "1" }, value: 5 }],
-    ["windows 4\r", { name: "windows", value: 4 }],
-  ])("%s", (line, sample) => {
-    expect(read(line)).toMatchObject([sample]);
-  });
+  constructor(address: string, fields = "", directory = ".") {
+    const text = `scrape_configs: [{ job_name: j, static_configs: [{ targets: ['${address}'] }], ${fields} }]`;
+    this.scraper = new Scraper(targetsOfConfig(text, { ownHostId: "web-1", intervalMs: 15_000, directory }), {
+      report: (report) => void this.reports.push(report),
+      onFailed: (_, reason) => {
+        this.failure = reason;
+      },
+    });
+  }
 
-  it("has kinds", () => {
-    const lines = [
-      "# HELP a Of a.",
-      "# TYPE a counter",
-      "a 1",
-      "# TYPE b gauge",
-      "b 1",
-      "# TYPE c histogram",
-      'c_bucket{le="1"} 1',
-    ];
-    const others = ["# TYPE d summary", 'd{quantile="0.5"} 1', "d_sum 1", "e 1", "", "# EOF"];
-    expect(read(...lines, ...others).map(({ kind }) => kind)).toEqual([
-      ...["counter", "gauge", "counter", undefined, "counter", undefined],
-    ]);
-  });
+  get samples(): SampleInput[] {
+    return this.reports.flatMap(({ samples }) => samples);
+  }
 
-  it("has times in seconds where it is OpenMetrics", () => {
-    expect(new TextFormat(true).read("a 1 1395066363.5")).toMatchObject({ timestampMs: 1_395_066_363_500 });
-  });
-
-  it.each(["<html>", "a", 'a{b="1" 2', "a{b=1} 2", "a one", 'a{b="1"'])("is not %s", (line) => {
-    expect(() => read(line)).toThrow(/^expected a sample such as/);
-  });
-});
-
-/** Scrapes what a server answers. */
-async function scrapeOf(answer: RequestListener, options: Partial<Target> = {}) {
-  const server = createServer(answer).listen(0, "127.0.0.1");
-  await once(server, "listening");
-  const url = new URL(`http://127.0.0.1:${(server.address() as AddressInfo).port}/metrics`);
-  try {
-    return await reportsOf({ ...targetOf(url, defaults), ...options });
-  } finally {
-    server.close();
+  /** Scrapes once. Returns `up` and the exporter's samples as short lines, without the target's labels. */
+  async scrape(): Promise<string[]> {
+    this.reports = [];
+    this.failure = undefined;
+    await this.scraper.once(new AbortController().signal);
+    return this.samples
+      .filter(({ name }) => !name.startsWith("scrape_"))
+      .map(({ name, labels: { job: _, instance: __, ...labels } = {}, value, stale }) =>
+        [name, ...Object.entries(labels).map((pair) => pair.join("=")), stale ? "stale" : value].join(" "),
+      );
   }
 }
 
-async function reportsOf(
-  target: Target,
-): Promise<{ reports: ReportInput[]; samples: SampleInput[]; failures: string[] }> {
-  const reports: ReportInput[] = [];
-  const failures: string[] = [];
-  const scraper = new Scraper([target], {
-    report: (report) => void reports.push(report),
-    onFailed: (_, { message }) => void failures.push(message),
-  });
-  await scraper.once(new AbortController().signal);
-  return { reports, failures, samples: reports.flatMap(({ samples }) => samples) };
+/** Listens until the test ends. Returns the address. */
+async function listen(server: Server): Promise<string> {
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  onTestFinished(() => void server.close());
+  return `127.0.0.1:${(server.address() as AddressInfo).port}`;
 }
 
-const own = [
-  "up",
-  "scrape_duration_seconds",
-  "scrape_samples_scraped",
-  "scrape_samples_post_metric_relabeling",
-];
+/** Creates a scraper for an exporter that gives the responses in turn. */
+async function scraperFor(
+  responses: (string | Buffer | RequestListener)[],
+  fields = "",
+): Promise<TestScraper> {
+  const server = createServer((request, response) => {
+    const next = responses.shift();
+    if (typeof next === "function") next(request, response);
+    else response.end(next);
+  });
+  return new TestScraper(await listen(server), fields);
+}
 
-it("gives series the labels of their target, and keeps those of the exporter beside them", async () => {
-  const { reports } = await scrapeOf((_, response) => response.end('a{job="x",b="1"} 2\nb NaN\n'));
-  expect(reports).toMatchObject([
-    { hostId: "web-1", samples: [{ name: "a", value: 2 }, ...own.map((name) => ({ name }))] },
-  ]);
-  expect(reports[0]!.samples[0]!.labels).toEqual({
-    ...{ job: "mon-agent", exported_job: "x", b: "1" },
-    instance: expect.stringMatching(/^web-1:\d+$/),
+function redirect(location: string): RequestListener {
+  return (_, response) => response.writeHead(307, { location }).end();
+}
+
+describe("labels", () => {
+  it("of the target win, and those of the exporter are renamed to names that are free", async () => {
+    const target = await scraperFor(['a{job="x",exported_job="y",constructor="c",empty=""} 2']);
+    expect(await target.scrape()).toEqual([
+      "a constructor=c exported_exported_job=x exported_job=y 2",
+      "up 1",
+    ]);
+    expect(target.reports).toMatchObject([{ hostId: "web-1", scraped: true }]);
+    expect(target.samples[0]!.labels).toMatchObject({
+      job: "j",
+      instance: expect.stringMatching(/^web-1:\d+$/),
+    });
+  });
+
+  it("of the exporter win with honor_labels, even if they are empty", async () => {
+    const target = await scraperFor(['a{job="x",instance=""} 2'], "honor_labels: true");
+    await target.scrape();
+    expect(target.samples[0]!.labels).toEqual({ job: "x", instance: "(none)" });
   });
 });
 
-it("hands a large exporter's samples over in parts", async () => {
-  const { reports } = await scrapeOf((_, response) => {
-    for (let i = 0; i < 5_000; i++) response.write(`a{i="${i}"} ${i}\n`);
-    response.end();
-  });
-  expect(reports.map(({ samples }) => samples.length)).toEqual([2_000, 2_000, 1_004]);
-  expect(new Set(reports.map(({ timestampMs }) => timestampMs)).size).toBe(1);
-});
-
-it.each<[string, RequestListener]>([
-  ["expected the status 200, got 500", (_, response) => response.writeHead(500).end()],
-  ['expected a sample such as up{job="a"} 1, got <html>', (_, response) => response.end("<html>\n")],
-  ["it did not answer in time", () => {}],
-])("says that a target is down, and why: %s", async (reason, answer) => {
-  const { samples, failures } = await scrapeOf(answer, { intervalMs: 200 });
-  expect(failures).toEqual([reason]);
-  expect(samples[0]).toMatchObject({ name: "up", value: 0 });
-});
-
-describe("a configuration of Prometheus", () => {
-  it("names targets, their labels and which samples to keep", () => {
-    const [local, remote] = targetsOfConfig(
-      `
-global: { scrape_interval: 15s, external_labels: { a: b } }
-rule_files: [rules.yml]
-scrape_configs:
-  - job_name: node
-    scrape_interval: 5s
-    static_configs: [{ targets: ['localhost:9100'], labels: { env: prod } }]
-    metric_relabel_configs:
-      - { source_labels: [__name__, env], regex: 'node_.*;prod', action: keep }
-      - { source_labels: [__name__], regex: node_scrape, action: drop }
-  - { job_name: db, honor_labels: true, metrics_path: /m, scheme: https, static_configs: [{ targets: ['db-1:9187'] }] }
-`,
-      defaults,
-    );
-    expect(local).toMatchObject({
-      ...{ hostId: "web-1", intervalMs: 5_000, honorsLabels: false },
-      labels: { job: "node", instance: "web-1:9100", env: "prod" },
-    });
-    expect(remote).toMatchObject({
-      ...{ hostId: "db-1", intervalMs: 15_000, honorsLabels: true },
-      labels: { job: "db", instance: "db-1:9187" },
-    });
-    expect(remote!.url.href).toBe("https://db-1:9187/m");
+describe("a stale marker", () => {
+  it("is sent once for a series that disappears, but not for one that is only written differently", async () => {
+    const target = await scraperFor(['a 1\nb{x="1",y="2"} 1', 'b{y="2",x="1"} 2', "", "a 3"]);
+    await target.scrape();
+    expect(await target.scrape()).toEqual(["a stale", "b x=1 y=2 2", "up 1"]);
+    expect(await target.scrape()).toEqual(["b x=1 y=2 stale", "up 1"]);
+    expect(await target.scrape()).toEqual(["a 3", "up 1"]);
   });
 
   it.each([
-    ["a: [", /^it is no YAML: /],
-    ["{}", /^scrape_configs: expected a list, got nothing$/],
-    ["scrape_configs: []", /^expected scrape_configs with static_configs, got no target$/],
-    [
-      "scrape_configs: [{ job_name: a, static_configs: [], kubernetes_sd_configs: [] }]",
-      /^scrape_configs\[0\]\.kubernetes_sd_configs: mon-agent does not know this field$/,
-    ],
-    [
-      "scrape_configs: [{ job_name: a, static_configs: [{ targets: ['a b'] }] }]",
-      /targets\[0\]: expected host:port, got a b$/,
-    ],
-    [
-      "scrape_configs: [{ job_name: a, static_configs: [], metric_relabel_configs: [{ action: replace }] }]",
-      /action: expected keep or drop, got replace$/,
-    ],
-  ])("that is wrong is refused by its field: %s", (text, message) => {
-    expect(() => targetsOfConfig(text, defaults)).toThrow(message);
+    ["", []],
+    ["track_timestamps_staleness: true", ["a stale"]],
+    ["honor_timestamps: false", ["a stale"]],
+  ])("for a series with its own timestamps depends on the job: %s", async (fields, markers) => {
+    const target = await scraperFor([`a 1 ${Date.now() - 60_000}`, ""], fields);
+    expect(await target.scrape()).toEqual(["a 1", "up 1"]);
+    expect(await target.scrape()).toEqual([...markers, "up 1"]);
   });
+
+  it("replaces NaN and infinities only for a broker that rejects them", async () => {
+    const target = await scraperFor(["a NaN\nb -Inf", "a NaN\nb -Inf"]);
+    expect(await target.scrape()).toEqual(["a NaN", "b -Infinity", "up 1"]);
+    target.scraper.keepsNonFinite = false;
+    expect(await target.scrape()).toEqual(["a stale", "b stale", "up 1"]);
+  });
+});
+
+it("keeps the first of duplicate samples, and discards timestamps that are out of order or implausible", async () => {
+  const ms = Date.now();
+  const body = `a 1\na 2\nb 1 ${ms}\nb 2 ${ms - 1}\nc 1 1700000000\nd 1 99999999999999999999999\nup 7`;
+  expect(await (await scraperFor([body])).scrape()).toEqual(["b 1", "a 1", "up 7"]);
+});
+
+it("reports a large scrape in parts with one timestamp", async () => {
+  const target = await scraperFor([Array.from({ length: 1_200 }, (_, i) => `a{i="${i}"} ${i}\n`).join("")]);
+  await target.scrape();
+  expect(target.reports.map(({ samples }) => samples.length)).toEqual([500, 500, 205]);
+  expect(new Set(target.reports.map(({ timestampMs }) => timestampMs)).size).toBe(1);
+});
+
+const gzip = { "content-encoding": "gzip" };
+
+it.each<[string, string | Buffer | RequestListener, string?]>([
+  ["expected the status 200, got 500", (_, response) => response.writeHead(500).end("a 2")],
+  ["the same label twice", 'a 2\nb{c="1",c="2"} 1'],
+  ["got <html>", "a 2\nb 1\n<html>"],
+  ["expected UTF-8", Buffer.from('a 2\nb{c="ä"} 1', "latin1")],
+  [
+    "closed before the response ended",
+    (_, response) => response.write("a 2\nb 1\n", () => response.destroy()),
+  ],
+  [
+    "unexpected end of file",
+    (_, response) => response.writeHead(200, gzip).end(gzipSync("a 2\n").subarray(0, -4)),
+  ],
+  ["# EOF", (_, response) => response.setHeader("content-type", "application/openmetrics-text").end("a 2\n")],
+  ["3 samples, more than sample_limit, 2", "a 2\nb 1\nc 1", "sample_limit: 2"],
+  [
+    "body_size_limit",
+    (_, response) => response.writeHead(200, gzip).end(gzipSync("a 2\n".repeat(999))),
+    "body_size_limit: 1KB",
+  ],
+  ["b exceeds label_limit, 3", 'a 2\nb{c="1"} 1', "label_limit: 3"],
+  [
+    "redirects to http://127.0.0.2:1/b, but only redirects on the same host",
+    redirect("http://127.0.0.2:1/b"),
+  ],
+  ["follow_redirects is false", redirect("/b"), "follow_redirects: false"],
+])("a failed scrape stores only up and stale markers: %s", async (reason, response, fields) => {
+  const target = await scraperFor(["a 1", response, "a 3"], fields);
+  await target.scrape();
+  expect(await target.scrape()).toEqual(["a stale", "up 0"]);
+  expect(target.failure).toContain(reason);
+  expect(await target.scrape()).toEqual(["a 3", "up 1"]);
+});
+
+it("gives up on a response that does not end within scrape_timeout", async () => {
+  const target = await scraperFor([(_, response) => response.write("a 1\n")], "scrape_timeout: 100ms");
+  expect(await target.scrape()).toEqual(["up 0"]);
+  expect(target.failure).toBe("the target did not respond within 100ms");
+});
+
+it("follows redirects on the same host with its credentials, but not in a circle", async () => {
+  const echo: RequestListener = ({ url, headers }, response) =>
+    response.end(`a{got="${url} ${headers.authorization}"} 1`);
+  const circle = Array.from({ length: 10 }, () => redirect("/metrics"));
+  const target = await scraperFor(
+    [redirect("/metrics/"), echo, ...circle],
+    "basic_auth: { username: a, password: b }",
+  );
+  expect(await target.scrape()).toEqual(["a got=/metrics/ Basic YTpi 1", "up 1"]);
+  await target.scrape();
+  expect(target.failure).toBe("stopped after 10 redirects");
+});
+
+it("uses tls_config, and reads the file of its credentials for each scrape", async () => {
+  await using temp = await TempDirectory.create();
+  const authority = new TestAuthority();
+  const { certificate, key } = authority.issue(undefined, ["localhost"]);
+  const files = { ca: authority.certificate, cert: certificate, key, token: "first\n" };
+  for (const [name, text] of Object.entries(files)) await writeFile(join(temp.path, name), text);
+  const address = await listen(
+    createTlsServer({ ca: files.ca, cert: certificate, key, requestCert: true }, ({ headers }, response) =>
+      response.end(`a{got="${headers.authorization}"} 1`),
+    ),
+  );
+  const scraperWith = (tls: string): TestScraper =>
+    new TestScraper(
+      address,
+      `scheme: https, authorization: { credentials_file: token }, tls_config: { cert_file: cert, key_file: key, ${tls} }`,
+      temp.path,
+    );
+  const target = scraperWith("ca_file: ca, server_name: localhost");
+  expect(await target.scrape()).toEqual(["a got=Bearer first 1", "up 1"]);
+  await writeFile(join(temp.path, "token"), "second");
+  expect(await target.scrape()).toContain("a got=Bearer second 1");
+  expect(await scraperWith("ca_file: ca").scrape()).toEqual(["up 0"]);
+  expect(await scraperWith("server_name: localhost").scrape()).toEqual(["up 0"]);
+  expect(await scraperWith("insecure_skip_verify: true").scrape()).toContain("up 1");
 });
 
 test.runIf(existsSync(exporter))("reads all that node_exporter prints", async () => {
@@ -184,17 +227,17 @@ test.runIf(existsSync(exporter))("reads all that node_exporter prints", async ()
       if (address !== undefined) break;
     }
     child.stderr!.resume();
-    const rules = [{ sourceLabels: ["__name__"], separator: ";", pattern: /^go_/, action: "drop" }] as const;
-    const { samples, failures } = await reportsOf(
-      targetOf(new URL(`http://${address}/metrics`), { ...defaults, rules }),
+    const target = new TestScraper(
+      address!,
+      "metric_relabel_configs: [{ source_labels: [__name__], regex: 'go_.*', action: drop }]",
     );
-    expect(failures).toEqual([]);
+    expect(await target.scrape()).toContain("up 1");
+    const { samples } = target;
     const valueNamed = (wanted: string): number =>
       samples.find(({ name }) => name === wanted)?.value ?? Number.NaN;
-    expect(valueNamed("up")).toBe(1);
     expect(valueNamed("node_memory_MemTotal_bytes")).toBeGreaterThan(0);
     expect(samples.some(({ name }) => name.startsWith("go_"))).toBe(false);
-    expect(samples.length).toBe(valueNamed("scrape_samples_post_metric_relabeling") + own.length);
+    expect(samples.length).toBe(valueNamed("scrape_samples_post_metric_relabeling") + 5);
   } finally {
     child.kill();
   }

@@ -38,6 +38,16 @@ test("an empty variable is not set", () => {
   }
 });
 
+test("a comma separates the URLs of --scrape, except in a query", () => {
+  const urls = ["http://localhost:1/?collect=a,b", "http://localhost:2/", "http://localhost:3/"];
+  expect(settingsOf("--scrape", urls.join(", ")).settings?.scrape.map(String)).toEqual(urls);
+});
+
+test("samples are printed with quoted UTF-8 names and Prometheus's spelling of infinity", () => {
+  const sample = { name: "a.b", labels: { "c.d": "1" }, value: Number.POSITIVE_INFINITY };
+  expect(expositionOf([sample])).toBe('{"a.b","c.d"="1"} +Inf\n');
+});
+
 test("brokers come repeated, by commas, or both", () => {
   const { settings } = settingsOf("--broker", "http://a:1, http://b:2", "--broker", "http://c:3");
   expect(settings?.brokers).toEqual(["http://a:1", "http://b:2", "http://c:3"]);

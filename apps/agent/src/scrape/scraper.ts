@@ -1,151 +1,115 @@
-import { get as getHttp, type IncomingMessage } from "node:http";
-import { get as getHttps } from "node:https";
-import type { ReportInput, SampleInput } from "@mon/client";
+import type { MetricDescription, ReportInput } from "@mon/client";
+import { formatDuration } from "../duration.ts";
 import { everyInterval } from "../rounds.ts";
-import { gauge } from "../sample.ts";
-import { isKept, type Target } from "./target.ts";
+import { readLines } from "./lines.ts";
+import { isOpenMetrics } from "./protocols.ts";
+import { requestMetrics } from "./request.ts";
+import { Scrape } from "./scrape.ts";
+import { scrapeReports } from "./scrape-reports.ts";
+import { SeriesCache } from "./series-cache.ts";
+import type { Target } from "./target.ts";
 import { TextFormat } from "./text-format.ts";
 
 /** What a scraper works with. */
 export interface ScraperDeps {
   readonly report: (report: ReportInput) => void;
+  /** Called with the type, help and unit of the metrics of each scrape that succeeds. */
+  readonly describe?: ((metrics: Iterable<MetricDescription>) => void) | undefined;
   /** Called for each scrape that fails. */
-  readonly onFailed: (target: Target, error: Error) => void;
+  readonly onFailed: (target: Target, reason: string) => void;
+  /** Called for each scrape with samples that were duplicates, out of order, or out of bounds. */
+  readonly onDiscarded?: (target: Target, samples: number) => void;
 }
 
-const timeoutMsMax = 10_000;
-/** Samples that are held before they are handed over: a large exporter must not make the agent large. */
-const reportSamplesMax = 2_000;
-const lineBytesMax = 1_048_576;
+/** A target and what is remembered between its scrapes. */
+interface TargetState {
+  readonly target: Target;
+  readonly cache: SeriesCache;
+  scrapes: number;
+}
 
-const headers = { accept: "text/plain;version=0.0.4;q=1,*/*;q=0.1", "user-agent": "mon-agent" };
-
-/** Reads exporters as Prometheus does, and reports what they print. */
+/** Scrapes exporters as Prometheus does, and reports their samples. */
 export class Scraper {
-  readonly #targets: readonly Target[];
+  /** Whether NaN and infinities are reported as they are. Set it to false for a broker that rejects them: they then end their series. */
+  keepsNonFinite = true;
+  readonly #states: readonly TargetState[];
   readonly #deps: ScraperDeps;
 
   constructor(targets: readonly Target[], deps: ScraperDeps) {
-    this.#targets = targets;
+    this.#states = targets.map((target) => ({ target, cache: new SeriesCache(), scrapes: 0 }));
     this.#deps = deps;
   }
 
-  /** Reads each target at its interval until the signal fires. */
+  /** Scrapes each target at its interval until the signal fires. */
   async run(signal: AbortSignal): Promise<void> {
     await Promise.all(
-      this.#targets.map((target) =>
-        everyInterval(target.intervalMs, signal, () => this.#scrape(target, signal)),
-      ),
+      this.#states.map((state) => {
+        // A signal of its own, because Node warns of more than ten listeners on one.
+        const stopped = AbortSignal.any([signal]);
+        return everyInterval(state.target.intervalMs, stopped, () => this.#scrape(state, stopped));
+      }),
     );
   }
 
-  /** Reads each target once. */
+  /** Scrapes each target once. */
   async once(signal: AbortSignal): Promise<void> {
-    await Promise.all(this.#targets.map((target) => this.#scrape(target, signal)));
+    await Promise.all(this.#states.map((state) => this.#scrape(state, AbortSignal.any([signal]))));
   }
 
-  /** Never rejects: `up` says whether the target could be read. What it printed before it failed is reported. */
-  async #scrape(target: Target, signal: AbortSignal): Promise<void> {
+  /** Never rejects: `up` says whether the scrape succeeded. */
+  async #scrape(state: TargetState, signal: AbortSignal): Promise<void> {
+    const { target, cache } = state;
     const startMs = performance.now();
-    const reading = new Reading(target, Date.now(), this.#deps.report);
-    const timeout = AbortSignal.timeout(Math.min(timeoutMsMax, target.intervalMs));
-    let isUp = true;
-    try {
-      const response = await request(target.url, AbortSignal.any([signal, timeout]));
-      const isOpenMetrics = /^application\/openmetrics-text/.test(response.headers["content-type"] ?? "");
-      const format = new TextFormat(isOpenMetrics);
-      for await (const line of linesOf(response)) {
-        const sample = format.read(line);
-        if (sample !== undefined) reading.add(sample);
-      }
-    } catch (error) {
-      if (signal.aborted) return;
-      isUp = false;
-      this.#deps.onFailed(
-        target,
-        timeout.aborted ? new Error("it did not answer in time") : (error as Error),
-      );
-    }
-    reading.end(isUp, (performance.now() - startMs) / 1_000);
+    const scrape = new Scrape(target, cache, { number: ++state.scrapes, timestampMs: Date.now() });
+    const { failure, families } = await readTarget(target, scrape, signal);
+    if (signal.aborted) return;
+    if (failure !== undefined) this.#deps.onFailed(target, failure);
+    if (families !== undefined) this.#deps.describe?.(families);
+    const samples = scrape.finish(failure === undefined, (performance.now() - startMs) / 1_000);
+    for (const report of scrapeReports(target.hostId, samples, this.keepsNonFinite))
+      this.#deps.report(report);
+    if (scrape.discarded > 0) this.#deps.onDiscarded?.(target, scrape.discarded);
   }
 }
 
-/** What one scrape has found. */
-class Reading {
-  readonly #target: Target;
-  readonly #timestampMs: number;
-  readonly #report: ScraperDeps["report"];
-  #byTime = new Map<number, SampleInput[]>();
-  #held = 0;
-  #scraped = 0;
-  #kept = 0;
+/** The metadata of a scrape that succeeded, or the reason why it failed. */
+type ReadResult =
+  | { readonly families: Iterable<MetricDescription>; readonly failure?: undefined }
+  | { readonly failure: string; readonly families?: undefined };
 
-  constructor(target: Target, timestampMs: number, report: ScraperDeps["report"]) {
-    this.#target = target;
-    this.#timestampMs = timestampMs;
-    this.#report = report;
-  }
-
-  add({ timestampMs = this.#timestampMs, ...sample }: NonNullable<ReturnType<TextFormat["read"]>>): void {
-    const { labels, honorsLabels, rules } = this.#target;
-    this.#scraped++;
-    const all: Record<string, string> = { ...labels };
-    for (const [name, value] of Object.entries(sample.labels))
-      all[name in labels && !honorsLabels ? `exported_${name}` : name] = value;
-    if (!isKept(rules, { name: sample.name, labels: all })) return;
-    this.#kept++;
-    // Nothing was observed, as in a summary without events: brokers reject such values from agents.
-    if (Number.isFinite(sample.value)) this.#hold(timestampMs, { ...sample, labels: all });
-  }
-
-  end(isUp: boolean, seconds: number): void {
-    const { labels } = this.#target;
-    const own = [
-      gauge("up", isUp ? 1 : 0, labels),
-      gauge("scrape_duration_seconds", seconds, labels),
-      gauge("scrape_samples_scraped", this.#scraped, labels),
-      gauge("scrape_samples_post_metric_relabeling", this.#kept, labels),
-    ];
-    for (const sample of own) this.#hold(this.#timestampMs, sample);
-    this.#handOver();
-  }
-
-  #hold(timestampMs: number, sample: SampleInput): void {
-    const samples = this.#byTime.get(timestampMs);
-    if (samples === undefined) this.#byTime.set(timestampMs, [sample]);
-    else samples.push(sample);
-    if (++this.#held === reportSamplesMax) this.#handOver();
-  }
-
-  #handOver(): void {
-    const { hostId } = this.#target;
-    for (const [timestampMs, samples] of this.#byTime) this.#report({ hostId, timestampMs, samples });
-    this.#byTime = new Map();
-    this.#held = 0;
+/** Adds a target's response to a scrape. */
+async function readTarget(target: Target, scrape: Scrape, signal: AbortSignal): Promise<ReadResult> {
+  const request = new AbortController();
+  const abort = (): void => request.abort();
+  const timer = setTimeout(abort, target.timeoutMs);
+  signal.addEventListener("abort", abort);
+  try {
+    const { contentType, body } = await requestMetrics(target, request.signal);
+    const format = new TextFormat(isOpenMetrics(contentType, target.fallbackProtocol));
+    await readLines(body, target.limits.body_size_limit, (line) => {
+      const sample = format.read(line);
+      if (sample !== undefined) scrape.add(sample);
+    });
+    // A body without a length ends without an error when its connection is closed.
+    request.signal.throwIfAborted();
+    format.end();
+    scrape.checkSampleLimit();
+    return { families: format.families.values() };
+  } catch (error) {
+    // A RangeError means that the response is invalid. After any other error it is incomplete.
+    if (!(error instanceof RangeError)) scrape.clearCounts();
+    if (request.signal.aborted)
+      return { failure: `the target did not respond within ${formatDuration(target.timeoutMs)}` };
+    return { failure: reasonOf(error as Error) };
+  } finally {
+    clearTimeout(timer);
+    signal.removeEventListener("abort", abort);
+    abort();
   }
 }
 
-async function request(url: URL, signal: AbortSignal): Promise<IncomingMessage> {
-  const { promise, resolve, reject } = Promise.withResolvers<IncomingMessage>();
-  (url.protocol === "https:" ? getHttps : getHttp)(url, { headers, signal }, resolve).on("error", reject);
-  const response = await promise;
-  if (response.statusCode === 200) return response;
-  response.destroy();
-  throw new Error(`expected the status 200, got ${response.statusCode}`);
-}
-
-/** The lines of a response, without holding more of it than one. */
-async function* linesOf(response: IncomingMessage): AsyncGenerator<string, void, void> {
-  let rest: Buffer = Buffer.alloc(0);
-  for await (const chunk of response as AsyncIterable<Buffer>) {
-    const bytes = rest.length === 0 ? chunk : Buffer.concat([rest, chunk]);
-    let start = 0;
-    for (let end = bytes.indexOf(10); end >= 0; end = bytes.indexOf(10, start)) {
-      yield bytes.toString("utf8", start, end);
-      start = end + 1;
-    }
-    rest = bytes.subarray(start);
-    if (rest.length > lineBytesMax) throw new RangeError(`a line is longer than ${lineBytesMax} bytes`);
-  }
-  if (rest.length > 0) yield rest.toString("utf8");
+function reasonOf(error: Error): string {
+  // A host with several addresses fails with an error for each.
+  if (error instanceof AggregateError) return error.errors.map(reasonOf).join("; ");
+  return error.message === "aborted" ? "the connection was closed before the response ended" : error.message;
 }

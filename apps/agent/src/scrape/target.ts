@@ -1,61 +1,164 @@
+import { unescape as decodePercent } from "node:querystring";
+import type { SecureVersion } from "node:tls";
 import { hostIdFromName } from "../host-id.ts";
+import { acceptHeader, type ScrapeProtocol } from "./protocols.ts";
+import { type RelabelRule, sortedLabels } from "./relabel.ts";
 
-/** Keeps or drops samples by the text that their labels make. */
-export interface SampleRule {
-  /** Joined by the separator; `__name__` is the metric. */
-  readonly sourceLabels: readonly string[];
-  readonly separator: string;
-  /** For the whole text. */
-  readonly pattern: RegExp;
-  readonly action: "keep" | "drop";
+/** A value from the configuration, or the file that holds it. A file is read for each scrape, so that it can be rotated. */
+export type Secret = { readonly text: string } | { readonly file: string };
+
+/** The source of the `Authorization` header. */
+export type Authorization =
+  | { readonly username: Secret | undefined; readonly password: Secret | undefined }
+  | { readonly type: string; readonly credentials: Secret | undefined };
+
+/** A job's `tls_config`. */
+export interface TlsSettings {
+  readonly ca?: Secret | undefined;
+  readonly cert?: Secret | undefined;
+  readonly key?: Secret | undefined;
+  readonly serverName?: string | undefined;
+  readonly skipsVerification?: boolean;
+  readonly minVersion?: SecureVersion | undefined;
+  readonly maxVersion?: SecureVersion | undefined;
 }
 
-/** An exporter to read. */
-export interface Target {
+/** How requests are sent to a target. */
+export interface HttpSettings {
+  readonly followsRedirects: boolean;
+  readonly acceptsGzip: boolean;
+  readonly authorization: Authorization | undefined;
+  readonly tls: TlsSettings;
+}
+
+/** The limits beyond which a scrape fails, by their names in the configuration. 0 means that a limit is not set. */
+export type ScrapeLimits = Readonly<
+  Record<
+    | "sample_limit"
+    | "body_size_limit"
+    | "label_limit"
+    | "label_name_length_limit"
+    | "label_value_length_limit",
+    number
+  >
+>;
+
+/** The settings that all targets of a job share. */
+export interface JobSettings extends HttpSettings {
+  readonly jobName: string;
+  /** Whether an exporter's label wins over a target label of the same name. Otherwise it is renamed to `exported_…`. */
+  readonly honorsLabels: boolean;
+  /** Whether a sample keeps the timestamp that the exporter gives it. */
+  readonly honorsTimestamps: boolean;
+  /** Whether series with their own timestamps get stale markers, too. */
+  readonly tracksTimestampsStaleness: boolean;
+  /** The `Accept` header. */
+  readonly accept: string;
+  readonly fallbackProtocol: ScrapeProtocol;
+  readonly limits: ScrapeLimits;
+  /** The job's `metric_relabel_configs`. */
+  readonly rules: readonly RelabelRule[];
+}
+
+/** An exporter to scrape. */
+export interface Target extends JobSettings {
+  /** Has no user name or password; those are in `authorization`. */
   readonly url: URL;
   readonly hostId: string;
-  /** What all of its series get: `job`, `instance`, and more. */
+  /** The labels that all of its series get: `job`, `instance`, and more. */
   readonly labels: Readonly<Record<string, string>>;
-  /** Whether the exporter's own labels of these names win; else they become `exported_…`. */
-  readonly honorsLabels: boolean;
   readonly intervalMs: number;
-  readonly rules: readonly SampleRule[];
+  readonly timeoutMs: number;
 }
 
 /** How a target differs from one that `--scrape` names. */
-export interface TargetOptions extends Partial<Pick<Target, "labels" | "honorsLabels" | "rules">> {
+export interface TargetOptions extends Partial<Omit<Target, "url" | "hostId">> {
   readonly ownHostId: string;
   readonly intervalMs: number;
+  /** The host name as the operator spelled it; a URL has it in lower case. */
+  readonly hostName?: string;
 }
+
+/** Prometheus's default `scrape_timeout`. */
+export const defaultTimeoutMs = 10_000;
+
+const defaultJob: JobSettings = {
+  jobName: "mon-agent",
+  honorsLabels: false,
+  honorsTimestamps: true,
+  tracksTimestampsStaleness: false,
+  accept: acceptHeader(),
+  fallbackProtocol: "PrometheusText0.0.4",
+  limits: {
+    sample_limit: 0,
+    body_size_limit: 0,
+    label_limit: 0,
+    label_name_length_limit: 0,
+    label_value_length_limit: 0,
+  },
+  rules: [],
+  followsRedirects: true,
+  acceptsGzip: true,
+  authorization: undefined,
+  tls: {},
+};
 
 const loopback = /^(localhost|127\.[\d.]+|\[::1\])$/;
 
 /**
- * The target at an address. One on this machine belongs to the agent's host, and its `instance` names that: agents everywhere read
- * 127.0.0.1.
+ * Creates the target for a URL. A target on this machine belongs to the agent's host, and its `instance` names that host, because
+ * the agents of all machines scrape 127.0.0.1.
  */
 export function targetOf(
   url: URL,
-  { ownHostId, intervalMs, labels, honorsLabels = false, rules = [] }: TargetOptions,
+  { ownHostId, hostName = url.hostname, labels = { job: defaultJob.jobName }, ...settings }: TargetOptions,
 ): Target {
   const port = url.port || (url.protocol === "https:" ? "443" : "80");
-  const isHere = loopback.test(url.hostname);
+  const isLocal = loopback.test(url.hostname);
+  const username = { text: decodePercent(url.username) };
+  const password = { text: decodePercent(url.password) };
   return {
-    ...{ url, honorsLabels, intervalMs, rules },
-    hostId: isHere ? ownHostId : hostIdFromName(url.hostname.replace(/^\[|\]$/g, "")),
-    labels: { job: "mon-agent", instance: `${isHere ? ownHostId : url.hostname}:${port}`, ...labels },
+    ...defaultJob,
+    ...((url.username !== "" || url.password !== "") && { authorization: { username, password } }),
+    timeoutMs: Math.min(defaultTimeoutMs, settings.intervalMs),
+    ...settings,
+    url: new URL(`${url.origin}${url.pathname}${url.search}`),
+    hostId: isLocal ? ownHostId : hostIdFromName(url.hostname.replace(/^\[|\]$/g, "")),
+    labels: { instance: `${isLocal ? ownHostId : hostName}:${port}`, ...labels },
   };
 }
 
-/** Whether the rules let a sample pass. */
-export function isKept(
-  rules: readonly SampleRule[],
-  { name, labels }: { readonly name: string; readonly labels: Readonly<Record<string, string>> },
-): boolean {
-  return rules.every(({ sourceLabels, separator, pattern, action }) => {
-    const text = sourceLabels
-      .map((label) => (label === "__name__" ? name : (labels[label] ?? "")))
-      .join(separator);
-    return pattern.test(text) === (action === "keep");
-  });
+/**
+ * Makes sure that each target has its own series. A target that a job lists twice is scraped once. Targets that would have the same
+ * labels, such as two paths on one port, get the label `scrape_url`.
+ *
+ * @throws {RangeError} if that label does not tell them apart
+ */
+export function distinctTargets(targets: readonly Target[]): Target[] {
+  const unique = new Map(
+    targets.map((target) => [`${target.jobName} ${target.url} ${labelsKey(target)}`, target]),
+  );
+  const groups = Map.groupBy(unique.values(), labelsKey);
+  const labelled = [...unique.values()].map((target) =>
+    groups.get(labelsKey(target))!.length === 1
+      ? target
+      : { ...target, labels: { ...target.labels, scrape_url: redactedUrl(target.url) } },
+  );
+  for (const [first, second] of Map.groupBy(labelled, labelsKey).values()) {
+    if (second === undefined) continue;
+    throw new RangeError(
+      `two targets at ${redactedUrl(first!.url)} have the same labels and would write the same series: give each its own job or labels in --scrape-config`,
+    );
+  }
+  return labelled;
+}
+
+/** Returns a URL for logs and labels: without credentials, and without the values of parameters that are named like secrets. */
+export function redactedUrl({ protocol, host, pathname, search }: URL): string {
+  const query = search.replace(/([?&][^=&]*(?:token|key|secret|pass|auth|sig)[^=&]*=)[^&]*/gi, "$1xxxxx");
+  return `${protocol}//${host}${pathname}${query}`;
+}
+
+function labelsKey({ labels }: Target): string {
+  return JSON.stringify(sortedLabels(Object.entries(labels)));
 }

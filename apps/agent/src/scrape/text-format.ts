@@ -1,77 +1,124 @@
-import type { SampleInput } from "@mon/client";
+import type { SampleKind } from "@mon/client";
 
 /** A sample as an exporter prints it. */
-export interface PrintedSample extends SampleInput {
-  readonly labels: Readonly<Record<string, string>>;
-  /** Its own time, in milliseconds since the Unix epoch; hardly any exporter gives one. */
+export interface PrintedSample {
+  /** The metric name and labels, unparsed; see {@link parseSeries}. */
+  readonly series: string;
+  readonly value: number;
+  readonly kind: SampleKind | undefined;
+  /** Its own timestamp, in milliseconds since the Unix epoch. Few exporters give one. */
   readonly timestampMs: number | undefined;
 }
 
-const name = /\s*([a-zA-Z_:][a-zA-Z0-9_:]*)\s*/y;
-const label = /\s*([a-zA-Z_][a-zA-Z0-9_]*)\s*=\s*"((?:[^"\\]|\\.)*)"\s*(?:,\s*|(?=\}))/y;
-/** What stands after `#` is an exemplar. */
-const value = /\s*([^\s#]+)(?:\s+(-?\d+(?:\.\d+)?))?\s*(?:#.*)?$/y;
+const openMetricsTypes = [
+  "counter",
+  "gauge",
+  "histogram",
+  "gaugehistogram",
+  "summary",
+  "info",
+  "stateset",
+  "unknown",
+] as const;
 
-const escapes: Readonly<Record<string, string>> = { "\\n": "\n", '\\"': '"', "\\\\": "\\" };
-const infinities: Readonly<Record<string, number>> = {
-  inf: Number.POSITIVE_INFINITY,
-  "+inf": Number.POSITIVE_INFINITY,
-  "-inf": Number.NEGATIVE_INFINITY,
-};
+/** The `# TYPE`, `# HELP` and `# UNIT` of a metric family. */
+export interface MetricFamily {
+  readonly name: string;
+  type: (typeof openMetricsTypes)[number];
+  help: string;
+  unit: string;
+}
+
+/** The families of a scrape beyond this number have no metadata. */
+const familiesMax = 20_000;
+
+const metricName = "[a-zA-Z_:][a-zA-Z0-9_:]*";
+const quoted = String.raw`"[^"\\]*(?:\\.[^"\\]*)*"`;
+const seriesPattern = new RegExp(String.raw`\s*(${metricName})?(?:\s*\{[^"}]*(?:${quoted}[^"}]*)*\})?`, "sy");
+/** A value, a timestamp, and an exemplar, which is ignored. */
+const valuePattern = /\s*([^\s#]+)(?:\s+([^\s#]+))?(?:\s+#\s*\{.*|\s*)$/sy;
+/** A label, or a quoted metric name. */
+const labelPattern = new RegExp(String.raw`\s*(?:([a-zA-Z_]\w*|${quoted})\s*=\s*)?(${quoted})\s*,?`, "sy");
+const metadataPattern = new RegExp(
+  String.raw`^\s*#\s+(HELP|TYPE|UNIT)\s+(${metricName}|${quoted})(?:\s(.*))?$`,
+  "s",
+);
 
 /**
- * Reads what exporters print, line by line: Prometheus's text format, and OpenMetrics from those that print nothing else.
+ * Parses one response line by line: Prometheus's text format or OpenMetrics, both with quoted UTF-8 names. It is more lenient than
+ * Prometheus only where the meaning is clear: in white space, including CRLF, and in comments and exemplars.
  *
  * @see https://prometheus.io/docs/instrumenting/exposition_formats/
  */
 export class TextFormat {
-  readonly #timeUnitMs: number;
-  /** What the last `# TYPE` was about. */
-  #family = "";
-  #type = "";
+  /** The metadata so far, by the name of the family. */
+  readonly families: Map<string, MetricFamily> = new Map();
+  readonly #isOpenMetrics: boolean;
+  /** The family of the last `# TYPE`. */
+  #family: MetricFamily | undefined;
+  #state: "empty" | "reading" | "ended" = "empty";
 
-  /** @param isOpenMetrics - its times are in seconds, not in milliseconds */
   constructor(isOpenMetrics: boolean) {
-    this.#timeUnitMs = isOpenMetrics ? 1_000 : 1;
+    this.#isOpenMetrics = isOpenMetrics;
   }
 
-  /** @returns the sample of a line; undefined when it has none. @throws {RangeError} when it is no line of the format */
+  /** Returns the sample of a line, or undefined if it has none. @throws {RangeError} if the line is invalid */
   read(line: string): PrintedSample | undefined {
+    if (this.#state === "ended") throw new RangeError("the response continues after # EOF");
+    this.#state = "reading";
     if (/^\s*(#|$)/.test(line)) {
-      const [, family, type] = /^\s*#\s*TYPE\s+(\S+)\s+(\S+)/.exec(line) ?? [];
-      if (family !== undefined) [this.#family, this.#type] = [family, type!];
+      this.#readComment(line.trimEnd());
       return undefined;
     }
-    const named = matchAt(name, line, 0);
-    if (named === undefined) throw malformed(line);
-    let position = name.lastIndex;
-    const labels: Record<string, string> = {};
-    if (line[position] === "{") {
-      position++;
-      for (let found = matchAt(label, line, position); found; found = matchAt(label, line, position)) {
-        position = label.lastIndex;
-        // An empty label is none.
-        if (found[2] !== "") labels[found[1]!] = found[2]!.replace(/\\[\\n"]/g, (text) => escapes[text]!);
-      }
-      while (line[position] === " ") position++;
-      if (line[position++] !== "}") throw malformed(line);
-    }
-    const [, text = "", time] = matchAt(value, line, position) ?? [];
-    const read = numberOf(text);
-    if (read === undefined) throw malformed(line);
-    return {
-      name: named[1]!,
-      labels,
-      value: read,
-      kind: this.#kindOf(named[1]!),
-      timestampMs: time === undefined ? undefined : Math.round(Number(time) * this.#timeUnitMs),
-    };
+    const [series = "", name] = matchAt(seriesPattern, line, 0) ?? [];
+    const [, valueText = "", timeText] = matchAt(valuePattern, line, series.length) ?? [];
+    const value = parseFloat64(valueText);
+    if (value === undefined) throw malformed(line);
+    const timestampMs = timeText === undefined ? undefined : this.#parseTimestamp(timeText, line);
+    return { series, value, timestampMs, kind: name === undefined ? undefined : this.#kindOf(name) };
   }
 
-  #kindOf(sample: string): SampleInput["kind"] {
-    if (!sample.startsWith(this.#family) || this.#family === "") return undefined;
-    const suffix = sample.slice(this.#family.length);
-    switch (this.#type) {
+  /** Checks that the response is complete. @throws {RangeError} if it was cut off */
+  end(): void {
+    if (this.#isOpenMetrics && this.#state === "reading")
+      throw new RangeError("the response is OpenMetrics, but does not end with # EOF");
+  }
+
+  #readComment(line: string): void {
+    if (this.#isOpenMetrics && line === "# EOF") this.#state = "ended";
+    const [, keyword, written, text = ""] = metadataPattern.exec(line) ?? [];
+    if (written === undefined) return;
+    const name = unquote(written);
+    const family = this.families.get(name) ?? { name, type: "unknown", help: "", unit: "" };
+    if (keyword === "TYPE") {
+      const wanted = text.trim() === "untyped" ? "unknown" : text.trim();
+      const type = openMetricsTypes.find((each) => each === wanted);
+      if (type === undefined)
+        throw new RangeError(`expected a metric type such as gauge, got ${line.slice(0, 200)}`);
+      family.type = type;
+      this.#family = family;
+    } else if (keyword === "HELP") {
+      family.help = unescapeText(text, this.#isOpenMetrics ? /\\[\\n"]/g : /\\[\\n]/g);
+    } else if (this.#isOpenMetrics) {
+      family.unit = text;
+    } else {
+      return;
+    }
+    if (this.families.size < familiesMax) this.families.set(name, family);
+  }
+
+  #parseTimestamp(text: string, line: string): number {
+    // OpenMetrics has seconds with a fraction, the text format whole milliseconds.
+    const time = this.#isOpenMetrics || /^\d+$/.test(text) ? parseFloat64(text) : undefined;
+    if (time === undefined || !Number.isFinite(time)) throw malformed(line);
+    return this.#isOpenMetrics ? Math.trunc(time * 1_000) : time;
+  }
+
+  #kindOf(name: string): SampleKind | undefined {
+    const family = this.#family;
+    if (family === undefined || !name.startsWith(family.name)) return undefined;
+    const suffix = name.slice(family.name.length);
+    switch (family.type) {
       case "gauge":
         return suffix === "" ? "gauge" : undefined;
       case "counter":
@@ -85,17 +132,53 @@ export class TextFormat {
   }
 }
 
+/**
+ * Parses {@link PrintedSample.series} into labels, with the metric name as `__name__`. Labels with empty values are included.
+ *
+ * @throws {RangeError} if it is invalid or has no name
+ */
+export function parseSeries(series: string): [name: string, value: string][] {
+  const brace = series.indexOf("{");
+  const name = (brace < 0 ? series : series.slice(0, brace)).trim();
+  const labels: [string, string][] = name === "" ? [] : [["__name__", name]];
+  if (brace >= 0) {
+    let position = brace + 1;
+    for (
+      let found = matchAt(labelPattern, series, position);
+      found;
+      found = matchAt(labelPattern, series, position)
+    ) {
+      position = labelPattern.lastIndex;
+      labels.push([unquote(found[1] ?? "__name__"), unquote(found[2]!)]);
+    }
+    if (series.slice(position).trim() !== "}") throw malformed(series);
+  }
+  if (!labels.some(([label, value]) => label === "__name__" && value !== "")) throw malformed(series);
+  return labels;
+}
+
 function matchAt(pattern: RegExp, line: string, position: number): RegExpExecArray | undefined {
   pattern.lastIndex = position;
   return pattern.exec(line) ?? undefined;
 }
 
-/** A value as Go prints and reads it; undefined when it is none. */
-function numberOf(text: string): number | undefined {
-  const lower = text.toLowerCase();
-  if (lower === "nan") return Number.NaN;
-  const number = infinities[lower] ?? Number(text);
-  return text === "" || Number.isNaN(number) ? undefined : number;
+function unquote(text: string): string {
+  return text.startsWith('"') ? unescapeText(text.slice(1, -1), /\\[\\n"]/g) : text;
+}
+
+function unescapeText(text: string, escapes: RegExp): string {
+  return text.replace(escapes, (pair) => (pair === "\\n" ? "\n" : pair[1]!));
+}
+
+/** Parses a decimal number as Go does. Returns undefined for anything else, and for a number that overflows. */
+function parseFloat64(text: string): number | undefined {
+  if (/^[+-]?(\d+(\.\d*)?|\.\d+)(e[+-]?\d+)?$/i.test(text)) {
+    const number = Number(text);
+    return Number.isFinite(number) ? number : undefined;
+  }
+  if (/^[+-]?inf(inity)?$/i.test(text))
+    return text[0] === "-" ? Number.NEGATIVE_INFINITY : Number.POSITIVE_INFINITY;
+  return /^nan$/i.test(text) ? Number.NaN : undefined;
 }
 
 function malformed(line: string): RangeError {

@@ -1,0 +1,164 @@
+import { oddityOf } from "@mon/config/text";
+import { parseYaml } from "@mon/config/yaml";
+import { LineCounter, visit } from "yaml";
+import { durationMs } from "../duration.ts";
+
+/** Limits how far aliases can expand a file. Each job may refer to the same few anchors. */
+const aliasCountMax = 100_000;
+
+/**
+ * A mapping in a Prometheus configuration. Values are read as Go's YAML package reads them: the field decides the type, so a string
+ * keeps its spelling (`1.10`, `007`), and a field without a value has the zero value of its type.
+ *
+ * All methods throw a RangeError that names the field. The section remembers which fields were read; see {@link refuseUnread}.
+ */
+export class ConfigSection {
+  readonly path: string;
+  readonly #fields: ReadonlyMap<string, unknown>;
+  readonly #read = new Set<string>();
+
+  private constructor(value: unknown, path: string) {
+    if (value !== null && !(value instanceof Map)) throw mismatch(path || "the file", "a mapping", value);
+    this.path = path;
+    this.#fields = new Map([...(value ?? [])].map(([name, field]) => [String(name), field]));
+  }
+
+  /** Parses a file and returns its top level. */
+  static parse(text: string): ConfigSection {
+    const lineCounter = new LineCounter();
+    const document = parseYaml(text, { lineCounter, merge: true });
+    const [error] = document.errors;
+    if (error !== undefined) {
+      // What follows a colon may quote the file, and with it a password.
+      const found = { line: lineCounter.linePos(error.pos[0]).line, value: error.message.split(": ")[0] };
+      const { line, value } = oddityOf(text) ?? found;
+      throw new RangeError(`invalid YAML on line ${line}: ${value}`);
+    }
+    visit(document, {
+      Scalar(_, node) {
+        // A merge key is a symbol.
+        if (node.value !== null && !["string", "symbol"].includes(typeof node.value))
+          node.value = node.source;
+      },
+    });
+    let content: unknown;
+    try {
+      content = document.toJS({ mapAsMap: true, maxAliasCount: aliasCountMax });
+    } catch (cause) {
+      throw new RangeError(`invalid YAML: ${(cause as Error).message}`, { cause });
+    }
+    return new ConfigSection(content, "");
+  }
+
+  /** The names of the fields that are present. */
+  get names(): string[] {
+    return [...this.#fields.keys()];
+  }
+
+  /** Returns whether a field is present and has a value. */
+  has(name: string): boolean {
+    return (this.#fields.get(name) ?? null) !== null;
+  }
+
+  string(name: string, fallback = ""): string {
+    return this.#fields.has(name) ? stringOf(this.#take(name), this.#pathOf(name)) : fallback;
+  }
+
+  strings(name: string): string[] {
+    return this.#list(name).map((item, i) => stringOf(item, `${this.#pathOf(name)}[${i}]`));
+  }
+
+  /** Reads one of a list of strings; undefined if the field is missing or empty. */
+  choice<Choice extends string>(name: string, choices: readonly Choice[]): Choice | undefined {
+    const text = this.string(name);
+    const choice = choices.find((each) => each === text);
+    if (choice !== undefined || text === "") return choice;
+    throw this.error(name, `expected one of ${choices.join(", ")}, got ${text}`);
+  }
+
+  /** Reads a boolean of YAML 1.1, which includes `yes` and `off`. */
+  boolean(name: string, fallback: boolean): boolean {
+    const text = this.string(name, String(fallback));
+    if (/^(true|yes|y|on)$/i.test(text)) return true;
+    if (/^(false|no|n|off|)$/i.test(text)) return false;
+    throw this.error(name, `expected true or false, got ${text}`);
+  }
+
+  /** Reads a non-negative integer; 0 if the field is missing. */
+  count(name: string): number {
+    const text = this.string(name);
+    // In YAML 1.1, a leading zero means octal.
+    const count = Number(text.replaceAll("_", "").replace(/^0(?=[0-7]+$)/, "0o"));
+    if (Number.isSafeInteger(count) && count >= 0) return count;
+    throw this.error(name, `expected a non-negative integer, got ${text}`);
+  }
+
+  /** Reads a duration; undefined if the field is missing or 0, which Prometheus treats alike. */
+  durationMs(name: string): number | undefined {
+    const text = this.string(name);
+    const ms = text === "" || text === "0" ? 0 : durationMs(text);
+    if (ms === undefined) throw this.error(name, `expected a duration such as 15s or 1m30s, got ${text}`);
+    return ms || undefined;
+  }
+
+  /** Reads a size; 0 if the field is missing. As in Prometheus, `KB` and `KiB` are both 1,024 bytes. */
+  bytes(name: string): number {
+    const text = this.string(name);
+    if (text === "" || text === "0") return 0;
+    const [, number, prefix = ""] = /^(\d+(?:\.\d+)?)(?:([KMGT])i?)?B$/.exec(text) ?? [];
+    if (number === undefined) throw this.error(name, `expected a size such as 10MB, got ${text}`);
+    return Math.floor(Number(number) * 1_024 ** ["", "K", "M", "G", "T"].indexOf(prefix));
+  }
+
+  /** Reads a mapping; an empty one if the field is missing. */
+  section(name: string): ConfigSection {
+    return new ConfigSection(this.#take(name), this.#pathOf(name));
+  }
+
+  sections(name: string): ConfigSection[] {
+    return this.#list(name).map((item, i) => new ConfigSection(item, `${this.#pathOf(name)}[${i}]`));
+  }
+
+  /** Accepts fields without reading them. */
+  ignore(names: readonly string[]): void {
+    for (const name of names) this.#read.add(name);
+  }
+
+  /** Refuses the first field that was not read, because ignoring it might select other data than the operator intends. */
+  refuseUnread(): void {
+    const name = this.names.find((each) => !this.#read.has(each));
+    if (name !== undefined)
+      throw this.error(name, "mon-agent does not support this field; check its spelling, or remove it");
+  }
+
+  /** Creates the error for a field. */
+  error(name: string, message: string): RangeError {
+    return new RangeError(`${this.#pathOf(name)}: ${message}`);
+  }
+
+  #take(name: string): unknown {
+    this.#read.add(name);
+    return this.#fields.get(name) ?? null;
+  }
+
+  #list(name: string): readonly unknown[] {
+    const value = this.#take(name) ?? [];
+    if (Array.isArray(value)) return value;
+    throw mismatch(this.#pathOf(name), "a list", value);
+  }
+
+  #pathOf(name: string): string {
+    return this.path === "" ? name : `${this.path}.${name}`;
+  }
+}
+
+function stringOf(value: unknown, path: string): string {
+  if (value === null || typeof value === "string") return value ?? "";
+  throw mismatch(path, "a single value", value);
+}
+
+/** The error names only the type of the value, which may be a secret. */
+function mismatch(path: string, expected: string, value: unknown): RangeError {
+  const found = value instanceof Map ? "a mapping" : Array.isArray(value) ? "a list" : "a single value";
+  return new RangeError(`${path}: expected ${expected}, got ${found}`);
+}
