@@ -354,7 +354,7 @@ export function composeBroker(deps: BrokerDeps): BrokerParts {
     ) => foreign.submit(reports, mayReportFor, counters),
   });
   const otlpWrites = writesBy(protocols.otlp);
-  const otlp = new MetricsExport(otlpWrites);
+  const otlp = new MetricsExport({ ...otlpWrites, sawInstance: (hostId) => hosts.watch.sawInstance(hostId) });
 
   const portNames = new Map<number, string>();
   const metrics = createMetrics({
@@ -379,6 +379,7 @@ export function composeBroker(deps: BrokerDeps): BrokerParts {
     isRestart: existsSync(fileOf(config, "clock.json") ?? ""),
     series: () => openSeries(source),
     hostStates: () => hosts.watch.upByKey(),
+    mutedHosts: () => hosts.watch.mutedKeys(),
     senders: () => liveness.senders(clock.now()),
     submit: intake.forProtocol(foreign.rules, false).submit,
   });

@@ -22,7 +22,7 @@ describe("brokers of a cluster", () => {
   const alive = new Set<string>();
   let beating: NodeJS.Timeout;
   /** Hosts that only report, each time to another broker. */
-  const reporting = new Set(["push-0", "push-1", "push-2", "push-3"]);
+  const reporting = new Set(["push-0", "push-1", "push-2", "push-3", "job"]);
   let pushing: NodeJS.Timeout;
   const agent = createServer((_, response) => {
     const protocol = { min: 1, max: 1 };
@@ -94,7 +94,9 @@ describe("brokers of a cluster", () => {
     pushing = setInterval(() => {
       turn++;
       for (const [i, hostId] of [...reporting].entries()) {
-        const report = { hostId, timestampMs: BigInt(Date.now()), samples: [{ name: "m", value: 1 }] };
+        const labels = [{ name: "region", value: "eu" }];
+        const samples = [{ name: hostId === "job" ? "m" : "node_load1", value: 1, labels }];
+        const report = { hostId, timestampMs: BigInt(Date.now()), samples };
         const { monitor } = cluster.broker(ids[(turn + i) % ids.length]!);
         monitor.push({ reports: [report] }).catch(() => {});
       }
@@ -161,14 +163,41 @@ describe("brokers of a cluster", () => {
     const states = async () => (await Promise.all([...reporting].map(stateOf))).map((host) => host?.state);
     const healthy = (): unknown[] => [...reporting].map(() => HostState.HEALTHY);
     await vi.waitFor(async () => expect(await states()).toEqual(healthy()), waiting);
+    await agreed("push-1", { labels: { region: "eu" } });
     reporting.delete("push-0");
+    reporting.delete("job");
     await vi.waitFor(async () => {
       const host = await stateOf("push-0");
       expect([host?.state, host?.lastTransition?.reason]).toEqual([HostState.DOWN, "its reports stopped"]);
     }, waiting);
     expect(await states()).toEqual(healthy());
+    // A sender that is no machine has ended.
+    await vi.waitFor(() => expect(stateOf("job")).rejects.toThrow("is not watched"), waiting);
     // Later tests must not see this change arrive.
     await agreed("push-0", { state: HostState.DOWN });
+  });
+
+  it("all say that two machines call themselves localhost, although each reports to another broker", {
+    timeout,
+  }, async () => {
+    await vi.waitFor(
+      async () => {
+        for (const machine of ["a", "b"]) {
+          const samples = [{ name: "up", value: 1, labels: [{ name: "machine", value: machine }] }];
+          await cluster
+            .broker(machine)
+            .monitor.push({ reports: [{ hostId: "localhost", timestampMs: BigInt(Date.now()), samples }] });
+        }
+        for (const nodeId of ids) {
+          const { findings } = await cluster.broker(nodeId).admin.status({});
+          expect(findings.map(({ summary }) => summary)).toContain(
+            "several machines report as the host localhost",
+          );
+        }
+      },
+      { ...waiting, interval: 1_000 },
+    );
+    await hostsOf("a").unregisterHost({ key: "localhost" });
   });
 
   // A host may be silent for nine seconds, and a broker for ten.

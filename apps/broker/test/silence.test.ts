@@ -35,7 +35,7 @@ it("names each host that falls silent, whatever protocol it uses, and none that 
   client.start();
   const otlp = createServiceClient(MetricsService, broker.transport);
   const report = (hostId: string): void => {
-    client.report({ hostId, timestampMs: Date.now(), samples: [{ name: "load", value: 1 }] });
+    client.report({ hostId, timestampMs: Date.now(), samples: [{ name: "node_load1", value: 1 }] });
   };
   let native = setInterval(() => report("native"), 500);
   const steady = setInterval(() => report("steady"), 500);
@@ -92,7 +92,9 @@ function exportOf(host: string): ExportMetricsServiceRequest {
   const name = { value: { case: "stringValue" as const, value: host } };
   const timeUnixNano = BigInt(Date.now()) * 1_000_000n;
   const dataPoints = [{ timeUnixNano, value: { case: "asDouble" as const, value: 1 } }];
-  const metrics = [{ name: "load", data: { case: "gauge" as const, value: { dataPoints } } }];
+  const metrics = [
+    { name: "system.cpu.load_average.1m", data: { case: "gauge" as const, value: { dataPoints } } },
+  ];
   return create(ExportMetricsServiceRequestSchema, {
     resourceMetrics: [
       { resource: { attributes: [{ key: "host.name", value: name }] }, scopeMetrics: [{ metrics }] },

@@ -18,6 +18,7 @@ import {
   type GetScalingResponse,
   type HostLatest,
   HostOrder,
+  type HostResources,
   type HostScan,
   HostService,
   type ListMembersResponse,
@@ -36,8 +37,10 @@ import type { AccessToken } from "./access-token.ts";
 import type { PromqlSeries } from "./alert-history.ts";
 import { bearing } from "./bearing.ts";
 import type { ConfigDraft } from "./config-draft.ts";
+import { pieceOfPromql } from "./frame.ts";
 import { intervalOfSeries } from "./rhythm.ts";
 import type { Grid } from "./step.ts";
+import { type Vital, vitalQuery } from "./vital.ts";
 
 /** A question that has no answer after this long is given up, in milliseconds. */
 const CALL_TIMEOUT_MS = 10_000;
@@ -135,19 +138,43 @@ export class Broker {
   }
 
   /** The series of a PromQL query. @throws {Error} with the broker's reason */
-  async promql(
+  async promql(query: string, grid: Grid, signal: AbortSignal): Promise<PromqlSeries[]> {
+    return (await this.#promql(query, grid, signal)).value;
+  }
+
+  /** The lines of a vital, host by host. @throws {Error} with the broker's reason */
+  async vital(
+    vital: Vital,
+    hosts: readonly string[],
+    grid: Grid,
+    signal: AbortSignal,
+  ): Promise<Answer<SeriesValues[]>> {
+    const answers = await Promise.all(
+      hosts.map((hostId) =>
+        this.#promql(vitalQuery(vital, hostId, grid.stepMs, hosts.length === 1), grid, signal),
+      ),
+    );
+    return {
+      value: answers.flatMap(({ value }, index) =>
+        value.map((series) => pieceOfPromql(hosts[index]!, series, grid)),
+      ),
+      missing: [...new Set(answers.flatMap((answer) => answer.missing))],
+    };
+  }
+
+  async #promql(
     query: string,
     { startMs, endMs, stepMs }: Grid,
     signal: AbortSignal,
-  ): Promise<PromqlSeries[]> {
+  ): Promise<Answer<PromqlSeries[]>> {
     const times = { start: `${startMs / 1_000}`, end: `${endMs / 1_000}`, step: `${stepMs / 1_000}` };
     const response = await this.#get(
       `/api/v1/query_range?${new URLSearchParams({ query, ...times })}`,
       signal,
     );
-    const { data, error } = await response.json().catch(() => ({}));
+    const { data, error, warnings = [] } = await response.json().catch(() => ({}));
     if (data === undefined) throw new Error(error ?? `the broker answered ${response.status}`);
-    return data.result;
+    return { value: data.result, missing: warnings };
   }
 
   /** Holds back notifications of alerts with these labels. @returns where it is not in force, for people */
@@ -261,17 +288,18 @@ export class Broker {
     return hosts[0]?.hostId === hostId ? hosts[0].series : 0;
   }
 
-  /** Last values of the named hosts: of the named metrics, or of all. */
-  async latest(
-    hosts: readonly string[],
-    names: readonly string[] | null,
-    signal: AbortSignal,
-  ): Promise<Answer<HostLatest[]>> {
+  /** The current CPU, memory, disk, network and load of the named hosts. */
+  async resources(hosts: readonly string[], signal: AbortSignal): Promise<Answer<HostResources[]>> {
+    if (hosts.length === 0) return { value: [], missing: [] };
+    const answer = await this.#query.queryHostResources({ hosts: [...hosts] }, { signal });
+    return { value: answer.hosts, missing: missing(answer) };
+  }
+
+  /** Last values of all metrics of the named hosts. */
+  async latest(hosts: readonly string[], signal: AbortSignal): Promise<Answer<HostLatest[]>> {
     // The broker would take it for all hosts.
     if (hosts.length === 0) return { value: [], missing: [] };
-    const matchers =
-      names === null ? [] : [{ label: "__name__", type: MatchType.REGEXP, value: names.join("|") }];
-    const answer = await this.#query.queryLatest({ hosts: [...hosts], matchers }, { signal });
+    const answer = await this.#query.queryLatest({ hosts: [...hosts] }, { signal });
     return { value: answer.hosts, missing: missing(answer) };
   }
 
@@ -298,17 +326,19 @@ export class Broker {
   }
 
   /**
-   * The rhythm of a metric: milliseconds between two samples, of the slowest host; null when no series has two samples
+   * The rhythm of metrics: milliseconds between two samples, of the slowest host; null when no series has two samples
    * in the past twenty minutes.
    */
   async interval(
     hosts: readonly string[],
-    name: string,
+    names: readonly string[],
     nowMs: number,
     signal: AbortSignal,
   ): Promise<number | null> {
+    const matchers = [{ label: "__name__", type: MatchType.REGEXP, value: names.join("|") }];
+    const metrics = names.length === 1 ? { name: names[0]! } : { matchers };
     for (const spanMs of [90_000, 1_200_000]) {
-      const request = { hosts: [...hosts], name, startMs: BigInt(Math.floor(nowMs - spanMs)) };
+      const request = { hosts: [...hosts], ...metrics, startMs: BigInt(Math.floor(nowMs - spanMs)) };
       const { value } = await this.#collect(request, signal);
       const intervalMs = intervalOfSeries(value);
       if (intervalMs !== null) return intervalMs;

@@ -1,13 +1,13 @@
 import type { VNode } from "preact";
 import { useMemo, useState } from "preact/hooks";
-import { type Frame, frameOfSeries, frameOfVital, gridSeconds, summarise } from "./frame.ts";
+import { frameOfSeries, gridSeconds, summarise } from "./frame.ts";
 import { lineTitle } from "./line-title.ts";
 import { Missing } from "./missing.tsx";
 import { lineStyles } from "./palette.ts";
 import { Plot } from "./plot.tsx";
 import { Swatch } from "./swatch.tsx";
 import { formatValue, type Unit } from "./unit.ts";
-import { type RangeView, useRange } from "./use-range.ts";
+import { useRange } from "./use-range.ts";
 import { useWidth } from "./use-width.ts";
 import { ValuesTable } from "./values-table.tsx";
 import type { Vital } from "./vital.ts";
@@ -35,7 +35,7 @@ export function ChartCard({ subject, hosts, rangeMs }: ChartCardProps): VNode {
   const [card, width] = useWidth<HTMLElement>();
   const [cursor, setCursor] = useState<number | null>(null);
   const { view, problem } = useRange({ ...subject, hosts, rangeMs, widthPx: width });
-  const frame = useMemo(() => frameOf(subject, hosts, view), [view]);
+  const frame = useMemo(() => view && frameOfSeries(view.pieces, view.grid), [view]);
   const styles = lineStyles(frame?.lines.map((line) => line.hostId) ?? [], hosts);
   const values = useMemo(() => frame?.lines.map((line) => line.values) ?? [], [frame]);
   const seconds = useMemo(() => (frame === null ? [] : gridSeconds(frame.grid)), [frame]);
@@ -81,11 +81,4 @@ export function ChartCard({ subject, hosts, rangeMs }: ChartCardProps): VNode {
       )}
     </figure>
   );
-}
-
-function frameOf(subject: ChartSubject, hosts: readonly string[], view: RangeView | null): Frame | null {
-  if (view === null) return null;
-  return subject.vital === null
-    ? frameOfSeries(view.pieces, view.grid)
-    : frameOfVital(subject.vital, view.pieces, hosts, view.grid);
 }

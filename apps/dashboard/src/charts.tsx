@@ -75,8 +75,11 @@ export function Charts({ state, change, hosts, metrics }: ChartsProps): VNode {
 
 function chartSubjects(metrics: readonly Metric[]): ChartSubject[] {
   const names = new Set(metrics.map((metric) => metric.name));
-  const vitals = CHART_VITALS.filter((vital) => names.has(vital.name));
-  if (vitals.length > 0) return vitals.map((vital) => ({ ...vital, vital }));
+  const vitals = CHART_VITALS.flatMap((vital) => {
+    const name = vital.names.find((each) => names.has(each));
+    return name === undefined ? [] : [{ ...vital, name, rate: vital.id === "network", vital }];
+  });
+  if (vitals.length > 0) return vitals;
   return metrics.slice(0, CHARTS_MAX).map((metric) => subjectOfMetric(metric));
 }
 

@@ -113,7 +113,9 @@ export function Explorer({ state, change, hosts, metrics }: ChartsProps): VNode 
 function chosenMetric(metrics: readonly Metric[], name: string): Metric | undefined {
   if (name !== "") return metrics.find((metric) => metric.name === name);
   const clear = metrics.filter((metric) => metric.series <= LINES_MAX);
-  const vitals = CHART_VITALS.flatMap((vital) => clear.find((metric) => metric.name === vital.name) ?? []);
+  const vitals = CHART_VITALS.flatMap(
+    (vital) => clear.find((metric) => metric.name === vital.names[0]) ?? [],
+  );
   return vitals[0] ?? metrics[0];
 }
 

@@ -1,7 +1,9 @@
-import type { SeriesValues } from "@mon/proto";
+import { create } from "@bufbuild/protobuf";
+import { type SeriesValues, SeriesValuesSchema } from "@mon/proto";
+import type { PromqlSeries } from "./alert-history.ts";
 import { labelsOf } from "./host.ts";
 import type { Grid } from "./step.ts";
-import type { Labels, Vital } from "./vital.ts";
+import type { Labels } from "./vital.ts";
 
 /** A value at an instant of the grid; `undefined` is drawn across, `null` is a gap. */
 export type FrameValue = number | null | undefined;
@@ -108,31 +110,14 @@ export function frameOfSeries(pieces: readonly SeriesValues[], grid: Grid, only 
   return { grid, lines: lines.filter((line) => kept.has(line)), omitted: lines.length - LINES_MAX };
 }
 
-/** The lines of a vital, host by host in the given order. */
-export function frameOfVital(
-  vital: Vital,
-  pieces: readonly SeriesValues[],
-  hosts: readonly string[],
-  grid: Grid,
-): Frame {
-  const series = gridSeries(pieces, grid);
-  const lines = hosts.flatMap((hostId) => {
-    const own = series.filter((each) => each.hostId === hostId);
-    if (own.length === 0) return [];
-    return vital
-      .lines(
-        own.map(({ labels }) => labels),
-        hosts.length === 1,
-      )
-      .map((line) => ({
-        hostId,
-        name: line.name,
-        values: markGaps(
-          own[0]!.values.map((_, index) => line.combine(own.map(({ values }) => values[index]))),
-        ),
-      }));
+/** A series of a PromQL query, in the form that the query service gives. */
+export function pieceOfPromql(hostId: string, { metric, values }: PromqlSeries, grid: Grid): SeriesValues {
+  return create(SeriesValuesSchema, {
+    series: { hostId, labels: Object.entries(metric).map(([name, value]) => ({ name, value })) },
+    baseMs: BigInt(grid.startMs),
+    offsetsMs: values.map(([seconds]) => Math.round(seconds * 1_000) - grid.startMs),
+    values: values.map(([, value]) => Number(value)),
   });
-  return { grid, lines: lines.slice(0, LINES_MAX), omitted: Math.max(0, lines.length - LINES_MAX) };
 }
 
 /** Instants of a grid in seconds, as charts want them. */

@@ -3,12 +3,9 @@ import type { Broker } from "./broker.ts";
 import { type HostRow, hostRow } from "./host.ts";
 import type { Answers, HostChanges } from "./host-changes.ts";
 import { type HostFilter, queryOf } from "./host-query.ts";
-import { COLUMN_VITALS } from "./vital.ts";
 
 /** A host with more series than this is not asked for its newest metrics: the answer would be long. */
 const RECENT_SERIES_MAX = 200;
-
-const VITAL_NAMES = COLUMN_VITALS.map((vital) => vital.name);
 
 /** A page of the table of hosts. */
 export interface HostPage {
@@ -49,15 +46,21 @@ export class HostTable {
       this.#broker.findHosts(query, signal),
     );
     const reporting = hosts.flatMap(({ hostId, lastReportMs }) => (lastReportMs > 0n ? hostId : []));
-    const vitals = await this.#broker.latest(reporting, VITAL_NAMES, signal);
-    const found = new Set(vitals.value.map(({ hostId }) => hostId));
+    const vitals = await this.#broker.resources(reporting, signal);
+    const found = new Map(vitals.value.map((each) => [each.hostId, each]));
     const others = await this.#recent(
       reporting.filter((hostId) => !found.has(hostId)),
       signal,
     );
-    const latest = new Map([...vitals.value, ...others].map((each) => [each.hostId, each]));
+    const latest = new Map(others.map((each) => [each.hostId, each]));
     const rows = hosts.map((watched) =>
-      hostRow({ watched, latest: latest.get(watched.hostId), before: this.#rows.get(watched.key), asOfMs }),
+      hostRow({
+        watched,
+        resources: found.get(watched.hostId),
+        latest: latest.get(watched.hostId),
+        before: this.#rows.get(watched.key),
+        asOfMs,
+      }),
     );
     this.#rows = new Map(rows.map((row) => [row.id, row]));
     return { rows, total: Number(total), next: nextPageToken, missing: vitals.missing };
@@ -71,6 +74,6 @@ export class HostTable {
     );
     this.#series = new Map(await Promise.all(series));
     const few = hostIds.filter((hostId) => this.#series.get(hostId)! <= RECENT_SERIES_MAX);
-    return (await this.#broker.latest(few, null, signal)).value;
+    return (await this.#broker.latest(few, signal)).value;
   }
 }

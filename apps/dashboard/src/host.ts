@@ -1,9 +1,9 @@
-import type { HostLatest, LatestValue, WatchedHost } from "@mon/proto";
+import type { HostLatest, HostResources, LatestValue, WatchedHost } from "@mon/proto";
 import { type Freshness, freshnessOf } from "./freshness.ts";
-import { COLUMN_VITALS, type Labels, type Vital } from "./vital.ts";
+import type { Labels } from "./vital.ts";
 
 /** Last values of a host's vitals; what it does not report is missing. */
-export type VitalValues = Readonly<Partial<Record<Vital["id"], number>>>;
+export type VitalValues = Readonly<Pick<HostResources, "cpu" | "memory" | "disk" | "load">>;
 
 /** One metric of a host that has no vitals. */
 export interface RecentMetric {
@@ -30,6 +30,8 @@ export interface HostRow {
 /** What a row is made from. */
 export interface HostRowParts {
   readonly watched: WatchedHost;
+  /** Undefined for a host without vitals. */
+  readonly resources?: HostResources | undefined;
   /** Its last values; undefined when none were read. */
   readonly latest: HostLatest | undefined;
   /** The row that it had; undefined for a newcomer. */
@@ -47,14 +49,20 @@ export function labelsOf(labels: readonly { name: string; value: string }[]): La
 }
 
 /** A host's row from the broker's present answer and earlier ones. */
-export function hostRow({ watched, latest, before, asOfMs }: HostRowParts): HostRow {
-  const lastSeenMs = Math.max(before?.lastSeenMs ?? 0, Number(latest?.lastSeenMs ?? watched.lastReportMs));
+export function hostRow({ watched, resources, latest, before, asOfMs }: HostRowParts): HostRow {
+  const lastSeenMs = Math.max(
+    before?.lastSeenMs ?? 0,
+    Number(resources?.lastSeenMs ?? latest?.lastSeenMs ?? watched.lastReportMs),
+  );
   const intervalMs = intervalAfter(before, lastSeenMs);
-  const vitals = vitalsOf(latest?.values ?? []);
   return {
-    ...{ id: watched.key, watched, lastSeenMs, intervalMs, vitals },
+    id: watched.key,
+    watched,
+    lastSeenMs,
+    intervalMs,
+    vitals: resources ?? {},
     freshness: freshnessOf(lastSeenMs, asOfMs, intervalMs),
-    recent: Object.keys(vitals).length > 0 ? [] : newestOf(latest?.values ?? []),
+    recent: newestOf(latest?.values ?? []),
   };
 }
 
@@ -70,20 +78,4 @@ function newestOf(values: readonly LatestValue[]): RecentMetric[] {
     .sort((a, b) => Number(b.timestampMs - a.timestampMs))
     .slice(0, RECENT_MAX)
     .map(({ sample }) => ({ name: sample!.name, value: sample!.value }));
-}
-
-function vitalsOf(values: readonly LatestValue[]): VitalValues {
-  const samples = values.flatMap((value) => value.sample ?? []);
-  const vitals: Partial<Record<Vital["id"], number>> = {};
-  for (const vital of COLUMN_VITALS) {
-    const own = samples.filter((sample) => sample.name === vital.name);
-    if (own.length === 0) continue;
-    const [line] = vital.lines(
-      own.map((sample) => labelsOf(sample.labels)),
-      true,
-    );
-    const value = line?.combine(own.map((sample) => sample.value));
-    if (value !== undefined) vitals[vital.id] = value;
-  }
-  return vitals;
 }

@@ -4,12 +4,15 @@ import { useRef, useState } from "preact/hooks";
 import { usePageTools } from "./page-context.ts";
 import { chooseStep, type Grid, gridUntil, refreshMs } from "./step.ts";
 import { usePoller } from "./use-poller.ts";
+import type { Vital } from "./vital.ts";
 
 /** Which values a chart wants. */
 export interface RangeWish {
   readonly hosts: readonly string[];
   readonly name: string;
   readonly rate: boolean;
+  /** Set to get the lines of a vital instead of the series of the metric. */
+  readonly vital?: Vital | null;
   readonly rangeMs: number;
   /** Width of the plot in CSS pixels; nothing is asked while it is 0. */
   readonly widthPx: number;
@@ -49,13 +52,15 @@ export function useRange(wish: RangeWish): { view: RangeView | null; problem: st
       const nowMs = clock.now();
       const known = rhythm.current;
       if (known.subject !== subject || known.intervalMs === null || nowMs - known.atMs > INTERVAL_AGE_MS) {
-        const intervalMs = await broker.interval(wish.hosts, wish.name, nowMs, signal);
+        const intervalMs = await broker.interval(wish.hosts, wish.vital?.names ?? [wish.name], nowMs, signal);
         rhythm.current = { subject, atMs: nowMs, intervalMs };
       }
       const { intervalMs } = rhythm.current;
       stepMs.current = chooseStep({ rangeMs: wish.rangeMs, widthPx, intervalMs, rate: wish.rate });
       const grid = gridUntil(nowMs, wish.rangeMs, stepMs.current);
-      const answer = await broker.range({ ...wish, grid }, signal);
+      const answer = wish.vital
+        ? await broker.vital(wish.vital, wish.hosts, grid, signal)
+        : await broker.range({ ...wish, grid }, signal);
       if (signal.aborted) return;
       setView({ subject, pieces: answer.value, grid, missing: answer.missing });
       setProblem("");

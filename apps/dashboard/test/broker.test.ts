@@ -52,7 +52,7 @@ describe("the rhythm of a metric", () => {
         summary: {},
       };
     });
-    expect(await broker.interval(["a"], "x", 100_000, signal)).toBe(15_000);
+    expect(await broker.interval(["a"], ["x"], 100_000, signal)).toBe(15_000);
   });
 
   it("is looked for further back when there are fewer than two recent samples", async () => {
@@ -60,7 +60,7 @@ describe("the rhythm of a metric", () => {
       const far = startMs < 0;
       yield { series: [{ offsetsMs: far ? [0, 300_000] : [0] }], summary: {} };
     });
-    expect(await broker.interval(["a"], "x", 100_000, signal)).toBe(300_000);
+    expect(await broker.interval(["a"], ["x"], 100_000, signal)).toBe(300_000);
   });
 });
 

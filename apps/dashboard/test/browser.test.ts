@@ -8,7 +8,7 @@ import { Aggregation, Kind, PeerHealth, ScalingPause } from "@mon/proto";
 import type { BrowserContextOptions, Locator, Page } from "playwright-core";
 import { afterAll, afterEach, beforeAll, describe, expect, it, vi } from "vitest";
 import { BrokerProcess } from "./support/broker-process.ts";
-import { damagedRoutes } from "./support/damaged-routes.ts";
+import { damagedPromql, damagedRoutes } from "./support/damaged-routes.ts";
 import { handingOverRoutes } from "./support/handing-over-routes.ts";
 import { machineReports } from "./support/machine.ts";
 import { buildPage } from "./support/page-build.ts";
@@ -43,7 +43,8 @@ const figure = async (place: Locator): Promise<number> => Number(await place.get
 
 /** What a chart says in words: the instants and the values of each line, by its title. */
 async function valuesOf(page: Page, caption: string): Promise<Map<string, Map<number, number>>> {
-  const table = page.locator("table", { has: page.locator("caption", { hasText: caption }) });
+  // A string would match in any case, so that "CPU" would find the table of `system_cpu_utilization_ratio`.
+  const table = page.locator("table", { has: page.locator("caption", { hasText: new RegExp(caption) }) });
   await table.first().waitFor({ state: "attached" });
   const rows = await table.first().evaluate((element) => {
     const titles = [...element.querySelectorAll("thead th")].slice(1).map((cell) => cell.textContent ?? "");
@@ -116,6 +117,29 @@ describe("a broker with hosts", () => {
       const expected = await rangeOf(hostId, "system_cpu_utilization_ratio", times, Aggregation.AVG, "busy");
       expect(values).toEqual(expected);
     }
+  });
+
+  it("shows and draws a host that reports under node_exporter's names", async () => {
+    const nowMs = Date.now();
+    const reports = Array.from({ length: 30 }, (_, index) => {
+      const counter = (name: string, perSecond: number, label: string, value: string) => {
+        const labels = [{ name: label, value }];
+        return { name, value: perSecond * (1_000 + index), kind: Kind.COUNTER, labels };
+      };
+      const samples = [
+        counter("node_cpu_seconds_total", 0.75, "mode", "idle"),
+        counter("node_network_receive_bytes_total", 2_048, "device", "eth0"),
+        counter("node_network_transmit_bytes_total", 1_024, "device", "eth0"),
+      ];
+      return { hostId: "scraped", timestampMs: BigInt(nowMs - (29 - index) * 1_000), samples };
+    });
+    await broker.push(reports);
+    const page = await open("#hosts=scraped");
+    await host(page, "scraped").locator(".cpu data").waitFor();
+    expect(await figure(host(page, "scraped").locator(".cpu data"))).toBe(0.25);
+    const [cpu] = (await valuesOf(page, "CPU")).values();
+    expect(new Set(cpu!.values())).toEqual(new Set([0.25]));
+    expect([...(await valuesOf(page, "Network")).keys()]).toEqual(["received", "sent"]);
   });
 
   it("draws a counter as its increase a second", async () => {
@@ -470,7 +494,7 @@ describe("a broker that asks for a token", () => {
 
 describe("a broker with a damaged store", () => {
   it("says what is wrong, and that its answers are partial", async () => {
-    await using damaged = new StandInBroker(pageDir, damagedRoutes);
+    await using damaged = new StandInBroker(pageDir, damagedRoutes, damagedPromql);
     const page = await open("", {}, await damaged.start());
     await page.getByText("The store is damaged").waitFor();
     expect(await page.locator(".health").textContent()).toBe("The store is damaged.");

@@ -1,8 +1,7 @@
 import { create } from "@bufbuild/protobuf";
 import { type SeriesValues, SeriesValuesSchema } from "@mon/proto";
 import { describe, expect, it } from "vitest";
-import { frameOfSeries, frameOfVital, gridSeconds, LINES_MAX, markGaps, summarise } from "../src/frame.ts";
-import { VITALS } from "../src/vital.ts";
+import { frameOfSeries, gridSeconds, LINES_MAX, markGaps, pieceOfPromql, summarise } from "../src/frame.ts";
 
 const grid = { startMs: 1_000_000, endMs: 1_004_000, stepMs: 1_000 };
 
@@ -55,16 +54,13 @@ describe("a frame", () => {
     );
   });
 
-  it("has one line of a vital for each host, in the order of the hosts", () => {
-    const frame = frameOfVital(
-      VITALS.cpu,
-      [piece("a", { cpu_mode: "busy" }, 0, [0.1]), piece("b", { cpu_mode: "busy" }, 0, [0.2])],
-      ["b", "a", "c"],
-      grid,
-    );
-    expect(frame.lines.map(({ hostId, values }) => [hostId, values[0]])).toEqual([
-      ["b", 0.2],
-      ["a", 0.1],
+  it("takes the series of a PromQL query, and names the lines of one host", () => {
+    const series = (line: string, value: string) =>
+      pieceOfPromql("a", { metric: { line }, values: [[grid.startMs / 1_000, value]] }, grid);
+    const { lines } = frameOfSeries([series("received", "15"), series("sent", "2")], grid);
+    expect(lines.map(({ hostId, name, values }) => [hostId, name, values[0]])).toEqual([
+      ["a", "received", 15],
+      ["a", "sent", 2],
     ]);
   });
 });

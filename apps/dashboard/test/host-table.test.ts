@@ -29,17 +29,20 @@ function brokerWith(hosts: readonly string[], series = 1) {
     });
     router.service(QueryService, {
       listHosts: ({ prefix }) => ({ hosts: [{ hostId: prefix, series }] }),
-      queryLatest(request) {
+      queryHostResources(request) {
         asked.push(request.hosts);
-        const isOfVitals = request.matchers.length > 0;
-        const name = isOfVitals ? "system_cpu_utilization_ratio" : "room_temperature_celsius";
         return {
           hosts: request.hosts
-            .filter((hostId) => hostId.startsWith("room") !== isOfVitals)
-            .map((hostId) => ({ hostId, lastSeenMs: 2_000n, values: [{ sample: { name, value: 0.5 } }] })),
+            .filter((hostId) => !hostId.startsWith("room"))
+            .map((hostId) => ({ hostId, lastSeenMs: 2_000n, cpu: 0.5 })),
           partial: hosts.includes("damaged"),
           missing: ["block 7 is damaged"],
         };
+      },
+      queryLatest(request) {
+        asked.push(request.hosts);
+        const values = [{ sample: { name: "room_temperature_celsius", value: 0.5 } }];
+        return { hosts: request.hosts.map((hostId) => ({ hostId, lastSeenMs: 2_000n, values })) };
       },
     });
   });

@@ -1,5 +1,5 @@
 import { create, type MessageInitShape } from "@bufbuild/protobuf";
-import { HostLatestSchema, WatchedHostSchema } from "@mon/proto";
+import { HostLatestSchema, HostResourcesSchema, WatchedHostSchema } from "@mon/proto";
 import { describe, expect, it } from "vitest";
 import { type HostRow, hostRow } from "../src/host.ts";
 
@@ -32,11 +32,10 @@ describe("a host's row", () => {
   });
 
   it("has the vitals that the host reports", () => {
-    const row = rowAt(now, undefined, [
-      { sample: { name: "system_cpu_utilization_ratio", value: 0.4 } },
-      { sample: { name: "room_temperature_celsius", value: 21 } },
-    ]);
-    expect([row.vitals, row.recent]).toEqual([{ cpu: 0.4 }, []]);
+    const resources = create(HostResourcesSchema, { hostId: "web-1", cpu: 0.4, lastSeenMs: BigInt(now) });
+    const watched = create(WatchedHostSchema, { key: "web-1", hostId: "web-1" });
+    const row = hostRow({ watched, resources, latest: undefined, before: undefined, asOfMs: now });
+    expect([row.vitals.cpu, row.vitals.disk, row.lastSeenMs, row.recent]).toEqual([0.4, undefined, now, []]);
   });
 
   it("has the newest metrics of a host without vitals", () => {

@@ -235,6 +235,17 @@ describe("hosts", () => {
     expect((await run("hosts", "--state", "suspect")).stderr).toBe("monctl: no host is suspect\n");
   });
 
+  it("sorts by a resource, and shows all of them", async () => {
+    expect((await run("hosts", "-q", "--sort", "cpu")).stdout).toBe("web-2\ndb-1\nweb-1\n");
+    const { hosts } = JSON.parse((await run("hosts", "--sort", "memory", "--json")).stdout);
+    expect(hosts[0]).toMatchObject({ host: "db-1", cpu: 0.35, memory: 0.9 });
+    expect(hosts[2]).toMatchObject({ host: "web-2", cpu: 0.55, memory: null });
+    const table = (await run("hosts", "--sort", "load", "--output", "table")).stdout;
+    expect(table).toMatch(
+      /CPU +MEMORY +DISK +NETWORK +LOAD.*\ndb-1 +- +35\.0% +90\.0% +50\.0% +2(\.0+)? ?KiB\/s +1\.50/,
+    );
+  });
+
   it("says so when nothing starts with the prefix", async () => {
     expect(await run("hosts", "x")).toEqual({
       code: 0,

@@ -1,5 +1,6 @@
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
+import { noInstance } from "@mon/store";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { TestAuthority } from "../../../tools/build/certificate.ts";
 import { startDeployment } from "../../../tools/redis/deployment.ts";
@@ -137,4 +138,25 @@ describe("with real brokers", { timeout }, () => {
     expect(refused.code).not.toBe(0);
     expect(refused.stderr).toContain("the store is not in Redis");
   });
+});
+
+it("lists no job as a host, and finds hosts by the labels of their series", { timeout }, async () => {
+  const reportOf = (hostId: string, labels: Record<string, string>): string => {
+    const samples = [
+      { name: "jobs", value: 1, labels: Object.entries(labels).map(([name, value]) => ({ name, value })) },
+    ];
+    return JSON.stringify({ hostId, timestampMs: String(Date.now()), samples });
+  };
+  const stdin = [
+    reportOf("x-job", { instance: noInstance, job: "x-job" }),
+    reportOf("x-telegraf", { instance: noInstance, host: "x-telegraf" }),
+    reportOf("x-eu", { region: "eu" }),
+  ].join("\n");
+  const broker = ["--broker", source.address];
+  expect((await monctl(["push", "--file", "-", ...broker], { stdin })).code).toBe(0);
+  const listed = async (...flags: string[]) =>
+    (await monctl(["hosts", "x-", "-q", "--sort", "id", ...flags, ...broker])).stdout;
+  expect(await listed()).toBe("x-eu\nx-telegraf\n");
+  expect(await listed("--all")).toBe("x-eu\nx-job\nx-telegraf\n");
+  expect(await listed("--label", "region=eu")).toBe("x-eu\n");
 });

@@ -41,6 +41,8 @@ export interface AlertNodeDeps extends Pick<StoredRuleStoreDeps, "series" | "sub
   readonly metrics: Pick<Registry, "getMetricsAsJSON">;
   /** Of all hosts that the cluster watches. */
   readonly hostStates: HostStates;
+  /** The ids of the hosts whose failed scrapes raise no alert. Default: none. */
+  readonly mutedHosts?: () => Iterable<string>;
   /** Of the hosts whose heartbeats come to this broker. */
   readonly senders: Senders;
   readonly clock: Clock;
@@ -198,13 +200,16 @@ export class AlertNode {
 
   async #load(): Promise<void> {
     const { config, cluster, series, hostStates, submit, metrics, clock, draining, logger } = this.#deps;
+    const { mutedHosts = () => [] } = this.#deps;
     const { nodeId, query } = config;
     // Piece by piece, so that callers and other brokers are answered in between.
     await import("@mon/promql");
     await nextTurn();
     await import("@mon/alerts");
     await nextTurn();
-    const { AlertEngine, Recorder, StoredRuleStore, withHostStates } = await import("./loaded-later.ts");
+    const { AlertEngine, Recorder, StoredRuleStore, withHostStates, withMutedTargets } = await import(
+      "./loaded-later.ts"
+    );
     const receivers = await this.#loadReceivers();
     if (this.#isStopped) return;
     const owners =
@@ -229,7 +234,8 @@ export class AlertNode {
     this.#engine = new AlertEngine({
       ...{ nodeId, config: this.#config, metrics, isOwn, clock, logger },
       store: new StoredRuleStore({
-        series: async () => withHostStates(await series(), hostStates, clock.now()),
+        series: async () =>
+          withMutedTargets(withHostStates(await series(), hostStates, clock.now()), mutedHosts),
         ...stored,
         writer: "rules",
       }),

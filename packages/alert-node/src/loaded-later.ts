@@ -2,6 +2,7 @@
 export { AlertEngine } from "./alert-engine.ts";
 export { answerAlerts } from "./alert-routes.ts";
 export { withHostStates } from "./host-states.ts";
+export { withMutedTargets } from "./muted-targets.ts";
 export { Receivers } from "./notifiers/receivers.ts";
 export { Recorder } from "./recorder.ts";
 export { StoredRuleStore } from "./stored-rule-store.ts";

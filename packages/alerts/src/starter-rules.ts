@@ -1,3 +1,7 @@
+import { hostResourceQueries } from "@mon/promql/host-resources";
+
+const { cpu, memory, disk } = hostResourceQueries();
+
 /** Where a page says of each alert what to do. The browser goes to the alert's name. */
 const runbook = "https://github.com/mon-broker/mon/blob/main/docs/alerts.md#starter-rules:~:text=";
 
@@ -133,21 +137,26 @@ groups:
         expr: count(mon_host_up == 0) > 5 and count(mon_host_up == 0) > 0.2 * count(mon_host_up)
         labels: { severity: critical }
         annotations: { summary: "{{ $value }} hosts are down at once" }
+      - alert: TargetDown
+        expr: up == 0 unless mon_target_muted
+        for: 2m
+        labels: { severity: critical }
+        annotations: { summary: "{{ $labels.instance }} of job {{ $labels.job }} cannot be scraped" }
   - name: host-resources
     interval: 1m
     rules:
       - alert: HostDiskFull
-        expr: system_filesystem_utilization_ratio{system_filesystem_state="used"} > 0.95
+        expr: '${disk} > 0.95'
         for: 5m
         labels: { severity: critical }
-        annotations: { summary: "{{ $labels.system_filesystem_mountpoint }} of {{ $labels.instance }} is {{ $value | humanizePercentage }} full" }
+        annotations: { summary: "{{ or $labels.mountpoint $labels.system_filesystem_mountpoint }} of {{ $labels.instance }} is {{ $value | humanizePercentage }} full" }
       - alert: HostMemoryFull
-        expr: system_memory_linux_available_bytes / on (instance) system_memory_limit_bytes < 0.05
+        expr: '1 - ${memory} < 0.05'
         for: 5m
         labels: { severity: warning }
         annotations: { summary: "{{ $labels.instance }} has {{ $value | humanizePercentage }} of its memory left" }
       - alert: HostCpuBusy
-        expr: system_cpu_utilization_ratio{cpu_mode="busy"} > 0.95
+        expr: '${cpu} > 0.95'
         for: 15m
         labels: { severity: warning }
         annotations: { summary: "the processors of {{ $labels.instance }} are {{ $value | humanizePercentage }} busy" }

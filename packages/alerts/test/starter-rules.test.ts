@@ -82,6 +82,7 @@ const failures: Readonly<
     firesMs: 5 * minute,
   },
   HostDown: { series: { mon_host_up: steady(1, 0) }, firesMs: 0 },
+  TargetDown: { series: { up: steady(1, 0) }, firesMs: 2 * minute },
   ManyHostsDown: {
     series: Object.fromEntries(
       Array.from({ length: 20 }, (_, i) => [`mon_host_up{instance="h${i}"}`, steady(1, i < 6 ? 0 : 1)]),
@@ -107,6 +108,31 @@ const failures: Readonly<
   },
 };
 
+/** Failures of a host that reports under node_exporter's names. */
+const ofNodeExporter: readonly [string, (typeof failures)[string]][] = [
+  [
+    "HostDiskFull",
+    {
+      series: { node_filesystem_avail_bytes: steady(10, 1), node_filesystem_size_bytes: steady(100, 100) },
+      firesMs: 5 * minute,
+    },
+  ],
+  [
+    "HostMemoryFull",
+    {
+      series: { node_memory_MemAvailable_bytes: steady(10, 4), node_memory_MemTotal_bytes: steady(100, 100) },
+      firesMs: 5 * minute,
+    },
+  ],
+  [
+    "HostCpuBusy",
+    {
+      series: { 'node_cpu_seconds_total{mode="idle"}': (ms) => 9_000 + Math.min(ms, -stepMs) / 1_000 },
+      firesMs: 15 * minute,
+    },
+  ],
+];
+
 const groups = Object.values(starterRules).flatMap((text) => {
   const { groups: own, problems } = parseRuleFile(text);
   expect(problems).toEqual([]);
@@ -119,7 +145,7 @@ describe("a starter rule", () => {
     expect(Object.keys(failures).sort()).toEqual(names.sort());
   });
 
-  it.each(Object.entries(failures))(
+  it.each([...Object.entries(failures), ...ofNodeExporter])(
     "%s fires for what it watches, and not before",
     async (name, { series, firesMs }) => {
       const store = new MemoryRuleStore();

@@ -13,6 +13,7 @@ import type { HostEvent, HostEventOutcome } from "./host-event.ts";
 import {
   checkMessage,
   checkStatuses,
+  hostKinds,
   hostSources,
   hostStates,
   maintenanceMessage,
@@ -39,6 +40,12 @@ export function eventMessage(event: HostEvent): MessageInitShape<typeof wire.Hos
     }
     case "labels":
       return { key, word: { case: "labels", value: { values: Object.fromEntries(event.labels) } } };
+    case "seriesLabels":
+      return { key, word: { case: "seriesLabels", value: { values: Object.fromEntries(event.labels) } } };
+    case "identity": {
+      const value = { ...event.identity, bootMs: BigInt(event.identity.bootMs) };
+      return { key, word: { case: "identity", value } };
+    }
     case "handover":
       return { key, word: { case: "memory", value: handoverMessage(event.handover) } };
     default:
@@ -69,6 +76,12 @@ export function eventOf({ key, word }: wire.HostWord, aheadMs = 0): HostEvent | 
       return { key, is: "maintenance", maintenance: maintenanceOf(word.value.maintenance) };
     case "labels":
       return { key, is: "labels", labels: new Map(Object.entries(word.value.values)) };
+    case "seriesLabels":
+      return { key, is: "seriesLabels", labels: new Map(Object.entries(word.value.values)) };
+    case "identity": {
+      const { source, labels, bootMs } = word.value;
+      return { key, is: "identity", identity: { source, labels, bootMs: Number(bootMs) } };
+    }
     case "memory":
       return { key, is: "handover", handover: handoverOf(word.value, aheadMs) };
     case undefined:
@@ -160,6 +173,7 @@ function sightingMessage(sighting: HostSighting): MessageInitShape<typeof wire.H
     ...{ source: hostSources.valueOf(source), address, hostId, agentVersion },
     ...(labels !== undefined && { labels: { values: Object.fromEntries(labels) } }),
     ...{ leaseMs: BigInt(leaseMs), atMs: BigInt(atMs) },
+    kind: sighting.kind === undefined ? wire.HostKind.UNSPECIFIED : hostKinds.valueOf(sighting.kind),
   };
 }
 
@@ -173,6 +187,7 @@ function sightingOf(message: wire.HostSighting, aheadMs: number): HostSighting |
     hostId: hostId || undefined,
     labels: labels && new Map(Object.entries(labels.values)),
     agentVersion: agentVersion || undefined,
+    kind: hostKinds.nameOf(message.kind),
     leaseMs: Number(leaseMs) || undefined,
     atMs: Number(atMs) + aheadMs,
   };

@@ -4,6 +4,7 @@ import type {
   HostMonitor,
   HostSighting,
   HostSource,
+  MachineIdentity,
   Maintenance,
 } from "@mon/hostmgr/hosts";
 
@@ -17,6 +18,10 @@ export type HostEvent = { readonly key: string } & (
   | { readonly is: "unseen"; readonly source: HostSource }
   | { readonly is: "maintenance"; readonly maintenance: Maintenance | undefined }
   | { readonly is: "labels"; readonly labels: ReadonlyMap<string, string> }
+  /** The labels that all series of one report share. */
+  | { readonly is: "seriesLabels"; readonly labels: ReadonlyMap<string, string> }
+  /** A machine has reported under the host's id. */
+  | { readonly is: "identity"; readonly identity: MachineIdentity }
   /** What the broker that watched the host before knows of it. */
   | { readonly is: "handover"; readonly handover: HostHandover }
 );
@@ -60,6 +65,10 @@ function isApplied(
       return monitor.maintain(key, event.maintenance);
     case "labels":
       return monitor.relabel(key, event.labels);
+    case "seriesLabels":
+      return monitor.sawLabels(key, event.labels);
+    case "identity":
+      return monitor.sawIdentity(key, event.identity);
     default:
       return event satisfies never;
   }

@@ -4,6 +4,7 @@ import type {
   CheckStatus,
   GuardAlarm,
   Host,
+  HostKind,
   HostSource,
   HostState,
   HostTransition,
@@ -52,6 +53,13 @@ export const hostSources: EnumNames<HostSource, wire.HostSource> = new EnumNames
   file: wire.HostSource.FILE,
   api: wire.HostSource.API,
   report: wire.HostSource.REPORT,
+});
+
+export const hostKinds: EnumNames<HostKind, wire.HostKind> = new EnumNames({
+  history: wire.HostKind.HISTORY,
+  sender: wire.HostKind.SENDER,
+  instance: wire.HostKind.INSTANCE,
+  machine: wire.HostKind.MACHINE,
 });
 
 export const checkStatuses: EnumNames<CheckStatus, wire.CheckStatus> = new EnumNames({

@@ -86,9 +86,27 @@ export class HostOutbox {
 }
 
 function idOf(event: HostEvent): string {
-  const { is, key } = event;
-  const source = is === "sighting" ? event.sighting.source : is === "unseen" ? event.source : "";
-  return `${is} ${source} ${key}`;
+  return `${event.is} ${variantOf(event)} ${event.key}`;
+}
+
+/** Tells apart events of one kind and host that must not replace each other. */
+function variantOf(event: HostEvent): string {
+  switch (event.is) {
+    case "sighting": {
+      const { source, kind = "" } = event.sighting;
+      return `${source} ${kind}`;
+    }
+    case "unseen":
+      return event.source;
+    case "report":
+      return event.report.isLast === true ? "last" : "";
+    case "seriesLabels":
+      return JSON.stringify([...event.labels]);
+    case "identity":
+      return JSON.stringify(event.identity);
+    default:
+      return "";
+  }
 }
 
 function* messagesOf(all: readonly PendingEvent[]): Generator<readonly PendingEvent[], void> {

@@ -6,6 +6,7 @@ import {
   defaultVerdictOptions,
   type FeedItem,
   type Host,
+  type HostKind,
   HostMonitor,
   type HostPage,
   type HostQuery,
@@ -75,12 +76,16 @@ export interface HostSilence {
   readonly outages: readonly Outage[];
   /** Since when nearly none of this broker's hosts has reported; then none is called silent, as the broker may be cut off. */
   readonly unheardSinceMs: number | undefined;
+  /** The ids under which several machines report. The silence of one of them goes unnoticed. */
+  readonly mixed?: readonly string[];
 }
 
 /** How long {@link HostWatch.silence} is kept, in milliseconds. */
 const silenceKeptMs = 1_000;
 /** How long a report keeps a host known. */
 const reportLeaseMs = 172_800_000;
+/** The same for a host that has only old or derived samples. */
+const historyLeaseMs = 86_400_000;
 const versionMax = 128;
 /** Hosts a page when they are read from the store, and the delay before a retry, in milliseconds. */
 const storedPageSize = 1_000;
@@ -171,7 +176,10 @@ export class HostWatch {
     );
     this.#listener = new ReportListener({
       ...{ now, monotonicNow: () => monotonicNow(clock), hasPeers: cluster !== undefined },
-      seen: (hostId) => this.#sight(hostId),
+      seen: (hostId, kind) => this.#sight(hostId, { kind }),
+      unnamed: (id) => this.#dropUnnamed(id),
+      sawLabels: (key, labels) => this.#owners.post({ key, is: "seriesLabels", labels }),
+      sawIdentity: (key, identity) => this.#owners.post({ key, is: "identity", identity }),
       heard: (key, report) => this.#owners.post({ key, is: "report", report }),
     });
     this.guards = new HostGuards({
@@ -228,7 +236,10 @@ export class HostWatch {
     const atMs = monotonicNow(this.#deps.clock);
     if (this.#silence === undefined || atMs - this.#silence.atMs >= silenceKeptMs) {
       const { cutOffSinceMs: unheardSinceMs } = this.#monitor;
-      this.#silence = { atMs, found: { outages: outagesOf(this.#monitor.hosts), unheardSinceMs } };
+      const hosts = [...this.#monitor.hosts];
+      const nowMs = this.#deps.clock.now();
+      const mixed = hosts.filter(({ profile }) => (profile?.mixedUntilMs ?? 0) > nowMs).map(({ key }) => key);
+      this.#silence = { atMs, found: { outages: outagesOf(hosts), unheardSinceMs, mixed } };
     }
     return this.#silence.found;
   }
@@ -239,6 +250,12 @@ export class HostWatch {
       const isUp = isHostUp(host);
       if (isUp !== undefined && host.maintenance === undefined) yield [host.key, isUp, host.state];
     }
+  }
+
+  /** The hosts for whose targets no alert is raised: those that are down or suspect, or in maintenance. */
+  *mutedKeys(): Generator<string> {
+    for (const { key, state, maintenance } of this.#monitor.hosts)
+      if (state === "down" || state === "suspect" || maintenance !== undefined) yield key;
   }
 
   /** How many hosts this broker watches. */
@@ -350,9 +367,14 @@ export class HostWatch {
     this.#listener.received(reports);
   }
 
+  /** Takes note that a sender with this host id is a process or a pod. Call it before its reports are submitted. */
+  sawInstance(hostId: string): void {
+    this.#listener.sawInstance(hostId);
+  }
+
   /** Takes note of an agent that connected and named its version. */
   registered(hostId: string, agentVersion: string): void {
-    this.#sight(hostId, agentVersion.slice(0, versionMax));
+    this.#sight(hostId, { agentVersion: agentVersion.slice(0, versionMax), kind: "machine" });
   }
 
   heartbeat(hostId: string, atMs: number): void {
@@ -444,9 +466,17 @@ export class HostWatch {
     return { key: this.#monitor.keyOf(sighting), is: "sighting", sighting };
   }
 
-  #sight(hostId: string, agentVersion?: string): void {
+  #sight(hostId: string, shown: { readonly kind: HostKind; readonly agentVersion?: string }): void {
     const atMs = this.#deps.clock.now();
-    this.note({ source: "report", hostId, agentVersion, leaseMs: reportLeaseMs, atMs });
+    const leaseMs = shown.kind === "history" ? historyLeaseMs : reportLeaseMs;
+    this.note({ source: "report", hostId, ...shown, leaseMs, atMs });
+  }
+
+  /** Older brokers watched the names of jobs and senders as hosts. Such a host would go down now, so it is removed. */
+  #dropUnnamed(key: string): void {
+    const host = this.#monitor.host(key);
+    if (host !== undefined && host.profile === undefined && host.agentVersion === undefined)
+      this.#owners.post({ key, is: "unseen", source: "report" });
   }
 
   /** While its monitor is not running, this broker owns no host, even if the ring says so. */

@@ -1,14 +1,44 @@
-import { fieldEnd, tag, varintEnd } from "@mon/store/driver";
+import { noInstance } from "@mon/store";
+import { ascii, labelField, SampleCursor } from "./sample-cursor.ts";
 
-/** What a report says of its host: it lives, it stops, or nothing, as when others have written the report. */
-export type LifeSign = "alive" | "end" | "none";
+/** What a report says about its host. */
+export type LifeSign =
+  | "alive"
+  /** Prometheus no longer has the host as a target. */
+  | "end"
+  /** A scrape of the host failed. */
+  | "failed"
+  /** A rule computed the samples. */
+  | "derived"
+  /** No label names a host: the samples are stored under the name of their job or of their sender. */
+  | "unnamed"
+  | "none";
 
-/** Samples about a host that others write: Prometheus of a scrape, and brokers of a check. */
-const scrape: Uint8Array = Buffer.from("scrape_");
-const check: Uint8Array = Buffer.from("mon_host_");
-const up: Uint8Array = Buffer.from("up");
-/** The bits of Prometheus's stale marker, which ends a series. */
-const stale = { high: 0x7ff0_0000, low: 2 };
+/** Where a sample comes from. */
+export type SampleOrigin = "host" | "rule" | "observer";
+
+const up = ascii("up");
+const probeSuccess = ascii("probe_success");
+const alerts = ascii("ALERTS");
+const alertsForState = ascii("ALERTS_FOR_STATE");
+const colon = 0x3a;
+/** Prometheus writes these about a scrape, the blackbox exporter about a probe, and brokers about a check. */
+const observerPrefixes = ["scrape_", "probe_", "mon_host_"].map(ascii);
+const withoutInstance = labelField("instance", noInstance);
+/** Besides `instance`, these labels name a host. */
+export const hostLabelNames: readonly string[] = ["host_name", "host_id", "host"];
+/** The number of failed targets that are kept for a host. */
+const failedTargetsMax = 64;
+
+const cursor = new SampleCursor();
+
+/** Judges a sample by its name. By Prometheus's convention only recording rules write names with a colon. */
+export function originOf(sample: SampleCursor): SampleOrigin {
+  for (const prefix of observerPrefixes) if (sample.nameStartsWith(prefix)) return "observer";
+  return sample.nameIncludes(colon) || sample.nameIs(alerts) || sample.nameIs(alertsForState)
+    ? "rule"
+    : "host";
+}
 
 /**
  * Reads whether a host was alive when its report was made. Prometheus goes on to write `up 0` for a host that it cannot scrape, and
@@ -16,31 +46,70 @@ const stale = { high: 0x7ff0_0000, low: 2 };
  * which usually is the first of all.
  *
  * @param bytes - the canonical bytes of a fragment
+ * @param failed - the host's targets that do not answer. Rules compute whatever else arrives for these, whatever its name
  */
-export function lifeSignOf(bytes: Uint8Array): LifeSign {
+export function lifeSignOf(bytes: Uint8Array, failed?: FailedTargets): LifeSign {
   let sign: LifeSign = "none";
-  for (let at = 0; at < bytes.length; ) {
-    const start = varintEnd(bytes, at + 1);
-    const name = varintEnd(bytes, start + 1);
-    const value = fieldEnd(bytes, start);
-    at = fieldEnd(bytes, at);
-    const hasValue = value < at && bytes[value] === tag.value;
-    const isStale = hasValue && word(bytes, value + 1) === stale.low && word(bytes, value + 5) === stale.high;
-    if (value - name === up.length && startsWith(bytes, name, up)) {
-      if (isStale) sign = "end";
-      else if (hasValue) return "alive";
-    } else if (!isStale && !startsWith(bytes, name, scrape) && !startsWith(bytes, name, check))
-      return "alive";
+  let isProbe = false;
+  for (cursor.open(bytes); cursor.next(); ) {
+    if (cursor.nameIs(up)) {
+      if (cursor.isStale) sign = "end";
+      else if (cursor.isZero) sign = "failed";
+      // In the report of a probe `up` is about the exporter that probed. Samples are sorted, so it comes after `probe_success`.
+      else if (!isProbe) return "alive";
+    } else if (cursor.nameIs(probeSuccess)) {
+      if (!cursor.isZero && !cursor.isStale) return "alive";
+      isProbe = true;
+    } else if (!cursor.isStale) {
+      const origin = originOf(cursor);
+      if (origin === "observer") continue;
+      if (isUnnamed(cursor)) return "unnamed";
+      if (origin === "host" && failed?.has(cursor) !== true) return "alive";
+      if (sign === "none") sign = "derived";
+    }
   }
   return sign;
 }
 
-function startsWith(bytes: Uint8Array, at: number, prefix: Uint8Array): boolean {
-  for (let i = 0; i < prefix.length; i++) if (bytes[at + i] !== prefix[i]) return false;
-  return true;
+/** Whether a report may announce an end: in such a report all samples are stale markers. O(1). */
+export function beginsWithStaleMarker(bytes: Uint8Array): boolean {
+  return cursor.open(bytes).next() && cursor.isStale;
 }
 
-/** Four bytes, little-endian. */
-function word(bytes: Uint8Array, at: number): number {
-  return (bytes[at]! | (bytes[at + 1]! << 8) | (bytes[at + 2]! << 16) | (bytes[at + 3]! << 24)) >>> 0;
+/** Whether no label of a sample names a host. */
+export function isUnnamed(sample: SampleCursor): boolean {
+  if (!sample.hasLabel(withoutInstance)) return false;
+  const labels = sample.labels();
+  return !hostLabelNames.some((name) => labels.has(name));
+}
+
+/** The targets of a host whose last scrape failed, or that Prometheus has removed. */
+export class FailedTargets {
+  /** The `instance` label of each target: as a string, and encoded. */
+  readonly #instances = new Map<string, Uint8Array>();
+
+  get isEmpty(): boolean {
+    return this.#instances.size === 0;
+  }
+
+  /** Follows the `up` samples of a report. O(samples). */
+  follow(bytes: Uint8Array): void {
+    for (cursor.open(bytes); cursor.next(); ) {
+      if (!cursor.nameIs(up)) continue;
+      const labels = cursor.labels();
+      const instance = labels.get("instance") ?? "";
+      if (!cursor.isZero && !cursor.isStale) this.#instances.delete(instance);
+      // A failed target without a port may be a probe of a host that sends its samples itself, under the same `instance`.
+      else if (/:\d+$/.test(instance) && this.#instances.size < failedTargetsMax) {
+        const field = cursor.labelFields()[[...labels.keys()].indexOf("instance")]!;
+        this.#instances.set(instance, Uint8Array.from(field));
+      }
+    }
+  }
+
+  /** Whether a sample has the `instance` of a failed target. */
+  has(sample: SampleCursor): boolean {
+    for (const field of this.#instances.values()) if (sample.hasLabel(field)) return true;
+    return false;
+  }
 }

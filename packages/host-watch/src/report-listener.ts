@@ -1,8 +1,16 @@
-import { type HeardReport, ReportRhythm } from "@mon/hostmgr/hosts";
+import {
+  freshMs,
+  type HeardReport,
+  type HostKind,
+  type MachineIdentity,
+  ReportRhythm,
+  strongerKind,
+} from "@mon/hostmgr/hosts";
 import type { Fragment } from "@mon/store";
 import { HostRecords } from "@mon/store/driver";
 import { isHistoryId } from "./history-ids.ts";
-import { lifeSignOf } from "./life-sign.ts";
+import { beginsWithStaleMarker, FailedTargets, type LifeSign, lifeSignOf } from "./life-sign.ts";
+import { identitiesOf, inspect, isLocalName, signatureOf } from "./report-inspection.ts";
 
 /** What a listener works with. */
 export interface ReportListenerDeps {
@@ -11,10 +19,16 @@ export interface ReportListenerDeps {
   readonly monotonicNow: () => number;
   /** Whether other brokers watch some of the hosts, and need to know their rhythms. */
   readonly hasPeers: boolean;
-  /** Called when a host is seen, at most twice a minute for each. */
-  readonly seen: (hostId: string) => void;
+  /** Called when a host is seen: twice a minute, and when its kind changes. */
+  readonly seen: (hostId: string, kind: HostKind) => void;
+  /** Called twice a minute for an id that is the name of a job or of a sender, and not of a host. */
+  readonly unnamed: (id: string) => void;
   /** Called with each report for the broker that watches the host. */
   readonly heard: (hostId: string, report: HeardReport) => void;
+  /** Called with the labels that the series of a report share, every few minutes for each program of a host. */
+  readonly sawLabels: (hostId: string, labels: ReadonlyMap<string, string>) => void;
+  /** Called every few seconds for each machine that calls itself `localhost`. */
+  readonly sawIdentity: (hostId: string, identity: MachineIdentity) => void;
 }
 
 /** How often a host that keeps reporting counts as seen, in milliseconds. */
@@ -23,17 +37,44 @@ const sightingEveryMs = 30_000;
 const hostsMax = 100_000;
 /** How long a silent host is remembered for other brokers, in milliseconds. */
 const repeatedMs = 3_600_000;
-
 /** Reports of a host that follow each other faster count as one, in milliseconds. */
 const togetherMs = 100;
+/** Reading all series of a report is expensive. It is done once for each signature in a period, for a limited number of them. */
+const inspection = { periodMs: 300_000, reportsMax: 16 } as const;
+/** The same limits for the search for machines that share a local name. Here all reports count. */
+const identification = { periodMs: 5_000, reportsMax: 8 } as const;
+const never = Number.NEGATIVE_INFINITY;
 
-/** A host that this broker hears. The last two are undefined for a broker that is alone: there the monitor learns the rhythm. */
-interface HeardHost {
+/** A host that this broker hears. Times are those of the monotonic clock, except for timestamps. */
+class HeardHost {
   readonly hostId: string;
-  heardMs: number;
-  seenMs: number;
+  readonly hasLocalName: boolean;
+  kind: HostKind = "history";
+  /** Whether its protocol has named it as a process or a pod. */
+  isInstance = false;
+  heardMs: number = never;
+  seenMs: number = never;
+  /** When it was last seen with old, derived or unnamed samples. */
+  notedMs: number = never;
+  /** Its newest timestamp, and the newest one that has arrived since then and is not newer. */
+  newestTimestampMs: number = never;
+  behindTimestampMs: number = never;
+  behindMs: number = never;
+  failed: FailedTargets | undefined;
+  /** The start of the current period of inspections, the signatures that were inspected in it, and the last report's layout. */
+  inspectedMs: number = never;
+  signatures: number[] = [];
+  layoutSerial = 0;
+  identifiedMs: number = never;
+  identifiedReports = 0;
+  /** These two are undefined for a standalone broker: there the monitor learns the rhythm. */
   last: HeardReport | undefined;
   rhythm: ReportRhythm | undefined;
+
+  constructor(hostId: string) {
+    this.hostId = hostId;
+    this.hasLocalName = isLocalName(hostId);
+  }
 }
 
 /** Listens to the reports that this broker receives, for the brokers that watch the hosts. */
@@ -45,18 +86,25 @@ export class ReportListener {
     this.#deps = deps;
   }
 
-  /** Takes note of reports that have just arrived. O(1) for each. */
+  /** Takes note of reports that have just arrived. O(1) for each, apart from a few inspections a minute for each host. */
   received(reports: readonly Fragment[]): void {
-    const { now, monotonicNow } = this.#deps;
-    const [atMs, monotonicMs] = [now(), monotonicNow()];
-    for (const { hostId, hostHash, timestampMs, bytes } of reports) {
-      const host = this.#hosts.get(hostId, hostHash);
-      if (host === undefined ? isHistoryId(hostId) : monotonicMs - host.heardMs < togetherMs) continue;
-      const sign = lifeSignOf(bytes);
-      if (sign === "alive") this.#heard(host ?? this.#add(hostId), atMs, atMs - timestampMs, monotonicMs);
-      else if (sign === "end" && host !== undefined)
-        this.#deps.heard(hostId, { atMs, delayMs: atMs - timestampMs, isLast: true });
+    const atMs = this.#deps.now();
+    const monotonicMs = this.#deps.monotonicNow();
+    for (const report of reports) {
+      const { hostId, hostHash, timestampMs, bytes } = report;
+      const host = this.#hosts.get(hostId, hostHash) ?? (isHistoryId(hostId) ? undefined : this.#add(hostId));
+      if (host === undefined) continue;
+      const isFresh = atMs - timestampMs <= freshMs;
+      if (monotonicMs - host.heardMs < togetherMs && !beginsWithStaleMarker(bytes)) {
+        if (timestampMs > host.newestTimestampMs) host.newestTimestampMs = Math.min(timestampMs, atMs);
+        if (isFresh) this.#inspect(host, report, monotonicMs);
+      } else if (isFresh || timestampMs > host.newestTimestampMs) this.#read(host, report, atMs, monotonicMs);
     }
+  }
+
+  /** Takes note that a host id is that of a process or a pod. Call it before its reports are submitted. */
+  sawInstance(hostId: string): void {
+    (this.#hosts.get(hostId) ?? this.#add(hostId)).isInstance = true;
   }
 
   /** Repeats the last report of each host, since other brokers may watch them now. O(hosts). */
@@ -67,24 +115,74 @@ export class ReportListener {
   }
 
   #add(hostId: string): HeardHost {
-    const host: HeardHost = {
-      ...{ hostId, last: undefined, rhythm: undefined },
-      ...{ heardMs: Number.NEGATIVE_INFINITY, seenMs: Number.NEGATIVE_INFINITY },
-    };
+    const host = new HeardHost(hostId);
     this.#hosts.set(host);
     if (this.#hosts.size > hostsMax) this.#hosts.delete(this.#hosts.first!.hostId);
     return host;
   }
 
+  #read(host: HeardHost, report: Fragment, atMs: number, monotonicMs: number): void {
+    const { hostId, timestampMs, bytes } = report;
+    const delayMs = atMs - timestampMs;
+    const isFresh = delayMs <= freshMs;
+    const sign = isFresh ? followTargets(host, bytes) : lifeSignOf(bytes);
+    if (sign === "end") this.#deps.heard(hostId, { atMs, delayMs, isLast: true });
+    else if (sign === "alive" && isFresh) {
+      this.#inspect(host, report, monotonicMs);
+      if (monotonicMs - host.seenMs >= sightingEveryMs) this.#see(host, "sender", monotonicMs);
+    } else if (sign !== "failed" && sign !== "none" && monotonicMs - host.notedMs >= sightingEveryMs) {
+      host.notedMs = monotonicMs;
+      if (sign === "unnamed") this.#deps.unnamed(hostId);
+      else this.#deps.seen(hostId, "history");
+    }
+    // The owner gets old reports, too: they may be the backlog of a host that it watches.
+    if (sign === "alive" && advance(host, timestampMs, atMs, monotonicMs))
+      this.#heard(host, atMs, delayMs, monotonicMs);
+  }
+
+  #see(host: HeardHost, shown: HostKind, monotonicMs: number): void {
+    host.kind = strongerKind(strongerKind(host.kind, shown), host.isInstance ? "instance" : shown);
+    host.seenMs = monotonicMs;
+    this.#deps.seen(host.hostId, host.kind);
+  }
+
+  /** Reads all series of a fresh report, unless one like it was read recently. */
+  #inspect(host: HeardHost, report: Fragment, monotonicMs: number): void {
+    this.#inspectSeries(host, report, monotonicMs);
+    if (host.hasLocalName) this.#identify(host, report, monotonicMs);
+  }
+
+  #inspectSeries(host: HeardHost, { hostId, bytes, layout }: Fragment, monotonicMs: number): void {
+    if (monotonicMs - host.inspectedMs >= inspection.periodMs) {
+      host.inspectedMs = monotonicMs;
+      host.signatures = [];
+    } else if (layout?.serial === host.layoutSerial || host.signatures.length >= inspection.reportsMax)
+      return;
+    host.layoutSerial = layout?.serial ?? 0;
+    const signature = signatureOf(bytes);
+    if (host.signatures.includes(signature)) return;
+    host.signatures.push(signature);
+    const found = inspect(bytes);
+    if (found === undefined) return;
+    if (strongerKind(host.kind, found.kind) !== host.kind) this.#see(host, found.kind, monotonicMs);
+    this.#deps.sawLabels(hostId, found.labels);
+  }
+
+  #identify(host: HeardHost, { hostId, bytes, timestampMs }: Fragment, monotonicMs: number): void {
+    if (monotonicMs - host.identifiedMs >= identification.periodMs) {
+      host.identifiedMs = monotonicMs;
+      host.identifiedReports = 0;
+    }
+    if (host.identifiedReports >= identification.reportsMax) return;
+    host.identifiedReports++;
+    for (const identity of identitiesOf(bytes, timestampMs)) this.#deps.sawIdentity(hostId, identity);
+  }
+
   #heard(host: HeardHost, atMs: number, delayMs: number, monotonicMs: number): void {
-    const { hasPeers, seen, heard } = this.#deps;
+    const { hasPeers, heard } = this.#deps;
     const { hostId } = host;
     host.heardMs = monotonicMs;
-    if (monotonicMs - host.seenMs >= sightingEveryMs) {
-      host.seenMs = monotonicMs;
-      seen(hostId);
-    }
-    if (!hasPeers) {
+    if (!hasPeers || delayMs > freshMs) {
       heard(hostId, { atMs, delayMs });
       return;
     }
@@ -94,4 +192,37 @@ export class ReportListener {
     host.last = { atMs, delayMs, known: intervalMs === undefined ? undefined : { intervalMs, ageMs } };
     heard(hostId, host.last);
   }
+}
+
+/** Reads the sign of a fresh report, and keeps track of the host's failed targets. */
+function followTargets(host: HeardHost, bytes: Uint8Array): LifeSign {
+  host.failed?.follow(bytes);
+  const sign = lifeSignOf(bytes, host.failed);
+  if (host.failed === undefined && (sign === "failed" || sign === "end")) {
+    host.failed = new FailedTargets();
+    host.failed.follow(bytes);
+  }
+  if (host.failed?.isEmpty === true) host.failed = undefined;
+  return sign;
+}
+
+/**
+ * Moves a host's newest timestamp. Timestamps that lie before it count when they advance from one request to the next: the host's
+ * clock was set back, or only the slower of two senders is left.
+ *
+ * @returns whether the report is news, and not a part or a repetition of an earlier one
+ */
+function advance(host: HeardHost, timestampMs: number, atMs: number, monotonicMs: number): boolean {
+  if (timestampMs <= host.newestTimestampMs) {
+    if (timestampMs <= host.behindTimestampMs) return false;
+    if (host.behindTimestampMs === never || monotonicMs - host.behindMs < togetherMs) {
+      host.behindTimestampMs = timestampMs;
+      host.behindMs = monotonicMs;
+      return false;
+    }
+  }
+  // A timestamp from the future must not hide the reports that follow it.
+  host.newestTimestampMs = Math.min(timestampMs, atMs);
+  host.behindTimestampMs = never;
+  return true;
 }

@@ -2,58 +2,23 @@ import { once } from "node:events";
 import { readFile, writeFile } from "node:fs/promises";
 import { type AddressInfo, createServer } from "node:net";
 import { join } from "node:path";
-import { type BrokerConfig, brokerSchema, ConfigError, loadConfig } from "@mon/config";
-import type { Clock, Intake } from "@mon/intake";
+import { ConfigError } from "@mon/config";
 import { ScanState } from "@mon/proto";
-import { StoreSource } from "@mon/query";
-import { createLogger } from "@mon/runtime";
-import { fragmentFromSamples, Kind, MemoryStore } from "@mon/store";
+import { fragmentFromSamples, Kind } from "@mon/store";
 import { afterEach, beforeEach, expect, it, onTestFinished, vi } from "vitest";
 import { TempDirectory } from "../../../tools/testing/temp-directory.ts";
-import { HostNode } from "../src/index.ts";
+import type { HostNode } from "../src/index.ts";
+import { configOf, startedOn } from "./support/started-node.ts";
 
 const loopback = "hosts.ranges=[127.0.0.0/8]";
 const signal = new AbortController().signal;
 const waiting = { timeout: 60_000 };
-const clock: Clock = {
-  now: () => Date.now(),
-  monotonicNow: () => Date.now(),
-  setTimeout(callback, delayMs) {
-    const timer = setTimeout(callback, delayMs);
-    return { cancel: () => clearTimeout(timer) };
-  },
-};
 
 beforeEach(() => void vi.useFakeTimers({ toFake: ["Date", "setTimeout", "clearTimeout"] }));
 afterEach(() => void vi.useRealTimers());
 
-function configOf(...set: string[]): BrokerConfig {
-  return loadConfig(brokerSchema, { set, defaults: { nodeId: "b1" } }).config;
-}
-
 function started(...set: string[]): Promise<HostNode> {
   return startedOn(undefined, set);
-}
-
-async function startedOn(file: string | undefined, set: readonly string[] = []): Promise<HostNode> {
-  const store = new MemoryStore();
-  await store.open();
-  const node = new HostNode({
-    ...{ config: configOf(...set), version: "0.1.0", cluster: undefined, file, store, clock },
-    // The history of hosts is not looked at here.
-    intake: () => ({ submit: async () => ({ refusals: [], rejections: [] }) }) as unknown as Intake,
-    source: new StoreSource(store),
-    liveness: { lastHeartbeatMs: () => 0 },
-    draining: signal,
-    logger: createLogger("test", "fatal"),
-  });
-  await node.start();
-  onTestFinished(async () => {
-    await node.finishHistory();
-    await node.stop();
-    await store.close();
-  });
-  return node;
 }
 
 /** A port on 127.0.0.1 that accepts connections, and counts them. */
@@ -189,7 +154,7 @@ it.each([
 ])("after the broker was away %s, it names a host that died meanwhile", async (_, awayMs, namedMs) => {
   await using temp = await TempDirectory.create();
   const file = join(temp.path, "hosts.jsonl");
-  const samples = [{ name: "load", labels: [], kind: Kind.gauge, value: 1, flags: 0 }];
+  const samples = [{ name: "node_load1", labels: [], kind: Kind.gauge, value: 1, flags: 0 }];
   const report = async (node: HostNode, hostIds: readonly string[], forMs: number): Promise<void> => {
     for (let ms = 0; ms < forMs; ms += 10_000) {
       await vi.advanceTimersByTimeAsync(10_000);

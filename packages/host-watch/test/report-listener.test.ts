@@ -24,7 +24,7 @@ describe("a report", () => {
     ["of a host is a sign of life", { load: 0 }, "alive"],
     ["is one when a single sample of it is the host's", { a: undefined, load: 1, up: 0 }, "alive"],
     ["is one when the scrape was successful", { up: 1 }, "alive"],
-    ["is none when the scrape failed", { load: undefined, scrape_duration_seconds: 10, up: 0 }, "none"],
+    ["is none when the scrape failed", { load: undefined, scrape_duration_seconds: 10, up: 0 }, "failed"],
     ["is none when others wrote it", { mon_host_check_status: 3 }, "none"],
     ["announces the end when the host is no longer scraped", { load: undefined, up: undefined }, "end"],
   ])("%s", (_, samples, sign) => {
@@ -39,6 +39,9 @@ it("tells the brokers that watch hosts when each was heard, and how often it rep
   const listener = new ReportListener({
     ...{ now: () => nowMs, monotonicNow: () => nowMs, hasPeers: true },
     seen: (hostId) => seen.push(hostId),
+    unnamed: () => {},
+    sawLabels: () => {},
+    sawIdentity: () => {},
     heard: (hostId, report) => heard.push([hostId, report]),
   });
   for (let i = 0; i < 5; i++) {

@@ -128,6 +128,8 @@ export {
 export { defaultFlapDampingOptions, FlapDamping, type FlapDampingOptions } from "./registry/flap-damping.ts";
 export type {
   Host,
+  HostKind,
+  HostProfile,
   HostSighting,
   HostSource,
   HostSourceState,
@@ -142,6 +144,7 @@ export {
   type HostMonitorStats,
 } from "./registry/host-monitor.ts";
 export { type HostOrder, type HostPage, type HostQuery, pageOf } from "./registry/host-page.ts";
+export { strongerKind } from "./registry/host-profile.ts";
 export { type HostRecord, recordOf } from "./registry/host-record.ts";
 export { HostRegistry, type HostRegistryOptions, type RegistryTransition } from "./registry/host-registry.ts";
 export { HostShare, type OwnerOf, type ShareChange } from "./registry/host-share.ts";
@@ -166,6 +169,7 @@ export {
   MassFailureGuard,
   type MassFailureGuardOptions,
 } from "./registry/mass-failure-guard.ts";
+export type { MachineIdentity } from "./registry/series-evidence.ts";
 export type { HostHandover, Takeover } from "./registry/takeover.ts";
 export {
   type FeedItem,
@@ -180,8 +184,10 @@ export { type KnownRhythm, ReportRhythm } from "./silence/report-rhythm.ts";
 export {
   defaultSilenceDetectorOptions,
   type FormerRhythm,
+  freshMs,
   type HeardReport,
   type KeptRhythm,
+  type MayEnd,
   type Reporting,
   SilenceDetector,
   type SilenceDetectorOptions,

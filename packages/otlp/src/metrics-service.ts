@@ -18,6 +18,8 @@ export interface OtlpDeps {
   readonly rejected: (reason: string, count: number) => void;
   /** The most samples that may be submitted at a time; by default 5,000. */
   readonly samplesMax?: () => number;
+  /** Called with the host id of each resource that is a process or a pod, before its reports are submitted. */
+  readonly sawInstance?: (hostId: string) => void;
   /** Aborted when the broker stops. */
   readonly draining: AbortSignal;
 }
@@ -47,6 +49,8 @@ export class MetricsExport {
   ): Promise<ExportMetricsServiceResponse> {
     if (this.#deps.draining.aborted) throw stopping();
     const translation = translate(request, this.#hosts.idOf(caller?.name ?? ""), this.#hosts);
+    for (const hostId of translation.instances)
+      if (caller?.mayReportFor?.(hostId) !== false) this.#deps.sawInstance?.(hostId);
     const reasons = translation.reasons;
     let { rejected } = translation;
     for (const [reason, points] of translation.rejections) this.#deps.rejected(reason, points);

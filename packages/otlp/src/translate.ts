@@ -21,6 +21,8 @@ export interface HostReport {
 /** A request as reports, and what of it cannot be one. */
 export interface Translation {
   readonly reports: readonly HostReport[];
+  /** The ids of the hosts whose resources are processes or pods. */
+  readonly instances: Set<string>;
   /** Data points in them. */
   points: number;
   /** Data points that are not stored. */
@@ -62,6 +64,7 @@ export function translate(
   const reports = new Map<string, HostReport>();
   const translation: Translation = {
     reports: [],
+    instances: new Set(),
     points: 0,
     rejected: 0,
     rejections: new Map(),
@@ -109,6 +112,8 @@ class ResourceTranslator {
     this.#info = labelsOf(attributes.filter(({ key }) => !identity.has(key)));
     const named = [host, instance, job];
     this.#hostId = named.map((name) => hosts.idOf(name)).find((id) => id !== "") ?? fallbackHost;
+    if (instance || textOfKey("k8s.pod.name") || textOfKey("k8s.pod.uid"))
+      translation.instances.add(this.#hostId);
   }
 
   metric({ name, unit, data }: Metric): void {

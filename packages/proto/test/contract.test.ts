@@ -198,6 +198,7 @@ describe("services", () => {
       "mon.v1.PeerService/Ping unary",
       "mon.v1.QueryService/ListHosts unary",
       "mon.v1.QueryService/ListMetrics unary",
+      "mon.v1.QueryService/QueryHostResources unary",
       "mon.v1.QueryService/QueryLatest unary",
       "mon.v1.QueryService/QueryRange server_streaming",
       "mon.v1.QueryService/Watch server_streaming",

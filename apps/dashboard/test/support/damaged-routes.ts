@@ -12,6 +12,9 @@ import {
 const name = "system_cpu_utilization_ratio";
 const missing = ["block 12 of host web-1 is damaged"];
 
+/** The response of a broker with a damaged store to a query in PromQL. */
+export const damagedPromql: object = { status: "success", data: { result: [] }, warnings: missing };
+
 /** What a broker with a damaged store answers: in part, and saying so. */
 export function damagedRoutes(router: ConnectRouter): void {
   router.service(AdminService, {
@@ -32,10 +35,8 @@ export function damagedRoutes(router: ConnectRouter): void {
   });
   router.service(QueryService, {
     listMetrics: () => ({ metrics: [{ name, kind: Kind.GAUGE, series: 1 }] }),
-    queryLatest: () => ({
-      hosts: [
-        { hostId: "web-1", lastSeenMs: BigInt(Date.now()), values: [{ sample: { name, value: 0.25 } }] },
-      ],
+    queryHostResources: () => ({
+      hosts: [{ hostId: "web-1", lastSeenMs: BigInt(Date.now()), cpu: 0.25 }],
       partial: true,
       missing,
     }),

@@ -13,13 +13,18 @@ export class StandInBroker {
   /**
    * @param pageDir - the built page
    * @param routes - what it answers
+   * @param promqlAnswer - its response to each range query in PromQL
    */
-  constructor(pageDir: string, routes: (router: ConnectRouter) => void) {
+  constructor(pageDir: string, routes: (router: ConnectRouter) => void, promqlAnswer?: object) {
     const calls = connectNodeAdapter({ routes });
     this.#server = createServer((request, response) => {
       const path = new URL(request.url ?? "/", "http://page").pathname;
       if (path.startsWith("/mon.v1.")) {
         calls(request, response);
+        return;
+      }
+      if (path === "/api/v1/query_range" && promqlAnswer !== undefined) {
+        response.end(JSON.stringify(promqlAnswer));
         return;
       }
       const file = path === "/" ? "index.html" : path;

@@ -1,10 +1,25 @@
 import { Code, ConnectError } from "@connectrpc/connect";
-import { type Host, HostOrder, HostState, type WatchedHost } from "@mon/proto";
-import { type Command, Option } from "commander";
+import {
+  type Host,
+  HostOrder,
+  type HostResources,
+  HostSource,
+  HostState,
+  type WatchedHost,
+} from "@mon/proto";
+import { type Command, InvalidArgumentError, Option } from "commander";
 import { type Broker, eachPage } from "../broker.ts";
 import { type Choose, type Context, commonFormats, showOnce, showRepeatedly } from "../context.ts";
 import { MonctlError } from "../errors.ts";
+import { fallbackIdsOf } from "../fallback-ids.ts";
 import { examples, watchOption } from "../help.ts";
+import {
+  fetchResources,
+  isResourceName,
+  type ResourceName,
+  resourceCells,
+  resourceNames,
+} from "../host-resources.ts";
 import { enumWord, jsonInteger } from "../json.ts";
 import { formatTable } from "../table.ts";
 import { printable } from "../text.ts";
@@ -16,7 +31,9 @@ import { stateOf, stateOption } from "./host-state-option.ts";
 type ListOrder = "state" | "id" | "seen" | "series" | "agent";
 
 interface ListOptions {
-  sort: ListOrder;
+  sort: ListOrder | ResourceName;
+  all?: boolean;
+  label?: string[];
   reverse?: boolean;
   state?: string[];
   watch?: string;
@@ -27,6 +44,8 @@ interface ListedHost {
   readonly key: string;
   readonly stored: Host | undefined;
   readonly watched: WatchedHost | undefined;
+  /** Read only when the hosts are sorted by one of them. */
+  readonly resources?: HostResources | undefined;
 }
 
 /** Adds `hosts list`, which `hosts` alone runs, too. */
@@ -39,12 +58,17 @@ export function addHostList(hosts: Command, choose: Choose): void {
     )
     .argument("[prefix]", "only ids that start with this")
     .addOption(
-      new Option("--sort <order>", "worst first, by id, newest first, most series first or agent")
-        .choices(["state", "id", "seen", "series", "agent"])
+      new Option(
+        "--sort <order>",
+        "worst first, by id, newest first, most series first, by agent, or by a resource with the highest use first",
+      )
+        .choices(["state", "id", "seen", "series", "agent", ...resourceNames])
         .default("state"),
     )
     .option("--reverse", "in reverse order")
     .addOption(stateOption("only hosts in this state; may be repeated"))
+    .option("--label <name=value>", "only hosts with this label; may be repeated", addLabel)
+    .option("--all", "also the names of jobs and senders, under which series without a host are stored")
     .addOption(watchOption())
     .addHelpText(
       "after",
@@ -52,6 +76,7 @@ export function addHostList(hosts: Command, choose: Choose): void {
         "monctl hosts list",
         "monctl hosts --state down",
         "monctl hosts web- --sort seen",
+        "monctl hosts --sort cpu --label region=eu",
         "monctl hosts -q | wc -l",
         "monctl hosts --watch=5s",
       ),
@@ -89,10 +114,57 @@ async function fetchHosts(context: Context, prefix: string, options: ListOptions
     if (data !== undefined || states.size > 0 || !onlyFound.has(state))
       hosts.set(key, { key, stored: data, watched: host });
   }
-  const chosen = [...hosts.values()].filter((host) => states.size === 0 || states.has(stateOfHost(host)));
-  chosen.sort((a, b) => compareHosts[options.sort](a, b) || compareText(a.key, b.key));
+  const hidden = await fallbackIdsOf(
+    broker,
+    options.all ? [] : storedIds([...hosts.values()].filter(mayBeNoHost)),
+  );
+  const { sort, label: labels = [] } = options;
+  const matching = [...hosts.values()].filter(
+    (host) =>
+      !hidden.has(host.key) &&
+      (states.size === 0 || states.has(stateOfHost(host))) &&
+      hasLabels(host, labels),
+  );
+  const resources = isResourceName(sort) ? await fetchResources(broker, storedIds(matching)) : undefined;
+  const chosen = matching.map((host) => ({ ...host, resources: resources?.byHost.get(host.key) }));
+  const compare = isResourceName(sort) ? byResource(sort) : compareHosts[sort];
+  chosen.sort((a, b) => compare(a, b) || compareText(a.key, b.key));
   if (options.reverse) chosen.reverse();
-  return hostsView(chosen, total, emptyNote(prefix, options.state), context.now());
+  const notes = [
+    ...(chosen.length === 0 ? [emptyNote(prefix, options, hidden.size)] : []),
+    ...(resources?.missing ?? []).map((reason) => `values may be missing: ${printable(reason)}`),
+  ];
+  const layout = { hasResources: resources !== undefined, nowMs: context.now() };
+  return hostsView(chosen, total - BigInt(hidden.size), notes, layout);
+}
+
+function addLabel(label: string, before: readonly string[] = []): string[] {
+  if (label.indexOf("=") < 1) throw new InvalidArgumentError("expected name=value, such as region=eu");
+  return [...before, label];
+}
+
+function hasLabels({ watched }: ListedHost, labels: readonly string[]): boolean {
+  return labels.every((label) =>
+    Object.entries(watched?.labels ?? {}).some(([name, value]) => label === `${name}=${value}`),
+  );
+}
+
+/** A fallback id never has a known health. */
+function mayBeNoHost({ watched }: ListedHost): boolean {
+  return (
+    watched === undefined ||
+    (watched.state === HostState.REGISTERED &&
+      watched.sources.every((source) => source === HostSource.REPORT))
+  );
+}
+
+function storedIds(hosts: readonly ListedHost[]): string[] {
+  return hosts.filter(({ stored }) => stored !== undefined).map(({ key }) => key);
+}
+
+/** The highest use first; hosts without a value come last. */
+function byResource(name: ResourceName): (a: ListedHost, b: ListedHost) => number {
+  return (a, b) => (b.resources?.[name] ?? -1) - (a.resources?.[name] ?? -1);
 }
 
 async function storedHosts(broker: Broker, prefix: string): Promise<{ hosts: Host[]; total: bigint }> {
@@ -127,8 +199,11 @@ async function watchedHosts(broker: Broker, text: string): Promise<readonly Watc
   return hosts;
 }
 
-function emptyNote(prefix: string, states: readonly string[] = []): string {
+function emptyNote(prefix: string, options: ListOptions, hidden: number): string {
+  const { state: states = [], label: labels = [] } = options;
+  if (labels.length > 0) return `no ${[...states, "host"].join(" ")} has ${printable(labels.join(" and "))}`;
   if (states.length > 0) return `no host is ${states.join(" or ")}`;
+  if (hidden > 0) return "the stored series name no host: --all lists the ids that they are stored under";
   return prefix === "" ? "no host has reported yet" : `no host starts with "${prefix}"`;
 }
 
@@ -159,28 +234,43 @@ const compareHosts: Readonly<Record<ListOrder, (a: ListedHost, b: ListedHost) =>
   agent: (a, b) => compareText(agentOf(a), agentOf(b)),
 };
 
-function hostsView(hosts: readonly ListedHost[], total: bigint, emptyNote: string, nowMs: number): View {
-  const rows = hosts.map(hostDocument);
-  const titles = ["HOST", "STATE", "SINCE", "LAST SEEN", "SERIES", "AGENT", "WHY"];
+interface Layout {
+  readonly hasResources: boolean;
+  readonly nowMs: number;
+}
+
+function hostsView(
+  hosts: readonly ListedHost[],
+  total: bigint,
+  notes: readonly string[],
+  layout: Layout,
+): View {
+  const rows = hosts.map((host) => hostDocument(host, layout));
+  const figures = layout.hasResources ? resourceNames.map((name) => name.toUpperCase()) : [];
+  const titles = ["HOST", "STATE", ...figures, "SINCE", "LAST SEEN", "SERIES", "AGENT", "WHY"];
   return {
     document: { hosts: rows, hostsTotal: jsonInteger(total) },
     rows,
     ids: hosts.map(({ key }) => printable(key)),
-    notes: hosts.length === 0 ? [emptyNote] : [],
+    notes,
     table: ({ headers, style }) =>
       formatTable(
-        titles.map((title) => ({ title, align: title === "SERIES" ? "right" : "left" })),
-        hosts.map((host) => hostCells(host, nowMs)),
+        titles.map((title) => ({
+          title,
+          align: title === "SERIES" || figures.includes(title) ? "right" : "left",
+        })),
+        hosts.map((host) => hostCells(host, layout)),
         { headers, styleHeader: (line) => style("dim", line) },
       ),
   };
 }
 
-function hostCells(host: ListedHost, nowMs: number): string[] {
+function hostCells(host: ListedHost, { hasResources, nowMs }: Layout): string[] {
   const { key, stored, watched } = host;
   return [
     printable(key),
     watched === undefined ? "-" : enumWord(HostState, watched.state),
+    ...(hasResources ? resourceCells(host.resources) : []),
     watched === undefined ? "-" : formatAge(Number(watched.sinceMs), nowMs),
     formatAge(lastSeenMs(host), nowMs),
     String(stored?.series ?? 0),
@@ -189,7 +279,10 @@ function hostCells(host: ListedHost, nowMs: number): string[] {
   ];
 }
 
-function hostDocument({ key, stored, watched }: ListedHost): Record<string, unknown> {
+function hostDocument(
+  { key, stored, watched, resources }: ListedHost,
+  layout: Layout,
+): Record<string, unknown> {
   return {
     host: key,
     lastSeenMs: jsonInteger(stored?.lastSeenMs ?? 0n),
@@ -200,6 +293,9 @@ function hostDocument({ key, stored, watched }: ListedHost): Record<string, unkn
     state: watched === undefined ? null : enumWord(HostState, watched.state),
     sinceMs: watched === undefined ? null : jsonInteger(watched.sinceMs),
     reason: watched?.lastTransition?.reason ?? null,
+    ...(watched !== undefined && Object.keys(watched.labels).length > 0 && { labels: watched.labels }),
+    ...(layout.hasResources &&
+      Object.fromEntries(resourceNames.map((name) => [name, resources?.[name] ?? null]))),
   };
 }
 

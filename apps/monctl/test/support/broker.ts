@@ -311,6 +311,12 @@ const query: ServiceImpl<typeof QueryService> = {
     const known = hosts.length === 0 || hosts.some((host) => hostIds.includes(host));
     return { metrics: known ? all.filter(({ name }) => matches(matchers, { __name__: name })) : [] };
   },
+  queryHostResources: ({ hosts }) => ({
+    hosts: [
+      { hostId: "db-1", cpu: 0.35, memory: 0.9, disk: 0.5, network: 2_048, load: 1.5 },
+      { hostId: "web-2", cpu: 0.55 },
+    ].filter(({ hostId }) => hosts.includes(hostId)),
+  }),
   queryLatest({ hosts, name, matchers }) {
     const chosen = hostIds.filter((id) => hosts.length === 0 || hosts.includes(id));
     return {

@@ -59,6 +59,7 @@ export const audiences: ReadonlyMap<string, Audience> = new Map<string, Audience
   ["mon.v1.QueryService/QueryLatest", readers],
   ["mon.v1.QueryService/ListHosts", readers],
   ["mon.v1.QueryService/ListMetrics", readers],
+  ["mon.v1.QueryService/QueryHostResources", readers],
   ["mon.v1.QueryService/Watch", readers],
   ["mon.v1.AdminService/Status", readers],
   ["mon.v1.AdminService/Backup", admins],

@@ -692,7 +692,7 @@ export const brokerSchema: Schema<BrokerConfig> = defineSchema<BrokerConfig>({
         default: 10 * minute,
         restart: false,
         description:
-          "Hosts that report for less than this may be jobs: after three whose names differ only in numbers, further ones are not down when they stop.",
+          "A sender that has reported for this long counts as a machine, and is down when it stops. Pods and senders with a `service.instance.id` never do.",
       }),
       scan: {
         ranges: key(list(range, { of: "ranges of addresses", itemsMax: 256 }), {

@@ -21,12 +21,14 @@ import {
 } from "../silence/silence-detector.ts";
 import type { Host, HostSighting, HostSource, HostState, Maintenance } from "./host.ts";
 import { type HostPage, type HostQuery, pageOf } from "./host-page.ts";
+import { isHistoryOnly, mayEnd, profileAfter } from "./host-profile.ts";
 import type { HostRecord } from "./host-record.ts";
 import { HostRegistry, type HostRegistryOptions, type RegistryTransition } from "./host-registry.ts";
 import { HostShare, type OwnerOf } from "./host-share.ts";
 import { HostWriter, type HostWriterOptions, type HostWriterStats } from "./host-writer.ts";
 import type { HostsCommand } from "./hosts-command.ts";
 import { type GuardAlarm, MassFailureGuard, type MassFailureGuardOptions } from "./mass-failure-guard.ts";
+import { type MachineIdentity, SeriesEvidence } from "./series-evidence.ts";
 import type { HostHandover } from "./takeover.ts";
 import { type FeedItem, type FeedStats, TransitionFeed, type WatchOptions } from "./transition-feed.ts";
 import { reportReasons, verdictOn } from "./verdict.ts";
@@ -87,6 +89,8 @@ const spareSilentMs = 600_000;
 const spareEveryMs = 10_000;
 /** How long a host that was unregistered may take to stop, in milliseconds. */
 const stoppingMs = 3_600_000;
+/** How long a host counts as mixed after several machines were found, in milliseconds. It is renewed after half of this time. */
+const mixedMs = 1_800_000;
 /** A larger difference to the monotonic clock means that the clock was set, in milliseconds. */
 const clockStepMsMin = 1_000;
 /** How often hosts with news are evaluated. */
@@ -113,6 +117,8 @@ export class HostMonitor {
   readonly #writer: HostWriter;
   readonly #silence: SilenceDetector;
   readonly #scanMs: number;
+  readonly #evidence = new SeriesEvidence();
+  #shortLivedMs: number;
   readonly #feed = new TransitionFeed();
   /** Hosts with news since they were last evaluated. */
   readonly #updated = new Set<string>();
@@ -144,7 +150,11 @@ export class HostMonitor {
     const atMs = monotonicNow(clock);
     this.#offsetMs = clock.now() - atMs;
     this.#doubt = new ProberDoubt(atMs, options.doubt);
-    this.#silence = new SilenceDetector(atMs, options.silence);
+    this.#shortLivedMs = options.silence?.shortLivedMs ?? defaultSilenceDetectorOptions.shortLivedMs;
+    this.#silence = new SilenceDetector(atMs, options.silence, (key, lastMs) => {
+      const host = this.#registry.host(key);
+      return host && mayEnd(host, this.#timeOf(lastMs), this.#shortLivedMs);
+    });
     this.#scanMs = options.silence?.scanMs ?? defaultSilenceDetectorOptions.scanMs;
     this.#opinions = confirmer && new SecondOpinions(confirmer, () => monotonicNow(clock), options.opinions);
     const checked = (key: string, result: CheckResult): void => this.#checked(key, result);
@@ -218,13 +228,20 @@ export class HostMonitor {
    * @returns the host; the id of the broker that watches it instead; or undefined when there are too many hosts
    */
   see(sighting: HostSighting): Host | string | undefined {
-    const { address } = sighting;
-    const owner = this.#share.ownerOf(this.keyOf(sighting));
+    const { address, kind, atMs } = sighting;
+    const key = this.keyOf(sighting);
+    const owner = this.#share.ownerOf(key);
     if (owner !== this.#deps.self && owner !== undefined) return owner;
+    const known = this.#registry.host(key);
+    // Old and derived samples say nothing about a host that is known otherwise.
+    if (kind === "history" && known !== undefined && !isHistoryOnly(known)) return known;
     const before = address === undefined ? undefined : this.#registry.keyAt(address);
     this.#followClock();
-    const host = this.#registry.see(sighting) ?? this.#seeAfterEviction(sighting);
-    if (host === undefined) return undefined;
+    const seen = this.#registry.see(sighting) ?? this.#seeAfterEviction(sighting);
+    if (seen === undefined) return undefined;
+    if (kind !== undefined)
+      this.#registry.setProfile(seen.key, profileAfter(seen, kind, atMs, this.#shortLivedMs));
+    const host = this.#registry.host(seen.key)!;
     // The sighting may have identified a host that was known only by its address.
     if (before !== undefined && before !== host.key && this.#registry.host(before) === undefined)
       this.#drop(before);
@@ -289,6 +306,27 @@ export class HostMonitor {
     return true;
   }
 
+  /** Records the labels that all series of one report share. @returns whether this broker watches the host */
+  sawLabels(key: string, labels: ReadonlyMap<string, string>): boolean {
+    if (!this.isMine(key)) return false;
+    const shared = this.#evidence.addLabels(key, labels, monotonicNow(this.#deps.clock));
+    this.#registry.setSharedLabels(key, shared);
+    this.#writer.touched(key);
+    return true;
+  }
+
+  /** Records which machine has reported under a host's id. @returns whether this broker watches the host */
+  sawIdentity(key: string, identity: MachineIdentity): boolean {
+    const profile = this.isMine(key) ? this.host(key)?.profile : undefined;
+    if (profile === undefined) return false;
+    const nowMs = this.#deps.clock.now();
+    if (this.#evidence.addIdentity(key, identity) && (profile.mixedUntilMs ?? 0) < nowMs + mixedMs / 2) {
+      this.#registry.setProfile(key, { ...profile, mixedUntilMs: nowMs + mixedMs });
+      this.#writer.touched(key);
+    }
+    return true;
+  }
+
   /** Begins a host's maintenance, or ends it with undefined. @returns whether this broker watches the host */
   maintain(key: string, maintenance: Maintenance | undefined): boolean {
     if (!this.isMine(key)) return false;
@@ -314,6 +352,7 @@ export class HostMonitor {
     readonly shortLivedMs: number;
   }): void {
     this.#registry.setHeartbeatMs(heartbeatMs);
+    this.#shortLivedMs = shortLivedMs;
     this.#silence.setShortLivedMs(shortLivedMs);
   }
 
@@ -500,13 +539,24 @@ export class HostMonitor {
   #scan(): number {
     const { clock, canHear } = this.#deps;
     const atMs = monotonicNow(clock);
-    const { changed, ended } = this.#silence.scan(atMs, canHear?.() ?? true, this.#guard.isForced(atMs));
+    const scan = this.#silence.scan(atMs, canHear?.() ?? true, this.#guard.isForced(atMs));
+    const { changed, ended, lapsed = [] } = scan;
+    for (const key of lapsed) this.#lapse(key);
     for (const key of ended) {
       this.unsee(key, "report");
       this.#followReports(key);
     }
     for (const key of changed) this.#followReports(key);
     return changed.length === 0 ? 0 : this.#judge(changed, false);
+  }
+
+  /** Handles a host that stopped before its interval was known. An instance has ended; the age of a sender begins again. */
+  #lapse(key: string): void {
+    const profile = this.#registry.host(key)?.profile;
+    if (profile?.kind === "instance") this.unsee(key, "report");
+    if (profile?.kind !== "sender") return;
+    this.#registry.setProfile(key, { ...profile, firstReportMs: undefined });
+    this.#writer.touched(key);
   }
 
   #followReports(key: string): void {
@@ -640,7 +690,7 @@ export class HostMonitor {
   }
 
   #schedule(host: Host): void {
-    const specs = this.#deps.checksOf(host);
+    const specs = isHistoryOnly(host) ? [] : this.#deps.checksOf(host);
     if (this.#checks.set(host.key, specs))
       this.#registry.keepChecks(host.key, new Set(specs.map(({ checkId }) => checkId)));
   }
@@ -649,6 +699,7 @@ export class HostMonitor {
     this.#checks.delete(key);
     this.#doubt.unwatched(key);
     this.#silence.forget(key);
+    this.#evidence.forget(key);
     this.#updated.delete(key);
     this.#failing.delete(key);
     this.#neverUp.delete(key);

@@ -1,10 +1,12 @@
 import type { Host, HostSource, HostState, Maintenance } from "./host.ts";
+import { recordLabelsOf } from "./host-profile.ts";
 
 /** The replicated record of a host: its identity and state. Only its owner knows results of checks and times of reports. */
 export interface HostRecord {
   readonly key: string;
   readonly hostId: string | undefined;
   readonly addresses: readonly string[];
+  /** Includes the profile of the host as a reserved label. */
   readonly labels: ReadonlyMap<string, string>;
   /**
    * The sources that name it, sorted, with the length of their leases. Only the owner knows the start of a lease, so renewals
@@ -24,7 +26,8 @@ export interface HostRecord {
 }
 
 export function recordOf(host: Host, isFlapping = false): HostRecord {
-  const { key, hostId, addresses, labels, agentVersion, state, sinceMs, maintenance } = host;
+  const { key, hostId, addresses, agentVersion, state, sinceMs, maintenance } = host;
+  const labels = recordLabelsOf(host);
   const reason = (host.transitions.at(-1)?.reason ?? "").slice(0, reasonMax);
   const isBeating = host.lastHeartbeatMs !== undefined;
   const sources = [...host.sources]

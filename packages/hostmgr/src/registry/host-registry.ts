@@ -10,6 +10,7 @@ import {
   addressesMax,
   evidenceMax,
   type Host,
+  type HostProfile,
   type HostSighting,
   type HostSource,
   type HostSourceState,
@@ -18,6 +19,7 @@ import {
   stripMax,
   transitionsMax,
 } from "./host.ts";
+import { splitRecordLabels, withLabels } from "./host-profile.ts";
 import type { HostRecord } from "./host-record.ts";
 import { type HostHandover, type Takeover, takenOver } from "./takeover.ts";
 import { defaultVerdictOptions, type VerdictOptions, verdictOn } from "./verdict.ts";
@@ -159,13 +161,14 @@ export class HostRegistry {
     const transitions = isNews
       ? [...host.transitions.slice(1 - transitionsMax), transition]
       : host.transitions;
-    const { hostId, addresses, labels, agentVersion, maintenance } = record;
+    const { hostId, addresses, agentVersion, maintenance } = record;
+    const { labels, profile } = splitRecordLabels(record.labels);
     const sources = new Map(
       record.sources.map(({ source, leaseMs }) => [source, { seenMs: sinceMs, leaseMs }]),
     );
     for (const address of host.addresses) this.#release(address, key);
     for (const address of addresses) this.#claim(address, key);
-    const known = { hostId, addresses, labels, sources, agentVersion, maintenance };
+    const known = { hostId, addresses, labels, profile, sources, agentVersion, maintenance };
     this.#hosts.set(key, { ...host, ...known, state, sinceMs, transitions });
     return isNews ? { ...transition, key, isInMaintenance: maintenance !== undefined } : undefined;
   }
@@ -220,6 +223,7 @@ export class HostRegistry {
       lastReportMs: moved(host.lastReportMs),
       lastHeartbeatMs: moved(host.lastHeartbeatMs),
       reporting: host.reporting && { ...host.reporting, lastMs: host.reporting.lastMs + byMs },
+      profile: host.profile && { ...host.profile, firstReportMs: moved(host.profile.firstReportMs) },
       sources: mapped(host.sources, (source) => ({ ...source, seenMs: source.seenMs + byMs })),
       checks: mapped(host.checks, (check) => ({
         ...check,
@@ -253,9 +257,18 @@ export class HostRegistry {
     this.#change(key, (host) => ({ ...host, maintenance }));
   }
 
-  /** Replaces a host's labels. */
+  /** Replaces a host's labels, except those that come from its series. */
   relabel(key: string, labels: ReadonlyMap<string, string>): void {
-    this.#change(key, (host) => ({ ...host, labels }));
+    this.#change(key, (host) => withLabels(host, { given: labels }));
+  }
+
+  /** Replaces the labels that come from a host's series. A host without a profile gets none. */
+  setSharedLabels(key: string, shared: ReadonlyMap<string, string>): void {
+    this.#change(key, (host) => withLabels(host, { shared }));
+  }
+
+  setProfile(key: string, profile: HostProfile): void {
+    this.#change(key, (host) => ({ ...host, profile }));
   }
 
   /**
@@ -387,11 +400,10 @@ function merged(
   const sources = new Map(host.sources).set(source, { seenMs: atMs, leaseMs });
   const lastReportMs = source === "report" ? Math.max(host.lastReportMs ?? atMs, atMs) : host.lastReportMs;
   return {
-    ...host,
+    ...(labels === undefined ? host : withLabels(host, { given: labels })),
     key,
     hostId: hostId ?? host.hostId,
     addresses,
-    labels: labels ?? host.labels,
     sources,
     agentVersion: agentVersion ?? host.agentVersion,
     lastReportMs,

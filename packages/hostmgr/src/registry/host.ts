@@ -21,6 +21,28 @@ export type HostState =
   /** It was down for so long that it is deleted. */
   | "forgotten";
 
+/** What the reports of a host show it to be. */
+export type HostKind =
+  /** It has only old or derived samples. */
+  | "history"
+  /** It sends fresh samples, and becomes a machine when it has done so for long enough. */
+  | "sender"
+  /** A pod, or a process with a `service.instance.id`. It never becomes a machine by age. */
+  | "instance"
+  /** It is down when its reports stop. */
+  | "machine";
+
+/** What brokers have learned from the reports of a host. */
+export interface HostProfile {
+  readonly kind: HostKind;
+  /** When a sender began to report; undefined for other kinds. */
+  readonly firstReportMs: number | undefined;
+  /** The names of the host's labels that come from its series. */
+  readonly labelNames: readonly string[];
+  /** Until this time several machines are assumed to report under the host's id. */
+  readonly mixedUntilMs: number | undefined;
+}
+
 /** What a source knows of a host. */
 export interface HostSighting {
   readonly source: HostSource;
@@ -30,6 +52,8 @@ export interface HostSighting {
   readonly hostId?: string | undefined;
   readonly labels?: ReadonlyMap<string, string> | undefined;
   readonly agentVersion?: string | undefined;
+  /** What the reports show; absent for other sources. */
+  readonly kind?: HostKind | undefined;
   /** How long the sighting is valid. Default: until the source removes it. */
   readonly leaseMs?: number | undefined;
   readonly atMs: number;
@@ -83,6 +107,8 @@ export interface Host {
   readonly formerHeartbeatMs?: number | undefined;
   /** Whether its reports come as usual. Only its owner knows this; undefined while the usual interval is not known. */
   readonly reporting?: Reporting | undefined;
+  /** Undefined until a broker of this version has received a report of the host. */
+  readonly profile?: HostProfile | undefined;
   readonly checks: ReadonlyMap<string, CheckState>;
   /** The last results of its checks, the newest at the end; at most {@link stripMax}. */
   readonly strip: readonly { readonly atMs: number; readonly status: CheckStatus }[];

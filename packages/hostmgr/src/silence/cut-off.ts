@@ -39,6 +39,7 @@ const expectedMin = 3;
  *
  * @param overdue - hosts that are to be called silent
  * @param before - the result of the last call
+ * @param mayEnd - whether a host is a job or a pod, whose absence says nothing about the network
  */
 export function cutOffOf(
   hosts: ReadonlyMap<string, HeardHost>,
@@ -46,6 +47,7 @@ export function cutOffOf(
   nowMs: number,
   { silentHostsMin, silentShareMax, localHosts }: CutOffOptions,
   before: CutOff | undefined,
+  mayEnd: (key: string, lastMs: number) => boolean | undefined,
 ): CutOff | undefined {
   if (overdue.length === 0) return undefined;
   // Since then none of them has reported, although each should have.
@@ -62,6 +64,7 @@ export function cutOffOf(
   let heard = 0;
   for (const [key, { is, lastMs, intervalMs }] of hosts) {
     if (is === "silent" || silent.has(key) || localHosts.includes(key)) continue;
+    if (lastMs <= dueMs && mayEnd(key, lastMs) === true) continue;
     others++;
     expected += Math.min(1, (nowMs - dueMs) / (intervalMs ?? Number.POSITIVE_INFINITY));
     if (lastMs > dueMs) heard++;

@@ -40,9 +40,11 @@ export interface KnownRhythm {
 }
 
 /**
- * How often a host reports, learned from when its reports arrive. O(1) for each report, and a few numbers in memory.
+ * How often a host reports, learned from the timestamps of its reports. O(1) for each report, and a few numbers in memory.
  *
- * The interval is a mean of the gaps between arrivals, weighted by their length. Reports that arrive together, in a batch or after
+ * The interval is a mean of the gaps between timestamps, weighted by their length. Where a sender holds reports back, so that they
+ * arrive at very different gaps, those gaps count instead.
+ * Reports that arrive together, in a batch or after
  * an outage, take next to no time, and so hardly count. The mean is that of logarithms, so that one long gap changes little.
  * Several gaps in a row that are alike, and unlike the mean, replace it at once.
  */
@@ -133,7 +135,7 @@ export class ReportRhythm {
     this.#lastDelayMs = delayMs;
     // The first reports of a host may be a backlog, too: it is known by its timestamps.
     const isCatchingUp = advanceMs > 2 * gapMs + catchingUpMs;
-    if (isBacklog || isCatchingUp || gapMs === 0) return;
+    if (isBacklog || isCatchingUp || gapMs === 0 || advanceMs <= 0) return;
     if (wasSilent) {
       this.#silentGapMs = gapMs;
       this.#returnedMs = atMs;
@@ -142,8 +144,9 @@ export class ReportRhythm {
       this.#weight = 0;
       this.#gaps = 0;
     }
-    this.#learn(gapMs);
-    this.#followRun(gapMs);
+    const stepMs = gapMs < 2 * advanceMs && advanceMs < 2 * gapMs ? advanceMs : gapMs;
+    this.#learn(stepMs);
+    this.#followRun(stepMs);
   }
 
   /** Replaces the interval by that of a run of gaps. The run has to outlast the interval, which a burst of reports does not. */

@@ -5,7 +5,8 @@ const kindsMax = 10_000;
 
 /**
  * Kinds of hosts that live for minutes, such as jobs and instances that a platform replaces. A kind is a name without its numbers
- * and random parts: `job-17` and `job-18` are of one.
+ * and random parts: `job-17` and `job-18` are of one. This applies only to hosts without a profile, such as those that report to a
+ * broker of an older version.
  */
 export class ShortLivedKinds {
   readonly #kinds = new Set<string>();

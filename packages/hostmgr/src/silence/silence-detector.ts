@@ -49,8 +49,8 @@ export interface SilenceDetectorOptions extends CutOffOptions {
   /** How long a report may take from the broker that receives it to this one, 0 ms. */
   readonly newsDelayMs: number;
   /**
-   * A host that reported for less than this may be short-lived, as jobs and replaced instances are, 600,000 ms. It is silent when
-   * it stops, unless others of its kind have stopped as early and stayed away: see {@link ShortLivedKinds}.
+   * A host that reported for less than this may be short-lived, as jobs and replaced instances are, 600,000 ms. Where
+   * {@link MayEnd} does not know a host, its name decides: see {@link ShortLivedKinds}.
    */
   readonly shortLivedMs: number;
 }
@@ -62,13 +62,25 @@ export const defaultSilenceDetectorOptions: SilenceDetectorOptions = Object.free
   shortLivedMs: 600_000,
 });
 
+/**
+ * Whether a host has ended when its reports stop, and is not silent; undefined when this is not known.
+ *
+ * @param lastMs - when its last report arrived, by the monotonic clock
+ */
+export type MayEnd = (key: string, lastMs: number) => boolean | undefined;
+
 /** The result of a scan. */
 export interface SilenceScan {
   /** Hosts whose {@link Reporting.is} has changed. */
   readonly changed: readonly string[];
   /** Hosts that have stopped as announced, or are short-lived. They are forgotten. */
   readonly ended: readonly string[];
+  /** Hosts that stopped before their interval was known. They are forgotten, too. */
+  readonly lapsed?: readonly string[];
 }
+
+/** Older samples are no sign of life, in milliseconds. This is the time that a PromQL query looks back. */
+export const freshMs = 300_000;
 
 /** A host is late after this part of the time after which it is silent, but not within seconds: a busy machine may need them. */
 const lateShare = 0.7;
@@ -91,11 +103,17 @@ export class SilenceDetector {
   readonly #time: ListeningTime;
   readonly #hosts = new Map<string, Listened>();
   readonly #shortLived = new ShortLivedKinds();
+  readonly #mayEnd: MayEnd;
   #cutOff: CutOff | undefined;
   /** Before this listening time a scan finds nothing. */
   #dueMs = Number.NEGATIVE_INFINITY;
 
-  constructor(nowMs: number, options: Partial<SilenceDetectorOptions> = {}) {
+  constructor(
+    nowMs: number,
+    options: Partial<SilenceDetectorOptions> = {},
+    mayEnd: MayEnd = () => undefined,
+  ) {
+    this.#mayEnd = mayEnd;
     this.#options = { ...defaultSilenceDetectorOptions, ...options };
     this.#time = new ListeningTime(nowMs, this.#options.scanMs);
   }
@@ -134,18 +152,27 @@ export class SilenceDetector {
     const host = this.#hosts.get(key);
     const timestampMs = atMs - delayMs;
     if (isLast) {
-      if (host !== undefined) host.endMs = timestampMs;
+      // The history of a host may contain ends from long ago.
+      if (host !== undefined && (delayMs <= freshMs || timestampMs > host.timestampMs))
+        host.endMs = timestampMs;
       this.#dueMs = Number.NEGATIVE_INFINITY;
       return false;
     }
+    // An old report counts only as a backlog: it continues the reports of a host that is not silent yet.
+    const isBacklog = host !== undefined && host.is !== "silent" && timestampMs > host.timestampMs;
+    if (delayMs > freshMs && !isBacklog) return false;
     const listenedMs = this.#time.at(atMs);
     if (host === undefined) {
       const rhythm = new ReportRhythm(listenedMs, delayMs, known);
       const heard = new Listened(rhythm, atMs, false);
+      heard.timestampMs = timestampMs;
       this.#hosts.set(key, heard);
       this.#dueMs = Math.min(this.#dueMs, heard.lateMs);
       return heard.isKnown;
     }
+    // Samples from before the silence do not end it, even if they arrive now.
+    if (host.is === "silent" && timestampMs <= host.timestampMs) return false;
+    host.timestampMs = timestampMs;
     const wasKnown = host.isKnown;
     // The host has another rhythm than before the restart.
     if (host.is === "silent" && !host.isExpected) host.former = undefined;
@@ -205,6 +232,7 @@ export class SilenceDetector {
     this.#dueMs = Number.POSITIVE_INFINITY;
     const overdue: string[] = [];
     const away: string[] = [];
+    const lapsed: string[] = [];
     for (const [key, host] of this.#hosts) {
       this.#dueMs = Math.min(this.#dueMs, host.dueMs);
       if (listenedMs < host.lateMs) continue;
@@ -213,26 +241,40 @@ export class SilenceDetector {
         if (host.hasEnded) ended.push(key);
         else if (!host.isSettled && listenedMs >= host.silentMs + awayMs) away.push(key);
       } else if (listenedMs >= host.silentMs) {
-        host.isSettled ||= host.rhythm.ageMs >= this.#options.shortLivedMs;
-        const hasEnded = host.hasEnded || (!host.isSettled && this.#shortLived.has(key));
-        (hasEnded ? ended : overdue).push(key);
-      } else if (host.is === "regular" && !host.hasEnded) {
+        const fate = this.#fateOf(key, host);
+        (fate === "ended" ? ended : fate === "lapsed" ? lapsed : overdue).push(key);
+      } else if (host.is === "regular" && !host.hasEnded && this.#mayEnd(key, host.lastMs) !== true) {
         host.is = "late";
         changed.push(key);
       }
     }
     if (away.length > 0) ended.push(...this.#shortLived.learn(away));
-    for (const key of ended) this.#hosts.delete(key);
+    for (const key of [...ended, ...lapsed]) this.#hosts.delete(key);
     // A broker that is cut off has to notice when hosts return, and its listening time stands still.
     if (overdue.length > 0) this.#dueMs = Number.NEGATIVE_INFINITY;
-    this.#cutOff = isForced ? undefined : cutOffOf(this.#hosts, overdue, nowMs, this.#options, this.#cutOff);
+    this.#cutOff = isForced
+      ? undefined
+      : cutOffOf(this.#hosts, overdue, nowMs, this.#options, this.#cutOff, this.#mayEnd);
     const is = isForced || (this.#cutOff === undefined && this.#time.isRunning) ? "silent" : "late";
     for (const key of overdue) {
       const host = this.#hosts.get(key)!;
       if (host.is !== is) changed.push(key);
       host.is = is;
     }
-    return { changed, ended };
+    return { changed, ended, lapsed };
+  }
+
+  /** Decides on a host whose reports have stopped. */
+  #fateOf(key: string, host: Listened): "ended" | "lapsed" | "overdue" {
+    if (host.hasEnded) return "ended";
+    const mayEnd = this.#mayEnd(key, host.lastMs);
+    if (mayEnd === undefined) {
+      host.isSettled ||= host.rhythm.ageMs >= this.#options.shortLivedMs;
+      return !host.isSettled && this.#shortLived.has(key) ? "ended" : "overdue";
+    }
+    if (!host.isKnown) return "lapsed";
+    host.isSettled = true;
+    return mayEnd ? "ended" : "overdue";
   }
 }
 
@@ -242,6 +284,8 @@ class Listened {
   rhythm: ReportRhythm;
   /** When its last report arrived, by the monotonic clock; the other times are listening time. */
   lastMs: number;
+  /** The timestamp of its last report, by the monotonic clock. */
+  timestampMs: number;
   /** Whether it has reported for so long that it is no short-lived instance. */
   isSettled: boolean;
   /** The timestamp of the report that announced the end; infinite while there is none. */
@@ -255,6 +299,7 @@ class Listened {
   constructor(rhythm: ReportRhythm, lastMs: number, isSettled: boolean) {
     this.rhythm = rhythm;
     this.lastMs = lastMs;
+    this.timestampMs = lastMs;
     this.isSettled = isSettled;
     this.judgeAgain();
   }

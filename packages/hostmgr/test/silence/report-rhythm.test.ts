@@ -38,6 +38,14 @@ it("a host may lose a report, and is silent before three of its intervals have p
   });
 });
 
+it("the interval is that of the timestamps, and a repeated timestamp teaches nothing", () => {
+  const delays = [0, 5_000, 1_000, 4_000, 0, 5_000];
+  expect(rhythmOf(delays.map((delayMs, i) => [i * 15_000 + delayMs, delayMs])).intervalMs).toBeCloseTo(
+    15_000,
+  );
+  expect(rhythmOf(Array.from({ length: 30 }, (_, i) => [i * 120, i * 120])).intervalMs).toBeUndefined();
+});
+
 it("an outage and its backlog change nothing", () => {
   forRhythms((intervalMs, reports) => {
     const rhythm = rhythmOf(reports);

@@ -40,6 +40,8 @@ export interface SilenceFacts {
   }[];
   /** Since when nearly no host has reported, so that this broker may be cut off; undefined while hosts do. */
   readonly unheardSinceMs: number | undefined;
+  /** The ids under which several machines report. */
+  readonly mixed?: readonly string[];
 }
 
 /** What an operator should know of the broker's configuration. */

@@ -28,6 +28,7 @@ export const findingKinds = [
   "hosts_unheard",
   "hosts_silent",
   "hosts_alert",
+  "hosts_mixed",
   "broker_alert",
   "rule_file",
   "alert_delivery",
@@ -64,7 +65,7 @@ export interface Finding {
 
 /** Whether a finding is about monitored hosts, and not about the broker and its cluster. */
 export function isAboutHosts({ kind }: Pick<Finding, "kind">): boolean {
-  return kind === "hosts_silent" || kind === "hosts_unheard" || kind === "hosts_alert";
+  return kind.startsWith("hosts_");
 }
 
 /** A finding in one line. */

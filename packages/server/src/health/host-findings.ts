@@ -8,7 +8,23 @@ const namesMax = 4;
 const day = 86_400_000;
 
 /** What is wrong with hosts that report to this broker or its cluster. */
-export function hostFindings({ outages, unheardSinceMs }: SilenceFacts, nowMs: number): readonly Finding[] {
+export function hostFindings(facts: SilenceFacts, nowMs: number): readonly Finding[] {
+  return [...silenceFindings(facts, nowMs), ...(facts.mixed ?? []).map(mixedFinding)];
+}
+
+function mixedFinding(hostId: string): Finding {
+  return {
+    kind: "hosts_mixed",
+    severity: "warning",
+    summary: `several machines report as the host ${hostId}`,
+    meaning: "their data is mixed, and no alert fires when one of them stops",
+    remedy:
+      "give each its own name: the external label `host_name` in Prometheus, `host.name` in OpenTelemetry, or `mon-agent --host-id`",
+    brokerIds: [],
+  };
+}
+
+function silenceFindings({ outages, unheardSinceMs }: SilenceFacts, nowMs: number): readonly Finding[] {
   const told = outages.length > outagesMax ? outages.slice(0, outagesMax - 1) : outages;
   const others = outages.slice(told.length);
   const silent = told.map(({ hosts, sinceMs, common }) => {

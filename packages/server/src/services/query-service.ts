@@ -53,6 +53,7 @@ const batchBytesMax = 32 * 1024;
 /** Concurrent calls that watch reports: each filters the reports of all hosts. */
 const watchesMax = 256;
 
+const resourceHostsMax = 1_000;
 const pageSizeDefault = 1_000;
 const pageSizeMax = 10_000;
 
@@ -136,6 +137,20 @@ export function createQueryService(deps: QueryDeps): ServiceImpl<typeof QuerySer
         truncated,
         ...completeness(deps, view.missing),
       };
+    },
+
+    async queryHostResources({ hosts: hostIds }, context) {
+      if (hostIds.length === 0 || hostIds.length > resourceHostsMax) {
+        const message = `hosts: expected 1 to ${resourceHostsMax} ids, got ${hostIds.length}`;
+        throw new ConnectError(message, Code.InvalidArgument);
+      }
+      // The PromQL engine is loaded with the first query, so that a broker starts faster.
+      const { queryHostResources } = await import("./host-resources.ts");
+      const view = source.view();
+      const hosts = await guarded(deps, context, (signal) =>
+        queryHostResources(view, { hostIds, nowMs: deps.clock.now(), samplesMax: deps.samplesMax, signal }),
+      );
+      return { hosts, ...completeness(deps, view.missing) };
     },
 
     async *watch(request, context) {

@@ -12,7 +12,7 @@ import type { Message, UnknownEnum } from "@bufbuild/protobuf";
  * Describes the file mon/v1/host_peer.proto.
  */
 export const file_mon_v1_host_peer: GenFile = /*@__PURE__*/
-  fileDesc("ChZtb24vdjEvaG9zdF9wZWVyLnByb3RvEgZtb24udjEiVwoSVGVsbE9mSG9zdHNSZXF1ZXN0Eg8KB25vZGVfaWQYASABKAkSHwoFd29yZHMYAiADKAsyEC5tb24udjEuSG9zdFdvcmQSDwoHdGltZV9tcxgDIAEoAyI6ChNUZWxsT2ZIb3N0c1Jlc3BvbnNlEiMKBWZhdGVzGAEgAygOMhQubW9uLnYxLkhvc3RXb3JkRmF0ZSKrAgoISG9zdFdvcmQSCwoDa2V5GAEgASgJEigKCHNpZ2h0aW5nGAIgASgLMhQubW9uLnYxLkhvc3RTaWdodGluZ0gAEhYKDGhlYXJ0YmVhdF9tcxgDIAEoA0gAEiQKBnVuc2VlbhgEIAEoDjISLm1vbi52MS5Ib3N0U291cmNlSAASLAoKbWFpbnRhaW5lZBgFIAEoCzIWLm1vbi52MS5Ib3N0TWFpbnRhaW5lZEgAEiQKBmxhYmVscxgGIAEoCzISLm1vbi52MS5Ib3N0TGFiZWxzSAASJAoGbWVtb3J5GAcgASgLMhIubW9uLnYxLkhvc3RNZW1vcnlIABIoCghyZXBvcnRlZBgIIAEoCzIULm1vbi52MS5Ib3N0UmVwb3J0ZWRIAEIGCgR3b3JkIrABCgxIb3N0U2lnaHRpbmcSIgoGc291cmNlGAEgASgOMhIubW9uLnYxLkhvc3RTb3VyY2USDwoHYWRkcmVzcxgCIAEoCRIPCgdob3N0X2lkGAMgASgJEiIKBmxhYmVscxgEIAEoCzISLm1vbi52MS5Ib3N0TGFiZWxzEhUKDWFnZW50X3ZlcnNpb24YBSABKAkSEAoIbGVhc2VfbXMYBiABKAQSDQoFYXRfbXMYByABKAMiZQoMSG9zdFJlcG9ydGVkEg0KBWF0X21zGAEgASgDEhAKCGRlbGF5X21zGAIgASgDEhMKC2ludGVydmFsX21zGAMgASgEEg4KBmFnZV9tcxgEIAEoBBIPCgdpc19sYXN0GAUgASgIIj4KDkhvc3RNYWludGFpbmVkEiwKC21haW50ZW5hbmNlGAEgASgLMhcubW9uLnYxLkhvc3RNYWludGVuYW5jZSLjAQoKSG9zdE1lbW9yeRInCgZjaGVja3MYASADKAsyFy5tb24udjEuSG9zdENoZWNrTWVtb3J5EiEKBXN0cmlwGAIgAygLMhIubW9uLnYxLkNoZWNrUG9pbnQSKwoLdHJhbnNpdGlvbnMYAyADKAsyFi5tb24udjEuSG9zdFRyYW5zaXRpb24SKQoHc291cmNlcxgEIAMoCzIYLm1vbi52MS5Ib3N0U291cmNlTWVtb3J5EhYKDmxhc3RfcmVwb3J0X21zGAUgASgDEhkKEWxhc3RfaGVhcnRiZWF0X21zGAYgASgDIlgKD0hvc3RDaGVja01lbW9yeRIgCgVjaGVjaxgBIAEoCzIRLm1vbi52MS5Ib3N0Q2hlY2sSEQoJc3VjY2Vzc2VzGAIgASgNEhAKCGZhaWx1cmVzGAMgASgNIlkKEEhvc3RTb3VyY2VNZW1vcnkSIgoGc291cmNlGAEgASgOMhIubW9uLnYxLkhvc3RTb3VyY2USDwoHc2Vlbl9tcxgCIAEoAxIQCghsZWFzZV9tcxgDIAEoBCIxChFBc2tGb3JIb3N0UmVxdWVzdBIPCgdub2RlX2lkGAEgASgJEgsKA2tleRgCIAEoCSJbChJBc2tGb3JIb3N0UmVzcG9uc2USIQoEaG9zdBgBIAEoCzITLm1vbi52MS5XYXRjaGVkSG9zdBIiCgZtZW1vcnkYAiABKAsyEi5tb24udjEuSG9zdE1lbW9yeSJIChJBc2tGb3JTaWduc1JlcXVlc3QSDwoHbm9kZV9pZBgBIAEoCRIMCgRrZXlzGAIgAygJEhMKC3dpdGhfc3RyaXBzGAMgASgIIjcKE0Fza0ZvclNpZ25zUmVzcG9uc2USIAoFaG9zdHMYASADKAsyES5tb24udjEuSG9zdFNpZ25zIm4KCUhvc3RTaWducxILCgNrZXkYASABKAkSFgoObGFzdF9yZXBvcnRfbXMYAiABKAMSGQoRbGFzdF9oZWFydGJlYXRfbXMYAyABKAMSIQoFc3RyaXAYBCADKAsyEi5tb24udjEuQ2hlY2tQb2ludCIxChFMb29rQXRIb3N0UmVxdWVzdBIPCgdub2RlX2lkGAEgASgJEgsKA2tleRgCIAEoCSI2ChJMb29rQXRIb3N0UmVzcG9uc2USIAoFc3RhdGUYASABKA4yES5tb24udjEuSG9zdFN0YXRlIiUKEkFza0ZvckFsYXJtUmVxdWVzdBIPCgdub2RlX2lkGAEgASgJIjcKE0Fza0ZvckFsYXJtUmVzcG9uc2USIAoFYWxhcm0YASABKAsyES5tb24udjEuSG9zdEFsYXJtIiIKD0NhbGxEb3duUmVxdWVzdBIPCgdub2RlX2lkGAEgASgJIkgKEENhbGxEb3duUmVzcG9uc2USIAoFYWxhcm0YASABKAsyES5tb24udjEuSG9zdEFsYXJtEhIKCmhvc3RzX2Rvd24YAiABKAQqggEKDEhvc3RXb3JkRmF0ZRIeChpIT1NUX1dPUkRfRkFURV9VTlNQRUNJRklFRBAAEhgKFEhPU1RfV09SRF9GQVRFX1RBS0VOEAESGgoWSE9TVF9XT1JEX0ZBVEVfUkVGVVNFRBACEhwKGEhPU1RfV09SRF9GQVRFX0VMU0VXSEVSRRADMrIDCg9Ib3N0UGVlclNlcnZpY2USRgoLVGVsbE9mSG9zdHMSGi5tb24udjEuVGVsbE9mSG9zdHNSZXF1ZXN0GhsubW9uLnYxLlRlbGxPZkhvc3RzUmVzcG9uc2USQwoKQXNrRm9ySG9zdBIZLm1vbi52MS5Bc2tGb3JIb3N0UmVxdWVzdBoaLm1vbi52MS5Bc2tGb3JIb3N0UmVzcG9uc2USRgoLQXNrRm9yU2lnbnMSGi5tb24udjEuQXNrRm9yU2lnbnNSZXF1ZXN0GhsubW9uLnYxLkFza0ZvclNpZ25zUmVzcG9uc2USQwoKTG9va0F0SG9zdBIZLm1vbi52MS5Mb29rQXRIb3N0UmVxdWVzdBoaLm1vbi52MS5Mb29rQXRIb3N0UmVzcG9uc2USRgoLQXNrRm9yQWxhcm0SGi5tb24udjEuQXNrRm9yQWxhcm1SZXF1ZXN0GhsubW9uLnYxLkFza0ZvckFsYXJtUmVzcG9uc2USPQoIQ2FsbERvd24SFy5tb24udjEuQ2FsbERvd25SZXF1ZXN0GhgubW9uLnYxLkNhbGxEb3duUmVzcG9uc2ViBnByb3RvMw", [file_mon_v1_host]);
+  fileDesc("ChZtb24vdjEvaG9zdF9wZWVyLnByb3RvEgZtb24udjEiVwoSVGVsbE9mSG9zdHNSZXF1ZXN0Eg8KB25vZGVfaWQYASABKAkSHwoFd29yZHMYAiADKAsyEC5tb24udjEuSG9zdFdvcmQSDwoHdGltZV9tcxgDIAEoAyI6ChNUZWxsT2ZIb3N0c1Jlc3BvbnNlEiMKBWZhdGVzGAEgAygOMhQubW9uLnYxLkhvc3RXb3JkRmF0ZSKJAwoISG9zdFdvcmQSCwoDa2V5GAEgASgJEigKCHNpZ2h0aW5nGAIgASgLMhQubW9uLnYxLkhvc3RTaWdodGluZ0gAEhYKDGhlYXJ0YmVhdF9tcxgDIAEoA0gAEiQKBnVuc2VlbhgEIAEoDjISLm1vbi52MS5Ib3N0U291cmNlSAASLAoKbWFpbnRhaW5lZBgFIAEoCzIWLm1vbi52MS5Ib3N0TWFpbnRhaW5lZEgAEiQKBmxhYmVscxgGIAEoCzISLm1vbi52MS5Ib3N0TGFiZWxzSAASJAoGbWVtb3J5GAcgASgLMhIubW9uLnYxLkhvc3RNZW1vcnlIABIoCghyZXBvcnRlZBgIIAEoCzIULm1vbi52MS5Ib3N0UmVwb3J0ZWRIABIrCg1zZXJpZXNfbGFiZWxzGAkgASgLMhIubW9uLnYxLkhvc3RMYWJlbHNIABIvCghpZGVudGl0eRgKIAEoCzIbLm1vbi52MS5Ib3N0TWFjaGluZUlkZW50aXR5SABCBgoEd29yZCLQAQoMSG9zdFNpZ2h0aW5nEiIKBnNvdXJjZRgBIAEoDjISLm1vbi52MS5Ib3N0U291cmNlEg8KB2FkZHJlc3MYAiABKAkSDwoHaG9zdF9pZBgDIAEoCRIiCgZsYWJlbHMYBCABKAsyEi5tb24udjEuSG9zdExhYmVscxIVCg1hZ2VudF92ZXJzaW9uGAUgASgJEhAKCGxlYXNlX21zGAYgASgEEg0KBWF0X21zGAcgASgDEh4KBGtpbmQYCCABKA4yEC5tb24udjEuSG9zdEtpbmQiRgoTSG9zdE1hY2hpbmVJZGVudGl0eRIOCgZzb3VyY2UYASABKAkSDgoGbGFiZWxzGAIgASgJEg8KB2Jvb3RfbXMYAyABKAMiZQoMSG9zdFJlcG9ydGVkEg0KBWF0X21zGAEgASgDEhAKCGRlbGF5X21zGAIgASgDEhMKC2ludGVydmFsX21zGAMgASgEEg4KBmFnZV9tcxgEIAEoBBIPCgdpc19sYXN0GAUgASgIIj4KDkhvc3RNYWludGFpbmVkEiwKC21haW50ZW5hbmNlGAEgASgLMhcubW9uLnYxLkhvc3RNYWludGVuYW5jZSLjAQoKSG9zdE1lbW9yeRInCgZjaGVja3MYASADKAsyFy5tb24udjEuSG9zdENoZWNrTWVtb3J5EiEKBXN0cmlwGAIgAygLMhIubW9uLnYxLkNoZWNrUG9pbnQSKwoLdHJhbnNpdGlvbnMYAyADKAsyFi5tb24udjEuSG9zdFRyYW5zaXRpb24SKQoHc291cmNlcxgEIAMoCzIYLm1vbi52MS5Ib3N0U291cmNlTWVtb3J5EhYKDmxhc3RfcmVwb3J0X21zGAUgASgDEhkKEWxhc3RfaGVhcnRiZWF0X21zGAYgASgDIlgKD0hvc3RDaGVja01lbW9yeRIgCgVjaGVjaxgBIAEoCzIRLm1vbi52MS5Ib3N0Q2hlY2sSEQoJc3VjY2Vzc2VzGAIgASgNEhAKCGZhaWx1cmVzGAMgASgNIlkKEEhvc3RTb3VyY2VNZW1vcnkSIgoGc291cmNlGAEgASgOMhIubW9uLnYxLkhvc3RTb3VyY2USDwoHc2Vlbl9tcxgCIAEoAxIQCghsZWFzZV9tcxgDIAEoBCIxChFBc2tGb3JIb3N0UmVxdWVzdBIPCgdub2RlX2lkGAEgASgJEgsKA2tleRgCIAEoCSJbChJBc2tGb3JIb3N0UmVzcG9uc2USIQoEaG9zdBgBIAEoCzITLm1vbi52MS5XYXRjaGVkSG9zdBIiCgZtZW1vcnkYAiABKAsyEi5tb24udjEuSG9zdE1lbW9yeSJIChJBc2tGb3JTaWduc1JlcXVlc3QSDwoHbm9kZV9pZBgBIAEoCRIMCgRrZXlzGAIgAygJEhMKC3dpdGhfc3RyaXBzGAMgASgIIjcKE0Fza0ZvclNpZ25zUmVzcG9uc2USIAoFaG9zdHMYASADKAsyES5tb24udjEuSG9zdFNpZ25zIm4KCUhvc3RTaWducxILCgNrZXkYASABKAkSFgoObGFzdF9yZXBvcnRfbXMYAiABKAMSGQoRbGFzdF9oZWFydGJlYXRfbXMYAyABKAMSIQoFc3RyaXAYBCADKAsyEi5tb24udjEuQ2hlY2tQb2ludCIxChFMb29rQXRIb3N0UmVxdWVzdBIPCgdub2RlX2lkGAEgASgJEgsKA2tleRgCIAEoCSI2ChJMb29rQXRIb3N0UmVzcG9uc2USIAoFc3RhdGUYASABKA4yES5tb24udjEuSG9zdFN0YXRlIiUKEkFza0ZvckFsYXJtUmVxdWVzdBIPCgdub2RlX2lkGAEgASgJIjcKE0Fza0ZvckFsYXJtUmVzcG9uc2USIAoFYWxhcm0YASABKAsyES5tb24udjEuSG9zdEFsYXJtIiIKD0NhbGxEb3duUmVxdWVzdBIPCgdub2RlX2lkGAEgASgJIkgKEENhbGxEb3duUmVzcG9uc2USIAoFYWxhcm0YASABKAsyES5tb24udjEuSG9zdEFsYXJtEhIKCmhvc3RzX2Rvd24YAiABKAQqggEKDEhvc3RXb3JkRmF0ZRIeChpIT1NUX1dPUkRfRkFURV9VTlNQRUNJRklFRBAAEhgKFEhPU1RfV09SRF9GQVRFX1RBS0VOEAESGgoWSE9TVF9XT1JEX0ZBVEVfUkVGVVNFRBACEhwKGEhPU1RfV09SRF9GQVRFX0VMU0VXSEVSRRADKoEBCghIb3N0S2luZBIZChVIT1NUX0tJTkRfVU5TUEVDSUZJRUQQABIVChFIT1NUX0tJTkRfSElTVE9SWRABEhQKEEhPU1RfS0lORF9TRU5ERVIQAhIWChJIT1NUX0tJTkRfSU5TVEFOQ0UQAxIVChFIT1NUX0tJTkRfTUFDSElORRAEMrIDCg9Ib3N0UGVlclNlcnZpY2USRgoLVGVsbE9mSG9zdHMSGi5tb24udjEuVGVsbE9mSG9zdHNSZXF1ZXN0GhsubW9uLnYxLlRlbGxPZkhvc3RzUmVzcG9uc2USQwoKQXNrRm9ySG9zdBIZLm1vbi52MS5Bc2tGb3JIb3N0UmVxdWVzdBoaLm1vbi52MS5Bc2tGb3JIb3N0UmVzcG9uc2USRgoLQXNrRm9yU2lnbnMSGi5tb24udjEuQXNrRm9yU2lnbnNSZXF1ZXN0GhsubW9uLnYxLkFza0ZvclNpZ25zUmVzcG9uc2USQwoKTG9va0F0SG9zdBIZLm1vbi52MS5Mb29rQXRIb3N0UmVxdWVzdBoaLm1vbi52MS5Mb29rQXRIb3N0UmVzcG9uc2USRgoLQXNrRm9yQWxhcm0SGi5tb24udjEuQXNrRm9yQWxhcm1SZXF1ZXN0GhsubW9uLnYxLkFza0ZvckFsYXJtUmVzcG9uc2USPQoIQ2FsbERvd24SFy5tb24udjEuQ2FsbERvd25SZXF1ZXN0GhgubW9uLnYxLkNhbGxEb3duUmVzcG9uc2ViBnByb3RvMw", [file_mon_v1_host]);
 
 /**
  * Events of hosts.
@@ -144,6 +144,22 @@ export type HostWord = Message<"mon.v1.HostWord"> & {
      */
     value: HostReported;
     case: "reported";
+  } | {
+    /**
+     * The labels that all series of one of its reports share.
+     *
+     * @generated from field: mon.v1.HostLabels series_labels = 9;
+     */
+    value: HostLabels;
+    case: "seriesLabels";
+  } | {
+    /**
+     * A machine has reported under its id.
+     *
+     * @generated from field: mon.v1.HostMachineIdentity identity = 10;
+     */
+    value: HostMachineIdentity;
+    case: "identity";
   } | { case: undefined; value?: undefined };
 };
 
@@ -208,6 +224,13 @@ export type HostSighting = Message<"mon.v1.HostSighting"> & {
    * @generated from field: int64 at_ms = 7;
    */
   atMs: bigint;
+
+  /**
+   * What its reports show; unspecified for other sources, and from older brokers.
+   *
+   * @generated from field: mon.v1.HostKind kind = 8;
+   */
+  kind: HostKind;
 };
 
 /**
@@ -216,6 +239,41 @@ export type HostSighting = Message<"mon.v1.HostSighting"> & {
  */
 export const HostSightingSchema: GenMessage<HostSighting> = /*@__PURE__*/
   messageDesc(file_mon_v1_host_peer, 3);
+
+/**
+ * A series that a machine has once. Two that differ at the same time come from two machines.
+ *
+ * @generated from message mon.v1.HostMachineIdentity
+ */
+export type HostMachineIdentity = Message<"mon.v1.HostMachineIdentity"> & {
+  /**
+   * The metric with its `job` and `instance`. Only identities with the same source are compared.
+   *
+   * @generated from field: string source = 1;
+   */
+  source: string;
+
+  /**
+   * The other labels of the series, as one string.
+   *
+   * @generated from field: string labels = 2;
+   */
+  labels: string;
+
+  /**
+   * When the machine started, in milliseconds since the Unix epoch; 0 when the series does not say.
+   *
+   * @generated from field: int64 boot_ms = 3;
+   */
+  bootMs: bigint;
+};
+
+/**
+ * Describes the message mon.v1.HostMachineIdentity.
+ * Use `create(HostMachineIdentitySchema)` to create a new message.
+ */
+export const HostMachineIdentitySchema: GenMessage<HostMachineIdentity> = /*@__PURE__*/
+  messageDesc(file_mon_v1_host_peer, 4);
 
 /**
  * The last report of a host that arrived at the sender.
@@ -264,7 +322,7 @@ export type HostReported = Message<"mon.v1.HostReported"> & {
  * Use `create(HostReportedSchema)` to create a new message.
  */
 export const HostReportedSchema: GenMessage<HostReported> = /*@__PURE__*/
-  messageDesc(file_mon_v1_host_peer, 4);
+  messageDesc(file_mon_v1_host_peer, 5);
 
 /**
  * The new maintenance of a host.
@@ -285,7 +343,7 @@ export type HostMaintained = Message<"mon.v1.HostMaintained"> & {
  * Use `create(HostMaintainedSchema)` to create a new message.
  */
 export const HostMaintainedSchema: GenMessage<HostMaintained> = /*@__PURE__*/
-  messageDesc(file_mon_v1_host_peer, 5);
+  messageDesc(file_mon_v1_host_peer, 6);
 
 /**
  * The data of a host that only its broker has.
@@ -341,7 +399,7 @@ export type HostMemory = Message<"mon.v1.HostMemory"> & {
  * Use `create(HostMemorySchema)` to create a new message.
  */
 export const HostMemorySchema: GenMessage<HostMemory> = /*@__PURE__*/
-  messageDesc(file_mon_v1_host_peer, 6);
+  messageDesc(file_mon_v1_host_peer, 7);
 
 /**
  * A check and its consecutive results.
@@ -376,7 +434,7 @@ export type HostCheckMemory = Message<"mon.v1.HostCheckMemory"> & {
  * Use `create(HostCheckMemorySchema)` to create a new message.
  */
 export const HostCheckMemorySchema: GenMessage<HostCheckMemory> = /*@__PURE__*/
-  messageDesc(file_mon_v1_host_peer, 7);
+  messageDesc(file_mon_v1_host_peer, 8);
 
 /**
  * A source of a host.
@@ -411,7 +469,7 @@ export type HostSourceMemory = Message<"mon.v1.HostSourceMemory"> & {
  * Use `create(HostSourceMemorySchema)` to create a new message.
  */
 export const HostSourceMemorySchema: GenMessage<HostSourceMemory> = /*@__PURE__*/
-  messageDesc(file_mon_v1_host_peer, 8);
+  messageDesc(file_mon_v1_host_peer, 9);
 
 /**
  * A request for one host.
@@ -439,7 +497,7 @@ export type AskForHostRequest = Message<"mon.v1.AskForHostRequest"> & {
  * Use `create(AskForHostRequestSchema)` to create a new message.
  */
 export const AskForHostRequestSchema: GenMessage<AskForHostRequest> = /*@__PURE__*/
-  messageDesc(file_mon_v1_host_peer, 9);
+  messageDesc(file_mon_v1_host_peer, 10);
 
 /**
  * A host.
@@ -467,7 +525,7 @@ export type AskForHostResponse = Message<"mon.v1.AskForHostResponse"> & {
  * Use `create(AskForHostResponseSchema)` to create a new message.
  */
 export const AskForHostResponseSchema: GenMessage<AskForHostResponse> = /*@__PURE__*/
-  messageDesc(file_mon_v1_host_peer, 10);
+  messageDesc(file_mon_v1_host_peer, 11);
 
 /**
  * A request for the last activity of hosts.
@@ -502,7 +560,7 @@ export type AskForSignsRequest = Message<"mon.v1.AskForSignsRequest"> & {
  * Use `create(AskForSignsRequestSchema)` to create a new message.
  */
 export const AskForSignsRequestSchema: GenMessage<AskForSignsRequest> = /*@__PURE__*/
-  messageDesc(file_mon_v1_host_peer, 11);
+  messageDesc(file_mon_v1_host_peer, 12);
 
 /**
  * The last activity of hosts.
@@ -523,7 +581,7 @@ export type AskForSignsResponse = Message<"mon.v1.AskForSignsResponse"> & {
  * Use `create(AskForSignsResponseSchema)` to create a new message.
  */
 export const AskForSignsResponseSchema: GenMessage<AskForSignsResponse> = /*@__PURE__*/
-  messageDesc(file_mon_v1_host_peer, 12);
+  messageDesc(file_mon_v1_host_peer, 13);
 
 /**
  * The last activity of a host.
@@ -565,7 +623,7 @@ export type HostSigns = Message<"mon.v1.HostSigns"> & {
  * Use `create(HostSignsSchema)` to create a new message.
  */
 export const HostSignsSchema: GenMessage<HostSigns> = /*@__PURE__*/
-  messageDesc(file_mon_v1_host_peer, 13);
+  messageDesc(file_mon_v1_host_peer, 14);
 
 /**
  * A request for a second opinion.
@@ -593,7 +651,7 @@ export type LookAtHostRequest = Message<"mon.v1.LookAtHostRequest"> & {
  * Use `create(LookAtHostRequestSchema)` to create a new message.
  */
 export const LookAtHostRequestSchema: GenMessage<LookAtHostRequest> = /*@__PURE__*/
-  messageDesc(file_mon_v1_host_peer, 14);
+  messageDesc(file_mon_v1_host_peer, 15);
 
 /**
  * The opinion of the receiver.
@@ -614,7 +672,7 @@ export type LookAtHostResponse = Message<"mon.v1.LookAtHostResponse"> & {
  * Use `create(LookAtHostResponseSchema)` to create a new message.
  */
 export const LookAtHostResponseSchema: GenMessage<LookAtHostResponse> = /*@__PURE__*/
-  messageDesc(file_mon_v1_host_peer, 15);
+  messageDesc(file_mon_v1_host_peer, 16);
 
 /**
  * A request for the alarm of a broker.
@@ -635,7 +693,7 @@ export type AskForAlarmRequest = Message<"mon.v1.AskForAlarmRequest"> & {
  * Use `create(AskForAlarmRequestSchema)` to create a new message.
  */
 export const AskForAlarmRequestSchema: GenMessage<AskForAlarmRequest> = /*@__PURE__*/
-  messageDesc(file_mon_v1_host_peer, 16);
+  messageDesc(file_mon_v1_host_peer, 17);
 
 /**
  * The alarm of the receiver.
@@ -656,7 +714,7 @@ export type AskForAlarmResponse = Message<"mon.v1.AskForAlarmResponse"> & {
  * Use `create(AskForAlarmResponseSchema)` to create a new message.
  */
 export const AskForAlarmResponseSchema: GenMessage<AskForAlarmResponse> = /*@__PURE__*/
-  messageDesc(file_mon_v1_host_peer, 17);
+  messageDesc(file_mon_v1_host_peer, 18);
 
 /**
  * Marks unreachable hosts as down.
@@ -677,7 +735,7 @@ export type CallDownRequest = Message<"mon.v1.CallDownRequest"> & {
  * Use `create(CallDownRequestSchema)` to create a new message.
  */
 export const CallDownRequestSchema: GenMessage<CallDownRequest> = /*@__PURE__*/
-  messageDesc(file_mon_v1_host_peer, 18);
+  messageDesc(file_mon_v1_host_peer, 19);
 
 /**
  * The unreachable hosts are marked as down.
@@ -705,7 +763,7 @@ export type CallDownResponse = Message<"mon.v1.CallDownResponse"> & {
  * Use `create(CallDownResponseSchema)` to create a new message.
  */
 export const CallDownResponseSchema: GenMessage<CallDownResponse> = /*@__PURE__*/
-  messageDesc(file_mon_v1_host_peer, 19);
+  messageDesc(file_mon_v1_host_peer, 20);
 
 /**
  * The result of an event.
@@ -754,6 +812,61 @@ export type HostWordFate = (typeof HostWordFate)[keyof typeof HostWordFate] | Un
  */
 export const HostWordFateSchema: GenEnum<HostWordFate> = /*@__PURE__*/
   enumDesc(file_mon_v1_host_peer, 0);
+
+/**
+ * What the reports of a host show it to be.
+ *
+ * @generated from enum mon.v1.HostKind
+ */
+export const HostKind = {
+  /**
+   * Unspecified.
+   *
+   * @generated from enum value: HOST_KIND_UNSPECIFIED = 0;
+   */
+  UNSPECIFIED: 0,
+
+  /**
+   * It has only old or derived samples.
+   *
+   * @generated from enum value: HOST_KIND_HISTORY = 1;
+   */
+  HISTORY: 1,
+
+  /**
+   * It sends fresh samples, and becomes a machine when it has done so for long enough.
+   *
+   * @generated from enum value: HOST_KIND_SENDER = 2;
+   */
+  SENDER: 2,
+
+  /**
+   * A pod, or a process with a `service.instance.id`.
+   *
+   * @generated from enum value: HOST_KIND_INSTANCE = 3;
+   */
+  INSTANCE: 3,
+
+  /**
+   * It reports the metrics of a machine.
+   *
+   * @generated from enum value: HOST_KIND_MACHINE = 4;
+   */
+  MACHINE: 4,
+} as const;
+
+/**
+ * What the reports of a host show it to be.
+ *
+ * @generated from enum mon.v1.HostKind
+ */
+export type HostKind = (typeof HostKind)[keyof typeof HostKind] | UnknownEnum;
+
+/**
+ * Describes the enum mon.v1.HostKind.
+ */
+export const HostKindSchema: GenEnum<HostKind> = /*@__PURE__*/
+  enumDesc(file_mon_v1_host_peer, 1);
 
 /**
  * Messages about hosts between brokers. Each host is monitored by one broker, the owner of its key on the ring.

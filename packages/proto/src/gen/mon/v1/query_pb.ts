@@ -12,7 +12,7 @@ import type { Message, UnknownEnum } from "@bufbuild/protobuf";
  * Describes the file mon/v1/query.proto.
  */
 export const file_mon_v1_query: GenFile = /*@__PURE__*/
-  fileDesc("ChJtb24vdjEvcXVlcnkucHJvdG8SBm1vbi52MSJICgdNYXRjaGVyEg0KBWxhYmVsGAEgASgJEh8KBHR5cGUYAiABKA4yES5tb24udjEuTWF0Y2hUeXBlEg0KBXZhbHVlGAMgASgJIsQBChFRdWVyeVJhbmdlUmVxdWVzdBINCgVob3N0cxgBIAMoCRIMCgRuYW1lGAIgASgJEiEKCG1hdGNoZXJzGAMgAygLMg8ubW9uLnYxLk1hdGNoZXISEAoIc3RhcnRfbXMYBCABKAMSDgoGZW5kX21zGAUgASgDEg8KB3N0ZXBfbXMYBiABKAMSKAoLYWdncmVnYXRpb24YByABKA4yEy5tb24udjEuQWdncmVnYXRpb24SEgoKYWdlX21zX21heBgIIAEoDSJiCgZTZXJpZXMSDwoHaG9zdF9pZBgBIAEoCRIMCgRuYW1lGAIgASgJEh0KBmxhYmVscxgDIAMoCzINLm1vbi52MS5MYWJlbBIaCgRraW5kGAQgASgOMgwubW9uLnYxLktpbmQiYQoSUXVlcnlSYW5nZVJlc3BvbnNlEiQKBnNlcmllcxgBIAMoCzIULm1vbi52MS5TZXJpZXNWYWx1ZXMSJQoHc3VtbWFyeRgCIAEoCzIULm1vbi52MS5RdWVyeVN1bW1hcnkicgoMU2VyaWVzVmFsdWVzEh4KBnNlcmllcxgBIAEoCzIOLm1vbi52MS5TZXJpZXMSDwoHYmFzZV9tcxgCIAEoAxISCgpvZmZzZXRzX21zGAMgAygNEg4KBnZhbHVlcxgEIAMoARINCgVmbGFncxgFIAMoDSJmCgxRdWVyeVN1bW1hcnkSDgoGc2VyaWVzGAEgASgNEhQKDHNhbXBsZXNfcmVhZBgCIAEoBBIPCgdwYXJ0aWFsGAMgASgIEg8KB21pc3NpbmcYBCADKAkSDgoGYWdlX21zGAUgASgNInsKElF1ZXJ5TGF0ZXN0UmVxdWVzdBINCgVob3N0cxgBIAMoCRIMCgRuYW1lGAIgASgJEiEKCG1hdGNoZXJzGAMgAygLMg8ubW9uLnYxLk1hdGNoZXISEQoJcGFnZV9zaXplGAQgASgNEhIKCnBhZ2VfdG9rZW4YBSABKAkicwoTUXVlcnlMYXRlc3RSZXNwb25zZRIhCgVob3N0cxgBIAMoCzISLm1vbi52MS5Ib3N0TGF0ZXN0EhcKD25leHRfcGFnZV90b2tlbhgCIAEoCRIPCgdwYXJ0aWFsGAMgASgIEg8KB21pc3NpbmcYBCADKAkiWAoKSG9zdExhdGVzdBIPCgdob3N0X2lkGAEgASgJEhQKDGxhc3Rfc2Vlbl9tcxgCIAEoAxIjCgZ2YWx1ZXMYAyADKAsyEy5tb24udjEuTGF0ZXN0VmFsdWUiQwoLTGF0ZXN0VmFsdWUSHgoGc2FtcGxlGAEgASgLMg4ubW9uLnYxLlNhbXBsZRIUCgx0aW1lc3RhbXBfbXMYAiABKAMiSQoQTGlzdEhvc3RzUmVxdWVzdBIOCgZwcmVmaXgYASABKAkSEQoJcGFnZV9zaXplGAIgASgNEhIKCnBhZ2VfdG9rZW4YAyABKAkigAEKEUxpc3RIb3N0c1Jlc3BvbnNlEhsKBWhvc3RzGAEgAygLMgwubW9uLnYxLkhvc3QSFwoPbmV4dF9wYWdlX3Rva2VuGAIgASgJEhMKC2hvc3RzX3RvdGFsGAMgASgEEg8KB3BhcnRpYWwYBCABKAgSDwoHbWlzc2luZxgFIAMoCSK3AQoESG9zdBIPCgdob3N0X2lkGAEgASgJEhQKDGxhc3Rfc2Vlbl9tcxgCIAEoAxIOCgZzZXJpZXMYAyABKA0SGQoRbGFzdF9oZWFydGJlYXRfbXMYBCABKAMSLAoIbWV0YWRhdGEYBSADKAsyGi5tb24udjEuSG9zdC5NZXRhZGF0YUVudHJ5Gi8KDU1ldGFkYXRhRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ASJGChJMaXN0TWV0cmljc1JlcXVlc3QSDQoFaG9zdHMYASADKAkSIQoIbWF0Y2hlcnMYAiADKAsyDy5tb24udjEuTWF0Y2hlciJrChNMaXN0TWV0cmljc1Jlc3BvbnNlEh8KB21ldHJpY3MYASADKAsyDi5tb24udjEuTWV0cmljEhEKCXRydW5jYXRlZBgCIAEoCBIPCgdwYXJ0aWFsGAMgASgIEg8KB21pc3NpbmcYBCADKAkiVwoGTWV0cmljEgwKBG5hbWUYASABKAkSGgoEa2luZBgCIAEoDjIMLm1vbi52MS5LaW5kEg4KBnNlcmllcxgDIAEoDRITCgtsYWJlbF9uYW1lcxgEIAMoCSJOCgxXYXRjaFJlcXVlc3QSDQoFaG9zdHMYASADKAkSDAoEbmFtZRgCIAEoCRIhCghtYXRjaGVycxgDIAMoCzIPLm1vbi52MS5NYXRjaGVyIkgKDVdhdGNoUmVzcG9uc2USHwoHcmVwb3J0cxgBIAMoCzIOLm1vbi52MS5SZXBvcnQSFgoOcmVwb3J0c19taXNzZWQYAiABKA0qiQEKCU1hdGNoVHlwZRIaChZNQVRDSF9UWVBFX1VOU1BFQ0lGSUVEEAASFAoQTUFUQ0hfVFlQRV9FUVVBTBABEhgKFE1BVENIX1RZUEVfTk9UX0VRVUFMEAISFQoRTUFUQ0hfVFlQRV9SRUdFWFAQAxIZChVNQVRDSF9UWVBFX05PVF9SRUdFWFAQBCryAQoLQWdncmVnYXRpb24SGwoXQUdHUkVHQVRJT05fVU5TUEVDSUZJRUQQABITCg9BR0dSRUdBVElPTl9BVkcQARITCg9BR0dSRUdBVElPTl9NSU4QAhITCg9BR0dSRUdBVElPTl9NQVgQAxITCg9BR0dSRUdBVElPTl9TVU0QBBIVChFBR0dSRUdBVElPTl9DT1VOVBAFEhQKEEFHR1JFR0FUSU9OX0xBU1QQBhIVChFBR0dSRUdBVElPTl9GSVJTVBAHEhQKEEFHR1JFR0FUSU9OX1JBVEUQCBIYChRBR0dSRUdBVElPTl9JTkNSRUFTRRAJMt8CCgxRdWVyeVNlcnZpY2USRQoKUXVlcnlSYW5nZRIZLm1vbi52MS5RdWVyeVJhbmdlUmVxdWVzdBoaLm1vbi52MS5RdWVyeVJhbmdlUmVzcG9uc2UwARJGCgtRdWVyeUxhdGVzdBIaLm1vbi52MS5RdWVyeUxhdGVzdFJlcXVlc3QaGy5tb24udjEuUXVlcnlMYXRlc3RSZXNwb25zZRJACglMaXN0SG9zdHMSGC5tb24udjEuTGlzdEhvc3RzUmVxdWVzdBoZLm1vbi52MS5MaXN0SG9zdHNSZXNwb25zZRJGCgtMaXN0TWV0cmljcxIaLm1vbi52MS5MaXN0TWV0cmljc1JlcXVlc3QaGy5tb24udjEuTGlzdE1ldHJpY3NSZXNwb25zZRI2CgVXYXRjaBIULm1vbi52MS5XYXRjaFJlcXVlc3QaFS5tb24udjEuV2F0Y2hSZXNwb25zZTABYgZwcm90bzM", [file_mon_v1_report]);
+  fileDesc("ChJtb24vdjEvcXVlcnkucHJvdG8SBm1vbi52MSJICgdNYXRjaGVyEg0KBWxhYmVsGAEgASgJEh8KBHR5cGUYAiABKA4yES5tb24udjEuTWF0Y2hUeXBlEg0KBXZhbHVlGAMgASgJIsQBChFRdWVyeVJhbmdlUmVxdWVzdBINCgVob3N0cxgBIAMoCRIMCgRuYW1lGAIgASgJEiEKCG1hdGNoZXJzGAMgAygLMg8ubW9uLnYxLk1hdGNoZXISEAoIc3RhcnRfbXMYBCABKAMSDgoGZW5kX21zGAUgASgDEg8KB3N0ZXBfbXMYBiABKAMSKAoLYWdncmVnYXRpb24YByABKA4yEy5tb24udjEuQWdncmVnYXRpb24SEgoKYWdlX21zX21heBgIIAEoDSJiCgZTZXJpZXMSDwoHaG9zdF9pZBgBIAEoCRIMCgRuYW1lGAIgASgJEh0KBmxhYmVscxgDIAMoCzINLm1vbi52MS5MYWJlbBIaCgRraW5kGAQgASgOMgwubW9uLnYxLktpbmQiYQoSUXVlcnlSYW5nZVJlc3BvbnNlEiQKBnNlcmllcxgBIAMoCzIULm1vbi52MS5TZXJpZXNWYWx1ZXMSJQoHc3VtbWFyeRgCIAEoCzIULm1vbi52MS5RdWVyeVN1bW1hcnkicgoMU2VyaWVzVmFsdWVzEh4KBnNlcmllcxgBIAEoCzIOLm1vbi52MS5TZXJpZXMSDwoHYmFzZV9tcxgCIAEoAxISCgpvZmZzZXRzX21zGAMgAygNEg4KBnZhbHVlcxgEIAMoARINCgVmbGFncxgFIAMoDSJmCgxRdWVyeVN1bW1hcnkSDgoGc2VyaWVzGAEgASgNEhQKDHNhbXBsZXNfcmVhZBgCIAEoBBIPCgdwYXJ0aWFsGAMgASgIEg8KB21pc3NpbmcYBCADKAkSDgoGYWdlX21zGAUgASgNInsKElF1ZXJ5TGF0ZXN0UmVxdWVzdBINCgVob3N0cxgBIAMoCRIMCgRuYW1lGAIgASgJEiEKCG1hdGNoZXJzGAMgAygLMg8ubW9uLnYxLk1hdGNoZXISEQoJcGFnZV9zaXplGAQgASgNEhIKCnBhZ2VfdG9rZW4YBSABKAkicwoTUXVlcnlMYXRlc3RSZXNwb25zZRIhCgVob3N0cxgBIAMoCzISLm1vbi52MS5Ib3N0TGF0ZXN0EhcKD25leHRfcGFnZV90b2tlbhgCIAEoCRIPCgdwYXJ0aWFsGAMgASgIEg8KB21pc3NpbmcYBCADKAkiWAoKSG9zdExhdGVzdBIPCgdob3N0X2lkGAEgASgJEhQKDGxhc3Rfc2Vlbl9tcxgCIAEoAxIjCgZ2YWx1ZXMYAyADKAsyEy5tb24udjEuTGF0ZXN0VmFsdWUiQwoLTGF0ZXN0VmFsdWUSHgoGc2FtcGxlGAEgASgLMg4ubW9uLnYxLlNhbXBsZRIUCgx0aW1lc3RhbXBfbXMYAiABKAMiKgoZUXVlcnlIb3N0UmVzb3VyY2VzUmVxdWVzdBINCgVob3N0cxgBIAMoCSJkChpRdWVyeUhvc3RSZXNvdXJjZXNSZXNwb25zZRIkCgVob3N0cxgBIAMoCzIVLm1vbi52MS5Ib3N0UmVzb3VyY2VzEg8KB3BhcnRpYWwYAiABKAgSDwoHbWlzc2luZxgDIAMoCSLKAQoNSG9zdFJlc291cmNlcxIPCgdob3N0X2lkGAEgASgJEhAKA2NwdRgCIAEoAUgAiAEBEhMKBm1lbW9yeRgDIAEoAUgBiAEBEhEKBGRpc2sYBCABKAFIAogBARIUCgduZXR3b3JrGAUgASgBSAOIAQESEQoEbG9hZBgGIAEoAUgEiAEBEhQKDGxhc3Rfc2Vlbl9tcxgHIAEoA0IGCgRfY3B1QgkKB19tZW1vcnlCBwoFX2Rpc2tCCgoIX25ldHdvcmtCBwoFX2xvYWQiSQoQTGlzdEhvc3RzUmVxdWVzdBIOCgZwcmVmaXgYASABKAkSEQoJcGFnZV9zaXplGAIgASgNEhIKCnBhZ2VfdG9rZW4YAyABKAkigAEKEUxpc3RIb3N0c1Jlc3BvbnNlEhsKBWhvc3RzGAEgAygLMgwubW9uLnYxLkhvc3QSFwoPbmV4dF9wYWdlX3Rva2VuGAIgASgJEhMKC2hvc3RzX3RvdGFsGAMgASgEEg8KB3BhcnRpYWwYBCABKAgSDwoHbWlzc2luZxgFIAMoCSK3AQoESG9zdBIPCgdob3N0X2lkGAEgASgJEhQKDGxhc3Rfc2Vlbl9tcxgCIAEoAxIOCgZzZXJpZXMYAyABKA0SGQoRbGFzdF9oZWFydGJlYXRfbXMYBCABKAMSLAoIbWV0YWRhdGEYBSADKAsyGi5tb24udjEuSG9zdC5NZXRhZGF0YUVudHJ5Gi8KDU1ldGFkYXRhRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ASJGChJMaXN0TWV0cmljc1JlcXVlc3QSDQoFaG9zdHMYASADKAkSIQoIbWF0Y2hlcnMYAiADKAsyDy5tb24udjEuTWF0Y2hlciJrChNMaXN0TWV0cmljc1Jlc3BvbnNlEh8KB21ldHJpY3MYASADKAsyDi5tb24udjEuTWV0cmljEhEKCXRydW5jYXRlZBgCIAEoCBIPCgdwYXJ0aWFsGAMgASgIEg8KB21pc3NpbmcYBCADKAkiVwoGTWV0cmljEgwKBG5hbWUYASABKAkSGgoEa2luZBgCIAEoDjIMLm1vbi52MS5LaW5kEg4KBnNlcmllcxgDIAEoDRITCgtsYWJlbF9uYW1lcxgEIAMoCSJOCgxXYXRjaFJlcXVlc3QSDQoFaG9zdHMYASADKAkSDAoEbmFtZRgCIAEoCRIhCghtYXRjaGVycxgDIAMoCzIPLm1vbi52MS5NYXRjaGVyIkgKDVdhdGNoUmVzcG9uc2USHwoHcmVwb3J0cxgBIAMoCzIOLm1vbi52MS5SZXBvcnQSFgoOcmVwb3J0c19taXNzZWQYAiABKA0qiQEKCU1hdGNoVHlwZRIaChZNQVRDSF9UWVBFX1VOU1BFQ0lGSUVEEAASFAoQTUFUQ0hfVFlQRV9FUVVBTBABEhgKFE1BVENIX1RZUEVfTk9UX0VRVUFMEAISFQoRTUFUQ0hfVFlQRV9SRUdFWFAQAxIZChVNQVRDSF9UWVBFX05PVF9SRUdFWFAQBCryAQoLQWdncmVnYXRpb24SGwoXQUdHUkVHQVRJT05fVU5TUEVDSUZJRUQQABITCg9BR0dSRUdBVElPTl9BVkcQARITCg9BR0dSRUdBVElPTl9NSU4QAhITCg9BR0dSRUdBVElPTl9NQVgQAxITCg9BR0dSRUdBVElPTl9TVU0QBBIVChFBR0dSRUdBVElPTl9DT1VOVBAFEhQKEEFHR1JFR0FUSU9OX0xBU1QQBhIVChFBR0dSRUdBVElPTl9GSVJTVBAHEhQKEEFHR1JFR0FUSU9OX1JBVEUQCBIYChRBR0dSRUdBVElPTl9JTkNSRUFTRRAJMrwDCgxRdWVyeVNlcnZpY2USRQoKUXVlcnlSYW5nZRIZLm1vbi52MS5RdWVyeVJhbmdlUmVxdWVzdBoaLm1vbi52MS5RdWVyeVJhbmdlUmVzcG9uc2UwARJGCgtRdWVyeUxhdGVzdBIaLm1vbi52MS5RdWVyeUxhdGVzdFJlcXVlc3QaGy5tb24udjEuUXVlcnlMYXRlc3RSZXNwb25zZRJACglMaXN0SG9zdHMSGC5tb24udjEuTGlzdEhvc3RzUmVxdWVzdBoZLm1vbi52MS5MaXN0SG9zdHNSZXNwb25zZRJGCgtMaXN0TWV0cmljcxIaLm1vbi52MS5MaXN0TWV0cmljc1JlcXVlc3QaGy5tb24udjEuTGlzdE1ldHJpY3NSZXNwb25zZRJbChJRdWVyeUhvc3RSZXNvdXJjZXMSIS5tb24udjEuUXVlcnlIb3N0UmVzb3VyY2VzUmVxdWVzdBoiLm1vbi52MS5RdWVyeUhvc3RSZXNvdXJjZXNSZXNwb25zZRI2CgVXYXRjaBIULm1vbi52MS5XYXRjaFJlcXVlc3QaFS5tb24udjEuV2F0Y2hSZXNwb25zZTABYgZwcm90bzM", [file_mon_v1_report]);
 
 /**
  * A condition on a series. All conditions of a request must hold.
@@ -444,6 +444,125 @@ export const LatestValueSchema: GenMessage<LatestValue> = /*@__PURE__*/
   messageDesc(file_mon_v1_query, 9);
 
 /**
+ * Selects hosts.
+ *
+ * @generated from message mon.v1.QueryHostResourcesRequest
+ */
+export type QueryHostResourcesRequest = Message<"mon.v1.QueryHostResourcesRequest"> & {
+  /**
+   * Hosts by id, from 1 to 1,000.
+   *
+   * @generated from field: repeated string hosts = 1;
+   */
+  hosts: string[];
+};
+
+/**
+ * Describes the message mon.v1.QueryHostResourcesRequest.
+ * Use `create(QueryHostResourcesRequestSchema)` to create a new message.
+ */
+export const QueryHostResourcesRequestSchema: GenMessage<QueryHostResourcesRequest> = /*@__PURE__*/
+  messageDesc(file_mon_v1_query, 10);
+
+/**
+ * The resources of hosts.
+ *
+ * @generated from message mon.v1.QueryHostResourcesResponse
+ */
+export type QueryHostResourcesResponse = Message<"mon.v1.QueryHostResourcesResponse"> & {
+  /**
+   * By host id. Hosts without any of the values are left out.
+   *
+   * @generated from field: repeated mon.v1.HostResources hosts = 1;
+   */
+  hosts: HostResources[];
+
+  /**
+   * Whether data may be missing.
+   *
+   * @generated from field: bool partial = 2;
+   */
+  partial: boolean;
+
+  /**
+   * What may be missing and why; only when `partial`.
+   *
+   * @generated from field: repeated string missing = 3;
+   */
+  missing: string[];
+};
+
+/**
+ * Describes the message mon.v1.QueryHostResourcesResponse.
+ * Use `create(QueryHostResourcesResponseSchema)` to create a new message.
+ */
+export const QueryHostResourcesResponseSchema: GenMessage<QueryHostResourcesResponse> = /*@__PURE__*/
+  messageDesc(file_mon_v1_query, 11);
+
+/**
+ * The current use of one host's resources. A value is absent when the host has no metric for it.
+ *
+ * @generated from message mon.v1.HostResources
+ */
+export type HostResources = Message<"mon.v1.HostResources"> & {
+  /**
+   * The host.
+   *
+   * @generated from field: string host_id = 1;
+   */
+  hostId: string;
+
+  /**
+   * The share of processor time that was neither idle nor spent waiting for I/O, from 0 to 1.
+   *
+   * @generated from field: optional double cpu = 2;
+   */
+  cpu?: number | undefined;
+
+  /**
+   * The share of memory that is not available to programs, from 0 to 1.
+   *
+   * @generated from field: optional double memory = 3;
+   */
+  memory?: number | undefined;
+
+  /**
+   * The used share of its fullest writable file system, from 0 to 1.
+   *
+   * @generated from field: optional double disk = 4;
+   */
+  disk?: number | undefined;
+
+  /**
+   * Bytes received and sent per second.
+   *
+   * @generated from field: optional double network = 5;
+   */
+  network?: number | undefined;
+
+  /**
+   * The load average over one minute.
+   *
+   * @generated from field: optional double load = 6;
+   */
+  load?: number | undefined;
+
+  /**
+   * The time of its last report, in milliseconds since the Unix epoch.
+   *
+   * @generated from field: int64 last_seen_ms = 7;
+   */
+  lastSeenMs: bigint;
+};
+
+/**
+ * Describes the message mon.v1.HostResources.
+ * Use `create(HostResourcesSchema)` to create a new message.
+ */
+export const HostResourcesSchema: GenMessage<HostResources> = /*@__PURE__*/
+  messageDesc(file_mon_v1_query, 12);
+
+/**
  * Which hosts to list.
  *
  * @generated from message mon.v1.ListHostsRequest
@@ -476,7 +595,7 @@ export type ListHostsRequest = Message<"mon.v1.ListHostsRequest"> & {
  * Use `create(ListHostsRequestSchema)` to create a new message.
  */
 export const ListHostsRequestSchema: GenMessage<ListHostsRequest> = /*@__PURE__*/
-  messageDesc(file_mon_v1_query, 10);
+  messageDesc(file_mon_v1_query, 13);
 
 /**
  * Hosts by id.
@@ -525,7 +644,7 @@ export type ListHostsResponse = Message<"mon.v1.ListHostsResponse"> & {
  * Use `create(ListHostsResponseSchema)` to create a new message.
  */
 export const ListHostsResponseSchema: GenMessage<ListHostsResponse> = /*@__PURE__*/
-  messageDesc(file_mon_v1_query, 11);
+  messageDesc(file_mon_v1_query, 14);
 
 /**
  * A host with its data.
@@ -574,7 +693,7 @@ export type Host = Message<"mon.v1.Host"> & {
  * Use `create(HostSchema)` to create a new message.
  */
 export const HostSchema: GenMessage<Host> = /*@__PURE__*/
-  messageDesc(file_mon_v1_query, 12);
+  messageDesc(file_mon_v1_query, 15);
 
 /**
  * Which metrics to list.
@@ -602,7 +721,7 @@ export type ListMetricsRequest = Message<"mon.v1.ListMetricsRequest"> & {
  * Use `create(ListMetricsRequestSchema)` to create a new message.
  */
 export const ListMetricsRequestSchema: GenMessage<ListMetricsRequest> = /*@__PURE__*/
-  messageDesc(file_mon_v1_query, 13);
+  messageDesc(file_mon_v1_query, 16);
 
 /**
  * Metrics by name.
@@ -644,7 +763,7 @@ export type ListMetricsResponse = Message<"mon.v1.ListMetricsResponse"> & {
  * Use `create(ListMetricsResponseSchema)` to create a new message.
  */
 export const ListMetricsResponseSchema: GenMessage<ListMetricsResponse> = /*@__PURE__*/
-  messageDesc(file_mon_v1_query, 14);
+  messageDesc(file_mon_v1_query, 17);
 
 /**
  * A metric that some host has.
@@ -686,7 +805,7 @@ export type Metric = Message<"mon.v1.Metric"> & {
  * Use `create(MetricSchema)` to create a new message.
  */
 export const MetricSchema: GenMessage<Metric> = /*@__PURE__*/
-  messageDesc(file_mon_v1_query, 15);
+  messageDesc(file_mon_v1_query, 18);
 
 /**
  * What to watch.
@@ -721,7 +840,7 @@ export type WatchRequest = Message<"mon.v1.WatchRequest"> & {
  * Use `create(WatchRequestSchema)` to create a new message.
  */
 export const WatchRequestSchema: GenMessage<WatchRequest> = /*@__PURE__*/
-  messageDesc(file_mon_v1_query, 16);
+  messageDesc(file_mon_v1_query, 19);
 
 /**
  * Reports since the previous message.
@@ -749,7 +868,7 @@ export type WatchResponse = Message<"mon.v1.WatchResponse"> & {
  * Use `create(WatchResponseSchema)` to create a new message.
  */
 export const WatchResponseSchema: GenMessage<WatchResponse> = /*@__PURE__*/
-  messageDesc(file_mon_v1_query, 17);
+  messageDesc(file_mon_v1_query, 20);
 
 /**
  * The comparison of a matcher.
@@ -942,6 +1061,16 @@ export const QueryService: GenService<{
     methodKind: "unary";
     input: typeof ListMetricsRequestSchema;
     output: typeof ListMetricsResponseSchema;
+  },
+  /**
+   * The current CPU, memory, disk, network and load of hosts, from the metrics of mon-agent, node_exporter or the Collector.
+   *
+   * @generated from rpc mon.v1.QueryService.QueryHostResources
+   */
+  queryHostResources: {
+    methodKind: "unary";
+    input: typeof QueryHostResourcesRequestSchema;
+    output: typeof QueryHostResourcesResponseSchema;
   },
   /**
    * New reports as they are stored. A client that reads too slowly misses reports and receives their number.

@@ -1,0 +1,42 @@
+import { HostNames } from "@mon/intake";
+import type { Labels, SelectRequest, SeriesSamples } from "@mon/promql";
+import type { StoredSeries } from "./stored-rule-store.ts";
+
+const mutedName = "mon_target_muted";
+const names = new HostNames();
+
+/**
+ * Gives rules the series `mon_target_muted`: a copy of `up` for each target of a muted host. With it a rule on `up` leaves a dead
+ * machine to `HostDown`. PromQL alone cannot do this, because it cannot derive a host's id from the labels of a target.
+ *
+ * @param mutedHosts - returns the ids of the hosts that are down, suspect or in maintenance now
+ */
+export function withMutedTargets(
+  { source, missing }: StoredSeries,
+  mutedHosts: () => Iterable<string>,
+): StoredSeries {
+  async function* selectMuted(request: SelectRequest): AsyncGenerator<readonly SeriesSamples[]> {
+    const muted = new Set(mutedHosts());
+    if (muted.size === 0) return;
+    const matchers = request.matchers.map((matcher) =>
+      matcher.label === "__name__" ? { ...matcher, value: "up" } : matcher,
+    );
+    for await (const batch of source.select({ ...request, matchers })) {
+      yield batch
+        .filter(({ labels }) => muted.has(hostIdOf(labels)))
+        .map((series) => ({ ...series, labels: series.labels.with("__name__", mutedName) }));
+    }
+  }
+  const select = (request: SelectRequest): ReturnType<typeof source.select> =>
+    request.matchers.some(
+      ({ label, type, value }) => label === "__name__" && type === "=" && value === mutedName,
+    )
+      ? selectMuted(request)
+      : source.select(request);
+  return { source: { select }, missing };
+}
+
+/** The host of a target, as remote write chooses it. */
+function hostIdOf(labels: Labels): string {
+  return names.idOf(labels.get("host_name") || labels.get("host_id") || labels.get("instance"));
+}

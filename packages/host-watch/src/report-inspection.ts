@@ -1,0 +1,120 @@
+import type { HostKind, MachineIdentity } from "@mon/hostmgr/hosts";
+import { hostLabelNames, isUnnamed, originOf } from "./life-sign.ts";
+import { ascii, decodeLabel, SampleCursor } from "./sample-cursor.ts";
+
+/** What the series of one report show about its host. */
+export interface Inspection {
+  readonly kind: HostKind;
+  /** The labels that all series of the host itself share, without those that name the host. */
+  readonly labels: ReadonlyMap<string, string>;
+}
+
+/** Metrics that describe a machine, of mon-agent and the Collector, node_exporter, windows_exporter and Telegraf. */
+const machinePrefixes = [
+  ...["system_cpu_time", "system_cpu_utilization", "system_cpu_load_average", "system_uptime"],
+  ...["system_memory_usage", "system_memory_utilization", "system_memory_limit", "system_memory_linux"],
+  ...["system_filesystem_", "system_disk_io", "system_network_io"],
+  ...["node_cpu_", "node_load", "node_memory_", "node_filesystem_", "node_disk_", "node_network_"],
+  ...["node_boot_time", "node_uname_", "windows_cpu_", "windows_memory_", "windows_logical_disk_"],
+  ...["cpu_usage_idle", "mem_available", "system_load1"],
+].map(ascii);
+/** Labels that a pod or a container gives to all its series, or to its `target_info`. */
+const podLabels = ["pod", "pod_name", "kubernetes_pod_name", "k8s_pod_name", "k8s_pod_uid", "container_id"];
+/** OpenTelemetry's SDKs choose a UUID as `service.instance.id`, which the Collector's remote write turns into `instance`. */
+const uuid = /^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/i;
+/** Labels that do not become labels of the host. */
+const omitted: ReadonlySet<string> = new Set([...hostLabelNames, "instance", "le", "quantile"]);
+const labelsMax = 16;
+const labelLengthMax = 256;
+
+const up = ascii("up");
+const targetInfo = ascii("target_info");
+const cursor = new SampleCursor();
+
+/**
+ * Reads all series of a report. O(bytes).
+ *
+ * @returns undefined when it has no sample of the host itself
+ */
+export function inspect(bytes: Uint8Array): Inspection | undefined {
+  let shared: Uint8Array[] | undefined;
+  let isMachine = false;
+  let isPod = false;
+  const isShared = (field: Uint8Array): boolean => cursor.hasLabel(field);
+  const isNamed = (prefix: Uint8Array): boolean => cursor.nameStartsWith(prefix);
+  for (cursor.open(bytes); cursor.next(); ) {
+    if (cursor.isStale || originOf(cursor) !== "host" || (cursor.isZero && cursor.nameIs(up))) continue;
+    if (shared === undefined) {
+      if (isUnnamed(cursor)) return undefined;
+      shared = cursor.labelFields();
+    } else if (!shared.every(isShared)) shared = shared.filter(isShared);
+    isMachine ||= machinePrefixes.some(isNamed);
+    isPod ||= cursor.nameIs(targetInfo) && hasPodLabel(cursor.labels());
+  }
+  if (shared === undefined) return undefined;
+  const all = new Map(shared.map(decodeLabel));
+  const isInstance = isPod || hasPodLabel(all) || uuid.test(all.get("instance") ?? "");
+  const labels = [...all].filter(
+    ([name, value]) =>
+      !omitted.has(name) && !name.startsWith("__") && name.length + value.length <= labelLengthMax,
+  );
+  return {
+    kind: isMachine ? "machine" : isInstance ? "instance" : "sender",
+    labels: new Map(labels.slice(0, labelsMax)),
+  };
+}
+
+function hasPodLabel(labels: ReadonlyMap<string, string>): boolean {
+  return podLabels.some((name) => labels.has(name));
+}
+
+/** A hash that differs for the reports of different programs: that of the first series. O(1). */
+export function signatureOf(bytes: Uint8Array): number {
+  return cursor.open(bytes).next() ? cursor.seriesHash() : 0;
+}
+
+/** Whether every machine may have this id. `1` is the id of the address `::1`. */
+export function isLocalName(hostId: string): boolean {
+  return /^(localhost(\.localdomain)?|127\.0\.[01]\.1|0\.0\.0\.0|1)$/i.test(hostId);
+}
+
+/** A metric of which a machine has one series for each target. */
+interface IdentifyingMetric {
+  readonly name: string;
+  /** Set for metrics that say when the machine started. */
+  readonly bootMsOf?: (value: number, timestampMs: number) => number;
+  /** Set for metrics whose other labels differ between the processes of one machine. */
+  readonly onlyLabel?: string;
+}
+
+const identifyingMetrics = (
+  [
+    { name: "up" },
+    { name: "node_load1" },
+    { name: "node_uname_info" },
+    { name: "node_boot_time_seconds", bootMsOf: (seconds) => seconds * 1_000 },
+    { name: "system_cpu_load_average_1m" },
+    { name: "system_uptime_seconds", bootMsOf: (seconds, timestampMs) => timestampMs - seconds * 1_000 },
+    { name: "target_info", onlyLabel: "host_id" },
+  ] satisfies IdentifyingMetric[]
+).map((metric: IdentifyingMetric) => ({ ...metric, bytes: ascii(metric.name) }));
+
+/** Finds the series of a report that tell machines apart. O(samples). */
+export function identitiesOf(bytes: Uint8Array, timestampMs: number): MachineIdentity[] {
+  const identities: MachineIdentity[] = [];
+  const isCurrent = (metric: { readonly bytes: Uint8Array }): boolean => cursor.nameIs(metric.bytes);
+  for (cursor.open(bytes); cursor.next(); ) {
+    const metric = identifyingMetrics.find(isCurrent);
+    if (metric === undefined || cursor.isStale) continue;
+    const { name, bootMsOf, onlyLabel } = metric;
+    const labels = cursor.labels();
+    const bootMs = Math.round(bootMsOf?.(cursor.value, timestampMs) ?? 0);
+    if (!Number.isSafeInteger(bootMs) || (onlyLabel !== undefined && !labels.has(onlyLabel))) continue;
+    identities.push({
+      source: JSON.stringify([name, labels.get("job"), labels.get("instance")]),
+      labels: JSON.stringify(onlyLabel === undefined ? [...labels] : labels.get(onlyLabel)).slice(0, 1_024),
+      bootMs,
+    });
+  }
+  return identities;
+}

@@ -1,0 +1,43 @@
+import { type BrokerConfig, brokerSchema, loadConfig } from "@mon/config";
+import type { Clock, Intake } from "@mon/intake";
+import { StoreSource } from "@mon/query";
+import { createLogger } from "@mon/runtime";
+import { MemoryStore } from "@mon/store";
+import { onTestFinished } from "vitest";
+import { HostNode } from "../../src/index.ts";
+
+/** Follows vitest's fake timers. */
+const clock: Clock = {
+  now: () => Date.now(),
+  monotonicNow: () => Date.now(),
+  setTimeout(callback, delayMs) {
+    const timer = setTimeout(callback, delayMs);
+    return { cancel: () => clearTimeout(timer) };
+  },
+};
+
+export function configOf(...set: string[]): BrokerConfig {
+  return loadConfig(brokerSchema, { set, defaults: { nodeId: "b1" } }).config;
+}
+
+/** Starts the host node of a standalone broker, which stops with the test. */
+export async function startedOn(file: string | undefined, set: readonly string[] = []): Promise<HostNode> {
+  const store = new MemoryStore();
+  await store.open();
+  const node = new HostNode({
+    ...{ config: configOf(...set), version: "0.1.0", cluster: undefined, file, store, clock },
+    // The history of hosts is not looked at here.
+    intake: () => ({ submit: async () => ({ refusals: [], rejections: [] }) }) as unknown as Intake,
+    source: new StoreSource(store),
+    liveness: { lastHeartbeatMs: () => 0 },
+    draining: new AbortController().signal,
+    logger: createLogger("test", "fatal"),
+  });
+  await node.start();
+  onTestFinished(async () => {
+    await node.finishHistory();
+    await node.stop();
+    await store.close();
+  });
+  return node;
+}

@@ -1,0 +1,108 @@
+import type { Host, HostKind, HostProfile } from "./host.ts";
+
+type Labels = ReadonlyMap<string, string>;
+
+/** When the reports of a host show several kinds, the later one in this list applies. */
+const hostKinds: readonly HostKind[] = ["history", "sender", "instance", "machine"];
+
+/** The label of a replicated record that holds the profile. Brokers of older versions store it like any other label. */
+const profileLabel = "__profile__";
+/** The limits of a replicated record. */
+const labelsMax = 64;
+const labelValueLengthMax = 2_048;
+
+/** The kind of a host whose reports have shown both of these. */
+export function strongerKind(a: HostKind, b: HostKind): HostKind {
+  return hostKinds.indexOf(b) > hostKinds.indexOf(a) ? b : a;
+}
+
+/** The profile of a host after a report. A sender becomes a machine when it has reported for `shortLivedMs`. */
+export function profileAfter(host: Host, shown: HostKind, atMs: number, shortLivedMs: number): HostProfile {
+  const before = host.profile ?? {
+    kind: shown,
+    // An older broker kept no profile, but it recorded since when the host is healthy.
+    firstReportMs: host.state === "healthy" ? host.sinceMs : undefined,
+    labelNames: [],
+    mixedUntilMs: undefined,
+  };
+  const kind = strongerKind(before.kind, shown);
+  if (kind !== "sender") return { ...before, kind, firstReportMs: undefined };
+  const { firstReportMs = atMs } = before;
+  return atMs - firstReportMs >= shortLivedMs
+    ? { ...before, kind: "machine", firstReportMs: undefined }
+    : { ...before, kind, firstReportMs };
+}
+
+/**
+ * Whether a host has ended when its reports stop, as jobs and pods do. Otherwise it is a machine, and is down.
+ *
+ * @param lastMs - the time of its last report
+ * @returns undefined for a host without a profile
+ */
+export function mayEnd(host: Host, lastMs: number, shortLivedMs: number): boolean | undefined {
+  if (isExpected(host)) return false;
+  if (host.profile === undefined) return undefined;
+  const { kind, firstReportMs = lastMs } = host.profile;
+  return kind === "sender" ? lastMs - firstReportMs < shortLivedMs : kind !== "machine";
+}
+
+/** Whether a host is known only from old or derived samples. It is listed, but not watched. */
+export function isHistoryOnly(host: Host): boolean {
+  return host.profile?.kind === "history" && !isExpected(host);
+}
+
+/** Whether a host is listed, is registered or runs an agent. */
+function isExpected({ sources, agentVersion, lastHeartbeatMs }: Host): boolean {
+  return (
+    sources.has("file") || sources.has("api") || agentVersion !== undefined || lastHeartbeatMs !== undefined
+  );
+}
+
+/**
+ * A host with other labels. Those that a list or a registration gives take precedence over those that its series share.
+ *
+ * @param labels - a part that is absent stays as it is
+ */
+export function withLabels(host: Host, labels: { readonly given?: Labels; readonly shared?: Labels }): Host {
+  const { profile } = host;
+  if (profile === undefined) return { ...host, labels: labels.given ?? host.labels };
+  const current = Map.groupBy(host.labels, ([name]) => profile.labelNames.includes(name));
+  const { given = new Map(current.get(false)), shared = new Map(current.get(true)) } = labels;
+  const room = Math.max(0, labelsMax - 1 - given.size);
+  const added = [...shared].filter(([name]) => !given.has(name)).slice(0, room);
+  const labelNames = added.map(([name]) => name).sort();
+  return { ...host, labels: new Map([...added, ...given]), profile: { ...profile, labelNames } };
+}
+
+/** The labels of a host's replicated record. The profile is left out when the record has no room for it. */
+export function recordLabelsOf({ labels, profile }: Host): Labels {
+  if (profile === undefined || labels.size >= labelsMax) return labels;
+  const { kind, firstReportMs = 0, mixedUntilMs = 0, labelNames } = profile;
+  const value = JSON.stringify([kind, firstReportMs, mixedUntilMs, labelNames]);
+  return value.length > labelValueLengthMax ? labels : new Map(labels).set(profileLabel, value);
+}
+
+/** The reverse of {@link recordLabelsOf}. An invalid profile is ignored. */
+export function splitRecordLabels(all: Labels): Pick<Host, "labels" | "profile"> {
+  const value = all.get(profileLabel);
+  if (value === undefined) return { labels: all, profile: undefined };
+  const labels = new Map(all);
+  labels.delete(profileLabel);
+  return { labels, profile: parseProfile(value) };
+}
+
+function parseProfile(value: string): HostProfile | undefined {
+  try {
+    const [kind, firstReportMs, mixedUntilMs, labelNames] = JSON.parse(value);
+    if (!hostKinds.includes(kind) || !Array.isArray(labelNames)) return undefined;
+    return {
+      kind,
+      firstReportMs: Number(firstReportMs) || undefined,
+      mixedUntilMs: Number(mixedUntilMs) || undefined,
+      labelNames,
+    };
+  } catch {
+    // The next report of the host gives it a new profile.
+    return undefined;
+  }
+}

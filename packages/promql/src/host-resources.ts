@@ -1,0 +1,139 @@
+/**
+ * The definitions of a machine's CPU, memory, disk, network and load as PromQL, for the metric names of mon-agent, node_exporter and
+ * the OpenTelemetry Collector. This module imports nothing, so that a browser can load it without the engine.
+ *
+ * @packageDocumentation
+ */
+
+/** The expressions. Their results keep `instance`, `job` and the other labels that a sender gives to all its series. */
+export interface HostResourceQueries {
+  /** The share of all processors' time that was neither idle nor spent waiting for I/O, from 0 to 1. */
+  readonly cpu: string;
+  /** The share of memory that is not available to programs, from 0 to 1. */
+  readonly memory: string;
+  /** The used share of each writable file system, from 0 to 1. As in `df`, space that is reserved for root does not count. */
+  readonly disk: string;
+  /** Bytes per second over all interfaces except loopback and virtual ones, by `direction`: `receive` or `transmit`. */
+  readonly network: string;
+  /** The load average over one minute. */
+  readonly load: string;
+  /** The number of logical processors. */
+  readonly processors: string;
+}
+
+export interface HostResourceOptions {
+  /** Matchers that each selector gets, such as `instance=~"web-.*"`. Default: none. */
+  readonly matchers?: string;
+  /** The range in which a counter needs two samples. Default `5m`. */
+  readonly rateRange?: string;
+  /** With it gauges are averaged over this range, and rates over theirs. Default: none, so that the last samples count. */
+  readonly meanRange?: string;
+}
+
+/** File systems that are in memory or are images, and are full by design. */
+const virtualTypes = "tmpfs|devtmpfs|ramfs|rootfs|squashfs|erofs|iso9660|udf|nsfs|fuse.lxcfs|fuse.snapfuse";
+/** Interfaces whose traffic is local, or is counted at a physical interface too. */
+const virtualInterfaces = "lo[0-9]*|veth.*|ifb.*|dummy.*|docker.*|br-.*|cali.*|cni.*|flannel.*";
+
+/** Returns the expressions that starter rules, dashboards and `monctl hosts` use. */
+export function hostResourceQueries(options: HostResourceOptions = {}): HostResourceQueries {
+  const { matchers = "", rateRange = "5m", meanRange } = options;
+  const series = (name: string, own = ""): string => {
+    const all = [own, matchers].filter((part) => part !== "").join(",");
+    return all === "" ? name : `${name}{${all}}`;
+  };
+  const gauge: Select = (name, own) =>
+    meanRange === undefined ? series(name, own) : `avg_over_time(${series(name, own)}[${meanRange}])`;
+  const lastRate: Select = (name, own) => `irate(${series(name, own)}[${rateRange}])`;
+  const rate: Select = (name, own) =>
+    meanRange === undefined ? lastRate(name, own) : `rate(${series(name, own)}[${rateRange}])`;
+  return {
+    cpu: cpu(gauge, rate, lastRate),
+    memory: memory(gauge),
+    disk: disk(gauge),
+    network: network(rate),
+    load: firstOf(
+      ...["system_cpu_load_average_1m", "system_cpu_load_average_1m_ratio", "node_load1"].map((name) =>
+        gauge(name),
+      ),
+    ),
+    processors: firstOf(
+      series("system_cpu_logical_count"),
+      `count without (cpu, mode) (${series("node_cpu_seconds_total", 'mode="idle"')})`,
+      `count without (cpu, state) (${series("system_cpu_time_seconds_total", 'state="idle"')})`,
+    ),
+  };
+}
+
+/** Builds a selector from a metric's name and matchers. */
+type Select = (name: string, matchers?: string) => string;
+
+function cpu(gauge: Select, rate: Select, lastRate: Select): string {
+  const ratio = (matchers: string): string => gauge("system_cpu_utilization_ratio", matchers);
+  const time = (matchers: string): string =>
+    `sum without (cpu, state) (${rate("system_cpu_time_seconds_total", matchers)})`;
+  // `rate` is too low for a series that is younger than its range, which would make an idle machine look busy.
+  const nodeIdle = lastRate("node_cpu_seconds_total", 'mode=~"idle|iowait"');
+  return firstOf(
+    `avg without (cpu_mode, cpu_logical_number) (${ratio('cpu_mode=~"busy|",state=""')})`,
+    `1 - avg without (cpu_logical_number) (sum without (cpu_mode) (${ratio('cpu_mode=~"idle|iowait"')}))`,
+    `clamp_min(1 - avg without (cpu) (sum without (mode) (${nodeIdle})), 0)`,
+    `1 - ${time('state=~"idle|wait"')} / (${time('state!=""')} > 0)`,
+  );
+}
+
+function memory(gauge: Select): string {
+  const used = gauge("system_memory_utilization_ratio", 'system_memory_state=~"used|",state=~"used|"');
+  // The Collector's other states are parts of these.
+  const usage = (states: string): string =>
+    `sum without (state) (${gauge("system_memory_usage_bytes", `state=~"${states}"`)})`;
+  return firstOf(
+    `sum without (system_memory_state, state) (${used})`,
+    `1 - ${gauge("system_memory_linux_available_bytes")} / ${gauge("system_memory_limit_bytes")}`,
+    `1 - ${gauge("node_memory_MemAvailable_bytes")} / ${gauge("node_memory_MemTotal_bytes")}`,
+    `${usage("used")} / ${usage("used|free|buffered|cached|inactive")}`,
+  );
+}
+
+function disk(gauge: Select): string {
+  const real = (prefix: string): string => `${prefix}mode!="ro",${prefix}type!~"${virtualTypes}"`;
+  const inState = (name: string, prefix: string, state: string): string =>
+    gauge(name, `${prefix}state="${state}",${real(prefix)}`);
+  const usedShare = (name: string, prefix: string): string => {
+    const [used, free] = ["used", "free"].map((state) => inState(name, prefix, state));
+    const ignoring = `ignoring (${prefix}state)`;
+    return `${used} / ${ignoring} group_left () (${used} + ${ignoring} ${free} > 0)`;
+  };
+  const [size, free, available] = ["size", "free", "avail"].map((part) =>
+    gauge(`node_filesystem_${part}_bytes`, `fstype!~"${virtualTypes}"`),
+  );
+  const ratio = "system_filesystem_utilization_ratio";
+  return firstOf(
+    usedShare(ratio, "system_filesystem_"),
+    inState(ratio, "system_filesystem_", "used"),
+    `(1 - ${available} / ((${size} - ${free} + ${available} or ${size}) > 0) unless ${gauge("node_filesystem_readonly")} == 1)`,
+    usedShare("system_filesystem_usage_bytes", ""),
+  );
+}
+
+function network(rate: Select): string {
+  const real = (label: string): string => `${label}!~"${virtualInterfaces}"`;
+  const agent = rate(
+    "system_network_io_bytes_total",
+    `network_io_direction!="",${real("network_interface_name")}`,
+  );
+  const node = (direction: string): string =>
+    `label_replace(${rate(`node_network_${direction}_bytes_total`, real("device"))}, "direction", "${direction}", "", "")`;
+  const all = firstOf(
+    `label_replace(${agent}, "direction", "$1", "network_io_direction", "(.*)")`,
+    node("receive"),
+    node("transmit"),
+    rate("system_network_io_bytes_total", `direction!="",${real("device")}`),
+  );
+  return `sum without (device, network_interface_name, network_io_direction) ${all}`;
+}
+
+/** Where a sender has the metrics of several expressions, the first one applies. */
+function firstOf(...expressions: readonly string[]): string {
+  return `(${expressions.join(" or ")})`;
+}
