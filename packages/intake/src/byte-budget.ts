@@ -1,6 +1,8 @@
 /** A request that waits for room. */
 interface Waiter {
   readonly bytes: number;
+  /** Set for a request that holds bytes already and waits for more. */
+  readonly holder: object | undefined;
   readonly admit: () => void;
 }
 
@@ -11,6 +13,8 @@ export class ByteBudget {
   #max = 1;
   #used = 0;
   readonly #line = new Set<Waiter>();
+  /** The one request that may exceed the bound; see {@link tryGrow}. */
+  #exempt: object | undefined;
 
   /** @param max - bytes; at least 1 */
   constructor(max: number) {
@@ -49,10 +53,38 @@ export class ByteBudget {
     return true;
   }
 
-  /** Waits until `bytes` fit, and takes them. @throws the signal's reason when it aborts first */
-  async acquire(bytes: number, signal: AbortSignal): Promise<void> {
+  /**
+   * As {@link tryAcquire}, for a request that holds bytes and needs more to finish. If such requests filled the budget, they would
+   * wait for each other forever. One of them at a time may therefore exceed the bound, until it calls {@link finish}.
+   *
+   * @param holder - identifies the request
+   */
+  tryGrow(bytes: number, holder: object): boolean {
+    if (this.tryAcquire(bytes)) return true;
+    this.#exempt ??= holder;
+    if (this.#exempt !== holder) return false;
+    this.#used += bytes;
+    return true;
+  }
+
+  /** Ends a request that has called {@link tryGrow}. If it was allowed to exceed the bound, the next one that waits is. */
+  finish(holder: object): void {
+    if (this.#exempt !== holder) return;
+    const next = [...this.#line].find((waiter) => waiter.holder !== undefined);
+    this.#exempt = next?.holder;
+    if (next !== undefined) this.#admit(next);
+    this.#admitWaiting();
+  }
+
+  /**
+   * Waits until `bytes` fit, and takes them.
+   *
+   * @param holder - as in {@link tryGrow}, for a request that holds bytes already
+   * @throws the signal's reason when it aborts first
+   */
+  async acquire(bytes: number, signal: AbortSignal, holder?: object): Promise<void> {
     signal.throwIfAborted();
-    if (this.tryAcquire(bytes)) return;
+    if (holder === undefined ? this.tryAcquire(bytes) : this.tryGrow(bytes, holder)) return;
     await new Promise<void>((resolve, reject) => {
       const abort = (): void => {
         this.#line.delete(waiter);
@@ -61,6 +93,7 @@ export class ByteBudget {
       };
       const waiter: Waiter = {
         bytes,
+        holder,
         admit: () => {
           signal.removeEventListener("abort", abort);
           resolve();
@@ -84,9 +117,13 @@ export class ByteBudget {
   #admitWaiting(): void {
     for (const waiter of this.#line) {
       if (!this.#fits(waiter.bytes)) return;
-      this.#line.delete(waiter);
-      this.#used += waiter.bytes;
-      waiter.admit();
+      this.#admit(waiter);
     }
+  }
+
+  #admit(waiter: Waiter): void {
+    this.#line.delete(waiter);
+    this.#used += waiter.bytes;
+    waiter.admit();
   }
 }

@@ -81,7 +81,7 @@ export function createRemoteWrite(deps: RemoteWriteDeps): Route {
       if (error instanceof MalformedRequest) status = 400;
       else if (error instanceof Refusal) status = error.status;
       else throw error;
-      const reason = rejections[status];
+      const reason = (error instanceof Refusal ? error.reason : undefined) ?? rejections[status];
       if (reason !== undefined) deps.rejected(reason, 1);
       problem = error.message;
     }

@@ -10,8 +10,12 @@ import {
   type UniversalServerRequest,
 } from "@connectrpc/connect/protocol";
 import { compressionGzip } from "@connectrpc/connect-node";
+import type { ByteBudget } from "@mon/intake";
 import { checkBinary, MessageError, messageFromJson } from "@mon/proto/check";
+import { frameHeadBytes } from "@mon/proto/frames";
 import { withLongJson } from "./long-answers.ts";
+import { bodyTooLarge, gunzipBody, readChunks } from "./read-body.ts";
+import { Reservation } from "./reservation.ts";
 
 /** What a message may take. */
 export interface MessageLimits {
@@ -19,6 +23,16 @@ export interface MessageLimits {
   readonly bytesMax: number;
   /** Objects that decoding makes, as {@link checkBinary} counts them; asked for each message. */
   readonly elementsMax: () => number;
+}
+
+/** The limits of a unary method whose messages are so large that their bytes count against a budget. */
+export interface BulkLimits extends MessageLimits {
+  /** A call holds its bytes in this budget from their arrival until it is answered. */
+  readonly budget: ByteBudget;
+  /** How many numbers in a list count as one element; see {@link checkBinary}. */
+  readonly numbersPerElement: number;
+  /** Called with the error of each call whose message does not reach the method. */
+  readonly refused: (error: ConnectError) => void;
 }
 
 /** Elements that a message of a caller may have, by the samples that it may have: each report is an element of its batch. */
@@ -49,9 +63,10 @@ const emptyJson = Buffer.from("{}");
  */
 export function checkedHandler(
   handler: UniversalHandler,
-  limits: MessageLimits,
+  limits: MessageLimits | BulkLimits,
   decodeJson: JsonDecoder = (bytes, elementsMax) => messageFromJson(handler.method.input, bytes, elementsMax),
 ): UniversalHandler {
+  const bulk = "budget" in limits ? limits : undefined;
   const serve = async (request: UniversalServerRequest) => {
     const type = request.header.get("content-type") ?? "";
     // Connect refuses it, and reads nothing.
@@ -62,7 +77,7 @@ export function checkedHandler(
     const check: Check = async (message) => {
       try {
         if (!isJson) {
-          checkBinary(handler.method.input, message, limits.elementsMax());
+          checkBinary(handler.method.input, message, limits.elementsMax(), bulk?.numbersPerElement);
           return message;
         }
         decoded.push(await decodeJson(message, limits.elementsMax(), request.header));
@@ -72,10 +87,47 @@ export function checkedHandler(
       }
     };
     const isWhole = /^application\/(?:json|proto)/i.test(type);
-    const checked = (isWhole ? checkWhole : checkEnvelopes)(request, limits.bytesMax, check);
-    return withLongJson(checked, await handler(checked));
+    const checkRequest = isWhole ? checkWhole : checkEnvelopes;
+    if (bulk === undefined) {
+      const checked = checkRequest(request, limits.bytesMax, check, compressionGzip);
+      return withLongJson(checked, await handler(checked));
+    }
+    const encoding = request.header.get(isWhole ? "content-encoding" : "grpc-encoding") ?? "identity";
+    // Connect sends this error itself, and reads nothing.
+    if (encoding !== "identity" && encoding !== compressionGzip.name)
+      bulk.refused(new ConnectError(`unknown compression ${encoding}`, Code.Unimplemented));
+    using reservation = new Reservation(bulk.budget);
+    const body = reserved(piecesOf(request), limits.bytesMax, reservation);
+    const checked = checkRequest({ ...request, body }, limits.bytesMax, check, {
+      ...compressionGzip,
+      decompress: (bytes, bytesMax) => gunzipBody(bytes, bytesMax, reservation),
+    });
+    return await handler({ ...checked, body: reportingErrors(piecesOf(checked), bulk.refused) });
   };
   return Object.assign(serve, handler);
+}
+
+/** Passes the body of a unary call on once it is complete, as Connect allocates the length that a message announces. */
+async function* reserved(
+  pieces: AsyncIterable<Uint8Array>,
+  bytesMax: number,
+  reservation: Reservation,
+): AsyncGenerator<Uint8Array> {
+  const read = await readChunks(pieces, frameHeadBytes + bytesMax, reservation);
+  if (read === undefined) throw bodyTooLarge(bytesMax);
+  yield* read.chunks.splice(0);
+}
+
+async function* reportingErrors(
+  pieces: AsyncIterable<Uint8Array>,
+  report: (error: ConnectError) => void,
+): AsyncGenerator<Uint8Array> {
+  try {
+    yield* pieces;
+  } catch (error) {
+    if (error instanceof ConnectError) report(error);
+    throw error;
+  }
 }
 
 /** Hands over the messages that {@link checkedHandler} has decoded. */
@@ -94,10 +146,15 @@ async function* replaced(messages: AsyncIterable<Message>, decoded: Message[]): 
 }
 
 /** A request whose body is a message. */
-function checkWhole(request: UniversalServerRequest, bytesMax: number, check: Check): UniversalServerRequest {
+function checkWhole(
+  request: UniversalServerRequest,
+  bytesMax: number,
+  check: Check,
+  gzip: Compression,
+): UniversalServerRequest {
   const header = new Headers(request.header);
   const encoding = header.get("content-encoding");
-  const compression = compressionOf(encoding);
+  const compression = compressionOf(encoding, gzip);
   // What Connect gets has another length, and is not compressed.
   header.delete("content-length");
   if (compression !== undefined) {
@@ -117,9 +174,13 @@ function checkEnvelopes(
   request: UniversalServerRequest,
   bytesMax: number,
   check: Check,
+  gzip: Compression,
 ): UniversalServerRequest {
   const { header } = request;
-  const compression = compressionOf(header.get("grpc-encoding") ?? header.get("connect-content-encoding"));
+  const compression = compressionOf(
+    header.get("grpc-encoding") ?? header.get("connect-content-encoding"),
+    gzip,
+  );
   const read = async function* (): AsyncGenerator<Uint8Array> {
     for await (const sent of transformSplitEnvelope(bytesMax)(piecesOf(request))) {
       const { flags, data } = await envelopeDecompress(sent, compression ?? null, bytesMax);
@@ -135,8 +196,8 @@ function piecesOf({ body }: UniversalServerRequest): AsyncIterable<Uint8Array> {
 }
 
 /** Connect refuses calls in other encodings, and reads nothing of them. */
-function compressionOf(encoding: string | null): Compression | undefined {
-  return encoding === compressionGzip.name ? compressionGzip : undefined;
+function compressionOf(encoding: string | null, gzip: Compression): Compression | undefined {
+  return encoding === gzip.name ? gzip : undefined;
 }
 
 /** The error for the caller, if its message is at fault. */

@@ -8,6 +8,7 @@ export { type AuditEntry, AuditLog } from "./audit-log.ts";
 export { refuseCall, refuseUnknown } from "./call-refusal.ts";
 export { Caller, type CallerDeps } from "./caller.ts";
 export {
+  type BulkLimits,
   checkedHandler,
   decodedMessages,
   elementsMaxFor,
@@ -31,8 +32,9 @@ export { withHeaderLimits } from "./metadata-limit.ts";
 export { type NodeRequest, type NodeResponse, pathOf } from "./node-request.ts";
 export { durabilityMessage, outcomeMessage, reasonMessage } from "./outcome-message.ts";
 export { peerMessageBytesMax } from "./peer-message.ts";
-export { readBody } from "./read-body.ts";
+export { bodyTooLarge, gunzipBody, readBody } from "./read-body.ts";
 export { guardRequests } from "./request-guard.ts";
+export { isOutOfRoom, Reservation } from "./reservation.ts";
 export { methodsOf, type Route, type Routes, routeOf } from "./routes.ts";
 export { sampleMessage } from "./sample-message.ts";
 export { SessionGuard, type SessionLimits, sessionLimits } from "./session-guard.ts";

@@ -1,31 +1,86 @@
 import type { IncomingMessage } from "node:http";
+import { createGunzip } from "node:zlib";
+import { Code, ConnectError } from "@connectrpc/connect";
 import { freeChunk } from "./free-chunk.ts";
+import type { Reservation } from "./reservation.ts";
+
+/** The size of the chunks in which data is decompressed and reserved. */
+const gunzipChunkBytes = 65_536;
 
 /**
  * Reads the body of a request.
  *
  * @param allocate - returns memory of at least so many bytes
+ * @param reservation - grows as bytes arrive; nothing more is read while it waits for room
  * @returns undefined when it is larger than `bytesMax`. The rest is not read then: answer, and end the connection
+ * @throws {ConnectError} UNAVAILABLE when the reservation gets no room. The rest is not read either
  */
 export async function readBody(
   request: IncomingMessage,
   bytesMax: number,
   allocate: (bytes: number) => Buffer = Buffer.allocUnsafe,
+  reservation?: Reservation,
 ): Promise<Buffer | undefined> {
-  const parts: Buffer[] = [];
-  let length = 0;
   // A request that is destroyed takes its connection along, and the answer with it.
   const body: AsyncIterable<Buffer> = request.iterator({ destroyOnReturn: false });
-  for await (const part of body) {
-    length += part.length;
-    if (length > bytesMax) return undefined;
-    parts.push(part);
-  }
-  const whole = allocate(length).subarray(0, length);
+  const read = await readChunks(body, bytesMax, reservation);
+  if (read === undefined) return undefined;
+  const whole = allocate(read.length).subarray(0, read.length);
   let at = 0;
-  for (const part of parts) {
-    at += part.copy(whole, at);
-    freeChunk(part);
+  for (const chunk of read.chunks) {
+    at += chunk.copy(whole, at);
+    freeChunk(chunk);
   }
   return whole;
+}
+
+/**
+ * Collects the chunks of a stream, and reserves room for each as it arrives.
+ *
+ * @returns undefined when they have more than `bytesMax` bytes
+ * @throws {ConnectError} UNAVAILABLE when the reservation gets no room
+ */
+export async function readChunks<Chunk extends Uint8Array>(
+  stream: AsyncIterable<Chunk>,
+  bytesMax: number,
+  reservation: Reservation | undefined,
+): Promise<{ readonly chunks: Chunk[]; readonly length: number } | undefined> {
+  const chunks: Chunk[] = [];
+  let length = 0;
+  for await (const chunk of stream) {
+    length += chunk.length;
+    if (length > bytesMax) return undefined;
+    if (reservation?.tryAdd(chunk.length) === false) await reservation.add(chunk.length);
+    chunks.push(chunk);
+  }
+  return { chunks, length };
+}
+
+/**
+ * Decompresses gzip, and reserves room for the output as it is produced.
+ *
+ * @throws {ConnectError} RESOURCE_EXHAUSTED for more than `bytesMax` bytes of output, INVALID_ARGUMENT for data that is not gzip,
+ *   UNAVAILABLE when the reservation gets no room
+ */
+export async function gunzipBody(
+  compressed: Uint8Array,
+  bytesMax: number,
+  reservation: Reservation,
+): Promise<Buffer<ArrayBuffer>> {
+  if (compressed.length === 0) return Buffer.alloc(0);
+  const output: AsyncIterable<Buffer> = createGunzip({ chunkSize: gunzipChunkBytes }).end(compressed);
+  const read = await readChunks(output, bytesMax, reservation).catch((error: Error) => {
+    if (error instanceof ConnectError) throw error;
+    throw new ConnectError(`the body is not gzip: ${error.message}`, Code.InvalidArgument);
+  });
+  if (read === undefined) throw bodyTooLarge(bytesMax);
+  return Buffer.concat(read.chunks, read.length);
+}
+
+/** The error for a body that has more than `bytesMax` bytes, before or after decompression. */
+export function bodyTooLarge(bytesMax: number): ConnectError {
+  return new ConnectError(
+    `expected at most ${bytesMax} bytes, got more: send smaller requests`,
+    Code.ResourceExhausted,
+  );
 }

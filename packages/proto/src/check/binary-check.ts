@@ -34,10 +34,13 @@ class BinaryCheck {
   #position = 0;
   #elementsMax = 0;
   #elementsLeft = 0;
+  /** The share of an element that a number in a packed list counts as. */
+  #numberWeight = 1;
   readonly #levels: Level[] = [];
   #depth = 0;
 
-  run(plan: MessagePlan, bytes: Uint8Array, elementsMax: number): void {
+  run(plan: MessagePlan, bytes: Uint8Array, elementsMax: number, numbersPerElement: number): void {
+    this.#numberWeight = 1 / numbersPerElement;
     this.#bytes = bytes;
     this.#position = 0;
     this.#elementsMax = elementsMax;
@@ -110,7 +113,7 @@ class BinaryCheck {
 
   #packed(wireType: number, end: number): void {
     while (this.#position < end) {
-      this.#count();
+      this.#count(this.#numberWeight);
       this.#scalar(wireType, end);
     }
   }
@@ -139,8 +142,9 @@ class BinaryCheck {
     }
   }
 
-  #count(): void {
-    if (--this.#elementsLeft < 0) throw tooManyElements(this.#place(), this.#elementsMax);
+  #count(elements = 1): void {
+    this.#elementsLeft -= elements;
+    if (this.#elementsLeft < 0) throw tooManyElements(this.#place(), this.#elementsMax);
   }
 
   /** Reads the length of what follows. @returns where that ends */
@@ -210,8 +214,14 @@ const check = new BinaryCheck();
  *
  * @param elementsMax - items of lists, entries of maps, fields that the contract does not have, and further values of
  *   fields that are no lists, of the message and all messages in it
+ * @param numbersPerElement - how many numbers of a packed list count as one element; they take far less memory than messages
  * @throws {MessageError} that names the field
  */
-export function checkBinary(desc: DescMessage, bytes: Uint8Array, elementsMax: number): void {
-  check.run(planOf(desc), bytes, elementsMax);
+export function checkBinary(
+  desc: DescMessage,
+  bytes: Uint8Array,
+  elementsMax: number,
+  numbersPerElement = 1,
+): void {
+  check.run(planOf(desc), bytes, elementsMax, numbersPerElement);
 }

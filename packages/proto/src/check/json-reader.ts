@@ -33,6 +33,8 @@ export class JsonReader {
   readonly #isUtf8: boolean;
   readonly #elementsMax: number;
   #elementsLeft: number;
+  /** The share of an element that a value counts as if it is neither an object nor a list. */
+  readonly #scalarWeight: number;
   #position = 0;
   /** Names and places in lists down to the value that is being read. */
   readonly #path: (string | number)[] = [];
@@ -40,8 +42,10 @@ export class JsonReader {
   /**
    * @param bytes - UTF-8; a byte order mark before the text is no part of it
    * @param elementsMax - values that may be skipped, with those in them; callers bound what they read themselves
+   * @param scalarsPerElement - how many values that are neither objects nor lists count as one
    */
-  constructor(bytes: Uint8Array, elementsMax: number) {
+  constructor(bytes: Uint8Array, elementsMax: number, scalarsPerElement = 1) {
+    this.#scalarWeight = 1 / scalarsPerElement;
     const sent = textBytes(bytes);
     this.#isUtf8 = isUtf8(sent);
     this.text = sent.toString(this.#isUtf8 ? "utf8" : "latin1");
@@ -121,8 +125,9 @@ export class JsonReader {
 
   /** Steps over the next value, whatever it is. @returns what it is */
   skip(): JsonKind {
-    if (--this.#elementsLeft < 0) throw tooManyElements(pathOf(this.#path), this.#elementsMax);
     const kind = this.peek();
+    this.#elementsLeft -= kind === "object" || kind === "list" ? 1 : this.#scalarWeight;
+    if (this.#elementsLeft < 0) throw tooManyElements(pathOf(this.#path), this.#elementsMax);
     if (kind === "object") {
       this.beginObject();
       while (this.nextName() !== undefined) this.skip();

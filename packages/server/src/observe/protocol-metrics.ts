@@ -16,8 +16,9 @@ export class ProtocolActivity {
   /** All that was not stored, by reason. */
   get rejections(): ReadonlyMap<string, number> {
     const { rejections, reportsRefused } = this.counters;
-    const all = new Map<string, number>([...this.#turnedAway, ["unavailable", reportsRefused]]);
-    for (const [reason, count] of rejections) all.set(reason, (all.get(reason) ?? 0) + count);
+    const all = new Map<string, number>([["unavailable", reportsRefused]]);
+    for (const [reason, count] of [...this.#turnedAway, ...rejections])
+      all.set(reason, (all.get(reason) ?? 0) + count);
     return all;
   }
 }

@@ -44,6 +44,8 @@ export interface CallerServices {
   readonly enroll: Handlers<typeof EnrollService>;
   /** Adds OpenTelemetry's services, which only the gRPC ports answer. */
   readonly others: (router: ConnectRouter) => void;
+  /** The limits of those services, by name. By default they have the limits of mon's own. */
+  readonly otherLimits?: RpcOptions["bulkServices"];
 }
 
 /** Limits on messages and connections. */
@@ -128,6 +130,7 @@ export class CallerPorts {
       admit,
       ...rpcLimits(limits),
       messageElementsMax: () => elementsMaxFor(deps.samplesMax()),
+      bulkServices: deps.services.otherLimits,
       twinDecoders: { [pushPath]: (...message) => monitor.pushFromJson(...message) },
       closed: this.#closed.signal,
       telemetry: deps.telemetry,

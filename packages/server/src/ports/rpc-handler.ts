@@ -10,6 +10,7 @@ import { compressionGzip } from "@connectrpc/connect-node";
 import { ByteBudget } from "@mon/intake";
 import {
   answerByConnect,
+  type BulkLimits,
   type Caller,
   type Connection,
   checkedHandler,
@@ -50,6 +51,8 @@ export interface RpcOptions {
   readonly messageBytesMax: number;
   /** The same for services whose messages are smaller, by name. */
   readonly serviceBytesMax?: Readonly<Record<string, number>>;
+  /** The limits of services whose messages are larger, by name. They replace all other limits on messages. */
+  readonly bulkServices?: Readonly<Record<string, BulkLimits>> | undefined;
   /** The most objects that decoding a batch may create, mostly reports. Called for each. Default 16,384, as for other messages. */
   readonly messageElementsMax?: () => number;
   /** Bytes of one connection that may be under way. */
@@ -187,9 +190,11 @@ function handlersByPath(
   routes: (router: ConnectRouter) => void,
   batches: Pick<RpcOptions, "twinDecoders" | "messageElementsMax"> = {},
 ) {
+  const { messageBytesMax, serviceBytesMax = {}, bulkServices = {} } = options;
   const router = createConnectRouter({
     acceptCompression: [compressionGzip],
-    readMaxBytes: options.messageBytesMax,
+    // Each method has its own limit, which `checkedHandler` applies first.
+    readMaxBytes: Math.max(messageBytesMax, ...Object.values(bulkServices).map(({ bytesMax }) => bytesMax)),
     writeMaxBytes: answerBytesMax,
     maxTimeoutMs: timeoutMsMax,
     shutdownSignal: options.closed,
@@ -221,13 +226,14 @@ function handlersByPath(
     ],
   });
   routes(router);
-  const { messageBytesMax, serviceBytesMax = {} } = options;
   const { twinDecoders = {}, messageElementsMax: elementsMax = () => elementsMaxDefault } = batches;
   return new Map(
     router.handlers.map((handler) => {
-      const bytesMax = serviceBytesMax[handler.service.typeName] ?? messageBytesMax;
+      const { typeName } = handler.service;
+      const bytesMax = serviceBytesMax[typeName] ?? messageBytesMax;
+      const limits = bulkServices[typeName] ?? { bytesMax, elementsMax };
       const decodeJson = twinDecoders[handler.requestPath];
-      return [handler.requestPath, checkedHandler(handler, { bytesMax, elementsMax }, decodeJson)];
+      return [handler.requestPath, checkedHandler(handler, limits, decodeJson)];
     }),
   );
 }
