@@ -17,7 +17,7 @@ import { ConfigNode, type LocalConfig } from "@mon/config-node";
 import { HostNode } from "@mon/host-watch";
 import type { BrokerProvider } from "@mon/hostmgr/scaling";
 import { ByteBudget, type Clock, Intake, storedOf } from "@mon/intake";
-import { createMetricsRoute, createMetricsService, MetricsExport } from "@mon/otlp";
+import { createMetricsRoute, createMetricsService, MetricsExport, metricsServiceLimits } from "@mon/otlp";
 import { createRemoteRead, createRemoteWrite } from "@mon/prometheus";
 import { MetricsService } from "@mon/proto/otlp";
 import { StoreSource } from "@mon/query";
@@ -353,8 +353,12 @@ export function composeBroker(deps: BrokerDeps): BrokerParts {
       mayReportFor: ((hostId: string) => boolean) | undefined,
     ) => foreign.submit(reports, mayReportFor, counters),
   });
-  const otlpWrites = writesBy(protocols.otlp);
-  const otlp = new MetricsExport({ ...otlpWrites, sawInstance: (hostId) => hosts.watch.sawInstance(hostId) });
+  const otlpWrites = { ...writesBy(protocols.otlp), elementsMax: writeElementsMax };
+  const otlp = new MetricsExport({
+    ...otlpWrites,
+    settings: () => inForce.config.otlp ?? {},
+    sawInstance: (hostId) => hosts.watch.sawInstance(hostId),
+  });
 
   const portNames = new Map<number, string>();
   const metrics = createMetrics({
@@ -437,13 +441,14 @@ export function composeBroker(deps: BrokerDeps): BrokerParts {
       adminByGrpc: storeNode.streamingService,
       enroll: createEnrollService(enrolment),
       others: (calls) => void calls.service(MetricsService, createMetricsService(otlp)),
+      otherLimits: { [MetricsService.typeName]: metricsServiceLimits(otlpWrites) },
     },
     routes: {
       ...httpRoutes({ lifecycle, metrics }),
       ...telemetry.queries.measuredRoutes(prometheusRoutes(queries)),
       "POST /api/v1/write": createRemoteWrite(writesBy(protocols.remote_write)),
       "POST /api/v1/read": createRemoteRead(Object.assign(readAccess(queries), { budget })),
-      "POST /v1/metrics": createMetricsRoute({ ...otlpWrites, metrics: otlp, elementsMax: writeElementsMax }),
+      "POST /v1/metrics": createMetricsRoute({ ...otlpWrites, metrics: otlp }),
       ...hosts.routes,
       ...alerts.routes,
     },

@@ -1,6 +1,10 @@
+import { once } from "node:events";
+import { connect as connectHttp2 } from "node:http2";
+import { connect } from "node:net";
 import { gzipSync } from "node:zlib";
 import { create, toBinary, toJson } from "@bufbuild/protobuf";
-import { createClient } from "@connectrpc/connect";
+import { Code, createClient } from "@connectrpc/connect";
+import { compressionGzip, createGrpcTransport } from "@connectrpc/connect-node";
 import {
   type ExportMetricsServiceRequest,
   ExportMetricsServiceRequestSchema,
@@ -91,6 +95,64 @@ it("says what is wrong with an export, in the format that it came in", async () 
   expect([countOf("malformed"), countOf("content_type"), countOf("unavailable")]).toEqual([2, 1, 0]);
   expect(metricValue(metrics, "mon_protocol_samples_total", { protocol: "otlp" })).toBe(4);
   expect(metricValue(metrics, "mon_protocol_samples_total", { protocol: "mon" })).toBe(0);
+});
+
+async function ownMetric(name: string, labels: Readonly<Record<string, string>> = {}): Promise<number> {
+  return metricValue(await (await fetch(`${broker.httpUrl}/metrics`)).text(), name, labels);
+}
+
+it("stores the Collector's default batch by gRPC, and counts an export that is too large", async () => {
+  const transport = createGrpcTransport({ baseUrl: broker.grpcUrl, sendCompression: compressionGzip });
+  const client = createClient(MetricsService, transport);
+  const attribute = (key: string, value: string) => ({
+    key,
+    value: { value: { case: "stringValue" as const, value } },
+  });
+  // More bytes and more elements than a message of mon's own may have.
+  const dataPoints = Array.from({ length: 8_192 }, (_, i) => ({
+    timeUnixNano,
+    attributes: [attribute("id", `${i}`), attribute("path", "x".repeat(600))],
+    value: { case: "asDouble" as const, value: 1 },
+  }));
+  const send = (description: string, points: typeof dataPoints) => {
+    const metrics = [
+      { name: "load", description, data: { case: "gauge" as const, value: { dataPoints: points } } },
+    ];
+    return client.export({ resourceMetrics: [{ scopeMetrics: [{ metrics }] }] });
+  };
+  const samples = () => ownMetric("mon_protocol_samples_total", { protocol: "otlp" });
+  const before = await samples();
+  expect((await send("The load.", dataPoints)).partialSuccess).toBeUndefined();
+  expect((await samples()) - before).toBe(8_192);
+  expect(await (await fetch(`${broker.httpUrl}/api/v1/metadata?metric=load`)).json()).toMatchObject({
+    data: { load: [{ type: "gauge", help: "The load." }] },
+  });
+  await expect(send("x".repeat(2 ** 25), [])).rejects.toMatchObject({ code: Code.ResourceExhausted });
+  expect(
+    await ownMetric("mon_protocol_rejections_total", { protocol: "otlp", reason: "message_too_large" }),
+  ).toBe(1);
+});
+
+it("holds only the bytes that have arrived of a body, on each route that stores or reads samples", async () => {
+  const inFlight = (bytes: number) =>
+    vi.waitFor(async () => expect(await ownMetric("mon_intake_in_flight_bytes")).toBe(bytes), waiting);
+  const routes = { "/v1/metrics": "gzip", "/api/v1/write": "snappy", "/api/v1/read": "snappy" };
+  const sockets = Object.entries(routes).map(([path, encoding]) => {
+    const socket = connect(broker.httpPort, "127.0.0.1");
+    const headers = `host: 127.0.0.1\r\ncontent-type: application/x-protobuf\r\ncontent-encoding: ${encoding}`;
+    socket.write(`POST ${path} HTTP/1.1\r\n${headers}\r\ncontent-length: 200000\r\n\r\nten bytes.`);
+    return socket;
+  });
+  const session = connectHttp2(broker.grpcUrl);
+  await once(session, "connect");
+  const path = `/${MetricsService.typeName}/Export`;
+  // The head of a frame that announces 16 MiB.
+  session
+    .request({ ":method": "POST", ":path": path, "content-type": "application/grpc" })
+    .write(Uint8Array.of(0, 1, 0, 0, 0));
+  await inFlight(3 * 10 + 5);
+  for (const connection of [...sockets, session]) connection.destroy();
+  await inFlight(0);
 });
 
 it("has all that OpenTelemetry's SDK counts, by each of its exporters, though it was killed meanwhile", async () => {

@@ -8,7 +8,13 @@
  */
 export { type Assignments, assignmentsOf } from "./assignments.ts";
 export type { AlertsConfig } from "./broker/alerts.ts";
-export type { BrokerConfig, RangeRule, RetentionRule, UnitRule } from "./broker/config.ts";
+export type {
+  BrokerConfig,
+  HistogramRangeRule,
+  RangeRule,
+  RetentionRule,
+  UnitRule,
+} from "./broker/config.ts";
 export type { HostCheckRule } from "./broker/host-check.ts";
 export { type ScalingConfig, scalingOptionsOf } from "./broker/scaling.ts";
 export { brokerSchema } from "./broker/schema.ts";

@@ -98,6 +98,7 @@ describe("the broker's configuration", () => {
         connectionBytesInFlightMax: 8 * 2 ** 20,
         httpBodyBytesMax: 256 * 2 ** 10,
       },
+      otlp: { promoteResourceAttributes: [], histogramRanges: [] },
       query: { samplesMax: 50_000_000, concurrencyMax: 8, timeoutMs: 30_000, cacheBytesMax: 67_108_864 },
       log: { level: "info" },
       shutdown: { drainTimeoutMs: 10_000 },

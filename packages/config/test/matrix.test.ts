@@ -192,7 +192,7 @@ describe("bad input", () => {
       expected.startsWith("an address or a range ") ||
       expected.startsWith("a host name") ||
       expected.startsWith("an http or https URL") ||
-      expected === "the name of a label" ||
+      expected.startsWith("the name of a ") ||
       expected.startsWith("an IPv4 address ") ||
       expected === "an absolute path" ||
       expected === "one document of YAML";

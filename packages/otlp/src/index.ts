@@ -5,3 +5,4 @@
  */
 export { createMetricsRoute } from "./metrics-route.ts";
 export { createMetricsService, MetricsExport } from "./metrics-service.ts";
+export { metricsServiceLimits } from "./request-limits.ts";

@@ -20,26 +20,38 @@ export function sortedLabels(labels: ReadonlyMap<string, string>): Label[] {
   return Array.from(labels, ([name, value]) => ({ name, value })).sort((a, b) => (a.name < b.name ? -1 : 1));
 }
 
-/** The text of an attribute; empty for one that has no value. */
-export function textOf(value: AnyValue | undefined): string {
-  const plain = plainOf(value);
-  return typeof plain === "string" ? plain : JSON.stringify(plain);
+/**
+ * Sets a label that mon defines. If the sender has one of that name, it is kept as `exported_<name>`, as in a Prometheus scrape,
+ * because series that differ only in it would otherwise be merged.
+ */
+export function setOwnLabel(labels: Map<string, string>, name: string, value: string): void {
+  const sent = labels.get(name);
+  labels.set(name, value);
+  if (!sent) return;
+  let exported = `exported_${name}`;
+  while (labels.has(exported)) exported = `exported_${exported}`;
+  labels.set(exported, sent);
 }
 
-function plainOf(any: AnyValue | undefined): unknown {
+/** The text of an attribute; empty for one that has no value. Lists and maps are JSON. Integers keep all their digits. */
+export function textOf(any: AnyValue | undefined): string {
   const { case: kind, value } = any?.value ?? { case: undefined };
   switch (kind) {
     case undefined:
       return "";
-    case "intValue":
-      return Number(value);
     case "arrayValue":
-      return value.values.map(plainOf);
+      return `[${value.values.map(jsonOf).join()}]`;
     case "kvlistValue":
-      return Object.fromEntries(value.values.map((entry) => [entry.key, plainOf(entry.value)]));
+      return `{${value.values.map((entry) => `${JSON.stringify(entry.key)}:${jsonOf(entry.value)}`).join()}}`;
     case "bytesValue":
       return Buffer.from(value).toString("base64");
     default:
-      return value;
+      return String(value);
   }
+}
+
+function jsonOf(any: AnyValue | undefined): string {
+  const kind = any?.value.case;
+  const isString = kind === undefined || kind === "stringValue" || kind === "bytesValue";
+  return isString ? JSON.stringify(textOf(any)) : textOf(any);
 }

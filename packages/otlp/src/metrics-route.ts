@@ -1,45 +1,31 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
-import { promisify } from "node:util";
-import { gunzip } from "node:zlib";
 import {
   create,
   type DescMessage,
   fromBinary,
-  fromJsonString,
   type MessageShape,
   toBinary,
   toJsonString,
 } from "@bufbuild/protobuf";
 import { Code, ConnectError } from "@connectrpc/connect";
-import type { ByteBudget } from "@mon/intake";
-import { checkBinary, JsonReader, MessageError } from "@mon/proto/check";
+import { checkBinary, MessageError } from "@mon/proto/check";
 import {
   type ExportMetricsServiceRequest,
   ExportMetricsServiceRequestSchema,
   ExportMetricsServiceResponseSchema,
   StatusSchema,
 } from "@mon/proto/otlp";
-import { type Route, readBody } from "@mon/rpc";
-import type { MetricsExport, OtlpDeps } from "./metrics-service.ts";
+import { bodyTooLarge, gunzipBody, Reservation, type Route, readBody } from "@mon/rpc";
+import { requestFromJson } from "./json-request.ts";
+import type { MetricsExport } from "./metrics-service.ts";
+import { countRefusal, numbersPerElement, type RequestLimits } from "./request-limits.ts";
 
 /** What the route works with. */
-export interface MetricsRouteDeps {
+export interface MetricsRouteDeps extends RequestLimits {
   readonly metrics: MetricsExport;
-  /** As in {@link OtlpDeps}. */
-  readonly rejected: OtlpDeps["rejected"];
-  /** Bounds what is under way. */
-  readonly budget: ByteBudget;
-  /** Of a request, before and after decompression. */
-  readonly bodyBytesMax: number;
-  /** Objects that a request may make. */
-  readonly elementsMax: number;
 }
 
 type Format = "application/json" | "application/x-protobuf";
-
-const unzip = promisify(gunzip);
-/** How long a request waits for room, in milliseconds. */
-const patienceMs = 5_000;
 
 /** Statuses of HTTP by code: senders try again after 503 alone. */
 const statuses: Partial<Record<Code, number>> = {
@@ -59,17 +45,14 @@ export function createMetricsRoute(deps: MetricsRouteDeps): Route {
       deps.rejected("content_type", 1);
       return;
     }
-    let reserved = 0;
+    using reservation = new Reservation(deps.budget);
     try {
-      // A compressed request may become as large as any.
-      const isPlain = request.headers["content-encoding"] === undefined;
-      const declared = Number(request.headers["content-length"] ?? deps.bodyBytesMax);
-      const needed = isPlain ? Math.min(declared, deps.bodyBytesMax) : deps.bodyBytesMax;
-      await deps.budget.acquire(needed, AbortSignal.timeout(patienceMs)).catch(() => {
-        throw new ConnectError("too many bytes are under way, try again shortly", Code.Unavailable);
-      });
-      reserved = needed;
-      const message = messageOf(await bodyOf(request, deps.bodyBytesMax), format, deps.elementsMax);
+      const message = await bodyOf(request, deps.bodyBytesMax, reservation)
+        .then((body) => messageOf(body, format, deps.elementsMax))
+        .catch((error: unknown) => {
+          if (error instanceof ConnectError) countRefusal(deps, error);
+          throw error;
+        });
       const answer = await deps.metrics.take(message, caller);
       send(response, 200, format, ExportMetricsServiceResponseSchema, answer);
     } catch (error) {
@@ -78,11 +61,9 @@ export function createMetricsRoute(deps: MetricsRouteDeps): Route {
       if (status === undefined) throw error;
       if (status === 503) response.setHeader("retry-after", 1);
       if (status === 413) response.setHeader("connection", "close");
-      if (status === 400 || status === 413)
-        deps.rejected(status === 400 ? "malformed" : "message_too_large", 1);
+      // Otherwise the rest of the body is discarded, so that the sender can use the connection again.
+      else request.resume();
       send(response, status, format, StatusSchema, create(StatusSchema, { code, message: rawMessage }));
-    } finally {
-      deps.budget.release(reserved);
     }
   };
 }
@@ -92,41 +73,29 @@ function formatOf({ headers }: IncomingMessage): Format | undefined {
   return type === "application/json" || type === "application/x-protobuf" ? type : undefined;
 }
 
-/** @throws {ConnectError} RESOURCE_EXHAUSTED when it is larger, INVALID_ARGUMENT when it cannot be decompressed */
-async function bodyOf(request: IncomingMessage, bytesMax: number): Promise<Buffer> {
-  const tooLarge = (): ConnectError =>
-    new ConnectError(
-      `expected at most ${bytesMax} bytes, got more: send smaller requests`,
-      Code.ResourceExhausted,
-    );
-  const sent = await readBody(request, bytesMax);
-  if (sent === undefined) throw tooLarge();
+/**
+ * @throws {ConnectError} RESOURCE_EXHAUSTED when the body is too large, INVALID_ARGUMENT when it cannot be decompressed, UNAVAILABLE
+ *   when there is no room for it
+ */
+async function bodyOf(request: IncomingMessage, bytesMax: number, reservation: Reservation): Promise<Buffer> {
+  const sent = await readBody(request, bytesMax, Buffer.allocUnsafe, reservation);
+  if (sent === undefined) throw bodyTooLarge(bytesMax);
   const encoding = request.headers["content-encoding"] ?? "identity";
   if (encoding === "identity") return sent;
-  if (encoding !== "gzip")
-    throw new ConnectError(
-      `content-encoding: expected gzip, got ${encoding.slice(0, 64)}`,
-      Code.InvalidArgument,
-    );
-  return await unzip(sent, { maxOutputLength: bytesMax }).catch((error: NodeJS.ErrnoException) => {
-    if (error.code === "ERR_BUFFER_TOO_LARGE") throw tooLarge();
-    throw new ConnectError(`the body is not gzip: ${error.message}`, Code.InvalidArgument);
-  });
+  if (encoding === "gzip") return await gunzipBody(sent, bytesMax, reservation);
+  throw new ConnectError(
+    `content-encoding: expected gzip, got ${encoding.slice(0, 64)}`,
+    Code.InvalidArgument,
+  );
 }
 
 /** @throws {ConnectError} for what is no export, or has too many elements */
 function messageOf(body: Buffer, format: Format, elementsMax: number): ExportMetricsServiceRequest {
   const schema = ExportMetricsServiceRequestSchema;
   try {
-    if (format === "application/x-protobuf") {
-      checkBinary(schema, body, elementsMax);
-      return fromBinary(schema, body);
-    }
-    const reader = new JsonReader(body, elementsMax);
-    reader.skip();
-    reader.end();
-    // Receivers must ignore what they do not know, such as exemplars here.
-    return fromJsonString(schema, reader.text, { ignoreUnknownFields: true });
+    if (format === "application/json") return requestFromJson(body, elementsMax);
+    checkBinary(schema, body, elementsMax, numbersPerElement);
+    return fromBinary(schema, body);
   } catch (error) {
     const isTooLarge = error instanceof MessageError && error.code === "MESSAGE_TOO_LARGE";
     const message = error instanceof Error ? error.message : String(error);

@@ -1,14 +1,23 @@
-import { create } from "@bufbuild/protobuf";
+import { setImmediate } from "node:timers/promises";
 import { Code, ConnectError, type ServiceImpl } from "@connectrpc/connect";
-import { HostNames, type ProtocolIntake } from "@mon/intake";
-import {
-  type ExportMetricsServiceRequest,
-  type ExportMetricsServiceResponse,
-  ExportMetricsServiceResponseSchema,
-  type MetricsService,
+import { type DescribeMetrics, HostNames, type ProtocolIntake } from "@mon/intake";
+import type {
+  ExportMetricsServiceRequest,
+  ExportMetricsServiceResponse,
+  MetricsService,
 } from "@mon/proto/otlp";
 import { type Caller, connectionKey, stopping } from "@mon/rpc";
-import { type HostReport, translate } from "./translate.ts";
+import { ExportResult } from "./export-result.ts";
+import { partsOf } from "./parts.ts";
+import { type HistogramRange, translate } from "./translate.ts";
+
+/** The settings of the translation. */
+export interface OtlpSettings {
+  /** Resource attributes that become labels of every series of their resource. Default none. */
+  readonly promoteResourceAttributes?: readonly string[];
+  /** Ranges of exponential histograms; the first that matches a metric applies. By default the range follows from the unit. */
+  readonly histogramRanges?: readonly HistogramRange[];
+}
 
 /** What OTLP works with. */
 export interface OtlpDeps {
@@ -18,14 +27,17 @@ export interface OtlpDeps {
   readonly rejected: (reason: string, count: number) => void;
   /** The most samples that may be submitted at a time; by default 5,000. */
   readonly samplesMax?: () => number;
+  /** Returns the settings; called for each export. */
+  readonly settings?: () => OtlpSettings;
+  /** Called with the type, help and unit of the metrics of which a data point was stored. */
+  readonly describe?: DescribeMetrics;
   /** Called with the host id of each resource that is a process or a pod, before its reports are submitted. */
   readonly sawInstance?: (hostId: string) => void;
   /** Aborted when the broker stops. */
   readonly draining: AbortSignal;
 }
 
-/** Reasons that an answer spells out. */
-const reasonsMax = 5;
+/** The samples that are submitted at a time: some milliseconds of work. */
 const partSamplesMax = 5_000;
 
 /** Takes exports, by whatever way they come. */
@@ -47,47 +59,39 @@ export class MetricsExport {
     request: ExportMetricsServiceRequest,
     caller: Caller | undefined,
   ): Promise<ExportMetricsServiceResponse> {
-    if (this.#deps.draining.aborted) throw stopping();
-    const translation = translate(request, this.#hosts.idOf(caller?.name ?? ""), this.#hosts);
-    for (const hostId of translation.instances)
-      if (caller?.mayReportFor?.(hostId) !== false) this.#deps.sawInstance?.(hostId);
-    const reasons = translation.reasons;
-    let { rejected } = translation;
-    for (const [reason, points] of translation.rejections) this.#deps.rejected(reason, points);
-    const samplesMax = Math.min(partSamplesMax, this.#deps.samplesMax?.() ?? partSamplesMax);
-    for (const reports of partsOf(translation.reports, samplesMax)) {
-      const { refusals, rejections } = await this.#deps.submit(reports, caller?.mayReportFor);
+    const deps = this.#deps;
+    if (deps.draining.aborted) throw stopping();
+    const { promoteResourceAttributes = [], histogramRanges = [] } = deps.settings?.() ?? {};
+    const result = new ExportResult();
+    const points = translate(request, {
+      hosts: this.#hosts,
+      fallbackHost: this.#hosts.idOf(caller?.name ?? ""),
+      promoteResourceAttributes,
+      histogramRanges,
+      reject: (reason, count, message) => {
+        // A metric without data has no points, and is counted itself.
+        deps.rejected(reason, Math.max(1, count));
+        result.reject(count, message);
+      },
+      warn: (message) => result.warn(message),
+    });
+    let isFirst = true;
+    for (const reports of partsOf(points, Math.min(partSamplesMax, deps.samplesMax?.() ?? partSamplesMax))) {
+      // A submission may resolve without any I/O, and other requests must not wait for all of a large export.
+      if (!isFirst) await setImmediate();
+      isFirst = false;
+      for (const { hostId, points } of reports)
+        if (points.some(({ resource }) => resource.isInstance) && caller?.mayReportFor?.(hostId) !== false)
+          deps.sawInstance?.(hostId);
+      const { refusals, rejections } = await deps.submit(reports, caller?.mayReportFor);
       const [refusal] = refusals;
       if (refusal !== undefined)
         throw new ConnectError(refusal.message, Code.Unavailable, { "retry-after": "1" });
-      for (const { reportIndex, sampleIndex } of rejections)
-        rejected += sampleIndex === undefined ? reports[reportIndex]!.samples.length : 1;
-      for (const { name, message } of rejections) reasons.add(`${name || "report"}: ${message}`);
+      result.add(reports, rejections);
     }
-    if (rejected === 0) return create(ExportMetricsServiceResponseSchema);
-    const errorMessage = [...reasons].slice(0, reasonsMax).join("; ");
-    return create(ExportMetricsServiceResponseSchema, {
-      partialSuccess: { rejectedDataPoints: BigInt(rejected), errorMessage },
-    });
+    deps.describe?.([...result.storedMetrics]);
+    return result.response();
   }
-}
-
-/** Reports in parts that an intake takes at once: some milliseconds of work. */
-function* partsOf(reports: readonly HostReport[], samplesMax: number): Generator<HostReport[], void, void> {
-  let part: HostReport[] = [];
-  let size = 0;
-  for (const { samples, ...report } of reports) {
-    for (let begin = 0; begin < samples.length; begin += samplesMax) {
-      const some = samples.slice(begin, begin + samplesMax);
-      if (size + some.length > samplesMax) {
-        yield part;
-        [part, size] = [[], 0];
-      }
-      part.push({ ...report, samples: some });
-      size += some.length;
-    }
-  }
-  if (part.length > 0) yield part;
 }
 
 /** `opentelemetry.proto.collector.metrics.v1.MetricsService`. */

@@ -1,235 +1,245 @@
-import { type HostNames, prometheusName } from "@mon/intake";
+import { type MetricMetadata, type MetricType, matchesGlob, prometheusName } from "@mon/intake";
 import {
   AggregationTemporality,
+  type ExponentialHistogramDataPoint,
   type ExportMetricsServiceRequest,
-  type KeyValue,
+  type HistogramDataPoint,
   type Metric,
-  type ResourceMetrics,
+  type NumberDataPoint,
   type SummaryDataPoint,
 } from "@mon/proto/otlp";
-import { Kind, type Label, noInstance, type Sample, type ValueBits } from "@mon/store";
-import { type Bucket, boundText, explicitBuckets, exponentialBuckets } from "./buckets.ts";
-import { labelsOf, sortedLabels, textOf } from "./labels.ts";
+import { Kind, type Label, type Sample, type ValueBits } from "@mon/store";
+import { type Bucket, explicitBuckets } from "./buckets.ts";
+import { defaultRange, ExponentialLayout, type ValueRange } from "./exponential-buckets.ts";
+import { setOwnLabel, sortedLabels } from "./labels.ts";
+import { Resource, type ResourceOptions } from "./resource.ts";
 
-/** What was measured on one host at one instant. */
-export interface HostReport {
-  readonly hostId: string;
+/** The samples that one data point, or the `target_info` of a resource, becomes. */
+export interface TranslatedPoint {
+  readonly resource: Resource;
   readonly timestampMs: number;
-  readonly samples: Sample[];
+  readonly samples: readonly Sample[];
+  /** The same object for all points of a metric. */
+  readonly metadata: MetricMetadata;
+  /** False for `target_info`, which the sender did not send as a data point. */
+  readonly isDataPoint: boolean;
 }
 
-/** A request as reports, and what of it cannot be one. */
-export interface Translation {
-  readonly reports: readonly HostReport[];
-  /** The ids of the hosts whose resources are processes or pods. */
-  readonly instances: Set<string>;
-  /** Data points in them. */
-  points: number;
-  /** Data points that are not stored. */
-  rejected: number;
-  /** The same, by reason. */
-  readonly rejections: Map<"no_data" | "delta_temporality", number>;
-  /** Why, each reason once. */
-  readonly reasons: Set<string>;
+/** The range of the buckets of some exponential histograms. */
+export interface HistogramRange extends ValueRange {
+  /** The name of a metric as it is sent; `*` matches any characters and `?` one. */
+  readonly metric: string;
 }
+
+/** How a request is translated. */
+export interface TranslateOptions extends ResourceOptions {
+  /** The first that matches a metric replaces its default range. */
+  readonly histogramRanges: readonly HistogramRange[];
+  /** Called for data points that cannot be translated. A metric without data has none. */
+  readonly reject: (
+    reason: "no_data" | "no_value" | "delta_temporality",
+    points: number,
+    message: string,
+  ) => void;
+  /** Called when data is stored, but not as the sender expects. */
+  readonly warn: (message: string) => void;
+}
+
+type DataPoint = NumberDataPoint | HistogramDataPoint | ExponentialHistogramDataPoint | SummaryDataPoint;
 
 /** Says that a series has ended, as Prometheus does. */
 const staleMarker: ValueBits = { high: 0x7ff0_0000, low: 2 };
-/** Bit of a data point's flags: it has no value. */
-const noValue = 1;
-
-/** Attributes of a resource that become `job` and `instance`. */
-const identity: ReadonlySet<string> = new Set(["service.name", "service.namespace", "service.instance.id"]);
-
-type Series = Omit<Sample, "value" | "nan" | "flags">;
-
-interface Point {
-  readonly attributes: readonly KeyValue[];
-  readonly timeUnixNano: bigint;
-  readonly flags: number;
-}
+/** The bit of a data point's flags that says that its series has ended. */
+const noRecordedValue = 1;
+const targetInfo: MetricMetadata = { name: "target_info", type: "gauge", help: "Target metadata", unit: "" };
 
 /**
- * Makes reports of what was exported, by OpenTelemetry's rules for Prometheus: names with units and `_total`, resources as `job`,
- * `instance` and `target_info`, histograms as buckets.
+ * Translates an export by OpenTelemetry's rules for Prometheus: names get units and `_total`, resources become `job`, `instance` and
+ * `target_info`, and histograms become buckets. Points are translated on demand, because a small request can become millions of
+ * samples.
  *
- * @param fallbackHost - for resources that do not say where they are
  * @see https://opentelemetry.io/docs/specs/otel/compatibility/prometheus_and_openmetrics/
  */
-export function translate(
+export function* translate(
   { resourceMetrics }: ExportMetricsServiceRequest,
-  fallbackHost: string,
-  hosts: HostNames,
-): Translation {
-  const reports = new Map<string, HostReport>();
-  const translation: Translation = {
-    reports: [],
-    instances: new Set(),
-    points: 0,
-    rejected: 0,
-    rejections: new Map(),
-    reasons: new Set(),
-  };
-  for (const resource of resourceMetrics) {
-    const translator = new ResourceTranslator(resource, fallbackHost, hosts, reports, translation);
-    for (const { metrics } of resource.scopeMetrics) for (const metric of metrics) translator.metric(metric);
-    translator.end();
+  options: TranslateOptions,
+): Generator<TranslatedPoint, void, void> {
+  // A batch of the Collector repeats a resource, often with the same timestamp.
+  const infoKeys = new Set<string>();
+  for (const { resource: sent, scopeMetrics } of resourceMetrics) {
+    const resource = new Resource(sent?.attributes ?? [], options);
+    let timestampMs = 0;
+    for (const metric of scopeMetrics.flatMap(({ metrics }) => metrics)) {
+      for (const point of new MetricTranslator(metric, resource, options).points()) {
+        timestampMs = Math.max(timestampMs, point.timestampMs);
+        yield point;
+      }
+    }
+    if (timestampMs === 0 || resource.info === undefined) continue;
+    const labels = sortedLabels(resource.info);
+    const key = JSON.stringify([timestampMs, labels]);
+    if (infoKeys.has(key)) continue;
+    infoKeys.add(key);
+    const samples = [{ name: targetInfo.name, labels, kind: Kind.gauge, value: 1, flags: 0 }];
+    yield { resource, timestampMs, samples, metadata: targetInfo, isDataPoint: false };
   }
-  return { ...translation, reports: [...reports.values()] };
 }
 
-/** Translates the metrics of one resource. */
-class ResourceTranslator {
-  readonly #reports: Map<string, HostReport>;
-  readonly #translation: Translation;
-  readonly #hostId: string;
-  /** `job` and `instance`. */
-  readonly #own = new Map<string, string>();
-  /** All that is known of the resource besides. */
-  readonly #info: ReadonlyMap<string, string>;
-  #lastMs = 0;
+/** Translates the data points of one metric. */
+class MetricTranslator {
+  readonly #metric: Metric;
+  readonly #resource: Resource;
+  readonly #options: TranslateOptions;
+  readonly #metadata: MetricMetadata;
 
-  constructor(
-    { resource }: ResourceMetrics,
-    fallbackHost: string,
-    hosts: HostNames,
-    reports: Map<string, HostReport>,
-    translation: Translation,
-  ) {
-    this.#reports = reports;
-    this.#translation = translation;
-    const attributes = resource?.attributes ?? [];
-    const textOfKey = (key: string): string =>
-      textOf(attributes.find((attribute) => attribute.key === key)?.value);
-    const job = [textOfKey("service.namespace"), textOfKey("service.name")]
-      .filter((part) => part !== "")
-      .join("/");
-    const instance = textOfKey("service.instance.id");
-    if (job !== "") this.#own.set("job", job);
-    const host = textOfKey("host.name") || textOfKey("host.id");
-    // One service on many hosts would else be one series.
-    this.#own.set("instance", instance || host || noInstance);
-    this.#info = labelsOf(attributes.filter(({ key }) => !identity.has(key)));
-    const named = [host, instance, job];
-    this.#hostId = named.map((name) => hosts.idOf(name)).find((id) => id !== "") ?? fallbackHost;
-    if (instance || textOfKey("k8s.pod.name") || textOfKey("k8s.pod.uid"))
-      translation.instances.add(this.#hostId);
+  constructor(metric: Metric, resource: Resource, options: TranslateOptions) {
+    this.#metric = metric;
+    this.#resource = resource;
+    this.#options = options;
+    this.#metadata = metadataOf(metric);
   }
 
-  metric({ name, unit, data }: Metric): void {
-    const isDelta =
-      data.value !== undefined &&
+  *points(): Generator<TranslatedPoint, void, void> {
+    const { name, data } = this.#metric;
+    const { reject } = this.#options;
+    if (data.value === undefined) {
+      reject("no_data", 0, `${name}: it has no data that is known`);
+      return;
+    }
+    const { length } = data.value.dataPoints;
+    if (length === 0) return;
+    if (
       "aggregationTemporality" in data.value &&
-      data.value.aggregationTemporality === AggregationTemporality.DELTA;
-    if (data.value === undefined) this.#reject("no_data", 1, `${name}: it has no data that is known`);
-    else if (isDelta)
-      this.#reject(
+      data.value.aggregationTemporality === AggregationTemporality.DELTA
+    ) {
+      reject(
         "delta_temporality",
-        data.value.dataPoints.length,
+        length,
         `${name}: its temporality is delta; set the exporter's to cumulative`,
       );
-    else if (data.case === "gauge")
-      this.#numbers(data.value.dataPoints, prometheusName({ name, unit, kind: Kind.gauge }), Kind.gauge);
-    else if (data.case === "sum") {
-      const [kind, named] = data.value.isMonotonic
-        ? [Kind.counter, Kind.counter]
-        : [Kind.gauge, Kind.unspecified];
-      this.#numbers(data.value.dataPoints, prometheusName({ name, unit, kind: named }), kind);
-    } else {
-      const base = prometheusName({ name, unit, kind: Kind.unspecified });
-      if (data.case === "summary") for (const point of data.value.dataPoints) this.#summary(base, point);
-      else if (data.case === "histogram")
-        for (const point of data.value.dataPoints)
-          this.#histogram(base, point, explicitBuckets(point.bucketCounts, point.explicitBounds));
-      else for (const point of data.value.dataPoints) this.#histogram(base, point, exponentialBuckets(point));
+      return;
+    }
+    switch (data.case) {
+      case "gauge":
+      case "sum":
+        for (const point of data.value.dataPoints) {
+          if (point.value.case !== undefined || hasEnded(point)) yield this.#number(point);
+          else reject("no_value", 1, `${name}: a data point has neither asDouble nor asInt`);
+        }
+        break;
+      case "summary":
+        for (const point of data.value.dataPoints) yield this.#summary(point);
+        break;
+      case "histogram":
+        for (const point of data.value.dataPoints) {
+          // A point that ends its series needs no counts.
+          const counts = hasEnded(point) ? point.explicitBounds.map(() => 0n) : point.bucketCounts;
+          yield this.#histogram(point, explicitBuckets(counts, point.explicitBounds));
+        }
+        break;
+      case "exponentialHistogram":
+        yield* this.#exponentialHistograms(data.value.dataPoints);
+        break;
+      default:
+        data satisfies never;
     }
   }
 
-  /** Adds what is known of the resource itself, where a join can find it. */
-  end(): void {
-    if (this.#lastMs === 0 || this.#info.size === 0) return;
-    const labels = new Map([...this.#info, ...this.#own]);
-    this.#reportAt(this.#lastMs).samples.push({
-      ...{ name: "target_info", labels: sortedLabels(labels), kind: Kind.gauge, value: 1, flags: 0 },
-    });
+  #number(point: NumberDataPoint): TranslatedPoint {
+    const { name, type } = this.#metadata;
+    const labels = sortedLabels(this.#resource.labelsOf(point.attributes));
+    const kind = type === "counter" ? Kind.counter : Kind.gauge;
+    return this.#translated(point, [{ name, labels, kind, value: Number(point.value.value), flags: 0 }]);
   }
 
-  #numbers(
-    points: readonly (Point & {
-      readonly value: { case?: string | undefined; value?: number | bigint | undefined };
-    })[],
-    name: string,
-    kind: Kind,
-  ): void {
+  #summary(point: SummaryDataPoint): TranslatedPoint {
+    const { name } = this.#metadata;
+    const { labels, labelsWith } = this.#labelsAround(point, "quantile");
+    return this.#translated(point, [
+      ...point.quantileValues.map(({ quantile, value }) => ({
+        name,
+        labels: labelsWith(String(quantile)),
+        kind: Kind.gauge,
+        value,
+        flags: 0,
+      })),
+      counter(`${name}_sum`, labels, point.sum),
+      counter(`${name}_count`, labels, Number(point.count)),
+    ]);
+  }
+
+  *#exponentialHistograms(
+    points: readonly ExponentialHistogramDataPoint[],
+  ): Generator<TranslatedPoint, void, void> {
+    const { name, unit } = this.#metric;
+    const layout = new ExponentialLayout(
+      this.#options.histogramRanges.find(({ metric }) => matchesGlob(metric, name)) ??
+        defaultRange(prometheusName({ name, unit, kind: Kind.unspecified })),
+    );
     for (const point of points) {
-      this.#add(point, seriesOf(name, this.#labelsOf(point), kind), Number(point.value.value ?? 0));
-      this.#translation.points++;
+      const { buckets, isOutOfRange } = layout.convert(point);
+      if (isOutOfRange)
+        this.#options.warn(
+          `${name}: observations outside ${layout.range} make its quantiles inexact; set its range in otlp.histogramRanges`,
+        );
+      yield this.#histogram(point, buckets);
     }
-  }
-
-  #summary(base: string, point: SummaryDataPoint): void {
-    const labels = this.#labelsOf(point);
-    for (const { quantile, value } of point.quantileValues)
-      this.#add(point, seriesOf(base, labels, Kind.gauge, ["quantile", String(quantile)]), value);
-    this.#add(point, seriesOf(`${base}_sum`, labels, Kind.counter), point.sum);
-    this.#add(point, seriesOf(`${base}_count`, labels, Kind.counter), Number(point.count));
-    this.#translation.points++;
   }
 
   #histogram(
-    base: string,
-    point: Point & { readonly count: bigint; readonly sum?: number | undefined },
+    point: HistogramDataPoint | ExponentialHistogramDataPoint,
     buckets: readonly Bucket[],
-  ): void {
-    const labels = this.#labelsOf(point);
-    for (const { le, count } of buckets)
-      this.#add(point, seriesOf(`${base}_bucket`, labels, Kind.counter, ["le", boundText(le)]), count);
+  ): TranslatedPoint {
+    const { name } = this.#metadata;
+    const { labels, labelsWith } = this.#labelsAround(point, "le");
+    const bucketName = `${name}_bucket`;
+    const samples = buckets.map(({ le, count }) => counter(bucketName, labelsWith(le), count));
     const count = Number(point.count);
-    this.#add(point, seriesOf(`${base}_bucket`, labels, Kind.counter, ["le", "+Inf"]), count);
-    this.#add(point, seriesOf(`${base}_count`, labels, Kind.counter), count);
-    if (point.sum !== undefined) this.#add(point, seriesOf(`${base}_sum`, labels, Kind.counter), point.sum);
-    this.#translation.points++;
+    samples.push(counter(bucketName, labelsWith("+Inf"), count), counter(`${name}_count`, labels, count));
+    if (point.sum !== undefined) samples.push(counter(`${name}_sum`, labels, point.sum));
+    return this.#translated(point, samples);
   }
 
-  #labelsOf({ attributes }: Point): ReadonlyMap<string, string> {
-    return new Map([...labelsOf(attributes), ...this.#own]);
+  /** The labels of a point, without and with the label `name` that tells its buckets or quantiles apart. */
+  #labelsAround(point: DataPoint, name: string): { labels: Label[]; labelsWith(value: string): Label[] } {
+    const byName = this.#resource.labelsOf(point.attributes);
+    setOwnLabel(byName, name, "");
+    const all = sortedLabels(byName);
+    const index = all.findIndex((label) => label.name === name);
+    return { labels: all.toSpliced(index, 1), labelsWith: (value) => all.with(index, { name, value }) };
   }
 
-  #add({ timeUnixNano, flags }: Point, series: Series, value: number): void {
-    const timestampMs = Number(timeUnixNano / 1_000_000n);
-    this.#lastMs = Math.max(this.#lastMs, timestampMs);
-    const ended = (flags & noValue) !== 0;
-    this.#reportAt(timestampMs).samples.push({
-      ...series,
-      ...(ended ? { value: Number.NaN, nan: staleMarker } : { value }),
-      flags: 0,
-    });
-  }
-
-  #reportAt(timestampMs: number): HostReport {
-    const key = `${timestampMs} ${this.#hostId}`;
-    let report = this.#reports.get(key);
-    if (report === undefined) {
-      report = { hostId: this.#hostId, timestampMs, samples: [] };
-      this.#reports.set(key, report);
-    }
-    return report;
-  }
-
-  #reject(reason: "no_data" | "delta_temporality", points: number, message: string): void {
-    const { rejections, reasons } = this.#translation;
-    this.#translation.rejected += points;
-    rejections.set(reason, (rejections.get(reason) ?? 0) + points);
-    reasons.add(message);
+  #translated(point: DataPoint, samples: readonly Sample[]): TranslatedPoint {
+    return {
+      resource: this.#resource,
+      timestampMs: Number(point.timeUnixNano / 1_000_000n),
+      samples: hasEnded(point)
+        ? samples.map((sample) => ({ ...sample, value: Number.NaN, nan: staleMarker }))
+        : samples,
+      metadata: this.#metadata,
+      isDataPoint: true,
+    };
   }
 }
 
-function seriesOf(
-  name: string,
-  labels: ReadonlyMap<string, string>,
-  kind: Kind,
-  more?: readonly [name: string, value: string],
-): Series {
-  const all: Label[] = sortedLabels(more === undefined ? labels : new Map([...labels, more]));
-  return { name, labels: all, kind };
+function metadataOf({ name, unit, description, data }: Metric): MetricMetadata {
+  const type = typeOf(data);
+  // A sum that is not monotonic is stored as a gauge, but its unit 1 does not mean a ratio.
+  const kind = type === "counter" ? Kind.counter : data.case === "gauge" ? Kind.gauge : Kind.unspecified;
+  // The unit is what it adds to a name.
+  const spelledUnit = prometheusName({ name: "x", unit, kind: Kind.unspecified }).slice("x_".length);
+  return { name: prometheusName({ name, unit, kind }), type, help: description, unit: spelledUnit };
+}
+
+function typeOf(data: Metric["data"]): MetricType {
+  if (data.case === "sum") return data.value.isMonotonic ? "counter" : "gauge";
+  return data.case === "exponentialHistogram" ? "histogram" : (data.case ?? "unknown");
+}
+
+function hasEnded({ flags }: DataPoint): boolean {
+  return (flags & noRecordedValue) !== 0;
+}
+
+function counter(name: string, labels: readonly Label[], value: number): Sample {
+  return { name, labels, kind: Kind.counter, value, flags: 0 };
 }

@@ -1,30 +1,72 @@
-import { create } from "@bufbuild/protobuf";
-import { Intake } from "@mon/intake";
-import { ExportMetricsServiceRequestSchema } from "@mon/proto/otlp";
+import { Intake, type MetricMetadata } from "@mon/intake";
+import type { ExportMetricsServiceRequest } from "@mon/proto/otlp";
 import { MemoryStore } from "@mon/store";
 import { expect, it } from "vitest";
 import { MetricsExport } from "../src/metrics-service.ts";
+import { attributes, gauge, type MetricInit, nowMs, requestOf, timeUnixNano } from "./support/requests.ts";
 
-const nowMs = 1_800_000_000_000;
-
-it("keeps to the intake's limit of samples, and counts each point of a report that is rejected", async () => {
+/** Exports to an intake that takes four samples at a time. */
+async function exported(request: ExportMetricsServiceRequest) {
   await using store = new MemoryStore();
   await store.open();
   const clock = { now: () => nowMs, setTimeout: () => ({ cancel() {} }) };
-  const { submit } = new Intake({ store, clock }).forProtocol({ samplesMax: 4 });
-  const draining = new AbortController().signal;
-  const exports = new MetricsExport({ submit, draining, samplesMax: () => 4, rejected() {} });
-  const metrics = Array.from({ length: 10 }, (_, i) => {
-    const timeUnixNano = BigInt(i < 3 ? nowMs / 2 : nowMs) * 1_000_000n;
-    const dataPoints = [{ timeUnixNano, value: { case: "asDouble" as const, value: 1 } }];
-    return { name: `m${i}`, data: { case: "gauge" as const, value: { dataPoints } } };
+  const { submit } = new Intake({ store, clock }).forProtocol({ samplesMax: 4, labelsMax: 4 });
+  const described: MetricMetadata[] = [];
+  const exports = new MetricsExport({
+    submit,
+    draining: new AbortController().signal,
+    samplesMax: () => 4,
+    rejected() {},
+    describe: (metadata) => described.push(...metadata),
   });
-  const attributes = [
-    { key: "service.name", value: { value: { case: "stringValue" as const, value: "web" } } },
+  const { partialSuccess } = await exports.take(request, undefined);
+  return { partialSuccess, described, series: (await store.stats()).series };
+}
+
+const web = { "service.name": "web" };
+const tooMany = { a: "1", b: "1", c: "1", d: "1" };
+
+/** A histogram with one point, which becomes six samples. */
+function histogram(name: string, point: object = {}): MetricInit {
+  const buckets = { count: 4n, sum: 1, explicitBounds: [1, 2, 3], bucketCounts: [1n, 1n, 1n, 1n] };
+  return {
+    name,
+    data: { case: "histogram", value: { dataPoints: [{ timeUnixNano, ...buckets, ...point }] } },
+  };
+}
+
+it("keeps to the intake's limit of samples, and counts a rejected point once however many samples it has", async () => {
+  const metrics = [
+    histogram("old", { timeUnixNano: timeUnixNano / 2n }),
+    histogram("wide", { attributes: attributes(tooMany) }),
+    histogram("good"),
+    gauge("some", {}, tooMany),
+    { name: "empty" },
   ];
-  const request = create(ExportMetricsServiceRequestSchema, {
-    resourceMetrics: [{ resource: { attributes }, scopeMetrics: [{ metrics }] }],
+  expect(await exported(requestOf([web, metrics]))).toMatchObject({
+    partialSuccess: { rejectedDataPoints: 3n },
+    series: 7,
   });
-  expect((await exports.take(request, undefined)).partialSuccess?.rejectedDataPoints).toBe(3n);
-  expect(await store.stats()).toMatchObject({ series: 7 });
+});
+
+it("warns of a target_info that is rejected, and does not count it as a point", async () => {
+  expect(await exported(requestOf([{ ...web, ...tooMany }, [gauge("m", {})]]))).toMatchObject({
+    partialSuccess: { rejectedDataPoints: 0n, errorMessage: expect.stringContaining("target_info: ") },
+    series: 1,
+  });
+});
+
+it("describes the metrics that it has stored", async () => {
+  const dataPoints = [{ timeUnixNano, value: { case: "asInt" as const, value: 1n } }];
+  const metrics: MetricInit[] = [
+    { ...histogram("http.duration"), unit: "s", description: "Duration of requests." },
+    { name: "sent", unit: "By", data: { case: "sum", value: { isMonotonic: true, dataPoints } } },
+    { name: "open", unit: "{file}", data: { case: "sum", value: { dataPoints } } },
+    gauge("rejected", tooMany),
+  ];
+  expect((await exported(requestOf([web, metrics]))).described).toEqual([
+    { name: "http_duration_seconds", type: "histogram", help: "Duration of requests.", unit: "seconds" },
+    { name: "sent_bytes_total", type: "counter", help: "", unit: "bytes" },
+    { name: "open", type: "gauge", help: "", unit: "" },
+  ]);
 });

@@ -1,49 +1,24 @@
-import { create, type MessageInitShape } from "@bufbuild/protobuf";
-import { HostNames } from "@mon/intake";
-import {
-  AggregationTemporality,
-  ExportMetricsServiceRequestSchema,
-  type KeyValueSchema,
-  type MetricSchema,
-} from "@mon/proto/otlp";
+import { AggregationTemporality } from "@mon/proto/otlp";
 import { expect, it } from "vitest";
-import { translate } from "../src/translate.ts";
+import {
+  type Attributes,
+  attributes,
+  gauge,
+  type MetricInit,
+  requestOf,
+  timeUnixNano,
+  translated as translatedRequest,
+} from "./support/requests.ts";
 
-const timeUnixNano = 1_800_000_000_123_456_789n;
 const cumulative = AggregationTemporality.CUMULATIVE;
-
-function attributes(
-  values: Readonly<Record<string, string | bigint>>,
-): MessageInitShape<typeof KeyValueSchema>[] {
-  return Object.entries(values).map(([key, value]) => ({
-    key,
-    value: {
-      value: typeof value === "string" ? { case: "stringValue", value } : { case: "intValue", value },
-    },
-  }));
-}
-
 const shop = { "service.namespace": "shop", "service.name": "cart", "service.instance.id": "cart-7" };
 
-function translated(
-  metrics: MessageInitShape<typeof MetricSchema>[],
-  resource: Readonly<Record<string, string>> = shop,
-) {
-  const request = create(ExportMetricsServiceRequestSchema, {
-    resourceMetrics: [{ resource: { attributes: attributes(resource) }, scopeMetrics: [{ metrics }] }],
-  });
-  const translation = translate(request, "sender", new HostNames());
-  const samples = translation.reports.flatMap((report) =>
-    report.samples.map(({ name, labels, value }) => [
-      `${name}{${labels.map((label) => `${label.name}="${label.value}"`).join()}}`,
-      value,
-    ]),
-  );
-  return { ...translation, samples: Object.fromEntries(samples) };
+function translated(metrics: MetricInit[], resource: Attributes = shop) {
+  return translatedRequest(requestOf([resource, metrics]));
 }
 
 it("names metrics as Prometheus does, with their unit, and says what sent them", () => {
-  const { reports, samples } = translated([
+  const { points, samples } = translated([
     {
       name: "process.memory.usage",
       unit: "By",
@@ -71,7 +46,7 @@ it("names metrics as Prometheus does, with their unit, and says what sent them",
       },
     },
   ]);
-  expect(reports).toMatchObject([{ hostId: "cart-7", timestampMs: 1_800_000_000_123 }]);
+  expect(points[0]).toMatchObject({ resource: { hostId: "cart-7" }, timestampMs: 1_800_000_000_123 });
   expect(samples).toEqual({
     'process_memory_usage_bytes{instance="cart-7",job="shop/cart"}': 42,
     'http_server_requests_total{http_status="200",instance="cart-7",job="shop/cart"}': 3,
@@ -79,20 +54,16 @@ it("names metrics as Prometheus does, with their unit, and says what sent them",
 });
 
 it("takes the host from the resource, and keeps the rest of it in target_info", () => {
-  const gauge: MessageInitShape<typeof MetricSchema> = {
-    name: "up",
-    data: { case: "gauge", value: { dataPoints: [{ timeUnixNano, value: { case: "asInt", value: 1n } }] } },
-  };
-  const { reports, samples } = translated([gauge], { "host.name": "web-1", "os.type": "linux" });
-  expect(reports.map(({ hostId }) => hostId)).toEqual(["web-1"]);
+  const { points, samples } = translated([gauge("up", {})], { "host.name": "web-1", "os.type": "linux" });
+  expect(points[0]!.resource.hostId).toBe("web-1");
   expect(samples).toEqual({
     'up{instance="web-1"}': 1,
     'target_info{host_name="web-1",instance="web-1",os_type="linux"}': 1,
   });
-  expect(translated([gauge], {}).reports.map(({ hostId }) => hostId)).toEqual(["sender"]);
+  expect(translated([gauge("up", {})], {}).points[0]!.resource.hostId).toBe("sender");
 });
 
-it("makes buckets of histograms, whatever their bounds are", () => {
+it("makes buckets of histograms with explicit bounds", () => {
   const { samples } = translated(
     [
       {
@@ -117,18 +88,11 @@ it("makes buckets of histograms, whatever their bounds are", () => {
       {
         name: "size",
         data: {
-          case: "exponentialHistogram",
+          case: "histogram",
           value: {
             aggregationTemporality: cumulative,
             dataPoints: [
-              // Eight buckets for each doubling: two and two are added up.
-              {
-                timeUnixNano,
-                count: 7n,
-                scale: 3,
-                zeroCount: 1n,
-                positive: { offset: 0, bucketCounts: [1n, 2n, 3n] },
-              },
+              { timeUnixNano, attributes: attributes({ le: "x" }), count: 7n, explicitBounds: [1] },
             ],
           },
         },
@@ -142,30 +106,27 @@ it("makes buckets of histograms, whatever their bounds are", () => {
     'latency_seconds_bucket{instance="a",le="+Inf"}': 6,
     'latency_seconds_count{instance="a"}': 6,
     'latency_seconds_sum{instance="a"}': 9.5,
-    'size_bucket{instance="a",le="0"}': 1,
-    [`size_bucket{instance="a",le="${2 ** 0.25}"}`]: 4,
-    [`size_bucket{instance="a",le="${2 ** 0.5}"}`]: 7,
-    'size_bucket{instance="a",le="+Inf"}': 7,
-    'size_count{instance="a"}': 7,
+    // A bound without a count is not 0.
+    'size_bucket{exported_le="x",instance="a",le="+Inf"}': 7,
+    'size_count{exported_le="x",instance="a"}': 7,
   });
 });
 
 it("does not store deltas, and says what to set", () => {
   const delta = AggregationTemporality.DELTA;
   const dataPoints = [{ timeUnixNano }, { timeUnixNano }];
-  const { reports, rejected, reasons } = translated([
+  const { points, rejections } = translated([
     { name: "requests", data: { case: "sum", value: { aggregationTemporality: delta, dataPoints } } },
   ]);
-  expect([reports.length, rejected, [...reasons]]).toEqual([
-    0,
-    2,
-    ["requests: its temporality is delta; set the exporter's to cumulative"],
+  expect([points, ...rejections]).toEqual([
+    [],
+    ["delta_temporality", 2, "requests: its temporality is delta; set the exporter's to cumulative"],
   ]);
 });
 
 it("marks a series that has ended as Prometheus does", () => {
-  const { reports } = translated([
+  const { points } = translated([
     { name: "up", data: { case: "gauge", value: { dataPoints: [{ timeUnixNano, flags: 1 }] } } },
   ]);
-  expect(reports[0]!.samples[0]).toMatchObject({ value: Number.NaN, nan: { high: 0x7ff0_0000, low: 2 } });
+  expect(points[0]!.samples[0]).toMatchObject({ value: Number.NaN, nan: { high: 0x7ff0_0000, low: 2 } });
 });

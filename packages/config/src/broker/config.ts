@@ -22,6 +22,14 @@ export interface UnitRule {
   readonly unit: string;
 }
 
+/** The values between which some exponential histograms have buckets; 0 < min < max. */
+export interface HistogramRangeRule {
+  /** The name of a metric as it is sent, in which `*` stands for any characters and `?` for one. */
+  readonly metric: string;
+  readonly min: number;
+  readonly max: number;
+}
+
 /** How long the data of some hosts is kept. */
 export interface RetentionRule {
   /** A host id in which `*` stands for any characters and `?` for one. */
@@ -162,6 +170,10 @@ export interface BrokerConfig {
     readonly infinite: "reject" | "keep";
     readonly dedupBytesMax: number;
     readonly ranges: readonly RangeRule[];
+  };
+  readonly otlp?: {
+    readonly promoteResourceAttributes: readonly string[];
+    readonly histogramRanges: readonly HistogramRangeRule[];
   };
   readonly limits: {
     readonly messageBytesMax: number;

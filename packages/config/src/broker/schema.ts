@@ -10,7 +10,9 @@ import { rules } from "./rules.ts";
 import { scalingKeys } from "./scaling.ts";
 import {
   areSeeds,
+  attributeName,
   folder,
+  histogramRangeRule,
   hostNameOrWildcard,
   isGroup,
   isRedisUrl,
@@ -555,11 +557,25 @@ export const brokerSchema: Schema<BrokerConfig> = defineSchema<BrokerConfig>({
           "Valid values of metrics: `{ metric, min, max, action }`, where `metric` takes `*` and `?`. Other samples are dropped or marked as outliers, by `action`: `drop` or `mark`.",
       }),
     },
+    otlp: {
+      promoteResourceAttributes: key(list(attributeName, { of: "attribute names", itemsMax: 64 }), {
+        default: [],
+        restart: false,
+        description:
+          "Resource attributes that become labels of every series of their resource, such as `service.version`. Without `service.instance.id`, those that identify a process, container or pod always do.",
+      }),
+      histogramRanges: key(list(histogramRangeRule, { of: "histogram ranges", itemsMax: 1_000 }), {
+        default: [],
+        restart: false,
+        description:
+          "The values between which exponential histograms have buckets: `{ metric, min, max }`, where `metric` is the name as sent and takes `*` and `?`. By default the range follows from the unit.",
+      }),
+    },
     limits: {
       messageBytesMax: key(bytes({ min: KiB, max: 64 * MiB }), {
         default: 4 * MiB,
         restart: false,
-        description: "Largest message, after decompression.",
+        description: "Largest message, after decompression. Remote write and OTLP accept 32 MiB.",
       }),
       samplesPerMessageMax: key(integer({ min: 1, max: 1_000_000 }), {
         default: 10_000,

@@ -3,7 +3,7 @@ import { parseHostAndPort } from "../address.ts";
 import { isListenable } from "../loopback.ts";
 import { day, hour } from "../units.ts";
 import { duration, integer, oneOf, text, type ValueType } from "../value-type.ts";
-import type { RangeRule, RetentionRule, UnitRule } from "./config.ts";
+import type { HistogramRangeRule, RangeRule, RetentionRule, UnitRule } from "./config.ts";
 
 export function redisAddresses(what: string): ValueType<string> {
   return text({
@@ -122,12 +122,25 @@ export const rangeRule: z.ZodType<RangeRule> = z
 const openTelemetryPattern =
   "a name of OpenTelemetry's of at most 1024 characters, with * and ? as wildcards";
 const unit = { error: 'a unit of at most 63 characters, such as "By", "s" or "1"' };
+const openTelemetryMetric = z
+  .string({ error: openTelemetryPattern })
+  .regex(/^[a-zA-Z*?][a-zA-Z0-9_./*?-]{0,1023}$/, { error: openTelemetryPattern });
 export const unitRule: z.ZodType<UnitRule> = z.strictObject(
   {
-    metric: z
-      .string({ error: openTelemetryPattern })
-      .regex(/^[a-zA-Z*?][a-zA-Z0-9_./*?-]{0,1023}$/, { error: openTelemetryPattern }),
+    metric: openTelemetryMetric,
     unit: z.string(unit).regex(/^[!-~]{0,63}$/, unit),
   },
   { error: "a rule of metric and unit" },
 );
+
+const attribute = { error: "the name of a resource attribute, such as service.version" };
+export const attributeName: z.ZodType<string> = z.string(attribute).regex(/^[\p{L}_]\S{0,1023}$/u, attribute);
+
+const magnitude = { error: "a number from 1e-30 to 1e30" };
+const histogramBound = z.number(magnitude).min(1e-30, magnitude).max(1e30, magnitude);
+export const histogramRangeRule: z.ZodType<HistogramRangeRule> = z
+  .strictObject(
+    { metric: openTelemetryMetric, min: histogramBound, max: histogramBound },
+    { error: "a rule of metric, min and max" },
+  )
+  .refine(({ min, max }) => min < max, { path: ["min"], error: "a bound below max" });

@@ -1,0 +1,52 @@
+import { create } from "@bufbuild/protobuf";
+import type { MetricMetadata, Rejection } from "@mon/intake";
+import { type ExportMetricsServiceResponse, ExportMetricsServiceResponseSchema } from "@mon/proto/otlp";
+import type { HostReport } from "./parts.ts";
+import type { TranslatedPoint } from "./translate.ts";
+
+/** The most rejections, and the most warnings, that a response spells out. */
+const messagesMax = 5;
+
+/** Collects what became of the data points of one export. */
+export class ExportResult {
+  /** The metrics of which a point was stored. */
+  readonly storedMetrics: Set<MetricMetadata> = new Set();
+  #rejectedCount = 0;
+  /** A point counts once, however many of its samples are rejected. */
+  readonly #rejected = new WeakSet<TranslatedPoint>();
+  readonly #errors = new Set<string>();
+  readonly #warnings = new Set<string>();
+
+  /** Records data points that are not stored. */
+  reject(points: number, message: string): void {
+    this.#rejectedCount += points;
+    if (this.#errors.size < messagesMax) this.#errors.add(message);
+  }
+
+  /** Records a problem with data that is stored. */
+  warn(message: string): void {
+    if (this.#warnings.size < messagesMax) this.#warnings.add(message);
+  }
+
+  /** Records the outcome of reports that the intake has taken. */
+  add(reports: readonly HostReport[], rejections: readonly Rejection[]): void {
+    for (const { reportIndex, sampleIndex, name, message } of rejections) {
+      const { points } = reports[reportIndex]!;
+      let count = 0;
+      for (const point of sampleIndex === undefined ? points : [points[sampleIndex]!]) {
+        if (point.isDataPoint && !this.#rejected.has(point)) count++;
+        this.#rejected.add(point);
+      }
+      this.reject(count, `${name || "report"}: ${message}`);
+    }
+    for (const { points } of reports)
+      for (const point of points) if (!this.#rejected.has(point)) this.storedMetrics.add(point.metadata);
+  }
+
+  /** The response to the sender. A message with no rejected points is a warning in OTLP. */
+  response(): ExportMetricsServiceResponse {
+    const errorMessage = [...this.#errors, ...this.#warnings].slice(0, messagesMax).join("; ");
+    const partialSuccess = { rejectedDataPoints: BigInt(this.#rejectedCount), errorMessage };
+    return create(ExportMetricsServiceResponseSchema, errorMessage === "" ? {} : { partialSuccess });
+  }
+}

@@ -1,0 +1,39 @@
+import type { Sample } from "@mon/store";
+import type { TranslatedPoint } from "./translate.ts";
+
+/** The samples of one host with one timestamp. */
+export interface HostReport {
+  readonly hostId: string;
+  readonly timestampMs: number;
+  readonly samples: Sample[];
+  /** The point that each sample comes from. */
+  readonly points: TranslatedPoint[];
+}
+
+/** Groups points into reports, and yields them in parts of at most `samplesMax` samples. A point may span several parts. */
+export function* partsOf(
+  points: Iterable<TranslatedPoint>,
+  samplesMax: number,
+): Generator<HostReport[], void, void> {
+  const reports = new Map<string, HostReport>();
+  let size = 0;
+  for (const point of points) {
+    const { timestampMs } = point;
+    const { hostId } = point.resource;
+    const key = `${timestampMs} ${hostId}`;
+    for (const sample of point.samples) {
+      let report = reports.get(key);
+      if (report === undefined) {
+        report = { hostId, timestampMs, samples: [], points: [] };
+        reports.set(key, report);
+      }
+      report.samples.push(sample);
+      report.points.push(point);
+      if (++size < samplesMax) continue;
+      yield [...reports.values()];
+      reports.clear();
+      size = 0;
+    }
+  }
+  if (size > 0) yield [...reports.values()];
+}
