@@ -16,7 +16,7 @@ import { type BrokerConfig, isLoopback } from "@mon/config";
 import { ConfigNode, type LocalConfig } from "@mon/config-node";
 import { HostNode } from "@mon/host-watch";
 import type { BrokerProvider } from "@mon/hostmgr/scaling";
-import { ByteBudget, type Clock, Intake, storedOf } from "@mon/intake";
+import { ByteBudget, type Clock, Collisions, Intake, storedOf } from "@mon/intake";
 import { createMetricsRoute, createMetricsService, MetricsExport, metricsServiceLimits } from "@mon/otlp";
 import { createRemoteRead, createRemoteWrite } from "@mon/prometheus";
 import { MetricsService } from "@mon/proto/otlp";
@@ -25,6 +25,7 @@ import { type AuditLog, ConcurrencyLimiter, WatchHub } from "@mon/rpc";
 import { type Logger, memoryLimitBytes, steadyClock } from "@mon/runtime";
 import {
   AccessControl,
+  addCollisionMetrics,
   addProtocolMetrics,
   BrokerAvailability,
   CallerPorts,
@@ -32,7 +33,9 @@ import {
   ClockWatch,
   certificateFactsOf,
   clusterFactsOf,
+  collisionFactsOf,
   createAdminService,
+  createHostLookup,
   createMetrics,
   createQueryService,
   httpRoutes,
@@ -156,6 +159,7 @@ export function composeBroker(deps: BrokerDeps): BrokerParts {
     cluster?.knowsTokens === false ? "this broker does not know yet who may call it" : undefined;
   const certificates = () => certificateFactsOf({ callers: tls, peers: peerTls });
   const refusedNames = new RefusedNames(monotonicNow);
+  const collisions = new Collisions(monotonicNow);
   const lifecycle = new Lifecycle(
     store,
     () => ({
@@ -166,6 +170,7 @@ export function composeBroker(deps: BrokerDeps): BrokerParts {
       ruleProblems: alerts.problems,
       deliveryProblems: alerts.deliveryProblems,
       refusedNames: refusedNames.facts,
+      collisions: collisionFactsOf(collisions),
       config: configuration.facts,
       pendingRetentions: storeNode.pendingRetentions,
       certificates: certificates(),
@@ -190,6 +195,7 @@ export function composeBroker(deps: BrokerDeps): BrokerParts {
   const stored = (fragments: readonly Fragment[]): void => {
     watchHub.show(fragments);
     ages.record(fragments, clock.now());
+    collisions.inspect(fragments);
   };
   const forgetRepeats = (): void => intake.forgetRepeats();
   const replication =
@@ -252,12 +258,19 @@ export function composeBroker(deps: BrokerDeps): BrokerParts {
     retentionChanged: followRetention,
     cluster,
   });
-  const intake = new Intake(
+  const source = replication ?? new StoreSource(store);
+  const intake: Intake = new Intake(
     {
       ...{ store: created.store, queue: storeNode.queue, routes: replication ?? router },
       ...{ refusal, clock, stored },
       judge: clockCheck.judgeOf(undefined),
-      received: (fragments) => hosts.watch.received(fragments),
+      received: (fragments) => {
+        hosts.watch.received(fragments);
+        // Other members may store these, and the sender's operator may ask this one.
+        if (cluster !== undefined) collisions.inspect(fragments);
+      },
+      collisions,
+      hostExists: createHostLookup(source, (hostId) => hosts.watch.find(hostId)),
     },
     intakeOptions(config, storeNode.retention),
   );
@@ -274,7 +287,6 @@ export function composeBroker(deps: BrokerDeps): BrokerParts {
   });
 
   // Hosts.
-  const source = replication ?? new StoreSource(store);
   const liveness = new Liveness((hostId, nowMs) => hosts.watch.heartbeat(hostId, nowMs));
   const hosts = new HostNode({
     ...{ config, version, cluster, store, source, liveness, clock: knownClock, draining, logger },
@@ -301,8 +313,8 @@ export function composeBroker(deps: BrokerDeps): BrokerParts {
     elsewhere: clockCheck.judgeOf("elsewhere"),
   };
   const samplesMax = (): number => inForce.config.limits.samplesPerMessageMax;
-  // Other protocols: there NaN and the infinities have a meaning.
-  const foreign = intake.forProtocol({ nan: "keep", infinite: "keep" });
+  // Other protocols: NaN and the infinities have a meaning, and names and repeats are accepted as in Prometheus 3.
+  const foreign = intake.forProtocol({ nan: "keep", infinite: "keep", utf8Names: true, exactRepeats: true });
   const monitor = new MonitorHandlers({
     scrapeProtocol: foreign,
     ...{
@@ -339,15 +351,18 @@ export function composeBroker(deps: BrokerDeps): BrokerParts {
   };
   const admin = createAdminService({
     ...{ identity, lifecycle, availability, stored: storeNode, intake, budget, telemetry, clock },
+    collisions,
     alerts: () => alerts.firing(),
     clusterId: () => cluster?.state.clusterId ?? "",
     memoryBoundsBytes: memoryBoundsBytes(config, budget.max + peerBudget.max),
   });
 
   const protocols = { remote_write: new ProtocolActivity(), otlp: new ProtocolActivity() };
+  const keepsNames = (): boolean => inForce.config.intake.names === "keep";
   const writesBy = ({ counters, rejected }: ProtocolActivity) => ({
     ...{ rejected, draining, budget, samplesMax, bodyBytesMax: writeBytesMax },
     describe: descriptions.describe,
+    keepsNames,
     submit: (
       reports: Parameters<typeof foreign.submit>[0],
       mayReportFor: ((hostId: string) => boolean) | undefined,
@@ -367,6 +382,7 @@ export function composeBroker(deps: BrokerDeps): BrokerParts {
     now: () => clock.now(),
   });
   addProtocolMetrics(metrics, intake.counters, protocols);
+  addCollisionMetrics(metrics, collisions);
   ages.addTo(metrics);
   refusedNames.addTo(metrics);
   availability.addTo(metrics);
@@ -381,6 +397,7 @@ export function composeBroker(deps: BrokerDeps): BrokerParts {
     file: fileOf(config, "alerts.json"),
     // Every start writes this file, and this one has not done so yet.
     isRestart: existsSync(fileOf(config, "clock.json") ?? ""),
+    keepsNames,
     series: () => openSeries(source),
     hostStates: () => hosts.watch.upByKey(),
     mutedHosts: () => hosts.watch.mutedKeys(),

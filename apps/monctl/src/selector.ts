@@ -26,7 +26,7 @@ interface LabelPair {
 /**
  * Reads a selector in Prometheus's syntax: `name`, `name{label="value",other=~"regexp"}` or `{…}` alone. Strings are
  * in double quotes, single quotes (both with `\n`, `\t`, `\r`, `\\`, quotes, `\uXXXX`, `\UXXXXXXXX`) or backticks
- * (nothing escaped). O(length).
+ * (nothing escaped). Other names than the classic ones are quoted: `{"http.requests","http.method"="GET"}`. O(length).
  *
  * @throws {MonctlError} MONCTL_USAGE, naming the column (from 1) and what was expected there
  */
@@ -38,10 +38,18 @@ export function parseSelector(text: string): Selector {
 }
 
 /** Writes a selector so that {@link parseSelector} reads the same back. */
-export function formatSelector(selector: Selector): string {
-  if (selector.matchers.length === 0) return selector.name === "" ? "{}" : selector.name;
-  const matchers = selector.matchers.map(({ label, operator, value }) => label + operator + quote(value));
-  return `${selector.name}{${matchers.join(",")}}`;
+export function formatSelector({ name, matchers }: Selector): string {
+  const parts = matchers.map(
+    ({ label, operator, value }) =>
+      (isWhole(labelPattern, label) ? label : quote(label)) + operator + quote(value),
+  );
+  if (name !== "" && !isWhole(namePattern, name)) return `{${[quote(name), ...parts].join(",")}}`;
+  return parts.length === 0 && name !== "" ? name : `${name}{${parts.join(",")}}`;
+}
+
+function isWhole(pattern: RegExp, text: string): boolean {
+  pattern.lastIndex = 0;
+  return pattern.exec(text)?.[0] === text;
 }
 
 /** Writes a series as the selector that picks it: `name{label="value"}`. */
@@ -101,7 +109,7 @@ class SelectorReader {
     this.#skipSpace();
     const name = this.#match(namePattern) ?? "";
     this.#skipSpace();
-    if (this.#text[this.#at] === "{") return { name, matchers: this.#matchers() };
+    if (this.#text[this.#at] === "{") return this.#inBraces(name);
     if (name === "") throw this.expected('a metric name or "{"');
     return { name, matchers: [] };
   }
@@ -137,26 +145,30 @@ class SelectorReader {
     );
   }
 
-  #matchers(): SelectorMatcher[] {
-    const matchers: SelectorMatcher[] = [];
+  /** @param name - the metric's name before the braces, or empty */
+  #inBraces(name: string): Selector {
+    const selector: Selector = { name, matchers: [] };
     this.#at++;
     for (;;) {
       this.#skipSpace();
       if (this.#text[this.#at] === "}") break;
-      matchers.push(this.#matcher());
+      const start = this.#at;
+      const isQuoted = /["'`]/.test(this.#text[start] ?? "");
+      const label = isQuoted ? this.#string() : this.#match(labelPattern);
+      if (label === undefined || label === "") throw this.expected("a label name", start);
+      this.#skipSpace();
+      if (isQuoted && selector.name === "" && /[,}]/.test(this.#text[this.#at] ?? "")) selector.name = label;
+      else selector.matchers.push(this.#matcher(label));
       this.#skipSpace();
       if (this.#text[this.#at] === "}") break;
       if (this.#text[this.#at] !== ",") throw this.expected('"," or "}"');
       this.#at++;
     }
     this.#at++;
-    return matchers;
+    return selector;
   }
 
-  #matcher(): SelectorMatcher {
-    const label = this.#match(labelPattern);
-    if (label === undefined) throw this.expected("a label name");
-    this.#skipSpace();
+  #matcher(label: string): SelectorMatcher {
     const operator = this.#match(operatorPattern);
     if (operator === undefined) throw this.expected('"=", "!=", "=~" or "!~"');
     this.#skipSpace();

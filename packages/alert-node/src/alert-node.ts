@@ -30,7 +30,7 @@ import type { Senders } from "./sender-series.ts";
 import type { StoredRuleStoreDeps } from "./stored-rule-store.ts";
 
 /** What alerts need of the broker that they run in. */
-export interface AlertNodeDeps extends Pick<StoredRuleStoreDeps, "series" | "submit"> {
+export interface AlertNodeDeps extends Pick<StoredRuleStoreDeps, "series" | "submit" | "keepsNames"> {
   readonly config: Pick<BrokerConfig, "alerts" | "nodeId" | "query">;
   /** Undefined for a standalone broker. */
   readonly cluster: AlertCluster | undefined;
@@ -225,7 +225,14 @@ export class AlertNode {
         now: () => clock.now(),
       });
     const isOwn = (key: string): boolean => owners?.isOwn(key) ?? true;
-    const stored = { submit, samplesMax: query.samplesMax, timeoutMs: query.timeoutMs, signal: draining };
+    const { keepsNames } = this.#deps;
+    const stored = {
+      submit,
+      keepsNames,
+      samplesMax: query.samplesMax,
+      timeoutMs: query.timeoutMs,
+      signal: draining,
+    };
     this.#recorder = new Recorder({
       ...{ nodeId, metrics, hostStates, isOwn, clock, logger, everyMs: this.#config.everyMs },
       senders: this.#deps.senders,

@@ -5,8 +5,8 @@ import { isLabelName, Labels } from "@mon/promql";
 const originalNamesLabel = "mon_original_names";
 
 /**
- * Converts the labels of a rule's result to names that the store accepts. Rules may use any UTF-8 name; as for OpenTelemetry's names,
- * the store has an underscore for other characters. A name that is taken gets further underscores.
+ * Converts the labels of a rule's result to Prometheus's classic names. Rules may use any UTF-8 name; as for OpenTelemetry's names,
+ * the stored name has an underscore for other characters. A name that is taken gets further underscores.
  *
  * @param isReversible - whether {@link originalLabels} must be able to undo the conversion
  */

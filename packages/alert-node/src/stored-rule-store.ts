@@ -20,6 +20,8 @@ export interface StoredRuleStoreDeps {
   readonly series: () => Promise<StoredSeries>;
   /** Stores reports as they are: NaN and the infinities pass. */
   readonly submit: (reports: readonly PlainReport[]) => Promise<Outcome>;
+  /** Whether names are stored as the rules give them. By default they are translated. */
+  readonly keepsNames?: (() => boolean) | undefined;
   /** Whose series it writes. Each has ids of its own, so that the series of many hosts leave room for those of alerts. */
   readonly writer: keyof typeof periods;
   readonly samplesMax: number;
@@ -70,8 +72,9 @@ export class StoredRuleStore implements RuleStore {
   }
 
   async write(results: readonly RuleSample[], timestampMs: number): Promise<void> {
+    const keepsNames = this.#deps.keepsNames?.() ?? false;
     const samples = results.map(({ labels, value }) => ({
-      labels: storedLabels(labels, alertSeriesNames.has(labels.get("__name__"))),
+      labels: keepsNames ? labels : storedLabels(labels, alertSeriesNames.has(labels.get("__name__"))),
       value,
     }));
     const { submit, writer } = this.#deps;

@@ -84,6 +84,14 @@ export function asciiText(bytes: Uint8Array, start: number, end: number): string
   return text;
 }
 
+const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
+
+/** Text of bytes; what is not UTF-8 becomes U+FFFD. */
+export function utf8Text(bytes: Uint8Array, start: number, end: number): string {
+  for (let i = start; i < end; i++) if (bytes[i]! >= 0x80) return decoder.decode(bytes.subarray(start, end));
+  return asciiText(bytes, start, end);
+}
+
 const strictDecoder = new TextDecoder("utf-8", { fatal: true });
 
 /** Whether bytes are UTF-8. O(bytes); no allocation for ASCII. */

@@ -1,6 +1,7 @@
 import { Kind } from "@mon/store";
-import { isLabelName, isMetricName, isOpenTelemetryName, isSameText, isUtf8 } from "./characters.ts";
+import { isSameText, isUtf8, utf8Text } from "./characters.ts";
 import { doubleAt, isFiniteAt, isStaleMarkerAt } from "./double.ts";
+import { acceptsUtf8, labelNameAction, metricNameAction } from "./name-rules.ts";
 import type { Reason } from "./reason.ts";
 import { type IntakeRules, isInRange, type RangeRule } from "./rules.ts";
 import type { SentLabel, SentSample } from "./sent-sample.ts";
@@ -13,11 +14,9 @@ export interface SampleFault {
   readonly message: string;
 }
 
-const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
-
 /** Text for a reply, cut to 128 characters; what is not UTF-8 becomes U+FFFD. */
 export function quotable(bytes: Uint8Array, start: number, end: number): string {
-  return decoder.decode(bytes.subarray(start, Math.min(end, start + 512))).slice(0, 128);
+  return utf8Text(bytes, start, Math.min(end, start + 512)).slice(0, 128);
 }
 
 /**
@@ -41,10 +40,10 @@ function checkName(
     const message = `expected a name of at most ${rules.nameBytesMax} bytes, got ${length}`;
     return { reason: "name_too_long", field: ".name", message };
   }
-  if (isMetricName(bytes, nameStart, nameEnd)) return undefined;
-  if (rules.names === "translate" && isOpenTelemetryName(bytes, nameStart, nameEnd)) return undefined;
+  if (metricNameAction(bytes, nameStart, nameEnd, rules) !== "reject") return undefined;
+  const syntax = acceptsUtf8(rules) ? "in UTF-8" : "like [a-zA-Z_:][a-zA-Z0-9_:]*";
   const got = JSON.stringify(quotable(bytes, nameStart, nameEnd));
-  const message = `expected a metric name like [a-zA-Z_:][a-zA-Z0-9_:]*, got ${got}`;
+  const message = `expected a metric name ${syntax}, got ${got}`;
   return { reason: "name_invalid", field: ".name", message };
 }
 
@@ -70,11 +69,16 @@ function checkLabel(
   index: number,
   rules: IntakeRules,
 ): SampleFault | undefined {
-  const label = labels[index]!;
-  const { nameStart, nameEnd, valueStart, valueEnd } = label;
-  if (nameEnd - nameStart > rules.nameBytesMax || !isLabelSent(bytes, label, rules)) {
+  const { nameStart, nameEnd, valueStart, valueEnd } = labels[index]!;
+  if (
+    nameEnd - nameStart > rules.nameBytesMax ||
+    labelNameAction(bytes, nameStart, nameEnd, rules) === "reject"
+  ) {
+    const syntax = acceptsUtf8(rules)
+      ? "in UTF-8"
+      : 'like [a-zA-Z_][a-zA-Z0-9_]* that does not start with "__"';
     const got = JSON.stringify(quotable(bytes, nameStart, nameEnd));
-    const message = `expected a label name like [a-zA-Z_][a-zA-Z0-9_]* that does not start with "__", at most ${rules.nameBytesMax} bytes, got ${got}`;
+    const message = `expected a label name ${syntax}, at most ${rules.nameBytesMax} bytes, got ${got}`;
     return { reason: "label_name_invalid", field: `.labels[${index}].name`, message };
   }
   for (let i = 0; i < index; i++) {
@@ -91,11 +95,6 @@ function checkLabel(
   if (isUtf8(bytes, valueStart, valueEnd)) return undefined;
   const message = "the label's value is not UTF-8";
   return { reason: "label_value_invalid", field: `.labels[${index}].value`, message };
-}
-
-function isLabelSent(bytes: Uint8Array, { nameStart, nameEnd }: SentLabel, rules: IntakeRules): boolean {
-  if (isLabelName(bytes, nameStart, nameEnd)) return true;
-  return rules.names === "translate" && isOpenTelemetryName(bytes, nameStart, nameEnd);
 }
 
 function checkKind({ kind }: SentSample): SampleFault | undefined {

@@ -1,7 +1,7 @@
 import { SampleFlag } from "@mon/store";
 import { compareSeries, fieldEnd, tag, varintEnd } from "@mon/store/driver";
 import type { BufferPool } from "./buffer-pool.ts";
-import { asciiText, isHostId } from "./characters.ts";
+import { isHostId, isSameText, utf8Text } from "./characters.ts";
 import { checkTexts, checkValue, quotable, type SampleFault, sampleValue } from "./check-sample.ts";
 import { EncodeBuffer } from "./encode-buffer.ts";
 import type { CheckedSamples } from "./known-layouts.ts";
@@ -80,7 +80,7 @@ export class ReportCleaner {
     this.#rules = rules;
     this.#ranges = ranges;
     this.#scanner = new RunScanner(rules, ranges);
-    this.#translator = new Translator(rules.units);
+    this.#translator = new Translator(rules);
   }
 
   /**
@@ -242,8 +242,15 @@ export class ReportCleaner {
       if (isFaultless) this.#order = places;
       return places;
     }
+    const ends = this.#ends;
+    let first = 0;
     for (const [i, place] of places.entries()) {
-      if (isNext(place, i, places)) continue;
+      if (isNext(place, i, places)) {
+        first = place;
+        continue;
+      }
+      const isExact = isSameText(bytes, starts[first]!, ends[first]!, starts[place]!, ends[place]!);
+      if (isExact && this.#rules.exactRepeats === true) continue;
       const name = nameOf(bytes, starts[place]!).slice(0, 128);
       const message = `${name} is there twice with the same labels`;
       faults.push(faultOf(name, place, { reason: "duplicate_series", field: "", message }));
@@ -284,12 +291,12 @@ function placeTime(report: PlainReport, header: SentHeader): Fault | undefined {
   return undefined;
 }
 
-/** The samples of a report, for their layout to be learned; undefined for one with a fault. @param sent - nothing but its samples */
+/** The samples of a report, for their layout to be learned; undefined for one with a fault or a repeat. @param sent - nothing but its samples */
 export function checkedSamplesOf(
-  { bytes, places, faults }: CleanedReport,
+  { bytes, places, faults, samplesSent }: CleanedReport,
   sent: Uint8Array,
 ): CheckedSamples | undefined {
-  if (faults.length > 0) return undefined;
+  if (faults.length > 0 || places.length < samplesSent) return undefined;
   const checked = { sent, canonical: bytes, samples: places.length };
   return isEqual(sent, bytes) ? checked : { ...checked, places };
 }
@@ -303,7 +310,7 @@ function isEqual(a: Uint8Array, b: Uint8Array): boolean {
 /** The metric name of the canonical sample at `at`. */
 function nameOf(bytes: Uint8Array, at: number): string {
   const name = varintEnd(bytes, at + 1);
-  return asciiText(bytes, varintEnd(bytes, name + 1), fieldEnd(bytes, name));
+  return utf8Text(bytes, varintEnd(bytes, name + 1), fieldEnd(bytes, name));
 }
 
 function faultOf(name: string, place: number, { reason, field, message }: SampleFault): Fault {

@@ -13,8 +13,10 @@ export {
 export { ByteBudget } from "./byte-budget.ts";
 export type { Fault, FoundFaults } from "./clean.ts";
 export { type Clock, monotonicNow, type Timer } from "./clock.ts";
+export { type Collision, Collisions } from "./collisions.ts";
 export { createCounters, type IntakeCounters } from "./counters.ts";
 export { HostNames } from "./host-names.ts";
+export type { HostLookup } from "./instance-guard.ts";
 export {
   Intake,
   type IntakeDeps,

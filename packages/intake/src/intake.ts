@@ -1,12 +1,14 @@
 import type { Fragment, Kind, MetricStore, WriteFate } from "@mon/store";
 import { keepHosts } from "./allowed-hosts.ts";
-import { BatchReader } from "./batch.ts";
+import { BatchReader, type ReadBatch } from "./batch.ts";
 import { Batcher, type BatcherOptions, defaultBatcherOptions } from "./batcher.ts";
-import type { Clock } from "./clock.ts";
+import { type Clock, monotonicNow } from "./clock.ts";
+import type { Collisions } from "./collisions.ts";
 import { countOutcome, createCounters, type IntakeCounters } from "./counters.ts";
 import { Deduplicator, hashOf } from "./deduplicator.ts";
 import { FragmentWrite } from "./fragment-write.ts";
 import { guardedWrite } from "./guarded-write.ts";
+import { type HostLookup, InstanceGuard } from "./instance-guard.ts";
 import { assertIntegers } from "./integer-bounds.ts";
 import type { Outcome } from "./outcome.ts";
 import type { PlainReport } from "./plain-report.ts";
@@ -51,6 +53,10 @@ export interface IntakeDeps {
   readonly received?: (fragments: readonly Fragment[]) => void;
   /** Called with fragments that the store has just written; must not throw, nor keep their bytes. */
   readonly stored?: (fragments: readonly Fragment[]) => void;
+  /** Counts the series that a report has twice. */
+  readonly collisions?: Pick<Collisions, "addRejections"> | undefined;
+  /** With it, a sender that may report for some hosts only cannot name another known host in the label `instance`. */
+  readonly hostExists?: HostLookup | undefined;
   /** Absent when all fragments go to the store. */
   readonly routes?: IntakeRoutes | undefined;
   /** Absent when there is none. */
@@ -106,16 +112,26 @@ export class Intake {
   readonly #layoutBytesMax: number;
   readonly #judge: TimeJudge | undefined;
   readonly #received: ((fragments: readonly Fragment[]) => void) | undefined;
+  readonly #collisions: IntakeDeps["collisions"];
+  readonly #instances: InstanceGuard | undefined;
   #rules: Partial<IntakeRules>;
   #reader: BatchReader;
   /** Readers of protocols that have rules of their own. */
   readonly #protocols = new Map<ProtocolIntake, BatchReader>();
 
   /** @throws {RangeError} that names the option and the value it got */
-  constructor(
-    { store, clock, received, stored, routes, queue, judge, refusal = () => undefined }: IntakeDeps,
-    options: IntakeOptions = {},
-  ) {
+  constructor(deps: IntakeDeps, options: IntakeOptions = {}) {
+    const {
+      store,
+      clock,
+      received,
+      stored,
+      routes,
+      queue,
+      judge,
+      hostExists,
+      refusal = () => undefined,
+    } = deps;
     const {
       rules = {},
       dedupBytesMax = 33_554_432,
@@ -127,6 +143,8 @@ export class Intake {
     this.#clock = clock;
     this.#judge = judge;
     this.#received = received;
+    this.#collisions = deps.collisions;
+    this.#instances = hostExists && new InstanceGuard(hostExists, () => monotonicNow(clock));
     this.#routes = routes;
     this.#refusal = refusal;
     this.#stored = stored;
@@ -279,19 +297,35 @@ export class Intake {
   #submit(
     reader: BatchReader,
     reports: readonly (Uint8Array | PlainReport)[],
-    { mayReportFor, mayQueue = false, judge, counters, isCounted = true }: SubmitOptions,
+    options: SubmitOptions,
   ): Promise<Outcome> {
+    const { mayReportFor, judge } = options;
     const read = reader.read(reports, this.#clock.now(), judge);
     const last = read.fragments.at(-1);
     if (last !== undefined) judge?.heard(last.hostId, last.timestampMs);
-    const batch = mayReportFor === undefined ? read : keepHosts(read, mayReportFor);
+    if (mayReportFor === undefined) return this.#store(reader, read, options);
+    const ofHosts = keepHosts(read, mayReportFor);
+    const allowed = this.#instances?.check(ofHosts, mayReportFor) ?? ofHosts;
+    return allowed instanceof Promise
+      ? allowed.then((batch) => this.#store(reader, batch, options))
+      : this.#store(reader, allowed, options);
+  }
+
+  /** Stores a batch that has passed all checks. */
+  #store(
+    reader: BatchReader,
+    batch: ReadBatch,
+    { mayQueue = false, counters, isCounted = true }: SubmitOptions,
+  ): Promise<Outcome> {
     this.#received?.(batch.fragments);
+    this.#instances?.noteHosts(batch.fragments);
+    this.#collisions?.addRejections(batch.rejections);
     return new Promise<Outcome>((resolve) => {
       const submission = new Submission(batch, (outcome) => {
         if (isCounted) countOutcome(this.counters, batch, outcome);
         if (counters !== undefined) countOutcome(counters, batch, outcome);
         // What was refused may still be in use.
-        if (outcome.refusals.length === 0) reader.release(read);
+        if (outcome.refusals.length === 0) reader.release(batch);
         resolve(outcome);
       });
       if (mayQueue && this.#queueLane !== undefined && this.#queue?.isOpen === true)

@@ -1,4 +1,4 @@
-import { asciiText } from "./characters.ts";
+import { utf8Text } from "./characters.ts";
 import { assertIntegers } from "./integer-bounds.ts";
 
 /** What happens to a sample whose value is out of range: it is rejected, or stored with a mark. */
@@ -28,9 +28,9 @@ export type NonFinitePolicy = "reject" | "keep";
 
 /**
  * What happens to names that are valid in OpenTelemetry (letters, digits, `_`, `.`, `-`, `/`, a letter first) but not in
- * Prometheus: they are translated by OpenTelemetry's rules, or rejected.
+ * Prometheus: they are translated by OpenTelemetry's rules, or rejected. `keep` stores every name that is UTF-8 as it is sent.
  */
-export type NamePolicy = "translate" | "reject";
+export type NamePolicy = "translate" | "reject" | "keep";
 
 /** The rules for reports. {@link Intake.configure} changes them at run time. */
 export interface IntakeRules {
@@ -48,6 +48,13 @@ export interface IntakeRules {
   readonly nameBytesMax: number;
   /** Default "translate"; see {@link prometheusName}. */
   readonly names: NamePolicy;
+  /**
+   * Whether, with `translate`, the names that are not translated may be any UTF-8 as in Prometheus 3, including labels that start
+   * with `__`. Default false.
+   */
+  readonly utf8Names?: boolean;
+  /** Whether a sample that a report has twice with the same value is stored once, instead of rejected. Default false. */
+  readonly exactRepeats?: boolean;
   /**
    * Units of metrics whose names are translated: the new name ends with the unit. Default none. The units of OpenTelemetry's own
    * metrics of systems and processes are known, and come last.
@@ -89,7 +96,7 @@ export function resolveRules(rules: Partial<IntakeRules>): IntakeRules {
     nameBytesMax: [1, 65_536],
     labelValueBytesMax: [0, 65_536],
   });
-  assertPolicy("names", resolved.names, ["translate", "reject"]);
+  assertPolicy("names", resolved.names, ["translate", "reject", "keep"]);
   assertPolicy("nan", resolved.nan, ["reject", "keep"]);
   assertPolicy("infinite", resolved.infinite, ["reject", "keep"]);
   for (const [index, rule] of resolved.units.entries()) assertMetric(`units[${index}]`, rule);
@@ -97,7 +104,7 @@ export function resolveRules(rules: Partial<IntakeRules>): IntakeRules {
   return resolved;
 }
 
-function assertPolicy(rule: string, policy: string, known: readonly [string, string]): void {
+function assertPolicy(rule: string, policy: string, known: readonly string[]): void {
   if (known.includes(policy)) return;
   throw new RangeError(`expected ${rule} to be "${known.join('" or "')}", got ${JSON.stringify(policy)}`);
 }
@@ -142,9 +149,9 @@ export class RangeRules {
     return rule;
   }
 
-  /** As {@link RangeRules.find}, for a name in ASCII. */
+  /** As {@link RangeRules.find}, for a name in UTF-8. */
   findBytes(bytes: Uint8Array, start: number, end: number): RangeRule | undefined {
-    return this.isEmpty ? undefined : this.find(asciiText(bytes, start, end));
+    return this.isEmpty ? undefined : this.find(utf8Text(bytes, start, end));
   }
 }
 

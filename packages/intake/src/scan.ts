@@ -1,6 +1,7 @@
 import { commonPrefixLength, compareRuns, fieldEnd, isSameBytes, tag, varintEnd } from "@mon/store/driver";
-import { isLabelName, isMetricName, isUtf8 } from "./characters.ts";
+import { isMetricName, isUtf8 } from "./characters.ts";
 import { doubleAt, isFiniteAt, isZeroAt } from "./double.ts";
+import { labelNameAction, metricNameAction } from "./name-rules.ts";
 import { type IntakeRules, isInRange, type RangeRules } from "./rules.ts";
 
 /**
@@ -18,6 +19,8 @@ export class RunScanner {
   /** The name of the last sample; empty when there is none, or it was irregular. */
   #nameStart = 0;
   #nameEnd = 0;
+  /** Whether that name has Prometheus's classic syntax: only then is its beginning that of a valid name. */
+  #isNameClassic = true;
   /** Its labels. */
   #labelsStart = 0;
   #labelsEnd = 0;
@@ -116,7 +119,8 @@ export class RunScanner {
       lastStart,
       Math.min(end - start, lastEnd - lastStart),
     );
-    if (!isMetricName(bytes, start, end, shared)) return false;
+    this.#isNameClassic = isMetricName(bytes, start, end, this.#isNameClassic ? shared : 0);
+    if (!this.#isNameClassic && metricNameAction(bytes, start, end, this.#rules) !== "keep") return false;
     this.#order = lastEnd === 0 ? 1 : compareRuns(bytes, lastStart + shared, lastEnd, start + shared, end);
     this.#nameStart = start;
     this.#nameEnd = end;
@@ -198,7 +202,7 @@ export class RunScanner {
       return labelEnd;
     }
     this.#order ||= last < lastEnd ? compareLabelNames(bytes, last, at) : -1;
-    return isLabelName(bytes, nameStart, nameEnd) ? labelEnd : -1;
+    return labelNameAction(bytes, nameStart, nameEnd, this.#rules) === "keep" ? labelEnd : -1;
   }
 
   #isInRange(nameStart: number, nameEnd: number): boolean {

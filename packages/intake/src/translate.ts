@@ -1,10 +1,11 @@
 import { Kind } from "@mon/store";
-import { asciiText, isLabelName, isMetricName } from "./characters.ts";
+import { asciiText } from "./characters.ts";
 import { conventionalUnits } from "./conventional-units.ts";
 import type { EncodeBuffer } from "./encode-buffer.ts";
 import { KnownTexts } from "./known-texts.ts";
+import { labelNameAction, metricNameAction } from "./name-rules.ts";
 import { prometheusLabel, prometheusName } from "./prometheus-name.ts";
-import { matchesGlob, type UnitRule } from "./rules.ts";
+import { type IntakeRules, matchesGlob, type UnitRule } from "./rules.ts";
 import { compareNames, type SentSample } from "./sent-sample.ts";
 
 /** How many names of a type a {@link Translator} remembers the translation of. */
@@ -29,11 +30,10 @@ export class Translator {
     2: new KnownTexts(rememberedNames),
     label: new KnownTexts(rememberedNames),
   };
-  readonly #units: readonly UnitRule[];
+  readonly #rules: IntakeRules;
 
-  /** @param units - tried before the conventional ones */
-  constructor(units: readonly UnitRule[]) {
-    this.#units = units;
+  constructor(rules: IntakeRules) {
+    this.#rules = rules;
   }
 
   /**
@@ -46,12 +46,13 @@ export class Translator {
     const { labels } = sample;
     const { length } = buffer;
     // The kind has been checked.
-    if (!isMetricName(buffer.bytes, sample.nameStart, sample.nameEnd))
+    if (metricNameAction(buffer.bytes, sample.nameStart, sample.nameEnd, this.#rules) === "translate")
       this.#rename(buffer, sample, sample.kind as Kind);
     sample.sortLabels(buffer.bytes);
     for (let i = 0; i < sample.labelCount; i++) {
       const label = labels[i]!;
-      if (!isLabelName(buffer.bytes, label.nameStart, label.nameEnd)) this.#rename(buffer, label, "label");
+      if (labelNameAction(buffer.bytes, label.nameStart, label.nameEnd, this.#rules) === "translate")
+        this.#rename(buffer, label, "label");
     }
     if (buffer.length === length) return false;
     joinLabels(buffer, sample);
@@ -70,7 +71,8 @@ export class Translator {
 
   #learn(text: Uint8Array, type: NameType): KnownName {
     const name = asciiText(text, 0, text.length);
-    const translation = type === "label" ? prometheusLabel(name) : translatedName(name, type, this.#units);
+    const translation =
+      type === "label" ? prometheusLabel(name) : translatedName(name, type, this.#rules.units);
     return this.#names[type].add({ text, translation: encoder.encode(translation) });
   }
 }

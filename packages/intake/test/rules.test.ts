@@ -86,7 +86,7 @@ describe("rules", () => {
       { labelValueBytesMax: 65_537 },
       "expected labelValueBytesMax to be an integer from 0 to 65536, got 65537",
     ],
-    [{ names: "escape" }, 'expected names to be "translate" or "reject", got "escape"'],
+    [{ names: "escape" }, 'expected names to be "translate" or "reject" or "keep", got "escape"'],
     [{ nan: "drop" }, 'expected nan to be "reject" or "keep", got "drop"'],
     [{ infinite: "" }, 'expected infinite to be "reject" or "keep", got ""'],
     [{ units: [{ metric: "", unit: "s" }] }, "expected units[0].metric to name a metric, got an empty text"],

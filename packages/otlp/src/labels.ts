@@ -3,11 +3,11 @@ import type { AnyValue, KeyValue } from "@mon/proto/otlp";
 import type { Label } from "@mon/store";
 
 /** Attributes as labels. Those whose names become the same are joined, as OpenTelemetry has it. */
-export function labelsOf(attributes: readonly KeyValue[]): Map<string, string> {
+export function labelsOf(attributes: readonly KeyValue[], keepsNames = false): Map<string, string> {
   const labels = new Map<string, string>();
   const sorted = attributes.length < 2 ? attributes : attributes.toSorted((a, b) => (a.key < b.key ? -1 : 1));
   for (const { key, value } of sorted) {
-    const name = prometheusLabel(key);
+    const name = keepsNames ? key : prometheusLabel(key);
     const text = textOf(value);
     const before = labels.get(name);
     labels.set(name, before === undefined ? text : `${before};${text}`);

@@ -29,6 +29,8 @@ export interface OtlpDeps {
   readonly samplesMax?: () => number;
   /** Returns the settings; called for each export. */
   readonly settings?: () => OtlpSettings;
+  /** Returns whether names are stored as they are sent; called for each export. */
+  readonly keepsNames?: () => boolean;
   /** Called with the type, help and unit of the metrics of which a data point was stored. */
   readonly describe?: DescribeMetrics;
   /** Called with the host id of each resource that is a process or a pod, before its reports are submitted. */
@@ -68,6 +70,7 @@ export class MetricsExport {
       fallbackHost: this.#hosts.idOf(caller?.name ?? ""),
       promoteResourceAttributes,
       histogramRanges,
+      keepsNames: deps.keepsNames?.() ?? false,
       reject: (reason, count, message) => {
         // A metric without data has no points, and is counted itself.
         deps.rejected(reason, Math.max(1, count));

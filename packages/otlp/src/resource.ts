@@ -29,6 +29,8 @@ export interface ResourceOptions {
   readonly fallbackHost: string;
   /** Further attributes that become labels of every series of their resource. */
   readonly promoteResourceAttributes: readonly string[];
+  /** Whether metrics and attributes keep their names. By default they get Prometheus's. */
+  readonly keepsNames?: boolean;
 }
 
 /**
@@ -41,6 +43,7 @@ export class Resource {
   readonly isInstance: boolean;
   /** The labels of `target_info`; undefined when the resource has nothing besides `job` and `instance`. */
   readonly info: ReadonlyMap<string, string> | undefined;
+  readonly #keepsNames: boolean;
   readonly #job: string;
   readonly #instance: string;
   readonly #promoted: ReadonlyMap<string, string>;
@@ -48,6 +51,7 @@ export class Resource {
   constructor(attributes: readonly KeyValue[], options: ResourceOptions) {
     const textOfKey = (key: string): string =>
       textOf(attributes.find((attribute) => attribute.key === key)?.value);
+    this.#keepsNames = options.keepsNames ?? false;
     const instanceId = textOfKey("service.instance.id");
     const host = textOfKey("host.name") || textOfKey("host.id");
     this.#job = [textOfKey("service.namespace"), textOfKey("service.name")]
@@ -61,14 +65,17 @@ export class Resource {
     const isPromoted = ({ key, value }: KeyValue): boolean =>
       ((instanceId === "" && identifyingKeys.has(key)) || options.promoteResourceAttributes.includes(key)) &&
       textOf(value) !== "";
-    this.#promoted = labelsOf(attributes.filter(isPromoted));
-    const info = labelsOf(attributes.filter(({ key }) => !serviceKeys.has(key)));
+    this.#promoted = labelsOf(attributes.filter(isPromoted), this.#keepsNames);
+    const info = labelsOf(
+      attributes.filter(({ key }) => !serviceKeys.has(key)),
+      this.#keepsNames,
+    );
     this.info = info.size === 0 ? undefined : this.#withTarget(info);
   }
 
   /** The labels of a data point of this resource. */
   labelsOf(attributes: readonly KeyValue[]): Map<string, string> {
-    const labels = labelsOf(attributes);
+    const labels = labelsOf(attributes, this.#keepsNames);
     for (const [name, value] of this.#promoted)
       if (labels.get(name) !== value) setOwnLabel(labels, name, value);
     return this.#withTarget(labels);

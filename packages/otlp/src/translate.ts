@@ -96,7 +96,7 @@ class MetricTranslator {
     this.#metric = metric;
     this.#resource = resource;
     this.#options = options;
-    this.#metadata = metadataOf(metric);
+    this.#metadata = { ...metadataOf(metric), ...(options.keepsNames && { name: metric.name }) };
   }
 
   *points(): Generator<TranslatedPoint, void, void> {

@@ -44,6 +44,7 @@ export { type BatchReader, selectInBatches } from "./select-in-batches.ts";
 export {
   beginsWithInstance,
   hasInstance,
+  instanceValueField,
   limitReason,
   type SeriesLimits,
   SeriesRoom,

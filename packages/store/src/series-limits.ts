@@ -24,16 +24,21 @@ const instanceField = Uint8Array.of(tag.labelName, 8, ...new TextEncoder().encod
 
 /** Whether the first sample of a fragment has a label `instance`. O(its labels); any bytes may be given. */
 export function beginsWithInstance(bytes: Uint8Array): boolean {
-  const end = fieldEnd(bytes, 0);
-  let at = fieldEnd(bytes, varintEnd(bytes, 1));
+  return instanceValueField(bytes, 0) >= 0;
+}
+
+/** Where the field with the value of `instance` begins in the sample at `start`; −1 when it has no such label. O(its labels). */
+export function instanceValueField(bytes: Uint8Array, start: number): number {
+  const end = fieldEnd(bytes, start);
+  let at = fieldEnd(bytes, varintEnd(bytes, start + 1));
   if (at < end && bytes[at] === tag.value) at += 9;
   for (; at < end && bytes[at] === tag.labels; at = fieldEnd(bytes, at)) {
     const name = varintEnd(bytes, at + 1);
     let same = 0;
     while (same < instanceField.length && bytes[name + same] === instanceField[same]) same++;
-    if (same === instanceField.length) return true;
+    if (same === instanceField.length) return name + same;
   }
-  return false;
+  return -1;
 }
 
 /** How many series a host has. */

@@ -164,7 +164,7 @@ export interface BrokerConfig {
     /** 0: a quarter of the heap. */
     readonly bytesInFlightMax: number;
     readonly aheadMs: number;
-    readonly names: "translate" | "reject";
+    readonly names: "translate" | "reject" | "keep";
     readonly units: readonly UnitRule[];
     readonly nan: "reject" | "keep";
     readonly infinite: "reject" | "keep";

@@ -1,4 +1,5 @@
 import type { CopyCount, IdleSetting, MemberState, StoreScope } from "@mon/cluster";
+import type { Collision } from "@mon/intake";
 import type { Severity } from "./finding.ts";
 
 /** What {@link findingsFrom} judges by: all that a broker knows of how it, its store and its cluster are. */
@@ -17,6 +18,7 @@ export interface HealthFacts {
   readonly deliveryProblems?: readonly DeliveryFacts[] | undefined;
   /** Names in the headers of HTTP requests that were refused lately. */
   readonly refusedNames?: readonly RefusedNameFacts[] | undefined;
+  readonly collisions?: CollisionFacts | undefined;
   readonly config?: ConfigFacts | undefined;
   /** Shorter retentions that wait for the end of their grace period: what is shortened, and how much that deletes when. */
   readonly pendingRetentions?: readonly Readonly<Record<"summary" | "consequence", string>>[] | undefined;
@@ -162,4 +164,11 @@ export interface ChangeFacts {
   readonly isDraining: boolean;
   /** Members that hold what is to be copied and do not answer. */
   readonly absent: readonly string[];
+}
+
+/** Samples that had the same series and timestamp as others. */
+export interface CollisionFacts {
+  /** Since the broker started. */
+  readonly count: number;
+  readonly last: Collision;
 }

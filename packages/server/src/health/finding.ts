@@ -38,6 +38,7 @@ export const findingKinds = [
   "versions_differ",
   "setting_ignored",
   "name_refused",
+  "samples_collide",
   "retention_pending",
   "config_unconfirmed",
   "restart_needed",

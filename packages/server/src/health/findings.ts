@@ -28,6 +28,7 @@ export function findingsFrom(facts: HealthFacts): Finding[] {
     ...deliveryFindings(facts),
     ...retentionFindings(facts),
     ...refusedNameFindings(facts),
+    ...collisionFindings(facts),
     ...(facts.config === undefined ? [] : configFindings(facts.config)),
   ];
   return withAlerts(findings, facts).sort(
@@ -83,6 +84,26 @@ function refusedNameFindings({ refusedNames = [] }: HealthFacts): Finding[] {
       `refused ${requests} HTTP ${requests === 1 ? "request" : "requests"} with the ${header} ${JSON.stringify(value)}`,
   );
   return few("name_refused", "notice", summaries, "if this name is the broker's, add it to listen.hostNames");
+}
+
+function collisionFindings({ collisions }: HealthFacts): Finding[] {
+  if (collisions === undefined) return [];
+  const { count, last } = collisions;
+  const how =
+    last.values === undefined ? "twice in one report" : `with the values ${last.values.join(" and ")}`;
+  // The sender chose the series, and the summary is printed on terminals.
+  const series = last.series.replace(/\p{C}/gu, "?");
+  return [
+    {
+      kind: "samples_collide",
+      severity: "notice",
+      summary: `${count} ${count === 1 ? "sample" : "samples"} collided, most recently ${series} of ${last.hostId} ${how}`,
+      meaning: "a series keeps one value for each timestamp",
+      remedy:
+        "give each sender a label of its own; if different names are translated to this one, rename one or set intake.names to keep",
+      brokerIds: [],
+    },
+  ];
 }
 
 function configFindings({ problems, restartKeys, overridden, unconfirmed }: ConfigFacts): Finding[] {

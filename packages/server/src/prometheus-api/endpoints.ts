@@ -105,7 +105,7 @@ export const endpoints: Readonly<Record<Endpoint, (call: Call) => Promise<Answer
   },
 
   async labelValues(call) {
-    const { key: label } = call;
+    const label = unescapedName(call.key);
     const values = new Set<string>();
     if (label === "__name__") for await (const { name } of eachMetric(call)) values.add(name);
     else {
@@ -171,6 +171,16 @@ export const endpoints: Readonly<Record<Endpoint, (call: Call) => Promise<Answer
     return { data: JSON.stringify(info) };
   },
 };
+
+/** Undoes the escaping by which clients put any name into a path: `U__http_2e_method` is `http.method`. An invalid one stays. */
+function unescapedName(name: string): string {
+  if (!/^U__(?:[^_]|__|_(?:[\da-fA-F]{1,5}|10[\da-fA-F]{4})_)*$/.test(name)) return name;
+  return name
+    .slice("U__".length)
+    .replace(/_([\da-f]*)_/gi, (_, hex: string) =>
+      hex === "" ? "_" : String.fromCodePoint(Number.parseInt(hex, 16)),
+    );
+}
 
 function rangeOf(parameters: Parameters): QueryRange {
   const range = {

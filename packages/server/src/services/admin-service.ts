@@ -38,6 +38,8 @@ export interface AdminDeps {
   readonly alerts?: () => Promise<readonly AlertFacts[]>;
   readonly stored: StoreStatus;
   readonly intake: Intake;
+  /** The collisions that were noticed when samples arrived. */
+  readonly collisions?: { readonly count: number };
   readonly budget: ByteBudget;
   /** What bounds its memory, added up. */
   readonly memoryBoundsBytes: number;
@@ -121,7 +123,7 @@ function intakeStatus({ intake, budget, telemetry }: AdminDeps) {
   };
 }
 
-async function storeStatus({ stored }: AdminDeps) {
+async function storeStatus({ stored, collisions }: AdminDeps) {
   const { store, location, copies, retentionMs } = stored;
   const stats = await store.stats();
   // The status has to answer when the store does not.
@@ -134,7 +136,8 @@ async function storeStatus({ stored }: AdminDeps) {
     seriesOverLimit: BigInt(stats.seriesOverLimit),
     bytes: BigInt(stats.bytes),
     retentionMs: BigInt(retentionMs),
-    conflicts: BigInt(stats.conflicts),
+    // Writes and reads each notice some of the same conflicts.
+    conflicts: BigInt(Math.max(stats.conflicts, collisions?.count ?? 0)),
     damage: [...stats.damage],
     location,
     warnings: [...(stats.warnings ?? []), ...stored.warnings],

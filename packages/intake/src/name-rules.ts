@@ -1,0 +1,39 @@
+import { asciiText, isLabelName, isMetricName, isOpenTelemetryName, isUtf8 } from "./characters.ts";
+import type { IntakeRules } from "./rules.ts";
+
+/** What becomes of a name, apart from its length. */
+export type NameAction = "keep" | "translate" | "reject";
+
+type NameRules = Pick<IntakeRules, "names" | "utf8Names">;
+
+/** In matchers these labels stand for the metric and the host, so a stored label of that name could not be selected. */
+const reservedLabels = ["__name__", "__host__"];
+
+/** Whether the rules accept every name that is UTF-8. */
+export function acceptsUtf8({ names, utf8Names }: NameRules): boolean {
+  return names === "keep" || (names === "translate" && utf8Names === true);
+}
+
+/** What becomes of the metric name in `bytes[start, end)`. */
+export function metricNameAction(
+  bytes: Uint8Array,
+  start: number,
+  end: number,
+  rules: NameRules,
+): NameAction {
+  return isMetricName(bytes, start, end) ? "keep" : otherNameAction(bytes, start, end, rules);
+}
+
+/** What becomes of the label name in `bytes[start, end)`. */
+export function labelNameAction(bytes: Uint8Array, start: number, end: number, rules: NameRules): NameAction {
+  if (isLabelName(bytes, start, end)) return "keep";
+  const action = otherNameAction(bytes, start, end, rules);
+  const isReserved = end - start === 8 && reservedLabels.includes(asciiText(bytes, start, end));
+  return action === "keep" && isReserved ? "translate" : action;
+}
+
+/** What becomes of a name that Prometheus's classic syntax does not allow. */
+function otherNameAction(bytes: Uint8Array, start: number, end: number, rules: NameRules): NameAction {
+  if (rules.names === "translate" && isOpenTelemetryName(bytes, start, end)) return "translate";
+  return acceptsUtf8(rules) && start < end && isUtf8(bytes, start, end) ? "keep" : "reject";
+}

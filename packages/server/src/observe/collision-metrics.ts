@@ -1,0 +1,22 @@
+import type { Collisions } from "@mon/intake";
+import { addCounter } from "@mon/runtime";
+import type { Registry } from "prom-client";
+import type { CollisionFacts } from "../health/facts.ts";
+
+/** How long a collision stays in the broker's status. */
+const listedMs = 600_000;
+
+/** What the status says about collisions; undefined when there was none lately. */
+export function collisionFactsOf(collisions: Collisions): CollisionFacts | undefined {
+  const last = collisions.recent(listedMs);
+  return last && { count: collisions.count, last };
+}
+
+export function addCollisionMetrics(registry: Registry, collisions: Collisions): void {
+  addCounter(
+    registry,
+    "mon_intake_collisions_total",
+    "Samples that had the series and timestamp of another sample, and a different value. A lower bound under load.",
+    () => collisions.count,
+  );
+}
