@@ -372,6 +372,7 @@ export function composeBroker(deps: BrokerDeps): BrokerParts {
   const otlp = new MetricsExport({
     ...otlpWrites,
     settings: () => inForce.config.otlp ?? {},
+    collided: (collision) => collisions.add(collision),
     sawInstance: (hostId) => hosts.watch.sawInstance(hostId),
   });
 

@@ -7,7 +7,7 @@ export interface Collision {
   readonly hostId: string;
   /** The series as a selector, or its name; cut to 200 characters. */
   readonly series: string;
-  /** The two values; absent when both samples were in one report, and the second was rejected. */
+  /** The two values; absent when both samples were in one request. */
   readonly values?: readonly [number, number];
 }
 
@@ -58,7 +58,7 @@ export class Collisions {
   /** Counts the samples that were rejected because their report had the series twice. */
   addRejections(rejections: readonly Rejection[]): void {
     for (const { reason, hostId, name } of rejections)
-      if (reason === "duplicate_series") this.#add({ hostId, series: name });
+      if (reason === "duplicate_series") this.add({ hostId, series: name });
   }
 
   /** Compares fragments with earlier ones. A fragment may be given more than once. */
@@ -110,7 +110,7 @@ export class Collisions {
       const other = this.#remember(value);
       if (other === undefined) continue;
       const series = seriesKey(decodeSamples(bytes.subarray(start, end))[0]!).slice(0, seriesLengthMax);
-      this.#add({ hostId, series, values: [other, value] });
+      this.add({ hostId, series, values: [other, value] });
     }
   }
 
@@ -143,7 +143,8 @@ export class Collisions {
     hashes[1] = mixSecond(hashes[1]!, word);
   }
 
-  #add(collision: Collision): void {
+  /** Counts a collision, also one that a protocol has found itself. */
+  add(collision: Collision): void {
     this.#count++;
     this.#last = { collision, atMs: this.#monotonicNow() };
   }

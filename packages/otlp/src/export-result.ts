@@ -45,7 +45,7 @@ export class ExportResult {
 
   /** The response to the sender. A message with no rejected points is a warning in OTLP. */
   response(): ExportMetricsServiceResponse {
-    const errorMessage = [...this.#errors, ...this.#warnings].slice(0, messagesMax).join("; ");
+    const errorMessage = [...this.#errors, ...this.#warnings].join("; ");
     const partialSuccess = { rejectedDataPoints: BigInt(this.#rejectedCount), errorMessage };
     return create(ExportMetricsServiceResponseSchema, errorMessage === "" ? {} : { partialSuccess });
   }

@@ -2,8 +2,8 @@ import { prometheusLabel } from "@mon/intake";
 import type { AnyValue, KeyValue } from "@mon/proto/otlp";
 import type { Label } from "@mon/store";
 
-/** Attributes as labels. Those whose names become the same are joined, as OpenTelemetry has it. */
-export function labelsOf(attributes: readonly KeyValue[], keepsNames = false): Map<string, string> {
+/** Converts attributes to labels. The values of those whose names become the same are joined, as OpenTelemetry specifies. */
+export function labelsOf(attributes: readonly KeyValue[], keepsNames: boolean): Map<string, string> {
   const labels = new Map<string, string>();
   const sorted = attributes.length < 2 ? attributes : attributes.toSorted((a, b) => (a.key < b.key ? -1 : 1));
   for (const { key, value } of sorted) {

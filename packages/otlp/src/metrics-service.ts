@@ -29,8 +29,10 @@ export interface OtlpDeps {
   readonly samplesMax?: () => number;
   /** Returns the settings; called for each export. */
   readonly settings?: () => OtlpSettings;
-  /** Returns whether names are stored as they are sent; called for each export. */
+  /** Returns whether metrics and attributes keep the names that they are sent with. By default they are translated. */
   readonly keepsNames?: () => boolean;
+  /** Called for each data point that translation puts into another's series at another timestamp, which the intake cannot notice. */
+  readonly collided?: (collision: { readonly hostId: string; readonly series: string }) => void;
   /** Called with the type, help and unit of the metrics of which a data point was stored. */
   readonly describe?: DescribeMetrics;
   /** Called with the host id of each resource that is a process or a pod, before its reports are submitted. */
@@ -77,6 +79,10 @@ export class MetricsExport {
         result.reject(count, message);
       },
       warn: (message) => result.warn(message),
+      collide: ({ hostId, series, message, isSimultaneous }) => {
+        result.warn(message);
+        if (!isSimultaneous && caller?.mayReportFor?.(hostId) !== false) deps.collided?.({ hostId, series });
+      },
     });
     let isFirst = true;
     for (const reports of partsOf(points, Math.min(partSamplesMax, deps.samplesMax?.() ?? partSamplesMax))) {

@@ -1,7 +1,7 @@
 import type { HostNames } from "@mon/intake";
 import type { KeyValue } from "@mon/proto/otlp";
 import { noInstance } from "@mon/store";
-import { labelsOf, setOwnLabel, textOf } from "./labels.ts";
+import { labelsOf, setOwnLabel, sortedLabels, textOf } from "./labels.ts";
 
 /** The attributes that become `job` and `instance`. */
 const serviceKeys: ReadonlySet<string> = new Set([
@@ -29,8 +29,8 @@ export interface ResourceOptions {
   readonly fallbackHost: string;
   /** Further attributes that become labels of every series of their resource. */
   readonly promoteResourceAttributes: readonly string[];
-  /** Whether metrics and attributes keep their names. By default they get Prometheus's. */
-  readonly keepsNames?: boolean;
+  /** Whether metrics and attributes keep the names that they are sent with. */
+  readonly keepsNames: boolean;
 }
 
 /**
@@ -43,15 +43,22 @@ export class Resource {
   readonly isInstance: boolean;
   /** The labels of `target_info`; undefined when the resource has nothing besides `job` and `instance`. */
   readonly info: ReadonlyMap<string, string> | undefined;
+  /** Equal for resources that give their series the same labels. */
+  readonly labelsKey: string;
+  /** Equal for resources that have the same `target_info`. */
+  readonly infoKey: string;
+  readonly #attributes: readonly KeyValue[];
   readonly #keepsNames: boolean;
   readonly #job: string;
   readonly #instance: string;
   readonly #promoted: ReadonlyMap<string, string>;
 
   constructor(attributes: readonly KeyValue[], options: ResourceOptions) {
+    const { keepsNames } = options;
+    this.#attributes = attributes;
+    this.#keepsNames = keepsNames;
     const textOfKey = (key: string): string =>
       textOf(attributes.find((attribute) => attribute.key === key)?.value);
-    this.#keepsNames = options.keepsNames ?? false;
     const instanceId = textOfKey("service.instance.id");
     const host = textOfKey("host.name") || textOfKey("host.id");
     this.#job = [textOfKey("service.namespace"), textOfKey("service.name")]
@@ -65,12 +72,20 @@ export class Resource {
     const isPromoted = ({ key, value }: KeyValue): boolean =>
       ((instanceId === "" && identifyingKeys.has(key)) || options.promoteResourceAttributes.includes(key)) &&
       textOf(value) !== "";
-    this.#promoted = labelsOf(attributes.filter(isPromoted), this.#keepsNames);
+    this.#promoted = labelsOf(attributes.filter(isPromoted), keepsNames);
     const info = labelsOf(
       attributes.filter(({ key }) => !serviceKeys.has(key)),
-      this.#keepsNames,
+      keepsNames,
     );
     this.info = info.size === 0 ? undefined : this.#withTarget(info);
+    this.infoKey = JSON.stringify(sortedLabels(info));
+    this.labelsKey = JSON.stringify(sortedLabels(this.labelsOf([])));
+  }
+
+  /** The keys of the attributes that only one of two resources has, or that have different values. */
+  differingKeys(other: Resource): string[] {
+    const [own, others] = [labelsOf(this.#attributes, true), labelsOf(other.#attributes, true)];
+    return [...new Set([...own.keys(), ...others.keys()])].filter((key) => own.get(key) !== others.get(key));
   }
 
   /** The labels of a data point of this resource. */

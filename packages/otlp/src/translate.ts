@@ -13,6 +13,7 @@ import { type Bucket, explicitBuckets } from "./buckets.ts";
 import { defaultRange, ExponentialLayout, type ValueRange } from "./exponential-buckets.ts";
 import { setOwnLabel, sortedLabels } from "./labels.ts";
 import { Resource, type ResourceOptions } from "./resource.ts";
+import { type NamedMetric, type SharedSeries, sharedSeriesOf } from "./shared-series.ts";
 
 /** The samples that one data point, or the `target_info` of a resource, becomes. */
 export interface TranslatedPoint {
@@ -37,12 +38,14 @@ export interface TranslateOptions extends ResourceOptions {
   readonly histogramRanges: readonly HistogramRange[];
   /** Called for data points that cannot be translated. A metric without data has none. */
   readonly reject: (
-    reason: "no_data" | "no_value" | "delta_temporality",
+    reason: "name_invalid" | "no_data" | "no_value" | "delta_temporality",
     points: number,
     message: string,
   ) => void;
   /** Called when data is stored, but not as the sender expects. */
   readonly warn: (message: string) => void;
+  /** Called for each data point that is written to the series of another metric or resource of the request. */
+  readonly collide: (shared: SharedSeries) => void;
 }
 
 type DataPoint = NumberDataPoint | HistogramDataPoint | ExponentialHistogramDataPoint | SummaryDataPoint;
@@ -64,20 +67,29 @@ export function* translate(
   { resourceMetrics }: ExportMetricsServiceRequest,
   options: TranslateOptions,
 ): Generator<TranslatedPoint, void, void> {
+  const resources = resourceMetrics.map(({ resource: sent, scopeMetrics }) => {
+    const resource = new Resource(sent?.attributes ?? [], options);
+    const metrics = scopeMetrics.flatMap((scope) => scope.metrics);
+    return {
+      resource,
+      translators: metrics.map((metric) => new MetricTranslator(metric, resource, options)),
+    };
+  });
+  for (const shared of sharedSeriesOf(resources.flatMap(({ translators }) => translators)))
+    options.collide(shared);
   // A batch of the Collector repeats a resource, often with the same timestamp.
   const infoKeys = new Set<string>();
-  for (const { resource: sent, scopeMetrics } of resourceMetrics) {
-    const resource = new Resource(sent?.attributes ?? [], options);
+  for (const { resource, translators } of resources) {
     let timestampMs = 0;
-    for (const metric of scopeMetrics.flatMap(({ metrics }) => metrics)) {
-      for (const point of new MetricTranslator(metric, resource, options).points()) {
+    for (const translator of translators) {
+      for (const point of translator.points()) {
         timestampMs = Math.max(timestampMs, point.timestampMs);
         yield point;
       }
     }
     if (timestampMs === 0 || resource.info === undefined) continue;
     const labels = sortedLabels(resource.info);
-    const key = JSON.stringify([timestampMs, labels]);
+    const key = `${timestampMs} ${resource.infoKey}`;
     if (infoKeys.has(key)) continue;
     infoKeys.add(key);
     const samples = [{ name: targetInfo.name, labels, kind: Kind.gauge, value: 1, flags: 0 }];
@@ -86,21 +98,25 @@ export function* translate(
 }
 
 /** Translates the data points of one metric. */
-class MetricTranslator {
-  readonly #metric: Metric;
-  readonly #resource: Resource;
+class MetricTranslator implements NamedMetric {
+  readonly metric: Metric;
+  readonly resource: Resource;
   readonly #options: TranslateOptions;
   readonly #metadata: MetricMetadata;
 
   constructor(metric: Metric, resource: Resource, options: TranslateOptions) {
-    this.#metric = metric;
-    this.#resource = resource;
+    this.metric = metric;
+    this.resource = resource;
     this.#options = options;
-    this.#metadata = { ...metadataOf(metric), ...(options.keepsNames && { name: metric.name }) };
+    this.#metadata = metadataOf(metric, options.keepsNames);
+  }
+
+  get name(): string {
+    return this.#metadata.name;
   }
 
   *points(): Generator<TranslatedPoint, void, void> {
-    const { name, data } = this.#metric;
+    const { name, data } = this.metric;
     const { reject } = this.#options;
     if (data.value === undefined) {
       reject("no_data", 0, `${name}: it has no data that is known`);
@@ -108,6 +124,15 @@ class MetricTranslator {
     }
     const { length } = data.value.dataPoints;
     if (length === 0) return;
+    // Histograms without a name would all be stored as `_bucket`.
+    if (this.name === "") {
+      reject(
+        "name_invalid",
+        length,
+        `expected a metric name with a letter or digit of ASCII, got ${JSON.stringify(name)}`,
+      );
+      return;
+    }
     if (
       "aggregationTemporality" in data.value &&
       data.value.aggregationTemporality === AggregationTemporality.DELTA
@@ -147,7 +172,7 @@ class MetricTranslator {
 
   #number(point: NumberDataPoint): TranslatedPoint {
     const { name, type } = this.#metadata;
-    const labels = sortedLabels(this.#resource.labelsOf(point.attributes));
+    const labels = sortedLabels(this.resource.labelsOf(point.attributes));
     const kind = type === "counter" ? Kind.counter : Kind.gauge;
     return this.#translated(point, [{ name, labels, kind, value: Number(point.value.value), flags: 0 }]);
   }
@@ -171,7 +196,7 @@ class MetricTranslator {
   *#exponentialHistograms(
     points: readonly ExponentialHistogramDataPoint[],
   ): Generator<TranslatedPoint, void, void> {
-    const { name, unit } = this.#metric;
+    const { name, unit } = this.metric;
     const layout = new ExponentialLayout(
       this.#options.histogramRanges.find(({ metric }) => matchesGlob(metric, name)) ??
         defaultRange(prometheusName({ name, unit, kind: Kind.unspecified })),
@@ -202,7 +227,7 @@ class MetricTranslator {
 
   /** The labels of a point, without and with the label `name` that tells its buckets or quantiles apart. */
   #labelsAround(point: DataPoint, name: string): { labels: Label[]; labelsWith(value: string): Label[] } {
-    const byName = this.#resource.labelsOf(point.attributes);
+    const byName = this.resource.labelsOf(point.attributes);
     setOwnLabel(byName, name, "");
     const all = sortedLabels(byName);
     const index = all.findIndex((label) => label.name === name);
@@ -211,7 +236,7 @@ class MetricTranslator {
 
   #translated(point: DataPoint, samples: readonly Sample[]): TranslatedPoint {
     return {
-      resource: this.#resource,
+      resource: this.resource,
       timestampMs: Number(point.timeUnixNano / 1_000_000n),
       samples: hasEnded(point)
         ? samples.map((sample) => ({ ...sample, value: Number.NaN, nan: staleMarker }))
@@ -222,13 +247,18 @@ class MetricTranslator {
   }
 }
 
-function metadataOf({ name, unit, description, data }: Metric): MetricMetadata {
+function metadataOf({ name, unit, description, data }: Metric, keepsNames: boolean): MetricMetadata {
   const type = typeOf(data);
   // A sum that is not monotonic is stored as a gauge, but its unit 1 does not mean a ratio.
   const kind = type === "counter" ? Kind.counter : data.case === "gauge" ? Kind.gauge : Kind.unspecified;
   // The unit is what it adds to a name.
   const spelledUnit = prometheusName({ name: "x", unit, kind: Kind.unspecified }).slice("x_".length);
-  return { name: prometheusName({ name, unit, kind }), type, help: description, unit: spelledUnit };
+  return {
+    name: keepsNames ? name : prometheusName({ name, unit, kind }),
+    type,
+    help: description,
+    unit: spelledUnit,
+  };
 }
 
 function typeOf(data: Metric["data"]): MetricType {

@@ -130,3 +130,20 @@ it("marks a series that has ended as Prometheus does", () => {
   ]);
   expect(points[0]!.samples[0]).toMatchObject({ value: Number.NaN, nan: { high: 0x7ff0_0000, low: 2 } });
 });
+
+it("keeps the names of metrics and attributes as they are sent, when it is set to", () => {
+  const metric = { ...gauge("queue.wait", { "queue.name": "a" }), unit: "s" };
+  const request = requestOf([{ "host.name": "box", "process.pid": 7n }, [metric]]);
+  const { samples, points } = translatedRequest(request, { keepsNames: true });
+  expect(Object.keys(samples)).toEqual([
+    'queue.wait{instance="box",process.pid="7",queue.name="a"}',
+    'target_info{host.name="box",instance="box",process.pid="7"}',
+  ]);
+  expect(points[0]!.metadata).toMatchObject({ name: "queue.wait", unit: "seconds" });
+});
+
+it("rejects a metric of whose name nothing is left", () => {
+  expect(translated([gauge("温度", {})]).rejections).toEqual([
+    ["name_invalid", 1, expect.stringContaining('"温度"')],
+  ]);
+});

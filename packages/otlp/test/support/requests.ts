@@ -65,6 +65,8 @@ export function translated(
       fallbackHost: "sender",
       promoteResourceAttributes: [],
       histogramRanges: [],
+      keepsNames: false,
+      collide: ({ message }) => warnings.push(message),
       reject: (...rejection) => rejections.push(rejection),
       warn: (message) => warnings.push(message),
       ...options,

@@ -90,7 +90,7 @@ function collisionFindings({ collisions }: HealthFacts): Finding[] {
   if (collisions === undefined) return [];
   const { count, last } = collisions;
   const how =
-    last.values === undefined ? "twice in one report" : `with the values ${last.values.join(" and ")}`;
+    last.values === undefined ? "twice in one request" : `with the values ${last.values.join(" and ")}`;
   // The sender chose the series, and the summary is printed on terminals.
   const series = last.series.replace(/\p{C}/gu, "?");
   return [
