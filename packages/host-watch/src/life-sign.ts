@@ -1,5 +1,5 @@
 import { noInstance } from "@mon/store";
-import { ascii, labelField, SampleCursor } from "./sample-cursor.ts";
+import { ascii, decodeLabel, labelField, SampleCursor } from "./sample-cursor.ts";
 
 /** What a report says about its host. */
 export type LifeSign =
@@ -15,7 +15,7 @@ export type LifeSign =
   | "none";
 
 /** Where a sample comes from. */
-export type SampleOrigin = "host" | "rule" | "observer";
+type SampleOrigin = "host" | "rule" | "observer";
 
 const up = ascii("up");
 const probeSuccess = ascii("probe_success");
@@ -27,6 +27,9 @@ const observerPrefixes = ["scrape_", "probe_", "mon_host_"].map(ascii);
 const withoutInstance = labelField("instance", noInstance);
 /** Besides `instance`, these labels name a host. */
 export const hostLabelNames: readonly string[] = ["host_name", "host_id", "host"];
+const hostLabels = hostLabelNames.map(ascii);
+const jobLabel = ascii("job");
+const systemPrefix = ascii("system_");
 /** The number of failed targets that are kept for a host. */
 const failedTargetsMax = 64;
 
@@ -78,38 +81,50 @@ export function beginsWithStaleMarker(bytes: Uint8Array): boolean {
 
 /** Whether no label of a sample names a host. */
 export function isUnnamed(sample: SampleCursor): boolean {
-  if (!sample.hasLabel(withoutInstance)) return false;
-  const labels = sample.labels();
-  return !hostLabelNames.some((name) => labels.has(name));
+  return sample.hasLabel(withoutInstance) && !hostLabels.some((name) => sample.hasLabelNamed(name));
+}
+
+/** The encoded `instance` and `job` labels of a target. */
+interface Target {
+  readonly instance: Uint8Array;
+  readonly job: Uint8Array | undefined;
 }
 
 /** The targets of a host whose last scrape failed, or that Prometheus has removed. */
 export class FailedTargets {
-  /** The `instance` label of each target: as a string, and encoded. */
-  readonly #instances = new Map<string, Uint8Array>();
+  readonly #targets = new Map<string, Target>();
 
   get isEmpty(): boolean {
-    return this.#instances.size === 0;
+    return this.#targets.size === 0;
   }
 
   /** Follows the `up` samples of a report. O(samples). */
   follow(bytes: Uint8Array): void {
     for (cursor.open(bytes); cursor.next(); ) {
       if (!cursor.nameIs(up)) continue;
-      const labels = cursor.labels();
-      const instance = labels.get("instance") ?? "";
-      if (!cursor.isZero && !cursor.isStale) this.#instances.delete(instance);
-      // A failed target without a port may be a probe of a host that sends its samples itself, under the same `instance`.
-      else if (/:\d+$/.test(instance) && this.#instances.size < failedTargetsMax) {
-        const field = cursor.labelFields()[[...labels.keys()].indexOf("instance")]!;
-        this.#instances.set(instance, Uint8Array.from(field));
-      }
+      // The fields are copied, since the bytes of a fragment are used again.
+      const fields = new Map(
+        cursor.labelFields().map((field) => [decodeLabel(field)[0], Uint8Array.from(field)]),
+      );
+      const instance = fields.get("instance");
+      const job = fields.get("job");
+      const key = `${instance} ${job}`;
+      if (!cursor.isZero && !cursor.isStale) this.#targets.delete(key);
+      else if (instance !== undefined && this.#targets.size < failedTargetsMax)
+        this.#targets.set(key, { instance, job });
     }
   }
 
-  /** Whether a sample has the `instance` of a failed target. */
+  /**
+   * Whether a sample has the labels of a failed target; a rule may have dropped `job`. The Collector's machine metrics have no `job`
+   * either, and may have the same `instance`, so they never count.
+   */
   has(sample: SampleCursor): boolean {
-    for (const field of this.#instances.values()) if (sample.hasLabel(field)) return true;
+    if (sample.nameStartsWith(systemPrefix)) return false;
+    for (const { instance, job } of this.#targets.values()) {
+      if (!sample.hasLabel(instance)) continue;
+      if (!sample.hasLabelNamed(jobLabel) || (job !== undefined && sample.hasLabel(job))) return true;
+    }
     return false;
   }
 }

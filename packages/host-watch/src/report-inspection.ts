@@ -18,6 +18,7 @@ const machinePrefixes = [
   ...["node_boot_time", "node_uname_", "windows_cpu_", "windows_memory_", "windows_logical_disk_"],
   ...["cpu_usage_idle", "mem_available", "system_load1"],
 ].map(ascii);
+const machinePrefixesByFirstByte = Map.groupBy(machinePrefixes, (prefix) => prefix[0]);
 /** Labels that a pod or a container gives to all its series, or to its `target_info`. */
 const podLabels = ["pod", "pod_name", "kubernetes_pod_name", "k8s_pod_name", "k8s_pod_uid", "container_id"];
 /** OpenTelemetry's SDKs choose a UUID as `service.instance.id`, which the Collector's remote write turns into `instance`. */
@@ -48,7 +49,7 @@ export function inspect(bytes: Uint8Array): Inspection | undefined {
       if (isUnnamed(cursor)) return undefined;
       shared = cursor.labelFields();
     } else if (!shared.every(isShared)) shared = shared.filter(isShared);
-    isMachine ||= machinePrefixes.some(isNamed);
+    isMachine ||= machinePrefixesByFirstByte.get(cursor.firstByteOfName)?.some(isNamed) === true;
     isPod ||= cursor.nameIs(targetInfo) && hasPodLabel(cursor.labels());
   }
   if (shared === undefined) return undefined;

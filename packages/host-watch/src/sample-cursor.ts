@@ -47,6 +47,10 @@ export class SampleCursor {
     return this.isZero ? 0 : new DataView(buffer, byteOffset).getFloat64(this.#value + 1, true);
   }
 
+  get firstByteOfName(): number {
+    return this.#bytes[this.#name]!;
+  }
+
   nameIs(name: Uint8Array): boolean {
     return this.#value - this.#name === name.length && this.#has(this.#name, name);
   }
@@ -64,6 +68,16 @@ export class SampleCursor {
   hasLabel(field: Uint8Array): boolean {
     for (let at = this.#labelsStart; this.#isLabel(at); at = fieldEnd(this.#bytes, at))
       if (this.#has(at, field)) return true;
+    return false;
+  }
+
+  /** Whether the sample has a label of this name, which is shorter than 128 bytes. */
+  hasLabelNamed(name: Uint8Array): boolean {
+    const bytes = this.#bytes;
+    for (let at = this.#labelsStart; this.#isLabel(at); at = fieldEnd(bytes, at)) {
+      const length = varintEnd(bytes, at + 1) + 1;
+      if (bytes[length] === name.length && this.#has(length + 1, name)) return true;
+    }
     return false;
   }
 

@@ -116,6 +116,21 @@ describe("a sign of life", () => {
     expect(statesOf(node)).toEqual({ slow: "healthy", set: "healthy" });
   });
 
+  it("is a sample of another program with the `instance` of a failed target", async () => {
+    const node = await startedOn(undefined);
+    await pass(node, minute, () =>
+      [
+        ["collector", { system_memory_usage_bytes: 1 }, {}] as const,
+        ["service", { requests: 1 }, { job: "cart" }] as const,
+        ["recorded", { availability: 1 }, { job: "node" }] as const,
+      ].flatMap(([instance, values, labels]) => [
+        reportOf(instance, { up: 0 }, { instance, job: "node" }),
+        reportOf(instance, values, { instance, ...labels }),
+      ]),
+    );
+    expect(statesOf(node)).toEqual({ collector: "healthy", service: "healthy", recorded: "registered" });
+  });
+
   it("makes no host of a job's name, but of Telegraf's label", async () => {
     const node = await startedOn(undefined);
     await pass(node, minute, () => [
