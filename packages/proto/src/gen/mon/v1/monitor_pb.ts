@@ -629,7 +629,7 @@ export const Reason = {
   VALUE_OUT_OF_RANGE: 17,
 
   /**
-   * The series appears twice in one request.
+   * The series appears twice in one report.
    *
    * @generated from enum value: REASON_DUPLICATE_SERIES = 18;
    */
