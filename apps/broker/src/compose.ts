@@ -54,7 +54,13 @@ import {
   Telemetry,
   type TlsFiles,
 } from "@mon/server";
-import { openSeries, prometheusRoutes, ResultCache, readAccess } from "@mon/server/prometheus-api";
+import {
+  createPromqlService,
+  openSeries,
+  prometheusRoutes,
+  ResultCache,
+  readAccess,
+} from "@mon/server/prometheus-api";
 import type { Fragment } from "@mon/store";
 import { type CreatedStore, type Migrations, StoreNode } from "@mon/store-node";
 import { batcherOptions, budgetsOf, intakeOptions, intakeRules } from "./intake-options.ts";
@@ -438,6 +444,7 @@ export function composeBroker(deps: BrokerDeps): BrokerParts {
     services: {
       monitor,
       query: telemetry.queries.measured(createQueryService(queries)),
+      promql: telemetry.queries.measuredPromql(createPromqlService(queries)),
       metadata: descriptions.service,
       hosts: hosts.service,
       scaling: createScalingService({ config, cluster, scaling }),

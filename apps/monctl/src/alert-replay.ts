@@ -1,9 +1,9 @@
 import { replayRules } from "@mon/alerts";
 import { Labels } from "@mon/promql";
+import { BrokerSource } from "./broker-source.ts";
 import type { Context } from "./context.ts";
 import { MonctlError } from "./errors.ts";
 import { parseInstant } from "./instant.ts";
-import { BrokerSource } from "./promql.ts";
 import { readRuleFiles } from "./rule-files.ts";
 import { formatTable } from "./table.ts";
 import { printable } from "./text.ts";

@@ -7,6 +7,7 @@ import {
   EnrollService,
   HostService,
   MonitorService,
+  PromqlService,
   QueryService,
   ScalingService,
 } from "@mon/proto";
@@ -20,6 +21,7 @@ import { traceInterceptor } from "./trace.ts";
 export interface Broker {
   readonly admin: Client<typeof AdminService>;
   readonly query: Client<typeof QueryService>;
+  readonly promql: Client<typeof PromqlService>;
   readonly monitor: Client<typeof MonitorService>;
   readonly enroll: Client<typeof EnrollService>;
   readonly hosts: Client<typeof HostService>;
@@ -78,6 +80,7 @@ export async function connectBroker(
   return {
     admin: createClient(AdminService, transport),
     query: createClient(QueryService, transport),
+    promql: createClient(PromqlService, transport),
     monitor: createClient(MonitorService, transport),
     enroll: createClient(EnrollService, transport),
     hosts: createClient(HostService, transport),

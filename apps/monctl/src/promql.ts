@@ -1,34 +1,15 @@
-import { create } from "@bufbuild/protobuf";
-import {
-  hostLabels,
-  hostMatchers,
-  type Labels,
-  PromqlError,
-  queryInstant,
-  queryRange,
-  type SelectRequest,
-  type SeriesSamples,
-  type SeriesSource,
-} from "@mon/promql";
-import { Kind, type Label, MatchType, type QuerySummary, QuerySummarySchema } from "@mon/proto";
-import type { Matcher } from "@mon/store";
-import { type Broker, eachMessageWithin } from "./broker.ts";
+import { type Labels, PromqlError, parse, typeOf } from "@mon/promql";
+import { Kind, type Label } from "@mon/proto";
 import type { QueryOptions } from "./commands/query.ts";
 import { type Context, showOnce } from "./context.ts";
 import { MonctlError } from "./errors.ts";
+import { type Evaluation, evaluate, type Times } from "./evaluation.ts";
 import { latestView } from "./latest.ts";
 import { type Range, resolveRange } from "./range.ts";
-import { rangeView } from "./range-view.ts";
-import type { SampleRow } from "./sample.ts";
-import { SeriesCollector } from "./series-collector.ts";
+import { rangeView, summaryDocument, summaryNotes } from "./range-view.ts";
+import { type SampleRow, sampleCsv, sampleCsvHeader, sampleDocument } from "./sample.ts";
+import { printable } from "./text.ts";
 import type { View } from "./view.ts";
-
-const matchTypes: Readonly<Record<Matcher["type"], MatchType>> = {
-  "=": MatchType.EQUAL,
-  "!=": MatchType.NOT_EQUAL,
-  "=~": MatchType.REGEXP,
-  "!~": MatchType.NOT_REGEXP,
-};
 
 /** Evaluates PromQL: now, or over a range of time when one is given. */
 export async function queryPromql(context: Context, query: string, options: QueryOptions): Promise<number> {
@@ -56,71 +37,71 @@ export async function queryPromql(context: Context, query: string, options: Quer
         context.output.note(message),
       )
     : undefined;
-  const source = new BrokerSource(await context.broker(), context);
-  const control = { signal: context.stop };
-  return await showOnce(context, async () => {
-    try {
-      return range === undefined
-        ? await instantView(source, query, context.now(), control)
-        : await overRange(source, query, range, options.points ?? false, control);
-    } catch (error) {
-      if (!(error instanceof PromqlError) || error.code === "PROMQL_CANCELLED") throw error;
-      const code = error.code === "PROMQL_INVALID" ? "MONCTL_USAGE" : "MONCTL_FAILURE";
-      throw new MonctlError(code, error.message, { cause: error });
-    }
-  });
+  const nowMs = context.now();
+  const result = await checkedEvaluation(
+    context,
+    query,
+    range ?? { startMs: nowMs, endMs: nowMs, stepMs: 0 },
+  );
+  for (const warning of result.warnings) context.output.note(printable(warning));
+  const isCount = isCounting(query);
+  if (range === undefined) return await showOnce(context, async () => instantView(result, nowMs, isCount));
+  const { format, quiet } = context.settings;
+  if (!quiet && (format === "jsonl" || format === "csv")) return await writeLines(context, result);
+  return await showOnce(context, async () => overRange(result, range, options.points ?? false, isCount));
 }
 
-interface Control {
-  readonly signal: AbortSignal;
-}
-
-async function instantView(
-  source: BrokerSource,
-  query: string,
-  timeMs: number,
-  control: Control,
-): Promise<View> {
-  const result = await queryInstant(source, query, timeMs, control);
-  const { partial, missing } = source.summary;
-  switch (result.type) {
-    case "scalar": {
-      const row = { host: "", name: "", labels: [], kind: Kind.UNSPECIFIED, timeMs, value: result.value };
-      return latestView([row], partial, missing, timeMs);
-    }
-    case "vector": {
-      const isCount = isCounting(query);
-      const rows = result.samples.map(
-        ({ labels, value }): SampleRow => ({ ...seriesOf(labels), timeMs, value, isCount }),
-      );
-      return latestView(rows, partial, missing, timeMs);
-    }
-    default:
-      throw new MonctlError(
-        "MONCTL_USAGE",
-        `the query gives a ${result.type === "string" ? "text" : "range vector"}, not values`,
-        {
-          hint: "for the samples of a series write its selector, and --start",
-        },
-      );
+/** Checks the query here first, so that a mistake in it has the same message whichever broker is asked. */
+async function checkedEvaluation(context: Context, query: string, times: Times): Promise<Evaluation> {
+  try {
+    const type = typeOf(parse(query, { stepMs: times.stepMs, rangeMs: times.endMs - times.startMs }));
+    if (type === "scalar" || type === "vector") return await evaluate(context, query, times);
+    throw new MonctlError(
+      "MONCTL_USAGE",
+      `the query gives a ${type === "string" ? "text" : "range vector"}, not values`,
+      {
+        hint: "for the samples of a series write its selector, and --start",
+      },
+    );
+  } catch (error) {
+    if (!(error instanceof PromqlError) || error.code === "PROMQL_CANCELLED") throw error;
+    const code = error.code === "PROMQL_INVALID" ? "MONCTL_USAGE" : "MONCTL_FAILURE";
+    throw new MonctlError(code, error.message, { cause: error });
   }
 }
 
-async function overRange(
-  source: BrokerSource,
-  query: string,
-  range: Range,
-  points: boolean,
-  control: Control,
-): Promise<View> {
-  const { series } = await queryRange(source, query, range, control);
+function instantView({ series, summary }: Evaluation, timeMs: number, isCount: boolean): View {
+  const rows = series.map(
+    ({ labels, values }): SampleRow => ({ ...seriesOf(labels), timeMs, value: values[0]!, isCount }),
+  );
+  return latestView(rows, summary.partial, summary.missing, timeMs);
+}
+
+function overRange({ series, summary }: Evaluation, range: Range, points: boolean, isCount: boolean): View {
   const collected = series.map(({ labels, timestampsMs, values }) => ({
     ...seriesOf(labels),
     timesMs: [...timestampsMs],
     values: [...values],
-    isCount: isCounting(query),
+    isCount,
   }));
-  return rangeView(collected, { ...source.summary, series: series.length }, range, points);
+  return rangeView(collected, summary, range, points);
+}
+
+/** Writes a line for each value, in the form that a selector's values have. */
+async function writeLines({ settings, output }: Context, { series, summary }: Evaluation): Promise<number> {
+  const csv = settings.format === "csv";
+  if (csv && settings.headers) await output.write(sampleCsvHeader);
+  for (const { labels, timestampsMs, values } of series) {
+    const identity = seriesOf(labels);
+    const lines = Array.from(values, (value, index) => {
+      const row = { ...identity, timeMs: timestampsMs[index]!, value };
+      return csv ? sampleCsv(row) : `${JSON.stringify(sampleDocument(row))}\n`;
+    });
+    await output.write(lines.join(""));
+  }
+  if (!csv) await output.write(`${JSON.stringify({ summary: summaryDocument(summary) })}\n`);
+  for (const note of summaryNotes(summary)) output.note(note);
+  return 0;
 }
 
 /** Whether a query counts series or samples. `count by (__name__)` keeps the name of a metric, but not its unit. */
@@ -141,48 +122,4 @@ function seriesOf(labels: Labels): { host: string; name: string; labels: Label[]
     labels: others.map(([name, value]) => ({ name, value }) as Label),
     kind: Kind.UNSPECIFIED,
   };
-}
-
-/** Reads series from a broker. */
-export class BrokerSource implements SeriesSource {
-  readonly #broker: Broker;
-  readonly #context: Context;
-  /** What the answers said of themselves, together. */
-  summary: QuerySummary = create(QuerySummarySchema);
-
-  constructor(broker: Broker, context: Context) {
-    this.#broker = broker;
-    this.#context = context;
-  }
-
-  async *select({ matchers, afterMs, untilMs }: SelectRequest): AsyncGenerator<readonly SeriesSamples[]> {
-    for (const conditions of hostMatchers(matchers)) {
-      const request = {
-        matchers: conditions.map(({ label, type, value }) => ({ label, type: matchTypes[type], value })),
-        startMs: BigInt(Math.floor(afterMs) + 1),
-        endMs: BigInt(Math.floor(untilMs)),
-      };
-      const collector = new SeriesCollector(Number.POSITIVE_INFINITY);
-      for await (const message of eachMessageWithin(this.#context.settings.timeoutMs, (silence) =>
-        this.#broker.query.queryRange(request, { signal: AbortSignal.any([this.#context.stop, silence]) }),
-      )) {
-        collector.add(message);
-        if (message.summary !== undefined) this.#note(message.summary);
-      }
-      yield collector.series.map(({ host, name, labels, timesMs, values }) => ({
-        labels: hostLabels(host, { name, labels }),
-        timestampsMs: Float64Array.from(timesMs),
-        values: Float64Array.from(values),
-      }));
-    }
-  }
-
-  #note({ samplesRead, partial, missing, ageMs }: QuerySummary): void {
-    this.summary = create(QuerySummarySchema, {
-      samplesRead: this.summary.samplesRead + samplesRead,
-      partial: this.summary.partial || partial,
-      missing: [...new Set([...this.summary.missing, ...missing])],
-      ageMs: Math.max(this.summary.ageMs, ageMs),
-    });
-  }
 }

@@ -44,6 +44,47 @@ describe("query with PromQL", () => {
     ]);
   });
 
+  it("writes a range as CSV and as JSON lines", async () => {
+    const args = ["count(system_cpu_utilization_ratio)", "--start", "-10s", "--step", "10s", "-o"];
+    expect((await query(...args, "csv")).stdout.split("\r\n")).toEqual([
+      "host,series,time,time_ms,value",
+      expect.stringMatching(new RegExp(`,${dataStartMs + 50_000},6$`)),
+      expect.stringMatching(new RegExp(`,${dataStartMs + 60_000},6$`)),
+      "",
+    ]);
+    const lines = (await query(...args, "jsonl")).stdout.trimEnd().split("\n");
+    expect(lines.map((line) => JSON.parse(line))).toMatchObject([
+      { value: 6 },
+      { value: 6 },
+      { summary: { seriesCount: 1 } },
+    ]);
+  });
+
+  it("lets a broker evaluate it that can, and reads no samples", async () => {
+    await using current = await startBroker({
+      promql: {
+        async *evaluate({ endMs }) {
+          yield {};
+          yield {
+            series: [
+              { labels: [{ name: "instance", value: "db-0" }], timestampsMs: [Number(endMs)], values: [42] },
+            ],
+          };
+          yield { summary: { series: 1 }, warnings: ["a bucket is missing"] };
+        },
+      },
+    });
+    const { stdout, stderr } = await runToEnd(["query", "sum(x)", "--json", "--broker", current.url], {
+      now: dataStartMs,
+    });
+    expect(JSON.parse(stdout)).toMatchObject({
+      values: [{ host: "db-0", timeMs: dataStartMs, value: 42 }],
+      partial: false,
+    });
+    expect(stderr).toContain("a bucket is missing");
+    expect(current.requests.map(({ method }) => method)).toEqual(["Evaluate"]);
+  });
+
   it.each([
     [["raet(x[5m])"], 'unknown function with name "raet": did you mean rate()?'],
     [["sum(x)", "--agg", "avg"], "--agg is for a selector"],

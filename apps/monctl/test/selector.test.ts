@@ -147,3 +147,13 @@ describe("an assignment", () => {
     },
   );
 });
+
+it("quotes names that the classic syntax does not allow, and reads them back", () => {
+  const text = '{"http.requests","http.method"=~"GET|PUT",job="api"}';
+  const selector = parseSelector(text);
+  expect(selector).toMatchObject({
+    name: "http.requests",
+    matchers: [{ label: "http.method" }, { label: "job" }],
+  });
+  expect(formatSelector(selector)).toBe(text);
+});

@@ -22,6 +22,7 @@ export {
 export { reachOf } from "./evaluate/reach.ts";
 export { hostLabels, hostMatchers } from "./host-series.ts";
 export { Labels } from "./labels.ts";
+export { mergeSeries, overlap } from "./merge-series.ts";
 export type { SelectEstimate, SelectRequest, SeriesSamples, SeriesSource } from "./source.ts";
 export { typeOf } from "./syntax/check-types.ts";
 export type { QueryTimes } from "./syntax/duration-expression.ts";

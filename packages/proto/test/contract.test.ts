@@ -196,6 +196,7 @@ describe("services", () => {
       "mon.v1.PeerService/Identify unary",
       "mon.v1.PeerService/Join unary",
       "mon.v1.PeerService/Ping unary",
+      "mon.v1.PromqlService/Evaluate server_streaming",
       "mon.v1.QueryService/ListHosts unary",
       "mon.v1.QueryService/ListMetrics unary",
       "mon.v1.QueryService/QueryHostResources unary",

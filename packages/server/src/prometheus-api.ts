@@ -5,6 +5,7 @@
  */
 
 export { type PrometheusRoutesDeps, prometheusRoutes } from "./prometheus-api/prometheus-routes.ts";
+export { createPromqlService } from "./prometheus-api/promql-service.ts";
 export { readAccess } from "./prometheus-api/read-access.ts";
 export { type KnownResult, ResultCache } from "./prometheus-api/result-cache.ts";
 export { openSeries, type StoredSeries } from "./prometheus-api/stored-series.ts";

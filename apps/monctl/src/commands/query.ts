@@ -28,7 +28,7 @@ export function addQuery(program: Command, choose: Choose): void {
     .description(
       "Shows the values of the chosen series over a range of time: the trend, the smallest, mean, largest and last.\n" +
         "Without --step and --agg these are the samples as stored.\n" +
-        "Any other PromQL is evaluated now, or with --start, --end or --step over a range of time.",
+        "The broker evaluates any other PromQL: now, or with --start, --end or --step over a range of time.",
     )
     .argument(
       "<selector>",

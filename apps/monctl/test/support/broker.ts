@@ -17,6 +17,7 @@ import {
   MemberState,
   MonitorService,
   PeerHealth,
+  PromqlService,
   QueryService,
   Reason,
   type Report,
@@ -28,6 +29,8 @@ import {
 type Services = {
   admin: Partial<ServiceImpl<typeof AdminService>>;
   query: Partial<ServiceImpl<typeof QueryService>>;
+  /** Absent by default, as in older brokers. */
+  promql: Partial<ServiceImpl<typeof PromqlService>>;
   monitor: Partial<ServiceImpl<typeof MonitorService>>;
   scaling: Partial<ServiceImpl<typeof ScalingService>>;
   hosts: Partial<ServiceImpl<typeof HostService>>;
@@ -74,6 +77,7 @@ export async function startBroker(replaced: Partial<Services> = {}): Promise<Tes
   const routes = (router: ConnectRouter): void => {
     router.service(AdminService, { ...admin, ...clusterOf(() => address), ...replaced.admin });
     router.service(QueryService, { ...query, ...replaced.query });
+    if (replaced.promql !== undefined) router.service(PromqlService, replaced.promql);
     router.service(MonitorService, { ...monitor, ...replaced.monitor });
     router.service(ScalingService, { ...scaling, ...replaced.scaling });
     router.service(HostService, { ...hosts, ...replaced.hosts });

@@ -61,6 +61,7 @@ export const audiences: ReadonlyMap<string, Audience> = new Map<string, Audience
   ["mon.v1.QueryService/ListMetrics", readers],
   ["mon.v1.QueryService/QueryHostResources", readers],
   ["mon.v1.QueryService/Watch", readers],
+  ["mon.v1.PromqlService/Evaluate", readers],
   ["mon.v1.AdminService/Status", readers],
   ["mon.v1.AdminService/Backup", admins],
   ["mon.v1.AdminService/Restore", admins],

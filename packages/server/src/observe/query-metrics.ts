@@ -1,5 +1,5 @@
 import { Code, ConnectError, type HandlerContext, type ServiceImpl } from "@connectrpc/connect";
-import type { QueryService } from "@mon/proto";
+import type { PromqlService, QueryService } from "@mon/proto";
 import { codeName, type Route, type Routes } from "@mon/rpc";
 import { addCounters, addDurationHistograms, RollingLatency } from "@mon/runtime";
 import type { Registry } from "prom-client";
@@ -41,6 +41,11 @@ export class QueryMetrics {
       listHosts: this.#unary("ListHosts", service.listHosts),
       listMetrics: this.#unary("ListMetrics", service.listMetrics),
     };
+  }
+
+  /** Wraps the service that evaluates PromQL, and measures its queries. */
+  measuredPromql(service: ServiceImpl<typeof PromqlService>): ServiceImpl<typeof PromqlService> {
+    return { evaluate: this.#stream("Evaluate", service.evaluate) };
   }
 
   /** Wraps HTTP routes, and measures their queries. The method of each is its path, and has series from its first query on. */

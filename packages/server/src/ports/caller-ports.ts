@@ -8,6 +8,7 @@ import {
   HostService,
   MetadataService,
   MonitorService,
+  PromqlService,
   QueryService,
   ScalingService,
 } from "@mon/proto";
@@ -34,6 +35,7 @@ type Handlers<Service extends DescService> = Partial<ServiceImpl<Service>>;
 export interface CallerServices {
   readonly monitor: MonitorHandlers;
   readonly query: Handlers<typeof QueryService>;
+  readonly promql?: Handlers<typeof PromqlService>;
   readonly metadata?: Handlers<typeof MetadataService>;
   readonly hosts: Handlers<typeof HostService>;
   readonly scaling: Handlers<typeof ScalingService>;
@@ -101,9 +103,18 @@ const twinOfPush: DescMethodUnary<typeof PushBatchSchema, typeof MonitorService.
 };
 
 /** Services that both ports have, and that gRPC health knows by name. */
-const services = [MonitorService, QueryService, AdminService, HostService, ScalingService, AlertService];
+const services = [
+  MonitorService,
+  QueryService,
+  AdminService,
+  HostService,
+  ScalingService,
+  AlertService,
+  PromqlService,
+  MetadataService,
+];
 /** Those whose messages are small: over HTTP a body has its own limit for them. */
-const smallServices = [QueryService, HostService, ScalingService, AlertService, AdminService];
+const smallServices = [QueryService, PromqlService, HostService, ScalingService, AlertService, AdminService];
 /** Backups are compressed already. */
 const uncompressed = { compressMinBytes: 0xffff_ffff };
 
@@ -252,10 +263,11 @@ function httpLimits(limits: CallerLimits): RpcLimits {
 /** What both ports answer. */
 function addServices(
   router: ConnectRouter,
-  { monitor, query, metadata, hosts, scaling, alerts }: CallerServices,
+  { monitor, query, promql, metadata, hosts, scaling, alerts }: CallerServices,
 ): void {
   router.service(MonitorService, monitor.typed);
   router.service(QueryService, query);
+  if (promql !== undefined) router.service(PromqlService, promql);
   if (metadata !== undefined) router.service(MetadataService, metadata);
   router.service(HostService, hosts);
   router.service(ScalingService, scaling);

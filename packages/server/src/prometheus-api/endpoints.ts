@@ -188,6 +188,12 @@ function rangeOf(parameters: Parameters): QueryRange {
     endMs: parameters.time("end"),
     stepMs: parameters.duration("step"),
   };
+  assertRange(range);
+  return range;
+}
+
+/** @throws {ApiError} for a range that ends before it starts, or has too many steps */
+export function assertRange(range: QueryRange): void {
   if (range.endMs < range.startMs) {
     throw new ApiError("bad_data", `invalid parameter "end": end timestamp must not be before start time`);
   }
@@ -197,7 +203,6 @@ function rangeOf(parameters: Parameters): QueryRange {
       "exceeded maximum resolution of 11,000 points per timeseries. Try decreasing the query resolution (?step=XX)",
     );
   }
-  return range;
 }
 
 function engineOptions({ samplesMax }: EndpointDeps, parameters: Parameters, signal: AbortSignal) {

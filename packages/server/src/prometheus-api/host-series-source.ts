@@ -9,7 +9,6 @@ import {
 } from "@mon/promql";
 import { type QueryView, queryLatest } from "@mon/query";
 import {
-  baseRuleHostId,
   type HostRuns,
   type LatestSample,
   type Matcher,
@@ -19,7 +18,9 @@ import {
   seriesKey,
   type TimeRange,
 } from "@mon/store";
-import { ContinuedSeries } from "./continued-series.ts";
+import { type Position, SeriesMerger, type StoredBatch, type UnmergedSeries } from "./series-merger.ts";
+import { SharedInstances } from "./shared-instances.ts";
+import { findSplitSeries } from "./split-series.ts";
 
 /** Series that are handed on at once: the query lets others run in between. */
 const seriesAtOnce = 1_000;
@@ -28,10 +29,13 @@ const examplesMax = 10;
 const probesMax = 3;
 /** A batch with either is large enough. */
 const gatheredMin = { series: 250, samples: 20_000 } as const;
+/** A selection up to this size is read whole before it is merged. For a larger one, a look at the index costs little in comparison. */
+const readAheadMax = { series: 20_000, samples: 200_000 } as const;
 
 /**
  * The series of hosts, as PromQL sees them: with the metric's name as `__name__`, and the host's id as `instance` where a series has no
- * such label.
+ * such label. Stored series whose labels are then equal are merged into one: those of a pod that has moved to another node, of a host
+ * that has changed its protocol, and of rules, which continue under a new id every hour.
  */
 export class HostSeriesSource implements SeriesSource {
   readonly #view: QueryView;
@@ -45,12 +49,8 @@ export class HostSeriesSource implements SeriesSource {
     this.#missing = missing;
   }
 
-  async *select(request: SelectRequest): AsyncGenerator<readonly SeriesSamples[]> {
-    for (const matchers of hostMatchers(request.matchers)) {
-      yield* gathered(
-        request.lastOnly ? this.#selectLast(matchers, request) : this.#selectRange(matchers, request),
-      );
-    }
+  select(request: SelectRequest): AsyncGenerator<readonly SeriesSamples[]> {
+    return gathered(this.#merged(request));
   }
 
   /** Series are counted in the index; samples are estimated from those of one metric of a few hosts. */
@@ -82,30 +82,70 @@ export class HostSeriesSource implements SeriesSource {
     return { series, samples: Math.round(series * mean), examples };
   }
 
-  /** Hosts come in the order of their ids, so the pieces of only one base id of rules are held at a time. */
-  async *#selectRange(
-    matchers: readonly Matcher[],
-    request: SelectRequest,
-  ): AsyncGenerator<readonly SeriesSamples[]> {
-    const continued = new ContinuedSeries();
-    let heldId: string | undefined;
-    for await (const host of selectSamples(this.#view, this.#selectorOf(matchers, request))) {
-      const baseId = baseRuleHostId(host.hostId);
-      if (baseId !== heldId) yield* continued.take(seriesAtOnce);
-      heldId = baseId;
-      yield* this.#samplesOf(host, continued);
+  async *#merged(request: SelectRequest): AsyncGenerator<readonly SeriesSamples[]> {
+    const shared = new SharedInstances();
+    const ahead: StoredBatch[] = [];
+    const size = { series: 0, samples: 0 };
+    let merger: SeriesMerger | undefined;
+    for await (const batch of this.#stored(request, shared)) {
+      if (merger !== undefined) {
+        for (const series of merger.add(batch)) yield series;
+        continue;
+      }
+      ahead.push(batch);
+      size.series += batch.series.length;
+      for (const { values } of batch.series) size.samples += values.length;
+      if (size.series <= readAheadMax.series && size.samples <= readAheadMax.samples) continue;
+      const selectors = hostMatchers(request.matchers).map((matchers) => this.#selectorOf(matchers, request));
+      merger = new SeriesMerger(await findSplitSeries(this.#view, selectors, this.#breathe));
+      yield* mergedBy(merger, ahead.splice(0));
     }
-    yield* continued.take(seriesAtOnce);
+    merger ??= new SeriesMerger({ instances: shared.values });
+    yield* mergedBy(merger, ahead);
+    yield* merger.finish();
+    if (merger.unmerged.ends.size > 0) yield* this.#unreduced(request, merger.unmerged);
+  }
+
+  /** Reads some series again, with all their samples. */
+  async *#unreduced(request: SelectRequest, split: UnmergedSeries): AsyncGenerator<readonly SeriesSamples[]> {
+    const merger = new SeriesMerger(split);
+    const isSplit = ({ labels }: SeriesSamples): boolean =>
+      split.instances.has(labels.get("instance")) && split.ends.has(labels.key);
+    const whole = { ...request, reduction: undefined };
+    for await (const { position, series } of this.#stored(whole, new SharedInstances(), split.hostIds))
+      yield* merger.add({ position, series: series.filter(isSplit) });
+    yield* merger.finish();
+  }
+
+  /** The series as they are stored. @param shared - gets each of them */
+  async *#stored(
+    request: SelectRequest,
+    shared: SharedInstances,
+    hostIds?: ReadonlySet<string>,
+  ): AsyncGenerator<StoredBatch> {
+    for (const [index, matchers] of hostMatchers(request.matchers).entries()) {
+      if (request.lastOnly) {
+        yield* this.#selectLast(matchers, request, shared);
+        continue;
+      }
+      const selector = {
+        ...this.#selectorOf(matchers, request),
+        ...(hostIds && { hostIds: [...hostIds].sort() }),
+      };
+      for await (const host of selectSamples(this.#view, selector))
+        for (const batch of this.#samplesOf(host, shared, { selector: index, hostId: host.hostId }))
+          yield batch;
+    }
   }
 
   /** Newest values are kept ready; only series that went on after the instant asked for are read. */
   async *#selectLast(
     matchers: readonly Matcher[],
     { afterMs, untilMs, signal }: SelectRequest,
-  ): AsyncGenerator<readonly SeriesSamples[]> {
+    shared: SharedInstances,
+  ): AsyncGenerator<StoredBatch> {
     const control = { breathe: this.#breathe, ...(signal && { signal }) };
     const newer = new Map<string, Set<string>>();
-    const continued = new ContinuedSeries();
     for (let after: string | undefined; ; ) {
       const { hosts, next } = await queryLatest(
         this.#view,
@@ -114,23 +154,21 @@ export class HostSeriesSource implements SeriesSource {
       );
       let found: SeriesSamples[] = [];
       for (const { hostId, samples } of hosts) {
-        const isContinued = baseRuleHostId(hostId) !== undefined;
         for (const sample of samples) {
           if (sample.timestampMs > untilMs) {
             const keys = newer.get(hostId) ?? new Set();
             newer.set(hostId, keys.add(seriesKey(sample)));
           } else if (sample.timestampMs > afterMs) {
             const timestampsMs = arrayOf(sample.timestampMs);
-            const series = { labels: hostLabels(hostId, sample), timestampsMs, values: lastValueOf(sample) };
-            if (isContinued) continued.add(series);
-            else found.push(series);
+            shared.add(hostId, sample);
+            found.push({ labels: hostLabels(hostId, sample), timestampsMs, values: lastValueOf(sample) });
           }
           if (found.length < seriesAtOnce) continue;
-          yield found;
+          yield { position: undefined, series: found };
           found = [];
         }
       }
-      yield found;
+      yield { position: undefined, series: found };
       if (next === undefined) break;
       after = next;
     }
@@ -139,10 +177,9 @@ export class HostSeriesSource implements SeriesSource {
       for await (const host of selectSamples(this.#view, { ...selector, hostIds: [...newer.keys()] })) {
         const keys = newer.get(host.hostId);
         const runs = host.runs.filter(({ series }) => keys?.has(seriesKey(series)));
-        yield* this.#samplesOf({ ...host, runs }, continued);
+        yield* this.#samplesOf({ ...host, runs }, shared, undefined);
       }
     }
-    yield* continued.take(seriesAtOnce);
   }
 
   #selectorOf(
@@ -152,20 +189,37 @@ export class HostSeriesSource implements SeriesSource {
     return { matchers, range: rangeOf(afterMs, untilMs), reduction, ...(signal && { signal }) };
   }
 
-  /** @param continued - gets the series of rules instead, which may go on under another id */
-  *#samplesOf({ hostId, runs, missing }: HostRuns, continued: ContinuedSeries): Generator<SeriesSamples[]> {
+  *#samplesOf(
+    { hostId, runs, missing }: HostRuns,
+    shared: SharedInstances,
+    position: Position | undefined,
+  ): Generator<StoredBatch> {
     for (const reason of missing) this.#missing.add(reason);
     for (let begin = 0; begin < runs.length; begin += seriesAtOnce) {
       const batch = runs
         .slice(begin, begin + seriesAtOnce)
-        .map(({ series, timestampsMs, values, skipped }) => ({
-          labels: hostLabels(hostId, series),
-          ...{ timestampsMs, values, skipped },
-        }));
-      if (baseRuleHostId(hostId) === undefined) yield batch;
-      else for (const piece of batch) continued.add(piece);
+        .map(({ series, timestampsMs, values, skipped }) => {
+          shared.add(hostId, series);
+          return { labels: hostLabels(hostId, series), timestampsMs, values, skipped };
+        });
+      yield { position, series: batch };
     }
   }
+}
+
+/** Passes batches that are in memory through a merger, and joins the small ones: each step of an asynchronous generator has a cost. */
+function* mergedBy(
+  merger: SeriesMerger,
+  batches: readonly StoredBatch[],
+): Generator<readonly SeriesSamples[]> {
+  let all: SeriesSamples[] = [];
+  for (const batch of batches) {
+    for (const series of merger.add(batch)) all.push(...series);
+    if (all.length < gatheredMin.series) continue;
+    yield all;
+    all = [];
+  }
+  yield all;
 }
 
 /** Joins the small batches of single hosts: each batch costs the engine as much as a thousand samples. */

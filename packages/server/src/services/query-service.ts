@@ -226,7 +226,7 @@ async function* answerRange(deps: QueryDeps, request: QueryRangeRequest, context
 }
 
 /** The warnings and completeness of an answer. @param ofStore - what may be missing in the data that was read */
-function completeness(
+export function completeness(
   { clockProblem }: QueryDeps,
   ofStore: Iterable<string>,
 ): { partial: boolean; missing: string[] } {

@@ -2,6 +2,7 @@ import { expect, it } from "vitest";
 import { blockMs, blockStart } from "../block.ts";
 import type { Fragment } from "../fragment.ts";
 import { Kind } from "../sample.ts";
+import { selectSamples } from "../select-by-host.ts";
 import type { Partition } from "../store.ts";
 import {
   collect,
@@ -34,6 +35,33 @@ export function upkeepClaims(subject: Subject): void {
     });
     expect(await readPoints(store, { hostId: "gone", ...everything })).toEqual({});
     expect(await store.latest(["gone"])).toEqual([]);
+  });
+
+  it("finds series by any UTF-8 name, before and after packing", async () => {
+    const { store } = subject;
+    const start = blockStart("h", t0);
+    // The last two have one order in UTF-8 and the other in UTF-16.
+    const names = ["a.b", 'a{b="c"}', "a\u0000\n,", "__replica__", "温度 °C", "\ufeff", "\u{1f600}"];
+    const samples = names.map((name, value) => ({ ...gauge(name, value), labels: [{ name, value: "v" }] }));
+    for (let i = 0; i < 20; i++) await subject.write(report("h", start + i * 1_000, ...samples));
+    const expectFound = async (): Promise<void> => {
+      for (const { name, labels, value } of samples) {
+        const matchers = [
+          { label: "__name__", type: "=", value: name },
+          { label: name, type: "=", value: "v" },
+        ] as const;
+        const hosts = await collect(selectSamples(store, { matchers, range: everything }));
+        expect(hosts.flatMap(({ runs }) => runs)).toMatchObject([
+          { series: { name, labels }, values: new Float64Array(20).fill(value) },
+        ]);
+      }
+      expect((await store.latest(["h"]))[0]!.samples.map(({ name }) => name).sort()).toEqual(
+        names.toSorted(),
+      );
+    };
+    await expectFound();
+    await store.pack(start + blockMs);
+    await expectFound();
   });
 
   it("does not trim a host that has no data yet and was described after the cut", async () => {

@@ -1,0 +1,69 @@
+import { create } from "@bufbuild/protobuf";
+import {
+  hostLabels,
+  hostMatchers,
+  mergeSeries,
+  type SelectRequest,
+  type SeriesSamples,
+  type SeriesSource,
+} from "@mon/promql";
+import { MatchType, type QuerySummary, QuerySummarySchema } from "@mon/proto";
+import type { Matcher } from "@mon/store";
+import { type Broker, eachMessageWithin } from "./broker.ts";
+import type { Context } from "./context.ts";
+import { SeriesCollector } from "./series-collector.ts";
+
+const matchTypes: Readonly<Record<Matcher["type"], MatchType>> = {
+  "=": MatchType.EQUAL,
+  "!=": MatchType.NOT_EQUAL,
+  "=~": MatchType.REGEXP,
+  "!~": MatchType.NOT_REGEXP,
+};
+
+/** Reads series from a broker, for queries that monctl evaluates itself. It holds all series of a selector. */
+export class BrokerSource implements SeriesSource {
+  readonly #broker: Broker;
+  readonly #context: Context;
+  /** What the answers said of themselves, together. */
+  summary: QuerySummary = create(QuerySummarySchema);
+
+  constructor(broker: Broker, context: Context) {
+    this.#broker = broker;
+    this.#context = context;
+  }
+
+  async *select({ matchers, afterMs, untilMs }: SelectRequest): AsyncGenerator<readonly SeriesSamples[]> {
+    const pieces: SeriesSamples[] = [];
+    for (const conditions of hostMatchers(matchers)) {
+      const request = {
+        matchers: conditions.map(({ label, type, value }) => ({ label, type: matchTypes[type], value })),
+        startMs: BigInt(Math.floor(afterMs) + 1),
+        endMs: BigInt(Math.floor(untilMs)),
+      };
+      const collector = new SeriesCollector(Number.POSITIVE_INFINITY);
+      for await (const message of eachMessageWithin(this.#context.settings.timeoutMs, (silence) =>
+        this.#broker.query.queryRange(request, { signal: AbortSignal.any([this.#context.stop, silence]) }),
+      )) {
+        collector.add(message);
+        if (message.summary !== undefined) this.#note(message.summary);
+      }
+      for (const { host, name, labels, timesMs, values } of collector.series) {
+        pieces.push({
+          labels: hostLabels(host, { name, labels }),
+          timestampsMs: Float64Array.from(timesMs),
+          values: Float64Array.from(values),
+        });
+      }
+    }
+    yield Array.from(Map.groupBy(pieces, ({ labels }) => labels.key).values(), mergeSeries);
+  }
+
+  #note({ samplesRead, partial, missing, ageMs }: QuerySummary): void {
+    this.summary = create(QuerySummarySchema, {
+      samplesRead: this.summary.samplesRead + samplesRead,
+      partial: this.summary.partial || partial,
+      missing: [...new Set([...this.summary.missing, ...missing])],
+      ageMs: Math.max(this.summary.ageMs, ageMs),
+    });
+  }
+}

@@ -1,0 +1,14 @@
+import type { ServiceImpl } from "@connectrpc/connect";
+import type { PromqlService } from "@mon/proto";
+import type { QueryDeps } from "../services/query-service.ts";
+
+/** `mon.v1.PromqlService`. */
+export function createPromqlService(deps: QueryDeps): ServiceImpl<typeof PromqlService> {
+  return {
+    async *evaluate(request, { signal }) {
+      // The engine is loaded for the first query: a broker starts faster without it.
+      const { evaluate } = await import("./engine.ts");
+      yield* evaluate(deps, request, signal);
+    },
+  };
+}

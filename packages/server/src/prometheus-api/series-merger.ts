@@ -1,0 +1,119 @@
+import { mergeSeries, overlap, PromqlError, type SeriesSamples } from "@mon/promql";
+
+/** Where series are read. Selectors are read in turn and stores give hosts in order, so positions only increase. */
+export interface Position {
+  readonly selector: number;
+  readonly hostId: string;
+}
+
+/** Series as they are stored: others may have the same labels. */
+export interface StoredBatch {
+  /** Undefined when the series are of several hosts, or out of order. */
+  readonly position: Position | undefined;
+  readonly series: readonly SeriesSamples[];
+}
+
+/** Which series may be stored in several pieces. */
+export interface SplitSeries {
+  /** Their values of `instance`. */
+  readonly instances: ReadonlySet<string>;
+  /** The position of the last piece, by the key of the labels. Without it, all series of those instances are held to the end. */
+  readonly ends?: ReadonlyMap<string, Position>;
+}
+
+/** Series whose pieces overlap and were reduced. They have to be read again with all their samples. */
+export interface UnmergedSeries extends Required<SplitSeries> {
+  /** The hosts that have the pieces. */
+  readonly hostIds: ReadonlySet<string>;
+}
+
+/** Samples that may wait for other pieces of their series: 128 MB. */
+const heldSamplesMax = 8_000_000;
+
+/** Holds the pieces of split series until the last one has been read, and passes all other series on. */
+export class SeriesMerger {
+  readonly #split: SplitSeries;
+  readonly #held = new Map<string, { readonly pieces: SeriesSamples[]; readonly positions: Position[] }>();
+  #heldSamples = 0;
+  /** The entries of `ends` that have not been passed, the next one last. */
+  readonly #ahead: (readonly [key: string, end: Position])[];
+  readonly #unmerged = {
+    instances: new Set<string>(),
+    ends: new Map<string, Position>(),
+    hostIds: new Set<string>(),
+  };
+
+  constructor(split: SplitSeries) {
+    this.#split = split;
+    this.#ahead = [...(split.ends ?? [])].sort(([, a], [, b]) => comparePositions(b, a));
+  }
+
+  /** The series that were left out. */
+  get unmerged(): UnmergedSeries {
+    return this.#unmerged;
+  }
+
+  /**
+   * @returns the series that are whole now
+   * @throws {PromqlError} PROMQL_TOO_LARGE
+   */
+  *add({ position, series }: StoredBatch): Generator<readonly SeriesSamples[]> {
+    const { instances, ends } = this.#split;
+    if (instances.size === 0) {
+      yield series;
+      return;
+    }
+    while (
+      position !== undefined &&
+      this.#ahead.length > 0 &&
+      comparePositions(this.#ahead.at(-1)![1], position) < 0
+    )
+      yield this.#release(this.#ahead.pop()![0]);
+    const whole: SeriesSamples[] = [];
+    for (const one of series) {
+      const isSplit = instances.has(one.labels.get("instance")) && (ends?.has(one.labels.key) ?? true);
+      if (isSplit) this.#hold(one, position);
+      else whole.push(one);
+    }
+    yield whole;
+  }
+
+  /** @returns the series that are still held */
+  *finish(): Generator<readonly SeriesSamples[]> {
+    for (const key of this.#held.keys()) yield this.#release(key);
+  }
+
+  #hold(piece: SeriesSamples, position: Position | undefined): void {
+    const { labels, values } = piece;
+    this.#heldSamples += values.length;
+    if (this.#heldSamples > heldSamplesMax) {
+      throw new PromqlError(
+        "PROMQL_TOO_LARGE",
+        `the query holds more than ${heldSamplesMax} samples of ${labels.get("__name__")} at once: ask for a shorter range or fewer series`,
+      );
+    }
+    const held = this.#held.get(labels.key) ?? { pieces: [], positions: [] };
+    held.pieces.push(piece);
+    if (position !== undefined) held.positions.push(position);
+    this.#held.set(labels.key, held);
+  }
+
+  #release(key: string): SeriesSamples[] {
+    const held = this.#held.get(key);
+    if (held === undefined) return [];
+    const { pieces, positions } = held;
+    this.#held.delete(key);
+    for (const { values } of pieces) this.#heldSamples -= values.length;
+    if (pieces.every(({ skipped }) => skipped === undefined) || !overlap(pieces))
+      return [mergeSeries(pieces)];
+    this.#unmerged.instances.add(pieces[0]!.labels.get("instance"));
+    // Only reads of a range are reduced, and they have positions.
+    this.#unmerged.ends.set(key, positions.at(-1)!);
+    for (const { hostId } of positions) this.#unmerged.hostIds.add(hostId);
+    return [];
+  }
+}
+
+function comparePositions(a: Position, b: Position): number {
+  return a.selector - b.selector || (a.hostId < b.hostId ? -1 : a.hostId > b.hostId ? 1 : 0);
+}

@@ -1,0 +1,29 @@
+import { noInstance, type Series } from "@mon/store";
+
+/**
+ * Finds the values of `instance` that come from more than one place: from two hosts, or from one host both as its id and as a stored
+ * label. Only series with such a value can have the same labels as another, so nearly all series need no comparison.
+ */
+export class SharedInstances {
+  /** The values as PromQL shows them: empty for series without the label. */
+  readonly values: Set<string> = new Set();
+  /** The first place of each value. */
+  readonly #places = new Map<string, string>();
+  #lastHostId = "";
+  #lastLabel: string | undefined;
+
+  /** O(labels), without allocation when the series before had the same host and instance. */
+  add(hostId: string, { labels }: Pick<Series, "labels">): void {
+    let label: string | undefined;
+    for (const { name, value } of labels) if (name === "instance") label = value;
+    if (hostId === this.#lastHostId && label === this.#lastLabel) return;
+    this.#lastHostId = hostId;
+    this.#lastLabel = label;
+    const value = label === noInstance ? "" : (label ?? hostId);
+    // Only one host can have a value as its id.
+    const place = label === undefined ? "" : hostId;
+    const first = this.#places.get(value);
+    if (first === undefined) this.#places.set(value, place);
+    else if (first !== place) this.values.add(value);
+  }
+}

@@ -1,0 +1,65 @@
+import { hostLabels } from "@mon/promql";
+import type { QueryView } from "@mon/query";
+import type { HostSeries, SeriesSelector } from "@mon/store";
+import type { Position, SplitSeries } from "./series-merger.ts";
+import { SharedInstances } from "./shared-instances.ts";
+
+/** Series that are looked at before other work gets a turn. */
+const seriesPerTurn = 10_000;
+
+/** Finds the series that are stored in several pieces, from the index alone. Each step is skipped when the one before finds nothing. */
+export async function findSplitSeries(
+  view: Pick<QueryView, "series">,
+  selectors: readonly SeriesSelector[],
+  breathe: () => Promise<void>,
+): Promise<SplitSeries> {
+  if (!(await hasInstanceLabels(view, selectors))) return { instances: new Set() };
+
+  const shared = new SharedInstances();
+  for await (const { hostId, series } of listed(view, selectors, breathe))
+    for (const one of series) shared.add(hostId, one);
+  const instances = shared.values;
+  if (instances.size === 0) return { instances };
+
+  const seen = new Set<string>();
+  const ends = new Map<string, Position>();
+  for await (const { hostId, series, position } of listed(view, selectors, breathe)) {
+    for (const one of series) {
+      const labels = hostLabels(hostId, one);
+      if (!instances.has(labels.get("instance"))) continue;
+      if (seen.has(labels.key)) ends.set(labels.key, position);
+      else seen.add(labels.key);
+    }
+  }
+  return { instances, ends };
+}
+
+/** Series that all take their `instance` from their host's id differ from each other. */
+async function hasInstanceLabels(
+  view: Pick<QueryView, "series">,
+  selectors: readonly SeriesSelector[],
+): Promise<boolean> {
+  for (const { matchers = [], ...selector } of selectors) {
+    const labelled = [...matchers, { label: "instance", type: "!=", value: "" } as const];
+    for await (const { series } of view.series({ ...selector, matchers: labelled }))
+      if (series.length > 0) return true;
+  }
+  return false;
+}
+
+async function* listed(
+  view: Pick<QueryView, "series">,
+  selectors: readonly SeriesSelector[],
+  breathe: () => Promise<void>,
+): AsyncGenerator<HostSeries & { readonly position: Position }> {
+  let count = 0;
+  for (const [index, selector] of selectors.entries()) {
+    for await (const { hostId, series } of view.series(selector)) {
+      yield { hostId, series, position: { selector: index, hostId } };
+      count += series.length;
+      if (count < seriesPerTurn) continue;
+      count = 0;
+      await breathe();
+    }
+  }
+}
