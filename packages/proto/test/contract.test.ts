@@ -101,6 +101,7 @@ describe("enums", () => {
       "CheckStatus",
       "Durability",
       "FindingSeverity",
+      "HostKind",
       "HostOrder",
       "HostSource",
       "HostState",
