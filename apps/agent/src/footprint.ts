@@ -6,3 +6,6 @@ import { setFlagsFromString } from "node:v8";
  */
 for (const flag of ["--semi-space-growth-factor=1", "--no-opt", "--no-maglev", "--no-sparkplug"])
   setFlagsFromString(flag);
+
+// The series of a large exporter stay on the heap, and by default V8 lets it grow to four times that before it collects garbage.
+setFlagsFromString("--heap-growing-percent=30");

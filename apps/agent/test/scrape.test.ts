@@ -8,7 +8,7 @@ import type { AddressInfo, Server } from "node:net";
 import { join, resolve } from "node:path";
 import { createInterface } from "node:readline";
 import { gzipSync } from "node:zlib";
-import type { ReportInput, SampleInput } from "@mon/client";
+import type { MetricDescription, ReportInput, SampleInput } from "@mon/client";
 import { describe, expect, it, onTestFinished, test } from "vitest";
 import { TestAuthority } from "../../../tools/build/certificate.ts";
 import { TempDirectory } from "../../../tools/testing/temp-directory.ts";
@@ -21,12 +21,14 @@ const exporter = resolve(import.meta.dirname, "../../../.mon/node-exporter/bin/p
 class TestScraper {
   readonly scraper: Scraper;
   reports: ReportInput[] = [];
+  described: MetricDescription[] = [];
   failure: string | undefined;
 
   constructor(address: string, fields = "", directory = ".") {
     const text = `scrape_configs: [{ job_name: j, static_configs: [{ targets: ['${address}'] }], ${fields} }]`;
     this.scraper = new Scraper(targetsOfConfig(text, { ownHostId: "web-1", intervalMs: 15_000, directory }), {
       report: (report) => void this.reports.push(report),
+      describe: (metrics) => void this.described.push(...metrics),
       onFailed: (_, reason) => {
         this.failure = reason;
       },
@@ -126,6 +128,17 @@ it("keeps the first of duplicate samples, and discards timestamps that are out o
   const ms = Date.now();
   const body = `a 1\na 2\nb 1 ${ms}\nb 2 ${ms - 1}\nc 1 1700000000\nd 1 99999999999999999999999\nup 7`;
   expect(await (await scraperFor([body])).scrape()).toEqual(["b 1", "a 1", "up 7"]);
+});
+
+it("reports UTF-8 names without a kind, so that translating them adds no suffix, and describes their families", async () => {
+  const body = `# TYPE "a.wait_seconds" histogram\n# UNIT "a.wait_seconds" seconds\n# HELP "a.wait_seconds" Waits.
+{"a.wait_seconds_count","k8s.pod"="ä"} 1\n# EOF\n`;
+  const target = await scraperFor([body], "fallback_scrape_protocol: OpenMetricsText1.0.0");
+  expect(await target.scrape()).toEqual(["a.wait_seconds_count k8s.pod=ä 1", "up 1"]);
+  expect(target.samples[0]!.kind).toBeUndefined();
+  expect(target.described).toEqual([
+    { name: "a.wait_seconds", type: "histogram", help: "Waits.", unit: "seconds" },
+  ]);
 });
 
 it("reports a large scrape in parts with one timestamp", async () => {
