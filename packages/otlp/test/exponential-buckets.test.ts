@@ -137,3 +137,11 @@ it("warns of observations outside the range, and uses a configured range at a sc
     2 ** 40,
   ]);
 });
+
+it("mirrors the bounds down to the empty one below the lowest negative observation", () => {
+  expect(Object.entries(samplesOf(histogram([-1.9, -1.5], 2))).slice(0, 3)).toEqual([
+    ['wait_seconds_bucket{instance="a",le="-2"}', 0],
+    ['wait_seconds_bucket{instance="a",le="-1.681792830507429"}', 1],
+    [`wait_seconds_bucket{instance="a",le="${-Math.SQRT2}"}`, 2],
+  ]);
+});
