@@ -411,7 +411,7 @@ describe("the broker's configuration", () => {
     expect(error.problems.map(({ path }) => path)).toEqual(["insecure"]);
   });
 
-  test.each(["insecure: [", "insecure: true\n---\n", "- insecure: true", "tls: null"])(
+  test.each(["insecure: [", "insecure: true\n---\nlog: {}", "- insecure: true", "tls: null"])(
     "does not check a rule over keys that %j may have been meant to give",
     (text) => {
       const file = { path: "mon.yaml", text };
