@@ -5,7 +5,7 @@ import path from "node:path";
 import { connectNodeAdapter } from "@connectrpc/connect-node";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { readmeSnippets, runSnippet, snippetTypeErrors } from "../../../tools/build/readme-snippets.ts";
-import { AdminService, MonitorService, QueryService } from "../src/index.ts";
+import { AdminService, MetadataService, MonitorService, PromqlService, QueryService } from "../src/index.ts";
 
 const root = path.join(import.meta.dirname, "..");
 const snippets = await readmeSnippets(root);
@@ -43,6 +43,6 @@ it("the README's table lists every method of the services", async () => {
     service,
     methods!.match(/\w+/g),
   ]);
-  const services = [MonitorService, QueryService, AdminService];
+  const services = [MonitorService, QueryService, AdminService, PromqlService, MetadataService];
   expect(listed).toEqual(services.map(({ name, methods }) => [name, methods.map((method) => method.name)]));
 });
