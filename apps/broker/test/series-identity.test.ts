@@ -138,6 +138,19 @@ describe.each(setups.slice(0, isFull ? undefined : 1))("brokers with the store %
     });
 
     if (isFull) {
+      // A selection that is too large to be read ahead.
+      const samples = Array.from({ length: 7_000 }, (_, i) => ({
+        name: "many",
+        value: 1,
+        labels: { instance: "pod", i: `${i}` },
+      }));
+      for (const [i, hostId] of ["x-1", "x-2", "x-3", "x-4"].entries())
+        await cluster.broker(first).monitor.push({ reports: [reportOf(hostId, nowMs - i, samples)] });
+      expect(await query("sum(many)")).toMatchObject([{ value: [expect.anything(), "7000"] }]);
+      expect(await query("sum(count_over_time(many[1h]))")).toMatchObject([
+        { value: [expect.anything(), "28000"] },
+      ]);
+
       await cluster.broker(last).stop();
       await cluster.restart(last);
       await cluster.settled(ids);

@@ -6,6 +6,7 @@ import type { Logger } from "@mon/runtime";
 import { Kind } from "@mon/store";
 import { describe, expect, it, vi } from "vitest";
 import { TempDirectory } from "../../../tools/testing/temp-directory.ts";
+import { loadMetadata } from "../src/metric-metadata/metadata-file.ts";
 import type { MetadataCluster } from "../src/metric-metadata/metadata-peers.ts";
 import { MetadataTable } from "../src/metric-metadata/metadata-table.ts";
 import {
@@ -81,6 +82,16 @@ describe("the descriptions of a broker", () => {
     await second.start();
     await second.stop();
     expect((await second.read(signal)).get("jobs_total")).toMatchObject([jobs]);
+  });
+
+  it("are read from a file of version 1", async () => {
+    const table = new MetadataTable();
+    await loadMetadata(
+      join(import.meta.dirname, "fixtures/metric-metadata-1.json"),
+      table,
+      2_000_000_000_000,
+    );
+    expect(table.since(0)).toMatchObject([{ ...jobs, seenMs: 1_800_000_000_000 }]);
   });
 
   it("are read from every member, page by page, also after one has restarted or is away", async () => {
