@@ -42,7 +42,7 @@ export function intakeRules({ intake, limits }: BrokerConfig, retention: Retenti
     labelsMax: limits.labelsMax,
     nameBytesMax: limits.nameBytesMax,
     labelValueBytesMax: limits.labelValueBytesMax,
-    names: intake.names,
+    names: intake.keepNames ? "keep" : intake.names,
     units: intake.units,
     nan: intake.nan,
     infinite: intake.infinite,

@@ -28,6 +28,7 @@ const effects: Readonly<Record<string, Effect>> = {
   "intake.aheadMs": { value: "1h", samples: [one], aheadMs: 1_800_000, before: Reason.TIMESTAMP_TOO_NEW },
   "store.retentionMs": { value: "1h", samples: [one], aheadMs: -7_200_000, after: Reason.TIMESTAMP_TOO_OLD },
   "intake.names": { value: "reject", samples: [{ name: "a.b", value: 1 }], after: Reason.NAME_INVALID },
+  "intake.keepNames": { value: true, samples: [{ name: "a b", value: 1 }], before: Reason.NAME_INVALID },
   "intake.units": {
     value: [{ metric: "one.*", unit: "ms" }],
     samples: [

@@ -3,13 +3,9 @@ import { resolve } from "node:path";
 import { promisify } from "node:util";
 import { AccessRole } from "@mon/proto";
 import { describe, expect, it, vi } from "vitest";
-import {
-  compressed,
-  encodeFamily,
-  encodeWrite,
-} from "../../../packages/prometheus/test/support/encode-write.ts";
 import { startDeployment } from "../../../tools/redis/deployment.ts";
 import { redisSettings } from "../../../tools/redis/settings.ts";
+import { encodeFamily, encodeWrite, snappyLiteral } from "../../../tools/testing/encode-write.ts";
 import { waiting } from "../../../tools/testing/waiting.ts";
 import { BrokerCluster } from "./support/broker-cluster.ts";
 import { reportOf } from "./support/reports.ts";
@@ -27,7 +23,7 @@ describe.each(setups.slice(0, isFull ? undefined : 1))("brokers with the store %
   it("make the right series of what other tools send", { timeout: 300_000 }, async () => {
     await using redis = store === "redis" ? await startDeployment("standalone") : undefined;
     const settings = [
-      "intake.names=keep",
+      "intake.keepNames=true",
       "alerts.starterRules=false",
       ...(redis ? redisSettings(redis) : []),
     ];
@@ -46,7 +42,7 @@ describe.each(setups.slice(0, isFull ? undefined : 1))("brokers with the store %
         headers: { ...headers, ...more },
       });
     const write = (request: Buffer, more = {}): Promise<Response> =>
-      post("/api/v1/write", compressed(request), {
+      post("/api/v1/write", snappyLiteral(request), {
         "content-type": "application/x-protobuf",
         "content-encoding": "snappy",
         ...more,

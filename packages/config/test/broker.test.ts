@@ -78,6 +78,7 @@ describe("the broker's configuration", () => {
         bytesInFlightMax: 0,
         aheadMs: 600_000,
         names: "translate",
+        keepNames: false,
         units: [],
         nan: "reject",
         infinite: "reject",

@@ -50,7 +50,7 @@ function isSameSource(a: NamedMetric, b: NamedMetric): boolean {
 
 function messageOf(first: NamedMetric, second: NamedMetric): string {
   if (first.metric.name !== second.metric.name)
-    return `${first.metric.name} and ${second.metric.name} collide as ${second.name}: rename one, or set intake.names to keep`;
+    return `${first.metric.name} and ${second.metric.name} collide as ${second.name}: rename one, or set intake.keepNames`;
   const differing = first.resource.differingKeys(second.resource).slice(0, 3).join(", ");
   return `${second.metric.name}: resources that differ in ${differing} collide; add an attribute that tells them apart to otlp.promoteResourceAttributes`;
 }

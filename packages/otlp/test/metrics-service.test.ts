@@ -77,7 +77,7 @@ it("reports points that translation puts into one series, also at different time
   const later = { timeUnixNano: timeUnixNano + 1_000_000n };
   const names = await exported(requestOf([web, [histogram("a.b"), histogram("a_b", later)]]));
   expect(names).toMatchObject({
-    partialSuccess: { errorMessage: "a.b and a_b collide as a_b: rename one, or set intake.names to keep" },
+    partialSuccess: { errorMessage: "a.b and a_b collide as a_b: rename one, or set intake.keepNames" },
     collided: ['a_b{instance="(none)",job="web"}'],
   });
   const [one, two] = [

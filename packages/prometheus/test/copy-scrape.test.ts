@@ -1,10 +1,10 @@
 import { HostNames } from "@mon/intake";
 import fc from "fast-check";
 import { expect, it, onTestFinished, vi } from "vitest";
+import { encodeWrite } from "../../../tools/testing/encode-write.ts";
 import { MalformedRequest } from "../src/proto-reader.ts";
 import { SentSeries } from "../src/sent-series.ts";
 import { WriteRequest } from "../src/write-request.ts";
-import { encodeWrite } from "./support/encode-write.ts";
 
 const atMs = 1_800_000_000_000;
 

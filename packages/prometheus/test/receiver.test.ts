@@ -5,8 +5,8 @@ import type { Route } from "@mon/rpc";
 import { MemoryStore } from "@mon/store";
 import snappy from "snappyjs";
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from "vitest";
+import { encodeWrite, encodeWrite2, type SentSeries } from "../../../tools/testing/encode-write.ts";
 import { createRemoteWrite } from "../src/remote-write.ts";
-import { encodeWrite, encodeWrite2, type SentSeries } from "./support/encode-write.ts";
 
 /**
  * What Prometheus's compliance suite asks of receivers of remote write, and whether all of it reads back.

@@ -1,8 +1,13 @@
 import { HostNames } from "@mon/intake";
 import { expect, it } from "vitest";
+import {
+  encodeFamily,
+  encodeWrite,
+  encodeWrite2,
+  type SentSeries,
+} from "../../../tools/testing/encode-write.ts";
 import { RecentMetadata } from "../src/sent-metadata.ts";
 import { WriteRequest, type WriteVersion } from "../src/write-request.ts";
-import { encodeFamily, encodeWrite, encodeWrite2, type SentSeries } from "./support/encode-write.ts";
 
 function metadataOf(bytes: Buffer, version: WriteVersion, recent?: RecentMetadata): unknown {
   const request = new WriteRequest(bytes, version, new HostNames(), "sender", recent);

@@ -2,8 +2,8 @@ import { BatchReader, defaultRules, HostNames } from "@mon/intake";
 import { decodeSamples } from "@mon/store";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
+import { encodeWrite, encodeWrite2, type SentSeries } from "../../../tools/testing/encode-write.ts";
 import { WriteRequest } from "../src/write-request.ts";
-import { encodeWrite, encodeWrite2, type SentSeries } from "./support/encode-write.ts";
 
 const atMs = 1_800_000_000_000;
 const up: SentSeries = {

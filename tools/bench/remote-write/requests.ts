@@ -1,4 +1,5 @@
-import { compressed, encodeWrite } from "../../../packages/prometheus/test/support/encode-write.ts";
+import { compressed } from "../../../packages/prometheus/test/support/compress.ts";
+import { encodeWrite } from "../../testing/encode-write.ts";
 
 export const intervalMs = 15_000;
 /** vmagent sends whole scrapes. Prometheus spreads series over shards by a hash, and each shard sends when it has enough. */

@@ -164,7 +164,9 @@ export interface BrokerConfig {
     /** 0: a quarter of the heap. */
     readonly bytesInFlightMax: number;
     readonly aheadMs: number;
-    readonly names: "translate" | "reject" | "keep";
+    readonly names: "translate" | "reject";
+    /** Takes precedence over `names`. */
+    readonly keepNames: boolean;
     readonly units: readonly UnitRule[];
     readonly nan: "reject" | "keep";
     readonly infinite: "reject" | "keep";

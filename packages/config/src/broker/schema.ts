@@ -523,11 +523,17 @@ export const brokerSchema: Schema<BrokerConfig> = defineSchema<BrokerConfig>({
         restart: false,
         description: "How far a report's time may be ahead of the broker's clock.",
       }),
-      names: key(oneOf("translate", "reject", "keep"), {
+      names: key(oneOf("translate", "reject"), {
         default: "translate",
         restart: false,
         description:
-          "Whether OpenTelemetry's names are translated (`system.cpu.utilization` to `system_cpu_utilization_ratio`) or rejected. `keep` stores every name as it is sent, by every protocol.",
+          "Whether OpenTelemetry's names are translated (`system.cpu.utilization` to `system_cpu_utilization_ratio`) or rejected.",
+      }),
+      keepNames: key(boolean(), {
+        default: false,
+        restart: false,
+        description:
+          "Whether every metric and label name is stored as it is sent, by every protocol. `intake.names` is then ignored.",
       }),
       units: key(list(unitRule, { of: "unit rules", itemsMax: 1_000 }), {
         default: [],

@@ -100,7 +100,7 @@ function collisionFindings({ collisions }: HealthFacts): Finding[] {
       summary: `${count} ${count === 1 ? "sample" : "samples"} collided, most recently ${series} of ${last.hostId} ${how}`,
       meaning: "a series keeps one value for each timestamp",
       remedy:
-        "give each sender a label of its own; if different names are translated to this one, rename one or set intake.names to keep",
+        "give each sender a label of its own; if different names are translated to this one, rename one or set intake.keepNames",
       brokerIds: [],
     },
   ];

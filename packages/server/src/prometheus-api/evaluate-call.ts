@@ -17,7 +17,7 @@ import { samplesIn } from "@mon/store";
 import { completeness, type QueryDeps } from "../services/query-service.ts";
 import { ApiError, type ApiErrorType } from "./api-error.ts";
 import { assertRange } from "./endpoints.ts";
-import { openSeries } from "./stored-series.ts";
+import { HostSeriesSource } from "./host-series-source.ts";
 
 type Response = MessageInitShape<typeof EvaluateResponseSchema>;
 type Result = QueryNotes & { readonly series: readonly SeriesValues[] };
@@ -48,7 +48,9 @@ export async function* evaluate(
   let leave: (() => void) | undefined;
   try {
     leave = await deps.limiter.wait(signal);
-    const { source, missing } = await openSeries(deps.source);
+    const view = deps.source.view();
+    const missing = new Set<string>();
+    const source = new HostSeriesSource(view, nextTurn, missing);
     let samplesRead = 0;
     const counted: SeriesSource = {
       async *select(selection) {
@@ -66,7 +68,11 @@ export async function* evaluate(
       await nextTurn();
     }
     yield {
-      summary: { series: series.length, samplesRead: BigInt(samplesRead), ...completeness(deps, missing()) },
+      summary: {
+        series: series.length,
+        samplesRead: BigInt(samplesRead),
+        ...completeness(deps, [...missing, ...view.missing]),
+      },
       warnings: [...warnings],
       infos: [...infos],
     };

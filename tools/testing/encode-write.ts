@@ -1,5 +1,3 @@
-import snappy from "snappyjs";
-
 /** A series as a test sends it: labels as they come, and samples. */
 export interface SentSeries {
   readonly labels: Readonly<Record<string, string>>;
@@ -61,9 +59,11 @@ export function encodeWrite2(series: readonly SentSeries[]): Buffer {
   ]);
 }
 
-/** A request as it is sent. */
-export function compressed(request: Buffer): Buffer {
-  return snappy.compress(request);
+/** A request as a Snappy block of one literal, which needs no compressor. */
+export function snappyLiteral(request: Buffer): Buffer {
+  const head = Buffer.of(0xfc, 0, 0, 0, 0);
+  head.writeUInt32LE(request.length - 1, 1);
+  return Buffer.concat([varint(request.length), head, request]);
 }
 
 function encodeSample([timestampMs, value]: readonly [number, number]): Buffer {
