@@ -364,7 +364,7 @@ export function composeBroker(deps: BrokerDeps): BrokerParts {
   });
 
   const protocols = { remote_write: new ProtocolActivity(), otlp: new ProtocolActivity() };
-  const keepsNames = (): boolean => inForce.config.intake.keepNames;
+  const keepsNames = (): boolean => inForce.config.intake.keepNames === true;
   const writesBy = ({ counters, rejected }: ProtocolActivity) => ({
     ...{ rejected, draining, budget, samplesMax, bodyBytesMax: writeBytesMax },
     describe: descriptions.describe,

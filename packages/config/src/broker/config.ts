@@ -166,7 +166,7 @@ export interface BrokerConfig {
     readonly aheadMs: number;
     readonly names: "translate" | "reject";
     /** Takes precedence over `names`. */
-    readonly keepNames: boolean;
+    readonly keepNames?: boolean;
     readonly units: readonly UnitRule[];
     readonly nan: "reject" | "keep";
     readonly infinite: "reject" | "keep";
