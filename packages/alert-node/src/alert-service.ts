@@ -80,7 +80,7 @@ export function createAlertService({
 
     async applyRules({ name, text }) {
       // The engine is loaded only by brokers that need it.
-      const { parseRuleFile } = await import("@mon/alerts");
+      const { parseRuleFile } = await import("./loaded-later.ts");
       const { problems: found } = parseRuleFile(text);
       if (found.length > 0) {
         const lines = found.map(({ line, column, message }) => `${name}:${line}:${column}: ${message}`);

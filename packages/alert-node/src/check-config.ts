@@ -17,6 +17,6 @@ export function checkAlertsConfig({ alerts: { webhook } }: Pick<BrokerConfig, "a
  */
 export async function checkAlertFiles({ alerts }: Pick<BrokerConfig, "alerts">): Promise<ConfigProblem[]> {
   // The rule engine is loaded only by processes that need it.
-  const { problemsOfAlertFiles } = await import("./check-alert-files.ts");
+  const { problemsOfAlertFiles } = await import("./loaded-later.ts");
   return await problemsOfAlertFiles(alerts);
 }

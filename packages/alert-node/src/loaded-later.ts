@@ -1,6 +1,8 @@
 /** What a broker loads once it serves, in one piece: without it a broker starts faster. */
+export { parseRuleFile } from "@mon/alerts";
 export { AlertEngine } from "./alert-engine.ts";
 export { answerAlerts } from "./alert-routes.ts";
+export { problemsOfAlertFiles } from "./check-alert-files.ts";
 export { withHostStates } from "./host-states.ts";
 export { withMutedTargets } from "./muted-targets.ts";
 export { Receivers } from "./notifiers/receivers.ts";

@@ -1,4 +1,5 @@
 /** All that needs the PromQL engine. It is loaded with the first query, so that a broker starts faster. */
+export { queryHostResources } from "../services/host-resources.ts";
 export { answer } from "./answer.ts";
 export { evaluate } from "./evaluate-call.ts";
 export { HostSeriesSource } from "./host-series-source.ts";

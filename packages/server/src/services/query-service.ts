@@ -145,7 +145,7 @@ export function createQueryService(deps: QueryDeps): ServiceImpl<typeof QuerySer
         throw new ConnectError(message, Code.InvalidArgument);
       }
       // The PromQL engine is loaded with the first query, so that a broker starts faster.
-      const { queryHostResources } = await import("./host-resources.ts");
+      const { queryHostResources } = await import("../prometheus-api/engine.ts");
       const view = source.view();
       const hosts = await guarded(deps, context, (signal) =>
         queryHostResources(view, { hostIds, nowMs: deps.clock.now(), samplesMax: deps.samplesMax, signal }),
