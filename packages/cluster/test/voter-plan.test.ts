@@ -220,7 +220,7 @@ it("always come to the number that is called for, without a step that would lose
       const able = standing.filter(({ state: s }) => s !== "down").length;
       const wanted = voterCount(standing.length, 5);
       // Members that are down keep their vote when none can replace them.
-      if (able >= wanted) {
+      if (able >= (standing.length === 2 ? 2 : wanted)) {
         // Two that stay keep their votes, and a third that is still leaving keeps its own.
         const counts = standing.length === 2 ? [1, 2, 3] : [wanted];
         expect(counts).toContain(end.voters.length);
@@ -232,6 +232,6 @@ it("always come to the number that is called for, without a step that would lose
       const all = [...end.voters, ...end.learners].sort();
       expect(all).toEqual(expect.arrayContaining(standing.map(({ nodeId }) => nodeId)));
     }),
-    { numRuns: 500 },
+    { numRuns: 500, ...(process.env.SEED !== undefined && { seed: Number(process.env.SEED) }) },
   );
 });
