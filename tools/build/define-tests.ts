@@ -10,6 +10,15 @@ const reportFile = ".reports/tests.json";
 const testTimeout = process.env.MON_TEST === "full" ? 3_600_000 : 300_000;
 
 /**
+ * Sources that Node loads itself. It strips their types once for all projects, by its compile cache, and calls between native modules are
+ * faster than those between modules that Vite has transformed. Node 22 cannot parse `await using`, and no Node can parse the page's JSX.
+ */
+const nativeSources =
+  Number.parseInt(process.versions.node, 10) >= 24
+    ? [/\/(?:packages|apps)\/(?!dashboard\/)[^/]+\/src\/.*\.ts$/]
+    : [];
+
+/**
  * The Vitest configuration that every package shares: siblings resolve to their sources, so no build comes first, and
  * the run leaves a report in JSON beside what it prints.
  *
@@ -27,6 +36,7 @@ export function defineTests(test: ViteUserConfig["test"] = {}): ViteUserConfig {
       setupFiles: [path.join(import.meta.dirname, "equal-bytes.ts")],
       // Files share what they import: loading it again for each took as long as the tests.
       isolate: false,
+      server: { deps: { external: nativeSources } },
       // Ends a test that hangs. Nothing is to be read out of how long one takes: a busy machine needs several times as long.
       testTimeout,
       hookTimeout: testTimeout,

@@ -75,7 +75,8 @@ export async function snippetTypeErrors(
     };
     await writeFile(path.join(folder, "tsconfig.json"), JSON.stringify(config));
     const tsc = path.join(import.meta.dirname, "../../node_modules/.bin/tsc");
-    await promisify(execFile)(tsc, ["--project", folder], { cwd: packageRoot });
+    // Each thread of the compiler would check the shared imports again.
+    await promisify(execFile)(tsc, ["--project", folder, "--singleThreaded"], { cwd: packageRoot });
     return "";
   } catch (error) {
     // The compiler writes its findings to standard output; a compiler that did not start has only a message.
