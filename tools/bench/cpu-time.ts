@@ -20,3 +20,9 @@ export function parseCpuSeconds(stat: string): number {
   if (!Number.isFinite(ticks)) throw new Error(`expected utime and stime, got ${JSON.stringify(stat)}`);
   return ticks / ticksPerSecond;
 }
+
+/** The resident memory of a process, in bytes: now (`VmRSS`) or at its peak (`VmHWM`). */
+export function memoryBytes(pid: number, field: "VmRSS" | "VmHWM"): number {
+  const status = fs.readFileSync(`/proc/${pid}/status`, "latin1");
+  return Number(new RegExp(`^${field}:\\s+(\\d+) kB$`, "m").exec(status)![1]) * 1_024;
+}

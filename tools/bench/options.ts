@@ -25,7 +25,7 @@ export interface BenchOptions {
 export const help = `Measures reports from end to end on this machine: the broker beside bare servers and VictoriaMetrics, in one run.
 
 usage: npm run bench -- [options]
-       npm run bench -- queries [options]   mon, Prometheus and VictoriaMetrics asked the same; queries --help says more
+       npm run bench -- queries [options]   mon and VictoriaMetrics asked the same about a fleet; queries --help says more
        npm run bench -- remote-write [options]   mon and VictoriaMetrics sent the same; remote-write --help says more
 
   --corpus <name>   what a report holds: compact (545 bytes, default) or agent (as the reference agent reports)

@@ -1,4 +1,3 @@
-import { type Machine, machineLine } from "../machine.ts";
 import { markdownTable } from "../table.ts";
 
 export interface Cost {
@@ -14,7 +13,6 @@ export interface Answer {
 
 /** One run of the benchmark. */
 export interface QueryResults {
-  readonly machine: Machine;
   /** What the servers held, for people. */
   readonly data: string;
   readonly questions: readonly string[];
@@ -23,17 +21,15 @@ export interface QueryResults {
 }
 
 /** The results as Markdown, for terminals and for the record. */
-export function renderQueries({ machine, data, questions, answers }: QueryResults): string {
+export function renderQueries({ data, questions, answers }: QueryResults): string {
   const cell = ({ ms, cpuMs }: Cost): string => `${ms.toFixed(0)} (${cpuMs.toFixed(0)})`;
   const names = [...answers.keys()].flatMap((name) => [name, `${name}, cached`]);
   const rows = questions.map((question, i) => [
     question,
     ...[...answers.values()].flatMap((all) => [cell(all[i]!.cold), cell(all[i]!.cached)]),
   ]);
-  const rivals = machine.libraries.filter((name) => name.startsWith("victoria-metrics"));
   return [
-    machineLine(machine),
-    `${[data, ...rivals].join("; ")}.`,
+    `${data}.`,
     "",
     markdownTable(["median ms (mean CPU ms)", ...names], rows),
     "",

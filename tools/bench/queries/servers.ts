@@ -74,13 +74,7 @@ export const queryTargets: readonly QueryTarget[] = [
       await using server = await this.start(folder);
       await fillVictoriaMetrics(server.port, data);
     },
-    start: (folder) =>
-      startServer("/health", (port) => [
-        findVictoriaMetrics(),
-        `-storageDataPath=${folder}`,
-        `-httpListenAddr=127.0.0.1:${port}`,
-        "-loggerLevel=ERROR",
-      ]),
+    start: (folder) => startVictoriaMetrics(folder, []),
   },
 ];
 
@@ -98,7 +92,17 @@ function monOnRedis(): QueryTarget {
   };
 }
 
-async function startMon(folder: string, settings: readonly string[]): Promise<QueryServer> {
+export function startVictoriaMetrics(folder: string, flags: readonly string[]): Promise<QueryServer> {
+  return startServer("/health", (port) => [
+    findVictoriaMetrics(),
+    `-storageDataPath=${folder}`,
+    `-httpListenAddr=127.0.0.1:${port}`,
+    "-loggerLevel=ERROR",
+    ...flags,
+  ]);
+}
+
+export async function startMon(folder: string, settings: readonly string[]): Promise<QueryServer> {
   const { promise: port, resolve } = Promise.withResolvers<number>();
   const broker = await startBroker({
     dataDir: folder,

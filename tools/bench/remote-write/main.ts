@@ -6,7 +6,7 @@ import path from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { parseArgs } from "node:util";
 import { root } from "../../setup.mjs";
-import { cpuSeconds } from "../cpu-time.ts";
+import { cpuSeconds, memoryBytes } from "../cpu-time.ts";
 import { twoDigits, whole } from "../figures.ts";
 import { describeMachine, machineDoubts, machineLine } from "../machine.ts";
 import { UsageError } from "../options.ts";
@@ -136,11 +136,6 @@ async function send(
   await Promise.all(Array.from({ length: concurrency }, work));
   const samples = requests.slice(0, next).reduce((sum, request) => sum + request.samples, 0);
   return { samples, seconds: (performance.now() - startMs) / 1_000 };
-}
-
-function memoryBytes(pid: number, field: "VmRSS" | "VmHWM"): number {
-  const status = fs.readFileSync(`/proc/${pid}/status`, "latin1");
-  return Number(new RegExp(`^${field}:\\s+(\\d+) kB$`, "m").exec(status)![1]) * 1_024;
 }
 
 function pageOf(

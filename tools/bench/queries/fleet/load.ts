@@ -1,0 +1,99 @@
+import { setTimeout as delay } from "node:timers/promises";
+import { type Fleet, type FleetSeries, seriesOf, timestampsOf } from "./workload.ts";
+
+const scrapesPerRequest = 30;
+const requestsInFlight = 4;
+/** How long a server may refuse a request for overload, and the wait between tries. */
+const retry = { tries: 600, delayMs: 200 } as const;
+
+/** The bodies of the remote write requests with a fleet's history: for some scrapes at a time, one for each host. */
+export function* requestsOf(fleet: Fleet, scrapesAtOnce = scrapesPerRequest): Generator<Buffer> {
+  const hosts = Array.from({ length: fleet.hosts }, (_, host) => ({
+    timestampsMs: timestampsOf(fleet, host),
+    series: seriesOf(fleet, host).map((series) => ({ ...series, head: encodeLabels(series) })),
+  }));
+  const body = Buffer.alloc(4 << 20);
+  for (let from = 0; from < fleet.scrapes; from += scrapesAtOnce) {
+    for (const { timestampsMs, series } of hosts) {
+      const times = Array.from(timestampsMs.subarray(from, from + scrapesAtOnce), varint);
+      let at = 0;
+      for (const { head, first, end, next } of series) {
+        const own = times.slice(Math.max(0, first - from), Math.max(0, end - from));
+        if (own.length === 0) continue;
+        body[at++] = 0x0a;
+        at += varint(own.reduce((bytes, time) => bytes + 12 + time.length, head.length)).copy(body, at);
+        at += head.copy(body, at);
+        for (const time of own) {
+          body[at++] = 0x12;
+          body[at++] = 10 + time.length;
+          body[at++] = 0x09;
+          at = body.writeDoubleLE(next(), at);
+          body[at++] = 0x10;
+          for (let i = 0; i < time.length; i++) body[at++] = time[i]!;
+        }
+      }
+      yield snappyLiteral(body.subarray(0, at));
+    }
+  }
+}
+
+/** Sends a fleet's history as fast as a server takes it. */
+export async function load(url: string, fleet: Fleet): Promise<void> {
+  const requests = requestsOf(fleet);
+  const work = async (): Promise<void> => {
+    for (const request of requests) await send(url, request);
+  };
+  await Promise.all(Array.from({ length: requestsInFlight }, work));
+}
+
+/** Sends each scrape of a fleet at its time, until `signal` is aborted. */
+export async function scrapeLive(url: string, fleet: Fleet, signal: AbortSignal): Promise<void> {
+  let dueMs = fleet.endMs - fleet.scrapes * fleet.intervalMs;
+  for (const request of requestsOf(fleet, 1)) {
+    if (signal.aborted) return;
+    await send(url, request);
+    dueMs += fleet.intervalMs / fleet.hosts;
+    await delay(Math.max(0, dueMs - Date.now()));
+  }
+}
+
+async function send(url: string, body: Buffer): Promise<void> {
+  const headers = {
+    "content-type": "application/x-protobuf",
+    "content-encoding": "snappy",
+    "x-prometheus-remote-write-version": "0.1.0",
+  };
+  for (let tries = 0; tries < retry.tries; tries++) {
+    const response = await fetch(`${url}/api/v1/write`, { method: "POST", headers, body });
+    const text = await response.text();
+    if (response.ok) return;
+    if (response.status < 500 && response.status !== 429)
+      throw new Error(`${url} refused a write: ${response.status} ${text}`);
+    await delay(retry.delayMs);
+  }
+  throw new Error(`${url} stays unavailable`);
+}
+
+function encodeLabels({ labels }: FleetSeries): Buffer {
+  const field = (tag: number, content: Buffer): Buffer =>
+    Buffer.concat([Buffer.of(tag), varint(content.length), content]);
+  return Buffer.concat(
+    Array.from(labels, ([name, value]) =>
+      field(0x0a, Buffer.concat([field(0x0a, Buffer.from(name)), field(0x12, Buffer.from(value))])),
+    ),
+  );
+}
+
+/** A Snappy block of one literal. Compressing would take the processor from the server that is measured. */
+function snappyLiteral(bytes: Buffer): Buffer {
+  const header = Buffer.alloc(5, 0xfc);
+  header.writeUInt32LE(bytes.length - 1, 1);
+  return Buffer.concat([varint(bytes.length), header, bytes]);
+}
+
+function varint(value: number): Buffer {
+  const bytes: number[] = [];
+  let rest = value;
+  for (; rest > 127; rest = Math.floor(rest / 128)) bytes.push((rest % 128) | 128);
+  return Buffer.from([...bytes, rest]);
+}

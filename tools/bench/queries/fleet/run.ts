@@ -1,0 +1,188 @@
+import fs from "node:fs";
+import path from "node:path";
+import { setTimeout as delay } from "node:timers/promises";
+import { cpuSeconds, memoryBytes } from "../../cpu-time.ts";
+import { packEveryMs } from "../../packing-log.ts";
+import { percentile } from "../../percentile.ts";
+import type { QueryServer } from "../servers.ts";
+import {
+  type Difference,
+  differenceOf,
+  referenceValues,
+  sourceOf,
+  type Values,
+  valuesOfResponse,
+} from "./answers.ts";
+import { load, scrapeLive } from "./load.ts";
+import { pathOf, type Question, questionsOf } from "./questions.ts";
+import type { Fleet } from "./workload.ts";
+
+/** A server in the comparison. */
+export interface Contender {
+  readonly name: string;
+  /** Where it keeps its data. */
+  readonly folder: string;
+  /** By how much a value may differ from the reference, relative to it. */
+  readonly tolerance: number;
+  /** Starts it without a cache of results. */
+  start(): Promise<QueryServer>;
+}
+
+/** What to run. */
+export interface FleetRun {
+  readonly fleet: Fleet;
+  /** Copies of all series under other names, which no question selects. */
+  readonly unrelatedCopies: number;
+  readonly rounds: number;
+  readonly contenders: readonly Contender[];
+  readonly progress: (text: string) => void;
+}
+
+/** What loading cost a server, until its background work had ended. */
+export interface LoadCost {
+  readonly cpuSeconds: number;
+  readonly residentBytesMax: number;
+  readonly diskBytes: number;
+}
+
+/** How a server answered a question. */
+export interface Timing {
+  readonly firstMs: number;
+  readonly medianMs: number;
+  readonly difference: Difference;
+}
+
+/** By question, then by contender. */
+export type Timings = readonly (readonly Timing[])[];
+
+export interface FleetResults {
+  /** By contender. */
+  readonly loads: readonly LoadCost[];
+  readonly phases: Readonly<Record<"loaded" | "restarted" | "receiving", Timings>>;
+}
+
+/** A server has ended its background work when it has been idle for longer than the time between two packings of a broker. */
+const idle = { forMs: packEveryMs + 5_000, sampleMs: 5_000, coresMax: 0.05, waitMsMax: 3_600_000 } as const;
+/** While samples arrive, each host is scraped this often. */
+export const liveIntervalMs = 5_000;
+
+/** Loads the fleet into each contender, and asks the questions: after loading, after a restart, and while samples arrive. */
+export async function runFleet(run: FleetRun): Promise<FleetResults> {
+  const { fleet, unrelatedCopies, contenders, progress } = run;
+  const questions = questionsOf(fleet);
+  progress("computing the reference answers");
+  const source = sourceOf(fleet);
+  const references: Values[][] = [];
+  for (const { requests } of questions)
+    references.push(await Promise.all(requests.map((request) => referenceValues(source, request))));
+  const ask = async (phase: string, servers: readonly QueryServer[]): Promise<Timings> => {
+    progress(`asking ${phase}`);
+    const timings: Timing[][] = [];
+    for (const [i, question] of questions.entries())
+      timings.push(await timeQuestion(run, servers, question, references[i]!));
+    return timings;
+  };
+
+  await using first = new AsyncDisposableStack();
+  const servers = await startAll(contenders, first);
+  for (const [i, server] of servers.entries()) {
+    progress(`loading ${contenders[i]!.name}`);
+    for (let copy = 0; copy <= unrelatedCopies; copy++)
+      await load(urlOf(server), { ...fleet, prefix: copy === 0 ? "" : `unrelated${copy}_` });
+  }
+  progress("waiting until merging has ended");
+  const loads = await Promise.all(servers.map((server, i) => loadCost(server, contenders[i]!.folder)));
+  const loaded = await ask("after loading", servers);
+  await first.disposeAsync();
+
+  await using second = new AsyncDisposableStack();
+  const again = await startAll(contenders, second);
+  const restarted = await ask("after a restart", again);
+
+  const ended = new AbortController();
+  const scrapes = 3_600_000 / liveIntervalMs;
+  const live = {
+    ...fleet,
+    prefix: "live_",
+    intervalMs: liveIntervalMs,
+    scrapes,
+    endMs: Date.now() + 3_600_000,
+  };
+  const [receiving] = await Promise.all([
+    delay(2 * liveIntervalMs)
+      .then(() => ask("while samples arrive", again))
+      .finally(() => ended.abort()),
+    ...again.map((server) => scrapeLive(urlOf(server), live, ended.signal)),
+  ]);
+  return { loads, phases: { loaded, restarted, receiving } };
+}
+
+async function startAll(
+  contenders: readonly Contender[],
+  stack: AsyncDisposableStack,
+): Promise<QueryServer[]> {
+  const servers: QueryServer[] = [];
+  for (const contender of contenders) servers.push(stack.use(await contender.start()));
+  return servers;
+}
+
+/** Each round visits the servers in turn, so that a change of the machine's speed affects all of them alike. */
+async function timeQuestion(
+  { rounds, contenders }: FleetRun,
+  servers: readonly QueryServer[],
+  { requests }: Question,
+  references: readonly Values[],
+): Promise<Timing[]> {
+  const visits = servers.map(() => ({ timesMs: [] as number[], bodies: [] as string[] }));
+  for (let round = 0; round < rounds; round++) {
+    for (const [i, visit] of visits.entries()) {
+      const startMs = performance.now();
+      for (const [at, request] of requests.entries())
+        visit.bodies[at] = await get(urlOf(servers[i]!) + pathOf(request));
+      visit.timesMs.push(performance.now() - startMs);
+    }
+  }
+  return visits.map(({ timesMs, bodies }, i) => {
+    const parts = bodies.map((body, at) =>
+      differenceOf(references[at]!, valuesOfResponse(body), contenders[i]!.tolerance),
+    );
+    const sum = (field: keyof Difference): number => parts.reduce((total, part) => total + part[field], 0);
+    return {
+      firstMs: timesMs[0]!,
+      medianMs: percentile(
+        timesMs.toSorted((a, b) => a - b),
+        0.5,
+      ),
+      difference: { values: sum("values"), different: sum("different") },
+    };
+  });
+}
+
+async function loadCost({ pid }: QueryServer, folder: string): Promise<LoadCost> {
+  let busyUntil = cpuSeconds(pid);
+  for (let idleMs = 0, waitedMs = 0; idleMs < idle.forMs; waitedMs += idle.sampleMs) {
+    if (waitedMs > idle.waitMsMax) throw new Error(`the server in ${folder} does not become idle`);
+    const before = cpuSeconds(pid);
+    await delay(idle.sampleMs);
+    const after = cpuSeconds(pid);
+    const isBusy = after - before > (idle.coresMax * idle.sampleMs) / 1_000;
+    idleMs = isBusy ? 0 : idleMs + idle.sampleMs;
+    if (isBusy) busyUntil = after;
+  }
+  const diskBytes = fs
+    .readdirSync(folder, { recursive: true, encoding: "utf8" })
+    .map((name) => fs.statSync(path.join(folder, name), { throwIfNoEntry: false })?.blocks ?? 0)
+    .reduce((bytes, blocks) => bytes + 512 * blocks, 0);
+  return { cpuSeconds: busyUntil, residentBytesMax: memoryBytes(pid, "VmHWM"), diskBytes };
+}
+
+function urlOf({ port }: QueryServer): string {
+  return `http://127.0.0.1:${port}`;
+}
+
+async function get(url: string): Promise<string> {
+  const response = await fetch(url);
+  const body = await response.text();
+  if (!response.ok) throw new Error(`${url} failed: ${response.status} ${body}`);
+  return body;
+}

@@ -1,0 +1,118 @@
+/**
+ * The data of the fleet benchmark. `series.tsv` has the 568 series of a real node_exporter scrape, widened to eight processors: the
+ * series, its behaviour, its first value, and its change in 15 s. The values here are synthetic and move as the real ones did.
+ *
+ * The workload is frozen, so that figures of different commits can be compared: a test holds its checksum.
+ */
+import fs from "node:fs";
+import { Labels } from "@mon/promql";
+import { createRandom } from "../../random.ts";
+
+/** The size of a fleet's history. */
+export interface Fleet {
+  readonly hosts: number;
+  readonly scrapes: number;
+  readonly intervalMs: number;
+  /** All samples are older. */
+  readonly endMs: number;
+  /** Put before all metric names, for series that no question selects. */
+  readonly prefix: string;
+}
+
+/** One series of a host, in the scrapes from `first` up to but not including `end`. */
+export interface FleetSeries {
+  readonly labels: Labels;
+  readonly first: number;
+  readonly end: number;
+  /** Returns the value of the next scrape at each call. */
+  readonly next: () => number;
+}
+
+interface Template {
+  readonly labels: Labels;
+  readonly behaviour: string;
+  readonly value: number;
+  readonly changeIn15s: number;
+}
+
+/** A quarter of the scrapes is late, by up to this long. */
+const jitterMsMax = 50;
+/** Each host replaces one network device this often, as when a container restarts. It has 31 series. */
+const churn = { device: "ifb1", everyMs: 6 * 3_600_000 } as const;
+/** One host in so many is replaced by a new one halfway. */
+const replacedHostEvery = 20;
+
+const templates: readonly Template[] = fs
+  .readFileSync(new URL("series.tsv", import.meta.url), "utf8")
+  .trim()
+  .split("\n")
+  .map((line) => {
+    const [series = "", behaviour = "", value, change] = line.split("\t");
+    const pairs = Array.from(series.matchAll(/(\w+)="([^"]*)"/g), (match) => [match[1]!, match[2]!] as const);
+    const labels = Labels.from([["__name__", series.replace(/\{.*/, "")], ...pairs]);
+    return { labels, behaviour, value: Number(value), changeIn15s: Number(change) };
+  });
+
+/** The series that a host has at any one time. */
+export const seriesPerHost: number = templates.length;
+
+/** The `instance` label of a host. No server connects to it. */
+export function instanceOf(host: number, isReplacement = false): string {
+  return `127.${isReplacement ? 2 : 1}.${host >> 8}.${host & 255}:9100`;
+}
+
+/** The timestamps of a host's scrapes. */
+export function timestampsOf({ scrapes, intervalMs, endMs }: Fleet, host: number): Float64Array {
+  const random = createRandom(host);
+  const startMs = endMs - scrapes * intervalMs + Math.floor(random() * (intervalMs - jitterMsMax));
+  return Float64Array.from({ length: scrapes }, (_, scrape) => {
+    const lateMs = random() < 0.25 ? Math.ceil(random() * (jitterMsMax - 1)) : 0;
+    return startMs + scrape * intervalMs + lateMs;
+  });
+}
+
+/** All series that a host ever has. Each has its own seed, so that one can be computed without the others. */
+export function seriesOf(fleet: Fleet, host: number): FleetSeries[] {
+  const { scrapes, intervalMs, prefix } = fleet;
+  const replacedAt = host % replacedHostEvery === replacedHostEvery - 1 ? scrapes >> 1 : scrapes;
+  const deviceScrapes = Math.round(churn.everyMs / intervalMs);
+  const deviceOf = (scrape: number): number => Math.floor((scrape + host * 37) / deviceScrapes);
+  const starts = Array.from({ length: scrapes }, (_, scrape) => scrape).filter(
+    (scrape) => scrape === 0 || scrape === replacedAt || deviceOf(scrape) !== deviceOf(scrape - 1),
+  );
+  return templates.flatMap((template, index) => {
+    const isChurning = template.labels.get("device") === churn.device;
+    const firsts = isChurning ? starts : starts.filter((scrape) => scrape === 0 || scrape === replacedAt);
+    return firsts.map((first, i): FleetSeries => {
+      const labels = template.labels
+        .with("__name__", prefix + template.labels.get("__name__"))
+        .with("instance", instanceOf(host, first >= replacedAt))
+        .with("job", "node")
+        .with("region", `r${host % 5}`);
+      return {
+        labels: isChurning ? labels.with("device", `veth${deviceOf(first)}`) : labels,
+        first,
+        end: firsts[i + 1] ?? scrapes,
+        next: valuesOf(template, intervalMs, Math.imul(host * templates.length + index, 7_919) + first),
+      };
+    });
+  });
+}
+
+function valuesOf(template: Template, intervalMs: number, seed: number): () => number {
+  const { labels, behaviour, value: usual, changeIn15s } = template;
+  if (behaviour === "constant") return () => usual;
+  const random = createRandom(seed);
+  const change = (changeIn15s * intervalMs) / 15_000;
+  // Exporters print whole numbers, hundredths of a second, or pages of memory.
+  const scale = Number.isInteger(usual) && Number.isInteger(changeIn15s) ? 1 : 100;
+  const unit = /memory.*bytes/.test(labels.get("__name__")) ? 4_096 : 1;
+  let value = usual;
+  return () => {
+    value =
+      behaviour === "counter"
+        ? value + change * (0.7 + 0.6 * random())
+        : Math.abs(value + change * (random() - 0.5) + (usual - value) / 50);
+    return (Math.round((value * scale) / unit) * unit) / scale;
+  };
+}
