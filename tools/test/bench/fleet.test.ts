@@ -15,7 +15,9 @@ const fleet = { hosts: 20, scrapes: 120, intervalMs: 60_000, endMs: Date.UTC(202
 it("the workload is frozen: figures of different commits are comparable only while this checksum holds", () => {
   const hash = createHash("sha256").update(JSON.stringify(questionsOf(fleet)));
   for (const request of requestsOf(fleet)) hash.update(request);
-  expect(hash.digest("hex")).toMatchInlineSnapshot(`"c3926834e6600f8624c40cd91548c15ae8a7aa7b58fbf91d87ecd315d35c0375"`);
+  expect(hash.digest("hex")).toMatchInlineSnapshot(
+    `"c3926834e6600f8624c40cd91548c15ae8a7aa7b58fbf91d87ecd315d35c0375"`,
+  );
 });
 
 it("every scrape has 568 series, while devices and hosts are replaced and scrapes are late", () => {
