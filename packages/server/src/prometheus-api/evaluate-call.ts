@@ -14,7 +14,8 @@ import {
 } from "@mon/promql";
 import type { EvaluatedSeriesSchema, EvaluateRequest, EvaluateResponseSchema } from "@mon/proto";
 import { samplesIn } from "@mon/store";
-import { completeness, type QueryDeps } from "../services/query-service.ts";
+import { completeness } from "../services/completeness.ts";
+import type { QueryDeps } from "../services/query-service.ts";
 import { ApiError, type ApiErrorType } from "./api-error.ts";
 import { assertRange } from "./endpoints.ts";
 import { HostSeriesSource } from "./host-series-source.ts";

@@ -21,6 +21,7 @@ import {
 } from "@mon/query";
 import { ConcurrencyLimiter, matchersOf, stopping, type WatchHub } from "@mon/rpc";
 import { hostsWithoutRuleIds, type Matcher, StoreError } from "@mon/store";
+import { completeness } from "./completeness.ts";
 import { latestAnswer } from "./latest-answer.ts";
 import type { Liveness } from "./liveness.ts";
 import { ownIdsRequest } from "./own-ids.ts";
@@ -223,17 +224,6 @@ async function* answerRange(deps: QueryDeps, request: QueryRangeRequest, context
   } finally {
     leave();
   }
-}
-
-/** The warnings and completeness of an answer. @param ofStore - what may be missing in the data that was read */
-export function completeness(
-  { clockProblem }: QueryDeps,
-  ofStore: Iterable<string>,
-): { partial: boolean; missing: string[] } {
-  const missing = new Set(ofStore);
-  const problem = clockProblem();
-  if (problem !== undefined) missing.add(problem);
-  return { partial: missing.size > 0, missing: [...missing] };
 }
 
 /** Runs a query under the limits of concurrency and time. */
