@@ -1,6 +1,6 @@
 import type { Notification } from "@mon/alerts";
 
-/** Sends one message. @throws when nobody got it */
+/** Sends one message. @throws when no recipient accepted it */
 export type SendMessage = (notification: Notification, signal: AbortSignal) => Promise<SendResult>;
 
 /** The result of a message that at least one recipient got. */
