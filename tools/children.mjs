@@ -40,7 +40,8 @@ export function startApp(name, args, { stdio = "inherit", cwd = root, env = {}, 
   return startChild(node, ["--conditions=@mon/source", ...imports, main, ...args], {
     stdio: channels,
     cwd,
-    env: { ...toolEnvironment(node), ...env },
+    // MON_TEST selects the mode of the tests. An app would refuse it as an unknown setting.
+    env: { ...toolEnvironment(node), MON_TEST: undefined, ...env },
   });
 }
 
