@@ -89,9 +89,13 @@ describe.each(deployments)("alert on %s", (deployment) => {
 
   it("replays rules on the series that a broker stores itself", async () => {
     const file = path.join(folder, "own.yaml");
-    await writeFile(file, "groups: [{name: a, rules: [{alert: Ready, expr: mon_ready == 1}]}]");
-    const replayed = async (): Promise<string> => (await alert("test", file, "--since", "-2m")).stdout;
-    await vi.waitFor(async () => expect(await replayed()).toMatch(/^Ready +1 /m), waiting);
+    // Each broker stores its own series, and fires once even if it was not ready for a moment.
+    const rule = '{alert: Ready, expr: "max_over_time(mon_ready[1h]) == 1"}';
+    await writeFile(file, `groups: [{name: a, rules: [${rule}]}]`);
+    const brokers = deployment === "a cluster" ? 2 : 1;
+    const fired = async (): Promise<number> =>
+      Number(/^Ready +(\d+) /m.exec((await alert("test", file, "--since", "-2m")).stdout)?.[1]);
+    await vi.waitFor(async () => expect(await fired()).toBe(brokers), waiting);
   });
 
   it.each([
