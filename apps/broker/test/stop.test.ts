@@ -1,6 +1,7 @@
 import { once } from "node:events";
-import { Agent, get } from "node:http";
+import { Agent, get, request as httpRequest } from "node:http";
 import { constants } from "node:http2";
+import { json } from "node:stream/consumers";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { create, fromBinary, toBinary } from "@bufbuild/protobuf";
 import { Code } from "@connectrpc/connect";
@@ -69,31 +70,40 @@ describe("a broker that is asked to stop", { timeout }, () => {
         else if (++stored === 500) enough.resolve();
       }
     };
-    const pushJson = async (lane: number): Promise<void> => {
-      const headers = { "content-type": "application/json" };
+    const pushJson = async (agent: Agent, lane: number): Promise<void> => {
       for (let value = 0; ; value++) {
         const report = {
           hostId: `db-${lane}`,
           timestampMs: Date.now() - value,
           samples: [{ name: "up", value }],
         };
-        const body = JSON.stringify({ reports: [report] });
-        const answer = await fetch(stopping.httpUrl + pushPath, { method: "POST", headers, body }).catch(
-          (error: Error) => error.cause as NodeJS.ErrnoException,
-        );
-        if (!(answer instanceof Response)) {
-          // It was told to reconnect, and there is no other broker.
-          if (answer.code !== "ECONNREFUSED") failures.push(answer);
-          return;
-        }
-        const { outcome } = (await answer.json()) as Partial<PushResponse>;
+        const call = httpRequest(stopping.httpUrl + pushPath, {
+          method: "POST",
+          headers: { "content-type": "application/json" },
+          agent,
+        }).end(JSON.stringify({ reports: [report] }));
+        const [answer] = await once(call, "response").catch((error: NodeJS.ErrnoException) => {
+          // A new connection is refused once the port is closed, or reset if it was still in the kernel's backlog. The broker
+          // has not seen its request. A connection that the broker has answered on must not fail.
+          const wasNotAccepted = !call.reusedSocket && /^ECONN(REFUSED|RESET)$/.test(error.code ?? "");
+          if (!wasNotAccepted) failures.push(error);
+          return [];
+        });
+        if (answer === undefined) return;
+        const { outcome } = (await json(answer)) as Partial<PushResponse>;
         if (outcome?.copies !== 2) noteUnstored(outcome);
       }
     };
+    // Each lane has one connection. `fetch` opens further ones at any time, and does not tell which one has failed.
+    const agents = [1, 2, 3, 4].map(() => new Agent({ keepAlive: true, maxSockets: 1 }));
+    for (const agent of agents) {
+      const [answer] = await once(get(`${stopping.httpUrl}/healthz`, { agent }), "response");
+      await once(answer.resume(), "end");
+    }
     const connections = await Promise.all([1, 2, 3, 4].map(() => RawConnection.open(stopping.grpcUrl)));
     const calls = Promise.all([
       ...connections.flatMap((each) => [push(each), push(each), push(each)]),
-      ...[1, 2, 3, 4].map(pushJson),
+      ...agents.map(pushJson),
     ]);
     await enough.promise;
     expect(await stopping.stop()).toEqual({ code: 0, signal: null });

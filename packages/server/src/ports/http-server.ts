@@ -57,6 +57,7 @@ export class HttpServer {
   readonly #server: Server;
   readonly #names: OwnNames;
   readonly #addresses: AddressLimit;
+  readonly #pendingResponses = new Set<ServerResponse>();
   #isClosing = false;
 
   constructor(deps: HttpServerDeps, limits: ConnectionLimits, tls: TlsFiles | undefined) {
@@ -127,11 +128,14 @@ export class HttpServer {
     this.#deps.rpc.stop();
     if (!this.#server.listening) return;
     this.#isClosing = true;
+    for (const response of this.#pendingResponses)
+      if (!response.headersSent) response.setHeader("connection", "close");
     // `close` of an HTTP server would close idle connections at once.
     const closed = new Promise<void>((resolve) =>
       NetServer.prototype.close.call(this.#server, () => resolve()),
     );
-    const sweep = setInterval(() => this.#server.closeIdleConnections(), noticeMs);
+    // Timers run before sockets are read: after a stall, a connection whose request has arrived would still look idle.
+    const sweep = setInterval(() => setImmediate(() => this.#server.closeIdleConnections()), noticeMs);
     await closed;
     clearInterval(sweep);
   }
@@ -144,6 +148,15 @@ export class HttpServer {
   async #handle(request: IncomingMessage, response: ServerResponse): Promise<void> {
     for (const [name, value] of Object.entries(securityHeaders)) response.setHeader(name, value);
     if (this.#isClosing) response.setHeader("connection", "close");
+    this.#pendingResponses.add(response);
+    try {
+      await this.#respond(request, response);
+    } finally {
+      this.#pendingResponses.delete(response);
+    }
+  }
+
+  async #respond(request: IncomingMessage, response: ServerResponse): Promise<void> {
     const { rpc, page, routes, admit, refusedName } = this.#deps;
     const { host, origin } = request.headers;
     // Load balancers send health checks in HTTP/1.0 without a Host. Browsers always send one.
