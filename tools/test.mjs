@@ -5,13 +5,13 @@
  *     npm test -- hashring     one project
  *
  * A test file that fails runs once more when nothing else does. One that passes then was upset by the busy machine: it
- * counts as passed, and is named under `flaky:`, as what to mend next.
+ * counts as passed, and is named under `flaky:`, as what to fix next. So is a task that hangs once.
  *
  * The last line is `N passed, M failed`. Unchanged projects come from nx's cache and count as they did.
  */
-import { spawnSync } from "node:child_process";
 import fs from "node:fs";
 import path from "node:path";
+import { onStopSignal, startChild } from "./children.mjs";
 import {
   ensureDependencies,
   ensureNeighbours,
@@ -25,12 +25,16 @@ import {
 } from "./setup.mjs";
 import { runStaticChecks } from "./static-checks.mjs";
 import { filesToRepeat, tally } from "./tally.mjs";
+import { readProgress, stoppedTasks, supervise } from "./watchdog.mjs";
 
-/** A test that spins for ever cannot be timed out from inside; a run of all tasks never takes this long. */
-const tasksTimeoutMs = 45 * 60_000;
-/** All second runs of failed files together. */
-const repeatsTimeoutMs = 3 * 60_000;
+/** A run in which no test ends for this long hangs: a test that merely waits times out after 5 minutes. */
+const stallMs = 7 * 60_000;
+/** The limit of all tasks and repeats together. It leaves room for a machine that is several times slower than usual. */
+const testsTimeoutMs = 80 * 60_000;
 const runFile = path.join(root, ".nx", "cache", "run.json");
+/** The tool that is running. It has its own process group, so a Ctrl-C does not reach it. */
+let runningTool;
+let isInterrupted = false;
 
 await main(async () => {
   const names = process.argv.slice(2);
@@ -98,7 +102,38 @@ function foldersByProject(names) {
   );
 }
 
-function runTasks(projects, names) {
+async function runTasks(projects, names) {
+  onStopSignal((signal) => {
+    isInterrupted = true;
+    runningTool?.kill(signal);
+  });
+  const progressFiles = [...projects.values()].map((folder) => path.join(folder, ".reports", "progress.txt"));
+  const limits = {
+    progress: () => readProgress(progressFiles),
+    stallMs,
+    deadlineMs: Date.now() + testsTimeoutMs,
+  };
+  const first = await runNx(projects, names, limits);
+  // The tasks that have passed come from nx's cache the second time.
+  const last = first.stop?.reason === "stalled" ? await runNx(projects, names, limits) : first;
+  if (last.run === undefined && last.stop === undefined)
+    return { passed: 0, failed: 1, skipped: 0, failures: ["nx did not run"], flaky: [] };
+
+  const tasks = (last.run?.tasks ?? []).filter(({ target }) => target !== "test-first");
+  const reports = new Map([...projects.keys()].map((name) => [name, readReport(projects, name)]));
+  const reportOf = (name) => reports.get(name);
+  const files = last.stop === undefined ? filesToRepeat({ tasks }, reportOf) : [];
+  const secondReports = await repeat(projects, files, limits);
+  const total = tally({ tasks }, reportOf, (file) => secondReports.get(file));
+  if (last.stop !== undefined) {
+    total.failed = Math.max(total.failed, 1);
+    total.failures.push(describeStop(last));
+  } else if (first.stop !== undefined) total.flaky.push(describeStop(first));
+  return total;
+}
+
+/** Runs the tasks. @returns nx's record of them, and why they were stopped, if they were */
+async function runNx(projects, names, limits) {
   // What an earlier run left must not be counted; nx puts back what it takes from its cache.
   for (const folder of projects.values())
     fs.rmSync(path.join(folder, ".reports"), { recursive: true, force: true });
@@ -107,33 +142,33 @@ function runTasks(projects, names) {
   // More than there are cores in CI: tests of brokers mostly wait. nx begins with what other tasks wait for, so the longest
   // suites, of broker, monctl and tools, have the empty task `test-first` that waits for them.
   const options = ["--parallel=4", "--outputStyle=static-failures-only", ...chosen];
-  const { error } = runTool("nx", ["run-many", "-t", "test,build,test-first", ...options], {
-    timeout: tasksTimeoutMs,
-  });
-  const failed = (reason) => ({ passed: 0, failed: 1, skipped: 0, failures: [reason], flaky: [] });
-  if (error !== undefined) return failed(`the tasks did not end within ${tasksTimeoutMs / 60_000} minutes`);
-  if (!fs.existsSync(runFile)) return failed("nx did not run");
-  const tasks = readJson(runFile).tasks.filter(({ target }) => target !== "test-first");
-  const reports = new Map([...projects.keys()].map((name) => [name, readReport(projects, name)]));
-  const reportOf = (name) => reports.get(name);
-  const secondReports = repeat(projects, filesToRepeat({ tasks }, reportOf));
-  return tally({ tasks }, reportOf, (file) => secondReports.get(file));
+  const { stop } = await runTool("nx", ["run-many", "-t", "test,build,test-first", ...options], root, limits);
+  const run = fs.existsSync(runFile) ? readJson(runFile) : undefined;
+  if (stop !== undefined) console.log(`\n== ${describeStop({ run, stop })}`);
+  return { run, stop };
+}
+
+function describeStop({ run, stop }) {
+  const why =
+    stop.reason === "stalled"
+      ? `made no progress for ${stallMs / 60_000} minutes`
+      : `did not end within ${testsTimeoutMs / 60_000} minutes`;
+  const where = stop.progress === "" ? "" : ` (${stop.progress.replaceAll("\n", "; ")})`;
+  return `${stoppedTasks(run, stop).join(", ")} ${why}${where}`;
 }
 
 /** Runs each of the test files alone. @returns their reports by path */
-function repeat(projects, files) {
-  const deadlineMs = performance.now() + repeatsTimeoutMs;
-  return new Map(
-    files.map(({ projectName, path: file }) => {
-      console.log(`\n== once more, alone: ${file}`);
-      fs.rmSync(reportFile(projects, projectName), { force: true });
-      const { status } = runTool("vitest", ["run", path.join(root, file)], {
-        cwd: projects.get(projectName),
-        timeout: Math.max(1, Math.ceil(deadlineMs - performance.now())),
-      });
-      return [file, status === 0 ? readReport(projects, projectName) : undefined];
-    }),
-  );
+async function repeat(projects, files, limits) {
+  const reports = new Map();
+  for (const { projectName, path: file } of files) {
+    console.log(`\n== once more, alone: ${file}`);
+    fs.rmSync(reportFile(projects, projectName), { force: true });
+    const args = ["run", path.join(root, file)];
+    const { status, stop } = await runTool("vitest", args, projects.get(projectName), limits);
+    if (stop !== undefined) console.log(`== ${file} did not end (${stop.reason})`);
+    else if (status === 0) reports.set(file, readReport(projects, projectName));
+  }
+  return reports;
 }
 
 function reportFile(projects, name) {
@@ -155,15 +190,13 @@ function testEnvironment() {
   return env;
 }
 
-function runTool(name, args, options = {}) {
-  const result = spawnSync(path.join(root, "node_modules", ".bin", name), args, {
-    cwd: root,
-    stdio: "inherit",
-    env: testEnvironment(),
-    ...options,
-  });
-  if (result.error !== undefined && result.error.code !== "ETIMEDOUT") throw result.error;
-  return result;
+async function runTool(name, args, cwd, limits) {
+  const command = path.join(root, "node_modules", ".bin", name);
+  const started = startChild(command, args, { cwd, env: testEnvironment() });
+  runningTool = started.child;
+  const ended = await supervise(started, limits);
+  if (isInterrupted) throw new SetupError("the tests were interrupted");
+  return ended;
 }
 
 function readJson(file) {

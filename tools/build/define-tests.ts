@@ -1,6 +1,7 @@
 import path from "node:path";
 import { defaultServerConditions } from "vite";
 import { defineConfig, type ViteUserConfig } from "vitest/config";
+import { progressTo } from "./test-progress.ts";
 import { reportsTo } from "./test-report.ts";
 
 /** Where each package's test run leaves its report, below the package's folder; `npm test` adds them up. */
@@ -42,7 +43,7 @@ export function defineTests(test: ViteUserConfig["test"] = {}): ViteUserConfig {
       hookTimeout: testTimeout,
       // A wait ends when what it waits for is there. Its default of 1 s is nothing on a busy machine.
       expect: { poll: { timeout: 30_000 } },
-      reporters: ["default", reportsTo(reportFile)],
+      reporters: ["default", reportsTo(reportFile), progressTo(".reports/progress.txt")],
       ...test,
     },
   });
