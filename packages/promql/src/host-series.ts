@@ -8,12 +8,13 @@ import type { LabelMatcher } from "./syntax/expression.ts";
  */
 export function hostLabels(hostId: string, { name, labels }: Pick<Series, "name" | "labels">): Labels {
   const all = [{ name: "__name__", value: name }];
-  let instance = hostId;
+  let hasInstance = false;
   for (const label of labels) {
-    if (label.name === "instance") instance = label.value;
-    else all.push(label);
+    const isInstance = label.name === "instance";
+    hasInstance ||= isInstance;
+    if (!isInstance || label.value !== noInstance) all.push(label);
   }
-  if (instance !== noInstance) all.push({ name: "instance", value: instance });
+  if (!hasInstance && hostId !== noInstance) all.push({ name: "instance", value: hostId });
   return Labels.of(all);
 }
 

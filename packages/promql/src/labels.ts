@@ -43,7 +43,11 @@ export class Labels {
 
   /** All labels but the metric's name. Kept, with its key: rules ask for it of the same labels again and again. */
   get nameless(): Labels {
-    this.#nameless ??= this.#filtered((name) => name !== "__name__");
+    // The name is first unless a label starts with a capital letter, for example.
+    this.#nameless ??=
+      this.#pairs[0] === "__name__"
+        ? new Labels(this.#pairs.slice(2))
+        : this.#filtered((name) => name !== "__name__");
     return this.#nameless;
   }
 

@@ -4,9 +4,12 @@
  *
  * @packageDocumentation
  */
+export { pooledBytes, pooledFloats } from "./window/array-pool.ts";
+export { Cursor } from "./window/cursor.ts";
 export {
   aggregationFunctions,
   extrapolated,
+  extrapolationFactor,
   indexOfMost,
   lastValue,
   type WindowFunction,

@@ -5,7 +5,7 @@ import { Labels } from "../labels.ts";
 import type { Aggregation, AggregationOperator, Grouping } from "../syntax/expression.ts";
 import { formatDecimal } from "../syntax/literals.ts";
 import { quantile } from "./quantile.ts";
-import { emptySeries, put, type SteppedSeries } from "./series.ts";
+import { emptySeries, markPresent, put, type SteppedSeries } from "./series.ts";
 import { sorted } from "./sort.ts";
 
 /** What an aggregation works with besides its series. */
@@ -20,9 +20,10 @@ export interface AggregationContext {
 
 /** Adds up the series of one group without keeping them. */
 interface Folder {
-  add(series: SteppedSeries): void;
-  /** Values at the instants at which any series had one. */
-  finish(result: SteppedSeries): void;
+  /** Adds the values of a series. */
+  addRow(values: Float64Array, present: Uint8Array): void;
+  /** Returns the result for an instant at which some series had a value. */
+  at(index: number): number;
 }
 
 type FolderOperator = Exclude<
@@ -31,59 +32,28 @@ type FolderOperator = Exclude<
 >;
 
 const folders: Readonly<Record<FolderOperator, (count: number) => Folder>> = {
-  avg: (count) => {
-    const means = new Means(count);
-    return fold(
-      count,
-      (i, value) => means.add(i, value),
-      (i) => means.at(i),
-    );
-  },
+  avg: (count) => new Means(count),
   count: (count) => {
     const counts = new Float64Array(count);
     return fold(
-      count,
       (i) => counts[i]!++,
       (i) => counts[i]!,
     );
   },
-  group: (count) =>
-    fold(
-      count,
-      () => {},
-      () => 1,
-    ),
+  group: () => ({ addRow: () => {}, at: () => 1 }),
   max: (count) => extreme(count, (value, most) => value > most),
   min: (count) => extreme(count, (value, least) => value < least),
   stddev: (count) => variance(count, Math.sqrt),
   stdvar: (count) => variance(count, (value) => value),
-  sum: (count) => {
-    const sums = new Sums(count);
-    return fold(
-      count,
-      (i, value) => sums.add(i, value),
-      (i) => sums.at(i),
-    );
-  },
+  sum: (count) => new Sums(count),
 };
 
-function fold(
-  count: number,
-  add: (i: number, value: number) => void,
-  valueAt: (i: number) => number,
-): Folder {
-  const isThere = new Uint8Array(count);
+function fold(add: (i: number, value: number) => void, at: (i: number) => number): Folder {
   return {
-    add({ values, present }) {
-      for (let i = 0; i < count; i++) {
-        if (present[i] === 0) continue;
-        isThere[i] = 1;
-        add(i, values[i]!);
-      }
+    addRow(values, present) {
+      for (let i = 0; i < present.length; i++) if (present[i] === 1) add(i, values[i]!);
     },
-    finish(result) {
-      for (let i = 0; i < count; i++) if (isThere[i] === 1) put(result, i, valueAt(i));
-    },
+    at,
   };
 }
 
@@ -91,7 +61,6 @@ function fold(
 function extreme(count: number, wins: (value: number, best: number) => boolean): Folder {
   const best = new Float64Array(count).fill(Number.NaN);
   return fold(
-    count,
     (i, value) => {
       if (wins(value, best[i]!) || Number.isNaN(best[i])) best[i] = value;
     },
@@ -107,7 +76,6 @@ function variance(count: number, finish: (variance: number) => number): Folder {
     new Float64Array(count),
   ];
   return fold(
-    count,
     (i, value) => {
       const distance = value - means[i]!;
       means[i]! += distance / ++counts[i]!;
@@ -162,27 +130,37 @@ export async function aggregate(
   }
 }
 
+interface FoldedGroup {
+  readonly result: SteppedSeries;
+  readonly folder: Folder;
+}
+
 async function foldAll(
   createFolder: (count: number) => Folder,
   keyOf: (labels: Labels) => Labels,
   batches: AsyncIterable<readonly SteppedSeries[]>,
   { count, budget }: AggregationContext,
 ): Promise<SteppedSeries[]> {
-  const groups = new Map<string, { result: SteppedSeries; folder: Folder }>();
+  const groups = new Map<string, FoldedGroup>();
+  let group: FoldedGroup | undefined;
   for await (const batch of batches) {
     for (const series of batch) {
       const labels = keyOf(series.labels);
-      let group = groups.get(labels.key);
-      if (group === undefined) {
-        group = { result: emptySeries(labels, count, budget), folder: createFolder(count) };
+      // Consecutive series are mostly of one group, and comparing labels is cheaper than building their key.
+      if (group === undefined || Labels.compare(group.result.labels, labels) !== 0) {
+        group = groups.get(labels.key) ?? {
+          result: emptySeries(labels, count, budget),
+          folder: createFolder(count),
+        };
         groups.set(labels.key, group);
       }
-      group.folder.add(series);
+      group.folder.addRow(series.values, series.present);
+      markPresent(group.result.present, series);
       if (budget.isSpent(count)) await budget.breathe();
     }
   }
-  return [...groups.values()].map(({ result, folder }) => {
-    folder.finish(result);
+  return Array.from(groups.values(), ({ result, folder }) => {
+    for (let i = 0; i < count; i++) if (result.present[i] === 1) result.values[i] = folder.at(i);
     return result;
   });
 }
@@ -221,9 +199,9 @@ type WholeGroup = (
 
 /** Aggregations that need all series of a group at a time. */
 const wholeGroups = {
-  bottomk: (_labels, series, context) => choose(series, context, (a, b) => a - b),
-  limitk: (_labels, series, context) => choose(series, context, () => 0),
-  topk: (_labels, series, context) => choose(series, context, (a, b) => b - a),
+  bottomk: (_labels, series, context) => choose(series, context, 1),
+  limitk: (_labels, series, context) => choose(series, context, 0),
+  topk: (_labels, series, context) => choose(series, context, -1),
 
   async quantile(labels, series, { count, budget, parameter }) {
     const result = emptySeries(labels, count, budget);
@@ -240,25 +218,28 @@ const wholeGroups = {
 /**
  * The first so many series at each instant, as the parameter says, in the order of their values there; NaN comes last, and of equal
  * ones the order of labels decides.
+ *
+ * @param direction - 1 puts the smallest value first, -1 the largest, and with 0 all numbers are equal
  */
 async function choose(
   series: readonly SteppedSeries[],
   { count, budget, parameter }: AggregationContext,
-  compare: (a: number, b: number) => number,
+  direction: number,
 ): Promise<SteppedSeries[]> {
   const chosen = new Set<SteppedSeries>();
   for (let i = 0; i < count; i++) {
     const size = sizeOf(parameter[i]!);
-    const order = (a: SteppedSeries, b: SteppedSeries): number => {
-      const left = a.values[i]!;
-      const right = b.values[i]!;
-      const isLast = Number(Number.isNaN(left)) - Number(Number.isNaN(right));
-      return isLast || (Number.isNaN(left) ? 0 : compare(left, right)) || Labels.compare(a.labels, b.labels);
-    };
-    const there = series.filter(({ present }) => present[i] === 1);
     const first =
-      size > fewItems ? (await sorted(there, order, budget)).slice(0, size) : firstOf(there, size, order);
-    for (const one of there) one.present[i] = 0;
+      size > fewItems
+        ? (
+            await sorted(
+              series.filter(({ present }) => present[i] === 1),
+              orderAt(i, direction),
+              budget,
+            )
+          ).slice(0, size)
+        : firstAt(series, i, size, direction);
+    for (const { present } of series) present[i] = 0;
     for (const one of first) {
       one.present[i] = 1;
       chosen.add(one);
@@ -271,22 +252,33 @@ async function choose(
 /** So many are chosen by comparing each item with the last of them; for more the items are sorted. */
 const fewItems = 64;
 
-/** The first few items in an order. */
-function firstOf<Item>(
-  items: readonly Item[],
+function orderAt(index: number, direction: number): (a: SteppedSeries, b: SteppedSeries) => number {
+  return (a, b) => {
+    const left = a.values[index]!;
+    const right = b.values[index]!;
+    const isLast = Number(Number.isNaN(left)) - Number(Number.isNaN(right));
+    return isLast || direction * (left - right) || Labels.compare(a.labels, b.labels);
+  };
+}
+
+/** Returns the first few series at an instant, in order. */
+function firstAt(
+  series: readonly SteppedSeries[],
+  index: number,
   size: number,
-  compare: (a: Item, b: Item) => number,
-): readonly Item[] {
+  direction: number,
+): SteppedSeries[] {
   if (size === 0) return [];
-  const first: Item[] = [];
-  for (const item of items) {
-    if (first.length === size) {
-      if (compare(item, first[size - 1]!) >= 0) continue;
-      first.pop();
-    }
+  const compare = orderAt(index, direction);
+  const first: SteppedSeries[] = [];
+  // Nearly all series are rejected by their value alone.
+  let bound = Number.POSITIVE_INFINITY;
+  for (const one of series) {
+    if (one.present[index] === 0 || direction * one.values[index]! > bound) continue;
     let at = first.length;
-    while (at > 0 && compare(item, first[at - 1]!) < 0) at--;
-    first.splice(at, 0, item);
+    for (; at > 0 && compare(one, first[at - 1]!) < 0; at--) if (at < size) first[at] = first[at - 1]!;
+    if (at < size) first[at] = one;
+    if (first.length === size) bound = direction * first[size - 1]!.values[index]!;
   }
   return first;
 }

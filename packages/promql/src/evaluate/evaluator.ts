@@ -345,16 +345,9 @@ export class Evaluator {
     if (name === "quantile_over_time") this.#checkShares(parameters[0]!, others[0]!);
     const ends = this.windowEnds(matrix, grid);
     const windows = { grid, ends, rangeMs: matrix.rangeMs, parameters };
-    const { apply, keep } = windowFunctions.get(name)!;
-    const samples = this.samples(matrix, ends, keep);
-    async function* results(): Batches {
-      for await (const batch of samples) {
-        const applied: SteppedSeries[] = [];
-        for (const series of batch) applied.push(await applyToWindows(apply, series, windows, budget));
-        yield applied;
-      }
-    }
-    yield* functionsWithNames.has(name) ? results() : this.#nameless(matrix, results());
+    const ofWindow = windowFunctions.get(name)!;
+    const results = applyToWindows(ofWindow, this.samples(matrix, ends, ofWindow.keep), windows, budget);
+    yield* functionsWithNames.has(name) ? results : this.#nameless(matrix, results);
   }
 
   /** 1 at the instants at which there is no series, with the labels that one would surely have. */

@@ -29,6 +29,12 @@ export function instantAt({ startMs, stepMs }: Grid, index: number): number {
   return startMs + index * stepMs;
 }
 
+export function instantsOf(grid: Grid): Float64Array {
+  const instants = new Float64Array(grid.count);
+  for (let i = 0; i < grid.count; i++) instants[i] = instantAt(grid, i);
+  return instants;
+}
+
 export function endOf(grid: Grid): number {
   return instantAt(grid, grid.count - 1);
 }

@@ -4,7 +4,7 @@ import type { Labels } from "../labels.ts";
 import type { Binary, Matching, SetOperator } from "../syntax/expression.ts";
 import { isComparison } from "../syntax/expression-kind.ts";
 import { arithmetic, comparison } from "./operators.ts";
-import { emptySeries, joinEqual, put, type SteppedSeries } from "./series.ts";
+import { emptySeries, joinEqual, markPresent, put, type SteppedSeries } from "./series.ts";
 
 /** Two vectors to be combined. */
 export interface Sides {
@@ -34,7 +34,7 @@ function groupedBy(
 /** For each instant, whether any of the series has a value. */
 function presence(series: readonly SteppedSeries[], count: number): Uint8Array {
   const any = new Uint8Array(count);
-  for (const { present } of series) for (let i = 0; i < count; i++) any[i]! |= present[i]!;
+  for (const one of series) markPresent(any, one);
   return any;
 }
 

@@ -9,7 +9,7 @@ import { unwrapped } from "../syntax/expression-kind.ts";
 import { parse } from "../syntax/parse.ts";
 import { Annotations } from "./annotations.ts";
 import { Evaluator } from "./evaluator.ts";
-import { type Grid, gridOf, instantAt, type QueryRange, timesOf } from "./grid.ts";
+import { type Grid, gridOf, instantsOf, type QueryRange, timesOf } from "./grid.ts";
 import type { SteppedSeries } from "./series.ts";
 import { sorted } from "./sort.ts";
 
@@ -123,13 +123,12 @@ export async function queryRange(
   }
   return await evaluate({ source, query, grid, options }, async (evaluator, budget) => {
     if (type === "scalar") {
-      const timestampsMs = Float64Array.from({ length: grid.count }, (_, i) => instantAt(grid, i));
+      const timestampsMs = instantsOf(grid);
       const values = await evaluator.scalar(expression, grid);
       return { type: "matrix", series: [{ labels: Labels.empty, timestampsMs, values }] };
     }
     const series = await byLabels(await evaluator.collect(expression, grid), budget);
-    const instants = Float64Array.from({ length: grid.count }, (_, i) => instantAt(grid, i));
-    return { type: "matrix", series: series.map(presentValues(instants)) };
+    return { type: "matrix", series: series.map(presentValues(instantsOf(grid))) };
   });
 }
 
@@ -179,17 +178,28 @@ function byLabels<Series extends { readonly labels: Labels }>(
   return sorted(series, (a, b) => Labels.compare(a.labels, b.labels), budget);
 }
 
-/** Gives the values that series have. One that has them at the same instants as the series before shares these. */
+/** Copies the values that series have. One that has them at the same instants as the series before shares these. */
 function presentValues(instants: Float64Array): (series: SteppedSeries) => SeriesValues {
   let last: { readonly present: Uint8Array; readonly timestampsMs: Float64Array } | undefined;
   return ({ labels, values, present }) => {
-    if (!present.includes(0)) return { labels, timestampsMs: instants, values };
-    if (last === undefined || last.present.some((one, i) => one !== present[i]))
-      last = { present, timestampsMs: instants.filter((_, i) => present[i] === 1) };
-    let kept = 0;
-    for (let i = 0; i < present.length; i++) if (present[i] === 1) values[kept++] = values[i]!;
-    return { labels, timestampsMs: last.timestampsMs, values: values.subarray(0, kept) };
+    if (!present.includes(0)) return { labels, timestampsMs: instants, values: values.slice() };
+    if (last === undefined || !isEqual(last.present, present))
+      last = { present, timestampsMs: wherePresent(instants, present) };
+    return { labels, timestampsMs: last.timestampsMs, values: wherePresent(values, present) };
   };
+}
+
+function isEqual(a: Uint8Array, b: Uint8Array): boolean {
+  for (let i = 0; i < a.length; i++) if (a[i] !== b[i]) return false;
+  return true;
+}
+
+function wherePresent(numbers: Float64Array, present: Uint8Array): Float64Array {
+  let count = 0;
+  for (let i = 0; i < present.length; i++) count += present[i]!;
+  const kept = new Float64Array(count);
+  for (let i = 0, next = 0; next < count; i++) if (present[i] === 1) kept[next++] = numbers[i]!;
+  return kept;
 }
 
 /** The samples that a range vector has at an instant, as they are. */

@@ -1,9 +1,10 @@
-import { withoutStaleMarkers } from "@mon/query";
-import { lastValue, Window } from "@mon/query/windows";
+import { isStaleMarker, withoutStaleMarkers } from "@mon/query";
+import { Cursor, Window } from "@mon/query/windows";
 import { type Reduction, samplesIn, usefulReduction } from "@mon/store";
 import type { Budget } from "../budget.ts";
 import type { SelectRequest, SeriesSamples, SeriesSource } from "../source.ts";
 import type { LabelMatcher } from "../syntax/expression.ts";
+import { Extrapolator } from "./extrapolator.ts";
 import { endOf, type Grid, instantAt } from "./grid.ts";
 import { emptySeries, put, type SteppedSeries } from "./series.ts";
 import type { RangeFunction } from "./window-functions.ts";
@@ -62,12 +63,15 @@ export function lastValues(
   { backMs, budget, isTimestamp, passes }: Taking & { readonly backMs: number; readonly budget: Budget },
 ): SteppedSeries | undefined {
   let result: SteppedSeries | undefined;
-  const window = new Window(samples, backMs);
+  const { timestampsMs, values } = samples;
+  const cursor = new Cursor(timestampsMs);
   for (let i = 0; i < instants.count; i++) {
-    const value = window.moveTo(instantAt(instants, i)) ? lastValue(window) : undefined;
-    if (value === undefined || passes?.(value, i) === false) continue;
+    const instantMs = instantAt(instants, i);
+    const last = cursor.firstAfter(instantMs) - 1;
+    if (last < 0 || timestampsMs[last]! <= instantMs - backMs || isStaleMarker(values, last)) continue;
+    if (passes?.(values[last]!, i) === false) continue;
     result ??= emptySeries(samples.labels, instants.count, budget);
-    put(result, i, isTimestamp ? samples.timestampsMs[window.end - 1]! / 1_000 : value);
+    put(result, i, isTimestamp ? timestampsMs[last]! / 1_000 : values[last]!);
   }
   return result;
 }
@@ -83,24 +87,54 @@ export interface Windows {
   readonly parameters: readonly Float64Array[];
 }
 
-/** Applies a function to the samples of a series before each instant. */
-export async function applyToWindows(
-  apply: RangeFunction["apply"],
-  samples: SeriesSamples,
-  { grid, ends, rangeMs, parameters }: Windows,
+/** Applies a function to the samples of each series before each instant. */
+export async function* applyToWindows(
+  { apply, extrapolation }: RangeFunction,
+  batches: AsyncIterable<readonly SeriesSamples[]>,
+  windows: Windows,
   budget: Budget,
-): Promise<SteppedSeries> {
-  const result = emptySeries(samples.labels, grid.count, budget);
-  const window = new Window(withoutStaleMarkers(samples), rangeMs);
+): AsyncGenerator<SteppedSeries[]> {
+  const { grid, ends, rangeMs } = windows;
+  let extrapolator: Extrapolator | undefined;
+  for await (const batch of batches) {
+    const results: SteppedSeries[] = [];
+    for (const samples of batch) {
+      const result = emptySeries(samples.labels, grid.count, budget);
+      results.push(result);
+      // It allocates for each instant, so it is created after the budget has allowed that many.
+      extrapolator ??= extrapolation && new Extrapolator(extrapolation, ends, rangeMs);
+      if (budget.isSpent(samples.values.length)) await budget.breathe();
+      if (extrapolator?.tryFill(result, samples)) continue;
+      const window = new Window(withoutStaleMarkers(samples), rangeMs);
+      const pass = { apply, window, result, windows, budget };
+      for (let next = applyFrom(0, pass); next < grid.count; next = applyFrom(next, pass))
+        await budget.breathe();
+    }
+    yield results;
+  }
+}
+
+/** The state of a function that is being applied to one series. */
+interface WindowPass {
+  readonly apply: RangeFunction["apply"];
+  readonly window: Window;
+  readonly result: SteppedSeries;
+  readonly windows: Windows;
+  readonly budget: Budget;
+}
+
+/** Evaluates instants from an index on, until the event loop is due a turn. @returns the index at which to continue */
+function applyFrom(first: number, { apply, window, result, windows, budget }: WindowPass): number {
+  const { grid, ends, parameters } = windows;
   // One for all instants: most functions take no longer than making another would.
   const call = { instantMs: Number.NaN, parameters: parameters.map(() => 0) };
-  for (let i = 0; i < grid.count; i++) {
+  for (let i = first; i < grid.count; i++) {
     if (!window.moveTo(instantAt(ends, i))) continue;
     call.instantMs = instantAt(grid, i);
     for (let j = 0; j < parameters.length; j++) call.parameters[j] = parameters[j]![i]!;
     const value = apply(window, call);
     if (value !== undefined) put(result, i, value);
-    if (budget.isSpent(window.end - window.start)) await budget.breathe();
+    if (budget.isSpent(window.end - window.start)) return i + 1;
   }
-  return result;
+  return grid.count;
 }

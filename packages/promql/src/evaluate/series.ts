@@ -1,3 +1,4 @@
+import { pooledBytes, pooledFloats } from "@mon/query/windows";
 import type { Budget } from "../budget.ts";
 import { PromqlError } from "../errors.ts";
 import type { Labels } from "../labels.ts";
@@ -10,16 +11,23 @@ export interface SteppedSeries {
   readonly present: Uint8Array;
 }
 
-/** A series without values. */
+/** Returns a series without values. Its arrays are pooled, so a result must copy them. */
 export function emptySeries(labels: Labels, count: number, budget: Budget): SteppedSeries {
   budget.takeSamples(count);
-  return { labels, values: new Float64Array(count), present: new Uint8Array(count) };
+  return { labels, values: pooledFloats(count), present: pooledBytes(count) };
 }
 
 /** Sets a value. */
 export function put({ values, present }: SteppedSeries, index: number, value: number): void {
   values[index] = value;
   present[index] = 1;
+}
+
+/** Sets `present` to 1 at the instants at which a series has a value. */
+export function markPresent(present: Uint8Array, { present: added }: SteppedSeries): void {
+  // The native search is much faster than the loop, and most calls have nothing left to set.
+  const first = present.indexOf(0);
+  if (first >= 0) for (let i = first; i < present.length; i++) present[i]! |= added[i]!;
 }
 
 /** Whether it has a value at any instant. */

@@ -1,6 +1,7 @@
 import { aggregationFunctions, extrapolated, indexOfMost, Sums, type Window } from "@mon/query/windows";
 import type { Reduction } from "@mon/store";
 import { PromqlError } from "../errors.ts";
+import type { Extrapolation } from "./extrapolator.ts";
 import { quantile } from "./quantile.ts";
 
 /** What a function gets beside its window. */
@@ -17,6 +18,8 @@ export interface RangeFunction {
   readonly apply: (window: Window, call: WindowCall) => number | undefined;
   /** What it needs of the samples; absent for all. */
   readonly keep?: Reduction["keep"];
+  /** Set for the functions that have a fast path in the `Extrapolator`. */
+  readonly extrapolation?: Extrapolation;
 }
 
 /** Functions of range vectors; those that look at all of a series at once are elsewhere. */
@@ -27,13 +30,20 @@ export const windowFunctions: ReadonlyMap<string, RangeFunction> = new Map<strin
     { apply: (window) => countPairs(window, (a, b) => a !== b && !(Number.isNaN(a) && Number.isNaN(b))) },
   ],
   ["count_over_time", aggregationFunctions.count],
-  ["delta", { keep: "ends", apply: (window) => extrapolated(window, false) }],
+  [
+    "delta",
+    {
+      keep: "ends",
+      apply: (window) => extrapolated(window, false),
+      extrapolation: { isCounter: false, isPerSecond: false },
+    },
+  ],
   ["deriv", { apply: slope }],
   ["double_exponential_smoothing", { apply: smoothed }],
   ["first_over_time", aggregationFunctions.first],
   ["holt_winters", { apply: smoothed }],
   ["idelta", { apply: (window) => lastChange(window, false) }],
-  ["increase", aggregationFunctions.increase],
+  ["increase", { ...aggregationFunctions.increase, extrapolation: { isCounter: true, isPerSecond: false } }],
   ["irate", { apply: (window) => lastChange(window, true) }],
   ["last_over_time", aggregationFunctions.last],
   ["mad_over_time", { apply: medianDeviation }],
@@ -42,7 +52,7 @@ export const windowFunctions: ReadonlyMap<string, RangeFunction> = new Map<strin
   ["predict_linear", { apply: predicted }],
   ["present_over_time", { keep: "ends", apply: () => 1 }],
   ["quantile_over_time", { apply: windowQuantile }],
-  ["rate", aggregationFunctions.rate],
+  ["rate", { ...aggregationFunctions.rate, extrapolation: { isCounter: true, isPerSecond: true } }],
   ["resets", { apply: (window) => countPairs(window, (a, b) => b < a) }],
   ["stddev_over_time", { apply: (window) => Math.sqrt(variance(window)) }],
   ["stdvar_over_time", { apply: variance }],
@@ -94,6 +104,11 @@ function countPairs({ values, start, end }: Window, counts: (a: number, b: numbe
   return count;
 }
 
+function isConstant({ values, start, end }: Window): boolean {
+  for (let i = start + 1; i < end; i++) if (values[i] !== values[start]) return false;
+  return true;
+}
+
 function lastChange({ timestampsMs, values, start, end }: Window, isRate: boolean): number | undefined {
   if (end - start < 2) return undefined;
   const [previous, last] = [values[end - 2]!, values[end - 1]!];
@@ -121,14 +136,15 @@ function regression(
   const count = end - start;
   if (count < 2) return undefined;
   const first = values[start]!;
-  if (countPairs(window, (a, b) => a !== b) === 0) {
+  if (isConstant(window)) {
     return Number.isFinite(first)
       ? { slope: 0, intercept: first }
       : { slope: Number.NaN, intercept: Number.NaN };
   }
   for (let i = 0; i < 4; i++) sums.reset(i);
   for (let i = start; i < end; i++) {
-    const [x, y] = [(timestampsMs[i]! - interceptMs) / 1_000, values[i]!];
+    const x = (timestampsMs[i]! - interceptMs) / 1_000;
+    const y = values[i]!;
     sums.add(0, x);
     sums.add(1, y);
     sums.add(2, x * y);

@@ -90,20 +90,31 @@ export function withResets({ values, start, end }: Window, change: number): numb
  * @see Prometheus 3 `promql/functions.go`, `extrapolatedRate`
  */
 export function extrapolated(window: Window, isCounter: boolean, divisor = 1): number | undefined {
-  const { timestampsMs, values, start, end, count, fromMs, toMs } = window;
+  const { values, start, end } = window;
   if (end - start < 2) return undefined;
   const first = values[start]!;
   const difference = values[end - 1]! - first;
   const change = isCounter ? withResets(window, difference) : difference;
+  const spansToZero = isCounter && change > 0 && first >= 0 ? first / change : Number.POSITIVE_INFINITY;
+  return change * extrapolationFactor(window, spansToZero, divisor);
+}
+
+/**
+ * Returns the factor by which {@link extrapolated} multiplies the change in a window of at least two samples. It reads no values.
+ *
+ * @param spansToZero - how long before the first sample a counter would have been 0, as a multiple of the time between the first and
+ *   the last sample. From 1.1 on it has no effect.
+ */
+export function extrapolationFactor(window: Window, spansToZero: number, divisor: number): number {
+  const { timestampsMs, start, end, count, fromMs, toMs } = window;
   const sampledSeconds = (timestampsMs[end - 1]! - timestampsMs[start]!) / 1_000;
   const meanDistance = sampledSeconds / (count - 1);
   const reach = meanDistance * 1.1;
   let secondsToStart = (timestampsMs[start]! - fromMs) / 1_000;
   if (secondsToStart >= reach) secondsToStart = meanDistance / 2;
-  if (isCounter && change > 0 && first >= 0) {
-    secondsToStart = Math.min(secondsToStart, sampledSeconds * (first / change));
-  }
+  if (spansToZero !== Number.POSITIVE_INFINITY)
+    secondsToStart = Math.min(secondsToStart, sampledSeconds * spansToZero);
   let secondsToEnd = (toMs - timestampsMs[end - 1]!) / 1_000;
   if (secondsToEnd >= reach) secondsToEnd = meanDistance / 2;
-  return change * ((sampledSeconds + secondsToStart + secondsToEnd) / sampledSeconds / divisor);
+  return (sampledSeconds + secondsToStart + secondsToEnd) / sampledSeconds / divisor;
 }

@@ -1,3 +1,5 @@
+import { pooledBytes, pooledFloats } from "./array-pool.ts";
+
 /**
  * Sums of many columns that lose no small terms next to large ones.
  *
@@ -8,8 +10,8 @@ export class Sums {
   readonly #compensations: Float64Array;
 
   constructor(columns: number) {
-    this.#sums = new Float64Array(columns);
-    this.#compensations = new Float64Array(columns);
+    this.#sums = pooledFloats(columns);
+    this.#compensations = pooledFloats(columns);
   }
 
   add(column: number, value: number): void {
@@ -18,6 +20,11 @@ export class Sums {
     this.#sums[column] = total;
     if (!Number.isFinite(total)) this.#compensations[column] = 0;
     else this.#compensations[column]! += lostOf(sum, value, total);
+  }
+
+  /** Adds `values[i]` to column `i` wherever `present[i]` is 1. */
+  addRow(values: Float64Array, present: Uint8Array): void {
+    for (let i = 0; i < present.length; i++) if (present[i] === 1) this.add(i, values[i]!);
   }
 
   /** The same as {@link Sums.reset}, and {@link Sums.add} of each value from `start` to before `end`. */
@@ -79,8 +86,8 @@ export class Means {
 
   constructor(columns: number) {
     this.#sums = new Sums(columns);
-    this.#counts = new Float64Array(columns);
-    this.#isMean = new Uint8Array(columns);
+    this.#counts = pooledFloats(columns);
+    this.#isMean = pooledBytes(columns);
   }
 
   add(column: number, value: number): void {
@@ -94,6 +101,11 @@ export class Means {
       this.#sums.scale(column, (count - 1) / count);
       this.#sums.add(column, value / count);
     }
+  }
+
+  /** Adds `values[i]` to column `i` wherever `present[i]` is 1. */
+  addRow(values: Float64Array, present: Uint8Array): void {
+    for (let i = 0; i < present.length; i++) if (present[i] === 1) this.add(i, values[i]!);
   }
 
   at(column: number): number {
