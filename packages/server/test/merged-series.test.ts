@@ -93,9 +93,10 @@ describe("series with equal labels", () => {
     return new StoreSource(own).view();
   }
 
+  const numbers = new Float64Array(1_000_001);
+
   /** A view whose first series has too many samples for the selection to be read ahead. */
   function large(view: QueryView): QueryView {
-    const numbers = new Float64Array(200_001);
     const runs = [
       { series: { name: "filler", labels: [], kind: Kind.gauge }, timestampsMs: numbers, values: numbers },
     ];

@@ -20,7 +20,7 @@ import {
 } from "@mon/store";
 import { type Position, SeriesMerger, type StoredBatch, type UnmergedSeries } from "./series-merger.ts";
 import { SharedInstances } from "./shared-instances.ts";
-import { findSplitSeries } from "./split-series.ts";
+import { findSplitSeries, hasInstanceLabels } from "./split-series.ts";
 
 /** Series that are handed on at once: the query lets others run in between. */
 const seriesAtOnce = 1_000;
@@ -29,8 +29,13 @@ const examplesMax = 10;
 const probesMax = 3;
 /** A batch with either is large enough. */
 const gatheredMin = { series: 250, samples: 20_000 } as const;
-/** A selection up to this size is read whole before it is merged. For a larger one, a look at the index costs little in comparison. */
-const readAheadMax = { series: 20_000, samples: 200_000 } as const;
+/**
+ * A selection up to this size, at most 16 MB of samples, is read whole before it is merged. For a larger one, a look at the index costs
+ * little in comparison.
+ */
+const readAheadMax = { series: 20_000, samples: 1_000_000 } as const;
+/** Samples that are read ahead before other work gets a turn. */
+const samplesPerTurn = 200_000;
 
 /**
  * The series of hosts, as PromQL sees them: with the metric's name as `__name__`, and the host's id as `instance` where a series has no
@@ -86,6 +91,7 @@ export class HostSeriesSource implements SeriesSource {
     const shared = new SharedInstances();
     const ahead: StoredBatch[] = [];
     const size = { series: 0, samples: 0 };
+    let samplesAtTurn = 0;
     let merger: SeriesMerger | undefined;
     for await (const batch of this.#stored(request, shared)) {
       if (merger !== undefined) {
@@ -95,9 +101,17 @@ export class HostSeriesSource implements SeriesSource {
       ahead.push(batch);
       size.series += batch.series.length;
       for (const { values } of batch.series) size.samples += values.length;
+      if (size.samples - samplesAtTurn > samplesPerTurn) {
+        samplesAtTurn = size.samples;
+        await this.#breathe();
+      }
       if (size.series <= readAheadMax.series && size.samples <= readAheadMax.samples) continue;
       const selectors = hostMatchers(request.matchers).map((matchers) => this.#selectorOf(matchers, request));
-      merger = new SeriesMerger(await findSplitSeries(this.#view, selectors, this.#breathe));
+      // Series that all take their `instance` from their host's id differ from each other.
+      const maySplit = shared.hasLabels || (await hasInstanceLabels(this.#view, selectors));
+      merger = new SeriesMerger(
+        maySplit ? await findSplitSeries(this.#view, selectors, this.#breathe) : { instances: new Set() },
+      );
       yield* mergedBy(merger, ahead.splice(0));
     }
     merger ??= new SeriesMerger({ instances: shared.values });

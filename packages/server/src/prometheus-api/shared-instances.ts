@@ -7,6 +7,8 @@ import { noInstance, type Series } from "@mon/store";
 export class SharedInstances {
   /** The values as PromQL shows them: empty for series without the label. */
   readonly values: Set<string> = new Set();
+  /** Whether any series so far had a stored `instance` label. */
+  hasLabels = false;
   /** The first place of each value. */
   readonly #places = new Map<string, string>();
   #lastHostId = "";
@@ -19,6 +21,7 @@ export class SharedInstances {
     if (hostId === this.#lastHostId && label === this.#lastLabel) return;
     this.#lastHostId = hostId;
     this.#lastLabel = label;
+    this.hasLabels ||= label !== undefined;
     const value = label === noInstance ? "" : (label ?? hostId);
     // Only one host can have a value as its id.
     const place = label === undefined ? "" : hostId;

@@ -7,14 +7,12 @@ import { SharedInstances } from "./shared-instances.ts";
 /** Series that are looked at before other work gets a turn. */
 const seriesPerTurn = 10_000;
 
-/** Finds the series that are stored in several pieces, from the index alone. Each step is skipped when the one before finds nothing. */
+/** Finds the series that are stored in several pieces, from the index alone. The second pass is skipped when the first finds nothing. */
 export async function findSplitSeries(
   view: Pick<QueryView, "series">,
   selectors: readonly SeriesSelector[],
   breathe: () => Promise<void>,
 ): Promise<SplitSeries> {
-  if (!(await hasInstanceLabels(view, selectors))) return { instances: new Set() };
-
   const shared = new SharedInstances();
   for await (const { hostId, series } of listed(view, selectors, breathe))
     for (const one of series) shared.add(hostId, one);
@@ -34,8 +32,8 @@ export async function findSplitSeries(
   return { instances, ends };
 }
 
-/** Series that all take their `instance` from their host's id differ from each other. */
-async function hasInstanceLabels(
+/** Whether any selected series has a stored `instance` label. */
+export async function hasInstanceLabels(
   view: Pick<QueryView, "series">,
   selectors: readonly SeriesSelector[],
 ): Promise<boolean> {
