@@ -17,13 +17,16 @@ export interface ApiRequest {
 /** These endpoints do not wait for queries. Grafana tests a data source with one of them. */
 const readsNothing: ReadonlySet<Endpoint> = new Set(["buildInfo", "formatQuery", "parseQuery"]);
 
+/** The default reason of `abort()`. Creating one, with its stack trace, for each request is expensive. */
+const closed = new DOMException("This operation was aborted", "AbortError");
+
 /** Answers a request as Prometheus does: `{"status":"success","data":…}`, or an error with its type. */
 export async function answer(
   deps: EndpointDeps,
   { endpoint, request, response, key }: ApiRequest,
 ): Promise<void> {
   const gone = new AbortController();
-  response.once("close", () => gone.abort());
+  response.once("close", () => gone.abort(closed));
   let { timeoutMs } = deps;
   let leave: (() => void) | undefined;
   try {
@@ -73,10 +76,16 @@ async function send(
   const all = [...incomplete, ...warnings];
   response.writeHead(200, headers);
   response.write(`{"status":"success","data":`);
+  let isFirst = true;
   for (const piece of typeof data === "string" ? [data] : data) {
+    // A response of one piece is written in one turn of the event loop, and so with one system call.
+    if (!isFirst) {
+      if (response.writableNeedDrain) await drained(response);
+      await nextTurn();
+    }
     if (response.destroyed) return;
-    if (!response.write(piece)) await drained(response);
-    await nextTurn();
+    response.write(piece);
+    isFirst = false;
   }
   const notes = [
     all.length > 0 ? `,"warnings":${JSON.stringify(all)}` : "",

@@ -23,7 +23,7 @@ import { resultText } from "./result-text.ts";
 /** What an endpoint found. */
 export interface Answer {
   /** JSON, in pieces where it may be long. */
-  readonly data: string | Iterable<string>;
+  readonly data: string | Iterable<Uint8Array>;
   readonly warnings?: readonly string[];
   readonly infos?: readonly string[];
 }
@@ -40,6 +40,9 @@ interface Call {
 
 /** Values that a range query may have for each series, as in Prometheus. */
 const valuesPerSeriesMax = 11_000;
+
+/** Series that are listed before other work gets a turn. */
+const seriesPerTurn = 1_000;
 
 const truncated = "results truncated due to limit";
 
@@ -258,9 +261,13 @@ async function* eachHost(call: Call, label?: string) {
   const view = call.deps.source.view();
   const having =
     label === undefined || label === "instance" ? [] : [{ label, type: "!=" as const, value: "" }];
+  let seriesInTurn = 0;
   for (const selector of selectorsOf(call)) {
     for await (const host of view.series({ ...selector, matchers: [...selector.matchers, ...having] })) {
       yield host;
+      seriesInTurn += host.series.length;
+      if (seriesInTurn < seriesPerTurn) continue;
+      seriesInTurn = 0;
       await nextTurn();
     }
   }

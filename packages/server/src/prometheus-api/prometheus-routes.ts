@@ -49,11 +49,13 @@ const routes: readonly (readonly [path: string, Endpoint, methods: readonly ("GE
 /** Prometheus's query API, as Grafana and others use it. */
 export function prometheusRoutes(given: PrometheusRoutesDeps): Routes {
   const results = given.results ?? new ResultCache();
+  let engine: Promise<typeof import("./engine.ts")> | undefined;
   const answering =
     (endpoint: Endpoint): Route =>
     async (request, response, { key }) => {
       // The engine is loaded for the first query: a broker starts faster without it.
-      const { answer } = await import("./engine.ts");
+      engine ??= import("./engine.ts");
+      const { answer } = await engine;
       // Limits are read for each request: they can change.
       await answer({ ...given, results }, { endpoint, request, response, key });
     };

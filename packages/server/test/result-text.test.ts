@@ -1,0 +1,46 @@
+import { formatNumber, Labels, type SeriesValues } from "@mon/promql";
+import fc from "fast-check";
+import { expect, it } from "vitest";
+import { JsonBuffer } from "../src/prometheus-api/json-buffer.ts";
+import { resultText } from "../src/prometheus-api/result-text.ts";
+
+it("writes each number as formatNumber does", () => {
+  const decimal = fc
+    .tuple(fc.maxSafeInteger(), fc.integer({ min: 1, max: 16 }), fc.nat(5))
+    .map(([integer, digits, decimals]) => (integer % 10 ** digits) / 10 ** decimals);
+  const edges = [
+    0, -0, 0.001, 0.0005, 1, 10, 1e6, 1_000_001.01, 999_999.999, 999_999_999_999.999, 1e12, 1e21,
+  ];
+  const property = fc.property(fc.array(fc.oneof(decimal, fc.double()), { size: "+1" }), (numbers) => {
+    const json = new JsonBuffer();
+    for (const number of numbers) {
+      json.number(number);
+      json.ascii(" ");
+    }
+    expect(json.take().toString()).toBe(numbers.map((number) => `${formatNumber(number)} `).join(""));
+  });
+  fc.assert(property, { seed: Number(process.env.SEED ?? 20261226), numRuns: 200, examples: [[edges]] });
+});
+
+it("writes a large matrix in pieces that stay intact while later ones are written", () => {
+  const long = Float64Array.from({ length: 8_000 }, (_, i) => 1_700_000_000_000 + 1_001 * i);
+  const series: SeriesValues[] = [long, long, Float64Array.of(-1_500, 0), new Float64Array(0)].map(
+    (timestampsMs, index) => ({
+      labels: Labels.from([["city", `"Zürich" ${"€".repeat(2_000 * index)}`]]),
+      timestampsMs,
+      values: timestampsMs.map((_, i) => i / (index + 2)),
+    }),
+  );
+  const result = { type: "matrix", series, warnings: [], infos: [], samplesUsed: 0 } as const;
+  const pieces = [...(resultText(result, 0, Number.POSITIVE_INFINITY) as Iterable<Uint8Array>)];
+  expect(pieces.length).toBeGreaterThan(2);
+  expect(Buffer.concat(pieces).toString()).toBe(
+    JSON.stringify({
+      resultType: "matrix",
+      result: series.map(({ labels, timestampsMs, values }) => ({
+        metric: Object.fromEntries(labels),
+        values: Array.from(values, (value, i) => [timestampsMs[i]! / 1_000, `${value}`]),
+      })),
+    }),
+  );
+});
