@@ -93,12 +93,18 @@ it.runIf(process.env.MON_TEST === "full")(
     await vi.waitFor(
       async () => {
         const found = (await hosts.findHosts({ pageSize: 100 })).hosts;
-        for (const { key, state, brokerId, lastTransition } of found) {
-          const expected = key.startsWith("dead") ? DOWN : brokerId === "a" ? SUSPECT : HEALTHY;
-          expect({ key, brokerId, state }).toEqual({ key, brokerId, state: expected });
-          if (state === SUSPECT) expect(lastTransition?.reason).toBe("a check fails; not confirmed");
-        }
-        expect(found.filter(({ state }) => state === SUSPECT).length).toBeGreaterThan(5);
+        expect(found).toHaveLength(live.length + dead.length);
+        const states = found.map(({ key, brokerId, state }) => ({ key, brokerId, state }));
+        expect(states).toEqual(
+          states.map(({ key, brokerId }) => {
+            const state = key.startsWith("dead") ? DOWN : brokerId === "a" ? SUSPECT : HEALTHY;
+            return { key, brokerId, state };
+          }),
+        );
+        const suspects = found.filter(({ state }) => state === SUSPECT);
+        expect(suspects.length).toBeGreaterThan(5);
+        for (const { lastTransition } of suspects)
+          expect(lastTransition?.reason).toBe("a check fails; not confirmed");
       },
       { timeout: 500_000, interval: 1_000 },
     );

@@ -364,7 +364,10 @@ export class HostMonitor {
     }
   }
 
-  /** Applies a change of the ring: hands over the hosts that another broker watches now, and takes over others. */
+  /**
+   * Applies a change of the ring: hands over the hosts that another broker watches now, and takes over others. Hosts that it
+   * hands over follow their replicated records from now on.
+   */
   reshare(ownerOf: OwnerOf): void {
     const keys = [...this.#registry.hosts].map(({ key }) => key);
     const { gained, lost } = this.#share.reshare(keys, ownerOf);
@@ -376,6 +379,9 @@ export class HostMonitor {
     }
     for (const key of gained) this.#takeOver(key, this.#early.get(key));
     this.#early.clear();
+    // This broker ignored the records of its own hosts, and the next owner does not write a record again that is correct.
+    const released = [...lost.map(({ hostKey }) => hostKey), ...this.#gone.keys()];
+    this.agreedOn(released.filter((key) => this.#deps.agreed.record(key) !== undefined));
   }
 
   /**

@@ -81,9 +81,8 @@ export class HostWriter {
     this.#behind.add(key);
   }
 
-  /** Another broker watches the host now, and writes its record. */
+  /** Another broker watches the host now, and writes its record. A host without a record is still written once. */
   leave(key: string): void {
-    this.#behind.delete(key);
     this.#damping.forget(key);
   }
 
@@ -139,10 +138,10 @@ export class HostWriter {
     for (const key of this.#behind) {
       if (put.length + forget.length >= this.#hostsPerWrite || compared++ >= comparedMax) break;
       this.#behind.delete(key);
-      // Another broker watches the host now, and writes its record.
-      if (!this.#deps.isOwn(key)) continue;
-      const host = this.#deps.host(key);
       const agreed = this.#deps.agreed(key);
+      // The host's new owner writes its record, but it only learns of the host from the first record.
+      if (agreed !== undefined && !this.#deps.isOwn(key)) continue;
+      const host = this.#deps.host(key);
       if (host === undefined) {
         this.#damping.forget(key);
         if (agreed !== undefined) forget.push(key);

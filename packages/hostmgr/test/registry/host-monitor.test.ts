@@ -393,6 +393,44 @@ describe("brokers", () => {
     expect(states(world.broker("b").monitor)).toEqual({ healthy: 1 });
   });
 
+  it("show the record of a host that they give up, even if it changed while they watched the host", async () => {
+    await using world = new Brokers(["a", "b"], () => "a");
+    world.start();
+    world.report("web");
+    await world.clock.advance(2_000);
+    const { monitor, fsm } = world.broker("a");
+    expect(states(monitor)).toEqual({ registered: 1 });
+    // Broker b was out of the ring for a moment, and its record is committed just before it returns.
+    const put = [{ ...fsm.record("web")!, state: "healthy" as const, reason: "all checks pass" }];
+    const data = encodeHostsCommand({ atMs: world.clock.now(), put, forget: [] });
+    for (const each of world.brokers) each.fsm.apply([{ index: 1, term: 1, type: "command", data }] as never);
+    world.handsOver = false;
+    await world.reshare(() => "b");
+    await world.clock.advance(2 * round);
+    for (const { monitor } of world.brokers) expect(states(monitor)).toEqual({ healthy: 1 });
+  });
+
+  it("keep a new host that gets another owner before it is replicated", async () => {
+    await using world = new Brokers(["a", "b"], () => "a");
+    world.start();
+    world.broker("a").monitor.see({ source: "file", hostId: "web", atMs: world.clock.now() });
+    await world.reshare(() => "b");
+    await world.clock.advance(3 * round);
+    expect(world.broker("b").probed).toContain("web");
+    for (const { monitor } of world.brokers) expect(states(monitor)).toEqual({ healthy: 1 });
+  });
+
+  it("agree on a deleted host that gets another owner before the deletion is replicated", async () => {
+    await using world = new Brokers(["a", "b"], () => "a");
+    world.start();
+    world.report("web");
+    await world.clock.advance(3 * round);
+    world.broker("a").monitor.unsee("web", "report");
+    await world.reshare(() => "b");
+    await world.clock.advance(round);
+    expect(states(world.broker("a").monitor)).toEqual(states(world.broker("b").monitor));
+  });
+
   it("wait a whole heartbeat interval when they take over a host without a handover", async () => {
     await using world = new Brokers(["a", "b"], () => "a", {}, []);
     world.handsOver = false;
