@@ -5,7 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { HostState, ScanState, type WatchedHost } from "@mon/proto";
 import type { Locator, Page } from "playwright-core";
-import { afterAll, afterEach, beforeAll, expect, it, vi } from "vitest";
+import { afterAll, afterEach, beforeAll, expect, it, onTestFinished, vi } from "vitest";
 import { BrokerProcess } from "./support/broker-process.ts";
 import { buildPage } from "./support/page-build.ts";
 import { Visitor } from "./support/visitor.ts";
@@ -183,12 +183,15 @@ it.runIf(process.env.MON_TEST === "full")(
     const file = join(directory, "silent.json");
     const silent = Array.from({ length: 8 }, (_, i) => ({ hostId: `silent-${i}` }));
     await writeFile(file, JSON.stringify(silent));
-    // The port is closed.
+    // The guard only counts hosts that were up, so the port is open at first.
+    const server = createServer((socket) => socket.destroy()).listen(0, "127.0.0.1");
+    onTestFinished(() => void server.close());
+    await once(server, "listening");
     const check = {
       checkId: "port",
       kind: "tcp",
       host: "127.0.0.1",
-      port: 1,
+      port: (server.address() as AddressInfo).port,
       intervalMs: 1_000,
       timeoutMs: 900,
     };
@@ -197,14 +200,16 @@ it.runIf(process.env.MON_TEST === "full")(
     await using alarmed = await BrokerProcess.start(settings.flatMap((setting) => ["--set", setting]));
     const page = await visitor.open(alarmed.origin);
     const button = page.getByRole("button", { name: "Call them down" });
-    const down = async (): Promise<bigint> =>
-      (await alarmed.hosts.findHosts({ states: [HostState.DOWN] })).total;
+    const count = async (state: HostState): Promise<bigint> =>
+      (await alarmed.hosts.findHosts({ states: [state] })).total;
+    await expect.poll(() => count(HostState.HEALTHY)).toBe(8n);
+    server.close();
+    await expect.poll(() => count(HostState.SUSPECT)).toBe(8n);
     await page.getByText("8 of 8 hosts are suspect").waitFor();
-    expect(await down()).toBe(0n);
+    expect(await count(HostState.DOWN)).toBe(0n);
     await button.click();
     await page.getByText("8 of 8 hosts are down").waitFor();
-    expect(await down()).toBe(8n);
+    expect(await count(HostState.DOWN)).toBe(8n);
     await button.waitFor({ state: "detached" });
   },
-  40_000,
 );
