@@ -133,7 +133,7 @@ export async function runRound(options: RoundOptions): Promise<RoundResult> {
         writableMs.push(Math.round(await workload.flows(what)));
       };
       await run({ brokers, members, joiners, random, note, writable, alarm });
-      await workload.reaches(reportsMin);
+      await ledger.reaches(reportsMin);
       errorPart = errorPartOf(before, workload.counts);
       await workload.flows("the fault's end");
       await delay(calmMs);

@@ -100,18 +100,6 @@ export class Workload {
     return performance.now() - fromMs;
   }
 
-  /** Resolves when so many reports have been acknowledged in all. @throws {Error} too late */
-  async reaches(reports: number, withinMs = 300_000): Promise<void> {
-    const fromMs = performance.now();
-    while (this.#ledger.acknowledged < reports) {
-      if (performance.now() - fromMs > withinMs)
-        throw new Error(
-          `only ${this.#ledger.acknowledged} of ${reports} reports were acknowledged within ${withinMs} ms`,
-        );
-      await delay(20);
-    }
-  }
-
   async #write(lane: number): Promise<void> {
     while (!this.#isStopped) {
       let batch = this.#batch(lane);

@@ -1,3 +1,5 @@
+import { setTimeout as delay } from "node:timers/promises";
+
 /** What a writer made of one report. */
 interface Entry {
   readonly value: number;
@@ -32,6 +34,18 @@ export class ReportLedger {
 
   get hostIds(): string[] {
     return [...this.#hosts.keys()];
+  }
+
+  /** Resolves when so many reports have been acknowledged in all. @throws {Error} too late */
+  async reaches(reports: number, withinMs = 300_000): Promise<void> {
+    const fromMs = performance.now();
+    while (this.#acknowledged < reports) {
+      if (performance.now() - fromMs > withinMs)
+        throw new Error(
+          `only ${this.#acknowledged} of ${reports} reports were acknowledged within ${withinMs} ms`,
+        );
+      await delay(20);
+    }
   }
 
   /** To be called before a report is sent for the first time. */

@@ -42,6 +42,8 @@ export interface RoundResult extends WorkloadCounts {
 
 /** Reports acknowledged in a second below which a round shows nothing. */
 const rateMin = 50;
+/** The load continues after the fault until this many more reports are acknowledged, however slow the machine is. */
+const reportsAfterFaultMin = 1_000;
 
 const hosts = 96;
 const lanes = 4;
@@ -139,7 +141,7 @@ async function underLoad<Store extends ReportedStore>(
     };
     await run(context);
     await workload.flows("the fault's end");
-    await delay(calmMs);
+    await Promise.all([delay(calmMs), ledger.reaches(ledger.acknowledged + reportsAfterFaultMin)]);
   } catch (error) {
     unfinished = error instanceof Error ? error.message : String(error);
   } finally {
