@@ -155,13 +155,13 @@ class VectorMatch {
     const takenAt = taken && (taken.get(takenKey) ?? new Uint8Array(this.#count));
     if (takenAt !== undefined) taken?.set(takenKey, takenAt);
     let result = results.get(labels.key);
-    for (let i = 0; i < this.#count; i++) {
+    const [left, right] = this.#isLeftMany ? [many.values, one.values] : [one.values, many.values];
+    const combine = this.#combine;
+    for (let i = 0; i < left.length; i++) {
       if (many.present[i] === 0 || one.present[i] === 0) continue;
       if (takenAt?.[i] === 1) throw severalMatches(isGrouped, labels);
       if (takenAt !== undefined) takenAt[i] = 1;
-      const value = this.#isLeftMany
-        ? this.#combine(many.values[i]!, one.values[i]!)
-        : this.#combine(one.values[i]!, many.values[i]!);
+      const value = combine(left[i]!, right[i]!);
       if (value === undefined) continue;
       if (result === undefined) {
         result = emptySeries(labels, this.#count, this.#budget);

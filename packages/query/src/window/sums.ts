@@ -15,16 +15,14 @@ export class Sums {
   }
 
   add(column: number, value: number): void {
-    const sum = this.#sums[column]!;
-    const total = sum + value;
-    this.#sums[column] = total;
-    if (!Number.isFinite(total)) this.#compensations[column] = 0;
-    else this.#compensations[column]! += lostOf(sum, value, total);
+    addTo(this.#sums, this.#compensations, column, value);
   }
 
   /** Adds `values[i]` to column `i` wherever `present[i]` is 1. */
   addRow(values: Float64Array, present: Uint8Array): void {
-    for (let i = 0; i < present.length; i++) if (present[i] === 1) this.add(i, values[i]!);
+    const sums = this.#sums;
+    const compensations = this.#compensations;
+    for (let i = 0; i < present.length; i++) if (present[i] === 1) addTo(sums, compensations, i, values[i]!);
   }
 
   /** The same as {@link Sums.reset}, and {@link Sums.add} of each value from `start` to before `end`. */
@@ -60,6 +58,14 @@ export class Sums {
     return Math.abs(this.#sums[column]! + value) === Number.POSITIVE_INFINITY;
   }
 
+  /** Whether {@link Sums.overflowsWith} holds for any column `i` and `values[i]`. */
+  overflowsWithRow(values: Float64Array): boolean {
+    const sums = this.#sums;
+    for (let i = 0; i < values.length; i++)
+      if (Math.abs(sums[i]! + values[i]!) === Number.POSITIVE_INFINITY) return true;
+    return false;
+  }
+
   /** Multiplies what was added. */
   scale(column: number, factor: number): void {
     this.#sums[column]! *= factor;
@@ -70,6 +76,14 @@ export class Sums {
     this.#sums[column] = 0;
     this.#compensations[column] = 0;
   }
+}
+
+function addTo(sums: Float64Array, compensations: Float64Array, column: number, value: number): void {
+  const sum = sums[column]!;
+  const total = sum + value;
+  sums[column] = total;
+  if (!Number.isFinite(total)) compensations[column] = 0;
+  else compensations[column]! += lostOf(sum, value, total);
 }
 
 /** What rounding took from the total of two numbers. */
@@ -105,7 +119,13 @@ export class Means {
 
   /** Adds `values[i]` to column `i` wherever `present[i]` is 1. */
   addRow(values: Float64Array, present: Uint8Array): void {
-    for (let i = 0; i < present.length; i++) if (present[i] === 1) this.add(i, values[i]!);
+    if (this.#isMean.includes(1) || this.#sums.overflowsWithRow(values)) {
+      for (let i = 0; i < present.length; i++) if (present[i] === 1) this.add(i, values[i]!);
+      return;
+    }
+    const counts = this.#counts;
+    for (let i = 0; i < present.length; i++) counts[i]! += present[i]!;
+    this.#sums.addRow(values, present);
   }
 
   at(column: number): number {
