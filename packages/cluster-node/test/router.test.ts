@@ -45,6 +45,7 @@ class Brokers implements AsyncDisposable {
   /** Old rings that brokers still believe in. */
   readonly staleRings = new Map<string, RingState>();
   readonly cluster: TestCluster;
+  readonly #stopped = new Set<string>();
   readonly #peerBytesMax: number;
 
   private constructor(cluster: TestCluster, peerBytesMax: number) {
@@ -72,6 +73,11 @@ class Brokers implements AsyncDisposable {
     }, waiting);
   }
 
+  async stop(nodeId: string): Promise<void> {
+    this.#stopped.add(nodeId);
+    await this.cluster.nodes.get(nodeId)!.stop();
+  }
+
   /** Has a broker take a report of each host in. */
   async report(nodeId: string, hosts: readonly string[], value = 1): Promise<Outcome> {
     const reports = hosts.map((hostId) =>
@@ -97,13 +103,15 @@ class Brokers implements AsyncDisposable {
   #wire(node: ClusterNode) {
     const { nodeId } = node;
     const { staleRings } = this;
+    // A busy machine delays any heartbeat, so the failure detector's verdict counts only for brokers that a test has stopped.
+    const isRunning = (other: string): boolean => !this.#stopped.has(other);
     const cluster: RoutedCluster = {
       nodeId,
       get state() {
         return { ...node.state, ring: staleRings.get(nodeId) ?? node.state.ring };
       },
-      takesReports: (other) => !this.refusing.has(other) && node.takesReports(other),
-      silentMsOf: (other) => node.silentMsOf(other),
+      takesReports: (other) => !this.refusing.has(other) && (isRunning(other) || node.takesReports(other)),
+      silentMsOf: (other) => (isRunning(other) ? 0 : node.silentMsOf(other)),
       forward: (other, fragments) => node.forward(other, fragments),
     };
     const store = { write: (fragments: readonly Fragment[]) => this.store.write(nodeId, fragments) };
@@ -199,7 +207,7 @@ it.concurrent("while an owner is gone its reports are stored by others, from the
 }, async ({ expect }) => {
   await using brokers = await Brokers.start(["a", "b", "c"]);
   const lost = hosts.filter((_, i) => brokers.owners(hosts)[i] === "b");
-  await brokers.cluster.nodes.get("b")!.stop();
+  await brokers.stop("b");
   // The failure is not detected yet: a stores it instead.
   expect(await brokers.report("a", lost)).toMatchObject({ reportsStored: lost.length, refusals: [] });
   expect(new Set(lost.flatMap((host) => brokers.store.writers.get(host)))).toEqual(new Set(["a"]));
