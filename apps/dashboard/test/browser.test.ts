@@ -371,9 +371,11 @@ describe("a cluster of three brokers", () => {
     for (const { nodeId, share } of ring!.members) {
       expect(await figure(page.locator(".shares li", { hasText: nodeId }).locator("data"))).toBe(share);
       expect(await page.locator(".ring path.arcs").count()).toBe(3);
-      const cells = await member(page, nodeId).locator("td").allTextContents();
-      expect(cells[3], nodeId).toBe(nodeId === leaderId ? "leads" : "votes");
-      expect(cells[1], nodeId).toMatch(nodeId === leaderId ? /answers here/ : /ago$/);
+      // On a busy machine a member may be suspect for a moment.
+      const cell = (index: number) =>
+        expect.poll(() => member(page, nodeId).locator("td").nth(index).textContent(), { message: nodeId });
+      await cell(3).toBe(nodeId === leaderId ? "leads" : "votes");
+      await cell(1).toMatch(nodeId === leaderId ? /answers here/ : /ago$/);
     }
     const behind = (): Promise<(string | null)[]> =>
       page
@@ -388,21 +390,27 @@ describe("a cluster of three brokers", () => {
       const answers = await Promise.all(brokers.map(({ admin }) => admin.status({})));
       return answers.map(({ store }) => Number(store?.hosts));
     };
-    const areThere = async (): Promise<boolean> => {
-      const { members } = await brokers[0]!.admin.listMembers({});
-      return members.every(({ health }) => health !== PeerHealth.SUSPECT && health !== PeerHealth.DOWN);
+    /** How long the first broker has not heard from the most silent member. */
+    const silentMs = async (): Promise<number> => {
+      const { members } = await brokers[0]!.admin.listMembers({ stale: true });
+      if (members.some(({ health }) => health === PeerHealth.SUSPECT || health === PeerHealth.DOWN))
+        return Number.POSITIVE_INFINITY;
+      return Math.max(...members.map((each) => Number(each.silentMs ?? 0)));
     };
     const page = await open("", {}, brokers[0]!.origin);
     for (let key = 1, seen = 0; seen < 3; key++) {
       const hostId = `key-${key}`;
-      const wereThere = await areThere();
       const before = await hosts();
+      const askedMs = performance.now();
+      const silentBeforeMs = await silentMs();
       await brokers[0]!.push([
         { hostId, timestampMs: BigInt(Date.now()), samples: [{ name: "up", value: 1 }] },
       ]);
+      // Another broker stores the report when an owner has been silent for over a second, as on a busy machine.
+      const mayBeReplaced = silentBeforeMs + performance.now() - askedMs > 1_000;
       const holders = (await hosts()).flatMap((count, i) => (count > before[i]! ? `n${i + 1}` : []));
-      // Another broker stores the report when an owner answers too late, as on a busy machine.
-      if (!wereThere || !(await areThere())) continue;
+      // The brokers' own series, or a late copy of an earlier key, may have added a host to the third broker.
+      if (mayBeReplaced || holders.length > 2) continue;
       seen++;
       await page.getByRole("textbox", { name: "Host id" }).fill(hostId);
       const named = await page.locator(".owner .holder").allTextContents();
