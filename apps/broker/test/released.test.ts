@@ -30,17 +30,18 @@ const tokenIds: Readonly<Record<string, string>> = {
 /** What `92889b4` stored besides samples: an applied rule file with its alert, a silence, and a version of the configuration. */
 async function expectReplicatedParts(broker: BrokerProcess, headers: Record<string, string>): Promise<void> {
   const alerts = createClient(AlertService, broker.transport);
-  expect((await alerts.listSilences({}, { headers })).silences).toMatchObject([
-    { comment: "kept silence", matchers: [{ label: "alertname", value: "KeptRule" }] },
-  ]);
+  // The broker may still be applying its log.
   await vi.waitFor(async () => {
     const { groups } = await alerts.listRuleGroups({}, { headers });
     expect(groups.find(({ file }) => file === "kept")).toMatchObject({ rules: [{ name: "KeptRule" }] });
+    expect((await alerts.listSilences({}, { headers })).silences).toMatchObject([
+      { comment: "kept silence", matchers: [{ label: "alertname", value: "KeptRule" }] },
+    ]);
+    const { versions } = await broker.admin.listConfigVersions({}, { headers });
+    expect(versions).toMatchObject([
+      { comment: "kept version", changes: [{ key: "limits.labelsMax", after: "47" }] },
+    ]);
   }, waiting);
-  const { versions } = await broker.admin.listConfigVersions({}, { headers });
-  expect(versions).toMatchObject([
-    { comment: "kept version", changes: [{ key: "limits.labelsMax", after: "47" }] },
-  ]);
   const time = Date.UTC(2026, 11, 26, 16, 46, 8) / 1_000;
   const response = await fetch(
     `${broker.httpUrl}/api/v1/query?query=ALERTS{alertname="KeptRule"}&time=${time}`,
