@@ -37,21 +37,29 @@ export interface Workspace {
 /** Besides those that begin with a dot: tests make and remove them at any time. */
 const skipped: ReadonlySet<string> = new Set(["node_modules", "dist", "fixtures", "gen"]);
 
-/** Reads every package and app below `root`. */
+/** Reads every package and app below `root`. Files are parsed on first use: that takes seconds, and many callers need only the manifests. */
 export function readWorkspaces(root: string): Workspace[] {
   return ["packages", "apps"]
     .flatMap((parent) => fs.readdirSync(path.join(root, parent)).map((name) => `${parent}/${name}`))
     .filter((folder) => fs.existsSync(path.join(root, folder, "package.json")))
     .map((folder) => {
-      const files = typescriptFiles(root, folder).map((file) =>
-        parseSource(file, fs.readFileSync(path.join(root, file), "utf8")),
-      );
-      const isSource = (file: SourceFile): boolean => file.path.startsWith(`${folder}/src/`);
+      const files = typescriptFiles(root, folder);
+      const isSource = (file: string): boolean => file.startsWith(`${folder}/src/`);
+      const parse = (file: string): SourceFile =>
+        parseSource(file, fs.readFileSync(path.join(root, file), "utf8"));
+      let sources: SourceFile[] | undefined;
+      let others: SourceFile[] | undefined;
       return {
         folder,
         manifest: readManifest(path.join(root, folder)),
-        sources: files.filter(isSource),
-        others: files.filter((file) => !isSource(file)),
+        get sources() {
+          sources ??= files.filter(isSource).map(parse);
+          return sources;
+        },
+        get others() {
+          others ??= files.filter((file) => !isSource(file)).map(parse);
+          return others;
+        },
       };
     });
 }
