@@ -67,7 +67,8 @@ export class Submission implements FateListener {
         name: samples[place]!.name.slice(0, 128),
         reason: "series_limit",
         field: `reports[${reportIndex}].samples[${sampleIndex}]`,
-        message: "the host has reached its limit of series: send fewer series, or raise the limit",
+        message:
+          "the host has reached its limit of series, or 10 times as many including those that have ended: send fewer series, or raise the limit",
       });
     }
   }

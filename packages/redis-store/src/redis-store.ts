@@ -291,7 +291,15 @@ export class RedisStore implements MetricStore {
       { ...this.#limits, hostIdleMs, hostBytesMax },
     );
     const writer = new Writer(
-      { servers, seriesLists, writerHosts, registry, now, options: this.#options },
+      {
+        servers,
+        seriesLists,
+        writerHosts,
+        storedHosts: mirror.stored,
+        registry,
+        now,
+        options: this.#options,
+      },
       this.#limits,
     );
     const trimmer = new Trimmer({ servers, keys, seriesLists, mirror, registry, writerHosts, now });

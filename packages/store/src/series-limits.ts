@@ -2,7 +2,7 @@ import type { Series } from "./sample.ts";
 import { tag } from "./tag.ts";
 import { fieldEnd, varintEnd } from "./wire-walk.ts";
 
-/** How many series a host may have before new ones are refused. The two kinds are counted apart. */
+/** How many active series a host may have before new ones are refused. The two kinds are counted apart. */
 export interface SeriesLimits {
   /** For series of mon's own agents and clients. */
   readonly maxSeriesPerHost: number;
@@ -48,14 +48,26 @@ export interface SeriesCounts {
   readonly withInstance: number;
 }
 
+/** A host may have this many times its limit when the series that have ended are included. This bounds its memory. */
+const totalFactor = 10;
+
+const noSeries: SeriesCounts = { size: 0, withInstance: 0 };
+
 /** The room that a host has left for new series of each kind. */
 export class SeriesRoom {
   #own: number;
   #withInstance: number;
+  readonly #excess: number;
 
-  constructor({ size, withInstance }: SeriesCounts, limits: SeriesLimits) {
-    this.#own = limits.maxSeriesPerHost - (size - withInstance);
-    this.#withInstance = limits.maxSeriesPerSource - withInstance;
+  /** @param ended - those of the host's series that have ended */
+  constructor(all: SeriesCounts, limits: SeriesLimits, ended: SeriesCounts = noSeries) {
+    const { maxSeriesPerHost, maxSeriesPerSource } = limits;
+    const own = all.size - all.withInstance;
+    const ownLeft = maxSeriesPerHost - (own - (ended.size - ended.withInstance));
+    const withInstanceLeft = maxSeriesPerSource - (all.withInstance - ended.withInstance);
+    this.#own = Math.min(ownLeft, totalFactor * maxSeriesPerHost - own);
+    this.#withInstance = Math.min(withInstanceLeft, totalFactor * maxSeriesPerSource - all.withInstance);
+    this.#excess = Math.max(0, -ownLeft) + Math.max(0, -withInstanceLeft);
   }
 
   /** So many series fit, whatever their kinds. */
@@ -63,9 +75,9 @@ export class SeriesRoom {
     return Math.min(this.#own, this.#withInstance);
   }
 
-  /** Series that the host has beyond its limits. */
+  /** Active series that the host has beyond its limits. */
   get excess(): number {
-    return Math.max(0, -this.#own) + Math.max(0, -this.#withInstance);
+    return this.#excess;
   }
 
   /** Takes the room for one new series. @returns whether there was some */
@@ -79,5 +91,5 @@ export class SeriesRoom {
 
 /** Why samples are refused, as text. */
 export function limitReason({ maxSeriesPerHost, maxSeriesPerSource }: SeriesLimits): string {
-  return `the host has reached its limit of ${maxSeriesPerHost} series, or of ${maxSeriesPerSource} with a label instance`;
+  return `the host has reached its limit of ${maxSeriesPerHost} series, or of ${maxSeriesPerSource} with a label instance, or ${totalFactor} times as many including those that have ended`;
 }

@@ -15,7 +15,9 @@ export type Durability = "queued" | "memory" | "process" | "fsync";
 /**
  * The result of writing one fragment.
  *
- * A host may have so many series (`maxSeriesPerHost`). Beyond that the samples of series that it has go on being stored,
+ * A host may have so many active series (`maxSeriesPerHost`), and 10 times as many including those that have ended. A series
+ * has ended when its last value is a stale marker from before the fragment's timestamp, or is more than 4 hours older.
+ * Beyond that the samples of series that it has go on being stored,
  * and those of new ones are refused: `refusedSamples` are their places in the fragment's bytes, from 0, rising. It is
  * absent, never empty, when no sample was refused for that. What is left of such a fragment is stored as a fragment of
  * its own, of another id; writing the whole again stores nothing more, unless the host has room by then.
@@ -203,7 +205,7 @@ export interface PackResult {
 
 /** Limits that can be changed while a store is open. */
 export interface StoreLimits {
-  /** Series that a host may have before new ones are refused; at least 1. Those that it has stay, were they more. */
+  /** Active series that a host may have before new ones are refused; at least 1. Those that it has stay, were they more. */
   readonly maxSeriesPerHost?: number;
   /** The same for series with a label `instance`, which one exporter may have for a whole cluster. */
   readonly maxSeriesPerSource?: number;
@@ -229,7 +231,10 @@ export interface VerifyResult {
 export interface StoreStats {
   readonly hosts: number;
   readonly series: number;
-  /** Series that hosts have beyond their limit: by an import, a lower limit, or writers that did not know of each other (R28). */
+  /**
+   * Active series that hosts have beyond their limit: by an import, a lower limit, ended series that resumed, or writers that did
+   * not know of each other (R28).
+   */
   readonly seriesOverLimit: number;
   /** Bytes on disk or in memory, estimated. */
   readonly bytes: number;

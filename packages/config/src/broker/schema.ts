@@ -591,7 +591,8 @@ export const brokerSchema: Schema<BrokerConfig> = defineSchema<BrokerConfig>({
       seriesPerHostMax: key(integer({ min: 1, max: 10_000_000 }), {
         default: 50_000,
         restart: false,
-        description: "Most series of a host. Samples of further ones are rejected.",
+        description:
+          "Most active series of a host. Samples of further ones are rejected. A series has ended after a stale marker or 4 hours without a sample; including ended series, a host may have 10 times as many.",
       }),
       seriesPerSourceMax: key(integer({ min: 1, max: 10_000_000 }), {
         default: 1_000_000,

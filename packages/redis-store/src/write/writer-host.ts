@@ -4,6 +4,7 @@ import type { KeySpace } from "../keys/key-space.ts";
 import { registryPartition } from "../keys/registry-partition.ts";
 import { slotOf } from "../servers/slot.ts";
 import { CommandWriter } from "../wire/command-writer.ts";
+import type { EndedSeriesIds } from "./ended-series-ids.ts";
 import type { Group } from "./group.ts";
 import type { KnownSeries } from "./known-series.ts";
 import { PointerWriter } from "./pointer-writer.ts";
@@ -37,7 +38,9 @@ export class WriterHost {
   /** As of the last write that is known to be stored. */
   storedVersion: string;
   series: KnownSeries;
-  /** Whether the host is known to have any: those of {@link series} may be on their way. */
+  /** Those of {@link series} that have ended; read only when the host would exceed its limit otherwise. */
+  ended: EndedSeriesIds | undefined;
+  /** Whether the host is known to have any series: those of {@link series} may be on their way. */
   hasSeries: boolean;
   /** The version that was registered last. */
   registeredVersion: string | undefined;

@@ -9,10 +9,12 @@ import {
 import { limitReason, type SeriesLimits, SeriesRoom } from "@mon/store/driver";
 import { isHostId } from "../keys/key-space.ts";
 import type { SeriesEntry } from "../keys/series-entry.ts";
+import type { StoredHosts } from "../read/stored-hosts.ts";
 import type { KnownLayout, KnownSeriesList } from "../series-lists/known-series-list.ts";
 import type { KnownSeriesLists } from "../series-lists/known-series-lists.ts";
 import { ServerError } from "../servers/server-error.ts";
 import type { Servers, SlotOutcome } from "../servers/servers.ts";
+import { readEndedSeries } from "./ended-series-ids.ts";
 import { addTo, emptyGroup, type Group, hasRoom } from "./group.ts";
 import { GroupEncoder, type WriterOptions } from "./group-encoder.ts";
 import type { Registry } from "./registry.ts";
@@ -25,6 +27,7 @@ export interface WriterDeps {
   readonly servers: Servers;
   readonly seriesLists: KnownSeriesLists;
   readonly writerHosts: WriterHosts;
+  readonly storedHosts: Pick<StoredHosts, "read">;
   readonly registry: Registry;
   readonly now: () => number;
   readonly options: WriterOptions;
@@ -44,6 +47,8 @@ interface Admissions {
   readonly doubtful: number[];
   /** Places of those whose hosts have something under way. */
   readonly waiting: number[];
+  /** Places of those that can be admitted only when the ended series of their host have been read. */
+  readonly deferred: Map<WriterHost, number[]>;
   /** Whether hosts may have only so many series. */
   readonly isLimited: boolean;
 }
@@ -89,7 +94,15 @@ export class Writer {
       }
       const doubtful: number[] = [];
       const waiting: number[] = [];
-      const groups = this.#group(fragments, places, { admitted, fates, doubtful, waiting, isLimited });
+      const deferred = new Map<WriterHost, number[]>();
+      const groups = this.#group(fragments, places, {
+        admitted,
+        fates,
+        doubtful,
+        waiting,
+        deferred,
+        isLimited,
+      });
       const settled = waiting.map((place) => writerHosts.get(fragments[place]!.hostId)!.settled);
       const [again] = await Promise.all([this.#send(groups, admitted, fates), ...settled]);
       places = doubtful.concat(again);
@@ -98,15 +111,36 @@ export class Writer {
         places = [];
       }
       places = places.concat(waiting);
+      if (deferred.size > 0) places = places.concat(await this.#readEnded(deferred, fragments, fates));
     }
     return fates;
+  }
+
+  /** Reads the ended series of hosts, as of the first deferred fragment of each. @returns the places to admit again */
+  async #readEnded(
+    deferred: Admissions["deferred"],
+    fragments: readonly Fragment[],
+    fates: WriteFate[],
+  ): Promise<number[]> {
+    const reads = Array.from(deferred, async ([writerHost, places]) => {
+      try {
+        const { timestampMs } = fragments[places[0]!]!;
+        writerHost.ended = await readEndedSeries(this.#deps.storedHosts, writerHost, timestampMs);
+        return places;
+      } catch (error) {
+        if (!(error instanceof StoreError)) throw error;
+        for (const place of places) fates[place] = retryAfter(error);
+        return [];
+      }
+    });
+    return (await Promise.all(reads)).flat();
   }
 
   /** Admits fragments and puts them into groups; updates what is known of their hosts as if all were stored. */
   #group(
     fragments: readonly Fragment[],
     places: readonly number[],
-    { admitted, fates, doubtful, waiting, isLimited }: Admissions,
+    { admitted, fates, doubtful, waiting, deferred, isLimited }: Admissions,
   ): Group[] {
     const { writerHosts, now } = this.#deps;
     const heads = new Map<WriterHost, Group>();
@@ -121,6 +155,10 @@ export class Writer {
       }
       if (writerHost.isBusy) {
         waiting.push(place);
+        continue;
+      }
+      if (deferred.has(writerHost)) {
+        deferred.get(writerHost)!.push(place);
         continue;
       }
       writerHost.usedAtMs = nowMs;
@@ -144,18 +182,23 @@ export class Writer {
             doubtful.push(place);
             continue;
           }
+          if (writerHost.ended?.isValidAt(fragment.timestampMs) !== true) {
+            deferred.set(writerHost, [place]);
+            continue;
+          }
+          writerHost.ended.resume(seriesList.entries);
           const refusedSamples = this.#refused(writerHost, seriesList);
           if (refusedSamples.length === seriesList.frame.length) {
             fates[place] = { status: "rejected", reason: limitReason(this.limits), refusedSamples };
             continue;
           }
-          const refused = new Set(refusedSamples);
-          const rest = decodeSamples(fragment.bytes).filter((_, index) => !refused.has(index));
-          fragment = fragmentFromSamples(fragment.hostId, fragment.timestampMs, rest);
-          layout = this.#deps.seriesLists.of(fragment);
-          ({ seriesList } = layout);
-          newSeries = writerHost.series.missing(seriesList);
-          fates[place] = { ...stored, refusedSamples };
+          if (refusedSamples.length > 0) {
+            fragment = without(fragment, refusedSamples);
+            layout = this.#deps.seriesLists.of(fragment);
+            ({ seriesList } = layout);
+            newSeries = writerHost.series.missing(seriesList);
+            fates[place] = { ...stored, refusedSamples };
+          }
         }
         writerHost.series = writerHost.series.with(seriesList);
       }
@@ -178,6 +221,7 @@ export class Writer {
       : [...Map.groupBy(groups, ({ writerHost }) => writerHost).values()].flat();
   }
 
+  /** Whether new series exceed a host's limit if none of its series has ended. */
   #exceeds(writerHost: WriterHost, newSeries: readonly SeriesEntry[]): boolean {
     const room = new SeriesRoom(writerHost.series, this.limits);
     return newSeries.some(({ id, hasInstance }) => !writerHost.series.has(id) && !room.take(hasInstance));
@@ -185,7 +229,7 @@ export class Writer {
 
   /** Places of samples for whose series a host has no room. */
   #refused(writerHost: WriterHost, seriesList: KnownSeriesList): number[] {
-    const room = new SeriesRoom(writerHost.series, this.limits);
+    const room = new SeriesRoom(writerHost.series, this.limits, writerHost.ended);
     const refused: number[] = [];
     for (const [place, entry] of seriesList.entries.entries()) {
       if (writerHost.series.has(entry.id)) continue;
@@ -336,6 +380,13 @@ function refusalOf({ hostId, timestampMs }: Fragment): string | undefined {
   if (!isHostId(hostId))
     return `expected a host id of letters, digits, '.', '_' and '-', got ${JSON.stringify(hostId)}`;
   return undefined;
+}
+
+/** A fragment without the samples at some places. */
+function without({ hostId, timestampMs, bytes }: Fragment, places: readonly number[]): Fragment {
+  const refused = new Set(places);
+  const rest = decodeSamples(bytes).filter((_, place) => !refused.has(place));
+  return fragmentFromSamples(hostId, timestampMs, rest);
 }
 
 function isStored(fate: WriteFate | undefined): boolean {

@@ -53,7 +53,7 @@ export interface SlotAdmission extends Omit<Admission, "newSeries"> {
 /** How a catalogue is set up. */
 export interface CatalogueOptions {
   /**
-   * Series that a host may have before {@link Catalogue.admit} refuses new ones; at least 1. Default 50,000. One series
+   * Active series that a host may have before {@link Catalogue.admit} refuses new ones; at least 1. Default 50,000. One series
    * costs a catalogue from a dozen bytes, when other hosts have it too, to some hundred; the limit bounds what one host
    * can take.
    */
@@ -155,10 +155,13 @@ export class Catalogue {
     return this.#evictions;
   }
 
-  /** Series that hosts have beyond their limit. O(hosts). */
+  /** Active series that hosts have beyond their limit. O(hosts), and the ended series are counted for those with more in total. */
   get seriesOverLimit(): number {
     let over = this.evicted.seriesOver(this.#limits);
-    for (const { series } of this.#hosts.values()) over += new SeriesRoom(series, this.#limits).excess;
+    for (const host of this.#hosts.values()) {
+      if (new SeriesRoom(host.series, this.#limits).excess === 0) continue;
+      over += new SeriesRoom(host.series, this.#limits, host.endedSeries()).excess;
+    }
     return over;
   }
 
@@ -217,7 +220,7 @@ export class Catalogue {
     if (known.length === 0) return;
     for (const hostId of known) {
       const host = this.#hosts.get(hostId)!;
-      this.evicted.add(host.outline(), host.series.all());
+      this.evicted.add(host.outline(), host.series.all(), host.endedSeries());
     }
     this.forget(known);
     this.#evictions++;
@@ -239,7 +242,8 @@ export class Catalogue {
 
   /**
    * Decides which samples of a fragment may be stored, and records them: all, unless the host has reached its limit of
-   * series. Samples of series that the host already has always pass; new series pass in the order of the fragment while
+   * series, against which those that have ended ({@link HostState.endedSeries}) do not count.
+   * Samples of series that the host already has always pass; new series pass in the order of the fragment while
    * there is room. A fragment that repeats a series list is not decoded: it costs a comparison of its layout. A fragment over
    * the limit costs a decode and an encode each time it comes.
    *
@@ -259,7 +263,7 @@ export class Catalogue {
       return { fragment, host: known, newSeries: noSeries, refusedSamples: noSamples };
     }
     const samples = decodeSamples(fragment.bytes);
-    const refusedSamples = this.#beyondLimit(known, samples);
+    const refusedSamples = this.#beyondLimit(known, samples, fragment.timestampMs);
     if (refusedSamples.length === 0)
       return { fragment, refusedSamples, ...this.#observeNew(fragment, samples) };
     const host = known ?? this.ensureHost(fragment.hostId);
@@ -281,7 +285,8 @@ export class Catalogue {
     const known = this.#hosts.get(hostId);
     const found = (known?.dictionary ?? new SeriesDictionary()).find(bytes);
     const samples = found.isKnown ? [] : decodeSamples(bytes);
-    const refusedSamples = isLimited && !found.isKnown ? this.#beyondLimit(known, samples) : noSamples;
+    const refusedSamples =
+      isLimited && !found.isKnown ? this.#beyondLimit(known, samples, timestampMs) : noSamples;
     const host = known ?? this.ensureHost(hostId);
     if (refusedSamples.length > 0) {
       const rest = without(fragment, samples, refusedSamples);
@@ -303,15 +308,22 @@ export class Catalogue {
   }
 
   /** Places of samples for whose series a host has no room. */
-  #beyondLimit(host: HostState | undefined, samples: readonly Sample[]): readonly number[] {
-    const room = new SeriesRoom(host?.series ?? { size: 0, withInstance: 0 }, this.#limits);
-    if (samples.length <= room.least) return noSamples;
-    const beyond: number[] = [];
-    for (const [place, sample] of samples.entries()) {
-      if (host?.series.has(sample) === true) continue;
-      if (!room.take(hasInstance(sample))) beyond.push(place);
-    }
-    return beyond;
+  #beyondLimit(
+    host: HostState | undefined,
+    samples: readonly Sample[],
+    timestampMs: number,
+  ): readonly number[] {
+    const counts = host?.series ?? { size: 0, withInstance: 0 };
+    if (samples.length <= new SeriesRoom(counts, this.#limits).least) return noSamples;
+    const numbers = samples.map((sample) => this.table.find(sample));
+    const newPlaces = [...numbers.keys()].filter((place) => host?.series.hasNumber(numbers[place]!) !== true);
+    const refusedBy = (room: SeriesRoom): number[] =>
+      newPlaces.filter((place) => !room.take(hasInstance(samples[place]!)));
+    const refused = refusedBy(new SeriesRoom(counts, this.#limits));
+    if (refused.length === 0 || host === undefined) return refused;
+    const ended = host.endedSeries(timestampMs);
+    for (const number of numbers) ended.resume(number, timestampMs);
+    return refusedBy(new SeriesRoom(counts, this.#limits, ended));
   }
 
   /**

@@ -1,5 +1,5 @@
 import type { Series } from "../sample.ts";
-import { hasInstance, type SeriesLimits, SeriesRoom } from "../series-limits.ts";
+import { hasInstance, type SeriesCounts, type SeriesLimits, SeriesRoom } from "../series-limits.ts";
 import type { TimeRange } from "../store.ts";
 import { MetricTally } from "./metric-tally.ts";
 import { OrderedIds } from "./ordered-ids.ts";
@@ -39,6 +39,8 @@ export class EvictedHosts {
   readonly #lists = new SharedLists();
   /** By place: how many series have a label `instance`, where some have; see {@link SeriesLimits}. */
   readonly #withInstance = new Map<number, number>();
+  /** By place: how many series had ended when the host was last seen, where some had. */
+  readonly #ended = new Map<number, SeriesCounts>();
   #lastSeenMs = new Float64Array(capacityMin);
   #firstSeenMs = new Float64Array(capacityMin);
   #oldestMs = new Float64Array(capacityMin);
@@ -78,9 +80,15 @@ export class EvictedHosts {
     };
   }
 
-  /** Adds a host that is not there, and its series. */
-  add(outline: HostOutline, series: Iterable<Series>): void {
+  /**
+   * Adds a host that is not there, and its series.
+   *
+   * @param ended - how many of the series have ended; by default none
+   */
+  add(outline: HostOutline, series: Iterable<Series>, ended?: SeriesCounts): void {
     const place = this.#free.pop() ?? this.#ids.length;
+    if (ended !== undefined && ended.size > 0)
+      this.#ended.set(place, { size: ended.size, withInstance: ended.withInstance });
     this.#counted[place] = this.#count(place, series);
     this.#put(place, outline);
   }
@@ -142,6 +150,7 @@ export class EvictedHosts {
     for (let i = 0; i < counted.length; i += 2) this.metrics.subtract(counted[i]!, counted[i + 1]!);
     this.#counted[place] = nothing;
     this.#withInstance.delete(place);
+    this.#ended.delete(place);
     this.#places.delete(hostId);
     this.#ordered.drop();
     this.#ids[place] = undefined;
@@ -178,12 +187,12 @@ export class EvictedHosts {
     return ids;
   }
 
-  /** Series that hosts have beyond their limit. */
+  /** Active series that hosts have beyond their limit. */
   seriesOver(limits: SeriesLimits): number {
     let over = 0;
     for (const place of this.#places.values()) {
       const counts = { size: this.#seriesCounts[place]!, withInstance: this.#withInstance.get(place) ?? 0 };
-      over += new SeriesRoom(counts, limits).excess;
+      over += new SeriesRoom(counts, limits, this.#ended.get(place)).excess;
     }
     return over;
   }

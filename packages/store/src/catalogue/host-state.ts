@@ -3,6 +3,7 @@ import type { Layouts } from "../layout.ts";
 import { type FragmentContent, NewestFragment } from "../newest-fragment.ts";
 import { seriesKey } from "../sample.ts";
 import type { HostLatest, LatestSample } from "../store.ts";
+import { EndedSeries } from "./ended-series.ts";
 import type { HostOutline } from "./evicted-hosts.ts";
 import type { LastValueVisitor, SeriesDictionary } from "./series-dictionary.ts";
 import type { SeriesFilter } from "./series-filter.ts";
@@ -20,6 +21,9 @@ const hostSteps = 32;
 const fewSamples = 32;
 /** How often it is tried to gather those of a host in turns, while it changes. */
 const attemptsMax = 3;
+/** The ended series of a larger host are counted again only when the timestamp has moved by {@link recountMs}. */
+const alwaysCountedMax = 256;
+const recountMs = 60_000;
 
 /** The newest fragment of a host with one series list, and the numbers of its series. */
 export class HostSeriesList extends NewestFragment {
@@ -52,6 +56,8 @@ export class HostState {
   /** Last values of what was admitted series by series; see `Catalogue.admitBySeries`. */
   dictionary: SeriesDictionary | undefined;
   readonly #table: SeriesTable;
+  /** The last result of {@link HostState.endedSeries}. */
+  #ended: EndedSeries | undefined;
 
   /** @param host - the host's number in the table */
   constructor(hostId: string, table: SeriesTable, host: number) {
@@ -228,6 +234,31 @@ export class HostState {
     return stale;
   }
 
+  /**
+   * The series that have ended at a timestamp; by default, just after the host's newest sample. O(series), so a large host reuses
+   * the result for timestamps within a minute.
+   */
+  endedSeries(atMs: number = this.lastSeenMs + 1): EndedSeries {
+    const last = this.#ended;
+    if (last !== undefined && this.series.size > alwaysCountedMax && Math.abs(atMs - last.atMs) < recountMs)
+      return last;
+    this.#ended = new EndedSeries(this.series, atMs, (visitor) => this.#visitLastValues(visitor));
+    return this.#ended;
+  }
+
+  /** Visits all last values. A series that is in several series lists has one in each. */
+  #visitLastValues(visitor: LastValueVisitor): void {
+    for (const seriesList of this.seriesLists) {
+      const { numbers, timestampMs } = seriesList;
+      seriesList.visit((place, high, low, flags) => visitor(numbers[place]!, timestampMs, high, low, flags));
+    }
+    for (const sample of this.unlistedLatest.values()) {
+      const { high, low } = valueBits(sample);
+      visitor(this.#table.find(sample), sample.timestampMs, high, low, sample.flags);
+    }
+    this.dictionary?.visit(visitor);
+  }
+
   /** What stays in memory when the rest does not. */
   outline(): HostOutline {
     const { hostId, lastSeenMs, firstSeenMs, series } = this;
@@ -250,6 +281,7 @@ export class HostState {
 
   /** Drops series without a last value, at most so many; see {@link SeriesSet.drop}. */
   dropUnseen(max: number): number[] {
+    this.#ended = undefined;
     const seen = this.#withValueSince(Number.NEGATIVE_INFINITY);
     return this.series.drop((number) => !seen.has(number), max);
   }

@@ -1,5 +1,6 @@
 import { expect, it } from "vitest";
 import { blockMs } from "../block.ts";
+import type { Fragment } from "../fragment.ts";
 import { Kind, type Sample } from "../sample.ts";
 import {
   collect,
@@ -8,6 +9,7 @@ import {
   readPoints,
   report,
   type Subject,
+  sampleOfBits,
   seriesKeys,
   t0,
   writeTo,
@@ -185,7 +187,54 @@ function named(names: string, value: number): Sample[] {
   return [...names].map((name) => gauge(name, value));
 }
 
+/** Series that have ended do not count against a host's limit. @param labels - of all series */
+function endedSeriesClaims(subject: Subject, labels: Record<string, string>): void {
+  const limits = { maxSeriesPerHost: 2, maxSeriesPerSource: 2 };
+  const at = (minutes: number, active: string, stale = ""): Fragment =>
+    report(
+      "h",
+      t0 + minutes * 60_000,
+      ...[...active].map((name) => gauge(name, 1, labels)),
+      ...[...stale].map((name) => ({
+        ...sampleOfBits(name, 0x7ff0000000000002n),
+        labels: gauge(name, 1, labels).labels,
+      })),
+    );
+  const kind = "instance" in labels ? "with" : "without";
+
+  it(`does not count ended series ${kind} a label instance against the limit`, async () => {
+    let store = await subject.open(limits);
+    const refusedOf = async (fragment: Fragment): Promise<unknown> => {
+      const [fate] = await store.write([fragment]);
+      return fate !== undefined && "refusedSamples" in fate ? fate.refusedSamples : [];
+    };
+    await writeTo(store, [at(0, "ab"), at(2, "a", "b")]);
+    if (subject.canReopen) store = await subject.reopen(store);
+    store.configure(limits);
+    // The stale marker of b leaves room for one series.
+    expect(await refusedOf(at(4, "cd"))).toEqual([1]);
+    expect(await refusedOf(at(4 + 180, "d"))).toEqual([0]);
+    // After more than four hours c has ended. So would a, but it is in the fragment.
+    expect(await refusedOf(at(4 + 241, "ade"))).toEqual([2]);
+    expect(await store.stats()).toMatchObject({ series: 4, seriesOverLimit: 0 });
+    // A series that resumes is known, so it is stored, and it counts again.
+    await writeTo(store, [at(250, "b")]);
+    expect(await refusedOf(at(252, "e"))).toEqual([0]);
+  });
+
+  it(`refuses series ${kind} a label instance beyond 10 times the limit, ended ones included`, async () => {
+    const store = await subject.open({ maxSeriesPerHost: 1, maxSeriesPerSource: 1 });
+    const fates = await store.write([..."abcdefghijk"].map((name, i) => at(300 * i, name)));
+    expect(fates.map(({ status }) => status)).toEqual([...Array(10).fill("stored"), "rejected"]);
+    expect(fates[10]).toMatchObject({ reason: expect.stringContaining("10 times as many") });
+    expect(await store.stats()).toMatchObject({ series: 10, seriesOverLimit: 0 });
+  });
+}
+
 function limitClaims(subject: Subject): void {
+  endedSeriesClaims(subject, {});
+  endedSeriesClaims(subject, { instance: "h:9100" });
+
   it("refuses samples of series beyond a host's limit, by place, and stores the rest of their fragment", async () => {
     const store = await subject.open({ maxSeriesPerHost: 3 });
     await writeTo(store, [report("h", t0, ...named("bd", 1))]);

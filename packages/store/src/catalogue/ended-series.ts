@@ -1,0 +1,63 @@
+import { hasInstance, type SeriesCounts } from "../series-limits.ts";
+import type { LastValueVisitor } from "./series-dictionary.ts";
+import type { SeriesSet } from "./series-set.ts";
+
+/** A series without a stale marker has ended when its last value is older than this. */
+const silenceMsMax = 4 * 3_600_000;
+
+/** The bits of the NaN with which Prometheus marks the end of a series. */
+const staleMarker = { high: 0x7ff0_0000, low: 2 } as const;
+
+/**
+ * The series of a host that had ended at a timestamp: their last value is a stale marker from before it, or is more than four hours
+ * older. They stay in the catalogue until retention removes them, but do not count against the host's limit.
+ */
+export class EndedSeries implements SeriesCounts {
+  readonly atMs: number;
+  readonly #series: SeriesSet;
+  /** The timestamp of the last value, by series number. */
+  readonly #lastMs = new Map<number, number>();
+  #withInstance = 0;
+
+  /**
+   * O(last values).
+   *
+   * @param visitLastValues - visits the host's last values, of which a series may have several
+   */
+  constructor(series: SeriesSet, atMs: number, visitLastValues: (visitor: LastValueVisitor) => void) {
+    this.atMs = atMs;
+    this.#series = series;
+    const lastMs = this.#lastMs;
+    const isEnd = (timestampMs: number, high: number, low: number): boolean =>
+      timestampMs < (high === staleMarker.high && low === staleMarker.low ? atMs : atMs - silenceMsMax);
+    visitLastValues((number, timestampMs, high, low) => {
+      if (!isEnd(timestampMs, high, low) || !series.hasNumber(number)) return;
+      lastMs.set(number, Math.max(timestampMs, lastMs.get(number) ?? timestampMs));
+    });
+    if (lastMs.size === 0) return;
+    visitLastValues((number, timestampMs, high, low) => {
+      if (isEnd(timestampMs, high, low)) return;
+      if (timestampMs > (lastMs.get(number) ?? timestampMs)) lastMs.delete(number);
+    });
+    for (const number of lastMs.keys()) if (hasInstance(series.at(number))) this.#withInstance++;
+  }
+
+  get size(): number {
+    return this.#lastMs.size;
+  }
+
+  get withInstance(): number {
+    return this.#withInstance;
+  }
+
+  numbers(): Iterable<number> {
+    return this.#lastMs.keys();
+  }
+
+  /** Records that a series has a sample at a timestamp. If the series had ended before, it is active again. */
+  resume(number: number, timestampMs: number): void {
+    if (timestampMs <= (this.#lastMs.get(number) ?? timestampMs)) return;
+    this.#lastMs.delete(number);
+    if (hasInstance(this.#series.at(number))) this.#withInstance--;
+  }
+}
