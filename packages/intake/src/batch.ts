@@ -10,6 +10,7 @@ import type { Refusal } from "./outcome.ts";
 import { type PlainReport, wireTimestampOf } from "./plain-report.ts";
 import { PlainSampleWriter } from "./plain-samples.ts";
 import type { Reason, Rejection } from "./reason.ts";
+import { RepeatedSeries } from "./repeated-series.ts";
 import { judgeTime, type SentTimestamp } from "./report-time.ts";
 import { type IntakeRules, RangeRules } from "./rules.ts";
 import { RunScanner } from "./scan.ts";
@@ -48,6 +49,14 @@ interface LearnableReport {
   readonly host: KnownHost;
 }
 
+/** The last scrape of a batch that was checked part by part, and passed. */
+interface CheckedScrape {
+  readonly host: KnownHost;
+  readonly checked: CheckedSamples;
+  /** Set up when the host has another report in the batch. */
+  series?: RepeatedSeries | undefined;
+}
+
 /** A report whose host is valid, and whose samples have yet to be read. */
 interface SentReport extends LearnableReport, SentTimestamp {
   /** As it was submitted. */
@@ -71,7 +80,8 @@ export class BatchReader {
   readonly #pool = new BufferPool();
   readonly #plainWriter = new PlainSampleWriter();
   readonly #hostText = new EncodeBuffer();
-  /** These two belong to the current batch. */
+  /** These three belong to the current batch. */
+  #lastScrape: CheckedScrape | undefined;
   #judge: TimeJudge | undefined;
   /** Samples that the rest of the batch may have. */
   #samplesLeft = 0;
@@ -100,6 +110,7 @@ export class BatchReader {
   ): ReadBatch {
     this.#judge = judge;
     const batch = this.#read(reports, nowMs);
+    this.#lastScrape = undefined;
     const lent = this.#pool.takeLent();
     if (lent !== undefined) batch.lentMemory = lent;
     return batch;
@@ -179,6 +190,8 @@ export class BatchReader {
   /** Reads a report whose host is valid. @returns as {@link BatchReader.#take} */
   #takeSent(batch: ReadBatch, reportIndex: number, sent: SentReport, nowMs: number): number {
     const { host, samples } = sent;
+    const repeated = this.#takeRepeated(batch, reportIndex, sent, nowMs);
+    if (repeated > 0) return repeated;
     this.#words.put(samples);
     const slot = this.#layouts.find(this.#words, host.slot);
     if (slot < 0) return this.#takeUnknown(batch, reportIndex, sent, nowMs);
@@ -190,6 +203,24 @@ export class BatchReader {
     const bytes = known.isCanonical ? samples : this.#canonical(known, samples);
     this.#push(batch, reportIndex, host, timestampMs, bytes, known);
     return known.samples;
+  }
+
+  /** Reads a report if it has the same series as the last scrape of the batch. @returns samples sent; 0 if it has others */
+  #takeRepeated(batch: ReadBatch, reportIndex: number, sent: SentReport, nowMs: number): number {
+    const last = this.#lastScrape;
+    if (last?.host !== sent.host) return 0;
+    last.series ??= RepeatedSeries.of(last.checked, this.#rules);
+    const { series } = last;
+    const bytes = series?.canonicalOf(sent.samples, this.#pool);
+    if (series === undefined || bytes === undefined) {
+      this.#lastScrape = undefined;
+      return 0;
+    }
+    const timestampMs = this.#takeSentTime(batch, reportIndex, sent, nowMs);
+    if (timestampMs === undefined) return series.samples;
+    this.#words.put(bytes);
+    this.#push(batch, reportIndex, sent.host, timestampMs, bytes, series);
+    return series.samples;
   }
 
   /** Reads a report with a new layout, and learns the layout. @returns as {@link BatchReader.#take} */
@@ -217,7 +248,16 @@ export class BatchReader {
     const { host, samples } = sent;
     const isRepeated = samples.length === host.scrapeBytes && samples.length <= scrapeBytesMax;
     host.scrapeBytes = samples.length;
-    return this.#takeIrregular(batch, reportIndex, sent, nowMs, isRepeated ? host : undefined);
+    const index = batch.fragments.length;
+    const count = this.#takeIrregular(batch, reportIndex, sent, nowMs, isRepeated ? host : undefined);
+    if (batch.sampleCounts[index] === count && this.#rules.ranges.length === 0) {
+      const canonical = batch.fragments[index]!.bytes;
+      this.#lastScrape = {
+        host,
+        checked: { sent: samples, canonical, samples: count, places: batch.places[index]! },
+      };
+    }
+    return count;
   }
 
   /**
@@ -312,14 +352,24 @@ export class BatchReader {
     bytes: Uint8Array,
     made: {
       readonly layout?: Layout | undefined;
+      readonly seriesIdentity?: object;
       readonly samples: number;
       readonly places?: readonly number[] | undefined;
     },
   ): void {
     const id = murmur3Of(this.#words);
-    const { layout } = made;
+    const { layout, seriesIdentity } = made;
     const { high: idHigh, low: idLow } = id;
-    batch.fragments.push({ hostId, hostHash: hash, timestampMs, idHigh, idLow, bytes, layout });
+    batch.fragments.push({
+      hostId,
+      hostHash: hash,
+      timestampMs,
+      idHigh,
+      idLow,
+      bytes,
+      layout,
+      seriesIdentity,
+    });
     batch.reportIndexes.push(reportIndex);
     batch.sampleCounts.push(made.samples);
     batch.places.push(made.places);

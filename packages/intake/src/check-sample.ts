@@ -1,6 +1,6 @@
 import { Kind } from "@mon/store";
 import { isSameText, isUtf8, utf8Text } from "./characters.ts";
-import { doubleAt, isFiniteAt, isStaleMarkerAt } from "./double.ts";
+import { doubleAt, isFiniteAt, isStaleMarkerAt, isZeroAt } from "./double.ts";
 import { acceptsUtf8, labelNameAction, metricNameAction } from "./name-rules.ts";
 import type { Reason } from "./reason.ts";
 import { type IntakeRules, isInRange, type RangeRule } from "./rules.ts";
@@ -127,4 +127,11 @@ export function checkValue(
   if (range === undefined || range.action === "mark" || isInRange(range, value)) return undefined;
   const message = `expected a value from ${range.min ?? "-Inf"} to ${range.max ?? "+Inf"}, got ${value}`;
   return { reason: "value_out_of_range", field: ".value", message };
+}
+
+/** Whether the eight bytes at `at` are a value that is stored as sent, ranges aside. Canonical bytes leave out +0. */
+export function isKeptValueAt(bytes: Uint8Array, at: number, rules: IntakeRules): boolean {
+  if (isFiniteAt(bytes, at)) return !isZeroAt(bytes, at);
+  if (Number.isNaN(doubleAt(bytes, at))) return rules.nan === "keep" || isStaleMarkerAt(bytes, at);
+  return rules.infinite === "keep";
 }

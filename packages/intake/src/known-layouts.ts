@@ -1,6 +1,7 @@
 import { decodeSamples } from "@mon/store";
 import { Layout, tag, type WordBuffer } from "@mon/store/driver";
-import { doubleAt, isFiniteAt, isStaleMarkerAt, isZeroAt } from "./double.ts";
+import { isKeptValueAt } from "./check-sample.ts";
+import { doubleAt } from "./double.ts";
 import { type IntakeRules, isInRange, type RangeRule, type RangeRules } from "./rules.ts";
 import { SentSample } from "./sent-sample.ts";
 import { WireReader } from "./wire-reader.ts";
@@ -58,11 +59,8 @@ export class KnownLayout {
   /** Whether all values pass every rule unchanged. @param samples - as sent, in this layout */
   accepts(samples: Uint8Array): boolean {
     const offsets = this.#sentOffsets;
-    for (let i = 0; i < offsets.length; i++) {
-      const at = offsets[i]!;
-      if (isZeroAt(samples, at) || (!isFiniteAt(samples, at) && !this.#keepsNonFinite(samples, at)))
-        return false;
-    }
+    for (let i = 0; i < offsets.length; i++)
+      if (!isKeptValueAt(samples, offsets[i]!, this.#rules)) return false;
     return this.#ranges === undefined || this.#areInRange(this.#ranges, samples);
   }
 
@@ -81,12 +79,6 @@ export class KnownLayout {
       const to = targets[i]!;
       for (let k = 0; k < 8; k++) target[to + k] = samples[from + k]!;
     }
-  }
-
-  #keepsNonFinite(samples: Uint8Array, at: number): boolean {
-    if (Number.isNaN(doubleAt(samples, at)))
-      return this.#rules.nan === "keep" || isStaleMarkerAt(samples, at);
-    return this.#rules.infinite === "keep";
   }
 
   #areInRange(ranges: readonly (RangeRule | undefined)[], samples: Uint8Array): boolean {

@@ -33,7 +33,7 @@ function told({ fragments, places, ...rest }: ReadBatch): string {
   return JSON.stringify({
     ...rest,
     places: places.map((known, i) => known ?? [...Array(rest.sampleCounts[i]).keys()]),
-    fragments: fragments.map(({ layout, bytes, ...fragment }) => ({
+    fragments: fragments.map(({ layout, seriesIdentity, bytes, ...fragment }) => ({
       ...fragment,
       bytes: Buffer.from(bytes).toString("latin1"),
     })),
@@ -245,7 +245,8 @@ describe("a reader that knows layouts", () => {
     const piece = (...names: string[]) =>
       report("h", ...names.map((name) => ({ name, value: 1, labels: { instance: "h" } })));
     const pieces = [piece("a"), piece("b", "c"), piece("a"), piece("a"), piece("a")];
-    const layouts = layoutsOf(new BatchReader(defaultRules), ...pieces);
+    const reader = new BatchReader(defaultRules);
+    const layouts = pieces.flatMap((one) => layoutsOf(reader, one));
     expect(layouts.map((layout) => layout !== undefined)).toEqual([false, false, false, true, true]);
   });
 

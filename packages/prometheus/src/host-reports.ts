@@ -1,4 +1,4 @@
-import { tag } from "@mon/store/driver";
+import { fieldEnd, tag, varintEnd } from "@mon/store/driver";
 import { buffers } from "./buffers.ts";
 import { copyBytes, Memory } from "./copy-bytes.ts";
 import { copyScrape, type Scrape } from "./copy-scrape.ts";
@@ -18,8 +18,22 @@ interface OpenReport {
   readonly hostId: string;
   readonly timestampMs: number;
   samples: number;
+  /** The size of its samples. */
+  bytes: number;
   /** Start and end of each run of its samples in the buffer. */
   readonly runs: number[];
+  /** For each sample that is a copy with another value: the offset of the value in the samples, and its place in the request. */
+  readonly values: number[];
+  /** The report that got the next sample after this one. The series of a host mostly have the same timestamps. */
+  next: OpenReport | undefined;
+}
+
+/** Where a sample of the current series is in the buffer; `start` is −1 until one is written. */
+interface WrittenSample {
+  start: number;
+  end: number;
+  /** The offset of its value from `start`. */
+  valueOffset: number;
 }
 
 /** Two tags, the length of the host id, and the time. */
@@ -30,13 +44,26 @@ let spare: Memory | undefined;
 const spareBytesMax = 4 * 1024 * 1024;
 const empty = new Memory(new Uint8Array(0));
 
-/** Gathers samples that come series by series into one report for each host and instant. Creates no object for a sample. */
+/**
+ * Gathers samples that come series by series into one report for each host and instant. Creates no object for a sample. A series is
+ * encoded once, and its further samples are copies with another value.
+ */
 export class HostReports {
+  readonly #request: Memory;
   readonly #reports = new Map<string, Map<number, OpenReport>>();
   #last: OpenReport | undefined;
   #buffer = empty;
+  /** Bytes in use in the buffer. */
+  #written = 0;
+  /** A sample with the value 0 has no field for it, so a series has two encodings. */
+  readonly #withValue: WrittenSample = { start: -1, end: 0, valueOffset: 0 };
+  readonly #withoutValue: WrittenSample = { start: -1, end: 0, valueOffset: 0 };
   #samples = 0;
   #bytes = 0;
+
+  constructor(request: Memory) {
+    this.#request = request;
+  }
 
   /** Samples since the last {@link take}. */
   get samples(): number {
@@ -53,27 +80,49 @@ export class HostReports {
     return this.#last?.hostId;
   }
 
+  /** Must be called before the first sample of each series. */
+  beginSeries(): void {
+    this.#withValue.start = this.#withoutValue.start = -1;
+  }
+
   /** @param valueAt - see {@link SentSeries.writeSample} */
   add(hostId: string, timestampMs: number, series: SentSeries, valueAt: number): void {
-    const start = this.#bytes;
-    if (start === 0 && spare !== undefined) [this.#buffer, spare] = [spare, undefined];
-    const needed = start + series.sampleBytesMax;
-    if (needed > this.#buffer.bytes.length) {
-      const larger = new Memory(Buffer.allocUnsafe(2 * needed));
-      copyBytes(this.#buffer, 0, larger, 0, start);
-      this.#buffer = larger;
-    }
-    this.#bytes = series.writeSample(this.#buffer, start, valueAt);
-    this.#samples++;
-    let report = this.#last;
-    if (report?.hostId === hostId && report.timestampMs === timestampMs)
-      report.runs[report.runs.length - 1] = this.#bytes;
-    else {
-      report = this.#reportOf(hostId, timestampMs);
-      report.runs.push(start, this.#bytes);
-      this.#last = report;
-    }
-    report.samples++;
+    const report = this.#nextReport(hostId, timestampMs);
+    const hasValue = series.hasValue(valueAt);
+    const sample = hasValue ? this.#withValue : this.#withoutValue;
+    if (sample.start < 0) this.#write(sample, series, valueAt);
+    else if (hasValue) report.values.push(report.bytes + sample.valueOffset, valueAt);
+    this.#addRun(report, sample.start, sample.end, 1);
+  }
+
+  /** Encodes a sample at the end of the buffer. */
+  #write(sample: WrittenSample, series: SentSeries, valueAt: number): void {
+    this.#reserve(series.sampleBytesMax);
+    const { bytes } = this.#buffer;
+    sample.start = this.#written;
+    sample.end = this.#written = series.writeSample(this.#buffer, sample.start, valueAt);
+    // The value follows the name's field and its own tag.
+    sample.valueOffset = fieldEnd(bytes, varintEnd(bytes, sample.start + 1)) + 1 - sample.start;
+  }
+
+  #reserve(bytes: number): void {
+    if (this.#written === 0 && spare !== undefined) [this.#buffer, spare] = [spare, undefined];
+    const needed = this.#written + bytes;
+    if (needed <= this.#buffer.bytes.length) return;
+    const larger = new Memory(Buffer.allocUnsafe(2 * needed));
+    copyBytes(this.#buffer, 0, larger, 0, this.#written);
+    this.#buffer = larger;
+  }
+
+  /** Adds samples that are in the buffer from `start` to `end` to a report. */
+  #addRun(report: OpenReport, start: number, end: number, samples: number): void {
+    const { runs } = report;
+    if (runs.length > 0 && runs[runs.length - 1] === start) runs[runs.length - 1] = end;
+    else runs.push(start, end);
+    report.samples += samples;
+    report.bytes += end - start;
+    this.#samples += samples;
+    this.#bytes += end - start;
   }
 
   /**
@@ -81,13 +130,11 @@ export class HostReports {
    *
    * @returns where the request goes on
    */
-  addScrape(request: Memory, from: number, scrape: Scrape, samplesMax: number): number {
-    const report = this.#last!;
-    const copied = copyScrape(request, this.#buffer, scrape, { from, to: this.#bytes, samples: samplesMax });
-    this.#bytes = copied.to;
-    this.#samples += copied.samples;
-    report.samples += copied.samples;
-    report.runs[report.runs.length - 1] = copied.to;
+  addScrape(from: number, scrape: Scrape, samplesMax: number): number {
+    const limits = { from, to: this.#written, samples: samplesMax };
+    const copied = copyScrape(this.#request, this.#buffer, scrape, limits);
+    this.#addRun(this.#last!, this.#written, copied.to, copied.samples);
+    this.#written = copied.to;
     return copied.from;
   }
 
@@ -97,14 +144,9 @@ export class HostReports {
     const size = open.reduce((sum, { hostId }) => sum + headBytes + hostId.length, this.#bytes);
     const target = new Memory(buffers.take(size));
     let at = 0;
-    const reports = open.map(({ hostId, timestampMs, runs }) => {
+    const reports = open.map((report) => {
       const start = at;
-      at = writeHead(target, at, hostId, timestampMs);
-      for (let i = 0; i < runs.length; i += 2) {
-        const length = runs[i + 1]! - runs[i]!;
-        copyBytes(this.#buffer, runs[i]!, target, at, length);
-        at += length;
-      }
+      at = this.#writeSamples(target, writeHead(target, at, report.hostId, report.timestampMs), report);
       return target.bytes.subarray(start, at);
     });
     const part = { reports, sampleCounts: open.map(({ samples }) => samples), samples: this.#samples };
@@ -113,8 +155,38 @@ export class HostReports {
     this.#reports.clear();
     this.#last = undefined;
     this.#samples = 0;
-    this.#bytes = 0;
+    this.#bytes = this.#written = 0;
+    // The current series may go on in the next part.
+    this.beginSeries();
     return part;
+  }
+
+  /** @returns where the samples end */
+  #writeSamples(target: Memory, start: number, { runs, values }: OpenReport): number {
+    let at = start;
+    for (let i = 0; i < runs.length; i += 2) {
+      const length = runs[i + 1]! - runs[i]!;
+      copyBytes(this.#buffer, runs[i]!, target, at, length);
+      at += length;
+    }
+    const read = this.#request.view;
+    const written = target.view;
+    for (let i = 0; i < values.length; i += 2)
+      written.setBigInt64(start + values[i]!, read.getBigInt64(values[i + 1]!, true), true);
+    return at;
+  }
+
+  /** The report for the next sample, which becomes the last one. */
+  #nextReport(hostId: string, timestampMs: number): OpenReport {
+    const last = this.#last;
+    if (last?.timestampMs === timestampMs && last.hostId === hostId) return last;
+    let report = last?.next;
+    if (report?.timestampMs !== timestampMs || report.hostId !== hostId) {
+      report = this.#reportOf(hostId, timestampMs);
+      if (last !== undefined) last.next = report;
+    }
+    this.#last = report;
+    return report;
   }
 
   #reportOf(hostId: string, timestampMs: number): OpenReport {
@@ -125,7 +197,7 @@ export class HostReports {
     }
     let report = ofHost.get(timestampMs);
     if (report === undefined) {
-      report = { hostId, timestampMs, samples: 0, runs: [] };
+      report = { hostId, timestampMs, samples: 0, bytes: 0, runs: [], values: [], next: undefined };
       ofHost.set(timestampMs, report);
     }
     return report;

@@ -117,6 +117,12 @@ export class SentSeries {
     return fieldBytes(this.#nameEnd - this.#nameStart) + this.#labelBytes + added;
   }
 
+  /** Whether the value at a place in the request is written; +0 is left out. @param valueAt - −1 for a sample without one */
+  hasValue(valueAt: number): boolean {
+    const { view } = this.#source;
+    return valueAt >= 0 && (view.getInt32(valueAt) | view.getInt32(valueAt + 4)) !== 0;
+  }
+
   /**
    * Writes a sample of the series in the form that is stored (R2), unchecked.
    *
@@ -124,8 +130,7 @@ export class SentSeries {
    * @returns where it ends
    */
   writeSample(target: Memory, start: number, valueAt: number): number {
-    const { view } = this.#source;
-    const hasValue = valueAt >= 0 && (view.getInt32(valueAt) | view.getInt32(valueAt + 4)) !== 0;
+    const hasValue = this.hasValue(valueAt);
     let at = writeHead(target.bytes, start, tag.samples, this.#contentBytes + (hasValue ? 9 : 0));
     at = this.#writeText(target, at, tag.name, this.#nameStart, this.#nameEnd);
     if (hasValue) {

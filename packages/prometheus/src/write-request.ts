@@ -10,7 +10,8 @@ export type WriteVersion = 1 | 2;
 
 /**
  * Samples and bytes after which a part is handed over: some milliseconds of work. From half of them on a part ends with a host's
- * series, since the store is fastest with a list of series that it has seen before.
+ * series, since the store is fastest with a list of series that it has seen before. It also ends before a series that is unlikely
+ * to fit, so that all reports of a host in a part have the same series.
  */
 const partSamplesMax = 5_000;
 const partBytesMax = 2_097_152;
@@ -22,6 +23,10 @@ const tags = {
 } as const;
 const labelsTag = 0x0a;
 const samplesTag = 0x12;
+const valueTag = 0x09;
+const timestampTag = 0x10;
+/** The field of a sample with a value and a timestamp of six bytes, as all have from 1971 to 2109. */
+const usualSample = { bytes: 18, value: 3, timestamp: 12 } as const;
 
 /** A request of remote write, which is made into reports in one pass over its bytes, without an object for a series or a sample. */
 export class WriteRequest {
@@ -38,7 +43,9 @@ export class WriteRequest {
   readonly #series: SentSeries;
   readonly #metadata: SentMetadata;
   #hostId = "";
-  readonly #reports = new HostReports();
+  /** Samples of the current series that were read. */
+  #seriesSamples = 0;
+  readonly #reports: HostReports;
 
   /**
    * @param fallbackHost - for series without a label that names a host
@@ -54,6 +61,7 @@ export class WriteRequest {
     this.#version = version;
     this.#request = new ProtoReader(bytes);
     this.#memory = new Memory(bytes);
+    this.#reports = new HostReports(this.#memory);
     this.#seriesFields = new ProtoReader(bytes, 0, 0);
     this.#innerFields = new ProtoReader(bytes, 0, 0);
     this.#series = new SentSeries(bytes, hosts, fallbackHost);
@@ -81,11 +89,13 @@ export class WriteRequest {
     const { histogram, metadata } = tags[this.#version];
     while (reports.samples < samplesMax && reports.bytes < partBytesMax) {
       if (!fields.hasMore) {
+        const isNearlyFull = reports.samples + this.#seriesSamples > samplesMax;
         if (!this.#beginSeries()) return;
         const isHalfFull = reports.samples >= samplesMax / 2 || reports.bytes >= partBytesMax / 2;
-        if (isHalfFull && this.#hostId !== reports.lastHostId) return;
+        if (isHalfFull && (isNearlyFull || this.#hostId !== reports.lastHostId)) return;
         continue;
       }
+      if (this.#seriesSamples > 0 && this.#readUsualSample(fields)) continue;
       const field = fields.varint();
       if (field === samplesTag) this.#readSample(fields.enter(this.#innerFields), samplesMax);
       else if (field === metadata) this.#readMetadata(fields.enter(this.#innerFields));
@@ -116,6 +126,8 @@ export class WriteRequest {
   /** Labels stand at the beginning of a series. */
   #readLabels(fields: ProtoReader): void {
     this.#series.clear();
+    this.#reports.beginSeries();
+    this.#seriesSamples = 0;
     while (fields.hasMore && fields.bytes[fields.position] === labelsTag) {
       fields.position++;
       if (this.#version === 1) this.#readLabel(fields.enter(this.#innerFields));
@@ -181,6 +193,29 @@ export class WriteRequest {
     return 2 * place;
   }
 
+  /** Reads the next field if it is a {@link usualSample}, which takes a fraction of the general way. @returns whether it is */
+  #readUsualSample(fields: ProtoReader): boolean {
+    const { view } = this.#memory;
+    const at = fields.position;
+    if (at + usualSample.bytes > fields.end) return false;
+    const low = view.getInt32(at + usualSample.timestamp, true);
+    const high = view.getUint16(at + usualSample.timestamp + 4, true);
+    const isUsual =
+      view.getUint8(at) === samplesTag &&
+      view.getUint8(at + 1) === usualSample.bytes - 2 &&
+      view.getUint8(at + usualSample.value - 1) === valueTag &&
+      view.getUint8(at + usualSample.timestamp - 1) === timestampTag &&
+      // The first five bytes of the varint have the continuation bit, and the sixth has not.
+      (~low & 0x8080_8080) === 0 &&
+      (high & 0x8080) === 0x80;
+    if (!isUsual) return false;
+    const timestampMs = varintBits(high) * 2 ** 28 + varintBits(low);
+    this.#reports.add(this.#hostId, timestampMs, this.#series, at + usualSample.value);
+    this.#seriesSamples++;
+    fields.position = at + usualSample.bytes;
+    return true;
+  }
+
   /** Reads a sample, and the series behind it that are of the same scrape. */
   #readSample(sample: ProtoReader, samplesMax: number): void {
     let timeStart = -1;
@@ -190,18 +225,24 @@ export class WriteRequest {
     while (sample.hasMore) {
       const start = sample.position;
       const field = sample.varint();
-      if (field === 0x09) valueAt = sample.skip(8);
-      else if (field === 0x10) {
+      if (field === valueTag) valueAt = sample.skip(8);
+      else if (field === timestampTag) {
         timestampMs = sample.int64();
         timeStart = start;
         timeEnd = sample.position;
       } else sample.skipField(field);
     }
     this.#reports.add(this.#hostId, timestampMs, this.#series, valueAt);
-    if (this.#version !== 1 || this.#seriesFields.hasMore || timeStart < 0) return;
+    const isOnlySample = ++this.#seriesSamples === 1 && !this.#seriesFields.hasMore;
+    if (this.#version !== 1 || !isOnlySample || timeStart < 0) return;
     const scrape = { ...this.#series.hostText, timeStart, timeLength: timeEnd - timeStart };
     const request = this.#request;
     const samplesLeft = samplesMax - this.#reports.samples;
-    request.position = this.#reports.addScrape(this.#memory, request.position, scrape, samplesLeft);
+    request.position = this.#reports.addScrape(request.position, scrape, samplesLeft);
   }
+}
+
+/** Joins the lower seven bits of each byte of a little-endian word. */
+function varintBits(word: number): number {
+  return (word & 0x7f) | ((word >> 1) & 0x3f80) | ((word >> 2) & 0x1f_c000) | ((word >> 3) & 0xfe0_0000);
 }

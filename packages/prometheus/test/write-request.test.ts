@@ -122,6 +122,50 @@ describe.each([
     );
   });
 
+  it("ends a part before a series that does not fit, so that its reports have the same series", () => {
+    const samples = [1, 2, 3].map((i) => [atMs + i, i] as const);
+    const series = [..."abcde"].map((name) => ({ labels: { ...up.labels, __name__: name }, samples }));
+    expect([...read(series).parts(10)].map((part) => part.sampleCounts)).toEqual([
+      [3, 3, 3],
+      [2, 2, 2],
+    ]);
+  });
+
+  it("has every sample of series with several, however the parts are cut", () => {
+    // The timestamps have five, six and seven bytes as varints.
+    const timestamp = fc.constantFrom(2 ** 35 - 1, 2 ** 35, atMs, atMs + 1, 2 ** 42 - 1, 2 ** 42);
+    const value = fc.oneof(fc.constant(0), fc.double({ noNaN: true }));
+    const one = fc.record({
+      instance: fc.constantFrom("a", "b"),
+      path: fc.integer({ min: 90, max: 120 }).map((length) => "p".repeat(length)),
+      samples: fc.uniqueArray(fc.tuple(timestamp, value), { maxLength: 6, selector: ([ms]) => ms }),
+    });
+    const reportsWith = (series: readonly SentSeries[], samplesMax: number): string[] =>
+      [...read(series).parts(samplesMax)].flatMap(({ reports }) =>
+        reports.flatMap((report) => {
+          // A report begins with a host id of one letter and a timestamp of eight bytes.
+          const head = Buffer.from(report.subarray(0, 12));
+          const [hostId, timestampMs] = [head.toString("latin1", 2, 3), Number(head.readBigInt64LE(4))];
+          return decodeSamples(report.subarray(12)).map(({ name, labels, value }) =>
+            JSON.stringify([hostId, timestampMs, name, labels[1]?.value, String(value)]),
+          );
+        }),
+      );
+    fc.assert(
+      fc.property(fc.array(one, { maxLength: 10 }), fc.integer({ min: 1, max: 40 }), (all, samplesMax) => {
+        const series = all.map(({ samples, ...labels }, i) => ({
+          labels: { __name__: `m${i}`, ...labels },
+          samples,
+        }));
+        const sent = all.flatMap(({ instance, path, samples }, i) =>
+          samples.map(([ms, value]) => JSON.stringify([instance, ms, `m${i}`, path, String(value)])),
+        );
+        expect(reportsWith(series, samplesMax).sort()).toEqual(sent.sort());
+      }),
+      { seed: 20261226 },
+    );
+  });
+
   it("says where it is broken", () => {
     const whole = encode([up]);
     const cut = new WriteRequest(whole.subarray(0, whole.length - 3), version, new HostNames(), "");

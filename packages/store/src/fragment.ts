@@ -21,6 +21,11 @@ export interface Fragment {
   readonly bytes: Uint8Array;
   /** The layout of the bytes, when the producer knows it: then a store need not compare them again. */
   readonly layout?: Layout | undefined;
+  /**
+   * An object that stands for the fragment's series, when the producer has compared them with those of other fragments. Fragments
+   * with the same object differ in their values only, which may change to or from 0.
+   */
+  readonly seriesIdentity?: object | undefined;
 }
 
 /** A sample whose labels and kind may also have the form of `@mon/client`: an object, and a word. By default it has neither. */

@@ -398,6 +398,25 @@ describe("a catalogue", () => {
     }
   });
 
+  it("counts the ended series of a large host again when a minute has passed, and remembers them when it is evicted", () => {
+    const catalogue = new Catalogue({ maxSeriesPerHost: 300 });
+    const refusedAt = (timestampMs: number, ...names: string[]): readonly number[] =>
+      catalogue.admit(
+        fragmentFromSamples(
+          "h",
+          timestampMs,
+          names.map((name) => ({ name, value: 1 })),
+        ),
+      ).refusedSamples;
+    const fourHoursMs = 4 * 3_600_000;
+    expect(refusedAt(0, ...Array.from({ length: 300 }, (_, i) => `m${i}`))).toEqual([]);
+    expect(refusedAt(fourHoursMs, "new")).toEqual([0]);
+    expect(refusedAt(fourHoursMs + 59_000, "new")).toEqual([0]);
+    expect(refusedAt(fourHoursMs + 60_000, "new")).toEqual([]);
+    catalogue.evict(["h"]);
+    expect([catalogue.series, catalogue.seriesOverLimit]).toEqual([301, 0]);
+  });
+
   it.each([0, -1, 1.5, Number.NaN])("needs room for one series of a host: not %d", (maxSeriesPerHost) => {
     expect(() => new Catalogue({ maxSeriesPerHost })).toThrow(
       new RangeError(`expected maxSeriesPerHost to be at least 1, got ${maxSeriesPerHost}`),

@@ -283,7 +283,7 @@ export class Catalogue {
     const { hostId, timestampMs, bytes } = fragment;
     assertInstant(timestampMs);
     const known = this.#hosts.get(hostId);
-    const found = (known?.dictionary ?? new SeriesDictionary()).find(bytes);
+    const found = (known?.dictionary ?? new SeriesDictionary()).find(bytes, fragment.seriesIdentity);
     const samples = found.isKnown ? [] : decodeSamples(bytes);
     const refusedSamples =
       isLimited && !found.isKnown ? this.#beyondLimit(known, samples, timestampMs) : noSamples;

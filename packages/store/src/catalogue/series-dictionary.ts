@@ -48,6 +48,8 @@ const recalledSlotsMax = 2_048;
 
 let foundSlots = new Int32Array(1_024);
 let foundWords = new Int32Array(2 * foundSlots.length);
+/** The last lookup, if its fragment had a series identity and only known series. Its slots are still in {@link foundSlots}. */
+let lastFound: { readonly seriesIdentity: object; readonly found: SampleSlots } | undefined;
 
 /**
  * The series of one host by their bytes, and the last value of each, without an object for any. It is for senders whose fragments
@@ -107,8 +109,35 @@ export class SeriesDictionary {
     return at + restBytes;
   }
 
-  /** Looks up the samples of any bytes. O(bytes); a sample that follows the same one as before costs one comparison. */
-  find({ buffer, byteOffset, length }: Uint8Array): SampleSlots {
+  /**
+   * Looks up the samples of any bytes. O(bytes); a sample that follows the same one as before costs one comparison.
+   *
+   * @param seriesIdentity - see `Fragment.seriesIdentity`; if the last lookup had the same, only the values are read
+   */
+  find(bytes: Uint8Array, seriesIdentity?: object): SampleSlots {
+    if (lastFound?.found.dictionary === this && lastFound.seriesIdentity === seriesIdentity) {
+      this.#readValues(bytes, lastFound.found);
+      return lastFound.found;
+    }
+    const found = this.#lookUp(bytes);
+    lastFound = seriesIdentity !== undefined && found.isKnown ? { seriesIdentity, found } : undefined;
+    return found;
+  }
+
+  /** Reads the values of canonical samples whose slots are known. */
+  #readValues(bytes: Uint8Array, { count, slots, words }: SampleSlots): void {
+    const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
+    for (let i = 0, at = 0; i < count; i++) {
+      const own = fields * slots[i]!;
+      const nameEnd = varintEnd(bytes, at + 1) + this.#slots[own + field.nameBytes]!;
+      at = fieldEnd(bytes, at);
+      const hasValue = nameEnd < at - this.#slots[own + field.restBytes]!;
+      words[2 * i] = hasValue ? view.getInt32(nameEnd + 1, true) : 0;
+      words[2 * i + 1] = hasValue ? view.getInt32(nameEnd + 5, true) : 0;
+    }
+  }
+
+  #lookUp({ buffer, byteOffset, length }: Uint8Array): SampleSlots {
     const bytes = new Uint8Array(buffer, byteOffset, length);
     const view = new DataView(buffer, byteOffset, length);
     let isKnown = true;

@@ -1,0 +1,122 @@
+import { copyWords, fieldEnd, isSameBytes, tag, varintEnd } from "@mon/store/driver";
+import type { BufferPool } from "./buffer-pool.ts";
+import { isKeptValueAt } from "./check-sample.ts";
+import type { CheckedSamples } from "./known-layouts.ts";
+import type { IntakeRules } from "./rules.ts";
+
+/** Runs up to this length are copied word by word, which is faster for them than a call of `set`. */
+const shortBytesMax = 192;
+
+/** The numbers kept for each sample: where its name field and the fields after its value are, and their sizes. */
+const field = { name: 0, nameBytes: 1, rest: 2, restBytes: 3 } as const;
+const fields = 4;
+
+/** The size of a value with its tag. */
+const valueBytes = 9;
+
+/**
+ * The series of a report that has passed every rule, used to check the next reports of the same batch. A sender that loads history
+ * repeats a host's series for many timestamps. Comparing them costs a fraction of checking and sorting them again. Unlike a
+ * `KnownLayout`, this is cheap to set up, and also matches when a value changes to or from 0.
+ */
+export class RepeatedSeries {
+  /** See `Fragment.seriesIdentity`. */
+  readonly seriesIdentity: object = {};
+  readonly samples: number;
+  /** By sample in the canonical bytes: its place in the report. Absent when they are the same. */
+  readonly places: readonly number[] | undefined;
+  readonly #rules: IntakeRules;
+  readonly #canonical: DataView;
+  /** By place in the report: the {@link field}s of the sample in the canonical bytes. */
+  readonly #fields: number[];
+  /** By place: where the sample begins in the report that was matched last. The last entry is the report's length. */
+  readonly #starts: number[];
+
+  /**
+   * @param checked - must not change while the result is in use
+   * @param rules - without ranges
+   * @returns undefined when cleaning has changed more than the order of the samples
+   */
+  static of(checked: CheckedSamples, rules: IntakeRules): RepeatedSeries | undefined {
+    const series = new RepeatedSeries(checked, rules);
+    return series.#matches(checked.sent) ? series : undefined;
+  }
+
+  private constructor({ canonical, samples, places }: CheckedSamples, rules: IntakeRules) {
+    this.samples = samples;
+    this.places = places?.some((place, i) => place !== i) === true ? places : undefined;
+    this.#rules = rules;
+    this.#canonical = viewOf(canonical);
+    this.#fields = new Array(fields * samples).fill(0);
+    this.#starts = new Array(samples + 1).fill(0);
+    for (let i = 0, end = 0; i < samples; i++) {
+      const name = varintEnd(canonical, end + 1);
+      const nameEnd = fieldEnd(canonical, name);
+      end = fieldEnd(canonical, end);
+      const rest = nameEnd < end && canonical[nameEnd] === tag.value ? nameEnd + valueBytes : nameEnd;
+      const own = fields * (places?.[i] ?? i);
+      this.#fields[own + field.name] = name;
+      this.#fields[own + field.nameBytes] = nameEnd - name;
+      this.#fields[own + field.rest] = rest;
+      this.#fields[own + field.restBytes] = end - rest;
+    }
+  }
+
+  /** The canonical bytes of samples; undefined unless they have these series in the same order, and valid values. O(bytes). */
+  canonicalOf(sent: Uint8Array, pool: BufferPool): Uint8Array | undefined {
+    if (!this.#matches(sent)) return undefined;
+    return this.places === undefined ? sent : this.#sorted(sent, this.places, pool.take(sent.length));
+  }
+
+  #matches(sent: Uint8Array): boolean {
+    const view = viewOf(sent);
+    const canonical = this.#canonical;
+    const known = this.#fields;
+    let at = 0;
+    for (let place = 0; place < this.samples; place++) {
+      const own = fields * place;
+      const nameBytes = known[own + field.nameBytes]!;
+      const restBytes = known[own + field.restBytes]!;
+      const end = fieldEnd(sent, at);
+      if (end > sent.length || sent[at] !== tag.samples) return false;
+      const name = varintEnd(sent, at + 1);
+      const value = name + nameBytes;
+      const rest = end - restBytes;
+      const isValueKept =
+        rest === value ||
+        (rest === value + valueBytes &&
+          sent[value] === tag.value &&
+          isKeptValueAt(sent, value + 1, this.#rules));
+      if (
+        !isValueKept ||
+        !isSameBytes(view, name, canonical, known[own + field.name]!, nameBytes) ||
+        !isSameBytes(view, rest, canonical, known[own + field.rest]!, restBytes)
+      )
+        return false;
+      at = end;
+      this.#starts[place + 1] = end;
+    }
+    return at === sent.length;
+  }
+
+  /** Copies the samples that were matched last to `target`, in canonical order. */
+  #sorted(sent: Uint8Array, places: readonly number[], target: Uint8Array): Uint8Array {
+    const read = viewOf(sent);
+    const written = viewOf(target);
+    for (let i = 0, to = 0; i < places.length; ) {
+      const from = this.#starts[places[i]!]!;
+      for (i++; i < places.length && places[i] === places[i - 1]! + 1; ) i++;
+      const size = this.#starts[places[i - 1]! + 1]! - from;
+      // `copyWords` may go on for seven bytes.
+      const isShort = size <= shortBytesMax && Math.max(from, to) + size + 7 <= sent.length;
+      if (isShort) copyWords(read, from, written, to, size);
+      else target.set(sent.subarray(from, from + size), to);
+      to += size;
+    }
+    return target;
+  }
+}
+
+function viewOf({ buffer, byteOffset, length }: Uint8Array): DataView {
+  return new DataView(buffer, byteOffset, length);
+}
