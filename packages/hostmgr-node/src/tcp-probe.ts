@@ -11,8 +11,10 @@ export function connectOnce(address: string, port: number, signal: AbortSignal):
     const socket = net.connect({ host: address, port });
     const end = (): void => {
       signal.removeEventListener("abort", abort);
+      // Node defers a reset until the socket is connected, which takes minutes to fail when the host drops packets.
+      if (socket.connecting) socket.destroy();
       // After a normal close, thousands of sockets would stay in TIME_WAIT on this side. A reset avoids that.
-      socket.resetAndDestroy();
+      else socket.resetAndDestroy();
     };
     const abort = (): void => {
       end();

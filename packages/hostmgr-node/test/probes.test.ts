@@ -1,7 +1,8 @@
-import type { Socket } from "node:net";
+import net, { type Socket } from "node:net";
 import { type CheckInput, resolveCheck } from "@mon/hostmgr/hosts";
-import { afterEach, describe, expect, it } from "vitest";
+import { afterEach, describe, expect, it, vi } from "vitest";
 import { createNodeProbes } from "../src/index.ts";
+import { connectOnce } from "../src/tcp-probe.ts";
 import { runCheck } from "./support/run-check.ts";
 import { grpcServer, httpServer, rawServer, type TestServer } from "./support/servers.ts";
 
@@ -51,6 +52,16 @@ describe("a TCP check", () => {
     expect(await run({ checkId: "ssh", kind: "tcp", host: "127.0.0.1", port })).toBe(
       `passing: 127.0.0.1:${port} accepts connections`,
     );
+  });
+
+  it("gives up a connection attempt when it is cancelled", async () => {
+    const { port } = await using(rawServer(() => {}));
+    using connect = vi.spyOn(net, "connect");
+    const cancel = new AbortController();
+    const cancelled = connectOnce("127.0.0.1", port, cancel.signal);
+    cancel.abort(new Error("cancelled"));
+    expect(connect.mock.results[0]?.value.destroyed).toBe(true);
+    await expect(cancelled).rejects.toThrow("cancelled");
   });
 
   it("fails when it is refused", async () => {
