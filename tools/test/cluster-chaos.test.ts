@@ -4,7 +4,7 @@ import type { ScenarioName } from "../chaos/cluster/scenario.ts";
 import { TokenHistory } from "../chaos/cluster/token-history.ts";
 import { Deployments } from "../chaos/redis/deployments.ts";
 
-const timeout = 240_000;
+const timeout = 600_000;
 const isFull = process.env.MON_TEST === "full";
 const deployments = new Deployments();
 
@@ -56,8 +56,8 @@ it.runIf(isFull)(
   timeout,
 );
 
-// Most of the time they wait, until a broker counts as down for example.
-describe.runIf(isFull).concurrent("a cluster of which one", { timeout }, () => {
+// These run one at a time: nine brokers on a small machine miss the deadlines of their queries.
+describe.runIf(isFull)("a cluster of which one", { timeout }, () => {
   it("stands still loses nothing either", async () => {
     await expectNothingLost("pause");
   });
@@ -70,6 +70,7 @@ describe.runIf(isFull).concurrent("a cluster of which one", { timeout }, () => {
 
   it("gets another leader is caught at one report in 100,000 that is acknowledged and not stored, by any broker's answers (P3)", async () => {
     const { result, said } = await round("many-reports", { isPlanted: true });
+    expect(result.unfinished, said).toBeUndefined();
     expect(result.acknowledged).toBeGreaterThanOrEqual(100_000);
     const planted = result.lost[0]?.slice("a: ".length);
     expect(result.lost, said).toEqual(["a", "b", "c"].map((nodeId) => `${nodeId}: ${planted}`));
