@@ -95,7 +95,6 @@ function growthOf(values: readonly number[]): number {
 
 it.runIf(process.env.MON_TEST === "full" && process.platform === "linux")(
   "10,000 rounds of checks that fail in all ways, 800 scripts among them, leave nothing behind",
-  { timeout: 600_000 },
   async () => {
     const folder = await mkdtemp(path.join(tmpdir(), "mon-leaks-"));
     onTestFinished(async () => {

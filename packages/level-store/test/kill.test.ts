@@ -47,4 +47,4 @@ it("has every acknowledged report, and knows the last values, after its process 
   }
   expect(await store.latest(["h0", "h1", "h2"])).toEqual(await model.latest(["h0", "h1", "h2"]));
   expect((await store.stats()).damage).toEqual([]);
-}, 600_000);
+});

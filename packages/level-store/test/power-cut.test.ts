@@ -171,5 +171,5 @@ describe.runIf(canMount)("a power cut at any moment of writing, settling, packin
       writing.goOn();
       await rm(place, { recursive: true });
     }
-  }, 600_000);
+  });
 });

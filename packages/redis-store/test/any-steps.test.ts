@@ -139,4 +139,4 @@ it("has all that was acknowledged, and nothing that was never sent, whatever hap
     }
     for (const store of [...writers, packer]) await store.close();
   }
-}, 600_000);
+});

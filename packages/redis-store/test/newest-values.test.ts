@@ -152,7 +152,7 @@ it("never goes back, whatever links are cut and commands are late, beside other 
     for (const store of [...stores, reader]) await store.close();
   }
   expect(plain).toBeGreaterThan(runs * 5);
-}, 600_000);
+});
 
 it.each([blockMs, 1])(
   "writes plain commands to the open block of a host that it knows, in any number of reports, by buckets of %i ms",

@@ -165,7 +165,6 @@ it.each([3_600_000, 1])(
       }
     }
   },
-  600_000,
 );
 
 it("packs a block into one chunk, and packs it again at 64 late fragments or an hour after the last (R17)", async () => {

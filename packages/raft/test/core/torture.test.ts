@@ -212,9 +212,7 @@ const seeds =
     ? Array.from({ length: MON_TEST === "full" ? 20_000 : 40 }, (_, i) => i)
     : [Number(SEED)];
 
-it("stays safe whatever the network, the disks and the operators do, and recovers when they let it", {
-  timeout: 600_000,
-}, () => {
+it("stays safe whatever the network, the disks and the operators do, and recovers when they let it", () => {
   for (const seed of seeds) {
     try {
       run(seed, 600);

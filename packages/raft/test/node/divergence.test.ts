@@ -153,9 +153,7 @@ describe("a state machine that differs from a quorum", () => {
     expect(isFenced(trio.get(strange!))).toBe(false);
   });
 
-  it("ends as equal as all others, from many seeds of losses, restarts and changes of leader", {
-    timeout: 60_000,
-  }, async () => {
+  it("ends as equal as all others, from many seeds of losses, restarts and changes of leader", async () => {
     let fenced = 0;
     for (let seed = 1; seed <= (isFull ? 8 : 3); seed++) {
       const random = seeded(seed);

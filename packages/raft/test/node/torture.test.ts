@@ -172,9 +172,7 @@ const { SEED, MON_TEST } = process.env;
 const seeds =
   SEED === undefined ? Array.from({ length: MON_TEST === "full" ? 1000 : 5 }, (_, i) => i) : [Number(SEED)];
 
-it("tells programs the truth about every proposal and read, whatever breaks meanwhile", {
-  timeout: 600_000,
-}, async () => {
+it("tells programs the truth about every proposal and read, whatever breaks meanwhile", async () => {
   for (const seed of seeds) {
     try {
       await run(seed);
