@@ -12,7 +12,9 @@ export function progressTo(file: string): Reporter {
   const running = new Set<string>();
   let project = "";
   let ended = 0;
+  let writtenMs = 0;
   const write = (): void => {
+    writtenMs = performance.now();
     const files = [...running].map((id) => path.relative(project, id)).join(", ") || "no file";
     const target = path.join(project, file);
     mkdirSync(path.dirname(target), { recursive: true });
@@ -30,7 +32,8 @@ export function progressTo(file: string): Reporter {
     },
     onTestCaseResult(): void {
       ended += 1;
-      write();
+      // Some files have thousands of tests.
+      if (performance.now() - writtenMs > 1_000) write();
     },
     onTestModuleEnd({ moduleId }: TestModule): void {
       running.delete(moduleId);

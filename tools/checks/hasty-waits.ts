@@ -8,6 +8,8 @@ const waits: ReadonlySet<string> = new Set(["waitFor", "waitUntil"]);
  * may take for anything.
  */
 export function hastyWaits(path: string, text: string): number[] {
+  // Most files have no wait, and need not be parsed.
+  if (![...waits].some((wait) => text.includes(wait))) return [];
   const lines: number[] = [];
   new Visitor({
     CallExpression({ callee, arguments: given, start }) {

@@ -37,31 +37,39 @@ export interface Workspace {
 /** Besides those that begin with a dot: tests make and remove them at any time. */
 const skipped: ReadonlySet<string> = new Set(["node_modules", "dist", "fixtures", "gen"]);
 
-/** Reads every package and app below `root`. Files are parsed on first use: that takes seconds, and many callers need only the manifests. */
+/** Reads every package and app below `root`. */
 export function readWorkspaces(root: string): Workspace[] {
   return ["packages", "apps"]
     .flatMap((parent) => fs.readdirSync(path.join(root, parent)).map((name) => `${parent}/${name}`))
     .filter((folder) => fs.existsSync(path.join(root, folder, "package.json")))
     .map((folder) => {
-      const files = typescriptFiles(root, folder);
-      const isSource = (file: string): boolean => file.startsWith(`${folder}/src/`);
-      const parse = (file: string): SourceFile =>
-        parseSource(file, fs.readFileSync(path.join(root, file), "utf8"));
-      let sources: SourceFile[] | undefined;
-      let others: SourceFile[] | undefined;
+      const files = typescriptFiles(root, folder).map((file) => parsedOnUse(root, file));
+      const isSource = (file: SourceFile): boolean => file.path.startsWith(`${folder}/src/`);
       return {
         folder,
         manifest: readManifest(path.join(root, folder)),
-        get sources() {
-          sources ??= files.filter(isSource).map(parse);
-          return sources;
-        },
-        get others() {
-          others ??= files.filter((file) => !isSource(file)).map(parse);
-          return others;
-        },
+        sources: files.filter(isSource),
+        others: files.filter((file) => !isSource(file)),
       };
     });
+}
+
+/** Parsing all files takes seconds, and many checks need only their paths. */
+function parsedOnUse(root: string, file: string): SourceFile {
+  let parsed: SourceFile | undefined;
+  const parse = (): SourceFile => {
+    parsed ??= parseSource(file, fs.readFileSync(path.join(root, file), "utf8"));
+    return parsed;
+  };
+  return {
+    path: file,
+    get imports() {
+      return parse().imports;
+    },
+    get ambient() {
+      return parse().ambient;
+    },
+  };
 }
 
 export function readManifest(folder: string): Manifest {
