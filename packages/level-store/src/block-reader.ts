@@ -32,7 +32,7 @@ export interface BlockReadOptions {
 }
 
 /** How many slices are decoded at once: a column of a chunk is read from its beginning each time. */
-const slicesPerPart = 4;
+export const slicesPerPart = 4;
 
 /**
  * Reads a stretch of a block: columns of its chunks and of fragments in memory, folded (R4). In parts of about so many
@@ -59,7 +59,11 @@ function partsOf({ chunks, head }: BlockSource, range: TimeRange, maxSamples: nu
   }
   const inHead = head.within(range.startMs, range.endMs);
   for (let i = 0; i < inHead.length; i++) samples += inHead.lengthAt(i) / bytesPerSample;
-  const count = Math.ceil(samples / maxSamples);
+  return equalParts(range, Math.ceil(samples / maxSamples));
+}
+
+/** Cuts a range into so many parts of equal length. */
+export function equalParts(range: TimeRange, count: number): TimeRange[] {
   const stepMs = Math.ceil((range.endMs - range.startMs + 1) / count);
   const parts: TimeRange[] = [];
   for (let startMs = range.startMs; startMs <= range.endMs; startMs += stepMs) {
@@ -120,7 +124,7 @@ function columnsOf(
 }
 
 /** Cuts columns between instants, so that no stretch has more samples than it may. */
-function* cut(
+export function* cut(
   columns: readonly SeriesColumn[],
   conflicts: number,
   range: TimeRange,
@@ -167,7 +171,7 @@ function cutAfter(columns: readonly SeriesColumn[], maxSamples: number): number 
   return low;
 }
 
-function partOf(
+export function partOf(
   { series, timestampsMs, values, flags }: SeriesColumn,
   from: number,
   to: number,

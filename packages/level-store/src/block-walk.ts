@@ -16,8 +16,8 @@ export interface WalkDeps {
   readonly database: Database;
   readonly snapshot: Snapshot;
   readonly blocks: HostBlocks;
-  /** When there are fragments in memory, in order. */
-  readonly headMs: Float64Array;
+  /** Ascending timestamps in the blocks that the head or the segments have. */
+  readonly knownMs: Float64Array;
 }
 
 /**
@@ -52,7 +52,7 @@ export class BlockWalk {
     const unreadable = await this.#damageIn({ gte: range.gte, lt: key ?? range.lt });
     const next = Math.min(
       key === undefined ? Number.POSITIVE_INFINITY : this.#ownBlockAt(getInteger(viewOf(key), 1), following),
-      this.#headBlockFrom(following),
+      this.#knownBlockFrom(following),
     );
     return { blockStartMs: next > this.endMs ? undefined : next, unreadable };
   }
@@ -63,10 +63,10 @@ export class BlockWalk {
     return Math.max(own < foundMs ? own + blockMs : own, following);
   }
 
-  #headBlockFrom(instantMs: number): number {
-    const { headMs, blocks } = this.#deps;
-    const index = firstFrom(headMs, instantMs);
-    return index === headMs.length ? Number.POSITIVE_INFINITY : blocks.startOf(headMs[index]!);
+  #knownBlockFrom(instantMs: number): number {
+    const { knownMs, blocks } = this.#deps;
+    const index = firstFrom(knownMs, instantMs);
+    return index === knownMs.length ? Number.POSITIVE_INFINITY : blocks.startOf(knownMs[index]!);
   }
 
   /** What LevelDB has to say of a range that looked empty: it skips what it cannot read. */

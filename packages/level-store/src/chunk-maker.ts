@@ -1,9 +1,12 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { ChunkThread, makerFailure } from "./chunk-thread.ts";
 import type { Generation } from "./generation.ts";
-import type { RecordBatch } from "./generation-records.ts";
+import type { ClosedGeneration, RecordBatch } from "./generation-records.ts";
 import { memoryOf } from "./joined-records.ts";
+import type { ConvertJob, JobResult, SegmentJob } from "./merge/jobs.ts";
+import type { MergeJob } from "./merge/merge-segments.ts";
 import type { PackOutcome, PackRequest } from "./packing.ts";
+import type { SegmentOutput } from "./segments/segment-builder.ts";
 import type { WorkerAnswer } from "./worker-messages.ts";
 import { placeNumbers } from "./written-fragment.ts";
 
@@ -25,27 +28,8 @@ export class ChunkMaker {
     const release = await this.#flushing.acquire();
     let next: Promise<WorkerAnswer> | undefined;
     try {
-      const { count, hosts } = generation;
-      // Copies of some megabytes take milliseconds each.
-      const timestampsMs = generation.timestampsMs.slice(0, count);
-      await nextTurn();
-      const places = generation.places.slice(0, placeNumbers * count);
-      await nextTurn();
-      const previous = generation.previous.slice(0, count);
-      const layouts = generation.layouts.slice(0, count);
-      await nextTurn();
-      const closed = {
-        buffers: generation.buffers.map(({ bytes }) => bytes),
-        starts: generation.starts,
-        timestampsMs,
-        places,
-        previous,
-        layouts,
-        hostIds: [...hosts.keys()].join("\n"),
-        lasts: Int32Array.from(hosts.values(), ({ last }) => last),
-        wallMs,
-      };
-      const memory = [timestampsMs, places, previous, layouts, closed.lasts].map(({ buffer }) => buffer);
+      const { count } = generation;
+      const { closed, memory } = await closedOf(generation, wallMs);
       next = this.#flushing.ask({ kind: "flush", generation: closed }, memory);
       for (;;) {
         const answer: WorkerAnswer = await next;
@@ -89,8 +73,59 @@ export class ChunkMaker {
     }
   }
 
+  /** Writes a generation to segments. @throws {StoreError} STORE_UNAVAILABLE */
+  async flushToSegments(generation: Generation, wallMs: number, output: SegmentOutput): Promise<JobResult> {
+    const { closed, memory } = await closedOf(generation, wallMs);
+    return await run(this.#flushing, { kind: "flush", output, generation: closed }, memory);
+  }
+
+  /** Merges segments, or converts chunks, in the background thread. @throws {StoreError} STORE_UNAVAILABLE */
+  rewrite(job: MergeJob | ConvertJob): Promise<JobResult> {
+    return run(this.#packing, job, job.kind === "convert" ? memoryOf(job.records) : []);
+  }
+
   /** Waits for what is under way and ends the threads. Idempotent. */
   async close(): Promise<void> {
     await Promise.all([this.#flushing.close(), this.#packing.close()]);
   }
+}
+
+async function run(thread: ChunkThread, job: SegmentJob, memory: ArrayBuffer[]): Promise<JobResult> {
+  const release = await thread.acquire();
+  try {
+    const answer = await thread.ask({ kind: "job", job }, memory);
+    if (answer.kind !== "done") throw makerFailure(`an answer of the kind ${answer.kind}`);
+    return answer.result;
+  } finally {
+    release();
+  }
+}
+
+/** Copies what a worker needs of a generation. @returns it with the memory that can be transferred */
+async function closedOf(
+  generation: Generation,
+  wallMs: number,
+): Promise<{ closed: ClosedGeneration; memory: ArrayBuffer[] }> {
+  const { count, hosts } = generation;
+  // Copies of some megabytes take milliseconds each.
+  const timestampsMs = generation.timestampsMs.slice(0, count);
+  await nextTurn();
+  const places = generation.places.slice(0, placeNumbers * count);
+  await nextTurn();
+  const previous = generation.previous.slice(0, count);
+  const layouts = generation.layouts.slice(0, count);
+  await nextTurn();
+  const closed = {
+    buffers: generation.buffers.map(({ bytes }) => bytes),
+    starts: generation.starts,
+    timestampsMs,
+    places,
+    previous,
+    layouts,
+    hostIds: [...hosts.keys()].join("\n"),
+    lasts: Int32Array.from(hosts.values(), ({ last }) => last),
+    wallMs,
+  };
+  const memory = [timestampsMs, places, previous, layouts, closed.lasts].map(({ buffer }) => buffer);
+  return { closed, memory };
 }

@@ -1,7 +1,8 @@
-/** The thread in which chunks are made, so that the thread that serves is never held up. It has no files open. */
+/** The thread in which chunks and segments are made, so that the thread that serves is never held up. */
 import { parentPort, workerData } from "node:worker_threads";
 import { recordsOfGeneration } from "./generation-records.ts";
 import { memoryOf } from "./joined-records.ts";
+import { runJob } from "./merge/jobs.ts";
 import { type PackOutcome, pack } from "./packing.ts";
 import type { WorkerAnswer, WorkerRequest } from "./worker-messages.ts";
 import { takePlace } from "./worker-thread.ts";
@@ -14,14 +15,12 @@ takePlace(workerData);
 let batches: ReturnType<typeof recordsOfGeneration> | undefined;
 
 port.on("message", (request: WorkerRequest) => {
-  try {
-    answer(request);
-  } catch (error) {
+  answer(request).catch((error: unknown) => {
     send({ kind: "failed", reason: error instanceof Error ? (error.stack ?? error.message) : String(error) });
-  }
+  });
 });
 
-function answer(request: WorkerRequest): void {
+async function answer(request: WorkerRequest): Promise<void> {
   switch (request.kind) {
     case "flush":
       batches = recordsOfGeneration(request.generation);
@@ -32,6 +31,9 @@ function answer(request: WorkerRequest): void {
       return;
     case "pack":
       sendOutcome(pack(request.request));
+      return;
+    case "job":
+      send({ kind: "done", result: await runJob(request.job) });
       return;
     case "end":
       port.close();

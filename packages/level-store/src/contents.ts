@@ -3,6 +3,7 @@ import type { Catalogue, HostRecords, Piece, PieceName } from "@mon/store/driver
 import type { Batch } from "./batch.ts";
 import { BatchLog } from "./batch-log.ts";
 import { BufferPool, bufferBytes } from "./buffer-pool.ts";
+import { Burst } from "./burst.ts";
 import { importChunks } from "./chunk-import.ts";
 import type { ChunkMaker } from "./chunk-maker.ts";
 import type { Loss } from "./damage.ts";
@@ -17,16 +18,18 @@ import { HostCache } from "./host-cache.ts";
 import { writeHosts } from "./host-writer.ts";
 import { Journal } from "./journal.ts";
 import { JournalFiles } from "./journal-files.ts";
-import { hostKey, numberKey, space } from "./key.ts";
+import { endOfSpace, hostKey, numberKey, singleKey, space } from "./key.ts";
+import { Merger } from "./merge/merger.ts";
 import type { LevelStoreOptions } from "./options.ts";
 import { Packer } from "./packer.ts";
 import { RecentChunks } from "./recent-chunks.ts";
 import { jsonPayload } from "./record.ts";
 import { type Recovered, recover } from "./recovery.ts";
-import { type RemovalDeps, type RemovalResult, removeFromChunks } from "./removal.ts";
+import { type RemovalDeps, type RemovalResult, removeFromChunks, removeFromSegments } from "./removal.ts";
+import { hourBitOf, putSegment, type SegmentList } from "./segments/segment-list.ts";
 import { StoredHosts } from "./stored-hosts.ts";
 import { Trim } from "./trim.ts";
-import { encodeVersion, versionKey } from "./version.ts";
+import { encodeVersion, segmentFormatVersion, versionKey } from "./version.ts";
 import { Writer } from "./writer.ts";
 import { hostOf, type WriterHost } from "./writer-host.ts";
 
@@ -37,11 +40,14 @@ export interface ContentsDeps {
   readonly now: () => number;
   readonly maker: ChunkMaker;
   readonly chunkVersion: () => ChunkVersion;
+  readonly retentionMs: () => number;
   readonly wait: (ms: number, signal: AbortSignal) => Promise<void>;
   /** Called once, when nothing more can be written until the directory is reopened. */
   readonly onFailure: (failure: StoreError) => void;
   /** Called when chunks could not be made; the next try follows. */
   readonly onFlushRetry: (error: unknown) => void;
+  /** Called when a merge in the background has failed. */
+  readonly onMergeRetry: (error: unknown) => void;
   /** The last record of the journal that was acknowledged, when it was given up. */
   readonly acknowledged: number | undefined;
 }
@@ -68,6 +74,10 @@ export class Contents {
   readonly recentChunks: RecentChunks;
   /** What is known of hosts that the catalogue has evicted. */
   readonly stored: StoredHosts;
+  readonly segments: SegmentList;
+  /** Undefined when the directory keeps its samples in chunks. */
+  readonly merger: Merger | undefined;
+  readonly #burst: Burst;
   readonly #deps: ContentsDeps;
   readonly #recovered: Recovered;
   readonly #files: JournalFiles;
@@ -98,7 +108,9 @@ export class Contents {
     this.database = database;
     this.catalogue = recovered.catalogue;
     this.storeId = recovered.version.storeId;
-    this.unreadable = new Set(recovered.unreadable);
+    this.unreadable = new Set([...recovered.unreadable, ...recovered.segments.missing]);
+    this.segments = recovered.segments;
+    this.#burst = new Burst(options.generationBytes / 8);
     this.#hosts = recovered.hosts;
     this.#losses = [...recovered.onRecord, ...recovered.found];
     this.#lastOrdinal = recovered.lastOrdinal;
@@ -125,7 +137,24 @@ export class Contents {
       exclusively: (task) => this.#exclusively(task),
       signal: this.#end.signal,
     });
+    const hasSegments = recovered.version.format === segmentFormatVersion || this.segments.all.length > 0;
+    if (options.segments || hasSegments) {
+      this.merger = new Merger({
+        database,
+        batches: this.#batches,
+        segments: this.segments,
+        maker: deps.maker,
+        now,
+        retentionMs: deps.retentionMs,
+        noteUnreadable: (reason) => this.noteUnreadable(reason),
+        onRetry: deps.onMergeRetry,
+        signal: this.#end.signal,
+        reserveBytes: 2 * options.generationBytes,
+      });
+    }
     const shared = {
+      merger: this.merger,
+      burst: this.#burst,
       cache: this.#cache,
       database,
       catalogue: this.catalogue,
@@ -194,6 +223,7 @@ export class Contents {
         buffers,
         nowMs: deps.now(),
         limits: options,
+        cacheBytes: options.cacheBytes,
         acknowledged,
       });
       highWater = await HighWaterFile.open(database.directory, recovered.highWater);
@@ -212,20 +242,25 @@ export class Contents {
    * @throws {StoreError} STORE_UNAVAILABLE when it does not; it can be read all the same
    */
   async begin(): Promise<void> {
-    const { isNew, found, unreadable, generations } = this.#recovered;
+    const { isNew, version, found, unreadable, generations } = this.#recovered;
+    const { tableLosses } = this.database;
+    const wasDamaged = found.length > 0 || unreadable.length > 0 || tableLosses.areNew;
+    // Older releases must refuse the directory before it has a segment.
+    const format = this.merger === undefined ? version.format : segmentFormatVersion;
     try {
       // What a process wrote that was killed before it synced is built on from now on.
       for (const { file } of generations) await (await file).sync();
       await this.#batches.append((batch) => {
-        if (isNew) batch.put(versionKey, encodeVersion(this.storeId));
+        if (isNew || format !== version.format) batch.put(versionKey, encodeVersion({ ...version, format }));
+        if (wasDamaged) for (const segment of this.segments.all) putSegment(batch, segment);
         for (const loss of found) batch.put(lossKey(loss), jsonPayload(loss));
       });
       await this.journal.prove();
-      const { tableLosses } = this.database;
-      if (found.length > 0 || unreadable.length > 0 || tableLosses.areNew) {
+      if (wasDamaged) {
         await this.#writeHosts(this.catalogue.hostIds());
         await tableLosses.markCompleted();
       }
+      await this.merger?.begin();
     } catch (error) {
       const failure = failureOf(error, this.database.directory);
       this.#deps.onFailure(failure);
@@ -272,7 +307,8 @@ export class Contents {
       ...{ batches: this.#batches, signal: this.#end.signal },
       exclusively: <T>(task: () => Promise<T>): Promise<T> => this.#exclusively(task),
     };
-    const result = await new Trim(deps, beforeMs).run();
+    const trim = new Trim(deps, beforeMs);
+    const result = await (this.merger?.trim(beforeMs, () => trim.run()) ?? trim.run());
     await this.#exclusively(async () => {
       await this.#batches.append((batch) => this.#trimLosses(beforeMs, batch));
       await database.tableLosses.trim(beforeMs);
@@ -300,9 +336,19 @@ export class Contents {
         generation.minBlockEndMs <= closedBeforeMs &&
         (generation.maxBlockEndMs <= closedBeforeMs || this.writer.isOld),
     );
-    const result = await this.#packer.pack(closedBeforeMs);
+    if (this.merger !== undefined && this.#burst.takeEnded(this.#deps.now())) await this.#shrink();
+    const result = await (this.merger ?? this.#packer).pack(closedBeforeMs);
     await this.#cache.evictIdle();
     return result;
+  }
+
+  /** Gives back the disk space that the journal and LevelDB's log took during a burst of writes. */
+  async #shrink(): Promise<void> {
+    // The next generation takes a spare file, so those are emptied before the flush too.
+    await this.#exclusively(() => this.#files.shrink());
+    await this.#flushGenerations(() => true);
+    await this.#exclusively(() => this.#files.shrink());
+    await this.database.compact({ gte: singleKey(space.latest), lt: endOfSpace(space.latest) });
   }
 
   /** Stores chunks that another store has packed; see `LevelStore.addPieces`. */
@@ -312,7 +358,8 @@ export class Contents {
       ...{ catalogue, journal, hosts: this.#hosts, cache: this.#cache },
       ...{ database: this.database, head: journal.head, batches: this.#batches, now: this.#deps.now },
     };
-    await importChunks(deps, partition, pieces);
+    const write = (): Promise<void> => importChunks(deps, partition, pieces);
+    await (this.merger?.import(write) ?? write());
   }
 
   /** Removes exactly what is named; see `LevelStore.removePieces`. */
@@ -330,8 +377,24 @@ export class Contents {
     };
     if (inMemory() > 0) await this.#flushGenerations(() => true);
     const deps = { ...reading, database, batches: this.#batches, now: this.#deps.now };
-    const { removed, left } = await this.#exclusively(() => removeFromChunks(deps, partition, names));
-    return { removed, left: left + inMemory() };
+    const fromChunks = (): Promise<RemovalResult> =>
+      this.#exclusively(() => removeFromChunks(deps, partition, names));
+    if (this.merger === undefined) {
+      const { removed, left } = await fromChunks();
+      return { removed, left: left + inMemory() };
+    }
+    return await this.merger.remove(partition, async (segments, hide) => {
+      const ofSegments = await removeFromSegments(segments, partition, names, hide);
+      const ofChunks = await fromChunks();
+      // Reports that came since may have been flushed meanwhile.
+      const later =
+        inMemory() +
+        this.segments.all.filter((one) => hourBitOf(one, partition) !== 0 && !segments.includes(one)).length;
+      return {
+        removed: ofSegments.removed + ofChunks.removed,
+        left: ofSegments.left + ofChunks.left + later,
+      };
+    });
   }
 
   /** Makes chunks of what is closed, and then of the active generation when that is wanted. */
@@ -357,6 +420,7 @@ export class Contents {
   async close(): Promise<void> {
     this.#end.abort(new StoreError("STORE_NOT_OPEN", "the store is closing"));
     await this.#flusher.stop();
+    await this.merger?.idle();
     await this.#maintenance;
     this.journal.end();
     this.#batches.end();

@@ -247,10 +247,18 @@ export class Database {
   }
 
   /** Keys of a range: after each, the least one from what `next` makes of it. Skips few keys by reading, and many by seeking. */
-  async *hop(range: KeyRange, next: (key: Uint8Array) => Uint8Array): AsyncGenerator<Uint8Array> {
+  async *hop(
+    range: KeyRange,
+    next: (key: Uint8Array) => Uint8Array,
+    snapshot?: Snapshot,
+  ): AsyncGenerator<Uint8Array> {
     for (let gte = range.gte; ; ) {
       // A new iterator seeks in the thread pool; `seek` would read the disk in this thread.
-      const iterator = this.#level.keys({ gte, lt: range.lt });
+      const iterator = this.#level.keys({
+        gte,
+        lt: range.lt,
+        ...(snapshot === undefined ? {} : { snapshot }),
+      });
       try {
         for (let isDense = true; isDense; ) {
           const keys = await iterator.nextv(hopKeys);

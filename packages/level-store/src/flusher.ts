@@ -8,12 +8,15 @@ import { type HostWriterDeps, writeHosts } from "./host-writer.ts";
 import { memoryOf, recordsOf } from "./joined-records.ts";
 import type { JournalFiles } from "./journal-files.ts";
 import { free } from "./memory.ts";
+import type { Merger } from "./merge/merger.ts";
 
 /** What flushing needs. */
 export interface FlusherDeps extends HostWriterDeps {
   readonly files: JournalFiles;
   readonly highWater: HighWaterFile;
   readonly maker: ChunkMaker;
+  /** Undefined when the directory keeps its samples in chunks. */
+  readonly merger: Merger | undefined;
   readonly buffers: BufferPool;
   /** All records of the journal up to this sequence are in chunks already. */
   readonly flushedSequence: number;
@@ -31,7 +34,7 @@ export interface FlusherDeps extends HostWriterDeps {
 const hostsPerTurn = 1_000;
 
 /**
- * Flushes closed generations from the journal to chunks in LevelDB, one at a time, oldest first. A generation stays in the
+ * Flushes closed generations from the journal to segments, or to chunks in LevelDB, one at a time, oldest first. A generation stays in the
  * head until all of its chunks and the new position are durable; then its file is reused. After a crash before that, the
  * journal is still there, and the next flush makes the same chunks.
  */
@@ -93,6 +96,7 @@ export class Flusher {
     while (!signal.aborted && journal.head.closed !== undefined) {
       const generation = journal.head.closed;
       try {
+        await this.#deps.merger?.relief();
         await exclusively(() => this.#flush(generation));
         this.#failure = undefined;
         delayMs = retryDelayMsMin;
@@ -117,17 +121,10 @@ export class Flusher {
   }
 
   async #flush(generation: Generation): Promise<void> {
-    const { journal, batches, maker, now, highWater, files, buffers } = this.#deps;
+    const { journal, batches, merger, highWater, files, buffers } = this.#deps;
     this.#stop.signal.throwIfAborted();
     await journal.sync();
-    for await (const records of maker.recordsOf(generation, now())) {
-      this.#stop.signal.throwIfAborted();
-      await batches.append((batch) => {
-        for (const [key, value] of recordsOf(records)) batch.putSealed(key, value);
-        batch.touch(records.instants);
-      });
-      for (const memory of memoryOf(records)) free(memory);
-    }
+    await (merger === undefined ? this.#writeChunks(generation) : merger.flush(generation));
     await writeHosts(this.#deps, generation.hosts.keys());
     await batches.retire(generation.lastSequence);
     await highWater.sync();
@@ -138,6 +135,18 @@ export class Flusher {
     // Readers that began before have views of it. Left to the garbage collectors it would stay for long: they do not count
     // memory that threads share, and each thread that saw it has to find out by itself that it needs it no more.
     generation.whenUnread(() => buffers.give(generation.buffers));
+  }
+
+  async #writeChunks(generation: Generation): Promise<void> {
+    const { batches, maker, now } = this.#deps;
+    for await (const records of maker.recordsOf(generation, now())) {
+      this.#stop.signal.throwIfAborted();
+      await batches.append((batch) => {
+        for (const [key, value] of recordsOf(records)) batch.putSealed(key, value);
+        batch.touch(records.instants);
+      });
+      for (const memory of memoryOf(records)) free(memory);
+    }
   }
 
   /** Copies the values that the catalogue refers to in the generation, whose memory is reused. */

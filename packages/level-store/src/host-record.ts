@@ -9,7 +9,15 @@ import {
   type SeriesColumn,
   seriesKey,
 } from "@mon/store";
-import { beginsWithInstance, type Catalogue, type HostOutline, type HostState } from "@mon/store/driver";
+import {
+  beginsWithInstance,
+  type Catalogue,
+  endsSeries,
+  type HostOutline,
+  type HostState,
+  hasInstance,
+  type SeriesCounts,
+} from "@mon/store/driver";
 import { getInteger, hostKey, putInteger, space, viewOf } from "./key.ts";
 import { free } from "./memory.ts";
 import { jsonOfPayload, jsonPayload } from "./record.ts";
@@ -72,16 +80,23 @@ export function restoreHostState(catalogue: Catalogue, hostId: string, payload: 
 export function outlineOf(
   hostId: string,
   payload: Uint8Array,
-): Omit<HostOutline, "series"> & { readonly series: readonly Series[] } {
+): Omit<HostOutline, "series"> & { readonly series: readonly Series[]; readonly ended: SeriesCounts } {
   const lastSeenMs = getInteger(viewOf(payload), 0);
   const instants = [...instantsOf(payload)];
   const oldestMs = instants.reduce((oldest, { timestampMs }) => Math.min(oldest, timestampMs), lastSeenMs);
-  const samples = instants.map(({ bytes }) => decodeSamples(bytes));
-  const series =
-    samples.length === 1
-      ? samples[0]!
-      : [...new Map(samples.flat().map((sample) => [seriesKey(sample), sample])).values()];
-  return { hostId, lastSeenMs, firstSeenMs: Number.NEGATIVE_INFINITY, oldestMs, series };
+  const samples = instants
+    .sort((a, b) => a.timestampMs - b.timestampMs)
+    .flatMap(({ timestampMs, bytes }) => decodeSamples(bytes).map((sample) => ({ sample, timestampMs })));
+  const last =
+    instants.length === 1
+      ? samples
+      : [...new Map(samples.map((one) => [seriesKey(one.sample), one])).values()];
+  const gone = last.filter(({ sample: { nan }, timestampMs }) =>
+    endsSeries(lastSeenMs + 1, timestampMs, nan?.high, nan?.low),
+  );
+  const ended = { size: gone.length, withInstance: gone.filter(({ sample }) => hasInstance(sample)).length };
+  const series = last.map(({ sample }) => sample);
+  return { hostId, lastSeenMs, firstSeenMs: Number.NEGATIVE_INFINITY, oldestMs, series, ended };
 }
 
 function* instantsOf(payload: Uint8Array): Generator<Instant> {

@@ -235,7 +235,7 @@ class HostSelection {
   async *#chunksOf(hostId: string, onDamage: (reason: string) => void): AsyncGenerator<Entry[]> {
     const { database } = this.#deps;
     const snapshot = this.#snapshot;
-    const deps = { database, snapshot, blocks: new HostBlocks(hostId), headMs: new Float64Array(0) };
+    const deps = { database, snapshot, blocks: new HostBlocks(hostId), knownMs: new Float64Array(0) };
     const walk = new BlockWalk(deps, this.#startMs, this.#endMs);
     let count = 2;
     for (let firstMs = walk.first(); firstMs !== undefined; ) {

@@ -1,6 +1,6 @@
 import { randomBytes } from "node:crypto";
 import { channel } from "node:diagnostics_channel";
-import { close, constants, fdatasync, open as openDescriptor, write } from "node:fs";
+import { close, constants, fdatasync, ftruncate, open as openDescriptor, write } from "node:fs";
 import { open } from "node:fs/promises";
 import { promisify } from "node:util";
 import { crc32 } from "node:zlib";
@@ -137,6 +137,11 @@ export class JournalFile {
   /** Makes durable what is in the file, also what an earlier process wrote. */
   async sync(): Promise<void> {
     await promisify(fdatasync)(this.#fd);
+  }
+
+  /** Gives the space of the file back to the file system. */
+  async clear(): Promise<void> {
+    await promisify(ftruncate)(this.#fd, 0);
   }
 
   async close(): Promise<void> {

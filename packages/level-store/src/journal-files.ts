@@ -55,6 +55,16 @@ export class JournalFiles {
     this.#spare.push(file);
   }
 
+  /** Empties the files that are not in use. */
+  async shrink(): Promise<void> {
+    const spare = this.#spare.splice(0);
+    try {
+      for (const file of spare) await file.clear();
+    } finally {
+      this.#spare.push(...spare);
+    }
+  }
+
   async close(): Promise<void> {
     for (const file of this.#all.splice(0)) await file.close();
   }

@@ -2,6 +2,7 @@
 export const space = {
   catalogue: 0x63, // c
   damage: 0x64, // d
+  segment: 0x67, // g
   described: 0x68, // h
   journalDamage: 0x6a, // j
   chunk: 0x6b, // k
@@ -10,6 +11,7 @@ export const space = {
   position: 0x70, // p
   unpacked: 0x71, // q
   sequence: 0x73, // s
+  removal: 0x74, // t
   version: 0x76, // v
 } as const;
 

@@ -46,7 +46,9 @@ import { selectHosts } from "./host-selection.ts";
 import { type LevelStoreOptions, resolveOptions } from "./options.ts";
 import { type ExportDeps, exportPartition, exportPieces } from "./partition-export.ts";
 import { listPartitions } from "./partition-list.ts";
+import { listSeries, selectSeries, withSegments } from "./query/select.ts";
 import { type ReadDeps, readColumns } from "./reader.ts";
+import { mergedPartitions, partitionsOfSegments } from "./segments/segment-partitions.ts";
 import { type LevelStoreLogger, StoreDirectory } from "./store-directory.ts";
 import { verifyContents } from "./verification.ts";
 
@@ -71,6 +73,8 @@ export interface LevelStoreDeps {
   readonly decoder?: BlockDecoder;
   /** The version in which blocks are packed now: the newest that all read who may get its chunks. Default 1. */
   readonly chunkVersion?: () => ChunkVersion;
+  /** How long samples are kept, in milliseconds. A segment spans at most a tenth of it. By default a segment spans a day. */
+  readonly retentionMs?: () => number;
   readonly options?: LevelStoreOptions;
 }
 
@@ -136,6 +140,7 @@ export class LevelStore implements MetricStore {
     this.#directory = new StoreDirectory({
       ...{ directory, now, logger, wait, maker: this.#maker, options: this.#options },
       chunkVersion: deps.chunkVersion ?? (() => 1),
+      retentionMs: deps.retentionMs ?? (() => Number.POSITIVE_INFINITY),
       limits: () => this.#limits,
       closed: this.#closed.signal,
     });
@@ -236,8 +241,18 @@ export class LevelStore implements MetricStore {
   }
 
   async *series(selector: SeriesSelector): AsyncGenerator<HostSeries> {
-    const { catalogue, stored } = this.#readable();
-    yield* selectSeriesInTurns(catalogue, selector, nextTurn, stored);
+    const contents = this.#readable();
+    const { range } = selector;
+    if (range === undefined || contents.merger?.hasChunks !== false) {
+      yield* selectSeriesInTurns(contents.catalogue, selector, nextTurn, contents.stored);
+      return;
+    }
+    try {
+      yield* listSeries(this.#readDeps(contents), { ...selector, range });
+    } catch (error) {
+      selector.signal?.throwIfAborted();
+      throw this.#readFailure(error);
+    }
   }
 
   async *read(request: ReadRequest): AsyncGenerator<ColumnSlice> {
@@ -257,19 +272,11 @@ export class LevelStore implements MetricStore {
     }
   }
 
-  /**
-   * The samples of all series that match, host by host. A good part of all hosts is read by a scan over the blocks of all of
-   * them; those of fewer hosts are looked up.
-   */
+  /** The samples of all series that match, host by host. */
   async *select(selector: SampleSelector): AsyncGenerator<HostRuns> {
     const contents = this.#readable();
-    const hostIds: string[] = [];
-    for await (const { hostId } of this.series(selector)) hostIds.push(hostId);
-    if (hostIds.length === 0) return;
-    this.#assertOpen();
-    const { hosts: hostsTotal } = contents.catalogue;
     try {
-      for await (const host of selectHosts(this.#readDeps(contents), hostIds, selector, hostsTotal)) {
+      for await (const host of this.#select(contents, selector)) {
         this.#assertOpen();
         selector.signal?.throwIfAborted();
         yield host;
@@ -280,10 +287,31 @@ export class LevelStore implements MetricStore {
     }
   }
 
+  #select(contents: Contents, selector: SampleSelector): AsyncGenerator<HostRuns> {
+    const { merger } = contents;
+    if (merger === undefined) return this.#selectInChunks(contents, selector);
+    if (!merger.hasChunks) return selectSeries(this.#readDeps(contents), selector);
+    // A block may be in a chunk and in a segment, so none can be reduced.
+    const whole = { ...selector, reduction: undefined, omits: undefined };
+    return withSegments(this.#readDeps(contents), whole, this.#selectInChunks(contents, whole));
+  }
+
+  /** A good part of all hosts is read by a scan over the blocks of all of them; those of fewer hosts are looked up. */
+  async *#selectInChunks(contents: Contents, selector: SampleSelector): AsyncGenerator<HostRuns> {
+    const { catalogue, stored } = contents;
+    const hostIds: string[] = [];
+    for await (const { hostId } of selectSeriesInTurns(catalogue, selector, nextTurn, stored))
+      hostIds.push(hostId);
+    if (hostIds.length === 0) return;
+    this.#assertOpen();
+    yield* selectHosts(this.#readDeps(contents), hostIds, selector, catalogue.hosts);
+  }
+
   #readDeps(contents: Contents): ReadDeps {
     return {
       database: contents.database,
       head: contents.journal.head,
+      segments: contents.segments,
       recentChunks: contents.recentChunks,
       decoder: this.#decoder,
       losses: contents.losses,
@@ -336,8 +364,19 @@ export class LevelStore implements MetricStore {
 
   /** In the order of `comparePartitions`; when one is given, only those after it. */
   async *partitions(after?: Partition): AsyncGenerator<Partition> {
-    const { database, journal } = this.#readable();
-    yield* listPartitions(database, [...journal.head.generations], after);
+    const { database, journal, merger, segments } = this.#readable();
+    const generations = [...journal.head.generations];
+    if (merger === undefined) {
+      yield* listPartitions(database, generations, after);
+      return;
+    }
+    // Without a snapshot, a partition could be converted after the segments were pinned and before its chunks are listed.
+    await using snapshot = database.snapshot();
+    using pinned = segments.pin();
+    yield* mergedPartitions(
+      listPartitions(database, generations, after, snapshot),
+      partitionsOfSegments(pinned.segments, after),
+    );
   }
 
   /** @throws {StoreError} STORE_CORRUPT after all readable fragments, when some are not */
@@ -359,12 +398,13 @@ export class LevelStore implements MetricStore {
     partition: Partition,
     parts: (deps: ExportDeps, partition: Partition) => AsyncGenerator<Part>,
   ): AsyncGenerator<Part> {
-    const { database, journal } = this.#readable();
+    const { database, journal, segments } = this.#readable();
     if (!isHostId(partition.hostId)) return;
     let damage: string | undefined;
     const deps = {
       database,
       head: journal.head,
+      segments,
       decoder: this.#decoder,
       maxSliceSamples: this.#options.maxSliceSamples,
       onDamage: (reason: string): void => {
@@ -467,6 +507,7 @@ export class LevelStore implements MetricStore {
       headBytes: contents?.journal.head.bytes ?? 0,
       generations: contents?.journal.head.generations.length ?? 0,
       hostsInMemory: contents?.catalogue.hostsInMemory ?? 0,
+      ...segmentStatsOf(contents),
       ...(outage === undefined ? {} : { unavailable: outage.reason }),
     };
   }
@@ -536,6 +577,17 @@ export class LevelStore implements MetricStore {
     this.#assertOpen();
     return this.#directory.writable();
   }
+}
+
+function segmentStatsOf(contents: Contents | undefined): Pick<LevelStoreStats, "segments" | "warnings"> {
+  if (contents?.merger === undefined) return {};
+  const { backlog, hasChunks: isConverting, pause } = contents.merger;
+  const { all } = contents.segments;
+  const bytes = all.reduce((sum, { info }) => sum + info.bytes, 0);
+  return {
+    segments: { count: all.length, bytes, backlog, isConverting },
+    ...(pause !== undefined && { warnings: [pause] }),
+  };
 }
 
 function notOpen(state: State): StoreError {

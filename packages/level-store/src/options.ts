@@ -1,6 +1,11 @@
 /** How a level store behaves. All sizes in bytes. */
 export interface LevelStoreOptions {
   /**
+   * Whether samples are stored in segment files, sorted by series; false. Queries over many hosts are then many times faster. A
+   * directory is converted in the background, and keeps its segments from then on, whatever this option says.
+   */
+  readonly segments?: boolean;
+  /**
    * Reports in memory and in the journal before they become chunks, 32 MiB; up to twice as much while that is done. It is
    * also what opening reads. Low values make many small chunks.
    */
@@ -38,7 +43,7 @@ export interface LevelStoreOptions {
   readonly maxSliceSamples?: number;
   /** LevelDB's log and memory table, 16 MiB; up to two of them are in memory, and opening replays one. */
   readonly writeBufferBytes?: number;
-  /** LevelDB's cache of table blocks, 16 MiB. */
+  /** The cache of LevelDB's table blocks, 16 MiB. Segments have as much again for their indexes, and half of it for their blocks. */
   readonly cacheBytes?: number;
   /** LevelDB's table files, 4 MiB each. */
   readonly tableFileBytes?: number;
@@ -65,6 +70,7 @@ const MiB = 1024 * 1024;
 
 /** What holds where an option is not given. */
 export const defaults: Readonly<Required<LevelStoreOptions>> = Object.freeze({
+  segments: false,
   generationBytes: 32 * MiB,
   generationAgeMs: 1_800_000,
   maxBatchBytes: MiB,
@@ -83,7 +89,9 @@ export const defaults: Readonly<Required<LevelStoreOptions>> = Object.freeze({
   reopenDelayMsMax: 5_000,
 });
 
-const ranges: Readonly<Record<Exclude<keyof LevelStoreOptions, "compression">, readonly [number, number]>> = {
+const ranges: Readonly<
+  Record<Exclude<keyof LevelStoreOptions, "compression" | "segments">, readonly [number, number]>
+> = {
   generationBytes: [1, 256 * MiB],
   generationAgeMs: [1, 86_400_000],
   maxBatchBytes: [1, 64 * MiB],

@@ -1,5 +1,5 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
-import type { Fragment, Partition } from "@mon/store";
+import { blockStart, type Fragment, fragmentId, type Partition, type TimeRange } from "@mon/store";
 import { fragmentsOfColumns, murmur3, type Piece } from "@mon/store/driver";
 import type { BlockDecoder } from "./block-decoder.ts";
 import type { Database, Snapshot } from "./database.ts";
@@ -8,12 +8,16 @@ import type { Head } from "./head.ts";
 import { blockEnd } from "./host-blocks.ts";
 import type { JoinedRecords } from "./joined-records.ts";
 import { chunksOfPartition } from "./partition-chunks.ts";
+import { HostSegments } from "./query/host-segments.ts";
+import { withSegmentSamples } from "./query/segment-stretches.ts";
+import type { Segment, SegmentList } from "./segments/segment-list.ts";
 import { BlockReads, joinOwn, recordsOfPartition } from "./stored-block.ts";
 
 /** What an export needs. */
 export interface ExportDeps {
   readonly database: Database;
   readonly head: Head;
+  readonly segments: SegmentList;
   readonly decoder: BlockDecoder;
   readonly maxSliceSamples: number;
   /** Called with a message about data that cannot be read. */
@@ -28,21 +32,31 @@ export async function* exportPartition(deps: ExportDeps, partition: Partition): 
   const view = viewOf(deps, partition);
   try {
     const records = await recordsOfPartition(deps.database, partition, deps.onDamage, view.snapshot);
+    const stored = await partitionInSegments(view.segments, partition);
+    for (const reason of stored.missing) deps.onDamage(reason);
     yield* inOrder(
       writtenFragments(partition.hostId, view.fragments),
-      exportRecords(deps, partition, records),
+      exportRecords(deps, partition, records, stored),
     );
   } finally {
     await view.release();
   }
 }
 
-/** Pieces that hold all of a partition: its chunks as they are, and what is in memory as it was written. */
+/** Pieces that hold all of a partition: what segments have as new chunks, its chunks as they are, and what is in memory as it was written. */
 export async function* exportPieces(deps: ExportDeps, partition: Partition): AsyncGenerator<Piece> {
   const view = viewOf(deps, partition);
   try {
     const chunks = await chunksOfPartition(deps.database, partition, view.snapshot, deps.onDamage);
-    for (const { piece } of chunks) if (piece !== undefined) yield piece;
+    const stored = await partitionInSegments(view.segments, partition);
+    const given = new Set<string>();
+    for await (const piece of stored.pieces(rangeOfBlock(partition))) {
+      given.add(fragmentId(piece));
+      yield piece;
+    }
+    for (const reason of stored.missing) deps.onDamage(reason);
+    // While a chunk is converted, or after it was received twice, a segment gives the same piece.
+    for (const { piece } of chunks) if (piece !== undefined && !given.has(fragmentId(piece))) yield piece;
     const large = joinOwn(chunks.flatMap(({ entry, piece }) => (piece === undefined ? [entry] : [])));
     const made = exportRecords(deps, partition, large);
     for await (const { hostId: _, ...named } of inOrder(
@@ -55,16 +69,37 @@ export async function* exportPieces(deps: ExportDeps, partition: Partition): Asy
   }
 }
 
-/** For what is in chunks, one new fragment for each instant, by instant. */
+/** Finds a partition in segments. One that is lost as a whole is left out: reads name that loss, and no copy can have its samples. */
+export async function partitionInSegments(
+  segments: readonly Segment[],
+  partition: Partition,
+): Promise<HostSegments> {
+  const readable: Segment[] = [];
+  for (const segment of segments)
+    if ((await segment.readableDirectory()) !== undefined) readable.push(segment);
+  return await HostSegments.find(readable, partition.hostId, rangeOfBlock(partition));
+}
+
+export function rangeOfBlock({ blockStartMs }: Partition): TimeRange {
+  return { startMs: blockStartMs, endMs: blockEnd(blockStartMs) };
+}
+
+/** For what is in chunks and segments, one new fragment for each instant, by instant. */
 export async function* exportRecords(
-  { decoder, maxSliceSamples, onDamage }: Omit<ExportDeps, "head" | "database">,
-  { hostId, blockStartMs }: Partition,
+  { decoder, maxSliceSamples, onDamage }: Omit<ExportDeps, "head" | "database" | "segments">,
+  partition: Partition,
   records: JoinedRecords,
+  stored?: HostSegments,
 ): AsyncGenerator<Fragment> {
-  const range = { startMs: blockStartMs, endMs: blockEnd(blockStartMs) };
+  const { hostId } = partition;
+  const range = rangeOfBlock(partition);
   const reads = new BlockReads({ decoder, wants: () => true, maxSliceSamples });
   try {
-    for await (const { columns, damage } of reads.read({ records, head: noFragments }, range)) {
+    const ofChunks = reads.read({ records, head: noFragments }, range);
+    const stretches = stored?.blockStartsMs.length
+      ? withSegmentSamples(stored, ofChunks, range, maxSliceSamples)
+      : ofChunks;
+    for await (const { columns, damage } of stretches) {
       for (const reason of damage) onDamage(reason);
       yield* fragmentsOfColumns(hostId, columns);
     }
@@ -77,16 +112,22 @@ export async function* exportRecords(
 interface PartitionView {
   readonly snapshot: Snapshot;
   readonly fragments: FragmentList;
+  readonly segments: readonly Segment[];
   release(): Promise<void>;
 }
 
-function viewOf({ database, head }: ExportDeps, { hostId, blockStartMs }: Partition): PartitionView {
+function viewOf({ database, head, segments }: ExportDeps, partition: Partition): PartitionView {
+  const { hostId, blockStartMs } = partition;
+  const pinned = segments.pin(rangeOfBlock(partition));
   const snapshot = database.snapshot();
   const { list, release } = head.fragmentsOf(hostId, blockStartMs, blockEnd(blockStartMs));
   return {
     snapshot,
     fragments: list,
+    // A partition that does not start at a block of its host has no samples.
+    segments: blockStart(hostId, blockStartMs) === blockStartMs ? pinned.segments : [],
     release: async () => {
+      pinned[Symbol.dispose]();
       release();
       await snapshot.close();
     },

@@ -2,7 +2,7 @@ import { setImmediate as nextTurn } from "node:timers/promises";
 import { blockMs, type Partition } from "@mon/store";
 import { comparePartitions } from "@mon/store/driver";
 import { firstKeyAfterPartition, parseChunkKey, partitionRange } from "./chunk-key.ts";
-import type { Database } from "./database.ts";
+import type { Database, Snapshot } from "./database.ts";
 import type { Generation } from "./generation.ts";
 import { HostBlocks } from "./host-blocks.ts";
 import { endOfSpace, singleKey, space } from "./key.ts";
@@ -18,12 +18,17 @@ export async function* listPartitions(
   database: Database,
   generations: readonly Generation[],
   after: Partition | undefined,
+  snapshot?: Snapshot,
 ): AsyncGenerator<Partition> {
   const gte = after === undefined ? singleKey(space.chunk) : partitionRange(after, space.chunk).lt;
   const memoryFromMs = Math.min(...generations.map(({ minMs }) => minMs)) - blockMs;
   let inMemory: Partition[] | undefined;
   let next = 0;
-  for await (const key of database.hop({ gte, lt: endOfSpace(space.chunk) }, firstKeyAfterPartition)) {
+  for await (const key of database.hop(
+    { gte, lt: endOfSpace(space.chunk) },
+    firstKeyAfterPartition,
+    snapshot,
+  )) {
     const parsed = parseChunkKey(key);
     if (parsed === undefined) continue;
     const partition = { hostId: parsed.hostId, blockStartMs: parsed.blockStartMs };

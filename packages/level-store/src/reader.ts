@@ -5,13 +5,17 @@ import { describeLoss, type Loss, touches } from "./damage.ts";
 import type { Database, Snapshot } from "./database.ts";
 import type { Head, HeadFragments } from "./head.ts";
 import { blockEnd, HostBlocks } from "./host-blocks.ts";
+import { HostSegments } from "./query/host-segments.ts";
+import { withSegmentSamples } from "./query/segment-stretches.ts";
 import type { RecentChunks } from "./recent-chunks.ts";
+import type { PinnedSegments, SegmentList } from "./segments/segment-list.ts";
 import { BlockReads, recordsOfPartition } from "./stored-block.ts";
 
 /** What a read needs. */
 export interface ReadDeps {
   readonly database: Database;
   readonly head: Head;
+  readonly segments: SegmentList;
   readonly recentChunks: RecentChunks;
   readonly decoder: BlockDecoder;
   readonly losses: readonly Loss[];
@@ -52,11 +56,14 @@ class HostRead {
   readonly #request: ReadRequest;
   readonly #snapshot: Snapshot;
   readonly #head: HeadFragments;
-  readonly #walk: BlockWalk;
+  readonly #segments: PinnedSegments;
+  /** These two are set when the read begins. */
+  #stored!: HostSegments;
+  #walk!: BlockWalk;
   readonly #reads: BlockReads;
   /** The block after the one that is consumed. */
   #ahead: Promise<FetchedBlock> | undefined;
-  #sliceStartMs: number;
+  #sliceStartMs = Number.NaN;
   #missing: string[] = [];
 
   constructor(deps: ReadDeps, request: ReadRequest) {
@@ -67,14 +74,32 @@ class HostRead {
     this.#snapshot = database.snapshot();
     // In the turn of the snapshot: a generation leaves the head only after its chunks have come.
     this.#head = deps.head.fragmentsOf(hostId, startMs, endMs);
-    const headMs = this.#head.list.timestampsMs;
-    const walkDeps = { database, snapshot: this.#snapshot, blocks: new HostBlocks(hostId), headMs };
-    this.#walk = new BlockWalk(walkDeps, startMs, endMs);
-    this.#sliceStartMs = this.#walk.startMs;
+    this.#segments = deps.segments.pin(request);
     this.#reads = new BlockReads({ decoder, wants, maxSliceSamples, signal });
   }
 
+  async #begin(): Promise<void> {
+    const { hostId, startMs, endMs, wants } = this.#request;
+    this.#stored = await HostSegments.find(this.#segments.segments, hostId, { startMs, endMs }, wants);
+    this.#note([...this.#stored.missing]);
+    const { timestampsMs } = this.#head.list;
+    const { blockStartsMs } = this.#stored;
+    const knownMs =
+      blockStartsMs.length === 0
+        ? timestampsMs
+        : Float64Array.from([...timestampsMs, ...blockStartsMs]).sort();
+    const walkDeps = {
+      database: this.#deps.database,
+      snapshot: this.#snapshot,
+      blocks: new HostBlocks(hostId),
+      knownMs,
+    };
+    this.#walk = new BlockWalk(walkDeps, startMs, endMs);
+    this.#sliceStartMs = this.#walk.startMs;
+  }
+
   async *slices(): AsyncGenerator<ColumnSlice> {
+    await this.#begin();
     this.#fetchAhead(this.#walk.first());
     while (this.#ahead !== undefined) {
       const { range, damage, stretches, after } = await this.#ahead;
@@ -111,9 +136,15 @@ class HostRead {
       startMs: Math.max(blockStartMs, this.#walk.startMs),
       endMs: Math.min(blockEnd(blockStartMs), this.#walk.endMs),
     };
+    const isInSegments = this.#stored.blockStartsMs.includes(blockStartMs);
     const isEmpty =
-      records.ends.length === 0 && this.#head.list.within(range.startMs, range.endMs).length === 0;
-    const stretches = this.#reads.read({ records, head: this.#head.list }, range);
+      !isInSegments &&
+      records.ends.length === 0 &&
+      this.#head.list.within(range.startMs, range.endMs).length === 0;
+    const others = this.#reads.read({ records, head: this.#head.list }, range);
+    const stretches = isInSegments
+      ? withSegmentSamples(this.#stored, others, range, this.#deps.maxSliceSamples)
+      : others;
     return { range, damage, stretches, after: await this.#walk.after(blockStartMs, isEmpty) };
   }
 
@@ -149,6 +180,7 @@ class HostRead {
     await this.#ahead?.catch(() => {});
     this.#reads.close();
     this.#head.release();
+    this.#segments[Symbol.dispose]();
     await this.#snapshot.close();
   }
 }

@@ -13,8 +13,11 @@ import type { JournalFiles } from "./journal-files.ts";
 import { type JournalScan, scanJournal } from "./journal-scan.ts";
 import { endOfSpace, hostOfKey, singleKey, space } from "./key.ts";
 import { type Position, positionKey, positionOf, startPosition } from "./position.ts";
+import { HostSegments } from "./query/host-segments.ts";
 import { jsonOfPayload, unseal } from "./record.ts";
 import { hostIdsIn, recoverGeneration } from "./recovered-generation.ts";
+import { rangeOfWindow } from "./segments/format.ts";
+import { SegmentList } from "./segments/segment-list.ts";
 import { noInstants, widen } from "./sequence-record.ts";
 import { scanSequences } from "./sequence-scan.ts";
 import { scanChunks } from "./stored-chunk.ts";
@@ -39,6 +42,7 @@ export interface Recovered {
   readonly generations: readonly Generation[];
   /** Whether the file of the last is of an older version. */
   readonly isTailOld: boolean;
+  readonly segments: SegmentList;
   readonly hosts: HostRecords<WriterHost>;
   readonly catalogue: Catalogue;
   /** What is known to be lost: what is on record, and what was found now. */
@@ -55,6 +59,7 @@ export interface RecoveryDeps {
   readonly buffers: BufferPool;
   readonly nowMs: number;
   readonly limits: StoreLimits;
+  readonly cacheBytes: number;
   /** The last record of the journal that was acknowledged, when the journal was given up. */
   readonly acknowledged: number | undefined;
 }
@@ -112,12 +117,15 @@ class Recovery {
       highWater: highWater.journal,
       acknowledged,
     });
+    const segments = await SegmentList.load(this.#database, this.#deps.cacheBytes, this.#noteUnreadable);
     await this.#load();
     const isWhole =
       sequences.found.length === 0 && this.#unreadable.length === 0 && !this.#database.tableLosses.areNew;
     if (!isWhole) {
       await this.#readBack(this.#catalogue.evicted.ids());
       await this.#completeFromChunks();
+      await segments.adoptUnlisted();
+      await this.#completeFromSegments(segments);
     }
     await this.#readBack([...new Set(journal.files.flatMap(hostIdsIn))]);
     const generations = this.#replay(journal);
@@ -133,6 +141,7 @@ class Recovery {
       storedMaxMs: this.#storedMaxMs,
       generations,
       isTailOld: (journal.files.at(-1)?.head.version ?? journalVersion) < journalVersion,
+      segments,
       hosts: this.#hosts,
       catalogue: this.#catalogue,
       onRecord: [...lostBatches, ...lostRecords],
@@ -192,8 +201,8 @@ class Recovery {
   async #load(): Promise<void> {
     const { evicted } = this.#catalogue;
     for await (const [key, payload] of this.#records(space.latest, "a host's last values")) {
-      const { series, ...outline } = outlineOf(hostOfKey(key), payload);
-      evicted.add({ ...outline, series: series.length }, series);
+      const { series, ended, ...outline } = outlineOf(hostOfKey(key), payload);
+      evicted.add({ ...outline, series: series.length }, series, ended);
       this.#storedMaxMs = Math.max(this.#storedMaxMs, outline.lastSeenMs);
     }
     // When that was is not written in older stores: as of now then.
@@ -244,6 +253,22 @@ class Recovery {
             if (!(error instanceof StoreError)) throw error;
             this.#noteUnreadable(error.message);
           }
+        }
+      }
+    }
+  }
+
+  async #completeFromSegments({ all }: SegmentList): Promise<void> {
+    for (const segment of all) {
+      const range = rangeOfWindow(segment.info);
+      for (const hostId of (await segment.readableDirectory())?.hosts.keys() ?? []) {
+        const stored = await HostSegments.find([segment], hostId, range);
+        for await (const column of stored.columns(range)) {
+          const host = this.#catalogue.ensureHost(hostId);
+          const writerHost = hostOf(this.#hosts, hostId);
+          writerHost.change(this.#deps.nowMs);
+          if (this.#catalogue.addSeries(host, column.series)) writerHost.unrecorded.push(column.series);
+          noteLastValues(host, column);
         }
       }
     }

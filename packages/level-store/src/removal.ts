@@ -7,11 +7,12 @@ import type { Database } from "./database.ts";
 import { chunkRecords } from "./generation-records.ts";
 import { blockEnd } from "./host-blocks.ts";
 import { chunksOfPartition } from "./partition-chunks.ts";
-import { type ExportDeps, exportRecords } from "./partition-export.ts";
+import { type ExportDeps, exportRecords, partitionInSegments, rangeOfBlock } from "./partition-export.ts";
+import type { Segment } from "./segments/segment-list.ts";
 import { joinOwn } from "./stored-block.ts";
 
 /** What a removal needs. */
-export interface RemovalDeps extends Omit<ExportDeps, "head" | "onDamage"> {
+export interface RemovalDeps extends Omit<ExportDeps, "head" | "segments" | "onDamage"> {
   readonly database: Database;
   readonly batches: BatchLog;
   readonly now: () => number;
@@ -76,6 +77,30 @@ export async function removeFromChunks(
       batch.touch({ minMs: partition.blockStartMs, maxMs: blockEnd(partition.blockStartMs) });
     });
   return { removed: named.length + removed, left: isCut ? cut.fragments : others.length };
+}
+
+/**
+ * Hides a partition in segments, if all pieces that they give of it are named. Otherwise they have samples that came since, and all
+ * of it stays.
+ *
+ * @throws {StoreError} STORE_CORRUPT, and removes nothing, when not all of it can be read
+ */
+export async function removeFromSegments(
+  segments: readonly Segment[],
+  partition: Partition,
+  names: readonly PieceName[],
+  hide: () => Promise<void>,
+): Promise<RemovalResult> {
+  const wanted = new Set(names.map(nameOf));
+  const stored = await partitionInSegments(segments, partition);
+  const own: string[] = [];
+  for await (const piece of stored.pieces(rangeOfBlock(partition))) own.push(nameOf(piece));
+  const [damage] = stored.missing;
+  if (damage !== undefined)
+    throw new StoreError("STORE_CORRUPT", `the partition cannot be read in full: ${damage}`);
+  if (own.length === 0 || !own.every((name) => wanted.has(name))) return { removed: 0, left: own.length };
+  await hide();
+  return { removed: own.length, left: 0 };
 }
 
 function nameOf(name: PieceName): string {

@@ -22,6 +22,7 @@ export interface StoreDirectoryDeps {
   readonly logger: LevelStoreLogger | undefined;
   readonly maker: ChunkMaker;
   readonly chunkVersion: () => ChunkVersion;
+  readonly retentionMs: () => number;
   readonly options: Required<LevelStoreOptions>;
   /** As they are now. */
   readonly limits: () => StoreLimits;
@@ -142,7 +143,11 @@ export class StoreDirectory {
         wait,
         maker,
         chunkVersion: this.#deps.chunkVersion,
+        retentionMs: this.#deps.retentionMs,
         acknowledged: this.#outage?.acknowledged,
+        onMergeRetry: (error) => {
+          logger?.warn({ directory, error }, "segments could not be merged; they stay as they are");
+        },
         onFlushRetry: (error) => {
           logger?.warn({ directory, error }, "the journal could not be made into chunks; it stays as it is");
         },

@@ -11,6 +11,8 @@ import type { Contents } from "./contents.ts";
 import { describeLoss } from "./damage.ts";
 import { endOfSpace, singleKey, space } from "./key.ts";
 import { freeOwn } from "./memory.ts";
+import { rangeOfWindow } from "./segments/format.ts";
+import { scrub } from "./segments/scrub.ts";
 import { storedChunk } from "./stored-chunk.ts";
 import { examineTable, type TableReport } from "./table-examination.ts";
 
@@ -60,6 +62,16 @@ export async function verifyContents({ contents, onSuspect, pace }: Verification
   for await (const size of chunkSizes(contents, noteUnreadable)) {
     bytes += size;
     await pace(size);
+  }
+  for (const segment of contents.segments.all) {
+    // One at a time, so that a slow verification keeps few merged files on the disk.
+    using pinned = contents.segments.pin(rangeOfWindow(segment.info));
+    if (!pinned.segments.includes(segment)) continue;
+    const found = await scrub(segment, async (size) => {
+      bytes += size;
+      await pace(size);
+    });
+    if (found !== undefined) noteUnreadable(found);
   }
   if (damage.length === 0) await database.verified();
   return { bytes, damage };

@@ -3,8 +3,10 @@ import { StoreError } from "@mon/store";
 import { singleKey, space } from "./key.ts";
 import { jsonOfPayload, jsonPayload, unseal } from "./record.ts";
 
-/** The format of a store's directory that this code writes and reads. */
+/** The format of a directory that keeps its samples in chunks, which is the default. */
 export const formatVersion = 2;
+/** The format of a directory that keeps them in segments. */
+export const segmentFormatVersion = 3;
 
 /** The format and id of a directory. */
 export interface Version {
@@ -21,9 +23,9 @@ export function newVersion(): Version {
   return { format: formatVersion, storeId: randomUUID() };
 }
 
-/** The record of a directory in the present format. */
-export function encodeVersion(storeId: string): Uint8Array {
-  return jsonPayload({ format: formatVersion, storeId } satisfies Version);
+/** The record of a directory's version. */
+export function encodeVersion({ format, storeId }: Version): Uint8Array {
+  return jsonPayload({ format, storeId } satisfies Version);
 }
 
 /**
@@ -35,7 +37,7 @@ export function decodeVersion(value: Uint8Array, directory: string): Version | u
   const payload = unseal(versionKey, value);
   if (payload === undefined) return undefined;
   const version = jsonOfPayload<Version>(payload);
-  if (version.format === formatVersion) return version;
+  if (version.format === formatVersion || version.format === segmentFormatVersion) return version;
   const remedy =
     version.format > formatVersion
       ? "a newer version of mon wrote it: open it with that version"

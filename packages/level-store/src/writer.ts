@@ -1,6 +1,7 @@
 import type { Fragment, WriteFate } from "@mon/store";
 import { beginsWithInstance, type Catalogue, type HostRecords, type SlotAdmission } from "@mon/store/driver";
 import type { BatchLog } from "./batch-log.ts";
+import type { Burst } from "./burst.ts";
 import type { Flusher } from "./flusher.ts";
 import type { Generation } from "./generation.ts";
 import { assertInstant } from "./host-blocks.ts";
@@ -16,6 +17,7 @@ export interface WriterDeps {
   readonly journal: Journal;
   readonly batches: BatchLog;
   readonly flusher: Flusher;
+  readonly burst: Burst;
   readonly newGeneration: (firstSequence: number, entries: number) => Generation;
   readonly now: () => number;
   /** Aborts when nothing more is taken. */
@@ -76,7 +78,9 @@ export class Writer {
     this.#rollWhenDue();
     const nowMs = this.#deps.now();
     const known = hosts;
+    const { queuedBytes } = this.#deps.journal;
     const fates = fragments.map((fragment, i) => this.#add(fragment, known[i], isLimited, nowMs));
+    this.#deps.burst.add(this.#deps.journal.queuedBytes - queuedBytes, nowMs);
     try {
       await this.#deps.journal.sync();
     } catch (failure) {

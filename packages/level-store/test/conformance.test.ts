@@ -16,11 +16,20 @@ async function open(directory: string, deps: Partial<LevelStoreDeps>): Promise<M
 /** A reader of small blocks decodes them itself, and other threads the rest: here all of them. */
 const decoder = new BlockDecoder({ threads: 2, inlineBytesMax: 0 });
 
-for (const deps of [{}, { decoder }]) {
-  const name = "decoder" in deps ? "LevelStore whose blocks are all decoded in other threads" : "LevelStore";
+const variants: readonly (readonly [string, Partial<LevelStoreDeps>])[] = [
+  ["LevelStore", {}],
+  ["LevelStore whose blocks are all decoded in other threads", { decoder }],
+  ["LevelStore with segments", { options: { segments: true } }],
+];
+
+for (const [name, deps] of variants) {
   storeConformance(name, {
     setup: async (options = {}) =>
-      open(join(await temporaryDirectory(), "db"), { now: Date.now, ...deps, options }),
+      open(join(await temporaryDirectory(), "db"), {
+        now: Date.now,
+        ...deps,
+        options: { ...deps.options, ...options },
+      }),
     reopen: async (store) => {
       await store.close();
       const { directory, deps: known } = origins.get(store)!;

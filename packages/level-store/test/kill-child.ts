@@ -5,11 +5,16 @@
 import { LevelStore } from "@mon/level-store";
 import { report } from "./contents.ts";
 
-const [directory, first] = process.argv.slice(2);
+const [directory, first, layout] = process.argv.slice(2);
 const store = new LevelStore({
   directory: directory!,
   now: Date.now,
-  options: { generationBytes: 20_000, writeBufferBytes: 65_536, maxBatchBytes: 2_000 },
+  options: {
+    segments: layout === "segments",
+    generationBytes: 20_000,
+    writeBufferBytes: 65_536,
+    maxBatchBytes: 2_000,
+  },
 });
 await store.open();
 let next = Number(first);

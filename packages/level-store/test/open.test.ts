@@ -32,7 +32,7 @@ it("refuses a path that is no directory", async () => {
 });
 
 it.each([
-  ["newer", formatVersion + 1],
+  ["newer", formatVersion + 2],
   ["older", formatVersion - 1],
 ])("refuses a directory of a %s format and changes nothing in it", async (_, format) => {
   const directory = await temporaryDirectory();

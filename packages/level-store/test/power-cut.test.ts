@@ -49,8 +49,8 @@ class Writing {
   readonly #exited: Promise<unknown>;
   #ledger = "";
 
-  constructor(directory: string) {
-    const args = ["--conditions=@mon/source", child, directory, "1000000"];
+  constructor(directory: string, layout: string) {
+    const args = ["--conditions=@mon/source", child, directory, "1000000", layout];
     this.#process = spawn(process.execPath, args, { stdio: ["ignore", "pipe", "inherit"] });
     this.#process.stdout!.setEncoding("utf8").on("data", (text: string) => {
       this.#ledger += text;
@@ -131,45 +131,50 @@ async function tear(synced: string, live: string, fate: string, random: () => nu
 
 // A disk that forgets what was not synced takes a loop device, and that takes root.
 describe.runIf(canMount)("a power cut at any moment of writing, settling, packing and trimming", () => {
-  it("leaves every acknowledged report, whatever becomes of what was not synced (P1)", async () => {
-    let state = seed;
-    const random = (): number => {
-      state = (Math.imul(state, 1_664_525) + 1_013_904_223) >>> 0;
-      return state / 2 ** 32;
-    };
-    const image = await newDisk();
-    const disk = await mounted(image);
-    await using writing = new Writing(join(disk, "db"));
-    for (let cut = 0; cut < cuts; cut++) {
-      await writing.ack(1 + Math.floor(random() * 1_500));
-      const { acked } = writing;
-      await writing.freeze();
-      const place = await temporaryDirectory();
-      await cp(image, join(place, "disk"));
-      await cp(join(disk, "db"), join(place, "live"), { recursive: true });
-      const after = await mounted(join(place, "disk"));
-      await cp(join(after, "db"), join(place, "left"), { recursive: true });
-      await unmount(after);
-      for (const fate of Object.keys(fates)) {
-        const directory = join(place, fate);
-        await cp(join(place, "left"), directory, { recursive: true });
-        await tear(directory, join(place, "live"), fate, random);
-        const store = await openStore(directory);
-        const found = new Set<number>();
-        for (const hostId of ["h0", "h1", "h2"]) {
-          const { points, missing } = await readAll(store, hostId, { startMs: 0, endMs: 1e12 });
-          expect(missing).toEqual([]);
-          for (const point of points) if (point.startsWith("n ")) found.add(Number(point.split(" ")[2]));
+  it.each(["chunks", "segments"])(
+    "leaves every acknowledged report, whatever becomes of what was not synced (P1): %s",
+    async (layout) => {
+      let state = seed;
+      const random = (): number => {
+        state = (Math.imul(state, 1_664_525) + 1_013_904_223) >>> 0;
+        return state / 2 ** 32;
+      };
+      const image = await newDisk();
+      const disk = await mounted(image);
+      await using writing = new Writing(join(disk, "db"), layout);
+      for (let cut = 0; cut < cuts; cut++) {
+        await writing.ack(1 + Math.floor(random() * 1_500));
+        const { acked } = writing;
+        await writing.freeze();
+        const place = await temporaryDirectory();
+        await cp(image, join(place, "disk"));
+        await cp(join(disk, "db"), join(place, "live"), { recursive: true });
+        const after = await mounted(join(place, "disk"));
+        await cp(join(after, "db"), join(place, "left"), { recursive: true });
+        await unmount(after);
+        for (const fate of Object.keys(fates)) {
+          const directory = join(place, fate);
+          await cp(join(place, "left"), directory, { recursive: true });
+          await tear(directory, join(place, "live"), fate, random);
+          const store = await openStore(directory);
+          const found = new Set<number>();
+          for (const hostId of ["h0", "h1", "h2"]) {
+            const { points, missing } = await readAll(store, hostId, { startMs: 0, endMs: 1e12 });
+            expect(missing).toEqual([]);
+            for (const point of points) if (point.startsWith("n ")) found.add(Number(point.split(" ")[2]));
+          }
+          expect({ cut, fate, lost: acked.filter((n) => !found.has(n)) }).toEqual({ cut, fate, lost: [] });
+          // A manifest that was being written may have to be rebuilt, which loses nothing, and is reported.
+          const { damage } = await store.stats();
+          expect(damage.filter((text) => !/\/MANIFEST-\d+: .*rebuilt from the tables/.test(text))).toEqual(
+            [],
+          );
+          await store.close();
         }
-        expect({ cut, fate, lost: acked.filter((n) => !found.has(n)) }).toEqual({ cut, fate, lost: [] });
-        // A manifest that was being written may have to be rebuilt, which loses nothing, and is reported.
-        const { damage } = await store.stats();
-        expect(damage.filter((text) => !/\/MANIFEST-\d+: .*rebuilt from the tables/.test(text))).toEqual([]);
-        await store.close();
+        // Not before: it would fill the disk while what it left is looked at.
+        writing.goOn();
+        await rm(place, { recursive: true });
       }
-      // Not before: it would fill the disk while what it left is looked at.
-      writing.goOn();
-      await rm(place, { recursive: true });
-    }
-  });
+    },
+  );
 });

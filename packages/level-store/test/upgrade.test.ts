@@ -1,8 +1,11 @@
+import { execFile } from "node:child_process";
 import { readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
+import { promisify } from "node:util";
 import { crc32 } from "node:zlib";
+import { blockMs, blockStart, MemoryStore } from "@mon/store";
 import { expect, it } from "vitest";
-import { readAll, report } from "./contents.ts";
+import { contentsOf, readAll, report } from "./contents.ts";
 import { openStore, t0, temporaryDirectory } from "./directory.ts";
 
 /** Makes a file of the journal say that it is of version 1, which had all fragments whole. */
@@ -36,4 +39,27 @@ it("reads a journal of version 1, and writes to files of its own (R6)", async ()
   const again = await openStore(directory);
   expect(await readAll(again, "h")).toEqual(all);
   expect((await again.stats()).damage).toEqual([]);
+});
+
+it("reads a directory of format 3 with a segment of version 1, part of which is trimmed or handed over", async () => {
+  const directory = await temporaryDirectory();
+  const fixture = join(import.meta.dirname, "fixtures", "segments-1.tar.gz");
+  await promisify(execFile)("tar", ["-xzf", fixture, "-C", directory]);
+  const store = await openStore(directory);
+  const written = ["a", "b"].flatMap((hostId) =>
+    Array.from({ length: 60 }, (_, i) =>
+      report(hostId, t0 + 2 * blockMs + i * 600_000, { up: 1, count: i * i, ratio: 1 / (i + 1) }),
+    ),
+  );
+  const handedOverMs = blockStart("b", t0 + 6 * blockMs);
+  const model = new MemoryStore();
+  await model.open();
+  await model.write(
+    written.filter(
+      ({ hostId, timestampMs }) => hostId !== "b" || blockStart("b", timestampMs) !== handedOverMs,
+    ),
+  );
+  await model.trim(t0 + 4 * blockMs);
+  expect(await contentsOf(store, ["a", "b"])).toEqual(await contentsOf(model, ["a", "b"]));
+  expect(await store.stats()).toMatchObject({ damage: [], segments: { isConverting: false } });
 });

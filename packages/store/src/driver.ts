@@ -4,6 +4,8 @@
  *
  * @packageDocumentation
  */
+
+export { ByteWriter } from "./byte-writer.ts";
 export {
   type Admission,
   Catalogue,
@@ -12,6 +14,7 @@ export {
   type SlotAdmission,
   type Trimmed,
 } from "./catalogue/catalogue.ts";
+export { endsSeries } from "./catalogue/ended-series.ts";
 export type { HostOutline } from "./catalogue/evicted-hosts.ts";
 export { type HostArchive, latestOfHosts, type StoredSeries } from "./catalogue/host-archive.ts";
 export { listHosts, listHostsWhole } from "./catalogue/host-list.ts";
@@ -20,6 +23,9 @@ export { latestInTurns } from "./catalogue/latest-values.ts";
 export { listMetrics, listMetricsInTurns } from "./catalogue/metric-list.ts";
 export { selectSeries, selectSeriesInTurns } from "./catalogue/selection.ts";
 export { type SampleSlots, SeriesDictionary } from "./catalogue/series-dictionary.ts";
+export { ByteReader } from "./chunk/byte-reader.ts";
+export { type ColumnMemory, decodeColumn } from "./chunk/decode-column.ts";
+export { writeColumn } from "./chunk/write-column.ts";
 export { fragmentsOfColumns } from "./column-fragments.ts";
 export { ColumnBuilder } from "./columns.ts";
 export { copySample } from "./copy-sample.ts";
@@ -46,6 +52,7 @@ export {
   hasInstance,
   instanceValueField,
   limitReason,
+  type SeriesCounts,
   type SeriesLimits,
   SeriesRoom,
 } from "./series-limits.ts";

@@ -246,6 +246,15 @@ export interface StoreStats {
   readonly warnings?: readonly string[];
   /** Why writes are refused now, as text; absent when they are taken. */
   readonly unavailable?: string;
+  /** Absent in a store that does not keep its samples in segments. */
+  readonly segments?: {
+    readonly count: number;
+    readonly bytes: number;
+    /** The number of segments that wait for a merge. */
+    readonly backlog: number;
+    /** Whether there are chunks that are yet to be converted to segments. */
+    readonly isConverting: boolean;
+  };
 }
 
 /**

@@ -8,6 +8,11 @@ const silenceMsMax = 4 * 3_600_000;
 /** The bits of the NaN with which Prometheus marks the end of a series. */
 const staleMarker = { high: 0x7ff0_0000, low: 2 } as const;
 
+/** Whether a last value ends its series by a time. `high` and `low` are the bits of the value. */
+export function endsSeries(atMs: number, timestampMs: number, high?: number, low?: number): boolean {
+  return timestampMs < (high === staleMarker.high && low === staleMarker.low ? atMs : atMs - silenceMsMax);
+}
+
 /**
  * The series of a host that had ended at a timestamp: their last value is a stale marker from before it, or is more than four hours
  * older. They stay in the catalogue until retention removes them, but do not count against the host's limit.
@@ -28,15 +33,13 @@ export class EndedSeries implements SeriesCounts {
     this.atMs = atMs;
     this.#series = series;
     const lastMs = this.#lastMs;
-    const isEnd = (timestampMs: number, high: number, low: number): boolean =>
-      timestampMs < (high === staleMarker.high && low === staleMarker.low ? atMs : atMs - silenceMsMax);
     visitLastValues((number, timestampMs, high, low) => {
-      if (!isEnd(timestampMs, high, low) || !series.hasNumber(number)) return;
+      if (!endsSeries(atMs, timestampMs, high, low) || !series.hasNumber(number)) return;
       lastMs.set(number, Math.max(timestampMs, lastMs.get(number) ?? timestampMs));
     });
     if (lastMs.size === 0) return;
     visitLastValues((number, timestampMs, high, low) => {
-      if (isEnd(timestampMs, high, low)) return;
+      if (endsSeries(atMs, timestampMs, high, low)) return;
       if (timestampMs > (lastMs.get(number) ?? timestampMs)) lastMs.delete(number);
     });
     for (const number of lastMs.keys()) if (hasInstance(series.at(number))) this.#withInstance++;

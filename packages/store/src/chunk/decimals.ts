@@ -141,3 +141,8 @@ export function valuesFromMantissas(
   const power = powersOfTen[exponent]!;
   for (let i = from; i < to; i++) values[i - from] = mantissas[i]! / power;
 }
+
+/** Returns 10 to the power of an exponent from 0 to 15, exactly. */
+export function powerOfTen(exponent: number): number {
+  return powersOfTen[exponent]!;
+}

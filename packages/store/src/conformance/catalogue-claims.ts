@@ -217,6 +217,9 @@ function endedSeriesClaims(subject: Subject, labels: Record<string, string>): vo
     // After more than four hours c has ended. So would a, but it is in the fragment.
     expect(await refusedOf(at(4 + 241, "ade"))).toEqual([2]);
     expect(await store.stats()).toMatchObject({ series: 4, seriesOverLimit: 0 });
+    if (subject.canReopen) store = await subject.reopen(store);
+    store.configure(limits);
+    expect(await store.stats()).toMatchObject({ seriesOverLimit: 0 });
     // A series that resumes is known, so it is stored, and it counts again.
     await writeTo(store, [at(250, "b")]);
     expect(await refusedOf(at(252, "e"))).toEqual([0]);

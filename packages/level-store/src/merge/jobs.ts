@@ -1,0 +1,99 @@
+/** The jobs that write segments. They run in a worker thread. */
+import { mergeColumns, type Partition, type SeriesColumn, StoreError, seriesKey } from "@mon/store";
+import { syncDirectory } from "../durable-file.ts";
+import { GenerationIndex, HostIndex } from "../generation-index.ts";
+import type { ClosedGeneration } from "../generation-records.ts";
+import { type JoinedRecords, recordsOf } from "../joined-records.ts";
+import type { SegmentInfo } from "../segments/format.ts";
+import { SegmentBuilder, type SegmentOutput } from "../segments/segment-builder.ts";
+import { shapeOf, targetOf } from "../segments/series-parts.ts";
+import { storedChunk } from "../stored-chunk.ts";
+import { type MergeJob, mergeSegments } from "./merge-segments.ts";
+
+/** Writes the chunks of LevelDB to segments. The records are in the order of their keys. */
+export interface ConvertJob {
+  readonly kind: "convert";
+  readonly output: SegmentOutput;
+  readonly records: JoinedRecords;
+}
+
+export interface FlushJob {
+  readonly kind: "flush";
+  readonly output: SegmentOutput;
+  readonly generation: ClosedGeneration;
+}
+
+export type SegmentJob = FlushJob | ConvertJob | MergeJob;
+
+export interface JobResult {
+  /** The new segments, which are durable. */
+  readonly segments: readonly SegmentInfo[];
+  /** The inputs that cannot be read: records by their index, or segments by theirs. A merge that has any writes nothing. */
+  readonly damaged: readonly { readonly index: number; readonly reason: string }[];
+}
+
+export async function runJob(job: SegmentJob): Promise<JobResult> {
+  const result =
+    job.kind === "merge" ? await mergeSegments(job) : job.kind === "flush" ? flush(job) : convert(job);
+  await syncDirectory(job.output.folder);
+  return result;
+}
+
+const always = { startMs: Number.NEGATIVE_INFINITY, endMs: Number.POSITIVE_INFINITY };
+
+function flush({ output, generation }: FlushJob): JobResult {
+  const builder = new SegmentBuilder(output);
+  const index = new GenerationIndex(builder.shapes, builder.targets);
+  const count = generation.timestampsMs.length;
+  const hostIds = generation.hostIds === "" ? [] : generation.hostIds.split("\n");
+  for (const [number, hostId] of hostIds.entries()) {
+    const host = new HostIndex(hostId);
+    for (const _ of index.extend(host, generation, generation.lasts[number]!, count));
+    const selection = index.select(host, undefined, () => true);
+    // Each partition keeps the kinds of its own samples.
+    for (const range of selection.hasMixedKinds ? host.blocks() : [always]) {
+      const kinds = selection.hasMixedKinds ? host.kinds(selection, range, count) : [];
+      for (const [i, samples] of host.samples(selection, range, count).entries()) {
+        const { shape, target, kind } = selection.series[i]!;
+        builder.add(shape, target, kinds[i] ?? kind, samples);
+      }
+    }
+  }
+  return { segments: builder.write(), damaged: [] };
+}
+
+function convert({ output, records }: ConvertJob): JobResult {
+  const builder = new SegmentBuilder(output);
+  const damaged: JobResult["damaged"][number][] = [];
+  let partition: Partition | undefined;
+  const parts = new Map<string, SeriesColumn[]>();
+  const endPartition = (): void => {
+    for (const columns of parts.values()) {
+      const column = columns.length === 1 ? columns[0]! : mergeColumns(columns).column;
+      const { series } = column;
+      const target = builder.targets.numberOf(targetOf(partition!.hostId, series.labels));
+      builder.add(builder.shapes.numberOf(shapeOf(series)), target, series.kind, column);
+    }
+    parts.clear();
+  };
+  for (const [index, [key, value]] of [...recordsOf(records)].entries()) {
+    const stored = storedChunk(key, value, (reason) => damaged.push({ index, reason }));
+    if (stored === undefined) continue;
+    const { hostId, blockStartMs } = stored.partition;
+    if (hostId !== partition?.hostId || blockStartMs !== partition.blockStartMs) endPartition();
+    partition = stored.partition;
+    try {
+      for (const column of [...stored.chunk.columns()]) {
+        const name = seriesKey(column.series);
+        const known = parts.get(name);
+        if (known === undefined) parts.set(name, [column]);
+        else known.push(column);
+      }
+    } catch (error) {
+      if (!(error instanceof StoreError)) throw error;
+      damaged.push({ index, reason: `a chunk of ${hostId}: ${error.message}` });
+    }
+  }
+  endPartition();
+  return { segments: builder.write(), damaged };
+}

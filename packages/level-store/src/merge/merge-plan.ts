@@ -1,0 +1,75 @@
+import { rangeOfWindow, type SegmentInfo } from "../segments/format.ts";
+
+/** What the plan needs to know of a segment. */
+export interface Mergeable {
+  readonly info: SegmentInfo;
+  /** The number of its partitions that were handed over to other brokers. */
+  readonly removedPartitions: number;
+}
+
+export interface PlannedMerge<T> {
+  /** In the order in which they were given. */
+  readonly inputs: readonly T[];
+  readonly level: number;
+}
+
+/** A sample is rewritten at most this often, apart from rewrites that drop removed partitions. */
+export const levelMax = 4;
+/** So many segments of one level are merged into one of the next. */
+const fanIn = { min: 4, max: 16 } as const;
+/** A window gets no final merge when its largest segment is more than this many times as large as what would be added. */
+const sizeRatioMax = 16;
+/** A segment is rewritten when this share of its partitions has been removed. */
+const removedShareMin = 0.25;
+
+/**
+ * Chooses the next merge. Segments are merged level by level within their window, and a window that has ended is merged into one
+ * segment. Late samples then make small segments, which are merged level by level again, so a trickle of them does not rewrite the
+ * large one.
+ *
+ * @param closedBeforeMs - windows that have ended by this time get their final merge
+ */
+export function nextMerge<T extends Mergeable>(
+  segments: readonly T[],
+  closedBeforeMs: number,
+): PlannedMerge<T> | undefined {
+  const windows = windowsOf(segments);
+  // The last level is left to the final merge.
+  for (let level = 0; level < levelMax - 1; level++) {
+    for (const window of windows) {
+      const tier = window.filter(({ info }) => info.level === level);
+      if (tier.length >= fanIn.min) return { inputs: tier.slice(0, fanIn.max), level: level + 1 };
+    }
+  }
+  for (const window of windows) {
+    if (!(rangeOfWindow(window[0]!.info).endMs < closedBeforeMs)) continue;
+    const inputs = finalInputs(window);
+    if (inputs.length > 1) return { inputs, level: Math.max(...inputs.map(({ info }) => info.level)) + 1 };
+  }
+  const sparse = segments.find(
+    ({ info, removedPartitions }) => removedPartitions >= removedShareMin * info.partitions,
+  );
+  return sparse && { inputs: [sparse], level: sparse.info.level };
+}
+
+/** Counts the segments that wait for a merge of their level. */
+export function backlogOf(segments: readonly Mergeable[]): number {
+  const tiers = windowsOf(segments).flatMap((window) => [...Map.groupBy(window, ({ info }) => info.level)]);
+  return tiers.reduce(
+    (sum, [level, { length }]) => sum + (level < levelMax - 1 && length >= fanIn.min ? length : 0),
+    0,
+  );
+}
+
+function windowsOf<T extends Mergeable>(segments: readonly T[]): T[][] {
+  return [...Map.groupBy(segments, ({ info }) => `${info.startHour}+${info.hours}`).values()];
+}
+
+/** Returns the segments of a final merge, or none when they would add too little to the largest segment of the window. */
+function finalInputs<T extends Mergeable>(window: readonly T[]): T[] {
+  const largestBytes = Math.max(...window.map(({ info }) => info.bytes));
+  const eligible = window.filter(({ info }) => info.level < levelMax).slice(0, fanIn.max);
+  const sizes = eligible.map(({ info }) => info.bytes);
+  const addedBytes = sizes.reduce((sum, bytes) => sum + bytes, 0) - Math.max(...sizes);
+  return sizeRatioMax * addedBytes >= largestBytes ? eligible : [];
+}

@@ -1,0 +1,236 @@
+import { StoreError } from "@mon/store";
+import { ByteWriter, writeColumn } from "@mon/store/driver";
+import { checksumBytes, type SegmentInfo, segmentDamage } from "../segments/format.ts";
+import { type BlockTimes, kindOf, memoryOf, type Page, readPages, TimeSet } from "../segments/page.ts";
+import { PageJoiner } from "../segments/page-joiner.ts";
+import { areEqual, type SegmentOutput, segmentName } from "../segments/segment-builder.ts";
+import { type Blocks, createCaches, extentIn, SegmentFile } from "../segments/segment-file.ts";
+import { type Directory, type Group, readTimes } from "../segments/segment-index.ts";
+import { SegmentWriter } from "../segments/segment-writer.ts";
+import { PartNumbers, type SeriesPart } from "../segments/series-parts.ts";
+import { type Hidden, visibleHours } from "../segments/visibility.ts";
+
+/** Merges segments of one window into one, without the partitions that are hidden. */
+export interface MergeJob {
+  readonly kind: "merge";
+  readonly output: SegmentOutput;
+  readonly inputs: readonly { readonly info: SegmentInfo; readonly hidden: Hidden }[];
+  readonly level: number;
+  /** Shared memory. The job is abandoned when its only element is not 0. */
+  readonly cancelled: Int32Array;
+}
+
+interface MergeResult {
+  readonly segments: readonly SegmentInfo[];
+  readonly damaged: readonly { readonly index: number; readonly reason: string }[];
+}
+
+/** Holds one group of each input in memory. A page whose block no other input has is copied without being decoded. */
+export async function mergeSegments(job: MergeJob): Promise<MergeResult> {
+  const inputs = job.inputs.map(({ info, hidden }) => new Input(job.output.folder, info, hidden));
+  try {
+    return { segments: await merge(job, inputs), damaged: [] };
+  } catch (error) {
+    if (!(error instanceof StoreError && error.code === "STORE_CORRUPT")) throw error;
+    const index = job.inputs.findIndex(({ info }) => error.message.includes(info.name));
+    return { segments: [], damaged: [{ index, reason: error.message }] };
+  }
+}
+
+async function merge(
+  { output, level, cancelled }: MergeJob,
+  inputs: readonly Input[],
+): Promise<SegmentInfo[]> {
+  const numbers = new PartNumbers();
+  for (const input of inputs) await input.open(numbers);
+  const ranks = numbers.ranks();
+  const targets: SeriesPart[] = [];
+  for (const [number, target] of numbers.parts.entries()) targets[ranks[number]!] = target;
+  for (const input of inputs) input.renumber(ranks);
+  const { startHour, hours } = inputs[0]!.info;
+  const name = segmentName(output.job, startHour);
+  using writer = new SegmentWriter({ folder: output.folder, name, startHour, hours, level, targets });
+  const folder = new PageFolder();
+  for (;;) {
+    let shape: SeriesPart | undefined;
+    for (const input of inputs) {
+      if (input.needsGroup) await input.loadGroup();
+      if (input.shape !== undefined && (shape === undefined || input.shape.key < shape.key))
+        shape = input.shape;
+    }
+    if (Atomics.load(cancelled, 0) !== 0) throw new Error("the merge was cancelled");
+    if (shape === undefined) break;
+    const having = inputs.filter((input) => input.shape?.key === shape.key);
+    for (;;) {
+      let target = noTarget;
+      for (const input of having) target = Math.min(target, input.target);
+      if (target === noTarget) break;
+      const pages: Page[] = [];
+      for (const input of having) while (input.target === target) input.takeExtent(pages);
+      if (pages.length > 0) writer.addSeries(shape, target, folder.fold(target, pages));
+    }
+    for (const input of having) input.nextShape();
+  }
+  const info = writer.finish();
+  return info === undefined ? [] : [info];
+}
+
+const noTarget = 2 ** 30;
+
+/** A cursor over the extents of a segment, in the order of the file. */
+class Input {
+  readonly info: SegmentInfo;
+  /** The current shape; undefined at the end, and while the next group has to be loaded. */
+  shape: SeriesPart | undefined;
+  /** The target of the next extent, in the numbering of the output; {@link noTarget} at the end of the shape. */
+  target = noTarget;
+  readonly #file: SegmentFile;
+  readonly #hidden: Hidden;
+  #directory!: Directory;
+  /** These two are by target of the input. A target whose samples are all hidden has the number −1 and no times. */
+  #numbers = new Int32Array(0);
+  readonly #times: (readonly (BlockTimes | undefined)[] | undefined)[] = [];
+  #nextGroup = 0;
+  #group!: Group;
+  #blocks!: Blocks;
+  #shapeIndex = 0;
+  #extent = 0;
+
+  constructor(folder: string, info: SegmentInfo, hidden: Hidden) {
+    this.info = info;
+    this.#file = new SegmentFile(folder, info, createCaches(0, 0));
+    this.#hidden = hidden;
+  }
+
+  async open(numbers: PartNumbers): Promise<void> {
+    const directory = await this.#file.directory();
+    this.#directory = directory;
+    this.#numbers = new Int32Array(directory.targets.length).fill(-1);
+    const blocks = await this.#file.readSpans(directory.times.blocks);
+    for (const host of directory.hosts.values()) {
+      const hours = visibleHours(host, this.#hidden);
+      if (hours === 0) continue;
+      const times = readTimes(host, extentIn(blocks, directory.times, host.index) ?? this.#fail(), hours);
+      for (const target of host.targets) {
+        this.#times[target] = times;
+        this.#numbers[target] = numbers.numberOf(directory.targets[target]!);
+      }
+    }
+  }
+
+  renumber(ranks: Int32Array): void {
+    this.#numbers = this.#numbers.map((number) => (number < 0 ? -1 : ranks[number]!));
+  }
+
+  get needsGroup(): boolean {
+    return this.shape === undefined && this.#nextGroup < this.#directory.groups.length;
+  }
+
+  async loadGroup(): Promise<void> {
+    const [group] = await this.#file.groups([this.#directory.groups[this.#nextGroup++]!]);
+    this.#group = group ?? this.#fail();
+    this.#blocks = await this.#file.readSpans(this.#group.layout.blocks);
+    this.#shapeIndex = -1;
+    this.#extent = 0;
+    this.nextShape();
+  }
+
+  nextShape(): void {
+    this.shape =
+      ++this.#shapeIndex < this.#group.shapeCount ? this.#group.shape(this.#shapeIndex) : undefined;
+    if (this.shape !== undefined) this.#skipHidden();
+  }
+
+  /** Appends the pages of the next extent. */
+  takeExtent(pages: Page[]): void {
+    const { layout, targets, kinds } = this.#group;
+    const extent = this.#extent++;
+    const encoded = extentIn(this.#blocks, layout, extent) ?? this.#fail();
+    readPages(encoded, kinds[extent]!, this.#times[targets[extent]!]!, pages);
+    this.#skipHidden();
+  }
+
+  #skipHidden(): void {
+    const { targets, firstExtents } = this.#group;
+    const end = firstExtents[this.#shapeIndex + 1]!;
+    while (this.#extent < end && this.#numbers[targets[this.#extent]!]! < 0) this.#extent++;
+    this.target = this.#extent < end ? this.#numbers[targets[this.#extent]!]! : noTarget;
+  }
+
+  #fail(): never {
+    throw segmentDamage(this.info.name, "a block does not pass its checksum");
+  }
+}
+
+/** The timestamps that are remembered between series, in all. Above it they are forgotten, and encoded again when needed. */
+const rememberedSamplesMax = 4_000_000;
+
+/** Folds the pages that several inputs have of one block (R4). */
+class PageFolder {
+  readonly #bodies = new ByteWriter();
+  #memory = memoryOf(this.#bodies.bytes);
+  /** By target and block. The series of a target mostly have the same timestamps, but other targets come between them. */
+  readonly #blocks = new Map<number, Map<number, FoldedBlock>>();
+  #remembered = 0;
+
+  /** @returns one page for each block, ascending; they are valid until the next call */
+  fold(target: number, pages: Page[]): readonly Page[] {
+    if (pages.every((page, i) => i === 0 || pages[i - 1]!.times.blockStartMs < page.times.blockStartMs))
+      return pages;
+    pages.sort((a, b) => a.times.blockStartMs - b.times.blockStartMs);
+    this.#bodies.clear();
+    const folded: Page[] = [];
+    for (let from = 0, to = 0; from < pages.length; from = to) {
+      const { blockStartMs } = pages[from]!.times;
+      while (to < pages.length && pages[to]!.times.blockStartMs === blockStartMs) to++;
+      folded.push(to - from === 1 ? pages[from]! : this.#foldBlock(target, pages.slice(from, to)));
+    }
+    return folded;
+  }
+
+  #foldBlock(target: number, pages: Page[]): Page {
+    const { blockStartMs } = pages[0]!.times;
+    const block = this.#blockOf(target, blockStartMs);
+    const { timestampsMs, values, flags } = block.joiner.join(pages, []);
+    if (block.times === undefined || !areEqual(block.timestampsMs, timestampsMs)) {
+      block.times = TimeSet.of(blockStartMs, timestampsMs);
+      block.timestampsMs = timestampsMs;
+      this.#remembered += timestampsMs.length;
+    }
+    const bodies = this.#bodies;
+    const start = bodies.length;
+    writeColumn(bodies, values, flags, "fast");
+    bodies.reserve(checksumBytes);
+    if (this.#memory.bytes !== bodies.bytes) this.#memory = memoryOf(bodies.bytes);
+    return { times: block.times, kind: kindOf(pages), memory: this.#memory, start, end: bodies.length };
+  }
+
+  #blockOf(target: number, blockStartMs: number): FoldedBlock {
+    if (this.#remembered > rememberedSamplesMax) {
+      this.#blocks.clear();
+      this.#remembered = 0;
+    }
+    const ofTarget = this.#blocks.get(target) ?? new Map<number, FoldedBlock>();
+    this.#blocks.set(target, ofTarget);
+    let block = ofTarget.get(blockStartMs);
+    if (block === undefined) {
+      block = { joiner: new PageJoiner(this.#allocate), times: undefined, timestampsMs: new Float64Array(0) };
+      ofTarget.set(blockStartMs, block);
+    }
+    return block;
+  }
+
+  #values = new Float64Array(0);
+
+  /** The values of a folded page are encoded at once, so all pages use the same memory. */
+  readonly #allocate = (length: number): Float64Array => {
+    if (this.#values.length < length) this.#values = new Float64Array(2 * length);
+    return this.#values.subarray(0, length);
+  };
+}
+
+interface FoldedBlock {
+  readonly joiner: PageJoiner;
+  times: TimeSet | undefined;
+  timestampsMs: Float64Array;
+}

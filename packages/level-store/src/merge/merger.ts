@@ -1,0 +1,341 @@
+import { statfs } from "node:fs/promises";
+import { setImmediate as nextTurn } from "node:timers/promises";
+import { blockMs, type PackResult, type Partition } from "@mon/store";
+import type { BatchLog } from "../batch-log.ts";
+import { isSamePartition, noteKeyOf } from "../chunk-key.ts";
+import type { ChunkMaker } from "../chunk-maker.ts";
+import type { Database, Entry } from "../database.ts";
+import type { Generation } from "../generation.ts";
+import { endOfSpace, singleKey, space } from "../key.ts";
+import { rangeOfWindow, type SegmentInfo } from "../segments/format.ts";
+import type { SegmentOutput } from "../segments/segment-builder.ts";
+import {
+  deleteSegment,
+  hourBitOf,
+  mayEndBy,
+  putRemoval,
+  putSegment,
+  type Segment,
+  type SegmentList,
+} from "../segments/segment-list.ts";
+import { visibleHours } from "../segments/visibility.ts";
+import { joinOwn } from "../stored-block.ts";
+import { backlogOf, nextMerge, type PlannedMerge } from "./merge-plan.ts";
+
+export interface MergerDeps {
+  readonly database: Database;
+  readonly batches: BatchLog;
+  readonly segments: SegmentList;
+  readonly maker: ChunkMaker;
+  readonly now: () => number;
+  readonly retentionMs: () => number;
+  /** Called with a message about data that cannot be read. */
+  readonly noteUnreadable: (reason: string) => void;
+  /** Called when work in the background has failed. The next flush or `pack` tries again. */
+  readonly onRetry: (error: unknown) => void;
+  /** Aborts when nothing more is written. */
+  readonly signal: AbortSignal;
+  /** The disk space that merges leave to the journal. */
+  readonly reserveBytes: number;
+}
+
+/** The lengths of windows, in hours. Each divides the one before. */
+const windowHours = [24, 12, 6, 3, 1] as const;
+/** With more segments waiting for a merge, flushes wait too, and so senders are slowed. */
+const backlogMax = 48;
+/** The chunks that one conversion reads. It needs no more spare disk than that. */
+const convertBytesMin = 8 * 1024 * 1024;
+
+/**
+ * Makes all changes to the list of segments: it adds flushed generations, converts the chunks in LevelDB, merges, and hides what is
+ * trimmed or handed over. Every change is one synced batch, written after the new files are durable.
+ */
+export class Merger {
+  /** Whether LevelDB may have chunks. Reads then have to look there too. */
+  hasChunks = true;
+  /** Why merging waits for disk space; undefined when it does not. */
+  pause: string | undefined;
+  readonly #deps: MergerDeps;
+  readonly #cancelled = new Int32Array(new SharedArrayBuffer(4));
+  /** Merges, conversions, trims and removals run one at a time, after this. Flushes do not wait for them. */
+  #turn: Promise<unknown> = Promise.resolve();
+  #background: Promise<void> | undefined;
+  /** Rises before and after chunks are imported. */
+  #imports = 0;
+  #importsUnderWay = 0;
+
+  constructor(deps: MergerDeps) {
+    this.#deps = deps;
+    deps.signal.addEventListener("abort", () => Atomics.store(this.#cancelled, 0, 1));
+  }
+
+  /** The number of segments that wait for a merge. */
+  get backlog(): number {
+    return backlogOf(this.#mergeable);
+  }
+
+  /** Looks whether LevelDB has chunks, and starts to convert them. */
+  async begin(): Promise<void> {
+    await this.#deps.segments.prepareFolder();
+    const [first] = await this.#readChunks(singleKey(space.chunk), 1);
+    if (first === undefined) this.hasChunks = false;
+    this.#wake();
+  }
+
+  /** Waits while merges are far behind. It does not wait for merges that have failed or are paused. */
+  async relief(): Promise<void> {
+    while (this.#background !== undefined && this.backlog > backlogMax) await this.#inTurn(nextTurn);
+  }
+
+  /** Writes a generation to segments. Until the generation leaves the head, reads fold its samples with their copies. */
+  async flush(generation: Generation): Promise<void> {
+    const { maker, now } = this.#deps;
+    const { segments } = await maker.flushToSegments(generation, now(), this.#output());
+    await this.#add(segments);
+    this.#wake();
+  }
+
+  /** Runs an import of chunks into LevelDB. They are converted by the next `pack`. */
+  async import(write: () => Promise<void>): Promise<void> {
+    this.hasChunks = true;
+    this.#imports++;
+    this.#importsUnderWay++;
+    try {
+      await write();
+    } finally {
+      this.#imports++;
+      this.#importsUnderWay--;
+    }
+  }
+
+  /** Converts all chunks, and does all merges that are due. It ends early, without an error, when the store closes. */
+  async pack(closedBeforeMs: number): Promise<PackResult> {
+    const total = { blocks: 0, bytesBefore: 0, bytesAfter: 0 };
+    const cursor: ChunkCursor = { key: singleKey(space.chunk), imports: undefined };
+    for (;;) {
+      // Without any work to do, a caller that packs in a loop would never let I/O complete.
+      await nextTurn();
+      const step = await this.#inTurn(() => this.#step(closedBeforeMs, cursor)).catch((error: unknown) => {
+        if (!this.#deps.signal.aborted) throw error;
+      });
+      if (step === undefined) return total;
+      total.blocks += step.blocks;
+      total.bytesBefore += step.bytesBefore;
+      total.bytesAfter += step.bytesAfter;
+    }
+  }
+
+  /**
+   * Hides the blocks that end at or before a time, and deletes the segments that have no others.
+   *
+   * @param trimChunks - runs in the same turn, so that no conversion brings chunks back
+   */
+  trim<T>(beforeMs: number, trimChunks: () => Promise<T>): Promise<T> {
+    return this.#inTurn(async () => {
+      const { segments, batches } = this.#deps;
+      const affected = segments.all.filter((one) => mayEndBy(one, beforeMs) && one.trimmedMs < beforeMs);
+      const gone = affected.filter(({ info }) => rangeOfWindow(info).endMs < beforeMs);
+      if (affected.length > 0) {
+        await batches.append((batch) => {
+          for (const segment of affected) {
+            segment.trimmedMs = beforeMs;
+            if (gone.includes(segment)) deleteSegment(batch, segment);
+            else putSegment(batch, segment);
+          }
+        });
+        segments.replace(gone, []);
+      }
+      return await trimChunks();
+    });
+  }
+
+  /**
+   * Runs a removal while no segment is merged and no chunk converted.
+   *
+   * @param task - gets the segments of now, and a function that durably hides the partition in exactly those
+   */
+  remove<T>(
+    partition: Partition,
+    task: (segments: readonly Segment[], hide: () => Promise<void>) => Promise<T>,
+  ): Promise<T> {
+    const { hostId } = partition;
+    return this.#inTurn(() => {
+      const segments = this.#deps.segments.all.filter((segment) => hourBitOf(segment, partition) !== 0);
+      return task(segments, async () => {
+        const having: Segment[] = [];
+        for (const segment of segments) {
+          const host = (await segment.readableDirectory())?.hosts.get(hostId);
+          if (host !== undefined && visibleHours(host, segment) & hourBitOf(segment, partition))
+            having.push(segment);
+        }
+        await this.#deps.batches.append((batch) => {
+          for (const segment of having) putRemoval(batch, segment, hostId, hourBitOf(segment, partition));
+        });
+        for (const segment of having) segment.remove(hostId, hourBitOf(segment, partition));
+      });
+    });
+  }
+
+  /** Waits for what is under way, after the signal has aborted. */
+  async idle(): Promise<void> {
+    await this.#background;
+    await this.#turn;
+  }
+
+  get #mergeable(): Segment[] {
+    return this.#deps.segments.all.filter(({ isDamaged }) => !isDamaged);
+  }
+
+  #wake(): void {
+    this.#background ??= this.pack(Number.NEGATIVE_INFINITY)
+      .then(() => {}, this.#deps.onRetry)
+      .finally(() => {
+        this.#background = undefined;
+      });
+  }
+
+  #inTurn<T>(task: () => Promise<T>): Promise<T> {
+    const run = this.#turn.then(task);
+    this.#turn = run.catch(() => {});
+    return run;
+  }
+
+  /** Does one merge or conversion. @returns undefined when there is nothing that can be done */
+  async #step(closedBeforeMs: number, cursor: ChunkCursor): Promise<PackResult | undefined> {
+    this.#deps.signal.throwIfAborted();
+    this.pause = undefined;
+    // Chunks that are left may belong to a window that has ended, so its final merge waits for them.
+    const isConverting = this.hasChunks && cursor.key !== undefined;
+    const plan = nextMerge(this.#mergeable, isConverting ? Number.NEGATIVE_INFINITY : closedBeforeMs);
+    if (plan !== undefined) return this.#merge(plan);
+    return isConverting ? this.#convert(cursor) : undefined;
+  }
+
+  async #merge({ inputs, level }: PlannedMerge<Segment>): Promise<PackResult | undefined> {
+    const { maker, batches, segments, noteUnreadable } = this.#deps;
+    const bytesBefore = sumOf(inputs.map(({ info }) => info));
+    if (!(await this.#hasRoom(bytesBefore, "merging"))) return undefined;
+    const { segments: merged, damaged } = await maker.rewrite({
+      kind: "merge",
+      output: this.#output(),
+      inputs: inputs.map(({ info, trimmedMs, removed }) => ({ info, hidden: { trimmedMs, removed } })),
+      level,
+      cancelled: this.#cancelled,
+    });
+    for (const { index, reason } of damaged) {
+      inputs[index]!.isDamaged = true;
+      noteUnreadable(reason);
+    }
+    if (damaged.length > 0) return nothing;
+    const added = merged.map((info) => segments.create(info));
+    await batches.append((batch) => {
+      for (const segment of added) putSegment(batch, segment);
+      for (const segment of inputs) deleteSegment(batch, segment);
+    });
+    segments.replace(inputs, added);
+    return resultOf(bytesBefore, merged);
+  }
+
+  /** Converts the next chunks. Exactly those that were read are deleted (R13), and a damaged one stays. */
+  async #convert(cursor: ChunkCursor): Promise<PackResult | undefined> {
+    const { database, maker, noteUnreadable } = this.#deps;
+    const from = cursor.key!;
+    cursor.imports ??= this.#importsUnderWay === 0 ? this.#imports : -1;
+    const entries = await this.#readChunks(from, convertBytesMin, () => (cursor.imports = -1));
+    if (entries.length === 0) {
+      cursor.key = undefined;
+      if (cursor.imports === this.#imports) this.hasChunks = false;
+      return nothing;
+    }
+    const bytesBefore = entries.reduce((sum, [key, value]) => sum + key.length + value.length, 0);
+    if (!(await this.#hasRoom(bytesBefore, "converting chunks to segments"))) return undefined;
+    const keys = entries.map(([key]) => new Uint8Array(key));
+    const { segments, damaged } = await maker.rewrite({
+      kind: "convert",
+      output: this.#output(),
+      records: joinOwn(entries),
+    });
+    for (const { reason } of damaged) noteUnreadable(reason);
+    if (damaged.length > 0) cursor.imports = -1;
+    const left = new Set(damaged.map(({ index }) => index));
+    await this.#add(
+      segments,
+      keys.filter((_, index) => !left.has(index)),
+    );
+    cursor.key = Uint8Array.of(...keys.at(-1)!, 0);
+    await database.compact({ gte: from, lt: cursor.key });
+    return resultOf(bytesBefore, segments);
+  }
+
+  /** Reads whole partitions from a key on, until they have a size. */
+  async #readChunks(gte: Uint8Array, bytesMin: number, onDamage?: () => void): Promise<Entry[]> {
+    const { database, noteUnreadable } = this.#deps;
+    const options = {
+      fillCache: false,
+      onDamage: (reason: string): void => {
+        onDamage?.();
+        noteUnreadable(reason);
+      },
+    };
+    const found: Entry[] = [];
+    let bytes = 0;
+    for await (const entries of database.scan({ gte, lt: endOfSpace(space.chunk) }, options)) {
+      for (const entry of entries) {
+        if (bytes >= bytesMin && !isSamePartition(found.at(-1)![0], entry[0])) return found;
+        found.push(entry);
+        bytes += entry[1].length;
+      }
+    }
+    return found;
+  }
+
+  /** Adds segments, and deletes the chunks that they replace. */
+  async #add(infos: readonly SegmentInfo[], chunkKeys: readonly Uint8Array[] = []): Promise<void> {
+    const { segments, batches } = this.#deps;
+    const added = infos.map((info) => segments.create(info));
+    // A reader must see the segments by the time that it misses the chunks. Later batches are written after this one.
+    segments.replace([], added);
+    await batches.append((batch) => {
+      for (const segment of added) putSegment(batch, segment);
+      for (const key of chunkKeys) {
+        batch.delete(key);
+        batch.delete(noteKeyOf(key));
+      }
+    });
+  }
+
+  async #hasRoom(bytes: number, work: string): Promise<boolean> {
+    const { bavail, bsize } = await statfs(this.#deps.segments.folder);
+    const needed = bytes + this.#deps.reserveBytes;
+    if (bavail * bsize >= needed) return true;
+    this.pause = `${work} is paused: it needs ${needed} bytes of free disk space, and ${bavail * bsize} are free`;
+    return false;
+  }
+
+  /** A window is at most a tenth of the retention, so that expired samples do not take much of the disk. */
+  #output(): SegmentOutput {
+    const { segments, retentionMs } = this.#deps;
+    const hoursMax = retentionMs() / 10 / blockMs;
+    const hours = windowHours.find((length) => length <= hoursMax) ?? 1;
+    return { folder: segments.folder, job: segments.nextJob(), windowHours: hours };
+  }
+}
+
+/** How far one pass over the chunks has come. */
+interface ChunkCursor {
+  /** Undefined at the end. */
+  key: Uint8Array | undefined;
+  /** The count of imports when the pass began; −1 when chunks may be left behind it. */
+  imports: number | undefined;
+}
+
+const nothing: PackResult = { blocks: 0, bytesBefore: 0, bytesAfter: 0 };
+
+function sumOf(segments: readonly SegmentInfo[]): number {
+  return segments.reduce((sum, { bytes }) => sum + bytes, 0);
+}
+
+function resultOf(bytesBefore: number, written: readonly SegmentInfo[]): PackResult {
+  const blocks = written.reduce((sum, { partitions }) => sum + partitions, 0);
+  return { blocks, bytesBefore, bytesAfter: sumOf(written) };
+}

@@ -1,0 +1,135 @@
+import { encodeChunk, type Series, type SeriesColumn, seriesKey, type TimeRange } from "@mon/store";
+import type { Piece } from "@mon/store/driver";
+import { extentIn } from "../segments/segment-file.ts";
+import { readTimes } from "../segments/segment-index.ts";
+import type { Segment } from "../segments/segment-list.ts";
+import { seriesOf } from "../segments/series-parts.ts";
+import { blockStartsOf, hoursIn } from "../segments/visibility.ts";
+import { type FoundHost, type FoundSeries, type HostInSegment, Search } from "./search.ts";
+import { type ReadSeries, SeriesReader } from "./series-reader.ts";
+
+/** A piece ends at so many samples or series, which keeps it below the size of a message. */
+const pieceMax = { samples: 262_144, series: 2_048 } as const;
+
+/** What some pinned segments have of one host in a range. It serves reads by host, and the export of partitions. */
+export class HostSegments {
+  /** What cannot be read. Reads add to it. */
+  readonly missing: Set<string>;
+  /** The starts of the blocks that have samples, ascending. */
+  readonly blockStartsMs: readonly number[];
+  readonly #host: FoundHost;
+  /** In order of series key. */
+  readonly #series: readonly FoundSeries[];
+  readonly #places: ReadonlySet<HostInSegment>;
+
+  /** The series of the segments that were read last. A read asks for one block after another, mostly in the same segments. */
+  #narrowed:
+    | { readonly places: readonly HostInSegment[]; readonly series: readonly FoundSeries[] }
+    | undefined;
+
+  private constructor(search: Search, hostId: string, wants: (series: Series) => boolean) {
+    this.missing = search.missing;
+    this.#host = search.hosts()[0] ?? { hostId, extents: [], heads: [] };
+    this.#series = search
+      .seriesOf(this.#host)
+      .map((found) => ({ found, series: seriesOf(found.shape, found.target, found.kind) }))
+      .filter(({ series }) => wants(series))
+      .map(({ found, series }) => ({ found, key: seriesKey(series) }))
+      .sort((a, b) => (a.key < b.key ? -1 : 1))
+      .map(({ found }) => found);
+    this.#places = new Set(this.#host.extents.map(({ place }) => place));
+    const starts = [...this.#places].flatMap(({ host, hours }) => blockStartsOf(host, hours));
+    this.blockStartsMs = [...new Set(starts)].sort((a, b) => a - b);
+  }
+
+  static async find(
+    segments: readonly Segment[],
+    hostId: string,
+    range: TimeRange,
+    wants: (series: Series) => boolean = () => true,
+  ): Promise<HostSegments> {
+    const search = new Search({ hostIds: [hostId], range });
+    await search.addSegments(segments);
+    return new HostSegments(search, hostId, wants);
+  }
+
+  /** Estimates the samples of the blocks that overlap a range. */
+  async estimate(range: TimeRange): Promise<number> {
+    let rows = 0;
+    for (const { segment, directory, host, hours } of this.#places) {
+      const wanted = hours & hoursIn(host, range);
+      if (wanted === 0) continue;
+      const blocks = await segment.file.blocks([directory.times.blockOf(host.index)]);
+      const encoded = extentIn(blocks, directory.times, host.index);
+      for (const block of encoded === undefined ? [] : readTimes(host, encoded, wanted))
+        rows += Math.max(0, ...(block?.sets ?? []).map(({ count }) => count));
+    }
+    return rows * this.#series.length;
+  }
+
+  /** Yields the series that have samples in a range, in order of key. The arrays are the caller's. */
+  async *columns(range: TimeRange): AsyncGenerator<SeriesColumn & { readonly conflicts: number }> {
+    const reader = new SeriesReader(range, this.missing);
+    for await (const { series } of reader.read([{ host: this.#host, series: this.#seriesIn(range) }]))
+      for (const one of series) yield ownColumn(one);
+  }
+
+  /** Yields a partition as chunks. They depend on its folded samples alone, so brokers that have the same give them the same names. */
+  async *pieces(block: TimeRange): AsyncGenerator<Piece> {
+    let columns: SeriesColumn[] = [];
+    let samples = 0;
+    let kind: Piece["kind"] = "packed";
+    const take = (): Piece => {
+      const { idHigh, idLow, joined: bytes } = encodeChunk(columns);
+      columns = [];
+      samples = 0;
+      return { kind, timestampMs: block.startMs, idHigh, idLow, bytes };
+    };
+    for await (const { series, timestampsMs, values, flags } of this.columns(block)) {
+      for (let from = 0; from < values.length; from += pieceMax.samples) {
+        if (samples >= pieceMax.samples || columns.length === pieceMax.series) {
+          kind = "chunk";
+          yield take();
+        }
+        const to = Math.min(from + pieceMax.samples, values.length);
+        columns.push({
+          series,
+          timestampsMs: timestampsMs.subarray(from, to),
+          values: values.subarray(from, to),
+          flags: flags.subarray(from, to),
+        });
+        samples += to - from;
+      }
+    }
+    if (columns.length > 0) yield take();
+  }
+
+  #seriesIn(range: TimeRange): readonly FoundSeries[] {
+    const places = [...this.#places].filter(({ host, hours }) => (hours & hoursIn(host, range)) !== 0);
+    const known = this.#narrowed?.places;
+    if (known?.length !== places.length || places.some((place, i) => place !== known[i])) {
+      const series = this.#series
+        .map((one) => ({ ...one, extents: one.extents.filter(({ place }) => places.includes(place)) }))
+        .filter(({ extents }) => extents.length > 0);
+      this.#narrowed = { places, series };
+    }
+    return this.#narrowed!.series;
+  }
+}
+
+/** Copies the samples out of the decoded pages, which may be much longer. */
+function ownColumn({
+  series,
+  timestampsMs,
+  values,
+  flags,
+  conflicts,
+}: ReadSeries): SeriesColumn & { conflicts: number } {
+  return {
+    series,
+    timestampsMs: timestampsMs.slice(),
+    values: values.slice(),
+    flags: flags?.slice() ?? new Uint32Array(values.length),
+    conflicts,
+  };
+}

@@ -1,0 +1,84 @@
+import { type Condition, compileMatchers, type SeriesSelector } from "@mon/store";
+import { type SeriesPart, targetLabels } from "../segments/series-parts.ts";
+
+/** The conditions of a selector, split into those on metric names, on the other labels of shapes, and on targets. */
+export class PartFilter {
+  /** The only metric names that can match; undefined when the conditions do not list them. */
+  readonly names: ReadonlySet<string> | undefined;
+  /** The same for host ids. */
+  readonly hostIds: ReadonlySet<string> | undefined;
+  /** The work of all tests so far, as in `Condition.lastCost`. */
+  cost = 0;
+  readonly #onName: readonly CachedCondition[];
+  readonly #onShape: readonly CachedCondition[];
+  readonly #onHost: readonly CachedCondition[];
+  readonly #onTarget: readonly CachedCondition[];
+
+  /** @throws {StoreError} STORE_MATCHER_INVALID */
+  constructor({ matchers = [], hostIds }: SeriesSelector) {
+    const { onHost, onSeries } = compileMatchers(matchers);
+    const onName = onSeries.filter(({ label }) => label === "__name__");
+    const onLabels = onSeries.filter(({ label }) => label !== "__name__");
+    this.names = literalsOf(onName);
+    this.hostIds = hostIds === undefined ? literalsOf(onHost) : new Set(hostIds);
+    this.#onName = onName.map(cached);
+    this.#onHost = onHost.map(cached);
+    this.#onShape = onLabels.filter(({ label }) => !targetLabels.has(label)).map(cached);
+    this.#onTarget = onLabels.filter(({ label }) => targetLabels.has(label)).map(cached);
+  }
+
+  wantsName(name: string): boolean {
+    for (const condition of this.#onName) if (!this.#test(condition, name)) return false;
+    return true;
+  }
+
+  wantsShape({ name, labels }: SeriesPart): boolean {
+    return this.wantsName(name) && this.#testLabels(this.#onShape, labels);
+  }
+
+  wantsHost(hostId: string): boolean {
+    if (this.hostIds?.has(hostId) === false) return false;
+    for (const condition of this.#onHost) if (!this.#test(condition, hostId)) return false;
+    return true;
+  }
+
+  /** Tests the labels of a target, and not its host. */
+  wantsTarget({ labels }: SeriesPart): boolean {
+    return this.#testLabels(this.#onTarget, labels);
+  }
+
+  #testLabels(conditions: readonly CachedCondition[], labels: SeriesPart["labels"]): boolean {
+    for (const one of conditions) {
+      let text = "";
+      for (const { name, value } of labels) if (name === one.condition.label) text = value;
+      if (!this.#test(one, text)) return false;
+    }
+    return true;
+  }
+
+  #test({ condition, results }: CachedCondition, text: string): boolean {
+    let result = results?.get(text);
+    if (result === undefined) {
+      result = condition.test(text);
+      this.cost += condition.lastCost;
+      if (results !== undefined && results.size < resultsMax) results.set(text, result);
+    }
+    return result;
+  }
+}
+
+/** A regular expression is run once for each text, up to this many texts. */
+const resultsMax = 65_536;
+
+interface CachedCondition {
+  readonly condition: Condition;
+  readonly results: Map<string, boolean> | undefined;
+}
+
+function cached(condition: Condition): CachedCondition {
+  return { condition, results: condition.size > 0 ? new Map() : undefined };
+}
+
+function literalsOf(conditions: readonly Condition[]): ReadonlySet<string> | undefined {
+  return conditions.find(({ literals, isNegated }) => literals !== undefined && !isNegated)?.literals;
+}

@@ -1,0 +1,294 @@
+import { setImmediate as nextTurn } from "node:timers/promises";
+import { type Kind, type SeriesSelector, StoreError, type TimeRange } from "@mon/store";
+import type { Generation } from "../generation.ts";
+import { GenerationIndex, type HeadSelection, HostIndex } from "../generation-index.ts";
+import type { Directory, Group, SegmentHost } from "../segments/segment-index.ts";
+import type { Segment } from "../segments/segment-list.ts";
+import { PartNumbers, type SeriesPart } from "../segments/series-parts.ts";
+import { hoursIn, visibleHours } from "../segments/visibility.ts";
+import { PartFilter } from "./part-filter.ts";
+
+/** A host in a segment, as one query sees it. */
+export interface HostInSegment {
+  readonly segment: Segment;
+  readonly directory: Directory;
+  readonly host: SegmentHost;
+  /** One bit for each hour that is visible and may have samples of the range. */
+  readonly hours: number;
+}
+
+/** Where a segment has pages of a series. */
+export interface FoundExtent {
+  readonly place: HostInSegment;
+  readonly group: Group;
+  readonly index: number;
+  readonly shape: number;
+  readonly target: number;
+}
+
+/** The selected series of a host in one generation. */
+export interface HostInHead {
+  readonly index: GenerationIndex;
+  readonly host: HostIndex;
+  readonly selection: HeadSelection;
+  /** The number of entries that were durable when the query began. */
+  readonly entries: number;
+}
+
+export interface FoundHost {
+  readonly hostId: string;
+  readonly extents: FoundExtent[];
+  readonly heads: HostInHead[];
+}
+
+/** A series, and where its samples are. */
+export interface FoundSeries {
+  readonly shape: SeriesPart;
+  readonly target: SeriesPart;
+  kind: Kind;
+  readonly extents: FoundExtent[];
+  /** Pairs of an index into {@link FoundHost.heads} and an index into the series of that selection. */
+  readonly heads: number[];
+}
+
+/** A generation, and the number of its entries that were durable when the query began. */
+export interface PinnedGeneration {
+  readonly generation: Generation;
+  readonly entries: number;
+}
+
+/** The work between two turns of the event loop, in looks at an extent: a few milliseconds. */
+const workPerTurn = 200_000;
+/** What indexing a series of the head and testing a shape cost, in the same unit. */
+const indexWork = 50;
+const shapeWork = 8;
+/** A query holds about 60 bytes for each extent that it has found. */
+const extentsMax = 8_000_000;
+/** The indexes of so many groups are loaded at a time. */
+const groupsAtOnce = 32;
+
+/** Finds the series of a selector in segments and in the head, without reading samples. */
+export class Search {
+  /** What could not be read. */
+  readonly missing: Set<string> = new Set();
+  readonly #filter: PartFilter;
+  readonly #range: TimeRange;
+  readonly #signal: AbortSignal | undefined;
+  readonly #shapes = new PartNumbers();
+  readonly #targets = new PartNumbers();
+  readonly #hosts = new Map<string, FoundHost>();
+  #extents = 0;
+  #work = 0;
+
+  /** @throws {StoreError} STORE_MATCHER_INVALID */
+  constructor(selector: SeriesSelector & { readonly range: TimeRange }) {
+    this.#filter = new PartFilter(selector);
+    this.#range = selector.range;
+    this.#signal = selector.signal;
+  }
+
+  /** Returns the hosts that have something, in order of id. */
+  hosts(): FoundHost[] {
+    return [...this.#hosts.keys()].sort().map((hostId) => this.#hosts.get(hostId)!);
+  }
+
+  /** Groups what was found of a host by series. */
+  seriesOf({ extents, heads }: FoundHost): FoundSeries[] {
+    const found = new Map<number, FoundSeries>();
+    const seriesAt = (shape: number, target: number, kind: Kind): FoundSeries => {
+      const key = target * 2 ** 26 + shape;
+      let series = found.get(key);
+      if (series === undefined) {
+        series = {
+          shape: this.#shapes.parts[shape]!,
+          target: this.#targets.parts[target]!,
+          kind,
+          extents: [],
+          heads: [],
+        };
+        found.set(key, series);
+      } else if (kind < series.kind) series.kind = kind;
+      return series;
+    };
+    for (const extent of extents) {
+      // Only kinds are stored there.
+      seriesAt(extent.shape, extent.target, extent.group.kinds[extent.index] as Kind).extents.push(extent);
+    }
+    for (const [head, { index, host, selection, entries }] of heads.entries()) {
+      const counts = host.count(selection, this.#range, entries);
+      for (const [i, { shape, target, kind }] of selection.series.entries()) {
+        if (counts[i] === 0) continue;
+        const ownShape = this.#shapes.numberOf(index.shapes.parts[shape]!);
+        seriesAt(ownShape, this.#targets.numberOf(index.targets.parts[target]!), kind).heads.push(head, i);
+      }
+    }
+    return [...found.values()];
+  }
+
+  async addSegments(segments: readonly Segment[]): Promise<void> {
+    const onDamage = (reason: string): void => void this.missing.add(reason);
+    for (const segment of segments) {
+      const directory = await segment.readableDirectory(onDamage);
+      if (directory !== undefined) await this.#addSegment(segment, directory);
+    }
+  }
+
+  async addGeneration({ generation, entries }: PinnedGeneration): Promise<void> {
+    const { startMs, endMs } = this.#range;
+    if (generation.minMs > endMs || generation.maxBlockEndMs <= startMs) return;
+    const filter = this.#filter;
+    const { index, hosts } = indexOf(generation);
+    const { timestampsMs, places, previous, layouts, starts } = generation;
+    const memory = {
+      timestampsMs,
+      places,
+      previous,
+      layouts,
+      starts,
+      buffers: generation.buffers.map(({ bytes }) => bytes),
+    };
+    const wanted: HostIndex[] = [];
+    for (const hostId of filter.hostIds ?? [...generation.hosts.keys()]) {
+      const last = generation.hosts.get(hostId)?.last;
+      if (last === undefined || !filter.wantsHost(hostId)) continue;
+      const host = hosts.get(hostId) ?? new HostIndex(hostId);
+      hosts.set(hostId, host);
+      wanted.push(host);
+      if (last <= host.lastEntry) continue;
+      // Entries that came while this query waited are not in `memory`, so the chain is followed in the generation itself.
+      for (const series of index.extend(host, { ...memory, previous: generation.previous }, last, entries))
+        if (this.#isSpent(indexWork * series)) await this.#breathe();
+    }
+    const shapes = new Uint8Array(index.shapes.parts.length);
+    for (let shape = 0; shape < shapes.length; shape++) {
+      if (filter.wantsShape(index.shapes.parts[shape]!)) shapes[shape] = 1;
+      if (this.#isSpent(shapeWork)) await this.#breathe();
+    }
+    if (!shapes.includes(1)) return;
+    const wantsTarget = (target: number): boolean => filter.wantsTarget(index.targets.parts[target]!);
+    for (const host of wanted) {
+      const selection = index.select(host, shapes, wantsTarget);
+      if (selection.series.length > 0)
+        this.#hostOf(host.hostId).heads.push({ index, host, selection, entries });
+      if (this.#isSpent(host.listedSeries / 4 + shapeWork * selection.series.length)) await this.#breathe();
+    }
+  }
+
+  async #addSegment(segment: Segment, directory: Directory): Promise<void> {
+    const filter = this.#filter;
+    const indexes = new Set<number>();
+    for (const name of filter.names ?? directory.groupsOfName.keys()) {
+      if (filter.wantsName(name))
+        for (const index of directory.groupsOfName.get(name) ?? []) indexes.add(index);
+      if (this.#isSpent(shapeWork)) await this.#breathe();
+    }
+    if (indexes.size === 0) return;
+    const targets = await this.#targetsIn(segment, directory);
+    if (targets === undefined) return;
+    const spans = [...indexes].map((index) => directory.groups[index]!);
+    for (let begin = 0; begin < spans.length; begin += groupsAtOnce) {
+      for (const group of await segment.file.groups(spans.slice(begin, begin + groupsAtOnce))) {
+        if (group === undefined) this.missing.add(segment.noteDamagedBlock());
+        for (let shape = 0; group !== undefined && shape < group.shapeCount; shape++)
+          if (this.#isSpent(shapeWork + this.#addShape(group, shape, targets))) await this.#breathe();
+      }
+      if (this.#extents > extentsMax) {
+        const remedy = "ask for a shorter range or fewer series";
+        throw new StoreError(
+          "STORE_UNAVAILABLE",
+          `the selector has more than ${extentsMax} parts of series: ${remedy}`,
+        );
+      }
+    }
+  }
+
+  /** @returns the wanted targets by their index in the segment, or undefined when there is none */
+  async #targetsIn(
+    segment: Segment,
+    directory: Directory,
+  ): Promise<(WantedTarget | undefined)[] | undefined> {
+    const filter = this.#filter;
+    let targets: (WantedTarget | undefined)[] | undefined;
+    for (const hostId of filter.hostIds ?? directory.hosts.keys()) {
+      if (this.#isSpent(shapeWork)) await this.#breathe();
+      const host = directory.hosts.get(hostId);
+      if (host === undefined || !filter.wantsHost(hostId)) continue;
+      let place: HostInSegment | undefined;
+      for (const index of host.targets) {
+        const target = directory.targets[index]!;
+        if (!filter.wantsTarget(target)) continue;
+        const hours = visibleHours(host, segment) & hoursIn(host, this.#range);
+        if (hours === 0) break;
+        place ??= { segment, directory, host, hours };
+        targets ??= new Array<WantedTarget | undefined>(directory.targets.length).fill(undefined);
+        targets[index] = { place, number: this.#targets.numberOf(target), found: undefined };
+      }
+    }
+    return targets;
+  }
+
+  /** @returns the work that it took */
+  #addShape(group: Group, shapeIndex: number, targets: readonly (WantedTarget | undefined)[]): number {
+    const part = group.shape(shapeIndex);
+    if (!this.#filter.wantsShape(part)) return 0;
+    const first = group.firstExtents[shapeIndex]!;
+    const end = group.firstExtents[shapeIndex + 1]!;
+    const known = this.#extents;
+    let shape = -1;
+    for (let index = first; index < end; index++) {
+      const target = targets[group.targets[index]!];
+      if (target === undefined || (target.place.hours & group.hours[index]!) === 0) continue;
+      if (shape < 0) shape = this.#shapes.numberOf(part);
+      const { place, number } = target;
+      target.found ??= this.#hostOf(place.host.hostId);
+      target.found.extents.push({ place, group, index, shape, target: number });
+      this.#extents++;
+    }
+    return end - first + shapeWork * (this.#extents - known);
+  }
+
+  #hostOf(hostId: string): FoundHost {
+    let host = this.#hosts.get(hostId);
+    if (host === undefined) {
+      host = { hostId, extents: [], heads: [] };
+      this.#hosts.set(hostId, host);
+    }
+    return host;
+  }
+
+  #isSpent(work: number): boolean {
+    this.#work += work;
+    return this.#work + this.#filter.cost >= workPerTurn;
+  }
+
+  async #breathe(): Promise<void> {
+    this.#work = 0;
+    this.#filter.cost = 0;
+    await nextTurn();
+    this.#signal?.throwIfAborted();
+  }
+}
+
+interface WantedTarget {
+  readonly place: HostInSegment;
+  /** Its number in this search. */
+  readonly number: number;
+  found: FoundHost | undefined;
+}
+
+interface HeadIndex {
+  readonly index: GenerationIndex;
+  readonly hosts: Map<string, HostIndex>;
+}
+
+/** The index of a generation is shared by all queries, and goes with the generation. */
+const headIndexes = new WeakMap<Generation, HeadIndex>();
+
+function indexOf(generation: Generation): HeadIndex {
+  let known = headIndexes.get(generation);
+  if (known === undefined) {
+    known = { index: new GenerationIndex(new PartNumbers(), new PartNumbers()), hosts: new Map() };
+    headIndexes.set(generation, known);
+  }
+  return known;
+}

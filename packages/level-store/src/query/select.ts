@@ -1,0 +1,153 @@
+import { setImmediate as nextTurn } from "node:timers/promises";
+import {
+  type HostRuns,
+  type HostSeries,
+  type SampleSelector,
+  type Series,
+  type SeriesRun,
+  type SeriesSelector,
+  seriesKey,
+  type TimeRange,
+} from "@mon/store";
+import { RunJoiner } from "@mon/store/driver";
+import { describeLoss, type Loss, touches } from "../damage.ts";
+import type { Head } from "../head.ts";
+import type { Segment, SegmentList } from "../segments/segment-list.ts";
+import { seriesOf } from "../segments/series-parts.ts";
+import { type FoundHost, type PinnedGeneration, Search } from "./search.ts";
+import { SeriesReader, type WantedHost } from "./series-reader.ts";
+
+export interface SelectDeps {
+  readonly segments: SegmentList;
+  readonly head: Pick<Head, "generations">;
+  readonly losses: readonly Loss[];
+  /** Called with a message about data that cannot be read. */
+  readonly noteUnreadable: (reason: string) => void;
+}
+
+type RangeSelector = SeriesSelector & { readonly range: TimeRange };
+
+/** The series that are listed between two turns of the event loop. */
+const seriesPerTurn = 2_000;
+
+/** Lists the series that the segments and the head have in a range. LevelDB must have no chunks. */
+export async function* listSeries(deps: SelectDeps, selector: RangeSelector): AsyncGenerator<HostSeries> {
+  using view = pinView(deps, selector.range);
+  const search = await searchIn(view, selector);
+  for (const reason of search.missing) deps.noteUnreadable(reason);
+  let listed = 0;
+  for (const host of search.hosts()) {
+    const series = search.seriesOf(host).map(({ shape, target, kind }) => seriesOf(shape, target, kind));
+    if (series.length > 0) yield { hostId: host.hostId, series: inOrderOfKeys(series) };
+    listed += series.length;
+    if (listed < seriesPerTurn) continue;
+    listed = 0;
+    await nextTurn();
+    selector.signal?.throwIfAborted();
+  }
+}
+
+/** Reads the series of a selector from the segments and the head. LevelDB must have no chunks. */
+export async function* selectSeries(deps: SelectDeps, selector: SampleSelector): AsyncGenerator<HostRuns> {
+  using view = pinView(deps, selector.range);
+  const search = await searchIn(view, selector);
+  yield* runsOf(deps, search, selector);
+}
+
+/**
+ * Adds the samples in segments to those in chunks and in the head. Samples only move towards the segments, so these are pinned after
+ * the other reader has taken its snapshot, which it has when it gives its first host.
+ */
+export async function* withSegments(
+  deps: SelectDeps,
+  selector: SampleSelector,
+  others: AsyncIterable<HostRuns>,
+): AsyncGenerator<HostRuns> {
+  const joiner = new RunJoiner(nextTurn);
+  const stored = selectSeries({ ...deps, head: { generations: [] }, losses: [] }, selector);
+  try {
+    let next: IteratorResult<HostRuns> | undefined;
+    for await (const host of others) {
+      for (
+        next ??= await stored.next();
+        !next.done && next.value.hostId < host.hostId;
+        next = await stored.next()
+      )
+        yield next.value;
+      if (next.done || next.value.hostId !== host.hostId) {
+        yield host;
+        continue;
+      }
+      const runs = await joiner.joinAny([...next.value.runs, ...host.runs]);
+      yield { hostId: host.hostId, runs, missing: [...host.missing, ...next.value.missing] };
+      next = await stored.next();
+    }
+    for (next ??= await stored.next(); !next.done; next = await stored.next()) yield next.value;
+  } finally {
+    await stored.return(undefined);
+  }
+}
+
+/** The segments and the durable part of the head at one moment. */
+interface View extends Disposable {
+  readonly segments: readonly Segment[];
+  readonly generations: readonly PinnedGeneration[];
+}
+
+function pinView({ segments, head }: SelectDeps, range: TimeRange): View {
+  const pinned = segments.pin(range);
+  const unpin = head.generations.map((generation) => generation.pin());
+  return {
+    segments: pinned.segments,
+    generations: head.generations.map((generation) => ({ generation, entries: generation.durableCount })),
+    [Symbol.dispose]() {
+      pinned[Symbol.dispose]();
+      for (const end of unpin) end();
+    },
+  };
+}
+
+async function searchIn({ segments, generations }: View, selector: RangeSelector): Promise<Search> {
+  const search = new Search(selector);
+  selector.signal?.throwIfAborted();
+  // Its ends may be no numbers.
+  if (!(selector.range.startMs <= selector.range.endMs)) return search;
+  await search.addSegments(segments);
+  for (const generation of generations) await search.addGeneration(generation);
+  return search;
+}
+
+async function* runsOf(deps: SelectDeps, search: Search, selector: SampleSelector): AsyncGenerator<HostRuns> {
+  const { startMs, endMs } = selector.range;
+  const losses = deps.losses.filter((loss) => touches(loss, startMs, endMs)).map(describeLoss);
+  let named = 0;
+  const takeMissing = (): string[] => {
+    const damage = named === search.missing.size ? [] : [...search.missing].slice(named);
+    named += damage.length;
+    for (const reason of damage) deps.noteUnreadable(reason);
+    return [...losses.splice(0), ...damage];
+  };
+  const hosts = search.hosts();
+  const reader = new SeriesReader(selector.range, search.missing, selector.signal);
+  let runs: SeriesRun[] = [];
+  for await (const { hostId, series, isLast } of reader.read(wantedOf(search, hosts))) {
+    for (const { series: one, timestampsMs, values } of series)
+      runs.push({ series: one, timestampsMs, values });
+    if (!isLast) continue;
+    yield { hostId, runs, missing: takeMissing() };
+    runs = [];
+  }
+  // A loss may be the reason why nothing was found, and only a host can carry it.
+  const missing = takeMissing();
+  if (missing.length > 0) yield { hostId: selector.hostIds?.[0] ?? "", runs: [], missing };
+}
+
+function* wantedOf(search: Search, hosts: readonly FoundHost[]): Generator<WantedHost> {
+  for (const host of hosts) yield { host, series: search.seriesOf(host) };
+}
+
+function inOrderOfKeys(series: readonly Series[]): readonly Series[] {
+  if (series.length < 2) return series;
+  const keyed = series.map((one) => ({ one, key: seriesKey(one) }));
+  return keyed.sort((a, b) => (a.key < b.key ? -1 : 1)).map(({ one }) => one);
+}

@@ -1,0 +1,182 @@
+import { setImmediate as nextTurn } from "node:timers/promises";
+import type { Series, TimeRange } from "@mon/store";
+import { firstFrom } from "../block-walk.ts";
+import type { Span } from "../segments/format.ts";
+import { kindOf, type Page, readPages, type Samples } from "../segments/page.ts";
+import { type JoinedSamples, PageJoiner, slabAllocator } from "../segments/page-joiner.ts";
+import { type Blocks, extentIn } from "../segments/segment-file.ts";
+import { readTimes } from "../segments/segment-index.ts";
+import type { Segment } from "../segments/segment-list.ts";
+import { seriesOf } from "../segments/series-parts.ts";
+import { hoursIn } from "../segments/visibility.ts";
+import type { FoundHost, FoundSeries, HostInSegment } from "./search.ts";
+
+/** Some series of a host that are to be read. */
+export interface WantedHost {
+  readonly host: FoundHost;
+  readonly series: readonly FoundSeries[];
+}
+
+export interface ReadSeries extends JoinedSamples {
+  readonly series: Series;
+}
+
+/** The samples of some series of a host. A host with many comes in several parts, which follow each other. */
+export interface ReadPart {
+  readonly hostId: string;
+  readonly series: readonly ReadSeries[];
+  readonly isLast: boolean;
+}
+
+/** A batch of series is loaded with few reads. It ends at so many encoded bytes, or so many extents. */
+const batchMax = { bytes: 4 * 1024 * 1024, extents: 32_768 } as const;
+/** The samples that are decoded between two turns of the event loop: a few milliseconds. */
+const samplesPerTurn = 400_000;
+/** What a series costs however few samples it has, in samples. */
+const samplesPerSeries = 200;
+
+/** Reads and decodes the series that a search has found. */
+export class SeriesReader {
+  readonly #range: TimeRange;
+  readonly #missing: Set<string>;
+  readonly #signal: AbortSignal | undefined;
+  readonly #joiner = new PageJoiner(slabAllocator());
+  /** The timestamps that were cut to the range last, so that series go on sharing them. */
+  #cut = {
+    whole: new Float64Array(0) as Float64Array,
+    from: 0,
+    to: 0,
+    timestampsMs: new Float64Array(0) as Float64Array,
+  };
+  #work = 0;
+
+  /** @param missing - gets what cannot be read */
+  constructor(range: TimeRange, missing: Set<string>, signal?: AbortSignal) {
+    this.#range = range;
+    this.#missing = missing;
+    this.#signal = signal;
+  }
+
+  /** Yields the series that have samples in the range, in the order given. */
+  async *read(hosts: Iterable<WantedHost>): AsyncGenerator<ReadPart> {
+    let open: OpenHost | undefined;
+    for (const batch of batchesOf(hosts)) {
+      const blocks = await this.#load(batch);
+      for (const { host, series, isLast } of batch) {
+        if (open?.host !== host) open = this.#open(host);
+        let read: ReadSeries[] = [];
+        for (const one of series) {
+          const decoded = this.#decode(one, open, blocks);
+          if (decoded !== undefined) read.push(decoded);
+          if (this.#work < samplesPerTurn) continue;
+          yield { hostId: host.hostId, series: read, isLast: false };
+          read = [];
+          this.#work = 0;
+          await nextTurn();
+          this.#signal?.throwIfAborted();
+        }
+        yield { hostId: host.hostId, series: read, isLast };
+      }
+    }
+  }
+
+  async #load(batch: readonly WantedHost[]): Promise<ReadonlyMap<Segment, Blocks>> {
+    const spans = new Map<Segment, Set<Span>>();
+    const places = new Set<HostInSegment>();
+    for (const { series } of batch) {
+      for (const { extents } of series) {
+        for (const { place, group, index } of extents) {
+          const { segment, directory, host } = place;
+          let wanted = spans.get(segment);
+          if (wanted === undefined) {
+            wanted = new Set();
+            spans.set(segment, wanted);
+          }
+          if ((group.hours[index]! & hoursIn(host, this.#range)) !== 0)
+            wanted.add(group.layout.blockOf(index));
+          if (!places.has(place)) wanted.add(directory.times.blockOf(host.index));
+          places.add(place);
+        }
+      }
+    }
+    const blocks = new Map<Segment, Blocks>();
+    for (const [segment, wanted] of spans) blocks.set(segment, await segment.file.blocks(wanted));
+    this.#signal?.throwIfAborted();
+    return blocks;
+  }
+
+  #open(host: FoundHost): OpenHost {
+    const heads = host.heads.map(({ host: rows, selection, entries }) =>
+      rows.samples(selection, this.#range, entries),
+    );
+    return { host, heads, times: new Map() };
+  }
+
+  #decode(found: FoundSeries, open: OpenHost, loaded: ReadonlyMap<Segment, Blocks>): ReadSeries | undefined {
+    const pages: Page[] = [];
+    for (const { place, group, index } of found.extents) {
+      const { segment, directory, host } = place;
+      const hours = place.hours & hoursIn(host, this.#range);
+      if ((group.hours[index]! & hours) === 0) continue;
+      const blocks = loaded.get(segment)!;
+      let times = open.times.get(place);
+      if (times === undefined) {
+        const encoded = extentIn(blocks, directory.times, host.index);
+        times = encoded && readTimes(host, encoded, hours);
+        open.times.set(place, times);
+      }
+      const extent = extentIn(blocks, group.layout, index);
+      if (times === undefined || extent === undefined) this.#missing.add(segment.noteDamagedBlock());
+      else readPages(extent, group.kinds[index]!, times, pages);
+    }
+    const tails: Samples[] = [];
+    for (let i = 0; i < found.heads.length; i += 2)
+      tails.push(open.heads[found.heads[i]!]![found.heads[i + 1]!]!);
+    if (pages.length + tails.length === 0) return undefined;
+    const { timestampsMs: whole, values, flags, conflicts } = this.#joiner.join(pages, tails);
+    this.#work += samplesPerSeries + values.length;
+    if (whole !== this.#cut.whole) {
+      const from = firstFrom(whole, this.#range.startMs);
+      const to = Math.max(from, firstFrom(whole, Math.floor(this.#range.endMs) + 1));
+      this.#cut = { whole, from, to, timestampsMs: whole.subarray(from, to) };
+    }
+    const { from, to, timestampsMs } = this.#cut;
+    if (from === to) return undefined;
+    const series = seriesOf(found.shape, found.target, tails.length > 0 ? found.kind : kindOf(pages));
+    return {
+      series,
+      timestampsMs,
+      values: values.subarray(from, to),
+      flags: flags?.subarray(from, to),
+      conflicts,
+    };
+  }
+}
+
+/** What the series of the current host share. */
+interface OpenHost {
+  readonly host: FoundHost;
+  /** By generation and series. */
+  readonly heads: readonly (readonly Samples[])[];
+  readonly times: Map<HostInSegment, ReturnType<typeof readTimes> | undefined>;
+}
+
+function* batchesOf(hosts: Iterable<WantedHost>): Generator<(WantedHost & { readonly isLast: boolean })[]> {
+  let batch: (WantedHost & { readonly isLast: boolean })[] = [];
+  let bytes = 0;
+  let extents = 0;
+  for (const { host, series } of hosts) {
+    let begin = 0;
+    for (const [i, one] of series.entries()) {
+      for (const { group, index } of one.extents) bytes += group.layout.lengths[index]!;
+      extents += Math.max(1, one.extents.length);
+      if (bytes < batchMax.bytes && extents < batchMax.extents) continue;
+      yield [...batch, { host, series: series.slice(begin, i + 1), isLast: false }];
+      batch = [];
+      bytes = extents = 0;
+      begin = i + 1;
+    }
+    batch.push({ host, series: begin === 0 ? series : series.slice(begin), isLast: true });
+  }
+  yield batch;
+}

@@ -1,0 +1,102 @@
+/** The constants and records of segment files. docs/formats/segments.md describes the layout. */
+import { crc32, zstdCompressSync, zstdDecompressSync } from "node:zlib";
+import { blockMs, StoreError } from "@mon/store";
+import { viewOf } from "../key.ts";
+
+export const segmentVersion = 1;
+/** A block of extents is closed when it has at least this many bytes. */
+export const blockBytesMin = 4_096;
+export const checksumBytes = 4;
+/** A page's header holds its hour in the window and its time set as `set × hourRadix + hour`. */
+export const hourRadix = 32;
+/** The largest decompressed index. It bounds what a reader allocates. */
+const indexBytesMax = 1024 * 1024 * 1024;
+
+/** The hours since the Unix epoch in which the blocks of a segment start. */
+export interface Window {
+  readonly startHour: number;
+  /** At most 24. */
+  readonly hours: number;
+}
+
+/** What the list of segments records about a file. */
+export interface SegmentInfo extends Window {
+  /** The name of the file. */
+  readonly name: string;
+  /** How often its samples have been rewritten by merges. */
+  readonly level: number;
+  readonly partitions: number;
+  readonly bytes: number;
+  /** The size of one of the two copies of the directory, with its footer. */
+  readonly trailerBytes: number;
+}
+
+/** A checksummed range of a file. */
+export interface Span {
+  readonly at: number;
+  /** It includes the checksum. */
+  readonly size: number;
+}
+
+/** The table of contents of a segment. */
+export interface DirectoryRecord extends Window {
+  readonly version: number;
+  readonly level: number;
+  /** The keys of the targets, ascending. */
+  readonly targets: readonly string[];
+  /** The hosts, ascending by id. */
+  readonly hosts: readonly HostRecord[];
+  /** Where the time sets of the first host start. */
+  readonly timesAt: number;
+  readonly groups: readonly GroupRecord[];
+}
+
+/** `hours` has one bit for each hour of the window in which the host has samples. */
+export type HostRecord = readonly [
+  hostId: string,
+  hours: number,
+  minMs: number,
+  maxMs: number,
+  timesBytes: number,
+];
+
+/** The index of some consecutive series, and the metric names that it has. */
+export interface GroupRecord extends Span {
+  readonly names: readonly string[];
+}
+
+export function hourOf(blockStartMs: number): number {
+  return Math.floor(blockStartMs / blockMs);
+}
+
+export function windowOf(blockStartMs: number, hours: number): Window {
+  return { startHour: Math.floor(hourOf(blockStartMs) / hours) * hours, hours };
+}
+
+/** The timestamps that a window can hold. Its last blocks end up to an hour after it. */
+export function rangeOfWindow({ startHour, hours }: Window): { startMs: number; endMs: number } {
+  return { startMs: startHour * blockMs, endMs: (startHour + hours + 1) * blockMs - 1 };
+}
+
+/** Returns the checksum of a span. It covers the position too, so that bytes which were written to the wrong place do not pass. */
+export function checksumOf(content: Uint8Array, at: number): number {
+  return crc32(content, at % 2 ** 32);
+}
+
+export function hasChecksum(span: Uint8Array, at: number): boolean {
+  const length = span.length - checksumBytes;
+  return length >= 0 && viewOf(span).getUint32(length, true) === checksumOf(span.subarray(0, length), at);
+}
+
+export function compressIndex(bytes: Uint8Array): Uint8Array {
+  return zstdCompressSync(bytes);
+}
+
+/** @param span - with its checksum */
+export function decompressIndex(span: Uint8Array): Buffer {
+  return zstdDecompressSync(span.subarray(0, -checksumBytes), { maxOutputLength: indexBytesMax });
+}
+
+export function segmentDamage(name: string, reason: string, cause?: unknown): StoreError {
+  return new StoreError("STORE_CORRUPT", `segments/${name}: ${reason}`, { cause });
+}

@@ -1,0 +1,111 @@
+import { decodeColumn } from "@mon/store/driver";
+import { decodePage, foldSamples, type Page, type Samples, type TimeSet } from "./page.ts";
+
+/** Samples of a series, and the number of timestamps at which its parts disagreed. */
+export interface JoinedSamples extends Samples {
+  readonly conflicts: number;
+}
+
+/** The largest slab, in samples. */
+const slabSamplesMax = 32_768;
+
+/** Decodes the parts of a series into one run. Consecutive series with the same time sets share one array of timestamps. */
+export class PageJoiner {
+  readonly #allocate: (length: number) => Float64Array;
+  #lastSets: readonly TimeSet[] = [];
+  #lastTails: readonly Float64Array[] = [];
+  /** The timestamps of those parts, or undefined when the parts overlap. */
+  #lastTimestampsMs: Float64Array | undefined;
+
+  /** @param allocate - provides the memory for the values of a series */
+  constructor(allocate: (length: number) => Float64Array) {
+    this.#allocate = allocate;
+  }
+
+  /**
+   * @param pages - in any order; the list may be reordered
+   * @param tails - decoded samples, which usually follow the pages
+   */
+  join(pages: Page[], tails: readonly Samples[]): JoinedSamples {
+    if (!areAscending(pages)) pages.sort(comparePages);
+    const timestampsMs = this.#timestampsOf(pages, tails);
+    if (timestampsMs === undefined) return foldSamples([...pages.map(decodePage), ...tails]);
+    const values = this.#allocate(timestampsMs.length);
+    let flags: Uint32Array | undefined;
+    let at = 0;
+    for (const { times, memory, start, end } of pages) {
+      const own = decodeColumn(memory, start, end, times.count, values, at);
+      if (own !== undefined) flags = withFlags(flags ?? new Uint32Array(values.length), own, at);
+      at += times.count;
+    }
+    for (const tail of tails) {
+      values.set(tail.values, at);
+      if (tail.flags !== undefined)
+        flags = withFlags(flags ?? new Uint32Array(values.length), tail.flags, at);
+      at += tail.values.length;
+    }
+    return { timestampsMs, values, flags, conflicts: 0 };
+  }
+
+  #timestampsOf(pages: readonly Page[], tails: readonly Samples[]): Float64Array | undefined {
+    if (this.#isRepeated(pages, tails)) return this.#lastTimestampsMs;
+    this.#lastSets = pages.map(({ times }) => times);
+    this.#lastTails = tails.map(({ timestampsMs }) => timestampsMs);
+    let length = 0;
+    for (const { count } of this.#lastSets) length += count;
+    for (const tail of this.#lastTails) length += tail.length;
+    const all = new Float64Array(length);
+    let isAscending = true;
+    let at = 0;
+    for (const set of this.#lastSets) {
+      set.decodeInto(all, at);
+      isAscending &&= at === 0 || all[at - 1]! < all[at]!;
+      at += set.count;
+    }
+    for (const tail of this.#lastTails) {
+      all.set(tail, at);
+      isAscending &&= at === 0 || all[at - 1]! < all[at]!;
+      at += tail.length;
+    }
+    this.#lastTimestampsMs = isAscending ? all : undefined;
+    return this.#lastTimestampsMs;
+  }
+
+  #isRepeated(pages: readonly Page[], tails: readonly Samples[]): boolean {
+    if (pages.length !== this.#lastSets.length || tails.length !== this.#lastTails.length) return false;
+    for (let i = 0; i < pages.length; i++) if (pages[i]!.times !== this.#lastSets[i]) return false;
+    for (let i = 0; i < tails.length; i++) if (tails[i]!.timestampsMs !== this.#lastTails[i]) return false;
+    return true;
+  }
+}
+
+/** Returns an allocator that cuts arrays from slabs. An array for each series would cost more than decoding a short one. */
+export function slabAllocator(): (length: number) => Float64Array {
+  let slab = new Float64Array(0);
+  let used = 0;
+  return (length) => {
+    if (used + length > slab.length) {
+      const size = Math.max(length, Math.min(4 * Math.max(slab.length, length), slabSamplesMax));
+      slab = new Float64Array(size);
+      used = 0;
+    }
+    used += length;
+    return slab.subarray(used - length, used);
+  };
+}
+
+/** Pages of one block come from segments in the order of their making, which is nearly always that of their samples. */
+function areAscending(pages: readonly Page[]): boolean {
+  for (let i = 1; i < pages.length; i++)
+    if (pages[i]!.times.blockStartMs < pages[i - 1]!.times.blockStartMs) return false;
+  return true;
+}
+
+function comparePages(a: Page, b: Page): number {
+  return a.times.blockStartMs - b.times.blockStartMs;
+}
+
+function withFlags(all: Uint32Array, own: Uint32Array, at: number): Uint32Array {
+  all.set(own, at);
+  return all;
+}

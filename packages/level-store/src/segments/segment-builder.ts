@@ -1,0 +1,177 @@
+import { blockMs, type Kind } from "@mon/store";
+import { ByteWriter, writeColumn } from "@mon/store/driver";
+import { firstFrom } from "../block-walk.ts";
+import { HostBlocks } from "../host-blocks.ts";
+import { checksumBytes, type SegmentInfo, windowOf } from "./format.ts";
+import { memoryOf, type Page, type Samples, TimeSet } from "./page.ts";
+import { SegmentWriter } from "./segment-writer.ts";
+import { PartNumbers, type SeriesPart } from "./series-parts.ts";
+
+/** Where new segments go. */
+export interface SegmentOutput {
+  readonly folder: string;
+  /** A number that no other job has. It starts the names of the files. */
+  readonly job: number;
+  readonly windowHours: number;
+}
+
+/** The pages of one window, in the order in which they were added. */
+interface PageTable {
+  readonly shapes: number[];
+  readonly targets: number[];
+  readonly kinds: Kind[];
+  readonly times: TimeSet[];
+  /** The values of a page end here in `bodies`. */
+  readonly ends: number[];
+  readonly bodies: ByteWriter;
+}
+
+/** The part of a series' samples that lies in one block. */
+interface Cut {
+  readonly from: number;
+  readonly to: number;
+  readonly times: TimeSet;
+  readonly table: PageTable;
+}
+
+export function segmentName(job: number, startHour: number): string {
+  return `${String(job).padStart(8, "0")}_${startHour}.seg`;
+}
+
+/**
+ * Makes segments from samples that come host by host. Pages are encoded as they come, while a host's samples are in the processor's
+ * cache, and are sorted by series when the files are written.
+ */
+export class SegmentBuilder {
+  readonly shapes: PartNumbers = new PartNumbers();
+  readonly targets: PartNumbers = new PartNumbers();
+  readonly #output: SegmentOutput;
+  /** By the first hour of the window. */
+  readonly #tables = new Map<number, PageTable>();
+  #last:
+    | { readonly hostId: string; readonly timestampsMs: Float64Array; readonly cuts: readonly Cut[] }
+    | undefined;
+
+  constructor(output: SegmentOutput) {
+    this.#output = output;
+  }
+
+  /**
+   * Adds samples of a series. Further samples of the same series must be in later blocks.
+   *
+   * @param shape - a number of {@link SegmentBuilder.shapes}
+   * @param target - a number of {@link SegmentBuilder.targets}
+   */
+  add(shape: number, target: number, kind: Kind, { timestampsMs, values, flags }: Samples): void {
+    for (const { from, to, times, table } of this.#cutsOf(this.targets.parts[target]!.name, timestampsMs)) {
+      const isWhole = to - from === values.length;
+      writeColumn(
+        table.bodies,
+        isWhole ? values : values.subarray(from, to),
+        flags?.subarray(from, to),
+        "fast",
+      );
+      table.shapes.push(shape);
+      table.targets.push(target);
+      table.kinds.push(kind);
+      table.times.push(times);
+      table.ends.push(table.bodies.length);
+    }
+  }
+
+  /** Writes one segment for each window that has samples. */
+  write(): SegmentInfo[] {
+    const shapeRanks = this.shapes.ranks();
+    const targetRanks = this.targets.ranks();
+    return [...this.#tables].flatMap(
+      ([startHour, table]) => this.#writeWindow(startHour, table, shapeRanks, targetRanks) ?? [],
+    );
+  }
+
+  #cutsOf(hostId: string, timestampsMs: Float64Array): readonly Cut[] {
+    const last = this.#last;
+    if (last?.hostId === hostId && areEqual(last.timestampsMs, timestampsMs)) return last.cuts;
+    const blocks = new HostBlocks(hostId);
+    const cuts: Cut[] = [];
+    for (let from = 0, to = 0; from < timestampsMs.length; from = to) {
+      const blockStartMs = blocks.startOf(timestampsMs[from]!);
+      to = firstFrom(timestampsMs, blockStartMs + blockMs);
+      const times = TimeSet.of(blockStartMs, timestampsMs.subarray(from, to));
+      cuts.push({ from, to, times, table: this.#tableOf(blockStartMs) });
+    }
+    this.#last = { hostId, timestampsMs, cuts };
+    return cuts;
+  }
+
+  #tableOf(blockStartMs: number): PageTable {
+    const { startHour } = windowOf(blockStartMs, this.#output.windowHours);
+    let table = this.#tables.get(startHour);
+    if (table === undefined) {
+      table = { shapes: [], targets: [], kinds: [], times: [], ends: [], bodies: new ByteWriter() };
+      this.#tables.set(startHour, table);
+    }
+    return table;
+  }
+
+  #writeWindow(
+    startHour: number,
+    { shapes, targets, kinds, times, ends, bodies }: PageTable,
+    shapeRanks: Int32Array,
+    targetRanks: Int32Array,
+  ): SegmentInfo | undefined {
+    const used = [...new Set(targets)].sort((a, b) => targetRanks[a]! - targetRanks[b]!);
+    const indexes = new Int32Array(targetRanks.length);
+    for (const [index, target] of used.entries()) indexes[target] = index;
+    const added = Int32Array.from(shapes.keys());
+    const order = sortedBy(sortedBy(added, targets, targetRanks), shapes, shapeRanks);
+    bodies.reserve(checksumBytes);
+    const memory = memoryOf(bodies.bytes);
+    const { folder, job, windowHours: hours } = this.#output;
+    using writer = new SegmentWriter({
+      folder,
+      name: segmentName(job, startHour),
+      startHour,
+      hours,
+      level: 0,
+      targets: used.map((target): SeriesPart => this.targets.parts[target]!),
+    });
+    for (let next = 0; next < order.length; ) {
+      const shape = shapes[order[next]!]!;
+      const target = targets[order[next]!]!;
+      const pages: Page[] = [];
+      for (
+        ;
+        next < order.length && shapes[order[next]!] === shape && targets[order[next]!] === target;
+        next++
+      ) {
+        const page = order[next]!;
+        pages.push({
+          times: times[page]!,
+          kind: kinds[page]!,
+          memory,
+          start: page === 0 ? 0 : ends[page - 1]!,
+          end: ends[page]!,
+        });
+      }
+      writer.addSeries(this.shapes.parts[shape]!, indexes[target]!, pages);
+    }
+    return writer.finish();
+  }
+}
+
+/** Sorts pages by the rank of one of their parts. It is a counting sort, and stable. */
+function sortedBy(pages: Int32Array, parts: readonly number[], ranks: Int32Array): Int32Array {
+  const starts = new Int32Array(ranks.length + 1);
+  for (let i = 0; i < pages.length; i++) starts[ranks[parts[pages[i]!]!]! + 1]!++;
+  for (let rank = 1; rank < starts.length; rank++) starts[rank]! += starts[rank - 1]!;
+  const sorted = new Int32Array(pages.length);
+  for (let i = 0; i < pages.length; i++) sorted[starts[ranks[parts[pages[i]!]!]!]!++] = pages[i]!;
+  return sorted;
+}
+
+export function areEqual(a: Float64Array, b: Float64Array): boolean {
+  if (a === b) return true;
+  if (a.length !== b.length) return false;
+  for (let i = 0; i < a.length; i++) if (a[i] !== b[i]) return false;
+  return true;
+}

@@ -1,0 +1,220 @@
+import { type FileHandle, open } from "node:fs/promises";
+import { join } from "node:path";
+import { StoreError } from "@mon/store";
+import type { ColumnMemory } from "@mon/store/driver";
+import { viewOf } from "../key.ts";
+import type { ExtentLayout } from "./extent-layout.ts";
+import { FifoCache } from "./fifo-cache.ts";
+import {
+  checksumBytes,
+  decompressIndex,
+  hasChecksum,
+  type SegmentInfo,
+  type Span,
+  segmentDamage,
+} from "./format.ts";
+import { type Encoded, memoryOf } from "./page.ts";
+import { Directory, Group } from "./segment-index.ts";
+
+/** The caches that the segments of a store share. They are separate, so that a large read does not evict the indexes. */
+export interface SegmentCaches {
+  readonly blocks: FifoCache;
+  readonly indexes: FifoCache;
+}
+
+export function createCaches(blockBytes: number, indexBytes: number): SegmentCaches {
+  return { blocks: new FifoCache(blockBytes), indexes: new FifoCache(indexBytes) };
+}
+
+/** Blocks by their position in the file. One that is damaged is absent. */
+export type Blocks = ReadonlyMap<number, ColumnMemory>;
+
+/** Two spans are read together when the gap between them is at most this long, up to a size. */
+const gapBytesMax = 8_192;
+const readBytesMax = 512 * 1024;
+/** Node's thread pool has four threads, and the journal's syncs need one of them. */
+const readsAtOnce = 2;
+/** The directory is followed by its length and a checksum. */
+const footerBytes = 4 + checksumBytes;
+
+/** Reads a segment. The file is open only during a read, so the number of segments is not limited by descriptors. */
+export class SegmentFile {
+  readonly info: SegmentInfo;
+  readonly #path: string;
+  readonly #caches: SegmentCaches;
+  readonly #blocks = new Map<number, ColumnMemory>();
+  readonly #groups = new Map<number, Group>();
+  #directory: Promise<Directory> | undefined;
+
+  constructor(folder: string, info: SegmentInfo, caches: SegmentCaches) {
+    this.info = info;
+    this.#path = join(folder, info.name);
+    this.#caches = caches;
+  }
+
+  /** Describes a file that the list of segments lacks, from its footer. @throws {StoreError} STORE_CORRUPT */
+  static async describe(folder: string, name: string): Promise<SegmentInfo> {
+    await using file = await open(join(folder, name), "r");
+    const { size: bytes } = await file.stat();
+    const footer = await readAt(file, Math.max(0, bytes - footerBytes), footerBytes);
+    const trailerBytes =
+      footer.length < footerBytes ? bytes : viewOf(footer).getUint32(0, true) + footerBytes;
+    if (2 * trailerBytes > bytes) throw segmentDamage(name, "the file has no footer");
+    const sizes = { name, bytes, trailerBytes, startHour: 0, hours: 0, level: 0, partitions: 0 };
+    const { startHour, hours, level, hosts } = await new SegmentFile(
+      folder,
+      sizes,
+      createCaches(0, 0),
+    ).directory();
+    let partitions = 0;
+    for (const host of hosts.values()) for (let left = host.hours; left !== 0; left &= left - 1) partitions++;
+    return { ...sizes, startHour, hours, level, partitions };
+  }
+
+  /** The spans of the two copies of the directory. */
+  get trailers(): readonly Span[] {
+    const { bytes, trailerBytes: size } = this.info;
+    return [2, 1].map((copies) => ({ at: bytes - copies * size, size }));
+  }
+
+  /** @throws {StoreError} STORE_CORRUPT when the file is missing, or both copies are damaged */
+  directory(): Promise<Directory> {
+    if (this.#directory !== undefined) return this.#directory;
+    const loading = this.#loadDirectory();
+    this.#directory = loading;
+    const forget = (): void => {
+      this.#directory = undefined;
+    };
+    loading.then(({ memoryBytes }) => this.#caches.indexes.add(memoryBytes, forget), forget);
+    return loading;
+  }
+
+  async #loadDirectory(): Promise<Directory> {
+    for (const span of this.trailers) {
+      const trailer = (await this.readSpans([span])).get(span.at)?.bytes;
+      if (trailer !== undefined)
+        return this.#parsed(() => new Directory(decompressIndex(trailer.subarray(0, -4))));
+    }
+    throw unreadableFile(this.info.name);
+  }
+
+  /** Loads the indexes of groups. @returns them in the order given; undefined for one that is damaged */
+  async groups(spans: readonly Span[]): Promise<(Group | undefined)[]> {
+    const found = spans.map(({ at }) => this.#groups.get(at));
+    if (!found.includes(undefined)) return found;
+    const read = await this.readSpans(spans.filter((_, i) => found[i] === undefined));
+    return spans.map(({ at }, i) => {
+      const bytes = read.get(at)?.bytes;
+      if (bytes === undefined) return found[i];
+      const group = this.#parsed(() => new Group(decompressIndex(bytes)));
+      this.#groups.set(at, group);
+      this.#caches.indexes.add(group.memoryBytes, () => this.#groups.delete(at));
+      return group;
+    });
+  }
+
+  /** Loads blocks, from the cache where it has them. */
+  async blocks(spans: Iterable<Span>): Promise<Blocks> {
+    const found = new Map<number, ColumnMemory>();
+    const absent: Span[] = [];
+    for (const span of spans) {
+      const cached = this.#blocks.get(span.at);
+      if (cached === undefined) absent.push(span);
+      else found.set(span.at, cached);
+    }
+    await this.#read(absent, (blocks, bytes) => {
+      for (const [at, block] of blocks) {
+        found.set(at, block);
+        this.#blocks.set(at, block);
+      }
+      // The blocks of one read share its buffer, so they are evicted together.
+      const positions = [...blocks.keys()];
+      this.#caches.blocks.add(bytes, () => {
+        for (const at of positions) this.#blocks.delete(at);
+      });
+    });
+    return found;
+  }
+
+  /** Reads spans from the disk, and verifies their checksums. */
+  async readSpans(spans: readonly Span[]): Promise<Blocks> {
+    const found = new Map<number, ColumnMemory>();
+    await this.#read(spans, (blocks) => {
+      for (const [at, block] of blocks) found.set(at, block);
+    });
+    return found;
+  }
+
+  async #read(spans: readonly Span[], onRead: (blocks: Blocks, bytes: number) => void): Promise<void> {
+    if (spans.length === 0) return;
+    await using file = await open(this.#path, "r").catch((error: NodeJS.ErrnoException) => {
+      if (error.code !== "ENOENT") throw error;
+      return undefined;
+    });
+    // All spans of a missing file count as damaged.
+    if (file === undefined) return;
+    const reads = coalesced(spans.filter(({ at, size }) => at + size <= this.info.bytes));
+    const work = async (): Promise<void> => {
+      for (const together of reads) {
+        const first = together[0]!.at;
+        const last = together.at(-1)!;
+        const bytes = await readAt(file, first, last.at + last.size - first);
+        const blocks = new Map<number, ColumnMemory>();
+        for (const { at, size } of together) {
+          const block = bytes.subarray(at - first, at - first + size);
+          if (block.length === size && hasChecksum(block, at)) blocks.set(at, memoryOf(block));
+        }
+        onRead(blocks, bytes.length);
+      }
+    };
+    await Promise.all(Array.from({ length: readsAtOnce }, work));
+  }
+
+  #parsed<T>(parse: () => T): T {
+    try {
+      return parse();
+    } catch (cause) {
+      if (cause instanceof StoreError && cause.code === "STORE_VERSION_UNKNOWN") throw cause;
+      throw segmentDamage(this.info.name, "an index cannot be decoded", cause);
+    }
+  }
+}
+
+export function unreadableFile(name: string): StoreError {
+  return segmentDamage(name, "the file is missing or truncated, or its directory is damaged");
+}
+
+/** Returns the bytes of an extent, or undefined when its block is damaged. */
+export function extentIn(blocks: Blocks, layout: ExtentLayout, extent: number): Encoded | undefined {
+  const memory = blocks.get(layout.blockOf(extent).at);
+  if (memory === undefined) return undefined;
+  const start = layout.offsets[extent]!;
+  return { memory, start, end: start + layout.lengths[extent]! };
+}
+
+function* coalesced(spans: readonly Span[]): Generator<readonly Span[]> {
+  let together: Span[] = [];
+  for (const span of spans.toSorted((a, b) => a.at - b.at)) {
+    const last = together.at(-1);
+    if (
+      last !== undefined &&
+      (span.at - last.at - last.size > gapBytesMax || span.at - together[0]!.at > readBytesMax)
+    ) {
+      yield together;
+      together = [];
+    }
+    together.push(span);
+  }
+  if (together.length > 0) yield together;
+}
+
+/** Returns fewer bytes than `size` when the file ends before. */
+async function readAt(file: FileHandle, at: number, size: number): Promise<Uint8Array> {
+  const bytes = new Uint8Array(Buffer.allocUnsafeSlow(size).buffer);
+  for (let length = 0; length < size; ) {
+    const { bytesRead } = await file.read(bytes, length, size - length, at + length);
+    if (bytesRead === 0) return bytes.subarray(0, length);
+    length += bytesRead;
+  }
+  return bytes;
+}

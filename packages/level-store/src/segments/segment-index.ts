@@ -1,0 +1,143 @@
+/** The decoded directory of a segment and the indexes of its groups. */
+import { blockMs, StoreError } from "@mon/store";
+import { ByteReader } from "@mon/store/driver";
+import { HostBlocks } from "../host-blocks.ts";
+import { ExtentLayout } from "./extent-layout.ts";
+import { type DirectoryRecord, type GroupRecord, segmentVersion, type Window } from "./format.ts";
+import { type BlockTimes, type Encoded, TimeSet } from "./page.ts";
+import { partFromKey, type SeriesPart } from "./series-parts.ts";
+
+/** A host in a segment. */
+export interface SegmentHost {
+  readonly hostId: string;
+  /** The index of its time sets in {@link Directory.times}. */
+  readonly index: number;
+  /** It has one bit for each hour of the window in which the host has samples. */
+  readonly hours: number;
+  /** The start of the host's block in the first hour of the window. */
+  readonly firstBlockMs: number;
+  readonly minMs: number;
+  readonly maxMs: number;
+  /** The indexes of its targets. */
+  readonly targets: number[];
+}
+
+/** The approximate memory of a decoded target, host or shape, beyond its text. */
+const partBytes = 250;
+
+export class Directory implements Window {
+  readonly startHour: number;
+  readonly hours: number;
+  readonly level: number;
+  readonly targets: readonly SeriesPart[];
+  readonly hosts: Map<string, SegmentHost> = new Map();
+  readonly times: ExtentLayout;
+  readonly groups: readonly GroupRecord[];
+  /** By metric name: the indexes of the groups that have it. */
+  readonly groupsOfName: Map<string, number[]> = new Map();
+  readonly memoryBytes: number;
+
+  /** @throws {StoreError} STORE_VERSION_UNKNOWN */
+  constructor(json: Buffer) {
+    const record: DirectoryRecord = JSON.parse(json.toString());
+    if (record.version !== segmentVersion) {
+      const remedy = "a newer version of mon wrote it: open it with that version";
+      throw new StoreError("STORE_VERSION_UNKNOWN", `a segment has format ${record.version}; ${remedy}`);
+    }
+    this.startHour = record.startHour;
+    this.hours = record.hours;
+    this.level = record.level;
+    this.groups = record.groups;
+    this.targets = record.targets.map(partFromKey);
+    const windowMs = record.startHour * blockMs;
+    for (const [index, [hostId, hours, minMs, maxMs]] of record.hosts.entries()) {
+      const firstBlockMs = new HostBlocks(hostId).startOf(windowMs + blockMs - 1);
+      this.hosts.set(hostId, { hostId, index, hours, firstBlockMs, minMs, maxMs, targets: [] });
+    }
+    for (const [index, { name }] of this.targets.entries()) this.hosts.get(name)?.targets.push(index);
+    this.times = new ExtentLayout(
+      record.timesAt,
+      Uint32Array.from(record.hosts, (host) => host[4]),
+    );
+    for (const [index, { names }] of record.groups.entries()) {
+      for (const name of names) {
+        const groups = this.groupsOfName.get(name);
+        if (groups === undefined) this.groupsOfName.set(name, [index]);
+        else groups.push(index);
+      }
+    }
+    this.memoryBytes = 2 * json.length + partBytes * (this.targets.length + this.hosts.size);
+  }
+}
+
+/** Reads a host's time sets. @param hours - one bit for each hour that is wanted. @returns them by hour of the window */
+export function readTimes(
+  host: SegmentHost,
+  { memory, start, end }: Encoded,
+  hours: number,
+): (BlockTimes | undefined)[] {
+  const reader = new ByteReader(memory.bytes, start, end);
+  const blocks: (BlockTimes | undefined)[] = [];
+  for (let hour = 0; hours >>> hour !== 0; hour++) {
+    const blockStartMs = host.firstBlockMs + hour * blockMs;
+    const sets: TimeSet[] = [];
+    const count = (host.hours >>> hour) & 1 ? reader.count() : 0;
+    for (let i = 0; i < count; i++) sets.push(TimeSet.read(reader, memory, blockStartMs));
+    blocks.push((hours >>> hour) & 1 ? { blockStartMs, sets } : undefined);
+  }
+  return blocks;
+}
+
+/** The index of consecutive series: their shapes, and for each shape its extents in order of target. */
+export class Group {
+  readonly shapeCount: number;
+  /** By shape: the index of its first extent. One more entry has the number of extents. */
+  readonly firstExtents: Uint32Array;
+  /** These three are by extent. `hours` has one bit for each hour from its first to its last page. */
+  readonly targets: Uint32Array;
+  readonly kinds: Uint32Array;
+  readonly hours: Int32Array;
+  readonly layout: ExtentLayout;
+  readonly memoryBytes: number;
+  /** A key is replaced by its shape when that is first needed. */
+  readonly #shapes: (string | SeriesPart)[];
+
+  constructor(index: Buffer) {
+    const reader = new ByteReader(index);
+    const dataAt = reader.varint();
+    this.shapeCount = reader.count();
+    this.firstExtents = new Uint32Array(this.shapeCount + 1);
+    let count = 0;
+    for (let shape = 1; shape <= this.shapeCount; shape++) {
+      count += reader.count();
+      this.firstExtents[shape] = count;
+    }
+    if (count > reader.remaining)
+      throw new RangeError(`${count} extents do not fit into ${reader.remaining} bytes`);
+    this.targets = new Uint32Array(count);
+    this.kinds = new Uint32Array(count);
+    this.hours = new Int32Array(count);
+    const lengths = new Uint32Array(count);
+    for (let shape = 0, extent = 0; shape < this.shapeCount; shape++) {
+      for (let target = 0; extent < this.firstExtents[shape + 1]!; extent++) {
+        target += reader.varint();
+        this.targets[extent] = target;
+        this.kinds[extent] = reader.varint();
+        const first = reader.byte();
+        this.hours[extent] = (2 << reader.byte()) - (1 << first);
+        lengths[extent] = reader.varint();
+      }
+    }
+    this.layout = new ExtentLayout(dataAt, lengths);
+    this.#shapes = index.toString("utf8", reader.position).split("\n");
+    this.memoryBytes = 2 * index.length + 32 * count + partBytes * this.shapeCount;
+  }
+
+  shape(index: number): SeriesPart {
+    const known = this.#shapes[index]!;
+    if (typeof known !== "string") return known;
+    const shape = partFromKey(known);
+    this.#shapes[index] = shape;
+    return shape;
+  }
+}

@@ -1,0 +1,237 @@
+import { mkdir, readdir, rm } from "node:fs/promises";
+import { join } from "node:path";
+import { blockMs, type Partition, StoreError, type TimeRange } from "@mon/store";
+import type { Batch } from "../batch.ts";
+import type { Database } from "../database.ts";
+import { syncDirectory } from "../durable-file.ts";
+import { endOfSpace, hostKey, maxInstantMs, singleKey, space } from "../key.ts";
+import { jsonOfPayload, jsonPayload, unseal } from "../record.ts";
+import { hourOf, rangeOfWindow, type SegmentInfo, segmentDamage } from "./format.ts";
+import { createCaches, type SegmentCaches, SegmentFile, unreadableFile } from "./segment-file.ts";
+import type { Directory } from "./segment-index.ts";
+import type { Hidden } from "./visibility.ts";
+
+/** A live segment. */
+export class Segment implements Hidden {
+  readonly info: SegmentInfo;
+  readonly file: SegmentFile;
+  trimmedMs: number = Number.NEGATIVE_INFINITY;
+  readonly removed: Map<string, number> = new Map();
+  removedPartitions = 0;
+  /** A damaged segment is left out of merges, which would hide the loss. */
+  isDamaged = false;
+  /** The number of readers. The file is deleted when the segment has left the list and has none. */
+  pins = 0;
+
+  constructor(file: SegmentFile) {
+    this.info = file.info;
+    this.file = file;
+  }
+
+  overlaps({ startMs, endMs }: TimeRange): boolean {
+    const own = rangeOfWindow(this.info);
+    return own.startMs <= endMs && own.endMs >= startMs;
+  }
+
+  /** Returns the directory, or undefined when the segment is lost as a whole. Reads name that loss. */
+  async readableDirectory(onDamage?: (reason: string) => void): Promise<Directory | undefined> {
+    try {
+      return await this.file.directory();
+    } catch (error) {
+      if (!(error instanceof StoreError && error.code === "STORE_CORRUPT")) throw error;
+      this.isDamaged = true;
+      onDamage?.(this.describeLoss(error.message));
+      return undefined;
+    }
+  }
+
+  /** Adds the times that damage may have affected to its description. */
+  describeLoss(damage: string): string {
+    const { startMs, endMs } = rangeOfWindow(this.info);
+    const [from, to] = [startMs, endMs].map(
+      (ms) => new Date(Math.max(-maxInstantMs, Math.min(ms, maxInstantMs))),
+    );
+    return `${damage}; samples from ${from!.toISOString()} to ${to!.toISOString()} may be missing`;
+  }
+
+  /** Marks the segment as damaged. @returns a description of the loss */
+  noteDamagedBlock(): string {
+    this.isDamaged = true;
+    return this.describeLoss(segmentDamage(this.info.name, "a block does not pass its checksum").message);
+  }
+
+  /** Hides hours of a host, given as one bit each. */
+  remove(hostId: string, hours: number): void {
+    const known = this.removed.get(hostId) ?? 0;
+    for (let added = hours & ~known; added !== 0; added &= added - 1) this.removedPartitions++;
+    this.removed.set(hostId, known | hours);
+  }
+}
+
+/** Segments whose files stay until they are released. */
+export interface PinnedSegments extends Disposable {
+  readonly segments: readonly Segment[];
+}
+
+/** The payload of a `g` record. */
+type SegmentRecord = SegmentInfo & { readonly trimmedMs?: number };
+/** The payload of a `t` record. */
+type RemovalRecord = readonly [segment: string, hostId: string, hours: number];
+
+const fileName = /^(\d+)_-?\d+\.seg$/;
+
+/** The live segments of a directory. LevelDB records which they are, and what of them is hidden. */
+export class SegmentList {
+  readonly folder: string;
+  readonly #caches: SegmentCaches;
+  /** The oldest first. It is replaced, never changed. */
+  #segments: readonly Segment[] = [];
+  /** Segments that have left the list, and still have readers. */
+  readonly #retired = new Set<Segment>();
+  /** Files that were in the folder at opening, and not in the list. */
+  #unlisted: string[] = [];
+  #lastJob = 0;
+  /** Descriptions of the listed segments whose files were missing at opening. */
+  readonly missing: string[] = [];
+
+  private constructor(directory: string, cacheBytes: number) {
+    this.folder = join(directory, "segments");
+    this.#caches = createCaches(cacheBytes / 2, cacheBytes);
+  }
+
+  static async load(
+    database: Database,
+    cacheBytes: number,
+    onDamage: (reason: string) => void,
+  ): Promise<SegmentList> {
+    const list = new SegmentList(database.directory, cacheBytes);
+    const byName = new Map<string, Segment>();
+    for await (const { trimmedMs, ...info } of records<SegmentRecord>(database, space.segment, onDamage)) {
+      const segment = list.create(info);
+      segment.trimmedMs = trimmedMs ?? segment.trimmedMs;
+      byName.set(info.name, segment);
+    }
+    for await (const [name, hostId, hours] of records<RemovalRecord>(database, space.removal, onDamage))
+      byName.get(name)?.remove(hostId, hours);
+    list.#segments = [...byName.values()];
+    const files = await readdir(list.folder).catch((error: NodeJS.ErrnoException) => {
+      if (error.code !== "ENOENT") throw error;
+      return [];
+    });
+    list.#unlisted = files.filter((name) => fileName.test(name) && !byName.has(name));
+    const present = new Set(files);
+    for (const segment of byName.values()) {
+      const { name } = segment.info;
+      if (!present.has(name)) list.missing.push(segment.describeLoss(unreadableFile(name).message));
+    }
+    for (const name of [...list.#unlisted, ...byName.keys()])
+      list.#lastJob = Math.max(list.#lastJob, Number(fileName.exec(name)![1]));
+    return list;
+  }
+
+  get all(): readonly Segment[] {
+    return this.#segments;
+  }
+
+  /** Returns a number for the names of new files. */
+  nextJob(): number {
+    return ++this.#lastJob;
+  }
+
+  /** Makes a segment that is not in the list yet. */
+  create(info: SegmentInfo): Segment {
+    return new Segment(new SegmentFile(this.folder, info, this.#caches));
+  }
+
+  /** Adds the unlisted files to the list, after LevelDB may have lost records. Samples that are there twice are folded by reads. */
+  async adoptUnlisted(): Promise<void> {
+    for (const name of this.#unlisted.splice(0)) {
+      try {
+        this.replace([], [this.create(await SegmentFile.describe(this.folder, name))]);
+      } catch (error) {
+        // A crash has interrupted the writing of that file.
+        if (!(error instanceof StoreError && error.code === "STORE_CORRUPT")) throw error;
+      }
+    }
+  }
+
+  /** Makes the folder, and deletes the files of jobs that a crash interrupted. */
+  async prepareFolder(): Promise<void> {
+    if ((await mkdir(this.folder, { recursive: true })) !== undefined)
+      await syncDirectory(join(this.folder, ".."));
+    for (const name of this.#unlisted.splice(0)) await rm(join(this.folder, name), { force: true });
+  }
+
+  /** Pins the segments that may have samples in a range, or all. */
+  pin(range?: TimeRange): PinnedSegments {
+    const segments =
+      range === undefined ? this.#segments : this.#segments.filter((one) => one.overlaps(range));
+    for (const segment of segments) segment.pins++;
+    return {
+      segments,
+      [Symbol.dispose]: () => {
+        for (const segment of segments) segment.pins--;
+        this.#deleteUnread();
+      },
+    };
+  }
+
+  /** Changes the list in memory. New segments take the place of the first one that goes, so the list stays in order of age. */
+  replace(gone: readonly Segment[], added: readonly Segment[]): void {
+    const at = gone.length === 0 ? this.#segments.length : this.#segments.indexOf(gone[0]!);
+    this.#segments = this.#segments.toSpliced(at, 0, ...added).filter((segment) => !gone.includes(segment));
+    for (const segment of gone) this.#retired.add(segment);
+    this.#deleteUnread();
+  }
+
+  #deleteUnread(): void {
+    for (const segment of this.#retired) {
+      if (segment.pins > 0) continue;
+      this.#retired.delete(segment);
+      // A file that cannot be deleted now is not in the list, so the next open deletes it.
+      rm(join(this.folder, segment.info.name), { force: true }).catch(() => {});
+    }
+  }
+}
+
+export function putSegment(batch: Batch, segment: Segment): void {
+  const { info, trimmedMs } = segment;
+  const record: SegmentRecord = Number.isFinite(trimmedMs) ? { ...info, trimmedMs } : info;
+  batch.put(hostKey(space.segment, info.name), jsonPayload(record));
+  for (const hostId of segment.removed.keys()) putRemoval(batch, segment, hostId);
+}
+
+export function putRemoval(batch: Batch, { info, removed }: Segment, hostId: string, added = 0): void {
+  const record: RemovalRecord = [info.name, hostId, (removed.get(hostId) ?? 0) | added];
+  batch.put(hostKey(space.removal, info.name, hostId), jsonPayload(record));
+}
+
+export function deleteSegment(batch: Batch, { info, removed }: Segment): void {
+  batch.delete(hostKey(space.segment, info.name));
+  for (const hostId of removed.keys()) batch.delete(hostKey(space.removal, info.name, hostId));
+}
+
+/** Returns the bit of a partition's hour in a segment; 0 when the window does not have that hour. */
+export function hourBitOf({ info }: Segment, { blockStartMs }: Partition): number {
+  const hour = hourOf(blockStartMs) - info.startHour;
+  return hour >= 0 && hour < info.hours ? 1 << hour : 0;
+}
+
+/** Whether a block of a segment may end at or before a time. */
+export function mayEndBy({ info }: Segment, timeMs: number): boolean {
+  return (info.startHour + 1) * blockMs <= timeMs;
+}
+
+async function* records<T>(
+  database: Database,
+  first: number,
+  onDamage: (reason: string) => void,
+): AsyncGenerator<T> {
+  for await (const entries of database.scan({ gte: singleKey(first), lt: endOfSpace(first) }, { onDamage })) {
+    for (const [key, value] of entries) {
+      const payload = unseal(key, value);
+      if (payload === undefined) onDamage("a record of the list of segments does not pass its checksum");
+      else yield jsonOfPayload<T>(payload);
+    }
+  }
+}

@@ -1,0 +1,248 @@
+import { closeSync, fdatasyncSync, openSync, rmSync, writeSync } from "node:fs";
+import { join } from "node:path";
+import { ByteWriter } from "@mon/store/driver";
+import {
+  blockBytesMin,
+  checksumOf,
+  compressIndex,
+  type DirectoryRecord,
+  type GroupRecord,
+  type HostRecord,
+  hourOf,
+  hourRadix,
+  type SegmentInfo,
+  segmentVersion,
+  type Window,
+} from "./format.ts";
+import { type Page, putEncoded, type TimeSet } from "./page.ts";
+import type { SeriesPart } from "./series-parts.ts";
+
+/** An extent is closed at this size, so that a short range of a dense series does not read all of it. */
+const extentBytesMin = 4_096;
+/** A group is closed between two metrics at the first size, and between two shapes at the second or at `groupBytesMax`. */
+const groupExtents = { min: 256, max: 4_096 } as const;
+const groupBytesMax = 2 * 1024 * 1024;
+/** The shared time sets of a partition. Further sets are stored in their pages, so that a query for one series need not read them. */
+const sharedSetsMax = 64;
+const writeBytesMin = 256 * 1024;
+
+/** The time sets of a host. */
+interface WrittenHost {
+  readonly hostId: string;
+  /** By hour of the window: the shared sets by their encoded bytes. */
+  readonly hours: (Map<string, TimeSet> | undefined)[];
+  minMs: number;
+  maxMs: number;
+}
+
+/** What to write. */
+export interface NewSegment extends Window {
+  readonly folder: string;
+  readonly name: string;
+  readonly level: number;
+  /** Ascending by key. Series refer to them by index. */
+  readonly targets: readonly SeriesPart[];
+}
+
+/** Writes a segment file from front to back. Series must be added in ascending order of shape key and target. */
+export class SegmentWriter implements Disposable {
+  readonly #segment: NewSegment;
+  readonly #fd: number;
+  /** The bytes from position `#writtenBytes` on. */
+  readonly #out = new ByteWriter();
+  #writtenBytes = 0;
+  #blockStart = 0;
+  readonly #groups: GroupRecord[] = [];
+  readonly #hostOfTarget: readonly WrittenHost[];
+  #group = newGroup(0);
+  #timestampsMs = new Float64Array(0);
+  #isFinished = false;
+
+  constructor(segment: NewSegment) {
+    this.#segment = segment;
+    let host: WrittenHost | undefined;
+    this.#hostOfTarget = segment.targets.map(({ name }) => {
+      if (host?.hostId !== name)
+        host = { hostId: name, hours: [], minMs: Number.POSITIVE_INFINITY, maxMs: Number.NEGATIVE_INFINITY };
+      return host;
+    });
+    this.#fd = openSync(join(segment.folder, segment.name), "wx");
+  }
+
+  /** @param pages - at least one, ascending by block, and one for each block at most */
+  addSeries(shape: SeriesPart, target: number, pages: readonly Page[]): void {
+    if (shape.key !== this.#group.shapes.at(-1)) this.#beginShape(shape);
+    const out = this.#out;
+    const group = this.#group;
+    const host = this.#hostOfTarget[target]!;
+    for (let next = 0; next < pages.length; ) {
+      const start = out.length;
+      const firstHour = this.#hourOf(pages[next]!.times);
+      const { kind } = pages[next]!;
+      let hour = firstHour;
+      for (; pages[next]?.kind === kind && out.length - start < extentBytesMin; next++) {
+        const page = pages[next]!;
+        hour = this.#hourOf(page.times);
+        page.times.writtenAs ??= this.#share(host, hour, page.times);
+        out.varint(page.times.writtenAs * hourRadix + hour);
+        if (page.times.writtenAs === 0) page.times.write(out);
+        putEncoded(out, page);
+      }
+      group.extents.varint(target - group.lastTarget);
+      group.extents.varint(kind);
+      group.extents.byte(firstHour);
+      group.extents.byte(hour);
+      group.extents.varint(out.length - start);
+      group.lastTarget = target;
+      group.counts[group.counts.length - 1]!++;
+      group.count++;
+      this.#endExtent();
+    }
+  }
+
+  /** Writes the rest and syncs the file. The caller syncs the folder. @returns undefined when no series was added */
+  finish(): SegmentInfo | undefined {
+    this.#endGroup();
+    if (this.#groups.length === 0) return undefined;
+    const { name, level, startHour, hours, targets } = this.#segment;
+    const timesAt = this.#position;
+    const written = [...new Set(this.#hostOfTarget)].filter((host) => host.hours.length > 0);
+    const hosts = written.map((host) => this.#writeTimes(host));
+    this.#endBlock();
+    const directory: DirectoryRecord = {
+      version: segmentVersion,
+      startHour,
+      hours,
+      level,
+      targets: targets.map(({ key }) => key),
+      hosts,
+      timesAt,
+      groups: this.#groups,
+    };
+    // Nothing can be found without the directory, so it is stored twice.
+    const compressed = compressIndex(Buffer.from(JSON.stringify(directory)));
+    const trailerAt = this.#position;
+    for (let copy = 0; copy < 2; copy++) {
+      this.#out.put(compressed);
+      this.#out.word(compressed.length);
+      this.#endBlock();
+    }
+    this.#write();
+    fdatasyncSync(this.#fd);
+    this.#isFinished = true;
+    const bytes = this.#position;
+    const partitions = written.reduce((sum, host) => sum + host.hours.filter(Boolean).length, 0);
+    return { name, startHour, hours, level, partitions, bytes, trailerBytes: (bytes - trailerAt) / 2 };
+  }
+
+  /** Closes the file, and removes it unless it was finished. */
+  [Symbol.dispose](): void {
+    closeSync(this.#fd);
+    if (!this.#isFinished) rmSync(join(this.#segment.folder, this.#segment.name), { force: true });
+  }
+
+  get #position(): number {
+    return this.#writtenBytes + this.#out.length;
+  }
+
+  #hourOf({ blockStartMs }: TimeSet): number {
+    return hourOf(blockStartMs) - this.#segment.startHour;
+  }
+
+  /** @returns the number of the shared set with these timestamps, from 1; 0 when the partition has no room for another */
+  #share(host: WrittenHost, hour: number, times: TimeSet): number {
+    const sets = host.hours[hour] ?? new Map<string, TimeSet>();
+    host.hours[hour] = sets;
+    const { memory, start, end } = times.encoded;
+    const { buffer, byteOffset } = memory.bytes;
+    const key = `${times.count}:${Buffer.from(buffer, byteOffset + start, end - start).toString("latin1")}`;
+    const known = sets.get(key);
+    if (known !== undefined) return known.writtenAs!;
+    if (this.#timestampsMs.length < times.count) this.#timestampsMs = new Float64Array(2 * times.count);
+    times.decodeInto(this.#timestampsMs, 0);
+    host.minMs = Math.min(host.minMs, this.#timestampsMs[0]!);
+    host.maxMs = Math.max(host.maxMs, this.#timestampsMs[times.count - 1]!);
+    return sets.size === sharedSetsMax ? 0 : sets.set(key, times).size;
+  }
+
+  #beginShape({ key, name }: SeriesPart): void {
+    const { count, names, dataAt } = this.#group;
+    const isFull = count >= (name === names.at(-1) ? groupExtents.max : groupExtents.min);
+    if (isFull || this.#position - dataAt >= groupBytesMax) this.#endGroup();
+    const group = this.#group;
+    if (name !== group.names.at(-1)) group.names.push(name);
+    group.shapes.push(key);
+    group.counts.push(0);
+    group.lastTarget = 0;
+  }
+
+  #endGroup(): void {
+    const { dataAt, names, shapes, counts, count, extents } = this.#group;
+    if (count === 0) return;
+    this.#endBlock();
+    const index = new ByteWriter();
+    index.varint(dataAt);
+    index.varint(counts.length);
+    for (const ofShape of counts) index.varint(ofShape);
+    index.put(extents.bytes.subarray(0, extents.length));
+    index.text(shapes.join("\n"));
+    const at = this.#position;
+    this.#out.put(compressIndex(index.bytes.subarray(0, index.length)));
+    this.#endBlock();
+    this.#groups.push({ at, size: this.#position - at, names });
+    this.#group = newGroup(this.#position);
+  }
+
+  #writeTimes({ hostId, hours, minMs, maxMs }: WrittenHost): HostRecord {
+    const out = this.#out;
+    const start = out.length;
+    let mask = 0;
+    for (const [hour, sets] of hours.entries()) {
+      if (sets === undefined) continue;
+      mask |= 1 << hour;
+      out.varint(sets.size);
+      for (const set of sets.values()) set.write(out);
+    }
+    const bytes = out.length - start;
+    this.#endExtent();
+    return [hostId, mask, minMs, maxMs, bytes];
+  }
+
+  /** `ExtentLayout` repeats this rule. */
+  #endExtent(): void {
+    if (this.#out.length - this.#blockStart >= blockBytesMin) this.#endBlock();
+  }
+
+  #endBlock(): void {
+    const out = this.#out;
+    if (out.length === this.#blockStart) return;
+    out.word(
+      checksumOf(out.bytes.subarray(this.#blockStart, out.length), this.#writtenBytes + this.#blockStart),
+    );
+    if (out.length >= writeBytesMin) this.#write();
+    this.#blockStart = out.length;
+  }
+
+  #write(): void {
+    const out = this.#out;
+    for (let at = 0; at < out.length; ) at += writeSync(this.#fd, out.bytes, at, out.length - at);
+    this.#writtenBytes += out.length;
+    out.clear();
+  }
+}
+
+/** The index of the group that is being written. */
+interface OpenGroup {
+  readonly dataAt: number;
+  readonly names: string[];
+  readonly shapes: string[];
+  /** The number of extents of each shape. */
+  readonly counts: number[];
+  readonly extents: ByteWriter;
+  count: number;
+  lastTarget: number;
+}
+
+function newGroup(dataAt: number): OpenGroup {
+  return { dataAt, names: [], shapes: [], counts: [], extents: new ByteWriter(), count: 0, lastTarget: 0 };
+}

@@ -1,0 +1,81 @@
+/**
+ * A segment stores a series as two parts. The target is the host and the labels that name it, and the shape is the metric name and
+ * all other labels. A fleet has few shapes and few targets for its number of series, so matchers are evaluated on these.
+ */
+import type { Kind, Label, Series } from "@mon/store";
+
+/** A shape or a target. */
+export interface SeriesPart {
+  /** A JSON array of the name and of each label's name and value. Segments are sorted by it. */
+  readonly key: string;
+  /** The metric name of a shape, or the host id of a target. */
+  readonly name: string;
+  readonly labels: readonly Label[];
+}
+
+/** The labels that belong to the target. They are part of the format, because they decide the order of series. */
+export const targetLabels: ReadonlySet<string> = new Set(["host", "host_id", "host_name", "instance"]);
+
+export function partOf(name: string, labels: readonly Label[]): SeriesPart {
+  const texts = [name];
+  for (const label of labels) texts.push(label.name, label.value);
+  return { key: JSON.stringify(texts), name, labels };
+}
+
+export function partFromKey(key: string): SeriesPart {
+  const texts: string[] = JSON.parse(key);
+  const labels: Label[] = [];
+  for (let i = 1; i < texts.length; i += 2) labels.push({ name: texts[i]!, value: texts[i + 1]! });
+  return { key, name: texts[0]!, labels };
+}
+
+export function shapeOf({ name, labels }: Pick<Series, "name" | "labels">): SeriesPart {
+  return partOf(
+    name,
+    labels.filter((label) => !targetLabels.has(label.name)),
+  );
+}
+
+export function targetOf(hostId: string, labels: readonly Label[]): SeriesPart {
+  return partOf(
+    hostId,
+    labels.filter((label) => targetLabels.has(label.name)),
+  );
+}
+
+/** Joins the parts of a series. The names of target labels are ASCII, so string order puts them where byte order does. */
+export function seriesOf(shape: SeriesPart, target: SeriesPart, kind: Kind): Series {
+  if (target.labels.length === 0) return { name: shape.name, labels: shape.labels, kind };
+  const labels: Label[] = [];
+  let next = 0;
+  for (const label of target.labels) {
+    while (next < shape.labels.length && shape.labels[next]!.name < label.name)
+      labels.push(shape.labels[next++]!);
+    labels.push(label);
+  }
+  while (next < shape.labels.length) labels.push(shape.labels[next++]!);
+  return { name: shape.name, labels, kind };
+}
+
+/** Numbers parts from 0, in the order in which they are first seen. */
+export class PartNumbers {
+  readonly parts: SeriesPart[] = [];
+  readonly #numbers = new Map<string, number>();
+
+  numberOf(part: SeriesPart): number {
+    let number = this.#numbers.get(part.key);
+    if (number === undefined) {
+      number = this.parts.push(part) - 1;
+      this.#numbers.set(part.key, number);
+    }
+    return number;
+  }
+
+  /** Returns, by number, the position of each part in the order of keys. */
+  ranks(): Int32Array {
+    const ranks = new Int32Array(this.parts.length);
+    for (const [rank, key] of [...this.#numbers.keys()].sort().entries())
+      ranks[this.#numbers.get(key)!] = rank;
+    return ranks;
+  }
+}

@@ -1,0 +1,35 @@
+import { blockMs, type TimeRange } from "@mon/store";
+import type { SegmentHost } from "./segment-index.ts";
+
+/** The partitions of a segment that count as deleted. They stay in the file until it is merged or removed. */
+export interface Hidden {
+  /** Blocks that end at or before this time are past retention. */
+  readonly trimmedMs: number;
+  /** By host id: one bit for each hour of the window that was removed. */
+  readonly removed: ReadonlyMap<string, number>;
+}
+
+/** Returns one bit for each hour of the window in which a host has samples that are not hidden. */
+export function visibleHours(host: SegmentHost, { trimmedMs, removed }: Hidden): number {
+  const trimmed = hoursBelow(Math.floor((trimmedMs - host.firstBlockMs) / blockMs));
+  return host.hours & ~trimmed & ~(removed.get(host.hostId) ?? 0);
+}
+
+/** Returns one bit for each hour of the window in which a host may have samples of a range. */
+export function hoursIn({ firstBlockMs, minMs, maxMs }: SegmentHost, { startMs, endMs }: TimeRange): number {
+  if (startMs > maxMs || endMs < minMs) return 0;
+  const first = Math.floor((startMs - firstBlockMs) / blockMs);
+  return hoursBelow(Math.floor((endMs - firstBlockMs) / blockMs) + 1) & ~hoursBelow(first);
+}
+
+/** Lists the starts of a host's blocks in some hours, ascending. */
+export function blockStartsOf({ firstBlockMs }: SegmentHost, hours: number): number[] {
+  const starts: number[] = [];
+  for (let hour = 0; hours >>> hour !== 0; hour++)
+    if ((hours >>> hour) & 1) starts.push(firstBlockMs + hour * blockMs);
+  return starts;
+}
+
+function hoursBelow(hour: number): number {
+  return (1 << Math.max(0, Math.min(hour, 24))) - 1;
+}
