@@ -52,6 +52,9 @@ const generationsMax = 3;
 /** What a byte of reports takes in memory, with the lists of where they stand and of their chunks. */
 const generationFactor = 1.4;
 
+/** The caches of segments take one and a half times as much as LevelDB's, and come on top of it. */
+const segmentCacheFactor = 2.5;
+
 /**
  * What the JavaScript heap of the main thread, caches and buffers take together at most. Threads that make chunks and decode, and
  * the program itself, come on top.
@@ -59,11 +62,11 @@ const generationFactor = 1.4;
  * @param inFlightBytesMax - of reports that are not stored yet
  */
 export function memoryBoundsBytes({ intake, query, store }: BrokerConfig, inFlightBytesMax: number): number {
-  const { generationBytes, cacheBytes, writeBufferBytes } = store.level;
+  const { generationBytes, cacheBytes, writeBufferBytes, segments } = store.level;
   const ofStore =
     store.kind === "level"
       ? generationsMax * (generationFactor * generationBytes + scrapeBytesMax()) +
-        cacheBytes +
+        (segments ? segmentCacheFactor : 1) * cacheBytes +
         2 * writeBufferBytes
       : 0;
   const ofIntake = inFlightBytesMax + intake.dedupBytesMax + 3 * layoutBytesMax();

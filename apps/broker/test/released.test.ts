@@ -96,6 +96,26 @@ describe.each(commits)("what a broker of %s left behind", (commit) => {
     await expectAll(await samplesOf(broker));
   });
 
+  it("a data directory is converted to segments, and opens whole afterwards", async () => {
+    await using directory = await TempDirectory.create();
+    await promisify(execFile)("tar", ["-xzf", fixture("killed.tar.gz"), "-C", directory.path]);
+    const options = {
+      dataDir: join(directory.path, "killed"),
+      args: [...keepsAll, "--set", "store.level.segments=true"],
+    };
+    {
+      await using broker = await BrokerProcess.start(options);
+      await expectAll(await samplesOf(broker));
+      await vi.waitFor(async () => {
+        const metrics = await (await fetch(`${broker.httpUrl}/metrics`)).text();
+        expect(metrics).toMatch(/^mon_store_converting 0$/m);
+        expect(metrics).toMatch(/^mon_store_segments [1-9]/m);
+      }, waiting);
+    }
+    await using broker = await BrokerProcess.start(options);
+    await expectAll(await samplesOf(broker));
+  });
+
   it.runIf(process.env.MON_TEST === "full")(
     "a data directory keeps its data when the retention is too short for it",
     async () => {

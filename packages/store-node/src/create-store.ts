@@ -51,7 +51,8 @@ export function createStore(config: BrokerConfig, deps: RedisPartDeps): CreatedS
       const directory = resolve(config.dataDir, "store");
       makeDataDirectory(config.dataDir);
       const options = { ...config.store.level, ...limits, hostBytesMax: hostBytesMax() };
-      const store = new LevelStore({ directory, now, logger, chunkVersion, options });
+      const retentionMs = (): number => config.store.retentionMs;
+      const store = new LevelStore({ directory, now, logger, chunkVersion, retentionMs, options });
       const kept = localRetention(config, { store, storage: recordFile(config.dataDir, config.nodeId) }, now);
       return { ...kept, store, ownStore: store, location: directory, storeId: () => store.storeId };
     }

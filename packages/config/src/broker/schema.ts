@@ -318,6 +318,12 @@ export const brokerSchema: Schema<BrokerConfig> = defineSchema<BrokerConfig>({
         }),
       },
       level: {
+        segments: key(boolean(), {
+          default: false,
+          restart: true,
+          description:
+            "Stores samples in files sorted by series, which makes queries over many hosts much faster. The directory is converted in the background, and older releases cannot open it afterwards.",
+        }),
         generationBytes: key(bytes({ min: MiB, max: 256 * MiB }), {
           default: 32 * MiB,
           restart: true,

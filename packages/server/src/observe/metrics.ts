@@ -156,6 +156,17 @@ export function createMetrics(sources: MetricSources): Registry {
     "What about the store's set-up puts data at risk.",
     (stats) => stats.warnings?.length ?? 0,
   );
+  stored("mon_store_segments", "Segment files of the embedded store.", (stats) => stats.segments?.count ?? 0);
+  stored(
+    "mon_store_merge_backlog",
+    "Segments that wait for a merge.",
+    (stats) => stats.segments?.backlog ?? 0,
+  );
+  stored(
+    "mon_store_converting",
+    "Whether the store has chunks that are yet to be converted to segments.",
+    (stats) => (stats.segments?.isConverting ? 1 : 0),
+  );
   stored("mon_store_available", "Whether the store takes writes.", (stats) =>
     stats.unavailable === undefined ? 1 : 0,
   );
