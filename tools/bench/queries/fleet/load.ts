@@ -1,4 +1,5 @@
 import { setTimeout as delay } from "node:timers/promises";
+import { fetchAgain } from "./fetch-again.ts";
 import { type Fleet, type FleetSeries, seriesOf, timestampsOf } from "./workload.ts";
 
 const scrapesPerRequest = 30;
@@ -64,7 +65,7 @@ async function send(url: string, body: Buffer): Promise<void> {
     "x-prometheus-remote-write-version": "0.1.0",
   };
   for (let tries = 0; tries < retry.tries; tries++) {
-    const response = await fetch(`${url}/api/v1/write`, { method: "POST", headers, body });
+    const response = await fetchAgain(`${url}/api/v1/write`, { method: "POST", headers, body });
     const text = await response.text();
     if (response.ok) return;
     if (response.status < 500 && response.status !== 429)

@@ -13,6 +13,7 @@ import {
   type Values,
   valuesOfResponse,
 } from "./answers.ts";
+import { fetchAgain } from "./fetch-again.ts";
 import { load, scrapeLive } from "./load.ts";
 import { pathOf, type Question, questionsOf } from "./questions.ts";
 import type { Fleet } from "./workload.ts";
@@ -181,7 +182,7 @@ function urlOf({ port }: QueryServer): string {
 }
 
 async function get(url: string): Promise<string> {
-  const response = await fetch(url);
+  const response = await fetchAgain(url);
   const body = await response.text();
   if (!response.ok) throw new Error(`${url} failed: ${response.status} ${body}`);
   return body;
