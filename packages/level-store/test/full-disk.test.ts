@@ -1,5 +1,5 @@
 import { execFile } from "node:child_process";
-import { rm, writeFile } from "node:fs/promises";
+import { readdir, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import type { LevelStore } from "@mon/level-store";
@@ -117,6 +117,30 @@ describe.runIf(isRoot)("on a full disk", () => {
     const names = (await copy.metrics({})).map((metric) => metric.name);
     expect(names).toContain(`own_${n - 1}`);
     expect(names).toHaveLength(200 + n);
+  });
+
+  it("loses nothing when a segment cannot be written, and writes it once there is room (P7)", async () => {
+    const disk = await smallDisk();
+    const attempts = new Attempts();
+    const { wait, logger } = attempts;
+    const directory = join(disk, "db");
+    const store = await openStore(directory, { wait, logger, options: { segments: true } });
+    await store.write(Array.from({ length: 50 }, (_, n) => ({ ...large, timestampMs: t0 + n })));
+    const ballast = join(disk, "ballast");
+    await expect(writeFile(ballast, new Uint8Array(6 * 1024 * 1024))).rejects.toThrow("ENOSPC");
+
+    await expect(store.pack(Number.POSITIVE_INFINITY)).rejects.toMatchObject({ code: "STORE_UNAVAILABLE" });
+    expect(await readdir(join(directory, "segments"))).toEqual([]);
+    expect((await readAll(store, "h")).points).toHaveLength(50 * 200);
+
+    await rm(ballast);
+    await attempts.waiting();
+    attempts.go();
+    await store.pack(Number.POSITIVE_INFINITY);
+    expect(await readdir(join(directory, "segments"))).toHaveLength(1);
+    const copy = await openStore(await copyOf(directory));
+    expect((await readAll(copy, "h")).points).toHaveLength(50 * 200);
+    expect((await copy.stats()).damage).toEqual([]);
   });
 
   it("closes during an outage", async () => {
