@@ -9,6 +9,7 @@ import { describe, expect, it, vi } from "vitest";
 import { freePorts, RedisServer } from "../../../tools/redis/redis-server.ts";
 import { TempDirectory } from "../../../tools/testing/temp-directory.ts";
 import { BrokerProcess } from "./support/broker-process.ts";
+import { reportOf } from "./support/reports.ts";
 
 const releases = join(import.meta.dirname, "fixtures/released");
 const commits = (await readdir(releases, { withFileTypes: true }))
@@ -96,17 +97,19 @@ describe.each(commits)("what a broker of %s left behind", (commit) => {
     await expectAll(await samplesOf(broker));
   });
 
-  it("a data directory is converted to segments, and opens whole afterwards", async () => {
+  it("the journal of a data directory is flushed to segments, and opens whole afterwards", async () => {
     await using directory = await TempDirectory.create();
     await promisify(execFile)("tar", ["-xzf", fixture("killed.tar.gz"), "-C", directory.path]);
     const options = {
       dataDir: join(directory.path, "killed"),
-      args: [...keepsAll, "--set", "store.level.segments=true"],
+      args: [...keepsAll, "--set", "store.level.segments=true", "--set", "store.level.generationAgeMs=1s"],
     };
     {
       await using broker = await BrokerProcess.start(options);
       await expectAll(await samplesOf(broker));
       await vi.waitFor(async () => {
+        // The age of the journal is checked when something is written.
+        await broker.monitor.push({ reports: [reportOf("later", Date.now(), [{ name: "up", value: 1 }])] });
         const metrics = await (await fetch(`${broker.httpUrl}/metrics`)).text();
         expect(metrics).toMatch(/^mon_store_converting 0$/m);
         expect(metrics).toMatch(/^mon_store_segments [1-9]/m);
