@@ -1,11 +1,11 @@
 /** The thread in which chunks and segments are made, so that the thread that serves is never held up. */
 import { parentPort, workerData } from "node:worker_threads";
-import { recordsOfGeneration } from "./generation-records.ts";
-import { memoryOf } from "./joined-records.ts";
+import { memoryOf } from "./chunks/joined-records.ts";
+import { type PackOutcome, pack } from "./chunks/packing.ts";
 import { runJob } from "./merge/jobs.ts";
-import { type PackOutcome, pack } from "./packing.ts";
-import type { WorkerAnswer, WorkerRequest } from "./worker-messages.ts";
+import type { WorkerAnswer, WorkerRequest } from "./threads/worker-messages.ts";
 import { takePlace } from "./worker-thread.ts";
+import { recordsOfGeneration } from "./write/generation-records.ts";
 
 if (parentPort === null) throw new Error("this file runs only in a worker thread");
 const port = parentPort;

@@ -1,37 +1,42 @@
 import { type ChunkVersion, type PackResult, type Partition, StoreError, type TrimResult } from "@mon/store";
 import type { Catalogue, HostRecords, Piece, PieceName } from "@mon/store/driver";
-import type { Batch } from "./batch.ts";
-import { BatchLog } from "./batch-log.ts";
-import { BufferPool, bufferBytes } from "./buffer-pool.ts";
-import { Burst } from "./burst.ts";
-import { importChunks } from "./chunk-import.ts";
-import type { ChunkMaker } from "./chunk-maker.ts";
-import type { Loss } from "./damage.ts";
-import type { Database } from "./database.ts";
+import { Packer } from "./chunks/packer.ts";
+import { RecentChunks } from "./chunks/recent-chunks.ts";
+import type { Batch } from "./database/batch.ts";
+import { BatchLog } from "./database/batch-log.ts";
+import type { Loss } from "./database/damage.ts";
+import type { Database } from "./database/database.ts";
+import { endOfSpace, hostKey, numberKey, singleKey, space } from "./database/key.ts";
+import { jsonPayload } from "./database/record.ts";
+import { encodeVersion, segmentFormatVersion, versionKey } from "./database/version.ts";
 import { failureOf } from "./failure.ts";
-import { Flusher } from "./flusher.ts";
-import { Generation } from "./generation.ts";
-import { Head } from "./head.ts";
-import { HighWaterFile } from "./high-water.ts";
+import { Generation } from "./head/generation.ts";
+import { Head } from "./head/head.ts";
 import { assertHostId, blockEnd } from "./host-blocks.ts";
-import { HostCache } from "./host-cache.ts";
-import { writeHosts } from "./host-writer.ts";
-import { Journal } from "./journal.ts";
-import { JournalFiles } from "./journal-files.ts";
-import { endOfSpace, hostKey, numberKey, singleKey, space } from "./key.ts";
+import { HostCache } from "./hosts/host-cache.ts";
+import { writeHosts } from "./hosts/host-writer.ts";
+import { StoredHosts } from "./hosts/stored-hosts.ts";
+import { BufferPool, bufferBytes } from "./journal/buffer-pool.ts";
+import { HighWaterFile } from "./journal/high-water.ts";
+import { Journal } from "./journal/journal.ts";
+import { JournalFiles } from "./journal/journal-files.ts";
 import { Merger } from "./merge/merger.ts";
 import type { LevelStoreOptions } from "./options.ts";
-import { Packer } from "./packer.ts";
-import { RecentChunks } from "./recent-chunks.ts";
-import { jsonPayload } from "./record.ts";
+import { importChunks } from "./partitions/chunk-import.ts";
+import {
+  type RemovalDeps,
+  type RemovalResult,
+  removeFromChunks,
+  removeFromSegments,
+} from "./partitions/removal.ts";
 import { type Recovered, recover } from "./recovery.ts";
-import { type RemovalDeps, type RemovalResult, removeFromChunks, removeFromSegments } from "./removal.ts";
 import { hourBitOf, putSegment, type SegmentList } from "./segments/segment-list.ts";
-import { StoredHosts } from "./stored-hosts.ts";
+import type { ChunkMaker } from "./threads/chunk-maker.ts";
 import { Trim } from "./trim.ts";
-import { encodeVersion, segmentFormatVersion, versionKey } from "./version.ts";
-import { Writer } from "./writer.ts";
-import { hostOf, type WriterHost } from "./writer-host.ts";
+import { Burst } from "./write/burst.ts";
+import { Flusher } from "./write/flusher.ts";
+import { Writer } from "./write/writer.ts";
+import { hostOf, type WriterHost } from "./write/writer-host.ts";
 
 /** What the contents of a directory need. */
 export interface ContentsDeps {

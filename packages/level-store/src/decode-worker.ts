@@ -1,8 +1,8 @@
 /** A thread in which blocks are decoded, so that the thread that serves is never held up. It has no files open. */
 import { parentPort, workerData } from "node:worker_threads";
-import { BatchDecoding } from "./batch-decoding.ts";
-import { type DecodingStep, decodeBlock, KnownSeries } from "./block-decoding.ts";
-import type { DecodeAnswer, DecodeRequest } from "./decode-messages.ts";
+import { BatchDecoding } from "./chunks/batch-decoding.ts";
+import { type DecodingStep, decodeBlock, KnownSeries } from "./chunks/block-decoding.ts";
+import type { DecodeAnswer, DecodeRequest } from "./chunks/decode-messages.ts";
 import { takePlace } from "./worker-thread.ts";
 
 if (parentPort === null) throw new Error("this file runs only in a worker thread");

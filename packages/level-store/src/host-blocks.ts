@@ -1,5 +1,5 @@
 import { blockMs, blockStart } from "@mon/store";
-import { maxInstantMs } from "./key.ts";
+import { maxInstantMs } from "./database/key.ts";
 
 const hostIdPattern = /^[A-Za-z0-9][A-Za-z0-9._-]{0,127}$/;
 

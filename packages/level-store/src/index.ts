@@ -5,8 +5,8 @@
  * @packageDocumentation
  */
 
-export { BlockDecoder, type BlockDecoderOptions } from "./block-decoder.ts";
-export { ChunkMaker } from "./chunk-maker.ts";
+export { BlockDecoder, type BlockDecoderOptions } from "./chunks/block-decoder.ts";
+export { formatVersion } from "./database/version.ts";
 export {
   LevelStore,
   type LevelStoreDeps,
@@ -14,4 +14,4 @@ export {
 } from "./level-store.ts";
 export { defaults, type LevelStoreOptions, resolveOptions } from "./options.ts";
 export type { LevelStoreLogger } from "./store-directory.ts";
-export { formatVersion } from "./version.ts";
+export { ChunkMaker } from "./threads/chunk-maker.ts";

@@ -35,21 +35,21 @@ import {
   type PieceName,
   selectSeriesInTurns,
 } from "@mon/store/driver";
-import { BlockDecoder } from "./block-decoder.ts";
-import { ChunkMaker } from "./chunk-maker.ts";
+import { BlockDecoder } from "./chunks/block-decoder.ts";
+import { selectHosts } from "./chunks/host-selection.ts";
+import { type ReadDeps, readColumns } from "./chunks/reader.ts";
 import type { Contents } from "./contents.ts";
-import { filesOf } from "./database.ts";
-import { DirectorySize } from "./directory-size.ts";
+import { filesOf } from "./database/database.ts";
+import { DirectorySize } from "./database/directory-size.ts";
 import { failureOf } from "./failure.ts";
 import { isHostId } from "./host-blocks.ts";
-import { selectHosts } from "./host-selection.ts";
 import { type LevelStoreOptions, resolveOptions } from "./options.ts";
-import { type ExportDeps, exportPartition, exportPieces } from "./partition-export.ts";
-import { listPartitions } from "./partition-list.ts";
+import { type ExportDeps, exportPartition, exportPieces } from "./partitions/partition-export.ts";
+import { listPartitions } from "./partitions/partition-list.ts";
 import { listSeries, selectSeries, withSegments } from "./query/select.ts";
-import { type ReadDeps, readColumns } from "./reader.ts";
 import { mergedPartitions, partitionsOfSegments } from "./segments/segment-partitions.ts";
 import { type LevelStoreLogger, StoreDirectory } from "./store-directory.ts";
+import { ChunkMaker } from "./threads/chunk-maker.ts";
 import { verifyContents } from "./verification.ts";
 
 /** Collaborators and options of a level store. */

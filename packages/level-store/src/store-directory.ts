@@ -1,12 +1,12 @@
 import { statfs } from "node:fs/promises";
 import type { ChunkVersion } from "@mon/store";
 import { StoreError, type StoreLimits } from "@mon/store";
-import type { ChunkMaker } from "./chunk-maker.ts";
 import { Contents } from "./contents.ts";
-import { describeLoss } from "./damage.ts";
-import { Database, filesOf } from "./database.ts";
+import { describeLoss } from "./database/damage.ts";
+import { Database, filesOf } from "./database/database.ts";
 import { failureOf } from "./failure.ts";
 import type { LevelStoreOptions } from "./options.ts";
+import type { ChunkMaker } from "./threads/chunk-maker.ts";
 
 /** Logs what the store does by itself; pino's loggers fit. */
 export interface LevelStoreLogger {

@@ -1,15 +1,15 @@
 import type { TrimResult } from "@mon/store";
 import type { Catalogue, HostRecords, Trimmed } from "@mon/store/driver";
-import type { Batch } from "./batch.ts";
-import type { BatchLog } from "./batch-log.ts";
-import { firstKeyAfterPartition, rangeOfEnded } from "./chunk-key.ts";
-import type { Database, KeyRange } from "./database.ts";
-import type { HostCache } from "./host-cache.ts";
-import { catalogueKey, encodeHostState } from "./host-record.ts";
-import type { Journal } from "./journal.ts";
-import { hostKey, space } from "./key.ts";
-import type { Writer } from "./writer.ts";
-import type { WriterHost } from "./writer-host.ts";
+import { firstKeyAfterPartition, rangeOfEnded } from "./chunks/chunk-key.ts";
+import type { Batch } from "./database/batch.ts";
+import type { BatchLog } from "./database/batch-log.ts";
+import type { Database, KeyRange } from "./database/database.ts";
+import { hostKey, space } from "./database/key.ts";
+import type { HostCache } from "./hosts/host-cache.ts";
+import { catalogueKey, encodeHostState } from "./hosts/host-record.ts";
+import type { Journal } from "./journal/journal.ts";
+import type { Writer } from "./write/writer.ts";
+import type { WriterHost } from "./write/writer-host.ts";
 
 /** What a trim needs. */
 export interface TrimDeps {

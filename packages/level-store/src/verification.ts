@@ -7,14 +7,14 @@ import {
   type TableEntry,
   tableName,
 } from "@mon/leveldb-check";
+import { storedChunk } from "./chunks/stored-chunk.ts";
 import type { Contents } from "./contents.ts";
-import { describeLoss } from "./damage.ts";
-import { endOfSpace, singleKey, space } from "./key.ts";
+import { describeLoss } from "./database/damage.ts";
+import { endOfSpace, singleKey, space } from "./database/key.ts";
+import { examineTable, type TableReport } from "./database/table-examination.ts";
 import { freeOwn } from "./memory.ts";
 import { rangeOfWindow } from "./segments/format.ts";
 import { scrub } from "./segments/scrub.ts";
-import { storedChunk } from "./stored-chunk.ts";
-import { examineTable, type TableReport } from "./table-examination.ts";
 
 /** What a verification found. */
 export interface Verification {

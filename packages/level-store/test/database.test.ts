@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { Database } from "../src/database.ts";
+import { Database } from "../src/database/database.ts";
 import { resolveOptions } from "../src/options.ts";
 import { temporaryDirectory } from "./directory.ts";
 

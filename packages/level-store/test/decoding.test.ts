@@ -1,8 +1,8 @@
 import { BlockDecoder } from "@mon/level-store";
 import type { ColumnSlice, Fragment, MetricStore } from "@mon/store";
 import { expect, it } from "vitest";
-import { decodeBlock, KnownSeries } from "../src/block-decoding.ts";
-import type { StoredBlock } from "../src/decode-messages.ts";
+import { decodeBlock, KnownSeries } from "../src/chunks/block-decoding.ts";
+import type { StoredBlock } from "../src/chunks/decode-messages.ts";
 import { countDecompressions, failWorkers, killWorkers, mendWorkers } from "./builtins.ts";
 import { collect, readAll, report } from "./contents.ts";
 import { flushAll, openStore, t0, temporaryDirectory } from "./directory.ts";

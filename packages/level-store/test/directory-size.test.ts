@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { DirectorySize } from "../src/directory-size.ts";
+import { DirectorySize } from "../src/database/directory-size.ts";
 
 it("looks at thousands of files once at a time and seldom, and lets no caller wait for a second look", async () => {
   const looks: ((bytes: number) => void)[] = [];

@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { joinRecords, memoryOf, recordsOf, sizeOfRecords } from "../src/joined-records.ts";
+import { joinRecords, memoryOf, recordsOf, sizeOfRecords } from "../src/chunks/joined-records.ts";
 
 it("gives back keys and values as they were, whichever of them are large, and in which memory", () => {
   const own = (size: number, byte: number): Uint8Array => new Uint8Array(size).fill(byte);

@@ -3,12 +3,12 @@ import { Worker } from "node:worker_threads";
 import { Chunk, encodeChunk, Kind, mergeColumns, type SeriesColumn } from "@mon/store";
 import fc from "fast-check";
 import { expect, it, onTestFinished } from "vitest";
-import { chunkKey } from "../src/chunk-key.ts";
-import { ColumnRuns } from "../src/column-runs.ts";
-import { joinRecords } from "../src/joined-records.ts";
-import { space } from "../src/key.ts";
-import { type PackRequest, pack } from "../src/packing.ts";
-import { sealed, unseal } from "../src/record.ts";
+import { chunkKey } from "../src/chunks/chunk-key.ts";
+import { ColumnRuns } from "../src/chunks/column-runs.ts";
+import { joinRecords } from "../src/chunks/joined-records.ts";
+import { type PackRequest, pack } from "../src/chunks/packing.ts";
+import { space } from "../src/database/key.ts";
+import { sealed, unseal } from "../src/database/record.ts";
 
 const partition = { hostId: "web-1", blockStartMs: 0 };
 

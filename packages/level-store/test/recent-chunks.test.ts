@@ -1,8 +1,8 @@
 import { type HostRuns, selectByHost } from "@mon/store";
 import { expect, it, onTestFinished, vi } from "vitest";
 import { createRandom } from "../../../tools/bench/random.ts";
-import { Database } from "../src/database.ts";
-import { keysOf, RecentChunks } from "../src/recent-chunks.ts";
+import { keysOf, RecentChunks } from "../src/chunks/recent-chunks.ts";
+import { Database } from "../src/database/database.ts";
 import { collect, report } from "./contents.ts";
 import { openStore, t0, temporaryDirectory } from "./directory.ts";
 

@@ -12,7 +12,7 @@ import {
 import { Level } from "level";
 import { expect, it, onTestFinished, vi } from "vitest";
 import { createRandom } from "../../../tools/bench/random.ts";
-import { WantedSeries } from "../src/wanted-series.ts";
+import { WantedSeries } from "../src/chunks/wanted-series.ts";
 import { collect, report } from "./contents.ts";
 import { flushAll, openStore, t0, temporaryDirectory } from "./directory.ts";
 

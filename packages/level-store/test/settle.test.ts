@@ -4,7 +4,7 @@ import { ChunkMaker } from "@mon/level-store";
 import type { Fragment, WriteFate } from "@mon/store";
 import { Level } from "level";
 import { describe, expect, it, vi } from "vitest";
-import { Generation, type GenerationOrigin } from "../src/generation.ts";
+import { Generation, type GenerationOrigin } from "../src/head/generation.ts";
 import { Attempts } from "./attempts.ts";
 import { failSyncs, failWorkers, mendSyncs, mendWorkers } from "./builtins.ts";
 import { collect, contentsOf, readAll, report } from "./contents.ts";

@@ -1,13 +1,13 @@
 /** The jobs that write segments. They run in a worker thread. */
 import { mergeColumns, type Partition, type SeriesColumn, StoreError, seriesKey } from "@mon/store";
-import { syncDirectory } from "../durable-file.ts";
-import { GenerationIndex, HostIndex } from "../generation-index.ts";
-import type { ClosedGeneration } from "../generation-records.ts";
-import { type JoinedRecords, recordsOf } from "../joined-records.ts";
+import { type JoinedRecords, recordsOf } from "../chunks/joined-records.ts";
+import { storedChunk } from "../chunks/stored-chunk.ts";
+import { syncDirectory } from "../database/durable-file.ts";
+import { GenerationIndex, HostIndex } from "../head/generation-index.ts";
 import type { SegmentInfo } from "../segments/format.ts";
 import { SegmentBuilder, type SegmentOutput } from "../segments/segment-builder.ts";
 import { shapeOf, targetOf } from "../segments/series-parts.ts";
-import { storedChunk } from "../stored-chunk.ts";
+import type { ClosedGeneration } from "../write/generation-records.ts";
 import { type MergeJob, mergeSegments } from "./merge-segments.ts";
 
 /** Writes the chunks of LevelDB to segments. The records are in the order of their keys. */

@@ -1,12 +1,12 @@
 import { statfs } from "node:fs/promises";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { blockMs, type PackResult, type Partition } from "@mon/store";
-import type { BatchLog } from "../batch-log.ts";
-import { isSamePartition, noteKeyOf } from "../chunk-key.ts";
-import type { ChunkMaker } from "../chunk-maker.ts";
-import type { Database, Entry } from "../database.ts";
-import type { Generation } from "../generation.ts";
-import { endOfSpace, singleKey, space } from "../key.ts";
+import { isSamePartition, noteKeyOf } from "../chunks/chunk-key.ts";
+import { joinOwn } from "../chunks/stored-block.ts";
+import type { BatchLog } from "../database/batch-log.ts";
+import type { Database, Entry } from "../database/database.ts";
+import { endOfSpace, singleKey, space } from "../database/key.ts";
+import type { Generation } from "../head/generation.ts";
 import { rangeOfWindow, type SegmentInfo } from "../segments/format.ts";
 import type { SegmentOutput } from "../segments/segment-builder.ts";
 import {
@@ -19,7 +19,7 @@ import {
   type SegmentList,
 } from "../segments/segment-list.ts";
 import { visibleHours } from "../segments/visibility.ts";
-import { joinOwn } from "../stored-block.ts";
+import type { ChunkMaker } from "../threads/chunk-maker.ts";
 import { backlogOf, nextMerge, type PlannedMerge } from "./merge-plan.ts";
 
 export interface MergerDeps {

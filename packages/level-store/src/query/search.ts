@@ -1,7 +1,7 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { type Kind, type SeriesSelector, StoreError, type TimeRange } from "@mon/store";
-import type { Generation } from "../generation.ts";
-import { GenerationIndex, type HeadSelection, HostIndex } from "../generation-index.ts";
+import type { Generation } from "../head/generation.ts";
+import { GenerationIndex, type HeadSelection, HostIndex } from "../head/generation-index.ts";
 import type { Directory, Group, SegmentHost } from "../segments/segment-index.ts";
 import type { Segment } from "../segments/segment-list.ts";
 import { PartNumbers, type SeriesPart } from "../segments/series-parts.ts";

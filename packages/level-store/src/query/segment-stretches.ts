@@ -1,7 +1,7 @@
 import { mergeColumns, type SeriesColumn, seriesKey, type TimeRange } from "@mon/store";
-import type { ReadStretch } from "../block-decoder.ts";
-import { cut, equalParts, partOf, slicesPerPart } from "../block-reader.ts";
-import { firstFrom } from "../block-walk.ts";
+import type { ReadStretch } from "../chunks/block-decoder.ts";
+import { cut, equalParts, partOf, slicesPerPart } from "../chunks/block-reader.ts";
+import { firstFrom } from "../chunks/block-walk.ts";
 import type { HostSegments } from "./host-segments.ts";
 
 /** Folds the samples that segments have of a block into the stretches that its chunks and the head give (R4). */

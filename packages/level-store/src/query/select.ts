@@ -10,8 +10,8 @@ import {
   type TimeRange,
 } from "@mon/store";
 import { RunJoiner } from "@mon/store/driver";
-import { describeLoss, type Loss, touches } from "../damage.ts";
-import type { Head } from "../head.ts";
+import { describeLoss, type Loss, touches } from "../database/damage.ts";
+import type { Head } from "../head/head.ts";
 import type { Segment, SegmentList } from "../segments/segment-list.ts";
 import { seriesOf } from "../segments/series-parts.ts";
 import { type FoundHost, type PinnedGeneration, Search } from "./search.ts";

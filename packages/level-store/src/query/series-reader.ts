@@ -1,6 +1,6 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
 import type { Series, TimeRange } from "@mon/store";
-import { firstFrom } from "../block-walk.ts";
+import { firstFrom } from "../chunks/block-walk.ts";
 import type { Span } from "../segments/format.ts";
 import { kindOf, type Page, readPages, type Samples } from "../segments/page.ts";
 import { type JoinedSamples, PageJoiner, slabAllocator } from "../segments/page-joiner.ts";

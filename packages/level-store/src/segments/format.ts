@@ -1,7 +1,7 @@
 /** The constants and records of segment files. docs/formats/segments.md describes the layout. */
 import { crc32, zstdCompressSync, zstdDecompressSync } from "node:zlib";
 import { blockMs, StoreError } from "@mon/store";
-import { viewOf } from "../key.ts";
+import { viewOf } from "../database/key.ts";
 
 export const segmentVersion = 1;
 /** A block of extents is closed when it has at least this many bytes. */

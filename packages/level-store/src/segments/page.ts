@@ -1,7 +1,7 @@
 /** A page holds the samples of one series in one block. An extent is a sequence of pages of one series. */
 import { type Kind, mergeColumns, type SeriesColumn } from "@mon/store";
 import { ByteReader, ByteWriter, type ColumnMemory, decodeColumn, writeColumn } from "@mon/store/driver";
-import { viewOf } from "../key.ts";
+import { viewOf } from "../database/key.ts";
 import { checksumBytes, hourRadix } from "./format.ts";
 
 /** Samples of one series, ascending by timestamp. */

@@ -1,6 +1,6 @@
 import { blockMs, type Kind } from "@mon/store";
 import { ByteWriter, writeColumn } from "@mon/store/driver";
-import { firstFrom } from "../block-walk.ts";
+import { firstFrom } from "../chunks/block-walk.ts";
 import { HostBlocks } from "../host-blocks.ts";
 import { checksumBytes, type SegmentInfo, windowOf } from "./format.ts";
 import { memoryOf, type Page, type Samples, TimeSet } from "./page.ts";

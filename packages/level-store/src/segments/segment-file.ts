@@ -2,7 +2,7 @@ import { type FileHandle, open } from "node:fs/promises";
 import { join } from "node:path";
 import { StoreError } from "@mon/store";
 import type { ColumnMemory } from "@mon/store/driver";
-import { viewOf } from "../key.ts";
+import { viewOf } from "../database/key.ts";
 import type { ExtentLayout } from "./extent-layout.ts";
 import { FifoCache } from "./fifo-cache.ts";
 import {

@@ -1,0 +1,338 @@
+/**
+ * The journal stores samples report by report. This index finds those of single series in a generation, for queries and for the flush.
+ * It is built when it is needed, so that acknowledgements never wait for it.
+ */
+import { blockStart, compareBits, type Kind, type TimeRange } from "@mon/store";
+import { type Layout, Layouts } from "@mon/store/driver";
+import { firstFrom } from "../chunks/block-walk.ts";
+import { viewOf } from "../database/key.ts";
+import { blockEnd } from "../host-blocks.ts";
+import { definitionsOf, type JournalMemory, runsOf, type SampleRun } from "../journal/referenced-samples.ts";
+import { byReference, placeNumbers } from "../journal/written-fragment.ts";
+import type { Samples } from "../segments/page.ts";
+import { areEqual } from "../segments/segment-builder.ts";
+import { type PartNumbers, partOf } from "../segments/series-parts.ts";
+import { type SeriesList, SeriesLists } from "./series-lists.ts";
+
+/** The entries of a generation; see `Generation`. */
+export interface GenerationEntries extends JournalMemory {
+  readonly timestampsMs: Float64Array;
+  readonly places: Uint32Array;
+  readonly previous: Int32Array;
+  readonly layouts: Uint16Array;
+}
+
+/** The values of consecutive series of a list at one timestamp. */
+interface Row {
+  readonly entry: number;
+  readonly timestampMs: number;
+  /** The index of the list among those of the host. */
+  readonly list: number;
+  readonly first: number;
+  readonly end: number;
+  readonly view: DataView;
+  /** The value at a place is at `base + offsets[place]`, or without offsets at `base + 8 × place`. */
+  readonly base: number;
+  readonly offsets: Int32Array | undefined;
+}
+
+/** A series of a host in a generation. */
+export interface HeadSeries {
+  readonly shape: number;
+  readonly target: number;
+  kind: Kind;
+}
+
+/** The series of a host that a query or a flush wants. */
+export interface HeadSelection {
+  readonly series: readonly HeadSeries[];
+  /** Whether a series was reported with more than one kind. Its `kind` is then the smallest. */
+  readonly hasMixedKinds: boolean;
+  /** By list: the wanted places in ascending order, and the index of the series at each. */
+  readonly lists: readonly ({ readonly places: number[]; readonly series: number[] } | undefined)[];
+}
+
+/** Indexes the hosts of one generation. */
+export class GenerationIndex {
+  readonly shapes: PartNumbers;
+  readonly targets: PartNumbers;
+  readonly #lists: SeriesLists;
+  readonly #layouts = new Layouts();
+  readonly #listOfLayout = new WeakMap<Layout, SeriesList>();
+  readonly #listOfNumber: (SeriesList | undefined)[] = [];
+  readonly #views: DataView[] = [];
+
+  constructor(shapes: PartNumbers, targets: PartNumbers) {
+    this.shapes = shapes;
+    this.targets = targets;
+    this.#lists = new SeriesLists(shapes);
+  }
+
+  /**
+   * Adds the entries of a host that its index lacks. It yields the work that each entry took, in series, so that the caller can
+   * let other work run.
+   *
+   * @param last - the newest entry of the host
+   * @param count - only entries below this are added
+   */
+  *extend(host: HostIndex, entries: GenerationEntries, last: number, count: number): Generator<number, void> {
+    const added: number[] = [];
+    for (let entry = last; entry > host.lastEntry; entry = entries.previous[entry]!)
+      if (entry < count) added.push(entry);
+    for (const entry of added.reverse()) {
+      // Another query may have added it meanwhile.
+      if (entry <= host.lastEntry) continue;
+      const known = host.listedSeries;
+      this.#addEntry(host, entries, entry);
+      host.lastEntry = entry;
+      yield 1 + host.listedSeries - known;
+    }
+  }
+
+  /** Returns the number of the target that a host has with some target labels. */
+  targetOf(host: HostIndex, targetLabels: number): number {
+    let target = host.targets.get(targetLabels);
+    if (target === undefined) {
+      target = this.targets.numberOf(partOf(host.hostId, this.#lists.targetLabels[targetLabels]!));
+      host.targets.set(targetLabels, target);
+    }
+    return target;
+  }
+
+  /**
+   * Selects series of a host.
+   *
+   * @param shapes - by shape, 1 when it is wanted; undefined for all
+   */
+  select(
+    host: HostIndex,
+    shapes: Uint8Array | undefined,
+    wantsTarget: (target: number) => boolean,
+  ): HeadSelection {
+    const series: HeadSeries[] = [];
+    const indexes = new Map<number, number>();
+    let hasMixedKinds = false;
+    const shapeCount = this.shapes.parts.length;
+    const lists = host.lists.map((list) => {
+      let wanted: HeadSelection["lists"][number];
+      let labels = -1;
+      let target = -1;
+      for (let place = 0; place < list.shapes.length; place++) {
+        const shape = list.shapes[place]!;
+        if (shapes !== undefined && shapes[shape] !== 1) continue;
+        if (list.targetLabels[place] !== labels) {
+          labels = list.targetLabels[place]!;
+          target = this.targetOf(host, labels);
+          if (!wantsTarget(target)) target = -1;
+        }
+        if (target < 0) continue;
+        // Only kinds are stored there.
+        const kind = list.kinds[place] as Kind;
+        let index = indexes.get(target * shapeCount + shape);
+        if (index === undefined) {
+          index = series.push({ shape, target, kind }) - 1;
+          indexes.set(target * shapeCount + shape, index);
+        }
+        hasMixedKinds ||= kind !== series[index]!.kind;
+        if (kind < series[index]!.kind) series[index]!.kind = kind;
+        wanted ??= { places: [], series: [] };
+        wanted.places.push(place);
+        wanted.series.push(index);
+      }
+      return wanted;
+    });
+    return { series, hasMixedKinds, lists };
+  }
+
+  #addEntry(host: HostIndex, entries: GenerationEntries, entry: number): void {
+    const { places, buffers } = entries;
+    const timestampMs = entries.timestampsMs[entry]!;
+    const buffer = places[placeNumbers * entry]!;
+    const offset = places[placeNumbers * entry + 1]!;
+    const whole = places[placeNumbers * entry + 3]!;
+    this.#views[buffer] ??= viewOf(buffers[buffer]!);
+    const view = this.#views[buffer];
+    if (whole === byReference) {
+      for (const run of runsOf(entries, buffer, offset)) {
+        const { list, first } = this.#definitionsOf(host, entries, run);
+        const base = run.valuesAt - 8 * first;
+        host.addRow({
+          entry,
+          timestampMs,
+          list,
+          first,
+          end: first + run.count,
+          view,
+          base,
+          offsets: undefined,
+        });
+      }
+      return;
+    }
+    const number = entries.layouts[entry]!;
+    let list = this.#listOfNumber[number];
+    if (list === undefined) {
+      list = this.#listOf(buffers[buffer]!.subarray(whole, whole + places[placeNumbers * entry + 2]!));
+      if (number > 0) this.#listOfNumber[number] = list;
+    }
+    const end = list.shapes.length;
+    const offsets =
+      (whole === offset ? list.values?.whole : list.values?.alone) ?? new Int32Array(end).fill(-1);
+    host.addRow({ entry, timestampMs, list: host.indexOf(list), first: 0, end, view, base: offset, offsets });
+  }
+
+  #listOf(fragment: Uint8Array): SeriesList {
+    const layout = this.#layouts.of(fragment);
+    let list = this.#listOfLayout.get(layout);
+    if (list === undefined) {
+      list = this.#lists.listOf(fragment);
+      this.#listOfLayout.set(layout, list);
+    }
+    return list;
+  }
+
+  /** Finds the list that has the definitions of a run, or makes one. */
+  #definitionsOf(host: HostIndex, memory: JournalMemory, run: SampleRun): { list: number; first: number } {
+    const { positions, lists } = host.definitions;
+    const next = firstFrom(positions, run.position + 1);
+    if (next > 0) {
+      const list = lists[next - 1]!;
+      const { starts } = host.lists[list]!;
+      const offset = run.position - positions[next - 1]!;
+      if (offset + run.length <= starts.at(-1)!) return { list, first: firstFrom(starts, offset) };
+    }
+    const list = host.indexOf(this.#lists.listOf(definitionsOf(memory, run)));
+    positions.splice(next, 0, run.position);
+    lists.splice(next, 0, list);
+    return { list, first: 0 };
+  }
+}
+
+/** The rows of one host in a generation. */
+export class HostIndex {
+  readonly hostId: string;
+  readonly lists: SeriesList[] = [];
+  /** The lists that were made from definitions, ascending by their position in the journal's file. */
+  readonly definitions: { readonly positions: number[]; readonly lists: number[] } = {
+    positions: [],
+    lists: [],
+  };
+  /** The numbers of its targets, by the number of their labels. */
+  readonly targets: Map<number, number> = new Map();
+  lastEntry = -1;
+  /** The total length of its lists. */
+  listedSeries = 0;
+  readonly #indexes = new Map<SeriesList, number>();
+  readonly #rows: Row[] = [];
+  #isSorted = true;
+
+  constructor(hostId: string) {
+    this.hostId = hostId;
+  }
+
+  indexOf(list: SeriesList): number {
+    let index = this.#indexes.get(list);
+    if (index === undefined) {
+      index = this.lists.push(list) - 1;
+      this.#indexes.set(list, index);
+      this.listedSeries += list.shapes.length;
+    }
+    return index;
+  }
+
+  addRow(row: Row): void {
+    if (row.timestampMs < (this.#rows.at(-1)?.timestampMs ?? row.timestampMs)) this.#isSorted = false;
+    this.#rows.push(row);
+  }
+
+  /** Counts the samples of each selected series in a range, repeats included. @param entries - only those below this count */
+  count(selection: HeadSelection, range: TimeRange, entries: number): Int32Array {
+    return countIn(this.#rowsIn(selection, range, entries), selection);
+  }
+
+  /** Returns the folded samples of each selected series in a range (R4). Consecutive series share equal timestamps. */
+  samples(selection: HeadSelection, range: TimeRange, entries: number): Samples[] {
+    const rows = this.#rowsIn(selection, range, entries);
+    const starts = countIn(rows, selection);
+    let total = 0;
+    for (let i = 0; i < starts.length; i++) {
+      const count = starts[i]!;
+      starts[i] = total;
+      total += count;
+    }
+    const ends = starts.slice();
+    const numbers = new Float64Array(2 * total);
+    const timestampsMs = numbers.subarray(total);
+    // Values are copied as bits, because a number may lose the payload of a NaN.
+    const words = new Int32Array(numbers.buffer, 0, 2 * total);
+    const flags = this.lists.some((list) => list.flags !== undefined) ? new Uint32Array(total) : undefined;
+    for (const { timestampMs, list, first, end, view, base, offsets } of rows) {
+      const { places, series } = selection.lists[list]!;
+      const ownFlags = this.lists[list]!.flags;
+      for (let i = firstFrom(places, first); i < places.length && places[i]! < end; i++) {
+        const place = places[i]!;
+        const offset = offsets === undefined ? 8 * place : offsets[place]!;
+        const low = offset < 0 ? 0 : view.getInt32(base + offset, true);
+        const high = offset < 0 ? 0 : view.getInt32(base + offset + 4, true);
+        const flag = ownFlags === undefined ? 0 : ownFlags[place]!;
+        const index = series[i]!;
+        let at = ends[index]!;
+        if (at > starts[index]! && timestampsMs[at - 1] === timestampMs) {
+          at--;
+          if (compareBits(high, low, flag, words[2 * at + 1]!, words[2 * at]!, flags?.[at] ?? 0) <= 0)
+            continue;
+        }
+        ends[index] = at + 1;
+        timestampsMs[at] = timestampMs;
+        words[2 * at] = low;
+        words[2 * at + 1] = high;
+        if (flags !== undefined) flags[at] = flag;
+      }
+    }
+    let shared: Float64Array = timestampsMs.subarray(0, 0);
+    return selection.series.map((_, index): Samples => {
+      const own = timestampsMs.subarray(starts[index], ends[index]);
+      if (!areEqual(shared, own)) shared = own;
+      const values = numbers.subarray(starts[index], ends[index]);
+      return { timestampsMs: shared, values, flags: flags?.subarray(starts[index], ends[index]) };
+    });
+  }
+
+  /** Lists the blocks that have rows, ascending. */
+  blocks(): TimeRange[] {
+    const starts = new Set(this.#rows.map(({ timestampMs }) => blockStart(this.hostId, timestampMs)));
+    return [...starts].sort((a, b) => a - b).map((startMs) => ({ startMs, endMs: blockEnd(startMs) }));
+  }
+
+  /** Returns the smallest kind that each selected series has in a range. */
+  kinds(selection: HeadSelection, range: TimeRange, entries: number): (Kind | undefined)[] {
+    const kinds: (Kind | undefined)[] = [];
+    for (const { list, first, end } of this.#rowsIn(selection, range, entries)) {
+      const { places, series } = selection.lists[list]!;
+      for (let i = firstFrom(places, first); i < places.length && places[i]! < end; i++) {
+        // Only kinds are stored there.
+        const kind = this.lists[list]!.kinds[places[i]!] as Kind;
+        if (kind <= (kinds[series[i]!] ?? kind)) kinds[series[i]!] = kind;
+      }
+    }
+    return kinds;
+  }
+
+  #rowsIn({ lists }: HeadSelection, { startMs, endMs }: TimeRange, entries: number): Row[] {
+    if (!this.#isSorted) this.#rows.sort((a, b) => a.timestampMs - b.timestampMs);
+    this.#isSorted = true;
+    return this.#rows.filter(
+      ({ timestampMs, entry, list }) =>
+        timestampMs >= startMs && timestampMs <= endMs && entry < entries && lists[list] !== undefined,
+    );
+  }
+}
+
+function countIn(rows: readonly Row[], selection: HeadSelection): Int32Array {
+  const counts = new Int32Array(selection.series.length);
+  for (const { list, first, end } of rows) {
+    const { places, series } = selection.lists[list]!;
+    for (let i = firstFrom(places, first); i < places.length && places[i]! < end; i++) counts[series[i]!]!++;
+  }
+  return counts;
+}

@@ -1,0 +1,150 @@
+import type { RecordBuffer } from "../journal/buffer-pool.ts";
+import { generationSpan } from "../journal/referenced-samples.ts";
+import { fragmentAt, placeNumbers, putPlace } from "../journal/written-fragment.ts";
+import { FragmentList } from "./fragment-list.ts";
+import type { Generation } from "./generation.ts";
+
+/** Fragments of one host that are in memory. Their bytes are good until they are released. */
+export interface HeadFragments {
+  readonly list: FragmentList;
+  /** To be called once, when nothing of it is needed any more. */
+  release(): void;
+}
+
+/**
+ * The generations that are not in chunks yet, oldest first: those that are closed, and the last, which takes what is
+ * written. What a reader was given stays as it is when a generation leaves, until the reader releases it.
+ */
+export class Head {
+  readonly #generations: Generation[];
+
+  /** @param generations - at least one */
+  constructor(generations: readonly Generation[]) {
+    this.#generations = [...generations];
+  }
+
+  get generations(): readonly Generation[] {
+    return this.#generations;
+  }
+
+  get active(): Generation {
+    return this.#generations.at(-1)!;
+  }
+
+  /** The oldest of those that take nothing more; undefined when there is none. */
+  get closed(): Generation | undefined {
+    return this.#generations.length > 1 ? this.#generations[0] : undefined;
+  }
+
+  get bytes(): number {
+    return this.#generations.reduce((sum, generation) => sum + generation.bytes, 0);
+  }
+
+  /** The earliest instant in it. */
+  get minMs(): number {
+    return Math.min(...this.#generations.map((generation) => generation.minMs));
+  }
+
+  /** Closes the active generation in favour of another. */
+  begin(generation: Generation): void {
+    this.#generations.push(generation);
+  }
+
+  /** Removes a generation that is in chunks. */
+  remove(generation: Generation): void {
+    this.#generations.splice(this.#generations.indexOf(generation), 1);
+  }
+
+  /** What is durable now, of all hosts. */
+  pin(): PinnedHead {
+    return new PinnedHead(this.#generations);
+  }
+
+  /** The durable fragments of a host within a range, both ends included. */
+  fragmentsOf(hostId: string, startMs: number, endMs: number): HeadFragments {
+    const pinned = this.pin();
+    return { list: pinned.fragmentsOf(hostId, startMs, endMs), release: () => pinned.release() };
+  }
+}
+
+/** What was durable in memory at one moment. It stays as it is until it is released. */
+export class PinnedHead {
+  readonly #generations: readonly Generation[];
+  readonly #unpin: readonly (() => void)[];
+  /** Of each generation, how many of its entries were durable. */
+  readonly #counts: readonly number[];
+  /** Of each generation, where its buffers begin in {@link #buffers}. */
+  readonly #firstBuffers: number[] = [];
+  readonly #buffers: RecordBuffer["bytes"][] = [];
+  readonly #starts: number[] = [];
+
+  /** Use {@link Head.pin}. */
+  constructor(generations: readonly Generation[]) {
+    this.#generations = [...generations];
+    this.#unpin = generations.map((generation) => generation.pin());
+    this.#counts = generations.map(({ durableCount }) => durableCount);
+    for (const [index, generation] of generations.entries()) {
+      this.#firstBuffers.push(this.#buffers.length);
+      for (const { bytes } of generation.buffers) this.#buffers.push(bytes);
+      for (const start of generation.starts) this.#starts.push(index * generationSpan + start);
+    }
+  }
+
+  /** Whether a host has fragments within a range, both ends included. */
+  has(hostId: string, startMs: number, endMs: number): boolean {
+    return this.#generations.some(
+      (generation, i) =>
+        generation.minMs <= endMs &&
+        !generation.entriesOf(hostId, startMs, endMs, this.#counts[i]!).next().done,
+    );
+  }
+
+  /** The fragments of a host within a range, both ends included. */
+  fragmentsOf(hostId: string, startMs: number, endMs: number): FragmentList {
+    const found: Found = { generations: [], entries: [], timestampsMs: [] };
+    let isSorted = true;
+    for (let i = this.#generations.length - 1; i >= 0; i--) {
+      const generation = this.#generations[i]!;
+      for (const entry of generation.entriesOf(hostId, startMs, endMs, this.#counts[i]!)) {
+        const timestampMs = generation.timestampsMs[entry]!;
+        if (timestampMs > (found.timestampsMs.at(-1) ?? timestampMs)) isSorted = false;
+        found.generations.push(i);
+        found.entries.push(entry);
+        found.timestampsMs.push(timestampMs);
+      }
+    }
+    return this.#listOf(found, isSorted);
+  }
+
+  #listOf({ generations: owners, entries, timestampsMs }: Found, isSorted: boolean): FragmentList {
+    const order = entries.map((_, index) => entries.length - 1 - index);
+    // Stable, so that fragments of one instant stay in the order of writing.
+    if (!isSorted) order.sort((a, b) => timestampsMs[a]! - timestampsMs[b]! || b - a);
+    const places = new Uint32Array(placeNumbers * order.length);
+    for (const [index, from] of order.entries()) {
+      const owner = owners[from]!;
+      const entry = entries[from]!;
+      const { places: found } = this.#generations[owner]!;
+      const buffer = this.#firstBuffers[owner]! + found[placeNumbers * entry]!;
+      putPlace(places, index, buffer, fragmentAt(found, entry));
+    }
+    return new FragmentList({
+      timestampsMs: new Float64Array(order.map((from) => timestampsMs[from]!)),
+      buffers: this.#buffers,
+      starts: this.#starts,
+      places,
+    });
+  }
+
+  /** To be called once, when nothing of it is needed any more. */
+  release(): void {
+    for (const end of this.#unpin) end();
+  }
+}
+
+/** Entries of generations, given by index, newest first. */
+interface Found {
+  readonly generations: number[];
+  readonly entries: number[];
+  readonly timestampsMs: number[];
+}

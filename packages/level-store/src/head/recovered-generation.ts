@@ -1,0 +1,84 @@
+import type { Fragment } from "@mon/store";
+import { Layouts } from "@mon/store/driver";
+import { firstFrom } from "../chunks/block-walk.ts";
+import { viewOf } from "../database/key.ts";
+import type { BufferPool, RecordBuffer } from "../journal/buffer-pool.ts";
+import { seedOf } from "../journal/journal-file.ts";
+import { entriesAt, recordHeadBytes } from "../journal/journal-record.ts";
+import type { FoundFile } from "../journal/journal-scan.ts";
+import { definedBytesAt, runsOf, type SampleRun } from "../journal/referenced-samples.ts";
+import { byReference, FragmentReader } from "../journal/written-fragment.ts";
+import type { WriterHost } from "../write/writer-host.ts";
+import { Generation } from "./generation.ts";
+
+/** The hosts of a file's records. */
+export function hostIdsIn({ bytes, records }: FoundFile): string[] {
+  const view = viewOf(bytes);
+  const layouts = new Layouts();
+  const hostIds = new Set<string>();
+  for (const { start, head } of records)
+    for (const { hostId } of entriesAt(bytes, view, start, head, layouts)) hostIds.add(hostId);
+  return [...hostIds];
+}
+
+/**
+ * Builds the generation of a journal file that was found at open. Its records are copied, since most of the file may be of an
+ * earlier use.
+ *
+ * @param observe - called with each fragment, whose bytes may be views of that memory
+ * @param onLost - called for each fragment that refers to a record that is damaged
+ */
+export function recoverGeneration(
+  { file, head, bytes, records, end }: FoundFile,
+  buffers: BufferPool,
+  hostOf: (hostId: string) => WriterHost,
+  observe: (host: WriterHost, fragment: Pick<Fragment, "hostId" | "timestampMs" | "bytes">) => void,
+  onLost: (timestampMs: number) => void,
+): Generation {
+  const generation = new Generation({
+    ordinal: head.ordinal,
+    firstSequence: head.firstSequence,
+    file: Promise.resolve(file),
+    begunMs: head.createdMs,
+  });
+  generation.tail = { position: end, seed: seedOf(head) };
+  const view = viewOf(bytes);
+  const layouts = new Layouts();
+  const reader = new FragmentReader(layouts);
+  const memory = { buffers: [] as RecordBuffer["bytes"][], starts: generation.starts };
+  const recordStarts = records.map(({ start }) => start);
+  const isThere = ({ position }: SampleRun): boolean => {
+    const record = records[firstFrom(recordStarts, position + 1) - 1];
+    return record !== undefined && position < record.start + recordHeadBytes + record.head.length;
+  };
+  for (const { start, head: record } of records) {
+    const size = recordHeadBytes + record.length;
+    // Records keep their distances, for definitions are found by their position in the file.
+    if (start + size > (memory.starts.at(-1) ?? 0) + (memory.buffers.at(-1)?.length ?? 0)) {
+      generation.addBuffer(buffers.take(size), start);
+      memory.buffers.push(generation.buffers.at(-1)!.bytes);
+    }
+    const buffer = memory.buffers.length - 1;
+    const position = start - memory.starts[buffer]!;
+    memory.buffers[buffer]!.set(bytes.subarray(start, start + size), position);
+    for (const { hostId, timestampMs, ...entry } of entriesAt(bytes, view, start, record, layouts)) {
+      const offset = position + entry.offset;
+      const whole = entry.whole === byReference ? byReference : position + entry.whole;
+      if (whole === byReference) {
+        generation.definedBytes += definedBytesAt(view, start + entry.offset);
+        if (!runsOf(memory, buffer, offset).every(isThere)) {
+          onLost(timestampMs);
+          continue;
+        }
+      }
+      const host = hostOf(hostId);
+      const fragment = { offset, length: entry.length, whole };
+      host.push(generation, timestampMs, fragment, undefined);
+      observe(host, { hostId, timestampMs, bytes: reader.read(memory, buffer, fragment) });
+    }
+    generation.bytes += record.length;
+    generation.lastSequence = record.sequence;
+  }
+  generation.durableCount = generation.count;
+  return generation;
+}

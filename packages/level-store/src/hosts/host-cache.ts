@@ -1,0 +1,139 @@
+import type { Fragment } from "@mon/store";
+import type { WriterHost } from "../write/writer-host.ts";
+import { type HostWriterDeps, writeHosts } from "./host-writer.ts";
+import type { StoredHosts } from "./stored-hosts.ts";
+
+/** What keeping hosts in memory needs. */
+export interface HostCacheDeps extends HostWriterDeps {
+  readonly stored: StoredHosts;
+  readonly now: () => number;
+  /** How long a host stays in memory that nothing is written to. */
+  readonly hostIdleMs: number;
+  /** What hosts may take in memory, in bytes, roughly. */
+  readonly hostBytesMax: number;
+  /** Runs one at a time with all else that removes hosts. */
+  readonly exclusively: <T>(task: () => Promise<T>) => Promise<T>;
+  /** Aborts when nothing more is written. */
+  readonly signal: AbortSignal;
+}
+
+/** Hosts that are read back, or written down, at once. */
+const hostsAtOnce = 256;
+
+/**
+ * Keeps the hosts in memory that are written to. Of those that are silent the catalogue has an outline, and all else is in LevelDB:
+ * it is read back before anything is written to them.
+ */
+export class HostCache {
+  readonly #deps: HostCacheDeps;
+  /** Hosts that are being read back. */
+  readonly #loading = new Map<string, Promise<void>>();
+  #makingRoom: Promise<void> | undefined;
+
+  constructor(deps: HostCacheDeps) {
+    this.#deps = deps;
+  }
+
+  /** The hosts of some fragments, in their order, those that are new left open; undefined when some have to be loaded. */
+  hostsOf(
+    fragments: readonly Pick<Fragment, "hostId" | "hostHash">[],
+  ): (WriterHost | undefined)[] | undefined {
+    const { catalogue, hosts } = this.#deps;
+    const known = new Array<WriterHost | undefined>(fragments.length);
+    for (let i = 0; i < fragments.length; i++) {
+      const { hostId, hostHash } = fragments[i]!;
+      known[i] = hosts.get(hostId, hostHash);
+      if (known[i] === undefined && catalogue.evicted.has(hostId)) return undefined;
+    }
+    return known;
+  }
+
+  /** Reads hosts back that are not in memory. @throws {StoreError} STORE_UNAVAILABLE, STORE_NOT_OPEN */
+  async load(hostIds: readonly string[]): Promise<void> {
+    const { evicted } = this.#deps.catalogue;
+    const absent = [...new Set(hostIds)].filter((hostId) => evicted.has(hostId));
+    for (let begin = 0; begin < absent.length; begin += hostsAtOnce) {
+      const page = absent.slice(begin, begin + hostsAtOnce);
+      const news = page.filter((hostId) => !this.#loading.has(hostId));
+      if (news.length > 0) {
+        const loading = this.#load(news);
+        for (const hostId of news) this.#loading.set(hostId, loading);
+      }
+      await Promise.all(new Set(page.map((hostId) => this.#loading.get(hostId))));
+    }
+  }
+
+  async #load(hostIds: readonly string[]): Promise<void> {
+    const { catalogue, stored } = this.#deps;
+    try {
+      const fills = await stored.fillsOf(hostIds);
+      for (const hostId of hostIds) catalogue.restore(hostId, (host) => fills.get(hostId)?.(catalogue, host));
+    } finally {
+      for (const hostId of hostIds) this.#loading.delete(hostId);
+    }
+  }
+
+  /** Does something with a host that is in memory then, or new. @param task - begins with it before anything else runs */
+  async use<T>(hostId: string, task: () => T | Promise<T>): Promise<T> {
+    // It may be evicted again before this goes on.
+    while (this.#deps.catalogue.evicted.has(hostId)) await this.load([hostId]);
+    return task();
+  }
+
+  /** Whether hosts take more memory than they may. */
+  get isFull(): boolean {
+    return this.#deps.catalogue.memoryBytes > this.#deps.hostBytesMax;
+  }
+
+  /** Evicts a quarter of the hosts, the least recently written first. */
+  makeRoom(): Promise<void> {
+    const { catalogue } = this.#deps;
+    const evict = (): Promise<void> => {
+      const ordered = catalogue.hostIds().toSorted((a, b) => this.#usedMs(a) - this.#usedMs(b));
+      return this.#evict(ordered.slice(0, Math.ceil(ordered.length / 4)));
+    };
+    this.#makingRoom ??= evict().finally(() => {
+      this.#makingRoom = undefined;
+    });
+    return this.#makingRoom;
+  }
+
+  /** Evicts hosts that have not been written to for a while. */
+  evictIdle(): Promise<void> {
+    const { catalogue, now, hostIdleMs } = this.#deps;
+    const nowMs = now();
+    // Since before the clock was set to another time, too.
+    const isIdle = (hostId: string): boolean => Math.abs(nowMs - this.#usedMs(hostId)) >= hostIdleMs;
+    return this.#evict(catalogue.hostIds().filter(isIdle));
+  }
+
+  /** Evicts those of the hosts that were only read back: all of their records are on disk. */
+  evictUnused(hostIds: readonly string[]): void {
+    const { catalogue, hosts } = this.#deps;
+    catalogue.evict(hostIds.filter((hostId) => hosts.get(hostId) === undefined));
+  }
+
+  #usedMs(hostId: string): number {
+    return this.#deps.hosts.get(hostId)?.usedMs ?? Number.MIN_SAFE_INTEGER;
+  }
+
+  /** A page at a time: flushing, for which writers wait, goes on between pages. */
+  async #evict(hostIds: readonly string[]): Promise<void> {
+    const { exclusively, signal } = this.#deps;
+    for (let begin = 0; begin < hostIds.length && !signal.aborted; begin += hostsAtOnce)
+      await exclusively(() => this.#evictPage(hostIds.slice(begin, begin + hostsAtOnce)));
+  }
+
+  async #evictPage(page: readonly string[]): Promise<void> {
+    const { catalogue, hosts } = this.#deps;
+    const isStored = (hostId: string): boolean => hosts.get(hostId)?.isStored ?? true;
+    await writeHosts(
+      this.#deps,
+      page.filter((hostId) => !isStored(hostId)),
+    );
+    // Something may have been written to them meanwhile.
+    const evicted = page.filter(isStored);
+    catalogue.evict(evicted);
+    for (const hostId of evicted) hosts.delete(hostId);
+  }
+}

@@ -1,0 +1,90 @@
+import { setImmediate as nextTurn } from "node:timers/promises";
+import { seriesKey } from "@mon/store";
+import type { Catalogue, HostRecords } from "@mon/store/driver";
+import type { Batch } from "../database/batch.ts";
+import type { BatchLog } from "../database/batch-log.ts";
+import { hostKey, space } from "../database/key.ts";
+import { sealed } from "../database/record.ts";
+import type { Journal } from "../journal/journal.ts";
+import { free } from "../memory.ts";
+import type { WriterHost } from "../write/writer-host.ts";
+import { catalogueKey, encodeHostState, encodeSeries } from "./host-record.ts";
+
+/** What is written of hosts. */
+export interface HostWriterDeps {
+  readonly catalogue: Catalogue;
+  readonly hosts: HostRecords<WriterHost>;
+  readonly journal: Journal;
+  readonly batches: BatchLog;
+}
+
+/** What is encoded in one turn; more would hold up the event loop. */
+const recordsPerTurn = 256;
+const bytesPerTurn = 256 * 1024;
+/** A batch is handed to LevelDB in one turn, and waits for two syncs. */
+const batchRecords = 1_024;
+const batchBytes = 2 * 1024 * 1024;
+
+/**
+ * Writes what is known of hosts: series that have no record yet, and last values. The catalogue is ahead of the journal;
+ * so each batch waits until all that it may contain is durable there.
+ */
+export async function writeHosts(deps: HostWriterDeps, hostIds: Iterable<string>): Promise<void> {
+  let records: [Uint8Array, Uint8Array][] = [];
+  let bytes = 0;
+  let turnEnd = bytesPerTurn;
+  /** Hosts, and how often they had changed before they were encoded. */
+  const written: [WriterHost, number][] = [];
+  const flush = async (): Promise<void> => {
+    const flushed = records;
+    records = [];
+    bytes = 0;
+    turnEnd = bytesPerTurn;
+    await deps.journal.sync();
+    await deps.batches.append((batch) => putAll(batch, flushed));
+    for (const [, value] of flushed) free(value.buffer);
+  };
+  for (const hostId of hostIds) {
+    const host = deps.hosts.get(hostId);
+    if (host !== undefined) written.push([host, host.changes]);
+    for (const record of recordsOf(deps, hostId)) {
+      records.push(record);
+      bytes += record[0].length + record[1].length;
+      if (bytes >= batchBytes || records.length === batchRecords) await flush();
+      else if (bytes >= turnEnd || records.length % recordsPerTurn === 0) {
+        turnEnd = bytes + bytesPerTurn;
+        await nextTurn();
+      }
+    }
+  }
+  if (records.length > 0) await flush();
+  for (const [host, changes] of written) host.store(changes);
+}
+
+function putAll(batch: Batch, records: readonly [Uint8Array, Uint8Array][]): void {
+  for (const [key, value] of records) batch.putSealed(key, value);
+}
+
+function* recordsOf(
+  { catalogue, hosts }: HostWriterDeps,
+  hostId: string,
+): Generator<[Uint8Array, Uint8Array]> {
+  const state = catalogue.host(hostId);
+  if (state === undefined) return;
+  const host = hosts.get(hostId);
+  if (host !== undefined) {
+    const unrecorded = host.unrecorded;
+    // When the batch fails everything is read back.
+    host.unrecorded = [];
+    for (const series of unrecorded) {
+      if (!state.series.has(series)) continue;
+      const key = catalogueKey(hostId, seriesKey(series));
+      yield [key, sealed(key, encodeSeries(series))];
+    }
+  }
+  const key = hostKey(space.latest, hostId);
+  const payload = encodeHostState(state);
+  const value = sealed(key, payload);
+  free(payload.buffer);
+  yield [key, value];
+}

@@ -1,0 +1,134 @@
+import { Catalogue, type HostArchive, type HostState, type StoredSeries } from "@mon/store/driver";
+import type { Database } from "../database/database.ts";
+import { hostKey, hostOfKey, space } from "../database/key.ts";
+import { jsonOfPayload, unseal } from "../database/record.ts";
+import { outlineOf, restoreHostState, restoreSeries } from "./host-record.ts";
+
+/** What reading hosts back needs. */
+export interface StoredHostsDeps {
+  readonly database: Database;
+  readonly now: () => number;
+  /** Called with a message about data that cannot be read. */
+  readonly noteUnreadable: (reason: string) => void;
+}
+
+/** Gives a host's state in a catalogue all that is stored of it. */
+export type Fill = (catalogue: Catalogue, host: HostState) => void;
+
+/** Records of other hosts that a scan passes over before it is cheaper to begin another one at the next host. */
+const passedMax = 32;
+
+/** The series of hosts by their `l` records, but for those that lack one of some texts. */
+function* withTexts(
+  latest: ReadonlyMap<string, readonly Uint8Array[]>,
+  texts: readonly string[],
+): Generator<StoredSeries, void> {
+  const wanted = texts.map((text) => Buffer.from(text));
+  for (const [hostId, [payload]] of latest) {
+    const bytes = Buffer.from(payload!.buffer, payload!.byteOffset, payload!.byteLength);
+    if (wanted.every((text) => bytes.includes(text)))
+      yield { hostId, series: outlineOf(hostId, payload!).series };
+  }
+}
+
+/** What LevelDB has of hosts that are not in memory: their series, last values and metadata. */
+export class StoredHosts implements HostArchive {
+  readonly #deps: StoredHostsDeps;
+
+  constructor(deps: StoredHostsDeps) {
+    this.#deps = deps;
+  }
+
+  async read(hostIds: readonly string[]): Promise<Catalogue> {
+    const catalogue = new Catalogue();
+    for (const [hostId, fill] of await this.fillsOf(hostIds)) fill(catalogue, catalogue.ensureHost(hostId));
+    return catalogue;
+  }
+
+  /** All of them are beside their last values: one record of a host instead of one for each series. */
+  async seriesOf(hostIds: readonly string[], texts: readonly string[]): Promise<Iterable<StoredSeries>> {
+    const latest = await this.#payloadsOf(space.latest, [...new Set(hostIds)].sort());
+    return withTexts(latest, texts);
+  }
+
+  /** Reads hosts, and leaves to the caller into which catalogue; those of which nothing is stored are left out. */
+  async fillsOf(hostIds: readonly string[]): Promise<Map<string, Fill>> {
+    const ordered = [...new Set(hostIds)].sort();
+    const [series, metadata, described, latest] = await Promise.all(
+      [space.catalogue, space.metadata, space.described, space.latest].map((first) =>
+        this.#payloadsOf(first, ordered),
+      ),
+    );
+    const fills = new Map<string, Fill>();
+    for (const hostId of ordered) {
+      const records = [series, metadata, described, latest].map((payloads) => payloads!.get(hostId) ?? []);
+      if (records.every(({ length }) => length === 0)) continue;
+      fills.set(hostId, (catalogue, host) => this.#fill(catalogue, host, records));
+    }
+    return fills;
+  }
+
+  #fill(catalogue: Catalogue, host: HostState, records: readonly (readonly Uint8Array[])[]): void {
+    const [series = [], [metadata] = [], [described] = [], [latest] = []] = records;
+    for (const payload of series) restoreSeries(catalogue, host, payload);
+    // When that was is not written in older stores: as of now then.
+    if (metadata !== undefined) host.describe(jsonOfPayload(metadata), this.#deps.now());
+    if (described !== undefined) host.describedMs = jsonOfPayload(described);
+    if (latest !== undefined) restoreHostState(catalogue, host.hostId, latest);
+  }
+
+  async metadataOf(
+    hostIds: readonly string[],
+  ): Promise<ReadonlyMap<string, Readonly<Record<string, string>>>> {
+    const payloads = await this.#payloadsOf(space.metadata, [...new Set(hostIds)].sort());
+    return new Map([...payloads].map(([hostId, [payload]]) => [hostId, jsonOfPayload(payload!)]));
+  }
+
+  /**
+   * What a space of records has of hosts. One scan goes from host to host where they stand close together, and starts again where
+   * they do not.
+   *
+   * @param hostIds - in order, each once
+   */
+  async #payloadsOf(first: number, hostIds: readonly string[]): Promise<Map<string, Uint8Array[]>> {
+    const found = new Map<string, Uint8Array[]>();
+    let next = 0;
+    while (next < hostIds.length) next = await this.#scan(first, hostIds, next, found);
+    return found;
+  }
+
+  /** @returns where to go on in `hostIds` */
+  async #scan(
+    first: number,
+    hostIds: readonly string[],
+    begin: number,
+    found: Map<string, Uint8Array[]>,
+  ): Promise<number> {
+    const { database, noteUnreadable } = this.#deps;
+    // No id holds so low a character: all records of the last host are before it.
+    const range = { gte: hostKey(first, hostIds[begin]!), lt: hostKey(first, `${hostIds.at(-1)!}\u0001`) };
+    let next = begin;
+    let passed = 0;
+    for await (const entries of database.scan(range, { onDamage: noteUnreadable, page: "short" })) {
+      for (const [key, value] of entries) {
+        const hostId = hostOfKey(key);
+        while (next < hostIds.length && hostIds[next]! < hostId) next++;
+        if (hostIds[next] !== hostId) {
+          passed++;
+          continue;
+        }
+        passed = 0;
+        const payload = unseal(key, value);
+        if (payload === undefined) {
+          noteUnreadable(`a record of host ${hostId} does not pass its checksum`);
+          continue;
+        }
+        const payloads = found.get(hostId);
+        if (payloads === undefined) found.set(hostId, [payload]);
+        else payloads.push(payload);
+      }
+      if (passed >= passedMax) return next;
+    }
+    return hostIds.length;
+  }
+}

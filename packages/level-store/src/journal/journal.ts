@@ -1,0 +1,333 @@
+import { StoreError } from "@mon/store";
+import type { Layout, SampleSlots, ValueLocation } from "@mon/store/driver";
+import { failureOf } from "../failure.ts";
+import type { Generation } from "../head/generation.ts";
+import type { Head } from "../head/head.ts";
+import type { WriterHost } from "../write/writer-host.ts";
+import type { BufferPool, RecordBuffer } from "./buffer-pool.ts";
+import type { HighWaterFile } from "./high-water.ts";
+import { fileHeadBytes, newFileHead, putFileHead, seedOf } from "./journal-file.ts";
+import {
+  aligned,
+  alignment,
+  entrySizeMax,
+  markReferences,
+  putEntryHead,
+  putRecordHead,
+  putReference,
+  putWhole,
+  recordHeadBytes,
+} from "./journal-record.ts";
+import { definedBytesAt, putReferences, referencesSizeMax } from "./referenced-samples.ts";
+import { type InstantRange, noInstants, type RecentInstants } from "./sequence-record.ts";
+import { byReference } from "./written-fragment.ts";
+
+/** Where a journal goes on. */
+export interface JournalPosition {
+  /** The sequence of the last record that is durable, or lost. */
+  readonly lastSequence: number;
+  readonly recent: RecentInstants;
+}
+
+/** What a journal needs. */
+export interface JournalDeps {
+  readonly directory: string;
+  readonly highWater: HighWaterFile;
+  readonly now: () => number;
+  /** Called once, for the first record that failed; nothing is written after it. */
+  readonly onFailure: (failure: StoreError) => void;
+  readonly maxBatchBytes: number;
+  readonly buffers: BufferPool;
+}
+
+/** A record that is being filled, or waits to be written. */
+interface Commit {
+  readonly sequence: number;
+  readonly generation: Generation;
+  readonly buffer: RecordBuffer;
+  /** Where its bytes begin, the file's head among them when it is the first. */
+  readonly start: number;
+  readonly hasFileHead: boolean;
+  readonly entriesStart: number;
+  readonly firstEntry: number;
+  readonly instants: InstantRange;
+  /** Where the first fragment of each layout begins. */
+  readonly wholes: Map<Layout, number>;
+  /** Where its entries end. */
+  end: number;
+  endEntry: number;
+  readonly completion: PromiseWithResolvers<void>;
+}
+
+/**
+ * Writes records one after another, each with one write and one sync. What arrives while one is under way makes the next
+ * (group commit); with the disk idle it goes at once. Fragments are copied once, to where the record is gathered, and
+ * stay there as the head.
+ *
+ * A record that fails ends the journal: a sync that failed must not be tried again. Those that wait behind it fail with
+ * it, so the numbers on disk have no gaps.
+ */
+export class Journal {
+  readonly head: Head;
+  readonly #deps: JournalDeps;
+  readonly #recent: RecentInstants;
+  readonly #queue: Commit[] = [];
+  #open: Commit | undefined;
+  /** Where the next record goes in the last buffer. */
+  #bufferPosition = Number.POSITIVE_INFINITY;
+  #lastSequence: number;
+  #begunSequence: number;
+  /** Resolves or rejects with the record that was begun last. */
+  #newest: Promise<void> = Promise.resolve();
+  #failure: StoreError | undefined;
+  #committing: Promise<void> | undefined;
+  #queuedBytes = 0;
+  /** Where the entry begins that was appended last. */
+  #lastStart = 0;
+  /** Its layout, when it is the fragment that others of it refer to. */
+  #lastWhole: Layout | undefined;
+  readonly #kept = { memory: new DataView(new ArrayBuffer(0)) as DataView, start: 0 };
+
+  constructor(deps: JournalDeps, head: Head, position: JournalPosition) {
+    this.#deps = deps;
+    this.head = head;
+    this.#lastSequence = position.lastSequence;
+    this.#recent = position.recent;
+    this.#begunSequence = position.lastSequence;
+  }
+
+  /** Bytes taken and not yet durable. */
+  get queuedBytes(): number {
+    return this.#queuedBytes;
+  }
+
+  /** The sequence of the last record that is durable. */
+  get durableSequence(): number {
+    return this.#lastSequence;
+  }
+
+  get failure(): StoreError | undefined {
+    return this.#failure;
+  }
+
+  /**
+   * Copies a fragment to the record that is being filled: its values alone when one of its layout is there.
+   *
+   * @returns where they are, if alone; good until the next call
+   */
+  append(
+    host: WriterHost,
+    timestampMs: number,
+    bytes: Uint8Array,
+    layout: Layout | undefined,
+  ): ValueLocation | undefined {
+    const { hostId } = host;
+    const { length } = bytes;
+    const commit = this.#roomFor(entrySizeMax(hostId, length));
+    const { generation, buffer, end: start, wholes } = commit;
+    const headEnd = putEntryHead(buffer, start, hostId, timestampMs, length);
+    const known = layout === undefined ? undefined : wholes.get(layout);
+    let offset: number;
+    let end: number;
+    if (known === undefined) {
+      offset = putWhole(buffer, start, headEnd, bytes);
+      end = offset + length;
+      if (layout !== undefined) wholes.set(layout, offset);
+    } else {
+      offset = putReference(buffer, start, headEnd, known);
+      end = layout!.takeValues(bytes, buffer.view, offset);
+    }
+    this.#lastStart = start;
+    this.#lastWhole = known === undefined ? layout : undefined;
+    host.push(generation, timestampMs, { offset, length, whole: known ?? offset }, layout);
+    this.#extend(commit, end, timestampMs);
+    if (known === undefined) return undefined;
+    this.#kept.memory = buffer.view;
+    this.#kept.start = offset;
+    return this.#kept;
+  }
+
+  /** Appends a fragment as its values, and references to its series; a series is written once in a file. It cannot be undone. */
+  appendReferences(host: WriterHost, timestampMs: number, bytes: Uint8Array, found: SampleSlots): void {
+    const { hostId } = host;
+    const { length } = bytes;
+    const commit = this.#roomFor(entrySizeMax(hostId, referencesSizeMax(bytes, found)));
+    const { generation, buffer, end: start } = commit;
+    const offset = putEntryHead(buffer, start, hostId, timestampMs, length);
+    markReferences(buffer, start);
+    host.push(generation, timestampMs, { offset, length, whole: byReference }, undefined);
+    const positions = host.definitionsOf(found.dictionary);
+    const end = putReferences(buffer, offset, generation.starts.at(-1)!, found, positions);
+    generation.definedBytes += definedBytesAt(buffer.view, offset);
+    this.#extend(commit, end, timestampMs);
+  }
+
+  /** Counts the entry that was written behind the end of a record. */
+  #extend(commit: Commit, end: number, timestampMs: number): void {
+    commit.generation.bytes += end - commit.end;
+    this.#queuedBytes += end - commit.end;
+    commit.end = end;
+    commit.endEntry = commit.generation.count;
+    if (timestampMs < commit.instants.minMs) commit.instants.minMs = timestampMs;
+    if (timestampMs > commit.instants.maxMs) commit.instants.maxMs = timestampMs;
+  }
+
+  #roomFor(size: number): Commit {
+    const open = this.#open;
+    if (
+      open !== undefined &&
+      open.end + size + alignment <= open.buffer.bytes.length &&
+      open.end - open.start < this.#deps.maxBatchBytes
+    ) {
+      return open;
+    }
+    return this.#begin(size);
+  }
+
+  /** Begins a record that has room for at least so many bytes of entries. */
+  #begin(size: number): Commit {
+    this.#close();
+    const generation = this.head.active;
+    const hasFileHead = generation.tail === undefined && generation.buffers.length === 0;
+    const headBytes = (hasFileHead ? fileHeadBytes : 0) + recordHeadBytes;
+    let buffer = generation.buffers.at(-1);
+    if (buffer === undefined || this.#bufferPosition + headBytes + size + alignment > buffer.bytes.length) {
+      buffer = this.#deps.buffers.take(headBytes + size + alignment);
+      // Without a record of this process, the file goes on where it was found to end.
+      const goesOn = Number.isFinite(this.#bufferPosition);
+      const position = goesOn ? generation.starts.at(-1)! + this.#bufferPosition : generation.tail?.position;
+      generation.addBuffer(buffer, position ?? 0);
+      this.#bufferPosition = 0;
+    }
+    const start = this.#bufferPosition;
+    const commit: Commit = {
+      sequence: ++this.#begunSequence,
+      generation,
+      buffer,
+      start,
+      hasFileHead,
+      entriesStart: start + headBytes,
+      firstEntry: generation.count,
+      endEntry: generation.count,
+      instants: noInstants(),
+      wholes: new Map(),
+      end: start + headBytes,
+      completion: Promise.withResolvers<void>(),
+    };
+    // Callers that added to it handle its failure; a record that nothing awaits must not end the process.
+    commit.completion.promise.catch(() => {});
+    this.#newest = commit.completion.promise;
+    this.#open = commit;
+    this.#queue.push(commit);
+    return commit;
+  }
+
+  /** Takes nothing more into the record that is being filled. */
+  #close(): void {
+    if (this.#open === undefined) return;
+    this.#bufferPosition = aligned(this.#open.end);
+    this.#open = undefined;
+  }
+
+  /** Takes back what was appended last; nothing else was since. */
+  undo(host: WriterHost): void {
+    const commit = this.#open!;
+    const { generation } = commit;
+    generation.pop(host.inGeneration!);
+    generation.bytes -= commit.end - this.#lastStart;
+    this.#queuedBytes -= commit.end - this.#lastStart;
+    commit.end = this.#lastStart;
+    commit.endEntry--;
+    if (this.#lastWhole !== undefined) commit.wholes.delete(this.#lastWhole);
+  }
+
+  /** Writes what was appended. @returns when all of it is durable @throws {StoreError} when it may not be, now or later */
+  sync(): Promise<void> {
+    if (this.#failure !== undefined) return Promise.reject(this.#failure);
+    if (this.#queue.length > 0) this.#committing ??= this.#commitAll();
+    return this.#newest;
+  }
+
+  /** Writes a record of nothing, which proves that the disk takes any. */
+  async prove(): Promise<void> {
+    if (this.#failure === undefined) this.#begin(0);
+    await this.sync();
+  }
+
+  /** The sequence of the next record that is begun. */
+  get nextSequence(): number {
+    return this.#begunSequence + 1;
+  }
+
+  /** Closes the active generation; the next record begins another, whose first sequence is {@link nextSequence}. */
+  roll(generation: Generation): void {
+    this.#close();
+    this.head.begin(generation);
+    this.#bufferPosition = Number.POSITIVE_INFINITY;
+  }
+
+  async #commitAll(): Promise<void> {
+    for (let commit = this.#queue[0]; commit !== undefined; commit = this.#queue[0]) {
+      if (commit === this.#open) this.#close();
+      const wallMs = this.#deps.now();
+      const recent = this.#recent.add(commit.instants);
+      try {
+        await this.#commit(commit, wallMs, recent);
+      } catch (cause) {
+        this.#fail(failureOf(cause, this.#deps.directory));
+        return;
+      }
+      this.#queue.shift();
+      const { generation, sequence } = commit;
+      generation.durableCount = commit.endEntry;
+      generation.lastSequence = sequence;
+      this.#lastSequence = sequence;
+      this.#queuedBytes -= commit.end - commit.entriesStart;
+      this.#deps.highWater.note("journal", { sequence, wallMs, recent });
+      commit.completion.resolve();
+    }
+    this.#committing = undefined;
+  }
+
+  async #commit(commit: Commit, wallMs: number, recent: InstantRange): Promise<void> {
+    const { generation, buffer, start, hasFileHead, sequence } = commit;
+    if (hasFileHead) {
+      const head = newFileHead(generation.ordinal, sequence, wallMs);
+      putFileHead(buffer.bytes.subarray(start, start + fileHeadBytes), head);
+      generation.tail = { position: 0, seed: seedOf(head) };
+    }
+    const tail = generation.tail!;
+    const end = aligned(commit.end);
+    buffer.bytes.fill(0, commit.end, end);
+    const head = {
+      sequence,
+      wallMs,
+      own: commit.instants,
+      recent,
+      entries: commit.endEntry - commit.firstEntry,
+      length: commit.end - commit.entriesStart,
+    };
+    putRecordHead(buffer.bytes, buffer.view, commit.entriesStart - recordHeadBytes, head, tail.seed);
+    const file = await generation.file;
+    await file.commit(buffer.bytes.subarray(start, end), tail.position);
+    generation.tail = { position: tail.position + end - start, seed: tail.seed };
+  }
+
+  #fail(failure: StoreError): void {
+    this.#failure = failure;
+    this.#open = undefined;
+    this.#queuedBytes = 0;
+    for (const lost of this.#queue.splice(0)) lost.completion.reject(failure);
+    this.#deps.onFailure(failure);
+  }
+
+  /** Waits for all that was appended; never rejects. */
+  async idle(): Promise<void> {
+    await this.#committing;
+  }
+
+  /** Refuses what comes from now on. */
+  end(): void {
+    this.#failure ??= new StoreError("STORE_NOT_OPEN", "the store is closing");
+  }
+}

@@ -1,0 +1,146 @@
+import { copySample, fieldEnd, type SampleSlots } from "@mon/store/driver";
+import { firstFrom } from "../chunks/block-walk.ts";
+import { viewOf } from "../database/key.ts";
+import type { RecordBuffer } from "./buffer-pool.ts";
+
+/**
+ * A fragment that refers to its series: u32 samples, u32 bytes of definitions, u32 runs; then the definitions, the values (8 bytes
+ * each), and the runs. A definition is a canonical sample without a value, and stands once in a file. A run names definitions that
+ * follow each other: u32 position in the file, u32 bytes, u32 count.
+ */
+const headBytes = 12;
+const runBytes = 12;
+
+/** Positions in two generations differ by a multiple of this. */
+export const generationSpan: number = 2 ** 32;
+
+/** Records in memory. */
+export interface JournalMemory {
+  readonly buffers: readonly Uint8Array<SharedArrayBuffer>[];
+  /** By buffer, rising: the position of its first byte in its file, plus a multiple of {@link generationSpan}. */
+  readonly starts: readonly number[];
+}
+
+/** Samples of a fragment whose definitions follow each other. */
+export interface SampleRun {
+  /** As in {@link JournalMemory.starts}. */
+  readonly position: number;
+  readonly length: number;
+  readonly count: number;
+  /** Where the first value stands in the fragment's buffer. */
+  readonly valuesAt: number;
+}
+
+/** What a fragment takes at most when it refers to its series. */
+export function referencesSizeMax(fragment: Uint8Array, { count }: SampleSlots): number {
+  return headBytes + fragment.length + count * (8 + runBytes);
+}
+
+/**
+ * Writes a fragment as references, and defines the series that its file does not have yet.
+ *
+ * @param bufferStart - the position of the buffer's first byte in the file
+ * @param positions - by slot, where it is defined, 0 if nowhere; gets the new ones
+ * @returns where it ends
+ */
+export function putReferences(
+  { bytes, view }: RecordBuffer,
+  start: number,
+  bufferStart: number,
+  { dictionary, count, slots, words }: SampleSlots,
+  positions: Uint32Array,
+): number {
+  let at = start + headBytes;
+  for (let i = 0; i < count; i++) {
+    const slot = slots[i]!;
+    if (positions[slot] !== 0) continue;
+    positions[slot] = bufferStart + at;
+    at = dictionary.write(slot, view, at);
+  }
+  view.setUint32(start, count, true);
+  view.setUint32(start + 4, at - start - headBytes, true);
+  bytes.set(new Uint8Array(words.buffer, 0, 8 * count), at);
+  at += 8 * count;
+  const runsAt = at;
+  for (let i = 0; i < count; at += runBytes) {
+    const first = i;
+    const position = positions[slots[i]!]!;
+    let length = 0;
+    for (; i < count && positions[slots[i]!] === position + length; i++)
+      length += dictionary.sizeOf(slots[i]!);
+    view.setUint32(at, position, true);
+    view.setUint32(at + 4, length, true);
+    view.setUint32(at + 8, i - first, true);
+  }
+  view.setUint32(start + 8, (at - runsAt) / runBytes, true);
+  return at;
+}
+
+/** Bytes of the definitions of the fragment that begins at `start`. */
+export function definedBytesAt(view: DataView, start: number): number {
+  return view.getUint32(start + 4, true);
+}
+
+/** Where the fragment ends that begins at `start`. */
+export function referencesEnd(view: DataView, start: number): number {
+  const valuesBytes = 8 * view.getUint32(start, true);
+  return (
+    start + headBytes + definedBytesAt(view, start) + valuesBytes + runBytes * view.getUint32(start + 8, true)
+  );
+}
+
+/** The runs of the fragment that begins at `offset` of a buffer. */
+export function runsOf({ buffers, starts }: JournalMemory, buffer: number, offset: number): SampleRun[] {
+  const view = viewOf(buffers[buffer]!);
+  const fileStart = starts[buffer]! - (starts[buffer]! % generationSpan);
+  const runs: SampleRun[] = [];
+  let valuesAt = offset + headBytes + definedBytesAt(view, offset);
+  const end = referencesEnd(view, offset);
+  for (let at = valuesAt + 8 * view.getUint32(offset, true); at < end; at += runBytes) {
+    const count = view.getUint32(at + 8, true);
+    const position = fileStart + view.getUint32(at, true);
+    runs.push({ position, length: view.getUint32(at + 4, true), count, valuesAt });
+    valuesAt += 8 * count;
+  }
+  return runs;
+}
+
+/** The buffer that holds a position. */
+export function bufferAt({ starts }: JournalMemory, position: number): number {
+  return firstFrom(starts, position + 1) - 1;
+}
+
+/** The definitions of a run, which are a canonical fragment: a view. */
+export function definitionsOf(
+  memory: JournalMemory,
+  { position, length }: Pick<SampleRun, "position" | "length">,
+): Uint8Array {
+  const buffer = bufferAt(memory, position);
+  const start = position - memory.starts[buffer]!;
+  return memory.buffers[buffer]!.subarray(start, start + length);
+}
+
+/** The canonical bytes of the fragment that begins at `offset` of a buffer. O(bytes). @param length - of these */
+export function fragmentOf(
+  memory: JournalMemory,
+  buffer: number,
+  offset: number,
+  length: number,
+): Uint8Array {
+  const view = viewOf(memory.buffers[buffer]!);
+  const fragment = new Uint8Array(length);
+  let end = 0;
+  for (const run of runsOf(memory, buffer, offset)) {
+    const definitions = definitionsOf(memory, run);
+    for (let at = 0, value = run.valuesAt; at < run.length; at = fieldEnd(definitions, at), value += 8)
+      end = copySample(
+        definitions,
+        at,
+        fragment,
+        end,
+        view.getInt32(value, true),
+        view.getInt32(value + 4, true),
+      );
+  }
+  return fragment;
+}

@@ -1,0 +1,100 @@
+import { Chunk, type Partition, StoreError } from "@mon/store";
+import type { Catalogue, HostRecords, Piece } from "@mon/store/driver";
+import { chunkKey, noteKeyOf, partitionRange } from "../chunks/chunk-key.ts";
+import type { BatchLog } from "../database/batch-log.ts";
+import type { Database } from "../database/database.ts";
+import { space } from "../database/key.ts";
+import { sealed } from "../database/record.ts";
+import type { Head } from "../head/head.ts";
+import { assertHostId, blockEnd } from "../host-blocks.ts";
+import type { HostCache } from "../hosts/host-cache.ts";
+import { noteLastValues } from "../hosts/host-record.ts";
+import { type HostWriterDeps, writeHosts } from "../hosts/host-writer.ts";
+import { encodeUnpacked } from "../write/generation-records.ts";
+import { hostOf, type WriterHost } from "../write/writer-host.ts";
+
+/** What an import of chunks needs. */
+export interface ChunkImportDeps extends HostWriterDeps {
+  readonly hosts: HostRecords<WriterHost>;
+  readonly cache: HostCache;
+  readonly database: Database;
+  readonly head: Head;
+  readonly batches: BatchLog;
+  readonly now: () => number;
+}
+
+/**
+ * Stores chunks of another store as they are. Only series whose last value may be in them are decoded. Each chunk gets a note,
+ * so that it is packed with the others of its block, unless it is packed and has its block to itself.
+ *
+ * @returns when they are durable
+ * @throws {StoreError} STORE_CHUNK_INVALID, and then stores none of them
+ */
+export async function importChunks(
+  deps: ChunkImportDeps,
+  partition: Partition,
+  pieces: readonly Piece[],
+): Promise<void> {
+  const { hostId, blockStartMs } = partition;
+  assertHostId(hostId);
+  const chunks = pieces.map((piece) => chunkOf(piece, partition));
+  const isNews = await deps.cache.use(hostId, () => {
+    hostOf(deps.hosts, hostId).change(deps.now());
+    return chunks.map((chunk) => observe(deps, hostId, chunk)).includes(true);
+  });
+  // First: after a crash in between, a series without samples is harmless, and samples without a series are never found.
+  if (isNews) await writeHosts(deps, [hostId]);
+  const isFinal = pieces.length === 1 && pieces[0]!.kind === "packed" && (await isEmpty(deps, partition));
+  const wallMs = deps.now();
+  await deps.batches.append((batch) => {
+    for (const { kind, idHigh, idLow, bytes } of pieces) {
+      const key = chunkKey({ hostId, blockStartMs, idHigh, idLow }, space.chunk);
+      batch.putSealed(key, sealed(key, bytes));
+      if (!isFinal)
+        batch.put(noteKeyOf(key), encodeUnpacked({ fragments: kind === "packed" ? 0 : 1, wallMs }));
+    }
+    for (const { startMs, endMs } of chunks) batch.touch({ minMs: startMs, maxMs: endMs });
+  });
+}
+
+/** Looks into memory first: fragments move from there into chunks. */
+async function isEmpty({ head, database }: ChunkImportDeps, partition: Partition): Promise<boolean> {
+  const { hostId, blockStartMs } = partition;
+  const { list, release } = head.fragmentsOf(hostId, blockStartMs, blockEnd(blockStartMs));
+  release();
+  return list.length === 0 && (await database.firstKey(partitionRange(partition, space.chunk))) === undefined;
+}
+
+function chunkOf({ bytes }: Piece, { hostId, blockStartMs }: Partition): Chunk {
+  const chunk = Chunk.parse(bytes);
+  if (chunk.startMs >= blockStartMs && chunk.endMs <= blockEnd(blockStartMs)) return chunk;
+  throw new StoreError(
+    "STORE_CHUNK_INVALID",
+    `the chunk from ${chunk.startMs} to ${chunk.endMs} is not in the block of ${hostId} at ${blockStartMs}`,
+  );
+}
+
+/** Records a chunk's series and last values. @returns whether there is anything new */
+function observe(
+  { catalogue, hosts }: { readonly catalogue: Catalogue; readonly hosts: HostRecords<WriterHost> },
+  hostId: string,
+  chunk: Chunk,
+): boolean {
+  const host = catalogue.ensureHost(hostId);
+  const { firstSeenMs } = host;
+  /** Series whose last value is after the chunk; undefined when that holds for all known series. */
+  const later = host.seenSince(chunk.endMs + 1);
+  let isNews = false;
+  for (const [index, series] of chunk.series.entries()) {
+    const isKnown = host.series.has(series);
+    if (catalogue.addSeries(host, series)) {
+      hostOf(hosts, hostId).unrecorded.push(series);
+      isNews = true;
+    }
+    if (isKnown && (later === undefined || later.has(catalogue.table.find(series)))) continue;
+    noteLastValues(host, chunk.column(index));
+    isNews = true;
+  }
+  host.firstSeenMs = Math.min(firstSeenMs, chunk.startMs);
+  return isNews;
+}

@@ -1,0 +1,53 @@
+import type { Partition } from "@mon/store";
+import type { Piece } from "@mon/store/driver";
+import { noteKeyOf, parseChunkKey } from "../chunks/chunk-key.ts";
+import { entriesOfPartition } from "../chunks/stored-block.ts";
+import { describeChunk } from "../chunks/stored-chunk.ts";
+import type { Database, Entry, Snapshot } from "../database/database.ts";
+import { unseal } from "../database/record.ts";
+import { decodeUnpacked } from "../write/generation-records.ts";
+
+/** A chunk of a partition. */
+export interface PartitionChunk {
+  readonly entry: Entry;
+  /** Undefined for a large one, which goes as fragments. */
+  readonly piece: Piece | undefined;
+}
+
+/** A chunk of more bytes would not fit into a message. */
+const pieceBytesMax = 512 * 1024;
+
+/** The chunks of a partition in a snapshot. Those that do not pass their checksum are named to `onDamage`, and left out. */
+export async function chunksOfPartition(
+  database: Database,
+  partition: Partition,
+  snapshot: Snapshot,
+  onDamage: (reason: string) => void,
+): Promise<PartitionChunk[]> {
+  const entries = await entriesOfPartition(database, partition, onDamage, snapshot);
+  // By key: a scan would go on through the deleted notes of all later partitions, until it finds one that is not deleted.
+  const noteKeys = entries.map(([key]) => noteKeyOf(key));
+  const unpacked = new Set<string>();
+  for (const [key, value] of await database.entriesOf(noteKeys, onDamage, snapshot)) {
+    const note = unseal(key, value);
+    if (note === undefined || decodeUnpacked(note).fragments > 0) unpacked.add(textOf(key));
+  }
+  const chunks: PartitionChunk[] = [];
+  for (const entry of entries) {
+    const [key, value] = entry;
+    const name = parseChunkKey(key);
+    const bytes = unseal(key, value);
+    if (name === undefined || bytes === undefined) onDamage(describeChunk(name));
+    else if (value.length > pieceBytesMax) chunks.push({ entry, piece: undefined });
+    else {
+      const { blockStartMs: timestampMs, idHigh, idLow } = name;
+      const kind = unpacked.has(textOf(noteKeyOf(key))) ? "chunk" : "packed";
+      chunks.push({ entry, piece: { kind, timestampMs, idHigh, idLow, bytes } });
+    }
+  }
+  return chunks;
+}
+
+function textOf(key: Uint8Array): string {
+  return Buffer.from(key.buffer, key.byteOffset, key.byteLength).toString("latin1");
+}

@@ -1,0 +1,181 @@
+import { setImmediate as nextTurn } from "node:timers/promises";
+import { blockStart, type Fragment, fragmentId, type Partition, type TimeRange } from "@mon/store";
+import { fragmentsOfColumns, murmur3, type Piece } from "@mon/store/driver";
+import type { BlockDecoder } from "../chunks/block-decoder.ts";
+import type { JoinedRecords } from "../chunks/joined-records.ts";
+import { BlockReads, joinOwn, recordsOfPartition } from "../chunks/stored-block.ts";
+import type { Database, Snapshot } from "../database/database.ts";
+import { FragmentList, nowhere } from "../head/fragment-list.ts";
+import type { Head } from "../head/head.ts";
+import { blockEnd } from "../host-blocks.ts";
+import { HostSegments } from "../query/host-segments.ts";
+import { withSegmentSamples } from "../query/segment-stretches.ts";
+import type { Segment, SegmentList } from "../segments/segment-list.ts";
+import { chunksOfPartition } from "./partition-chunks.ts";
+
+/** What an export needs. */
+export interface ExportDeps {
+  readonly database: Database;
+  readonly head: Head;
+  readonly segments: SegmentList;
+  readonly decoder: BlockDecoder;
+  readonly maxSliceSamples: number;
+  /** Called with a message about data that cannot be read. */
+  readonly onDamage: (reason: string) => void;
+}
+
+/**
+ * Fragments that hold all of a partition, by instant: those in memory as they were written, each once; and for what is in
+ * chunks, a new one for each instant.
+ */
+export async function* exportPartition(deps: ExportDeps, partition: Partition): AsyncGenerator<Fragment> {
+  const view = viewOf(deps, partition);
+  try {
+    const records = await recordsOfPartition(deps.database, partition, deps.onDamage, view.snapshot);
+    const stored = await partitionInSegments(view.segments, partition);
+    for (const reason of stored.missing) deps.onDamage(reason);
+    yield* inOrder(
+      writtenFragments(partition.hostId, view.fragments),
+      exportRecords(deps, partition, records, stored),
+    );
+  } finally {
+    await view.release();
+  }
+}
+
+/** Pieces that hold all of a partition: what segments have as new chunks, its chunks as they are, and what is in memory as it was written. */
+export async function* exportPieces(deps: ExportDeps, partition: Partition): AsyncGenerator<Piece> {
+  const view = viewOf(deps, partition);
+  try {
+    const chunks = await chunksOfPartition(deps.database, partition, view.snapshot, deps.onDamage);
+    const stored = await partitionInSegments(view.segments, partition);
+    const given = new Set<string>();
+    for await (const piece of stored.pieces(rangeOfBlock(partition))) {
+      given.add(fragmentId(piece));
+      yield piece;
+    }
+    for (const reason of stored.missing) deps.onDamage(reason);
+    // While a chunk is converted, or after it was received twice, a segment gives the same piece.
+    for (const { piece } of chunks) if (piece !== undefined && !given.has(fragmentId(piece))) yield piece;
+    const large = joinOwn(chunks.flatMap(({ entry, piece }) => (piece === undefined ? [entry] : [])));
+    const made = exportRecords(deps, partition, large);
+    for await (const { hostId: _, ...named } of inOrder(
+      writtenFragments(partition.hostId, view.fragments),
+      made,
+    ))
+      yield { kind: "fragment", ...named };
+  } finally {
+    await view.release();
+  }
+}
+
+/** Finds a partition in segments. One that is lost as a whole is left out: reads name that loss, and no copy can have its samples. */
+export async function partitionInSegments(
+  segments: readonly Segment[],
+  partition: Partition,
+): Promise<HostSegments> {
+  const readable: Segment[] = [];
+  for (const segment of segments)
+    if ((await segment.readableDirectory()) !== undefined) readable.push(segment);
+  return await HostSegments.find(readable, partition.hostId, rangeOfBlock(partition));
+}
+
+export function rangeOfBlock({ blockStartMs }: Partition): TimeRange {
+  return { startMs: blockStartMs, endMs: blockEnd(blockStartMs) };
+}
+
+/** For what is in chunks and segments, one new fragment for each instant, by instant. */
+export async function* exportRecords(
+  { decoder, maxSliceSamples, onDamage }: Omit<ExportDeps, "head" | "database" | "segments">,
+  partition: Partition,
+  records: JoinedRecords,
+  stored?: HostSegments,
+): AsyncGenerator<Fragment> {
+  const { hostId } = partition;
+  const range = rangeOfBlock(partition);
+  const reads = new BlockReads({ decoder, wants: () => true, maxSliceSamples });
+  try {
+    const ofChunks = reads.read({ records, head: noFragments }, range);
+    const stretches = stored?.blockStartsMs.length
+      ? withSegmentSamples(stored, ofChunks, range, maxSliceSamples)
+      : ofChunks;
+    for await (const { columns, damage } of stretches) {
+      for (const reason of damage) onDamage(reason);
+      yield* fragmentsOfColumns(hostId, columns);
+    }
+  } finally {
+    reads.close();
+  }
+}
+
+/** All of a partition at one moment. */
+interface PartitionView {
+  readonly snapshot: Snapshot;
+  readonly fragments: FragmentList;
+  readonly segments: readonly Segment[];
+  release(): Promise<void>;
+}
+
+function viewOf({ database, head, segments }: ExportDeps, partition: Partition): PartitionView {
+  const { hostId, blockStartMs } = partition;
+  const pinned = segments.pin(rangeOfBlock(partition));
+  const snapshot = database.snapshot();
+  const { list, release } = head.fragmentsOf(hostId, blockStartMs, blockEnd(blockStartMs));
+  return {
+    snapshot,
+    fragments: list,
+    // A partition that does not start at a block of its host has no samples.
+    segments: blockStart(hostId, blockStartMs) === blockStartMs ? pinned.segments : [],
+    release: async () => {
+      pinned[Symbol.dispose]();
+      release();
+      await snapshot.close();
+    },
+  };
+}
+
+const noFragments = new FragmentList(nowhere);
+
+/** Bytes of fragments after which others run: making them takes milliseconds. */
+const turnBytes = 128 * 1024;
+
+/** Both in order of time, those written after those made at the same instant. */
+async function* inOrder(
+  written: Iterator<Fragment>,
+  made: AsyncIterable<Fragment>,
+): AsyncGenerator<Fragment> {
+  let bytes = 0;
+  for await (const fragment of merged(written, made)) {
+    bytes += fragment.bytes.length;
+    yield fragment;
+    if (bytes < turnBytes) continue;
+    bytes = 0;
+    await nextTurn();
+  }
+}
+
+async function* merged(written: Iterator<Fragment>, made: AsyncIterable<Fragment>): AsyncGenerator<Fragment> {
+  let next = written.next();
+  for await (const fragment of made) {
+    for (; next.done !== true && next.value.timestampMs < fragment.timestampMs; next = written.next())
+      yield next.value;
+    yield fragment;
+  }
+  for (; next.done !== true; next = written.next()) yield next.value;
+}
+
+/** Fragments in memory, each once, with bytes that are the caller's. */
+function* writtenFragments(hostId: string, fragments: FragmentList): Generator<Fragment> {
+  const seen = new Set<string>();
+  let instantMs = Number.NaN;
+  for (const [index, timestampMs] of fragments.timestampsMs.entries()) {
+    if (timestampMs !== instantMs) seen.clear();
+    instantMs = timestampMs;
+    const bytes = fragments.bytesAt(index).slice();
+    const { high, low } = murmur3(bytes);
+    const id = `${high}/${low}`;
+    if (seen.has(id)) continue;
+    seen.add(id);
+    yield { hostId, timestampMs, idHigh: high, idLow: low, bytes };
+  }
+}

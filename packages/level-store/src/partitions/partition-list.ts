@@ -1,0 +1,69 @@
+import { setImmediate as nextTurn } from "node:timers/promises";
+import { blockMs, type Partition } from "@mon/store";
+import { comparePartitions } from "@mon/store/driver";
+import { firstKeyAfterPartition, parseChunkKey, partitionRange } from "../chunks/chunk-key.ts";
+import type { Database, Snapshot } from "../database/database.ts";
+import { endOfSpace, singleKey, space } from "../database/key.ts";
+import type { Generation } from "../head/generation.ts";
+import { HostBlocks } from "../host-blocks.ts";
+
+/** After so many entries a walk through memory lets others run. */
+const entriesPerTurn = 50_000;
+
+/**
+ * Partitions that have data in memory or in chunks, each once and in the order of `comparePartitions`; when one is given, only
+ * those after it. Memory, which has the newest as a rule, is looked through only when its turn comes: O(its entries).
+ */
+export async function* listPartitions(
+  database: Database,
+  generations: readonly Generation[],
+  after: Partition | undefined,
+  snapshot?: Snapshot,
+): AsyncGenerator<Partition> {
+  const gte = after === undefined ? singleKey(space.chunk) : partitionRange(after, space.chunk).lt;
+  const memoryFromMs = Math.min(...generations.map(({ minMs }) => minMs)) - blockMs;
+  let inMemory: Partition[] | undefined;
+  let next = 0;
+  for await (const key of database.hop(
+    { gte, lt: endOfSpace(space.chunk) },
+    firstKeyAfterPartition,
+    snapshot,
+  )) {
+    const parsed = parseChunkKey(key);
+    if (parsed === undefined) continue;
+    const partition = { hostId: parsed.hostId, blockStartMs: parsed.blockStartMs };
+    if (partition.blockStartMs > memoryFromMs) {
+      inMemory ??= await partitionsInMemory(generations, after);
+      while (next < inMemory.length && comparePartitions(inMemory[next]!, partition) < 0)
+        yield inMemory[next++]!;
+      if (next < inMemory.length && comparePartitions(inMemory[next]!, partition) === 0) next++;
+    }
+    yield partition;
+  }
+  inMemory ??= await partitionsInMemory(generations, after);
+  yield* inMemory.slice(next);
+}
+
+async function partitionsInMemory(
+  generations: readonly Generation[],
+  after: Partition | undefined,
+): Promise<Partition[]> {
+  const found = new Map<string, Partition>();
+  let looked = 0;
+  for (const generation of generations) {
+    for (const hostId of generation.hosts.keys()) {
+      const blocks = new HostBlocks(hostId);
+      let lastStartMs: number | undefined;
+      for (const entry of generation.entriesOf(hostId, Number.NEGATIVE_INFINITY, Number.POSITIVE_INFINITY)) {
+        if (++looked % entriesPerTurn === 0) await nextTurn();
+        const blockStartMs = blocks.startOf(generation.timestampsMs[entry]!);
+        if (blockStartMs === lastStartMs) continue;
+        lastStartMs = blockStartMs;
+        const partition = { hostId, blockStartMs };
+        if (after !== undefined && comparePartitions(partition, after) <= 0) continue;
+        found.set(`${hostId}/${blockStartMs}`, partition);
+      }
+    }
+  }
+  return [...found.values()].sort(comparePartitions);
+}

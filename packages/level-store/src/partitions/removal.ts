@@ -1,0 +1,108 @@
+import { fragmentId, type Partition, StoreError } from "@mon/store";
+import type { PieceName } from "@mon/store/driver";
+import { BlockColumns, Plans, placeOf } from "../chunks/block-columns.ts";
+import { noteKeyOf } from "../chunks/chunk-key.ts";
+import { joinOwn } from "../chunks/stored-block.ts";
+import type { BatchLog } from "../database/batch-log.ts";
+import type { Database } from "../database/database.ts";
+import { blockEnd } from "../host-blocks.ts";
+import type { Segment } from "../segments/segment-list.ts";
+import { chunkRecords } from "../write/generation-records.ts";
+import { chunksOfPartition } from "./partition-chunks.ts";
+import { type ExportDeps, exportRecords, partitionInSegments, rangeOfBlock } from "./partition-export.ts";
+
+/** What a removal needs. */
+export interface RemovalDeps extends Omit<ExportDeps, "head" | "segments" | "onDamage"> {
+  readonly database: Database;
+  readonly batches: BatchLog;
+  readonly now: () => number;
+}
+
+/** The result of a removal. */
+export interface RemovalResult {
+  readonly removed: number;
+  /** Pieces that are in chunks still. */
+  readonly left: number;
+}
+
+/**
+ * Removes pieces from the chunks of a partition, in one synced batch: chunks that are named whole, and fragments from the
+ * others, of which those that are left become a new chunk. Chunks must not change meanwhile.
+ *
+ * @throws {StoreError} STORE_CORRUPT, and removes nothing, when not all of it can be read
+ */
+export async function removeFromChunks(
+  deps: RemovalDeps,
+  partition: Partition,
+  names: readonly PieceName[],
+): Promise<RemovalResult> {
+  const { database, batches, now } = deps;
+  const wanted = new Set(names.map(nameOf));
+  let damage: string | undefined;
+  const onDamage = (reason: string): void => {
+    damage ??= reason;
+  };
+  const snapshot = database.snapshot();
+  const chunks = await chunksOfPartition(database, partition, snapshot, onDamage).finally(() =>
+    snapshot.close(),
+  );
+  const named = chunks.filter(({ piece }) => piece !== undefined && wanted.delete(nameOf(piece)));
+  const others = chunks.filter((chunk) => !named.includes(chunk));
+  const otherKeys = others.map(({ entry: [key] }) => key);
+  const cut = new BlockColumns(new Plans());
+  let removed = 0;
+  if (wanted.size > 0) {
+    const records = joinOwn(others.map(({ entry }) => entry));
+    for await (const fragment of exportRecords({ ...deps, onDamage }, partition, records)) {
+      const { timestampMs, bytes } = fragment;
+      if (wanted.has(nameOf(fragment))) removed++;
+      else cut.add(timestampMs, placeOf(bytes), 0);
+    }
+  }
+  if (damage !== undefined)
+    throw new StoreError("STORE_CORRUPT", `the partition cannot be read in full: ${damage}`);
+  const isCut = removed > 0;
+  const gone = [...named.map(({ entry: [key] }) => key), ...(isCut ? otherKeys : [])];
+  if (gone.length > 0)
+    await batches.append((batch) => {
+      for (const key of gone) {
+        batch.delete(key);
+        batch.delete(noteKeyOf(key));
+      }
+      // After the deletes: what is left may be what one of those chunks was.
+      const made = isCut
+        ? chunkRecords(partition, cut.columns(), { fragments: cut.fragments, wallMs: now() })
+        : [];
+      for (const [key, value] of made) batch.putSealed(key, value);
+      batch.touch({ minMs: partition.blockStartMs, maxMs: blockEnd(partition.blockStartMs) });
+    });
+  return { removed: named.length + removed, left: isCut ? cut.fragments : others.length };
+}
+
+/**
+ * Hides a partition in segments, if all pieces that they give of it are named. Otherwise they have samples that came since, and all
+ * of it stays.
+ *
+ * @throws {StoreError} STORE_CORRUPT, and removes nothing, when not all of it can be read
+ */
+export async function removeFromSegments(
+  segments: readonly Segment[],
+  partition: Partition,
+  names: readonly PieceName[],
+  hide: () => Promise<void>,
+): Promise<RemovalResult> {
+  const wanted = new Set(names.map(nameOf));
+  const stored = await partitionInSegments(segments, partition);
+  const own: string[] = [];
+  for await (const piece of stored.pieces(rangeOfBlock(partition))) own.push(nameOf(piece));
+  const [damage] = stored.missing;
+  if (damage !== undefined)
+    throw new StoreError("STORE_CORRUPT", `the partition cannot be read in full: ${damage}`);
+  if (own.length === 0 || !own.every((name) => wanted.has(name))) return { removed: 0, left: own.length };
+  await hide();
+  return { removed: own.length, left: 0 };
+}
+
+function nameOf(name: PieceName): string {
+  return `${name.timestampMs}/${fragmentId(name)}`;
+}

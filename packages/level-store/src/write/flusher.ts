@@ -1,0 +1,174 @@
+import { setImmediate as nextTurn } from "node:timers/promises";
+import { StoreError } from "@mon/store";
+import { memoryOf, recordsOf } from "../chunks/joined-records.ts";
+import type { Generation } from "../head/generation.ts";
+import { type HostWriterDeps, writeHosts } from "../hosts/host-writer.ts";
+import type { BufferPool } from "../journal/buffer-pool.ts";
+import type { HighWaterFile } from "../journal/high-water.ts";
+import type { JournalFiles } from "../journal/journal-files.ts";
+import { free } from "../memory.ts";
+import type { Merger } from "../merge/merger.ts";
+import type { ChunkMaker } from "../threads/chunk-maker.ts";
+
+/** What flushing needs. */
+export interface FlusherDeps extends HostWriterDeps {
+  readonly files: JournalFiles;
+  readonly highWater: HighWaterFile;
+  readonly maker: ChunkMaker;
+  /** Undefined when the directory keeps its samples in chunks. */
+  readonly merger: Merger | undefined;
+  readonly buffers: BufferPool;
+  /** All records of the journal up to this sequence are in chunks already. */
+  readonly flushedSequence: number;
+  readonly now: () => number;
+  /** Runs one at a time with all else that rearranges what is stored. */
+  readonly exclusively: <T>(task: () => Promise<T>) => Promise<T>;
+  readonly wait: (ms: number, signal: AbortSignal) => Promise<void>;
+  /** Called after an attempt that failed and will be repeated. */
+  readonly onRetry: (error: unknown) => void;
+  readonly retryDelayMsMin: number;
+  readonly retryDelayMsMax: number;
+}
+
+/** Hosts looked through in one turn of the event loop. */
+const hostsPerTurn = 1_000;
+
+/**
+ * Flushes closed generations from the journal to segments, or to chunks in LevelDB, one at a time, oldest first. A generation stays in the
+ * head until all of its chunks and the new position are durable; then its file is reused. After a crash before that, the
+ * journal is still there, and the next flush makes the same chunks.
+ */
+export class Flusher {
+  readonly #deps: FlusherDeps;
+  readonly #stop = new AbortController();
+  #running: Promise<void> | undefined;
+  #failure: unknown;
+  #progress = Promise.withResolvers<void>();
+
+  #flushedSequence: number;
+
+  constructor(deps: FlusherDeps) {
+    this.#deps = deps;
+    this.#flushedSequence = deps.flushedSequence;
+  }
+
+  /** All records of the journal up to this sequence are in chunks. */
+  get flushedSequence(): number {
+    return this.#flushedSequence;
+  }
+
+  /** Why the last attempt failed; undefined when it did not. */
+  get failure(): unknown {
+    return this.#failure;
+  }
+
+  /** Begins when there is a closed generation. */
+  begin(): void {
+    if (this.#deps.journal.head.closed === undefined) return;
+    this.#running ??= this.#run();
+  }
+
+  /** Resolves when a generation has left the head, or none will for now. */
+  progress(): Promise<void> {
+    return this.#progress.promise;
+  }
+
+  /** Waits until all generations that are closed now are flushed. @throws {StoreError} STORE_UNAVAILABLE when that fails */
+  async flushClosed(): Promise<void> {
+    const last = this.#deps.journal.head.generations.at(-2)?.lastSequence;
+    for (;;) {
+      if (this.#stop.signal.aborted) throw notOpen();
+      this.begin();
+      const { closed } = this.#deps.journal.head;
+      if (last === undefined || closed === undefined || closed.lastSequence > last) return;
+      await this.progress();
+      if (this.#failure === undefined) continue;
+      throw new StoreError("STORE_UNAVAILABLE", "the journal could not be flushed to chunks", {
+        cause: this.#failure,
+      });
+    }
+  }
+
+  async #run(): Promise<void> {
+    const { journal, batches, exclusively, wait, retryDelayMsMin, retryDelayMsMax, onRetry } = this.#deps;
+    const { signal } = this.#stop;
+    let delayMs = retryDelayMsMin;
+    while (!signal.aborted && journal.head.closed !== undefined) {
+      const generation = journal.head.closed;
+      try {
+        await this.#deps.merger?.relief();
+        await exclusively(() => this.#flush(generation));
+        this.#failure = undefined;
+        delayMs = retryDelayMsMin;
+        this.#tell();
+      } catch (error) {
+        this.#failure = error;
+        this.#tell();
+        // The failure of the disk was reported already; the directory will be reopened.
+        if (signal.aborted || journal.failure !== undefined || batches.failure !== undefined) break;
+        onRetry(error);
+        await wait(delayMs, signal).catch(() => {});
+        delayMs = Math.min(2 * delayMs, retryDelayMsMax);
+      }
+    }
+    this.#running = undefined;
+  }
+
+  #tell(): void {
+    const { resolve } = this.#progress;
+    this.#progress = Promise.withResolvers<void>();
+    resolve();
+  }
+
+  async #flush(generation: Generation): Promise<void> {
+    const { journal, batches, merger, highWater, files, buffers } = this.#deps;
+    this.#stop.signal.throwIfAborted();
+    await journal.sync();
+    await (merger === undefined ? this.#writeChunks(generation) : merger.flush(generation));
+    await writeHosts(this.#deps, generation.hosts.keys());
+    await batches.retire(generation.lastSequence);
+    await highWater.sync();
+    this.#flushedSequence = generation.lastSequence;
+    journal.head.remove(generation);
+    files.release(await generation.file);
+    await this.#detach(generation);
+    // Readers that began before have views of it. Left to the garbage collectors it would stay for long: they do not count
+    // memory that threads share, and each thread that saw it has to find out by itself that it needs it no more.
+    generation.whenUnread(() => buffers.give(generation.buffers));
+  }
+
+  async #writeChunks(generation: Generation): Promise<void> {
+    const { batches, maker, now } = this.#deps;
+    for await (const records of maker.recordsOf(generation, now())) {
+      this.#stop.signal.throwIfAborted();
+      await batches.append((batch) => {
+        for (const [key, value] of recordsOf(records)) batch.putSealed(key, value);
+        batch.touch(records.instants);
+      });
+      for (const memory of memoryOf(records)) free(memory);
+    }
+  }
+
+  /** Copies the values that the catalogue refers to in the generation, whose memory is reused. */
+  async #detach({ buffers, hosts }: Generation): Promise<void> {
+    const memory = new Set<ArrayBufferLike>(buffers.map(({ bytes }) => bytes.buffer));
+    let looked = 0;
+    for (const hostId of hosts.keys()) {
+      for (const shape of this.#deps.catalogue.host(hostId)?.seriesLists ?? []) {
+        if (shape.isIn(memory)) shape.detach();
+      }
+      if (++looked % hostsPerTurn === 0) await nextTurn();
+    }
+  }
+
+  /** Begins nothing more and waits for what is under way, which fails when it needs the worker or the disk. */
+  async stop(): Promise<void> {
+    this.#stop.abort();
+    this.#tell();
+    await this.#running;
+  }
+}
+
+function notOpen(): StoreError {
+  return new StoreError("STORE_NOT_OPEN", "the store is closing");
+}

@@ -1,0 +1,229 @@
+import type { Fragment, WriteFate } from "@mon/store";
+import { beginsWithInstance, type Catalogue, type HostRecords, type SlotAdmission } from "@mon/store/driver";
+import type { BatchLog } from "../database/batch-log.ts";
+import type { Generation } from "../head/generation.ts";
+import { assertInstant } from "../host-blocks.ts";
+import type { HostCache } from "../hosts/host-cache.ts";
+import type { Journal } from "../journal/journal.ts";
+import type { Burst } from "./burst.ts";
+import type { Flusher } from "./flusher.ts";
+import { hostOf, type WriterHost } from "./writer-host.ts";
+
+/** What writing needs. */
+export interface WriterDeps {
+  readonly catalogue: Catalogue;
+  readonly hosts: HostRecords<WriterHost>;
+  readonly cache: HostCache;
+  readonly journal: Journal;
+  readonly batches: BatchLog;
+  readonly flusher: Flusher;
+  readonly burst: Burst;
+  readonly newGeneration: (firstSequence: number, entries: number) => Generation;
+  readonly now: () => number;
+  /** Aborts when nothing more is taken. */
+  readonly signal: AbortSignal;
+  readonly generationBytes: number;
+  readonly generationAgeMs: number;
+  readonly maxQueuedBytes: number;
+}
+
+const stored = Object.freeze({ status: "stored", durability: "fsync", copies: 1 } satisfies WriteFate);
+
+/** Closed generations are as many as files were given up; beyond so many in all, writes wait until chunks are made. */
+const generationsMax = 3;
+/** What series add to a generation at most: its file is read whole, and positions in it have 32 bits. */
+const definedRoomMax = 2 ** 30;
+
+/** Takes what is written: into the catalogue and the journal when there is room, into the next generation when it is due. */
+export class Writer {
+  readonly #deps: WriterDeps;
+  /** Resolves when writers that were paused may go on. */
+  #paused: Promise<void> | undefined;
+  /** Bytes of writes that wait until there is room. */
+  #waitingBytes = 0;
+
+  constructor(deps: WriterDeps) {
+    this.#deps = deps;
+  }
+
+  /** Lets writers wait. @returns what lets them go on */
+  pause(): () => void {
+    const { promise, resolve } = Promise.withResolvers<void>();
+    this.#paused = promise;
+    return () => {
+      this.#paused = undefined;
+      resolve();
+    };
+  }
+
+  /**
+   * Writes fragments; what is rejected is answered at once, the rest when it is durable.
+   *
+   * @param isLimited - whether the host's limit of series holds
+   */
+  async write(
+    fragments: readonly Fragment[],
+    isLimited: boolean,
+    retry: (reason: string) => WriteFate,
+  ): Promise<WriteFate[]> {
+    // Once: what is written to now may need more than that by itself.
+    if (this.#deps.cache.isFull) await this.#deps.cache.makeRoom().catch(() => {});
+    let refusal = this.#refusal;
+    let hosts = this.#hostsFor(fragments);
+    while (refusal !== undefined || hosts === undefined) {
+      if (refusal !== undefined) return retried(fragments, retry(refusal));
+      refusal = await this.#wait(fragments);
+      hosts = this.#hostsFor(fragments);
+    }
+    this.#rollWhenDue();
+    const nowMs = this.#deps.now();
+    const known = hosts;
+    const { queuedBytes } = this.#deps.journal;
+    const fates = fragments.map((fragment, i) => this.#add(fragment, known[i], isLimited, nowMs));
+    this.#deps.burst.add(this.#deps.journal.queuedBytes - queuedBytes, nowMs);
+    try {
+      await this.#deps.journal.sync();
+    } catch (failure) {
+      const reason = messageOf(failure);
+      return fates.map((fate) => (fate.status === "stored" ? retry(reason) : fate));
+    }
+    return fates;
+  }
+
+  /** Why nothing is taken now. */
+  get #refusal(): string | undefined {
+    const failure = this.#deps.journal.failure ?? this.#deps.batches.failure;
+    if (failure !== undefined) return failure.message;
+    if (this.#deps.signal.aborted) return "the store is being closed";
+    const { queuedBytes } = this.#deps.journal;
+    if (queuedBytes <= this.#deps.maxQueuedBytes) return undefined;
+    return `${queuedBytes} bytes wait to be written already`;
+  }
+
+  /** The hosts of fragments that can be added now, those that are new left open; undefined when they have to wait. */
+  #hostsFor(fragments: readonly Fragment[]): (WriterHost | undefined)[] | undefined {
+    return this.#paused === undefined && !this.#isFull ? this.#deps.cache.hostsOf(fragments) : undefined;
+  }
+
+  /**
+   * Waits for a moment, until there is room in memory, or until what is known of the fragments' hosts is there.
+   *
+   * @returns why fragments are not taken after all
+   */
+  async #wait(fragments: readonly Fragment[]): Promise<string | undefined> {
+    await this.#paused;
+    if (this.#isFull) {
+      this.#deps.flusher.begin();
+      if (this.#deps.flusher.failure !== undefined || this.#waitingBytes > this.#deps.maxQueuedBytes) {
+        return `${this.#deps.journal.head.bytes} bytes wait to be made into chunks already`;
+      }
+      const bytes = fragments.reduce((sum, fragment) => sum + fragment.bytes.length, 0);
+      this.#waitingBytes += bytes;
+      await this.#deps.flusher.progress();
+      this.#waitingBytes -= bytes;
+    }
+    try {
+      await this.#deps.cache.load(fragments.map(({ hostId }) => hostId));
+    } catch (failure) {
+      return this.#refusal ?? messageOf(failure);
+    }
+    return this.#refusal;
+  }
+
+  get #isFull(): boolean {
+    const { head } = this.#deps.journal;
+    if (head.generations.length > generationsMax) return true;
+    return head.closed !== undefined && this.#isActiveFull;
+  }
+
+  /**
+   * Each generation defines its series again, and each flush decodes them. So there is room for as many bytes of values besides, some
+   * fifteen scrapes; but for no more than half of what these series take in the catalogue.
+   */
+  get #isActiveFull(): boolean {
+    const { journal, catalogue, generationBytes } = this.#deps;
+    const { bytes, definedBytes } = journal.head.active;
+    return bytes >= generationBytes + Math.min(2 * definedBytes, catalogue.memoryBytes / 2, definedRoomMax);
+  }
+
+  #rollWhenDue(): void {
+    const { head } = this.#deps.journal;
+    if (head.closed !== undefined) return;
+    if (this.#isActiveFull || this.isOld) this.roll();
+  }
+
+  /** Whether the active generation has been filled for long, or since before the clock was set to another time. */
+  get isOld(): boolean {
+    const { active } = this.#deps.journal.head;
+    return active.count > 0 && Math.abs(this.#deps.now() - active.begunMs) >= this.#deps.generationAgeMs;
+  }
+
+  /** Closes the active generation, to be made into chunks. There is no other that is closed. */
+  roll(): void {
+    const { journal, newGeneration, flusher } = this.#deps;
+    journal.roll(newGeneration(journal.nextSequence, journal.head.active.count));
+    flusher.begin();
+  }
+
+  #add(fragment: Fragment, known: WriterHost | undefined, isLimited: boolean, nowMs: number): WriteFate {
+    const { catalogue, journal, hosts } = this.#deps;
+    const { hostId, hostHash, timestampMs, layout } = fragment;
+    let host: WriterHost;
+    try {
+      assertInstant(timestampMs);
+      host = known ?? hostOf(hosts, hostId, hostHash);
+    } catch (error) {
+      return rejected(error);
+    }
+    host.change(nowMs);
+    if (beginsWithInstance(fragment.bytes)) return this.#addBySeries(fragment, host, isLimited);
+    const kept = journal.append(host, timestampMs, fragment.bytes, layout);
+    try {
+      if (!isLimited) {
+        host.unrecorded.push(...catalogue.observe(fragment).newSeries);
+        return stored;
+      }
+      const admission = catalogue.admit(fragment, host.state, kept);
+      host.state = admission.host;
+      if (admission.newSeries.length > 0) host.unrecorded.push(...admission.newSeries);
+      if (admission.fragment === fragment) return stored;
+      const { refusedSamples } = admission;
+      journal.undo(host);
+      if (admission.fragment === undefined) {
+        return { status: "rejected", reason: catalogue.limitReason, refusedSamples };
+      }
+      journal.append(host, timestampMs, admission.fragment.bytes, undefined);
+      return { ...stored, refusedSamples };
+    } catch (error) {
+      journal.undo(host);
+      return rejected(error);
+    }
+  }
+
+  /** Scrapes have their host in each series and come in any pieces, so that a layout is of no use. */
+  #addBySeries(given: Fragment, host: WriterHost, isLimited: boolean): WriteFate {
+    const { catalogue, journal } = this.#deps;
+    let admission: SlotAdmission;
+    try {
+      admission = catalogue.admitBySeries(given, isLimited);
+    } catch (error) {
+      return rejected(error);
+    }
+    const { fragment, found, refusedSamples } = admission;
+    if (fragment === undefined) return { status: "rejected", reason: catalogue.limitReason, refusedSamples };
+    journal.appendReferences(host, fragment.timestampMs, fragment.bytes, found);
+    return fragment === given ? stored : { ...stored, refusedSamples };
+  }
+}
+
+function retried(fragments: readonly Fragment[], fate: WriteFate): WriteFate[] {
+  return fragments.map(() => fate);
+}
+
+function rejected(error: unknown): WriteFate {
+  return { status: "rejected", reason: messageOf(error) };
+}
+
+function messageOf(error: unknown): string {
+  return error instanceof Error ? error.message : String(error);
+}
