@@ -8,6 +8,7 @@ import { root } from "../../setup.mjs";
 import { describeMachine, machineDoubts, machineLine } from "../machine.ts";
 import { UsageError } from "../options.ts";
 import { describeVictoriaMetrics, findVictoriaMetrics } from "../victoria-metrics.ts";
+import { clusterContender } from "./fleet/cluster.ts";
 import { renderFleet } from "./fleet/page.ts";
 import { type Contender, runFleet } from "./fleet/run.ts";
 import { runNarrow } from "./narrow.ts";
@@ -21,9 +22,10 @@ usage: npm run bench -- queries [options]
   --hosts <n>       hosts (default 200)
   --hours <n>       how long they have been scraped, every 60 s (default 24)
   --unrelated <n>   copies of all series under names that no question selects (default 0)
+  --brokers <n>     compares a cluster of so many brokers with a single one, instead of mon with VictoriaMetrics
   --rounds <n>      times that each question is asked, of which the median counts (default 5)
   --set <key=value> a setting of the broker; may be repeated
-  --write           also writes docs/benchmarks/fleet.md
+  --write           also writes docs/benchmarks/fleet.md, or fleet-cluster.md with --brokers
   --help            shows this
 
 With --series or --only it runs the narrow case instead: few series a host, every 15 s, with and without the caches of results. It
@@ -38,6 +40,7 @@ const options = {
   hosts: { type: "string" },
   hours: { type: "string", default: "24" },
   unrelated: { type: "string", default: "0" },
+  brokers: { type: "string" },
   rounds: { type: "string" },
   set: { type: "string", multiple: true },
   series: { type: "string" },
@@ -55,7 +58,7 @@ export async function runQueries(argv: readonly string[]): Promise<void> {
     return;
   }
   const isNarrow = values.series !== undefined || values.only !== undefined;
-  const hasVictoria = values.only?.includes("victoria-metrics") ?? true;
+  const hasVictoria = values.only?.includes("victoria-metrics") ?? values.brokers === undefined;
   if (hasVictoria) findVictoriaMetrics();
   const peers = hasVictoria ? [describeVictoriaMetrics()] : [];
   const machine = describeMachine(peers);
@@ -68,7 +71,11 @@ export async function runQueries(argv: readonly string[]): Promise<void> {
   const text = `${[machineLine(machine).slice(0, -1), ...peers].join(", ")}.\n\n${results}`;
   console.log(text);
   if (!values.write) return;
-  const [title, name] = isNarrow ? ["Queries", "queries"] : ["Queries of a fleet", "fleet"];
+  const fleetPage =
+    values.brokers === undefined
+      ? ["Queries of a fleet", "fleet"]
+      : ["Queries of a fleet in a cluster", "fleet-cluster"];
+  const [title, name] = isNarrow ? ["Queries", "queries"] : fleetPage;
   const file = path.join("docs", "benchmarks", `${name}.md`);
   const command = `npm run bench -- queries ${argv.join(" ")}`;
   fs.writeFileSync(path.join(root, file), `# ${title}\n\nWritten by \`${command}\`.\n\n${text}\n`);
@@ -96,6 +103,13 @@ async function fleetCase(values: Values, parent: string): Promise<string> {
       start: () => startVictoriaMetrics(peerFolder, ["-search.disableCache", `-retentionPeriod=${days}d`]),
     },
   ];
+  if (values.brokers !== undefined) {
+    const brokers = Number(values.brokers);
+    if (!(Number.isInteger(brokers) && brokers >= 2))
+      throw new UsageError(`--brokers: expected an integer of at least 2, got ${values.brokers}`);
+    const single = { ...contenders[0]!, name: "1 broker" };
+    contenders.splice(0, 2, clusterContender(path.join(parent, "cluster"), brokers, settings), single);
+  }
   const fleet = { hosts, scrapes: Math.round(hours * 60), intervalMs: 60_000, endMs: Date.now(), prefix: "" };
   const run = { fleet, unrelatedCopies, rounds, contenders, progress };
   const results = await runFleet(run);

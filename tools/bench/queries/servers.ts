@@ -18,6 +18,8 @@ import { fillStore, fillVictoriaMetrics, type QueryData, reportAgain, writeOpenM
 /** A server that answers queries. */
 export interface QueryServer extends AsyncDisposable {
   readonly pid: number;
+  /** The other processes of a cluster. */
+  readonly otherPids?: readonly number[];
   readonly port: number;
 }
 

@@ -71,6 +71,8 @@ export function renderFleet(run: FleetRun, { loads, phases }: FleetResults): str
     "",
     "The responses are compared with those of the PromQL engine on the generated samples, without a store. Relative to these,",
     `${agreement.join(", and ")}.`,
-    "VictoriaMetrics defines `rate` and the look-back differently from Prometheus.",
+    peer === "VictoriaMetrics"
+      ? "VictoriaMetrics defines `rate` and the look-back differently from Prometheus."
+      : "The cluster keeps two copies. One of its brokers gets all requests, and the costs of loading are sums over all of them.",
   ].join("\n");
 }

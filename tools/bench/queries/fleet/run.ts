@@ -159,14 +159,17 @@ async function timeQuestion(
   });
 }
 
-async function loadCost({ pid }: QueryServer, folder: string): Promise<LoadCost> {
-  let busyUntil = cpuSeconds(pid);
+async function loadCost({ pid, otherPids = [] }: QueryServer, folder: string): Promise<LoadCost> {
+  const pids = [pid, ...otherPids];
+  const total = (measure: (pid: number) => number): number =>
+    pids.reduce((sum, one) => sum + measure(one), 0);
+  let busyUntil = total(cpuSeconds);
   for (let idleMs = 0, waitedMs = 0; idleMs < idle.forMs; waitedMs += idle.sampleMs) {
     if (waitedMs > idle.waitMsMax) throw new Error(`the server in ${folder} does not become idle`);
-    const before = cpuSeconds(pid);
+    const before = total(cpuSeconds);
     await delay(idle.sampleMs);
-    const after = cpuSeconds(pid);
-    const isBusy = after - before > (idle.coresMax * idle.sampleMs) / 1_000;
+    const after = total(cpuSeconds);
+    const isBusy = after - before > (pids.length * idle.coresMax * idle.sampleMs) / 1_000;
     idleMs = isBusy ? 0 : idleMs + idle.sampleMs;
     if (isBusy) busyUntil = after;
   }
@@ -174,7 +177,7 @@ async function loadCost({ pid }: QueryServer, folder: string): Promise<LoadCost>
     .readdirSync(folder, { recursive: true, encoding: "utf8" })
     .map((name) => fs.statSync(path.join(folder, name), { throwIfNoEntry: false })?.blocks ?? 0)
     .reduce((bytes, blocks) => bytes + 512 * blocks, 0);
-  return { cpuSeconds: busyUntil, residentBytesMax: memoryBytes(pid, "VmHWM"), diskBytes };
+  return { cpuSeconds: busyUntil, residentBytesMax: total((one) => memoryBytes(one, "VmHWM")), diskBytes };
 }
 
 function urlOf({ port }: QueryServer): string {

@@ -1,0 +1,88 @@
+import fs from "node:fs";
+import path from "node:path";
+import { setTimeout as delay } from "node:timers/promises";
+import { createClient } from "@connectrpc/connect";
+import { createGrpcTransport } from "@connectrpc/connect-node";
+import { AdminService } from "@mon/proto";
+import { freePort } from "../../../chaos/free-port.ts";
+import { startBroker } from "../../server.ts";
+import type { QueryServer } from "../servers.ts";
+import type { Contender } from "./run.ts";
+
+/** How long a cluster may take until all its brokers serve, and the wait between two looks. */
+const readiness = { timeoutMs: 120_000, pollMs: 200 } as const;
+
+/** A cluster of brokers with stores of their own. All writes and queries go to the first of them. */
+export function clusterContender(folder: string, brokers: number, settings: readonly string[]): Contender {
+  const peerPorts: number[] = [];
+  return {
+    name: `${brokers} brokers`,
+    folder,
+    tolerance: 1e-9,
+    async start() {
+      // The members know each other by these ports after a restart.
+      while (peerPorts.length < brokers) peerPorts.push(await freePort());
+      return await startCluster(folder, peerPorts, settings);
+    },
+  };
+}
+
+/** Starts a broker for each port, and waits until all of them serve their share. An empty folder gets a new cluster. */
+export async function startCluster(
+  folder: string,
+  peerPorts: readonly number[],
+  settings: readonly string[],
+): Promise<QueryServer> {
+  const isNew = fs.mkdirSync(folder, { recursive: true }) !== undefined;
+  await using stack = new AsyncDisposableStack();
+  const members: Member[] = [];
+  for (const [index, peerPort] of peerPorts.entries()) {
+    const nodeId = `broker-${index}`;
+    const joining = index === 0 ? ["--bootstrap"] : ["--join", `127.0.0.1:${peerPorts[0]}`];
+    const httpPort = Promise.withResolvers<number>();
+    const broker = await startBroker({
+      dataDir: path.join(folder, nodeId),
+      args: [
+        ...["--node-id", nodeId, "--peer-port", `${peerPort}`],
+        ...(isNew ? joining : []),
+        ...settings.flatMap((setting) => ["--set", setting]),
+      ],
+      logged: (line) => {
+        if (line.msg === "serving") httpPort.resolve(Number(line.httpPort));
+      },
+    });
+    stack.use(broker);
+    members.push({ pid: broker.pid, grpcPort: broker.port, httpPort: await httpPort.promise });
+  }
+  const untilMs = performance.now() + readiness.timeoutMs;
+  while (!(await isReady(members))) {
+    if (performance.now() > untilMs)
+      throw new Error(`the cluster in ${folder} is not ready after ${readiness.timeoutMs} ms`);
+    await delay(readiness.pollMs);
+  }
+  const running = stack.move();
+  const [first, ...others] = members;
+  return {
+    pid: first!.pid,
+    otherPids: others.map(({ pid }) => pid),
+    port: first!.httpPort,
+    [Symbol.asyncDispose]: () => running.disposeAsync(),
+  };
+}
+
+interface Member {
+  readonly pid: number;
+  readonly grpcPort: number;
+  readonly httpPort: number;
+}
+
+async function isReady(members: readonly Member[]): Promise<boolean> {
+  for (const { httpPort } of members) {
+    const response = await fetch(`http://127.0.0.1:${httpPort}/readyz`);
+    await response.body?.cancel();
+    if (!response.ok) return false;
+  }
+  const transport = createGrpcTransport({ baseUrl: `http://127.0.0.1:${members[0]!.grpcPort}` });
+  const { ring, pending, uncleared } = await createClient(AdminService, transport).getRing({ stale: true });
+  return ring?.members.length === members.length && pending === undefined && uncleared.length === 0;
+}
