@@ -94,7 +94,11 @@ async function main(): Promise<void> {
     });
   const storeDeps = { now: systemClock.now, logger, cluster: () => originOf(cluster?.clusterId ?? "") };
   const create = (other: BrokerConfig): CreatedStore =>
-    createStore(other, { ...storeDeps, chunkVersion: () => cluster?.chunkVersion ?? newestChunkVersion });
+    createStore(other, {
+      ...storeDeps,
+      chunkVersion: () => cluster?.chunkVersion ?? newestChunkVersion,
+      ...(cluster && { directoryFormat: () => cluster.directoryFormat }),
+    });
   const found = Migrations.of({ config, create, clock: systemClock, logger });
   // A cluster's brokers would have to move together.
   const migrations = cluster === undefined ? found : undefined;

@@ -9,7 +9,7 @@ const ids = ["a", "b", "c"];
 const hosts = ["web-1", "web-2", "web-3"];
 const minuteMs = 60_000;
 
-it("a cluster adds up each sample once, however its brokers have packed their copies, and remembers results", async () => {
+it("a cluster adds up each sample once, however its brokers have flushed their copies, and remembers results", async () => {
   await using cluster = await BrokerCluster.start(ids);
   await cluster.settled(ids);
   const endMs = Math.floor(Date.now() / minuteMs) * minuteMs - 120 * minuteMs;
@@ -69,10 +69,10 @@ it("a cluster adds up each sample once, however its brokers have packed their co
     const store = new LevelStore({
       directory: join(dataDir, "store"),
       now: () => Date.now() + 60 * minuteMs,
-      chunkVersion: () => 2,
     });
     await store.open();
-    expect((await store.pack(endMs + 60 * minuteMs)).blocks).toBeGreaterThan(0);
+    await store.pack(endMs + 60 * minuteMs);
+    expect((await store.stats()).segments?.count).toBeGreaterThan(0);
     await store.close();
     await cluster.startWith(
       nodeId,

@@ -102,7 +102,7 @@ describe.each(commits)("what a broker of %s left behind", (commit) => {
     await promisify(execFile)("tar", ["-xzf", fixture("killed.tar.gz"), "-C", directory.path]);
     const options = {
       dataDir: join(directory.path, "killed"),
-      args: [...keepsAll, "--set", "store.level.segments=true", "--set", "store.level.generationAgeMs=1s"],
+      args: [...keepsAll, "--set", "store.level.generationAgeMs=1s"],
     };
     {
       await using broker = await BrokerProcess.start(options);

@@ -30,7 +30,7 @@ import type { AuditLog } from "@mon/rpc";
 import { type Logger, pause } from "@mon/runtime";
 import type { ChunkVersion, Fragment, WriteFate } from "@mon/store";
 import { AgreedLog, type AgreedPart } from "./agreement/agreed-log.ts";
-import { agreedChunkVersion } from "./agreement/agreement.ts";
+import { agreedChunkVersion, agreedDirectoryFormat } from "./agreement/agreement.ts";
 import {
   type AnyPart,
   everyPart,
@@ -240,6 +240,11 @@ export class ClusterNode {
   /** The newest version of chunks that all members read. */
   get chunkVersion(): ChunkVersion {
     return agreedChunkVersion(this.state);
+  }
+
+  /** The newest format of store directories that all members open. */
+  get directoryFormat(): 2 | 3 {
+    return agreedDirectoryFormat(this.state);
   }
 
   /** The state that all members agree on, as of now. @throws {RaftError} while there is no majority */

@@ -39,7 +39,11 @@ async function cluster(lacks = (_place: number, _blockStartMs: number) => false)
   onTestFinished(() => directory[Symbol.asyncDispose]());
   const servers = new Map<string, ReplicaServer>();
   for (const id of ids) {
-    const options = { directory: join(directory.path, id), now: () => range.endMs + blockMs };
+    const options = {
+      directory: join(directory.path, id),
+      now: () => range.endMs + blockMs,
+      directoryFormat: () => 2 as const,
+    };
     await using writer = new LevelStore(options);
     await writer.open();
     for (const atMs of blocks) {

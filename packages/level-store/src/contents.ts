@@ -6,9 +6,10 @@ import type { Batch } from "./database/batch.ts";
 import { BatchLog } from "./database/batch-log.ts";
 import type { Loss } from "./database/damage.ts";
 import type { Database } from "./database/database.ts";
+import { FormatUpgrade } from "./database/format-upgrade.ts";
 import { endOfSpace, hostKey, numberKey, singleKey, space } from "./database/key.ts";
 import { jsonPayload } from "./database/record.ts";
-import { encodeVersion, segmentFormatVersion, versionKey } from "./database/version.ts";
+import { type DirectoryFormat, encodeVersion, versionKey } from "./database/version.ts";
 import { failureOf } from "./failure.ts";
 import { Generation } from "./head/generation.ts";
 import { Head } from "./head/head.ts";
@@ -45,6 +46,7 @@ export interface ContentsDeps {
   readonly now: () => number;
   readonly maker: ChunkMaker;
   readonly chunkVersion: () => ChunkVersion;
+  readonly allowedFormat: () => DirectoryFormat;
   readonly retentionMs: () => number;
   readonly wait: (ms: number, signal: AbortSignal) => Promise<void>;
   /** Called once, when nothing more can be written until the directory is reopened. */
@@ -80,8 +82,8 @@ export class Contents {
   /** What is known of hosts that the catalogue has evicted. */
   readonly stored: StoredHosts;
   readonly segments: SegmentList;
-  /** Undefined when the directory keeps its samples in chunks. */
-  readonly merger: Merger | undefined;
+  readonly merger: Merger;
+  readonly upgrade: FormatUpgrade;
   readonly #burst: Burst;
   readonly #deps: ContentsDeps;
   readonly #recovered: Recovered;
@@ -142,22 +144,25 @@ export class Contents {
       exclusively: (task) => this.#exclusively(task),
       signal: this.#end.signal,
     });
-    const hasSegments = recovered.version.format === segmentFormatVersion || this.segments.all.length > 0;
-    if (options.segments || hasSegments) {
-      this.merger = new Merger({
-        database,
-        batches: this.#batches,
-        segments: this.segments,
-        maker: deps.maker,
-        now,
-        retentionMs: deps.retentionMs,
-        noteUnreadable: (reason) => this.noteUnreadable(reason),
-        onRetry: deps.onMergeRetry,
-        signal: this.#end.signal,
-        reserveBytes: 2 * options.generationBytes,
-      });
-    }
+    this.upgrade = new FormatUpgrade(
+      { batches: this.#batches, allowedFormat: deps.allowedFormat },
+      recovered.version,
+    );
+    this.merger = new Merger({
+      upgrade: this.upgrade,
+      database,
+      batches: this.#batches,
+      segments: this.segments,
+      maker: deps.maker,
+      now,
+      retentionMs: deps.retentionMs,
+      noteUnreadable: (reason) => this.noteUnreadable(reason),
+      onRetry: deps.onMergeRetry,
+      signal: this.#end.signal,
+      reserveBytes: 2 * options.generationBytes,
+    });
     const shared = {
+      upgrade: this.upgrade,
       merger: this.merger,
       burst: this.#burst,
       cache: this.#cache,
@@ -250,13 +255,11 @@ export class Contents {
     const { isNew, version, found, unreadable, generations } = this.#recovered;
     const { tableLosses } = this.database;
     const wasDamaged = found.length > 0 || unreadable.length > 0 || tableLosses.areNew;
-    // Older releases must refuse the directory before it has a segment.
-    const format = this.merger === undefined ? version.format : segmentFormatVersion;
     try {
       // What a process wrote that was killed before it synced is built on from now on.
       for (const { file } of generations) await (await file).sync();
       await this.#batches.append((batch) => {
-        if (isNew || format !== version.format) batch.put(versionKey, encodeVersion({ ...version, format }));
+        if (isNew) batch.put(versionKey, encodeVersion(version));
         if (wasDamaged) for (const segment of this.segments.all) putSegment(batch, segment);
         for (const loss of found) batch.put(lossKey(loss), jsonPayload(loss));
       });
@@ -265,7 +268,8 @@ export class Contents {
         await this.#writeHosts(this.catalogue.hostIds());
         await tableLosses.markCompleted();
       }
-      await this.merger?.begin();
+      await this.upgrade.attempt();
+      await this.merger.begin();
     } catch (error) {
       const failure = failureOf(error, this.database.directory);
       this.#deps.onFailure(failure);
@@ -313,7 +317,7 @@ export class Contents {
       exclusively: <T>(task: () => Promise<T>): Promise<T> => this.#exclusively(task),
     };
     const trim = new Trim(deps, beforeMs);
-    const result = await (this.merger?.trim(beforeMs, () => trim.run()) ?? trim.run());
+    const result = await this.merger.trim(beforeMs, () => trim.run());
     await this.#exclusively(async () => {
       await this.#batches.append((batch) => this.#trimLosses(beforeMs, batch));
       await database.tableLosses.trim(beforeMs);
@@ -341,8 +345,8 @@ export class Contents {
         generation.minBlockEndMs <= closedBeforeMs &&
         (generation.maxBlockEndMs <= closedBeforeMs || this.writer.isOld),
     );
-    if (this.merger !== undefined && this.#burst.takeEnded(this.#deps.now())) await this.#shrink();
-    const result = await (this.merger ?? this.#packer).pack(closedBeforeMs);
+    if (this.#burst.takeEnded(this.#deps.now())) await this.#shrink();
+    const result = await ((await this.upgrade.attempt()) ? this.merger : this.#packer).pack(closedBeforeMs);
     await this.#cache.evictIdle();
     return result;
   }
@@ -363,8 +367,7 @@ export class Contents {
       ...{ catalogue, journal, hosts: this.#hosts, cache: this.#cache },
       ...{ database: this.database, head: journal.head, batches: this.#batches, now: this.#deps.now },
     };
-    const write = (): Promise<void> => importChunks(deps, partition, pieces);
-    await (this.merger?.import(write) ?? write());
+    await this.merger.import(() => importChunks(deps, partition, pieces));
   }
 
   /** Removes exactly what is named; see `LevelStore.removePieces`. */
@@ -384,10 +387,6 @@ export class Contents {
     const deps = { ...reading, database, batches: this.#batches, now: this.#deps.now };
     const fromChunks = (): Promise<RemovalResult> =>
       this.#exclusively(() => removeFromChunks(deps, partition, names));
-    if (this.merger === undefined) {
-      const { removed, left } = await fromChunks();
-      return { removed, left: left + inMemory() };
-    }
     return await this.merger.remove(partition, async (segments, hide) => {
       const ofSegments = await removeFromSegments(segments, partition, names, hide);
       const ofChunks = await fromChunks();
@@ -425,7 +424,7 @@ export class Contents {
   async close(): Promise<void> {
     this.#end.abort(new StoreError("STORE_NOT_OPEN", "the store is closing"));
     await this.#flusher.stop();
-    await this.merger?.idle();
+    await this.merger.idle();
     await this.#maintenance;
     this.journal.end();
     this.#batches.end();

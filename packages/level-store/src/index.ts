@@ -6,7 +6,7 @@
  */
 
 export { BlockDecoder, type BlockDecoderOptions } from "./chunks/block-decoder.ts";
-export { formatVersion } from "./database/version.ts";
+export { type DirectoryFormat, formatVersion } from "./database/version.ts";
 export {
   LevelStore,
   type LevelStoreDeps,

@@ -41,6 +41,7 @@ import { type ReadDeps, readColumns } from "./chunks/reader.ts";
 import type { Contents } from "./contents.ts";
 import { filesOf } from "./database/database.ts";
 import { DirectorySize } from "./database/directory-size.ts";
+import { type DirectoryFormat, formatVersion } from "./database/version.ts";
 import { failureOf } from "./failure.ts";
 import { isHostId } from "./host-blocks.ts";
 import { type LevelStoreOptions, resolveOptions } from "./options.ts";
@@ -73,6 +74,11 @@ export interface LevelStoreDeps {
   readonly decoder?: BlockDecoder;
   /** The version in which blocks are packed now: the newest that all read who may get its chunks. Default 1. */
   readonly chunkVersion?: () => ChunkVersion;
+  /**
+   * The newest format that the directory may have now; 3 by default. While it returns 2, a directory of format 2 stays readable by
+   * earlier releases. It is asked at each flush and `pack`. A directory of format 3 keeps that format.
+   */
+  readonly directoryFormat?: () => DirectoryFormat;
   /** How long samples are kept, in milliseconds. A segment spans at most a tenth of it. By default a segment spans a day. */
   readonly retentionMs?: () => number;
   readonly options?: LevelStoreOptions;
@@ -140,6 +146,7 @@ export class LevelStore implements MetricStore {
     this.#directory = new StoreDirectory({
       ...{ directory, now, logger, wait, maker: this.#maker, options: this.#options },
       chunkVersion: deps.chunkVersion ?? (() => 1),
+      allowedFormat: deps.directoryFormat ?? (() => formatVersion),
       retentionMs: deps.retentionMs ?? (() => Number.POSITIVE_INFINITY),
       limits: () => this.#limits,
       closed: this.#closed.signal,
@@ -243,7 +250,7 @@ export class LevelStore implements MetricStore {
   async *series(selector: SeriesSelector): AsyncGenerator<HostSeries> {
     const contents = this.#readable();
     const { range } = selector;
-    if (range === undefined || contents.merger?.hasChunks !== false) {
+    if (range === undefined || contents.merger.hasChunks) {
       yield* selectSeriesInTurns(contents.catalogue, selector, nextTurn, contents.stored);
       return;
     }
@@ -288,9 +295,8 @@ export class LevelStore implements MetricStore {
   }
 
   #select(contents: Contents, selector: SampleSelector): AsyncGenerator<HostRuns> {
-    const { merger } = contents;
-    if (merger === undefined) return this.#selectInChunks(contents, selector);
-    if (!merger.hasChunks) return selectSeries(this.#readDeps(contents), selector);
+    if (!contents.upgrade.isDone) return this.#selectInChunks(contents, selector);
+    if (!contents.merger.hasChunks) return selectSeries(this.#readDeps(contents), selector);
     // A block may be in a chunk and in a segment, so none can be reduced.
     const whole = { ...selector, reduction: undefined, omits: undefined };
     return withSegments(this.#readDeps(contents), whole, this.#selectInChunks(contents, whole));
@@ -364,12 +370,8 @@ export class LevelStore implements MetricStore {
 
   /** In the order of `comparePartitions`; when one is given, only those after it. */
   async *partitions(after?: Partition): AsyncGenerator<Partition> {
-    const { database, journal, merger, segments } = this.#readable();
+    const { database, journal, segments } = this.#readable();
     const generations = [...journal.head.generations];
-    if (merger === undefined) {
-      yield* listPartitions(database, generations, after);
-      return;
-    }
     // Without a snapshot, a partition could be converted after the segments were pinned and before its chunks are listed.
     await using snapshot = database.snapshot();
     using pinned = segments.pin();
@@ -580,7 +582,7 @@ export class LevelStore implements MetricStore {
 }
 
 function segmentStatsOf(contents: Contents | undefined): Pick<LevelStoreStats, "segments" | "warnings"> {
-  if (contents?.merger === undefined) return {};
+  if (contents?.upgrade.isDone !== true) return {};
   const { backlog, hasChunks: isConverting, pause } = contents.merger;
   const { all } = contents.segments;
   const bytes = all.reduce((sum, { info }) => sum + info.bytes, 0);

@@ -1,9 +1,6 @@
 /** How a level store behaves. All sizes in bytes. */
 export interface LevelStoreOptions {
-  /**
-   * Whether samples are stored in segment files, sorted by series; false. Queries over many hosts are then many times faster. A
-   * directory is converted in the background, and keeps its segments from then on, whatever this option says.
-   */
+  /** @deprecated It has no effect. */
   readonly segments?: boolean;
   /**
    * Reports in memory and in the journal before they become chunks, 32 MiB; up to twice as much while that is done. It is
@@ -70,7 +67,7 @@ const MiB = 1024 * 1024;
 
 /** What holds where an option is not given. */
 export const defaults: Readonly<Required<LevelStoreOptions>> = Object.freeze({
-  segments: false,
+  segments: true,
   generationBytes: 32 * MiB,
   generationAgeMs: 1_800_000,
   maxBatchBytes: MiB,

@@ -4,6 +4,7 @@ import { StoreError, type StoreLimits } from "@mon/store";
 import { Contents } from "./contents.ts";
 import { describeLoss } from "./database/damage.ts";
 import { Database, filesOf } from "./database/database.ts";
+import type { DirectoryFormat } from "./database/version.ts";
 import { failureOf } from "./failure.ts";
 import type { LevelStoreOptions } from "./options.ts";
 import type { ChunkMaker } from "./threads/chunk-maker.ts";
@@ -22,6 +23,7 @@ export interface StoreDirectoryDeps {
   readonly logger: LevelStoreLogger | undefined;
   readonly maker: ChunkMaker;
   readonly chunkVersion: () => ChunkVersion;
+  readonly allowedFormat: () => DirectoryFormat;
   readonly retentionMs: () => number;
   readonly options: Required<LevelStoreOptions>;
   /** As they are now. */
@@ -143,13 +145,14 @@ export class StoreDirectory {
         wait,
         maker,
         chunkVersion: this.#deps.chunkVersion,
+        allowedFormat: this.#deps.allowedFormat,
         retentionMs: this.#deps.retentionMs,
         acknowledged: this.#outage?.acknowledged,
         onMergeRetry: (error) => {
           logger?.warn({ directory, error }, "segments could not be merged; they stay as they are");
         },
         onFlushRetry: (error) => {
-          logger?.warn({ directory, error }, "the journal could not be made into chunks; it stays as it is");
+          logger?.warn({ directory, error }, "the journal could not be flushed; it stays as it is");
         },
         onFailure: (failure) => {
           if (this.#contents !== undefined && this.#contents.database === database)

@@ -18,8 +18,7 @@ const decoder = new BlockDecoder({ threads: 2, inlineBytesMax: 0 });
 
 const variants: readonly (readonly [string, Partial<LevelStoreDeps>])[] = [
   ["LevelStore", {}],
-  ["LevelStore whose blocks are all decoded in other threads", { decoder }],
-  ["LevelStore with segments", { options: { segments: true } }],
+  ["LevelStore in format 2", { decoder, directoryFormat: () => 2 }],
 ];
 
 for (const [name, deps] of variants) {

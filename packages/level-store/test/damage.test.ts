@@ -5,7 +5,7 @@ import type { Fragment } from "@mon/store";
 import { Level } from "level";
 import { describe, expect, it } from "vitest";
 import { collect, readAll, report } from "./contents.ts";
-import { copyOf, flushAll, openStore, t0, temporaryDirectory } from "./directory.ts";
+import { copyOf, flushAll, openChunkStore, t0, temporaryDirectory } from "./directory.ts";
 
 const hourMs = 3_600_000;
 const hostIds = ["host-0", "host-1", "host-2"];
@@ -62,7 +62,7 @@ async function written({
   journal = 0,
 }: Making): Promise<{ directory: string; truth: Set<string> }> {
   const directory = await temporaryDirectory();
-  const store = await openStore(directory, { options });
+  const store = await openChunkStore(directory, { options });
   const all = reports(inChunks + journal);
   if (inChunks > 0) {
     await writeEach(store, all.slice(0, 3 * inChunks));
@@ -98,7 +98,7 @@ describe("a damaged journal", () => {
     const { directory, truth } = await written({ journal: 400 });
     await flip(journalOf(directory), 100_000);
 
-    const store = await openStore(directory);
+    const store = await openChunkStore(directory);
     const { points, missing } = await pointsOf(store);
     // One record: three reports of ten values.
     expect(points.size).toBe(truth.size - 30);
@@ -108,19 +108,19 @@ describe("a damaged journal", () => {
     expect(damage).toHaveLength(1);
 
     await store.close();
-    const again = await openStore(directory);
+    const again = await openChunkStore(directory);
     expect((await again.stats()).damage).toEqual(damage);
     expect(await pointsOf(again)).toEqual({ points, missing });
     await flushAll(again);
     expect(await pointsOf(again)).toEqual({ points, missing });
     await again.close();
-    expect((await (await openStore(directory)).stats()).damage).toEqual(damage);
+    expect((await (await openChunkStore(directory)).stats()).damage).toEqual(damage);
   });
 
   it("leaves ranges whole that it cannot have touched, and is forgotten when its data is past retention", async () => {
     const { directory } = await written({ journal: 400 });
     await flip(journalOf(directory), 100_000);
-    const store = await openStore(directory);
+    const store = await openChunkStore(directory);
     const later = t0 + 48 * hourMs;
     await store.write(hostIds.map((hostId) => report(hostId, later, { metric_0: 1 })));
     const range = { startMs: later - hourMs, endMs: later };
@@ -129,7 +129,7 @@ describe("a damaged journal", () => {
     await store.trim(later - hourMs);
     expect((await store.stats()).damage).toEqual([]);
     await store.close();
-    const again = await openStore(directory);
+    const again = await openChunkStore(directory);
     expect((await again.stats()).damage).toEqual([]);
   });
 
@@ -137,7 +137,7 @@ describe("a damaged journal", () => {
     const { directory, truth } = await written({ journal: 400 });
     const bytes = await readFile(journalOf(directory));
     await writeFile(journalOf(directory), bytes.subarray(0, bytes.length - 5_000));
-    const store = await openStore(directory);
+    const store = await openChunkStore(directory);
     const { points, missing } = await pointsOf(store);
     expect(points.size).toBeLessThan(truth.size);
     expect(missing[0]).toMatch(/^records \d+ to \d+ of the journal.* lost; samples from/);
@@ -146,7 +146,7 @@ describe("a damaged journal", () => {
   it("is noticed when it is gone altogether", async () => {
     const { directory } = await written({ inChunks: 10, journal: 10 });
     await rm(join(directory, "journal"), { recursive: true });
-    const store = await openStore(directory);
+    const store = await openChunkStore(directory);
     const { points, missing } = await pointsOf(store);
     expect(points.size).toBe(300);
     expect(missing[0]).toMatch(/^records \d+ to \d+ of the journal/);
@@ -156,7 +156,7 @@ describe("a damaged journal", () => {
     const { directory } = await written({ journal: 400 });
     const bytes = await readFile(journalOf(directory));
     await writeFile(journalOf(directory), bytes.subarray(0, bytes.length - 20_000));
-    const store = await openStore(directory);
+    const store = await openChunkStore(directory);
     await expectLastValues(store);
   });
 
@@ -164,7 +164,7 @@ describe("a damaged journal", () => {
     for (const position of [20, 530]) {
       const { directory, truth } = await written({ journal: 5 });
       await flip(journalOf(directory), position);
-      const store = await openStore(directory);
+      const store = await openChunkStore(directory);
       expect((await pointsOf(store)).points).toEqual(truth);
       expect((await store.stats()).damage).toEqual([]);
     }
@@ -176,7 +176,7 @@ describe("a damaged journal", () => {
     const foreign = (await readFile(journalOf(other.directory))).subarray(1_024);
     const file = journalOf(directory);
     await writeFile(file, Buffer.concat([await readFile(file), foreign]));
-    const store = await openStore(directory);
+    const store = await openChunkStore(directory);
     expect((await pointsOf(store)).points).toEqual(truth);
     expect((await store.stats()).damage).toEqual([]);
   });
@@ -200,7 +200,7 @@ describe("a damaged log of LevelDB", () => {
     const [log] = await filesOf(directory, /\.log$/);
     await flip(log!, 2_000);
     for (let open = 0; open < 2; open++) {
-      const store = await openStore(directory);
+      const store = await openChunkStore(directory);
       const { points, missing } = await pointsOf(store);
       expect(points.size).toBeLessThan(truth.size);
       expect(points.size).toBeGreaterThanOrEqual(3_000);
@@ -214,7 +214,7 @@ describe("a damaged log of LevelDB", () => {
   it("is noticed when its end is gone, and costs nothing while the journal still has what was there", async () => {
     const { directory, truth } = await written({ inChunks: 400, journal: 5 });
     await cutLog(directory);
-    const store = await openStore(directory);
+    const store = await openChunkStore(directory);
     expect((await pointsOf(store)).points).toEqual(truth);
     expect((await store.stats()).damage[0]).toMatch(/^batches \d+ to \d+/);
     await expectLastValues(store);
@@ -222,7 +222,7 @@ describe("a damaged log of LevelDB", () => {
 
   it("is noticed when its end is gone: the journal does not begin where it should", async () => {
     const directory = await temporaryDirectory();
-    const store = await openStore(directory);
+    const store = await openChunkStore(directory);
     const all = reports(300);
     for (let begin = 0; begin < all.length; begin += 300) {
       await writeEach(store, all.slice(begin, begin + 300));
@@ -230,7 +230,7 @@ describe("a damaged log of LevelDB", () => {
     }
     await store.close();
     await cutLog(directory);
-    const opened = await openStore(directory);
+    const opened = await openChunkStore(directory);
     const { points, missing } = await pointsOf(opened);
     // The first stretch was in a file that is used again.
     expect(points.size).toBe(6_000);
@@ -250,7 +250,7 @@ it("notices a batch that is missing between others (R12)", async () => {
   const level = new Level<Uint8Array, Uint8Array>(directory, { keyEncoding: "view", valueEncoding: "view" });
   await level.del(Uint8Array.of(0x73, 0x80, 0, 0, 0, 0, 0, 0, 2));
   await level.close();
-  const store = await openStore(directory);
+  const store = await openChunkStore(directory);
   expect((await store.stats()).damage[0]).toMatch(/^batch 2, written after 2026/);
 });
 
@@ -268,7 +268,7 @@ describe("a damaged table", () => {
   it("costs the chunks it held, which are named, and no other", async () => {
     const { directory, truth } = await written({ inChunks: 800, options });
     // Moves LevelDB's log to a table.
-    await (await openStore(directory, { options })).close();
+    await (await openChunkStore(directory, { options })).close();
     const chunk = await firstChunk(directory);
     let flipped = 0;
     for (const table of await filesOf(directory, /\.ldb$/)) {
@@ -278,7 +278,7 @@ describe("a damaged table", () => {
       flipped++;
     }
     expect(flipped).toBe(1);
-    const store = await openStore(directory, { options });
+    const store = await openChunkStore(directory, { options });
     const { points, missing } = await pointsOf(store);
     expect(points.size).toBeLessThan(truth.size);
     expect(points.size).toBeGreaterThan(0.6 * truth.size);
@@ -295,7 +295,7 @@ describe("a damaged table", () => {
     await store.pack(t0 + 100 * hourMs);
     expect((await pointsOf(store)).points).toEqual(points);
     await store.close();
-    const again = await openStore(directory, { options });
+    const again = await openChunkStore(directory, { options });
     expect((await again.stats()).damage).toEqual(damage);
     expect((await pointsOf(again)).points).toEqual(points);
     // The table is kept as it was found, until what it held is past retention.
@@ -309,7 +309,7 @@ describe("a damaged table", () => {
     const unchecked = { ...options, openCheckBytes: 0 };
     const { directory } = await written({ inChunks: 800, options: unchecked });
     // Moves LevelDB's log to a table.
-    await (await openStore(directory, { options: unchecked })).close();
+    await (await openChunkStore(directory, { options: unchecked })).close();
     const chunk = await firstChunk(directory);
     const damagedCopy = async (): Promise<string> => {
       const copy = await copyOf(directory);
@@ -320,7 +320,7 @@ describe("a damaged table", () => {
       return copy;
     };
     const damageOf = async (copy: string): Promise<readonly string[]> => {
-      const store = await openStore(copy, { options: unchecked });
+      const store = await openChunkStore(copy, { options: unchecked });
       const { damage } = await store.stats();
       await store.close();
       return damage;
@@ -328,7 +328,7 @@ describe("a damaged table", () => {
     const closed = await damagedCopy();
     await writeFile(join(directory, "UNCLOSED"), "0\n");
     const unclosedOnce = await damagedCopy();
-    const store = await openStore(directory, { options: unchecked });
+    const store = await openChunkStore(directory, { options: unchecked });
     const unclosedTwice = await damagedCopy();
     await store.verify();
     const verified = await damagedCopy();
@@ -343,7 +343,7 @@ describe("a damaged table", () => {
   it("is found by a verification when opening left it out, named from then on, and taken out of use", async () => {
     const unchecked = { ...options, openCheckBytes: 0 };
     const { directory, truth } = await written({ inChunks: 800, options: unchecked });
-    await (await openStore(directory, { options: unchecked })).close();
+    await (await openChunkStore(directory, { options: unchecked })).close();
     const chunk = await firstChunk(directory);
     for (const table of await filesOf(directory, /\.ldb$/)) {
       const position = (await readFile(table)).indexOf(chunk.subarray(100, 160));
@@ -353,7 +353,7 @@ describe("a damaged table", () => {
     const wait = async (ms: number): Promise<void> => {
       waits.push(ms);
     };
-    const store = await openStore(directory, { options: unchecked, wait });
+    const store = await openChunkStore(directory, { options: unchecked, wait });
     expect((await store.stats()).damage).toEqual([]);
     const [first, second] = await Promise.all([store.verify(), store.verify()]);
     expect(second).toBe(first);
@@ -372,12 +372,12 @@ describe("a damaged table", () => {
 
   it("does not keep a store from closing while it is verified", async () => {
     const { directory } = await written({ inChunks: 100, options });
-    await (await openStore(directory, { options })).close();
+    await (await openChunkStore(directory, { options })).close();
     const wait = (_ms: number, signal: AbortSignal): Promise<void> =>
       new Promise((_, reject) => {
         signal.addEventListener("abort", () => reject(signal.reason));
       });
-    const store = await openStore(directory, { options, wait });
+    const store = await openChunkStore(directory, { options, wait });
     const verified = store.verify();
     const refused = expect(verified).rejects.toMatchObject({ code: "STORE_NOT_OPEN" });
     await store.close();
@@ -388,6 +388,6 @@ describe("a damaged table", () => {
 it("names a damaged note of how far the journal went", async () => {
   const { directory } = await written({ journal: 3 });
   await flip(join(directory, "HIGHWATER"), 10);
-  const store = await openStore(directory);
+  const store = await openChunkStore(directory);
   expect((await store.stats()).damage).toEqual(["HIGHWATER does not pass its checksum"]);
 });

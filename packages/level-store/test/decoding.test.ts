@@ -5,7 +5,7 @@ import { decodeBlock, KnownSeries } from "../src/chunks/block-decoding.ts";
 import type { StoredBlock } from "../src/chunks/decode-messages.ts";
 import { countDecompressions, failWorkers, killWorkers, mendWorkers } from "./builtins.ts";
 import { collect, readAll, report } from "./contents.ts";
-import { flushAll, openStore, t0, temporaryDirectory } from "./directory.ts";
+import { flushAll, openChunkStore, t0, temporaryDirectory } from "./directory.ts";
 
 const hourMs = 3_600_000;
 const hours = 3;
@@ -13,7 +13,7 @@ const metrics = Array.from({ length: 20 }, (_, i) => `metric_${i}`);
 
 /** A store with some hours of a host in chunks that are too large to be decoded by who reads, and what it holds. */
 async function storeWithHours(decoder: BlockDecoder): Promise<{ store: MetricStore; points: string[] }> {
-  const store = await openStore(await temporaryDirectory(), { decoder });
+  const store = await openChunkStore(await temporaryDirectory(), { decoder });
   const points: string[] = [];
   for (let i = 0; i < hours * 360; i++) {
     const timestampMs = t0 + i * 10_000;
@@ -39,7 +39,7 @@ it("decodes large blocks in another thread, to the same samples", async () => {
 });
 
 it("settles, packs and reads chunks that are too large to be copied on their way between threads", async () => {
-  const store = await openStore(await temporaryDirectory());
+  const store = await openChunkStore(await temporaryDirectory());
   const points: string[] = [];
   for (let i = 0; i < 60; i++) {
     const timestampMs = t0 + i * 10_000;
@@ -61,7 +61,7 @@ it("settles, packs and reads chunks that are too large to be copied on their way
 });
 
 it("decodes what is small at once, without a thread", async () => {
-  const store = await openStore(await temporaryDirectory(), { decoder: new BlockDecoder() });
+  const store = await openChunkStore(await temporaryDirectory(), { decoder: new BlockDecoder() });
   failWorkers();
   for (let i = 0; i < 20; i++) await store.write([report("h", t0 + i * 15_000, { a: i })]);
   expect((await readAll(store, "h")).points).toHaveLength(20);

@@ -4,6 +4,7 @@ import { tmpdir } from "node:os";
 import { basename, join } from "node:path";
 import { BlockDecoder, ChunkMaker, LevelStore, type LevelStoreDeps } from "@mon/level-store";
 import { onTestFinished } from "vitest";
+import { filesOf } from "../src/database/database.ts";
 
 /** Memory where the system offers it as a file system; for tests that open many stores and care for no disk. */
 const memory = existsSync("/dev/shm") ? "/dev/shm" : tmpdir();
@@ -30,11 +31,29 @@ export async function openStore(directory: string, deps: Partial<LevelStoreDeps>
   return store;
 }
 
+/** Opens a store that may not upgrade its directory, and so writes chunks as the released versions do. */
+export function openChunkStore(directory: string, deps: Partial<LevelStoreDeps> = {}): Promise<LevelStore> {
+  return openStore(directory, { directoryFormat: () => 2, ...deps });
+}
+
 /**
  * What a power cut or kill would leave now: a copy of the files, without closing anything. The store may write meanwhile, so the
- * note of what is durable comes first: it must not be ahead of the rest.
+ * note of what is durable comes first: it must not be ahead of the rest. A copy that overlaps a merge is taken again.
  */
 export async function copyOf(directory: string): Promise<string> {
+  for (;;) {
+    const before = await segmentSizes(directory);
+    const copying = copyFiles(directory);
+    await copying.catch(() => {});
+    if ((await segmentSizes(directory)) === before) return await copying;
+  }
+}
+
+async function segmentSizes(directory: string): Promise<string> {
+  return JSON.stringify((await filesOf(directory)).filter(({ name }) => name.endsWith(".seg")));
+}
+
+async function copyFiles(directory: string): Promise<string> {
   const copy = join(await temporaryDirectory(), "copy");
   const isNote = (file: string): boolean => basename(file) === "HIGHWATER";
   await cp(directory, copy, { recursive: true, filter: (file) => file === directory || isNote(file) });
@@ -42,7 +61,7 @@ export async function copyOf(directory: string): Promise<string> {
   return copy;
 }
 
-/** Moves everything from the journal to chunks, and changes nothing else. */
+/** Moves everything from the journal to segments or chunks, and changes nothing else. */
 export async function flushAll(store: LevelStore): Promise<void> {
   let firstMs = Number.POSITIVE_INFINITY;
   for (const { hostId } of await store.hosts({ limit: 1_000 })) {
@@ -52,6 +71,6 @@ export async function flushAll(store: LevelStore): Promise<void> {
       if (columns.length > 0) break;
     }
   }
-  // What is older must be in chunks for a trim, and no block ends so early.
+  // What is older must be flushed for a trim, and no block ends so early.
   await store.trim(firstMs + 1);
 }

@@ -45,7 +45,7 @@ async function outcomeOf(
   directory: string,
   truth: Awaited<ReturnType<typeof pointsOf>> | undefined,
 ): Promise<{ outcome: Outcome; found?: Awaited<ReturnType<typeof pointsOf>>; damage?: readonly string[] }> {
-  const store = new LevelStore({ ...deps, directory });
+  const store = new LevelStore({ ...deps, directory, directoryFormat: () => 2 });
   try {
     await store.open();
   } catch (error) {

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { expect, it } from "vitest";
 import { report } from "./contents.ts";
-import { flushAll, openStore, t0, temporaryDirectory } from "./directory.ts";
+import { flushAll, openChunkStore, t0, temporaryDirectory } from "./directory.ts";
 
 const isFull = process.env.MON_TEST === "full";
 const hostIds = ["host-0", "host-1", "host-2"];
@@ -13,7 +13,7 @@ const hostIds = ["host-0", "host-1", "host-2"];
 async function written(compression: boolean): Promise<string> {
   const directory = await temporaryDirectory();
   const options = { writeBufferBytes: 65_536, compression };
-  const store = await openStore(directory, { options });
+  const store = await openChunkStore(directory, { options });
   for (let i = 0; i < 320; i++) {
     const values = { a: i, b: Math.sin(i), c: 1, [`d${i % 7}`]: i };
     await store.write(hostIds.map((hostId) => report(hostId, t0 + i * 15_000, values)));
@@ -21,7 +21,7 @@ async function written(compression: boolean): Promise<string> {
   }
   await store.close();
   // Moves LevelDB's log to a table.
-  await (await openStore(directory, { options })).close();
+  await (await openChunkStore(directory, { options })).close();
   return directory;
 }
 

@@ -124,7 +124,7 @@ describe.runIf(isRoot)("on a full disk", () => {
     const attempts = new Attempts();
     const { wait, logger } = attempts;
     const directory = join(disk, "db");
-    const store = await openStore(directory, { wait, logger, options: { segments: true } });
+    const store = await openStore(directory, { wait, logger });
     await store.write(Array.from({ length: 50 }, (_, n) => ({ ...large, timestampMs: t0 + n })));
     const ballast = join(disk, "ballast");
     await expect(writeFile(ballast, new Uint8Array(6 * 1024 * 1024))).rejects.toThrow("ENOSPC");

@@ -9,8 +9,8 @@ const [directory, first, layout] = process.argv.slice(2);
 const store = new LevelStore({
   directory: directory!,
   now: Date.now,
+  directoryFormat: () => (layout === "segments" ? 3 : 2),
   options: {
-    segments: layout === "segments",
     generationBytes: 20_000,
     writeBufferBytes: 65_536,
     maxBatchBytes: 2_000,

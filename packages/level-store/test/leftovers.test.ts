@@ -2,7 +2,7 @@ import { blockMs } from "@mon/store";
 import { Level } from "level";
 import { afterEach, expect, it, vi } from "vitest";
 import { report } from "./contents.ts";
-import { flushAll, openStore, t0, temporaryDirectory } from "./directory.ts";
+import { flushAll, openChunkStore, t0, temporaryDirectory } from "./directory.ts";
 
 // LevelDB's binding keeps iterators, and batches that are filled piece by piece, until the collector finds them.
 
@@ -14,7 +14,7 @@ const hosts = 4;
 const hours = 10;
 
 async function flushedStore() {
-  const store = await openStore(await temporaryDirectory());
+  const store = await openChunkStore(await temporaryDirectory());
   const fragments = Array.from({ length: hosts * hours }, (_, index) =>
     report(`host-${index % hosts}`, t0 + blockMs * Math.floor(index / hosts), { load: index }),
   );

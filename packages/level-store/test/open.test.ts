@@ -32,8 +32,8 @@ it("refuses a path that is no directory", async () => {
 });
 
 it.each([
-  ["newer", formatVersion + 2],
-  ["older", formatVersion - 1],
+  ["newer", formatVersion + 1],
+  ["older", 1],
 ])("refuses a directory of a %s format and changes nothing in it", async (_, format) => {
   const directory = await temporaryDirectory();
   await (await openStore(directory)).close();

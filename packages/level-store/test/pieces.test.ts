@@ -3,7 +3,7 @@ import { blockMs, blockStart, type Fragment, fragmentId, type Partition } from "
 import { isIntact, type Piece } from "@mon/store/driver";
 import { expect, it } from "vitest";
 import { collect, contentsOf, report } from "./contents.ts";
-import { copyOf, flushAll, openStore, t0, temporaryDirectory } from "./directory.ts";
+import { copyOf, flushAll, openChunkStore, t0, temporaryDirectory } from "./directory.ts";
 
 const startMs = blockStart("web-1", t0);
 const partition: Partition = { hostId: "web-1", blockStartMs: startMs };
@@ -20,7 +20,7 @@ async function piecesOf(store: LevelStore): Promise<Piece[]> {
 
 /** A store with {@link three} and no more, packed. */
 async function packedStore(): Promise<LevelStore> {
-  const store = await openStore(await temporaryDirectory());
+  const store = await openChunkStore(await temporaryDirectory());
   await store.write(three);
   await store.pack(startMs + blockMs);
   return store;
@@ -34,7 +34,7 @@ async function partitionsOf(store: LevelStore): Promise<Partition[]> {
 async function removing(store: LevelStore, directory: string, named: readonly Fragment[]) {
   const result = await store.removePieces(partition, named);
   const values = (await exported(store)).map(fragmentId);
-  const reopened = await openStore(await copyOf(directory));
+  const reopened = await openChunkStore(await copyOf(directory));
   expect((await exported(reopened)).map(fragmentId)).toEqual(values);
   return { ...result, values };
 }
@@ -44,7 +44,7 @@ it.each([
   ["in chunks", flushAll],
 ])("removes exactly the fragments that are named, %s, and for good", async (_, prepare) => {
   const directory = await temporaryDirectory();
-  const store = await openStore(directory);
+  const store = await openChunkStore(directory);
   const other = report("web-2", startMs, { up: 7 });
   await store.write([...three, other]);
   await prepare(store);
@@ -60,7 +60,7 @@ it.each([
 });
 
 it("leaves what came since", async () => {
-  const store = await openStore(await temporaryDirectory());
+  const store = await openChunkStore(await temporaryDirectory());
   await store.write(three);
   const named = await exported(store);
   const late = report("web-1", startMs + 9_000, { up: 9 });
@@ -70,7 +70,7 @@ it("leaves what came since", async () => {
 });
 
 it("leaves what has another name since it shares a chunk, for a second call", async () => {
-  const store = await openStore(await temporaryDirectory());
+  const store = await openChunkStore(await temporaryDirectory());
   const twins = [report("web-1", startMs, { up: 1 }), report("web-1", startMs, { down: 2 })];
   await store.write(twins);
   const before = await contentsOf(store, ["web-1"]);
@@ -84,10 +84,10 @@ it("a packed block goes to another store as the chunk that it is, with all that 
   const [chunk, ...others] = await piecesOf(source);
   expect([chunk!.kind, others, isIntact(chunk!)]).toEqual(["packed", [], true]);
   const directory = await temporaryDirectory();
-  const target = await openStore(directory);
+  const target = await openChunkStore(directory);
   await target.addPieces(partition, [chunk!]);
   const expected = await contentsOf(source, ["web-1"]);
-  for (const store of [target, await openStore(await copyOf(directory))]) {
+  for (const store of [target, await openChunkStore(await copyOf(directory))]) {
     expect(await contentsOf(store, ["web-1"])).toEqual(expected);
     expect(await piecesOf(store)).toEqual([chunk]);
     // There is nothing to pack it with.
@@ -98,7 +98,7 @@ it("a packed block goes to another store as the chunk that it is, with all that 
 
 it("a chunk that comes is packed with what else there is of its block", async () => {
   const source = await packedStore();
-  const target = await openStore(await temporaryDirectory());
+  const target = await openChunkStore(await temporaryDirectory());
   const late = report("web-1", startMs + 9_000, { up: 9 });
   await target.write([late]);
   await target.addPieces(partition, await piecesOf(source));
@@ -110,11 +110,11 @@ it("a chunk that comes is packed with what else there is of its block", async ()
 });
 
 it("a packed chunk that comes is packed with another one that came before", async () => {
-  const other = await openStore(await temporaryDirectory());
+  const other = await openChunkStore(await temporaryDirectory());
   await other.write([report("web-1", startMs + 9_000, { up: 9 })]);
   await other.pack(startMs + blockMs);
   let nowMs = startMs + blockMs;
-  const target = await openStore(await temporaryDirectory(), { now: () => nowMs });
+  const target = await openChunkStore(await temporaryDirectory(), { now: () => nowMs });
   for (const source of [other, await packedStore()])
     await target.addPieces(partition, await piecesOf(source));
   // What comes late to a packed block waits for an hour (R17).
@@ -124,10 +124,10 @@ it("a packed chunk that comes is packed with another one that came before", asyn
 });
 
 it("a chunk that is not packed goes as it is, and is packed where it comes", async () => {
-  const source = await openStore(await temporaryDirectory());
+  const source = await openChunkStore(await temporaryDirectory());
   await source.write(three);
   await flushAll(source);
-  const target = await openStore(await temporaryDirectory());
+  const target = await openChunkStore(await temporaryDirectory());
   const pieces = await piecesOf(source);
   expect(pieces.map(({ kind }) => kind)).toEqual(["chunk"]);
   await target.addPieces(partition, pieces);
@@ -138,7 +138,7 @@ it("a chunk that is not packed goes as it is, and is packed where it comes", asy
 });
 
 it("a chunk that comes does not take last values back", async () => {
-  const target = await openStore(await temporaryDirectory());
+  const target = await openChunkStore(await temporaryDirectory());
   await target.write([report("web-1", startMs + blockMs, { up: 9 })]);
   await target.addPieces(partition, await piecesOf(await packedStore()));
   const [latest] = await target.latest(["web-1"]);
@@ -169,7 +169,7 @@ it("a packed block that would be too large a piece goes as fragments, and is rem
     const values = Array.from(random.subarray(330 * i, 330 * (i + 1)), (value, k) => [`m${k}`, value]);
     return report("web-1", startMs + 15_000 * i, Object.fromEntries(values));
   });
-  const store = await openStore(await temporaryDirectory());
+  const store = await openChunkStore(await temporaryDirectory());
   await store.write(reports);
   await store.pack(startMs + blockMs);
   const pieces = await piecesOf(store);
@@ -180,7 +180,7 @@ it("a packed block that would be too large a piece goes as fragments, and is rem
 
 it("refuses a chunk of another block, and one that is damaged, and stores nothing", async () => {
   const [chunk] = await piecesOf(await packedStore());
-  const store = await openStore(await temporaryDirectory());
+  const store = await openChunkStore(await temporaryDirectory());
   const elsewhere = { ...partition, blockStartMs: startMs + blockMs };
   const damaged = { ...chunk!, bytes: chunk!.bytes.with(7, chunk!.bytes[7]! ^ 1) };
   for (const [where, piece] of [

@@ -4,7 +4,7 @@ import { createRandom } from "../../../tools/bench/random.ts";
 import { keysOf, RecentChunks } from "../src/chunks/recent-chunks.ts";
 import { Database } from "../src/database/database.ts";
 import { collect, report } from "./contents.ts";
-import { openStore, t0, temporaryDirectory } from "./directory.ts";
+import { openChunkStore, t0, temporaryDirectory } from "./directory.ts";
 
 const minuteMs = 60_000;
 const hosts = ["a", "b", "c", "d"];
@@ -12,7 +12,7 @@ const hosts = ["a", "b", "c", "d"];
 /** Each call of `pack` flushes the journal. */
 function openFlushing(directory: string) {
   let nowMs = t0;
-  return openStore(directory, { now: () => nowMs++, options: { generationAgeMs: 1 } });
+  return openChunkStore(directory, { now: () => nowMs++, options: { generationAgeMs: 1 } });
 }
 
 async function samplesOf(selection: AsyncGenerator<HostRuns>) {

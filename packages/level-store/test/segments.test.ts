@@ -14,20 +14,16 @@ import {
 import { Level } from "level";
 import { describe, expect, it } from "vitest";
 import { createRandom } from "../../../tools/bench/random.ts";
-import type { LevelStore, LevelStoreDeps } from "../src/index.ts";
+import type { LevelStore } from "../src/index.ts";
 import { backlogOf, levelMax, nextMerge } from "../src/merge/merge-plan.ts";
 import { collect, contentsOf, readAll, report } from "./contents.ts";
-import { openStore, t0, temporaryDirectory } from "./directory.ts";
+import { openChunkStore, openStore, t0, temporaryDirectory } from "./directory.ts";
 
 const isFull = process.env.MON_TEST === "full";
 const seed = Number(process.env.SEED ?? 1);
 const hostIds = ["a", "a.b", "b"];
 const always = { startMs: 0, endMs: 2 * t0 };
 const stale = { value: Number.NaN, nan: { high: 0x7ff00000, low: 2 } };
-
-function openSegments(directory: string, deps: Partial<LevelStoreDeps> = {}) {
-  return openStore(directory, { ...deps, options: { segments: true, ...deps.options } });
-}
 
 /** A trim flushes the journal when that has something to be trimmed. */
 async function flush(store: LevelStore): Promise<void> {
@@ -83,7 +79,7 @@ async function segmentFiles(directory: string): Promise<string[]> {
 /** A closed directory whose samples are all in one segment of many blocks. */
 async function withOneSegment(reports = 400) {
   const directory = await temporaryDirectory();
-  const store = await openSegments(directory);
+  const store = await openStore(directory);
   const random = createRandom(seed);
   await store.write(
     Array.from({ length: reports }, (_, i) => randomReport(random, t0 + 2 * blockMs + i * 20_000)),
@@ -105,7 +101,7 @@ it.each(Array.from({ length: isFull ? 40 : 2 }, (_, i) => seed + i))(
     const directory = await temporaryDirectory();
     const deps = { retentionMs: () => 30 * blockMs, options: { maxSliceSamples: 50 } };
     // The first steps write chunks, which are converted later.
-    let store = await openStore(directory, deps);
+    let store = await openChunkStore(directory, deps);
     let trimmedMs = t0;
     for (let step = 0; step < 40; step++) {
       const nowMs = t0 + step * (blockMs / 4);
@@ -137,7 +133,7 @@ it.each(Array.from({ length: isFull ? 40 : 2 }, (_, i) => seed + i))(
       }
       if (step === 5 || (step > 5 && random() < 0.1)) {
         await store.close();
-        store = await openSegments(directory, deps);
+        store = await openStore(directory, deps);
       }
       const range = {
         startMs: Math.max(trimmedMs, nowMs - Math.floor(random() * 5 * blockMs)),
@@ -158,7 +154,7 @@ it.each(Array.from({ length: isFull ? 40 : 2 }, (_, i) => seed + i))(
 );
 
 it("reads dense series, and series that each have their own timestamps, after merges", async () => {
-  const store = await openSegments(await temporaryDirectory());
+  const store = await openStore(await temporaryDirectory());
   const model = new MemoryStore();
   await model.open();
   for (let part = 0; part < 4; part++) {
@@ -180,8 +176,8 @@ it("gives a partition the same name on two brokers, however each has flushed and
     randomReport(random, partition.blockStartMs + i * 1_000),
   );
   const [first, second] = [
-    await openSegments(await temporaryDirectory()),
-    await openSegments(await temporaryDirectory()),
+    await openStore(await temporaryDirectory()),
+    await openStore(await temporaryDirectory()),
   ];
   await first.write(fragments);
   await flush(first);
@@ -195,7 +191,7 @@ it("gives a partition the same name on two brokers, however each has flushed and
 });
 
 it("keeps a partition whole when a sample has come since its pieces were named (R24)", async () => {
-  const store = await openSegments(await temporaryDirectory());
+  const store = await openStore(await temporaryDirectory());
   const partition = { hostId: "h", blockStartMs: blockStart("h", t0) };
   await store.write([report("h", t0, { up: 1 })]);
   await flush(store);
@@ -207,7 +203,7 @@ it("keeps a partition whole when a sample has come since its pieces were named (
 
 it("keeps the files of a merge until the query that reads them has ended", async () => {
   const directory = await temporaryDirectory();
-  const store = await openSegments(directory);
+  const store = await openStore(directory);
   for (let i = 0; i < 2; i++) {
     await store.write([0, 1].map((hour) => report("h", t0 + (2 + hour) * blockMs + i, { up: i })));
     await flush(store);
@@ -223,7 +219,7 @@ it("keeps the files of a merge until the query that reads them has ended", async
 it("empties the journal when a burst of writes has ended", async () => {
   let nowMs = t0;
   const directory = await temporaryDirectory();
-  const store = await openSegments(directory, { now: () => nowMs, options: { generationBytes: 20_000 } });
+  const store = await openStore(directory, { now: () => nowMs, options: { generationBytes: 20_000 } });
   const random = createRandom(seed);
   for (let i = 0; i < 200; i++) await store.write([randomReport(random, t0 + i)]);
   const journalBytes = async (): Promise<number> => {
@@ -238,7 +234,7 @@ it("empties the journal when a burst of writes has ended", async () => {
   await store.pack(0);
   expect(await journalBytes()).toBe(0);
   await store.close();
-  const again = await openSegments(directory);
+  const again = await openStore(directory);
   expect(await contentsOf(again, hostIds)).toEqual(before);
   expect((await again.stats()).damage).toEqual([]);
 });
@@ -260,7 +256,7 @@ describe("a damaged segment", () => {
     const positions = Array.from({ length: isFull ? 1_000 : 12 }, () => Math.floor(random() * sound.length));
     for (const at of [...positions, sound.length - 1, sound.length - 20]) {
       await writeFile(file, sound.with(at, sound[at]! ^ (1 << (at % 8))));
-      const store = await openSegments(directory, { wait: async () => {} });
+      const store = await openStore(directory, { wait: async () => {} });
       served.add(await damagedAnswer(store, runs));
       expect((await store.verify()).damage, `byte ${at}`).toHaveLength(1);
       await store.close();
@@ -277,7 +273,7 @@ describe("a damaged segment", () => {
     const { directory, file, runs } = await withOneSegment(30);
     const sound = await readFile(file);
     await damage(file);
-    const store = await openSegments(directory);
+    const store = await openStore(directory);
     for (let i = 0; i < 5; i++) {
       await store.write([report("c", t0 + 3 * blockMs + i, { up: 1 })]);
       await store.pack(Number.POSITIVE_INFINITY);
@@ -291,7 +287,7 @@ describe("a damaged segment", () => {
     expect((await store.stats()).damage).toEqual(expect.arrayContaining(answer.missing));
     await store.close();
     await writeFile(file, sound);
-    expect((await selected(await openSegments(directory), { range: always })).runs).toHaveLength(
+    expect((await selected(await openStore(directory), { range: always })).runs).toHaveLength(
       runs.length + 1,
     );
   });
@@ -300,7 +296,7 @@ describe("a damaged segment", () => {
 it("deletes a file that the list lacks, unless LevelDB has lost records", async () => {
   const { directory, file, runs } = await withOneSegment(30);
   await writeFile(join(directory, "segments", "00000099_0.seg"), "half of a merge");
-  await (await openSegments(directory)).close();
+  await (await openStore(directory)).close();
   expect(await segmentFiles(directory)).toEqual([file]);
 
   const level = new Level<Buffer, Buffer>(directory, { keyEncoding: "buffer", valueEncoding: "buffer" });

@@ -14,7 +14,7 @@ import { expect, it, onTestFinished, vi } from "vitest";
 import { createRandom } from "../../../tools/bench/random.ts";
 import { WantedSeries } from "../src/chunks/wanted-series.ts";
 import { collect, report } from "./contents.ts";
-import { flushAll, openStore, t0, temporaryDirectory } from "./directory.ts";
+import { flushAll, openChunkStore, openStore, t0, temporaryDirectory } from "./directory.ts";
 
 const hourMs = 3_600_000;
 const range = { startMs: t0 + 600_000, endMs: t0 + 5 * hourMs };
@@ -145,7 +145,7 @@ it("names a series once to the thread that reads, and reads equal lists of serie
 it("names a damaged chunk in a selection, whether it scans or looks up, and gives all others (P5)", async () => {
   const directory = await temporaryDirectory();
   const hostIds = Array.from({ length: 20 }, (_, i) => `h${10 + i}`);
-  const written = await openStore(directory);
+  const written = await openChunkStore(directory);
   for (const atMs of [t0, t0 + 2 * hourMs])
     await written.write(hostIds.map((hostId) => report(hostId, atMs, { a: 1 })));
   await written.pack(t0 + 5 * hourMs);

@@ -8,7 +8,7 @@ import { Generation, type GenerationOrigin } from "../src/head/generation.ts";
 import { Attempts } from "./attempts.ts";
 import { failSyncs, failWorkers, mendSyncs, mendWorkers } from "./builtins.ts";
 import { collect, contentsOf, readAll, report } from "./contents.ts";
-import { copyOf, flushAll, openStore, t0, temporaryDirectory } from "./directory.ts";
+import { copyOf, flushAll, openChunkStore, t0, temporaryDirectory } from "./directory.ts";
 
 const hourMs = 3_600_000;
 /** A generation without reports; its file is not read. */
@@ -43,7 +43,7 @@ async function count(directory: string, space: string): Promise<number> {
 
 it("lets writers wait while two generations are full, and keeps its memory bounded", async () => {
   const options = { generationBytes: 5_000 };
-  const store = await openStore(await temporaryDirectory(), { options });
+  const store = await openChunkStore(await temporaryDirectory(), { options });
   let most = 0;
   for (let round = 0; round < 10; round++) {
     const writes = Array.from({ length: 20 }, (_, i) => {
@@ -69,7 +69,7 @@ it("answers retry when no chunks can be made and memory is full, and takes write
   const options = { generationBytes: 5_000 };
   const directory = await temporaryDirectory();
   const maker = new ChunkMaker();
-  const store = await openStore(directory, { options, wait, logger, maker });
+  const store = await openChunkStore(directory, { options, wait, logger, maker });
   failWorkers();
   const fates: string[] = [];
   for (let i = 0; i < 40; i++) {
@@ -82,7 +82,7 @@ it("answers retry when no chunks can be made and memory is full, and takes write
   expect(stored).toBeGreaterThan(10);
   expect((await readAll(store, "h")).points).toHaveLength(20 * stored);
   const packing = expect(store.pack(packAll)).rejects.toMatchObject({ code: "STORE_UNAVAILABLE" });
-  await attempts.next("the journal could not be made into chunks; it stays as it is");
+  await attempts.next("the journal could not be flushed; it stays as it is");
   await packing;
   await attempts.waiting();
   expect(attempts.delays).toEqual([250, 500]);
@@ -99,7 +99,7 @@ it("answers retry when no chunks can be made and memory is full, and takes write
 it("answers all writes when it is closed while chunks are made", async () => {
   const maker = new ChunkMaker();
   const directory = await temporaryDirectory();
-  const store = await openStore(directory, { options: { generationBytes: 5_000 }, maker });
+  const store = await openChunkStore(directory, { options: { generationBytes: 5_000 }, maker });
   const writes: Promise<readonly WriteFate[]>[] = [];
   // The thread takes a while to begin.
   for (let i = 0; i < 60; i++) {
@@ -115,13 +115,13 @@ it("answers all writes when it is closed while chunks are made", async () => {
   const fates = (await Promise.all(writes)).flat();
   const stored = fates.filter(({ status }) => status === "stored").length;
   expect(fates.slice(stored).every(({ status }) => status === "retry")).toBe(true);
-  expect((await readAll(await openStore(directory), "h")).points).toHaveLength(20 * stored);
+  expect((await readAll(await openChunkStore(directory), "h")).points).toHaveLength(20 * stored);
   await maker.close();
 });
 
 it("is read the same while it is made into chunks, by readers that began before (R15)", async () => {
   const options = { generationBytes: 40_000 };
-  const store = await openStore(await temporaryDirectory(), { options });
+  const store = await openChunkStore(await temporaryDirectory(), { options });
   for (let i = 0; i < 60; i++) await store.write([wide("h", t0 + i * 600_000, i)]);
   const expected = (await readAll(store, "h")).points;
   const points: string[] = [];
@@ -149,7 +149,7 @@ it("uses memory again that readers held on to, once they have ended", async () =
     }
   }
   vi.stubGlobal("SharedArrayBuffer", CountedMemory);
-  const store = await openStore(await temporaryDirectory(), { options: { generationBytes: 30_000 } });
+  const store = await openChunkStore(await temporaryDirectory(), { options: { generationBytes: 30_000 } });
   for (let round = 0; round < 20; round++) {
     for (let i = 0; i < 10; i++) await store.write([wide("h", t0 + (10 * round + i) * 1_000, i)]);
     const reading = store.read({ hostId: "h", startMs: t0, endMs: packAll })[Symbol.asyncIterator]();
@@ -162,7 +162,7 @@ it("uses memory again that readers held on to, once they have ended", async () =
 });
 
 it("forgets what became of reports of hosts that fell silent", async () => {
-  const store = await openStore(await temporaryDirectory(), { options: { generationBytes: 5_000 } });
+  const store = await openChunkStore(await temporaryDirectory(), { options: { generationBytes: 5_000 } });
   for (let round = 0; round < 10; round++) {
     for (let i = 0; i < 10; i++) await store.write([wide(`h${round}`, t0 + (10 * round + i) * 1_000, i)]);
     await store.pack(packAll);
@@ -174,7 +174,7 @@ it("forgets what became of reports of hosts that fell silent", async () => {
 
 it("keeps last values and data right when memory is used again", async () => {
   const options = { generationBytes: 30_000 };
-  const store = await openStore(await temporaryDirectory(), { options });
+  const store = await openChunkStore(await temporaryDirectory(), { options });
   for (let i = 0; i < 10; i++) await store.write([wide(`quiet-${i}`, t0 + i, i)]);
   for (let i = 0; i < 300; i++) await store.write([wide("busy", t0 + i * 1_000, 1_000 + i)]);
   await store.pack(packAll);
@@ -196,7 +196,7 @@ it("never writes down a last value whose report was lost (R19)", async () => {
   // Its thread takes a while to begin; the sync fails meanwhile.
   const maker = new ChunkMaker();
   const options = { generationBytes: 2_000 };
-  const store = await openStore(await temporaryDirectory(), { options, wait, logger, maker });
+  const store = await openChunkStore(await temporaryDirectory(), { options, wait, logger, maker });
   for (let i = 0; i < 5; i++) await store.write([report("h", t0 + i, { a: i }), wide("h", t0 + i, i)]);
   expect((await store.stats()).generations).toBe(2);
   failSyncs();
@@ -215,7 +215,7 @@ it("never writes down a last value whose report was lost (R19)", async () => {
 
 it("makes chunks of what is old, though it is little", async () => {
   let nowMs = t0;
-  const store = await openStore(await temporaryDirectory(), { now: () => nowMs });
+  const store = await openChunkStore(await temporaryDirectory(), { now: () => nowMs });
   await store.write([wide("h", t0, 1)]);
   nowMs += 1_800_000;
   await store.write([wide("h", t0 + 1, 2)]);
@@ -230,7 +230,7 @@ it.each([
   ["forward", 30 * 24],
 ])("makes chunks and packs them as ever after its clock was set %s", async (_, hours) => {
   let nowMs = t0;
-  const store = await openStore(await temporaryDirectory(), { now: () => nowMs });
+  const store = await openChunkStore(await temporaryDirectory(), { now: () => nowMs });
   await store.write([report("h", nowMs, { a: 1 })]);
   nowMs += hours * hourMs;
   let blocks = 0;
@@ -244,7 +244,7 @@ it.each([
 
 it("makes the same chunks again when a crash came before it was noted that they were made", async () => {
   const directory = await temporaryDirectory();
-  const store = await openStore(directory);
+  const store = await openChunkStore(directory);
   for (let i = 0; i < 30; i++) await store.write([wide(`h${i % 3}`, t0 + i * 1_000, i)]);
   const expected = await contentsOf(store, ["h0", "h1", "h2"]);
   await flushAll(store);
@@ -255,7 +255,7 @@ it("makes the same chunks again when a crash came before it was noted that they 
   const chunks = await count(crashed, "k");
   expect(chunks).toBeGreaterThanOrEqual(3);
 
-  const opened = await openStore(crashed);
+  const opened = await openChunkStore(crashed);
   expect((await opened.stats()).headBytes).toBeGreaterThan(14_000);
   expect(await contentsOf(opened, ["h0", "h1", "h2"])).toEqual(expected);
   await flushAll(opened);
@@ -266,7 +266,7 @@ it("makes the same chunks again when a crash came before it was noted that they 
 });
 
 it("stores zeros, NaNs and changing lists of series as they came", async () => {
-  const store = await openStore(await temporaryDirectory());
+  const store = await openChunkStore(await temporaryDirectory());
   for (let i = 0; i < 50; i++) {
     const values: Record<string, number> = {
       zero: 0,
@@ -286,7 +286,7 @@ it("stores zeros, NaNs and changing lists of series as they came", async () => {
 describe("packing", () => {
   it("leaves one chunk of a block, and nothing of what it was made of (R13)", async () => {
     const directory = await temporaryDirectory();
-    const store = await openStore(directory, { options: { generationBytes: 3_000 } });
+    const store = await openChunkStore(directory, { options: { generationBytes: 3_000 } });
     for (let i = 0; i < 60; i++) await store.write([wide("h", t0 + i * 1_000, i)]);
     const before = await readAll(store, "h");
     const result = await store.pack(packAll);
@@ -300,7 +300,7 @@ describe("packing", () => {
   });
 
   it("leaves blocks alone that have not ended", async () => {
-    const store = await openStore(await temporaryDirectory());
+    const store = await openChunkStore(await temporaryDirectory());
     await store.write([wordy("h", t0, 1), wordy("h", t0 + 5 * hourMs, 1)]);
     await flushAll(store);
     expect(await store.pack(t0 - hourMs)).toMatchObject({ blocks: 0 });
@@ -310,7 +310,7 @@ describe("packing", () => {
 
   it("packs a block again after 64 late reports, or an hour after the last, and not on each (R17)", async () => {
     let nowMs = t0 + 10 * hourMs;
-    const store = await openStore(await temporaryDirectory(), { now: () => nowMs });
+    const store = await openChunkStore(await temporaryDirectory(), { now: () => nowMs });
     let n = 0;
     const late = (many: number): Promise<unknown> =>
       store.write(Array.from({ length: many }, () => wordy("h", t0 + n, n++)));
@@ -332,7 +332,7 @@ describe("packing", () => {
 
   it("packs late reports, though its clock was set back since they came", async () => {
     let nowMs = t0 + 10 * hourMs;
-    const store = await openStore(await temporaryDirectory(), { now: () => nowMs });
+    const store = await openChunkStore(await temporaryDirectory(), { now: () => nowMs });
     await store.write([wordy("h", t0, 1)]);
     expect(await store.pack(packAll)).toMatchObject({ blocks: 1 });
     await store.write([wordy("h", t0 + 1, 2)]);
@@ -343,14 +343,14 @@ describe("packing", () => {
 
   it("ends early when the store is closed, and goes on after the next open", async () => {
     const directory = await temporaryDirectory();
-    const store = await openStore(directory);
+    const store = await openChunkStore(directory);
     for (let hour = 0; hour < 40; hour++) await store.write([wordy("h", t0 + hour * hourMs, hour)]);
     const before = await readAll(store, "h");
     await flushAll(store);
     const packing = store.pack(packAll);
     await store.close();
     const first = await packing;
-    const again = await openStore(directory);
+    const again = await openChunkStore(directory);
     const second = await again.pack(packAll);
     expect(first.blocks + second.blocks).toBe(40);
     expect(await readAll(again, "h")).toEqual(before);

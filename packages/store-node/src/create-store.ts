@@ -1,7 +1,7 @@
 import { resolve } from "node:path";
 import { setImmediate } from "node:timers/promises";
 import type { BrokerConfig } from "@mon/config";
-import { LevelStore } from "@mon/level-store";
+import { formatVersion, LevelStore, type LevelStoreDeps } from "@mon/level-store";
 import { makeDataDirectory } from "@mon/runtime";
 import { MemoryStore, type MetricStore } from "@mon/store";
 import { GracePeriod, type RecordedStore } from "./grace/grace-period.ts";
@@ -28,14 +28,17 @@ export interface CreatedStore {
   readonly storeId: () => string;
 }
 
+/** What a broker's store needs, of whichever kind it is. */
+export type StoreDeps = RedisPartDeps & Pick<LevelStoreDeps, "directoryFormat">;
+
 /**
  * Makes the store that the configuration asks for; it is not open yet.
  *
  * @throws {ConfigError | StoreError} when it cannot be
  */
-export function createStore(config: BrokerConfig, deps: RedisPartDeps): CreatedStore {
+export function createStore(config: BrokerConfig, deps: StoreDeps): CreatedStore {
   const limits = limitsOf(config);
-  const { now, logger, chunkVersion = () => 1 } = deps;
+  const { now, logger, chunkVersion = () => 1, directoryFormat = () => formatVersion } = deps;
   switch (config.store.kind) {
     case "memory": {
       const store = new MemoryStore({ ...limits, breathe: setImmediate, now });
@@ -52,7 +55,15 @@ export function createStore(config: BrokerConfig, deps: RedisPartDeps): CreatedS
       makeDataDirectory(config.dataDir);
       const options = { ...config.store.level, ...limits, hostBytesMax: hostBytesMax() };
       const retentionMs = (): number => config.store.retentionMs;
-      const store = new LevelStore({ directory, now, logger, chunkVersion, retentionMs, options });
+      const store = new LevelStore({
+        directory,
+        now,
+        logger,
+        chunkVersion,
+        directoryFormat,
+        retentionMs,
+        options,
+      });
       const kept = localRetention(config, { store, storage: recordFile(config.dataDir, config.nodeId) }, now);
       return { ...kept, store, ownStore: store, location: directory, storeId: () => store.storeId };
     }

@@ -17,6 +17,14 @@ export function agreedChunkVersion(state: ClusterState): ChunkVersion {
   return agreedCommandVersion(state) >= chunkVersion2Since ? 2 : 1;
 }
 
+/** The version of commands whose brokers open store directories of format 3. It has no commands of its own. */
+const directoryFormat3Since = 6;
+
+/** The newest format of store directories that all members open. Until all do, an upgraded broker can go back to its old release. */
+export function agreedDirectoryFormat(state: ClusterState): 2 | 3 {
+  return agreedCommandVersion(state) >= directoryFormat3Since ? 3 : 2;
+}
+
 /** Called with changes. Neither may throw. */
 export interface AgreementListeners {
   readonly cluster?: (state: ClusterState) => void;
@@ -37,7 +45,7 @@ export class Agreement implements FSM<PartOutcome> {
   constructor(parts: readonly AnyPart[] = everyPart, { cluster, part: changed }: AgreementListeners = {}) {
     for (const [index, { number }] of parts.entries())
       if (number !== index + 1) throw new RangeError(`expected part ${index + 1}, got ${number}`);
-    this.knownVersion = Math.max(commandVersion, chunkVersion2Since, ...parts.map(({ since }) => since));
+    this.knownVersion = Math.max(commandVersion, directoryFormat3Since, ...parts.map(({ since }) => since));
     this.cluster = new ClusterFsm(cluster, this.knownVersion);
     this.#parts = parts;
     const machines = parts.map((part) => part.create((change) => changed?.(part, change)));

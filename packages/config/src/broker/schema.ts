@@ -319,10 +319,9 @@ export const brokerSchema: Schema<BrokerConfig> = defineSchema<BrokerConfig>({
       },
       level: {
         segments: key(boolean(), {
-          default: false,
+          default: true,
           restart: true,
-          description:
-            "Stores samples in files sorted by series, which makes queries over many hosts much faster. The directory is converted in the background, and older releases cannot open it afterwards.",
+          description: "Has no effect.",
         }),
         generationBytes: key(bytes({ min: MiB, max: 256 * MiB }), {
           default: 32 * MiB,

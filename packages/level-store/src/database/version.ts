@@ -3,10 +3,12 @@ import { StoreError } from "@mon/store";
 import { singleKey, space } from "./key.ts";
 import { jsonOfPayload, jsonPayload, unseal } from "./record.ts";
 
-/** The format of a directory that keeps its samples in chunks, which is the default. */
-export const formatVersion = 2;
-/** The format of a directory that keeps them in segments. */
-export const segmentFormatVersion = 3;
+/** A directory of format 2 keeps its samples in chunks in LevelDB, and one of format 3 in segments. */
+export type DirectoryFormat = 2 | 3;
+
+/** The newest format of a directory. */
+export const formatVersion = 3;
+const oldestFormatVersion = 2;
 
 /** The format and id of a directory. */
 export interface Version {
@@ -18,9 +20,9 @@ export interface Version {
 /** The key of the {@link Version} record, the same in every format. */
 export const versionKey: Uint8Array = singleKey(space.version);
 
-/** The version of a new directory. */
+/** The version of a new directory, until it is upgraded. */
 export function newVersion(): Version {
-  return { format: formatVersion, storeId: randomUUID() };
+  return { format: oldestFormatVersion, storeId: randomUUID() };
 }
 
 /** The record of a directory's version. */
@@ -37,7 +39,7 @@ export function decodeVersion(value: Uint8Array, directory: string): Version | u
   const payload = unseal(versionKey, value);
   if (payload === undefined) return undefined;
   const version = jsonOfPayload<Version>(payload);
-  if (version.format === formatVersion || version.format === segmentFormatVersion) return version;
+  if (version.format >= oldestFormatVersion && version.format <= formatVersion) return version;
   const remedy =
     version.format > formatVersion
       ? "a newer version of mon wrote it: open it with that version"

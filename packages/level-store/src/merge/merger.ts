@@ -5,6 +5,7 @@ import { isSamePartition, noteKeyOf } from "../chunks/chunk-key.ts";
 import { joinOwn } from "../chunks/stored-block.ts";
 import type { BatchLog } from "../database/batch-log.ts";
 import type { Database, Entry } from "../database/database.ts";
+import type { FormatUpgrade } from "../database/format-upgrade.ts";
 import { endOfSpace, singleKey, space } from "../database/key.ts";
 import type { Generation } from "../head/generation.ts";
 import { rangeOfWindow, type SegmentInfo } from "../segments/format.ts";
@@ -26,6 +27,7 @@ export interface MergerDeps {
   readonly database: Database;
   readonly batches: BatchLog;
   readonly segments: SegmentList;
+  readonly upgrade: FormatUpgrade;
   readonly maker: ChunkMaker;
   readonly now: () => number;
   readonly retentionMs: () => number;
@@ -95,7 +97,7 @@ export class Merger {
     this.#wake();
   }
 
-  /** Runs an import of chunks into LevelDB. They are converted by the next `pack`. */
+  /** Runs a write of chunks to LevelDB. They are converted by the next `pack`. */
   async import(write: () => Promise<void>): Promise<void> {
     this.hasChunks = true;
     this.#imports++;
@@ -204,6 +206,7 @@ export class Merger {
   async #step(closedBeforeMs: number, cursor: ChunkCursor): Promise<PackResult | undefined> {
     this.#deps.signal.throwIfAborted();
     this.pause = undefined;
+    if (!this.#deps.upgrade.isDone) return undefined;
     // Chunks that are left may belong to a window that has ended, so its final merge waits for them.
     const isConverting = this.hasChunks && cursor.key !== undefined;
     const plan = nextMerge(this.#mergeable, isConverting ? Number.NEGATIVE_INFINITY : closedBeforeMs);

@@ -116,8 +116,10 @@ export class Search {
     }
     for (const [head, { index, host, selection, entries }] of heads.entries()) {
       const counts = host.count(selection, this.#range, entries);
-      for (const [i, { shape, target, kind }] of selection.series.entries()) {
+      const kinds = selection.hasMixedKinds ? host.kinds(selection, this.#range, entries) : [];
+      for (const [i, { shape, target, kind: smallest }] of selection.series.entries()) {
         if (counts[i] === 0) continue;
+        const kind = kinds[i] ?? smallest;
         const ownShape = this.#shapes.numberOf(index.shapes.parts[shape]!);
         seriesAt(ownShape, this.#targets.numberOf(index.targets.parts[target]!), kind).heads.push(head, i);
       }

@@ -1,6 +1,7 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { StoreError } from "@mon/store";
 import { memoryOf, recordsOf } from "../chunks/joined-records.ts";
+import type { FormatUpgrade } from "../database/format-upgrade.ts";
 import type { Generation } from "../head/generation.ts";
 import { type HostWriterDeps, writeHosts } from "../hosts/host-writer.ts";
 import type { BufferPool } from "../journal/buffer-pool.ts";
@@ -15,8 +16,8 @@ export interface FlusherDeps extends HostWriterDeps {
   readonly files: JournalFiles;
   readonly highWater: HighWaterFile;
   readonly maker: ChunkMaker;
-  /** Undefined when the directory keeps its samples in chunks. */
-  readonly merger: Merger | undefined;
+  readonly merger: Merger;
+  readonly upgrade: FormatUpgrade;
   readonly buffers: BufferPool;
   /** All records of the journal up to this sequence are in chunks already. */
   readonly flushedSequence: number;
@@ -96,7 +97,7 @@ export class Flusher {
     while (!signal.aborted && journal.head.closed !== undefined) {
       const generation = journal.head.closed;
       try {
-        await this.#deps.merger?.relief();
+        await this.#deps.merger.relief();
         await exclusively(() => this.#flush(generation));
         this.#failure = undefined;
         delayMs = retryDelayMsMin;
@@ -124,7 +125,8 @@ export class Flusher {
     const { journal, batches, merger, highWater, files, buffers } = this.#deps;
     this.#stop.signal.throwIfAborted();
     await journal.sync();
-    await (merger === undefined ? this.#writeChunks(generation) : merger.flush(generation));
+    if (await this.#deps.upgrade.attempt()) await merger.flush(generation);
+    else await merger.import(() => this.#writeChunks(generation));
     await writeHosts(this.#deps, generation.hosts.keys());
     await batches.retire(generation.lastSequence);
     await highWater.sync();
