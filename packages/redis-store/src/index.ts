@@ -8,6 +8,11 @@ export type { CleanOptions, CleanResult } from "./clean/cleaner.ts";
 export { queuePartitions } from "./keys/key-space.ts";
 export { type ServersOptions, serversDefaults } from "./options.ts";
 export {
+  PlainRedisStore,
+  type PlainRedisStoreDeps,
+  type PlainRedisStoreOptions,
+} from "./plain/plain-store.ts";
+export {
   type QueuedReports,
   type QueueStats,
   ReportQueue,
@@ -17,13 +22,20 @@ export type { CacheUse } from "./read/reduced-cache.ts";
 export {
   RedisStore,
   type RedisStoreDeps,
-  type RedisStoreLogger,
   type RedisStoreStats,
 } from "./redis-store.ts";
 export { type ServerFacts, warningsOf } from "./servers/facts.ts";
 export { ServerError, type ServerErrorFacts, type ServerFault } from "./servers/server-error.ts";
-export type { BreakerState, Primary, Servers, ServersEvents, ServerUse } from "./servers/servers.ts";
-export type { StoreMarksReport } from "./servers/store-marks.ts";
+export type { RedisStoreLogger } from "./servers/server-watch.ts";
+export type {
+  BreakerState,
+  Primary,
+  Servers,
+  ServersEvents,
+  ServersStatus,
+  ServerUse,
+} from "./servers/servers.ts";
+export type { RedisLayout, StoreMarksReport } from "./servers/store-marks.ts";
 export type { LastWrites } from "./servers/write-marks.ts";
 export { type RedisStoreOptions, storeDefaults } from "./store-options.ts";
 export type { ServerHealth } from "./upkeep/server-health.ts";

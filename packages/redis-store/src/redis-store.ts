@@ -1,7 +1,6 @@
 import { randomBytes } from "node:crypto";
 import { setTimeout as delay, setImmediate as nextTurn } from "node:timers/promises";
 import {
-  blockStart,
   type ChunkVersion,
   type ColumnSlice,
   type CompiledMatchers,
@@ -52,39 +51,27 @@ import { type ReadServers, ReplicaView } from "./read/replica-view.ts";
 import { KnownSeriesLists } from "./series-lists/known-series-lists.ts";
 import { warningsOf } from "./servers/facts.ts";
 import { openServers } from "./servers/redis-servers.ts";
+import { commandsOf } from "./servers/server-commands.ts";
+import { ServerWatch, type ServerWatchDeps } from "./servers/server-watch.ts";
 import type { Servers } from "./servers/servers.ts";
 import { slotOf } from "./servers/slot.ts";
-import { StoreMarks, type StoreMarksReport } from "./servers/store-marks.ts";
-import { describeGap, type LastWrites, touches, WriteMarks } from "./servers/write-marks.ts";
 import { type RedisStoreOptions, type ResolvedStoreOptions, resolveStoreOptions } from "./store-options.ts";
 import { Pace } from "./upkeep/pace.ts";
 import { Packer } from "./upkeep/packer.ts";
 import { RetentionRecords } from "./upkeep/retention-records.ts";
-import { type ServerHealth, ServerHealthWatch } from "./upkeep/server-health.ts";
+import type { ServerHealth } from "./upkeep/server-health.ts";
 import { Trimmer } from "./upkeep/trimmer.ts";
 import { describeHost } from "./write/describe-host.ts";
+import { importPartition } from "./write/partition-import.ts";
 import { Registry } from "./write/registry.ts";
 import * as scripts from "./write/scripts.ts";
-import { isOlderThanRetention, Writer } from "./write/writer.ts";
+import { Writer } from "./write/writer.ts";
 import { WriterHosts } from "./write/writer-hosts.ts";
 
-/** Logs what the store notices by itself; pino's loggers fit. */
-export interface RedisStoreLogger {
-  warn(facts: object, message: string): void;
-}
-
 /** Collaborators and options of a Redis store. */
-export interface RedisStoreDeps {
+export interface RedisStoreDeps extends ServerWatchDeps {
   /** Which servers, and how to talk to them. */
   readonly servers: ServersOptions;
-  /** The clock, milliseconds since the Unix epoch. It decides which buckets are still open, and dates changes. */
-  readonly now: () => number;
-  readonly logger?: RedisStoreLogger;
-  /**
-   * The name of the cluster of brokers whose store it is, empty while there is none; by default there is never one. A store of
-   * another cluster is refused, one without a cluster is claimed for this one. Call {@link RedisStore.claim} when the name changes.
-   */
-  readonly cluster?: () => string;
   /**
    * Whether a block is this broker's to pack; by default all are. Brokers that share a Redis share the work by the ring; two
    * that pack the same block do no harm.
@@ -92,17 +79,6 @@ export interface RedisStoreDeps {
   readonly owns?: (partition: Partition) => boolean;
   /** The version in which blocks are packed now: the newest that all read who share the servers. Default 1. */
   readonly chunkVersion?: () => ChunkVersion;
-  /**
-   * Some primaries have come back without the data they had (R27). The store goes on: hosts are made known again as they are
-   * written to.
-   */
-  readonly onEmptied?: (report: StoreMarksReport) => void;
-  /** {@link RedisStore.storeId} as this process's forerunner knew it: when it is another by now, the data is gone as well. */
-  readonly lastStoreId?: string | undefined;
-  /** The last value that `onLastWrites` gave to the process before this one: shows what servers have lost meanwhile. */
-  readonly lastWrites?: LastWrites | undefined;
-  /** Called with the time of this process's last write, once a second while it writes, and before it closes. */
-  readonly onLastWrites?: (last: LastWrites) => void;
   readonly options?: RedisStoreOptions;
   /** Bounds of the queue of reports beside the store. */
   readonly queue?: ReportQueueOptions;
@@ -125,25 +101,18 @@ interface Parts {
   readonly mirror: Mirror;
   readonly trimmer: Trimmer;
   readonly packer: Packer;
-  readonly marks: StoreMarks;
-  readonly writeMarks: WriteMarks;
+  readonly watch: ServerWatch;
   readonly queue: ReportQueue;
-  readonly health: ServerHealthWatch;
   readonly cleaner: Cleaner;
   readonly lostKeys: LostKeysCheck;
 }
 
-/** Fragments that an import writes at once, and their bytes. */
-const importFragments = 500;
-const importBytes = 1 << 20;
 /** Hosts asked about in one round trip. */
 const hostsPerPage = 512;
 /** Such round trips under way at once: a server answers the next while what it said is taken in. */
 const pagesAtOnce = 4;
 /** Packing takes a quarter of the time while there is something to write. */
 const packingPace = { restsPerWork: 3, restMsMax: 1_000 };
-/** Servers found empty that are remembered. */
-const damageMax = 20;
 /** How long to wait for a count of hosts and series; after that the last count is returned. */
 const countMsMax = 1_000;
 
@@ -169,7 +138,6 @@ export class RedisStore implements MetricStore {
   readonly #reducedCache: ReducedCache;
   readonly #writes = new Set<Promise<unknown>>();
   #conflicts = 0;
-  readonly #damage: string[] = [];
 
   /** @throws {RangeError} when an option is out of range */
   constructor(deps: RedisStoreDeps) {
@@ -193,12 +161,12 @@ export class RedisStore implements MetricStore {
 
   /** Where brokers record the retention that they use this store with. @throws {StoreError} STORE_NOT_OPEN */
   get retentionRecords(): RetentionRecords {
-    return new RetentionRecords(this.#usable().servers, this.#keys.retention());
+    return new RetentionRecords(commandsOf(this.#usable().servers), this.#keys.retention());
   }
 
   /** Identifies the content of the servers, the same for all brokers that share it; an emptied store gets a new one. */
   get storeId(): string | undefined {
-    return this.#parts?.marks.store;
+    return this.#parts?.watch.storeId;
   }
 
   /**
@@ -221,10 +189,7 @@ export class RedisStore implements MetricStore {
         now: this.#deps.now,
       });
       const parts = this.#partsOn(servers);
-      const { store } = await parts.marks.start();
-      const { lastStoreId = store } = this.#deps;
-      if (store !== lastStoreId) this.#noteEmptied(servers.primaries().map(({ name }) => name));
-      await parts.writeMarks.start();
+      await parts.watch.start();
       this.#parts = parts;
       this.#state = "open";
       parts.lostKeys.start();
@@ -241,10 +206,7 @@ export class RedisStore implements MetricStore {
    * @throws {StoreError} STORE_UNUSABLE when it is another cluster's; STORE_UNAVAILABLE when they cannot be asked
    */
   async claim(): Promise<void> {
-    const { marks } = this.#usable();
-    // One that began before may not have known the name.
-    await marks.look();
-    await marks.look();
+    await this.#usable().watch.claim();
   }
 
   #partsOn(servers: Servers): Parts {
@@ -252,26 +214,11 @@ export class RedisStore implements MetricStore {
     const seriesLists = this.#seriesLists;
     const { now } = this.#deps;
     const { bucketMs, rememberedHosts, hostIdleMs, hostBytesMax } = this.#options;
-    const { cluster = () => "", onEmptied = () => {} } = this.#deps;
-    const marks = new StoreMarks({
-      servers,
-      keyOf: (tag) => keys.mark(tag),
-      newStoreId: () => randomBytes(8).toString("hex"),
-      cluster,
-      onEmptied: (report) => {
-        this.#noteEmptied(report.emptied);
-        onEmptied(report);
-      },
-    });
-    const writeMarks = new WriteMarks({
-      servers,
-      marksKey: (tag) => keys.written(tag),
-      gapsKey: (tag) => keys.gaps(tag),
-      now,
-      last: this.#deps.lastWrites,
-      onMarked: this.#deps.onLastWrites ?? (() => {}),
-      onGap: (gap) => this.#deps.logger?.warn({ server: gap.server }, describeGap(gap)),
-    });
+    const { copies } = this.#options;
+    const watch = new ServerWatch(
+      { servers: commandsOf(servers), keys, layout: "packed", copies },
+      this.#deps,
+    );
     const writerHosts = new WriterHosts({
       servers,
       keys,
@@ -320,15 +267,13 @@ export class RedisStore implements MetricStore {
       chunkVersion: this.#deps.chunkVersion,
       pace: new Pace({ ...packingPace, isBusy: () => this.#writes.size > 0 }),
     });
-    const health = new ServerHealthWatch({ servers, keys, copies: this.#options.copies });
     const queue = new ReportQueue(
       { servers, keys, consumer: randomBytes(8).toString("hex") },
       { copies: this.#options.copies, ...this.#deps.queue },
     );
     return {
       servers,
-      marks,
-      writeMarks,
+      watch,
       writerHosts,
       registry,
       mirror,
@@ -336,7 +281,6 @@ export class RedisStore implements MetricStore {
       trimmer,
       packer,
       queue,
-      health,
       cleaner,
       lostKeys,
     };
@@ -360,9 +304,7 @@ export class RedisStore implements MetricStore {
     await parts?.lostKeys.close();
     await Promise.allSettled(this.#writes);
     this.#parts = undefined;
-    await parts?.writeMarks.look();
-    parts?.writeMarks.close();
-    parts?.marks.close();
+    await parts?.watch.close();
     await this.#encoder.close();
     await parts?.writerHosts.close();
     await parts?.servers.close();
@@ -385,12 +327,12 @@ export class RedisStore implements MetricStore {
   }
 
   #write(fragments: readonly Fragment[], isLimited: boolean): Promise<readonly WriteFate[]> {
-    const { writer, writeMarks } = this.#usable();
+    const { writer, watch } = this.#usable();
     const written = writer.write(fragments, isLimited);
     this.#writes.add(written);
     const done = (fates: readonly WriteFate[]): void => {
       this.#writes.delete(written);
-      if (fates.some(({ status }) => status === "stored")) writeMarks.written();
+      if (fates.some(({ status }) => status === "stored")) watch.written();
     };
     written.then(done, () => done([]));
     return written;
@@ -428,15 +370,13 @@ export class RedisStore implements MetricStore {
   }
 
   async *#read(request: HostRequest, servers: ReadServers, turns?: DecodeTurns): AsyncGenerator<ColumnSlice> {
-    const { writeMarks } = this.#usable();
+    const { watch } = this.#usable();
     const { hostId, signal } = request;
     signal?.throwIfAborted();
     if (!isHostId(hostId)) return;
     const deps = { servers, keys: this.#keys, seriesLists: this.#seriesLists, cache: this.#chunkCache };
     const keptFromMs = this.#deps.now() - this.#options.retentionMs(hostId);
-    let lost = writeMarks.gaps
-      .filter((gap) => gap.endMs >= keptFromMs && touches(gap, slotOf(hostId), request))
-      .map(describeGap);
+    let lost = watch.lossesIn(request, keptFromMs);
     for await (const slice of readHost(deps, request, turns)) {
       this.#conflicts += slice.conflicts;
       const whole = lost.length === 0 ? slice : { ...slice, missing: [...slice.missing, ...lost] };
@@ -560,70 +500,34 @@ export class RedisStore implements MetricStore {
 
   async importPartition(partition: Partition, fragments: AsyncIterable<Fragment>): Promise<ImportReceipt> {
     this.#usable();
-    const pending: Fragment[] = [];
-    let pendingBytes = 0;
-    let count = 0;
-    for await (const fragment of fragments) {
-      assertBelongs(fragment, partition);
-      pending.push(fragment);
-      pendingBytes += fragment.bytes.length;
-      count++;
-      if (pending.length < importFragments && pendingBytes < importBytes) continue;
-      await this.#writeAll(pending.splice(0));
-      pendingBytes = 0;
-    }
-    await this.#writeAll(pending);
+    const count = await importPartition(partition, fragments, (batch) => this.#write(batch, false));
     return { fragments: count, durability: this.durability };
-  }
-
-  async #writeAll(fragments: readonly Fragment[]): Promise<void> {
-    for (const fate of await this.#write(fragments, false)) {
-      // What is too old by the time that it comes would be gone as soon as it was there.
-      if (fate.status === "stored" || isOlderThanRetention(fate)) continue;
-      const code = fate.status === "retry" ? "STORE_UNAVAILABLE" : "STORE_FRAGMENT_INVALID";
-      throw new StoreError(code, `the partition could not be stored: ${fate.reason}`);
-    }
   }
 
   /** Answers within a second or so, whatever the servers do: what they do not say now is as they said it last. */
   async stats(): Promise<RedisStoreStats> {
-    const { mirror, servers, health, writeMarks } = this.#usable();
+    const { mirror, servers, watch } = this.#usable();
     // `unavailable` says why the count is old.
     const counted = mirror.refresh().catch(() => {});
-    const [primaries] = await Promise.all([
-      health.look(),
+    const [ofServers] = await Promise.all([
+      watch.stats(),
       Promise.race([counted, delay(countMsMax, undefined, { ref: false })]),
     ]);
     const { hosts, hostsInMemory, series, seriesOverLimit } = mirror.catalogue;
-    const problems = primaries.flatMap(({ problem }) => problem ?? []);
-    const isDown = primaries.length > 0 && problems.length === primaries.length;
-    const lost = [...this.#damage, ...writeMarks.gaps.map(describeGap)];
     return {
       hosts,
       hostsInMemory,
       series,
       seriesOverLimit,
-      bytes: primaries.reduce((sum, { usedBytes }) => sum + usedBytes, 0),
       conflicts: this.#conflicts,
-      damage: isDown ? lost : [...problems, ...lost],
       warnings: servers.facts().flatMap(warningsOf),
-      ...(isDown && { unavailable: problems.join("; ") }),
+      ...ofServers,
     };
   }
 
   /** How each primary is, as {@link stats} sees it; empty while the store is not open. */
   async health(): Promise<readonly ServerHealth[]> {
-    return (await this.#parts?.health.look()) ?? [];
-  }
-
-  /** Servers that came back empty are named in the damage: what they held is missing from every answer. */
-  #noteEmptied(names: readonly string[]): void {
-    for (const name of names) {
-      const message = `redis at ${name} came back without the data it had`;
-      this.#damage.push(message);
-      if (this.#damage.length > damageMax) this.#damage.shift();
-      this.#deps.logger?.warn({ server: name }, message);
-    }
+    return (await this.#parts?.watch.health()) ?? [];
   }
 
   #usable(): Parts {
@@ -639,14 +543,6 @@ function notOpen(state: State): StoreError {
   return new StoreError(
     "STORE_NOT_OPEN",
     state === "new" ? "the store is not open" : `the store is ${state}`,
-  );
-}
-
-function assertBelongs(fragment: Fragment, { hostId, blockStartMs }: Partition): void {
-  if (fragment.hostId === hostId && blockStart(hostId, fragment.timestampMs) === blockStartMs) return;
-  throw new StoreError(
-    "STORE_FRAGMENT_INVALID",
-    `the fragment of ${fragment.hostId} at ${fragment.timestampMs} is not in the block of ${hostId} at ${blockStartMs}`,
   );
 }
 

@@ -4,6 +4,7 @@ import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
 import { type RedisDeployment, startDeployment } from "../../../tools/redis/deployment.ts";
 import { RedisStore } from "../src/index.ts";
 import { Script } from "../src/servers/script.ts";
+import { commandsOf } from "../src/servers/server-commands.ts";
 import { slotOf } from "../src/servers/slot.ts";
 import { StoreMarks } from "../src/servers/store-marks.ts";
 import { replaceScript } from "../src/write/scripts.ts";
@@ -79,7 +80,7 @@ test("every primary gets a mark of the same store, which goes where its slot goe
   };
   const all = Array.from(
     { length: 3 },
-    (_, i) => new StoreMarks({ ...deps, newStoreId: () => `store-${i}` }),
+    (_, i) => new StoreMarks({ ...deps, servers: commandsOf(servers), newStoreId: () => `store-${i}` }),
   );
   onTestFinished(() => {
     for (const marks of all) marks.close();

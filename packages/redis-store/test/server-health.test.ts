@@ -1,6 +1,7 @@
 import { afterEach, beforeEach, expect, it, vi } from "vitest";
 import { KeySpace } from "../src/keys/key-space.ts";
-import type { CallOptions, Primary, Servers } from "../src/servers/servers.ts";
+import type { ServerCommands } from "../src/servers/server-commands.ts";
+import type { CallOptions } from "../src/servers/servers.ts";
 import { ServerHealthWatch } from "../src/upkeep/server-health.ts";
 
 beforeEach(() => void vi.useFakeTimers({ toFake: ["performance"] }));
@@ -9,14 +10,13 @@ afterEach(() => void vi.useRealTimers());
 /** A server that takes writes, or answers nothing. */
 class OneServer {
   isSilent = false;
-  readonly #primary = {
-    ...{ name: "127.0.0.1:1", tag: "a" },
-    call: (_commands: Uint8Array, _count: number, options: CallOptions) => this.#answer([], options),
-  } as unknown as Primary;
-  readonly servers = {
-    primaries: () => [this.#primary],
-    send: (_batches: unknown, options: CallOptions) => this.#answer([{ replies: ["OK"] }], options),
-  } as unknown as Servers;
+  readonly servers: ServerCommands = {
+    primaries: () => [{ address: { host: "127.0.0.1", port: 1 }, name: "127.0.0.1:1", slots: [], tag: "a" }],
+    send: (_tag, _commands, options = {}) => this.#answer(["OK"], options),
+    read: (_tag, _commands, options = {}) => this.#answer([], options),
+    on: () => {},
+    off: () => {},
+  };
 
   #answer<T>(answer: T, { signal }: CallOptions): Promise<T> {
     if (!this.isSilent) return Promise.resolve(answer);

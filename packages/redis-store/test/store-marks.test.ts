@@ -2,6 +2,7 @@ import { fragmentFromSamples, Kind } from "@mon/store";
 import { afterAll, beforeAll, beforeEach, expect, onTestFinished, test } from "vitest";
 import { type RedisDeployment, startDeployment } from "../../../tools/redis/deployment.ts";
 import { RedisStore } from "../src/index.ts";
+import { commandsOf } from "../src/servers/server-commands.ts";
 import type { Servers } from "../src/servers/servers.ts";
 import { StoreMarks, type StoreMarksDeps, type StoreMarksReport } from "../src/servers/store-marks.ts";
 import { admin, open, persist, textOf, until } from "./support/servers.ts";
@@ -23,7 +24,7 @@ afterAll(async () => {
 
 function marksOn(servers: Servers, deps: Partial<StoreMarksDeps> = {}): StoreMarks {
   const marks = new StoreMarks({
-    servers,
+    servers: commandsOf(servers),
     keyOf: (tag) => `monitor:meta:{${tag}}`,
     newStoreId: () => `store-${ids++}`,
     cluster: () => "",

@@ -21,6 +21,7 @@ export { listHosts, listHostsWhole } from "./catalogue/host-list.ts";
 export { HostState } from "./catalogue/host-state.ts";
 export { latestInTurns } from "./catalogue/latest-values.ts";
 export { listMetrics, listMetricsInTurns } from "./catalogue/metric-list.ts";
+export { MetricTally } from "./catalogue/metric-tally.ts";
 export { selectSeries, selectSeriesInTurns } from "./catalogue/selection.ts";
 export { type SampleSlots, SeriesDictionary } from "./catalogue/series-dictionary.ts";
 export { ByteReader } from "./chunk/byte-reader.ts";

@@ -34,7 +34,7 @@ export interface ReportQueueOptions {
   readonly copies?: number;
 }
 
-const defaults: Required<ReportQueueOptions> = Object.freeze({
+export const queueDefaults: Required<ReportQueueOptions> = Object.freeze({
   partitionBytesMax: 16_777_216,
   ageMsMax: 900_000,
   ttlMs: 3_600_000,
@@ -99,7 +99,7 @@ export class ReportQueue {
 
   constructor(deps: ReportQueueDeps, options: ReportQueueOptions = {}) {
     this.#deps = deps;
-    this.#options = { ...defaults, ...given(options) };
+    this.#options = { ...queueDefaults, ...given(options) };
     // Brokers begin at different partitions, or all would add to the same.
     this.#nextPartition = slotOf(deps.consumer) % queuePartitions;
   }

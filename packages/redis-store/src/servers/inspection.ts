@@ -73,9 +73,12 @@ export function replicasInSync(info: Info): number {
 
 /** @throws {ServerError} STORE_UNUSABLE for a replica, naming its primary */
 export function assertPrimary(address: ServerAddress, info: Info): void {
-  if (!isReplica(info)) return;
-  const primary = `${info.get("master_host")}:${info.get("master_port")}`;
-  throw mismatch(address, `it is a replica of ${primary}: name the primary`);
+  if (isReplica(info)) throw mismatch(address, replicaProblem(info));
+}
+
+/** Says that a server is a replica, and what to do about it. */
+export function replicaProblem(info: Info): string {
+  return `it is a replica of ${info.get("master_host")}:${info.get("master_port")}: name the primary`;
 }
 
 function mismatch(address: ServerAddress, message: string): ServerError {

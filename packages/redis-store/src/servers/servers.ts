@@ -166,3 +166,10 @@ export interface Servers extends AsyncDisposable {
   /** Hangs up everywhere; what is under way becomes an error in doubt. Idempotent. */
   close(): Promise<void>;
 }
+
+/** What the servers of a store of either layout tell about themselves, for status and metrics. */
+export interface ServersStatus extends Pick<Servers, "deployment" | "facts" | "clockSkewMs" | "use"> {
+  primaries(): readonly Omit<Primary, "call">[];
+  on(event: keyof ServersEvents, listener: () => void): unknown;
+  off(event: keyof ServersEvents, listener: () => void): unknown;
+}

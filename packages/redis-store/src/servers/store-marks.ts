@@ -1,14 +1,17 @@
 import { StoreError } from "@mon/store";
-import { CommandWriter } from "../wire/command-writer.ts";
-import { type Reply, ReplyError } from "../wire/reply.ts";
+import type { PrimarySlots, ServerCommands } from "./server-commands.ts";
 import { ServerError } from "./server-error.ts";
-import type { Primary, Servers } from "./servers.ts";
 import { slotOf } from "./slot.ts";
+
+/** How a store arranges its keys. `packed` is compact and fast; `plain` is JSON that other programs can read. */
+export type RedisLayout = "packed" | "plain";
 
 /** The content of a mark. */
 export interface StoreMark {
   /** Of the key space. */
   readonly version: number;
+  /** Absent in the packed layout. */
+  readonly layout?: string | undefined;
   /** The cluster of brokers whose store it is; empty when they have no name. */
   readonly cluster: string;
   /** Random, the same on all primaries: made with the store's first mark. */
@@ -27,7 +30,9 @@ export interface StoreMarksReport {
 }
 
 export interface StoreMarksDeps {
-  readonly servers: Servers;
+  readonly servers: ServerCommands;
+  /** A store of another layout is refused. Default `packed`. */
+  readonly layout?: RedisLayout;
   /** The key of the mark with a hash tag: `monitor:meta:{tag}`. */
   readonly keyOf: (tag: string) => string;
   /** A name that no store, and no mark, had before. */
@@ -38,8 +43,11 @@ export interface StoreMarksDeps {
   readonly onEmptied: (report: StoreMarksReport) => void;
 }
 
-/** The version of the key space that is written. */
-const keySpaceVersion = 1;
+/** What the marks of each layout say. Brokers that only know the packed layout ignore `layout`, and refuse version 2. */
+const formats = {
+  packed: { version: 1 },
+  plain: { version: 2, layout: "plain" },
+} as const satisfies Record<RedisLayout, Partial<StoreMark>>;
 
 /** Writes the cluster's name into a mark, unless it has changed meanwhile. */
 const renameScript = "if redis.call('GET', KEYS[1]) == ARGV[1] then redis.call('SET', KEYS[1], ARGV[2]) end";
@@ -82,7 +90,7 @@ export class StoreMarks {
    * Looks for the marks, sets those that are missing, and goes on looking whenever something changes. While a part of a cluster is
    * away, others that have marks are enough.
    *
-   * @throws {StoreError} STORE_VERSION_UNKNOWN, STORE_UNUSABLE when it is another cluster's store, or a
+   * @throws {StoreError} STORE_VERSION_UNKNOWN, STORE_UNUSABLE when it is another cluster's store or has another layout, or a
    * {@link ServerError}
    */
   async start(): Promise<StoreMarksReport> {
@@ -178,20 +186,21 @@ export class StoreMarks {
 
   async #read(tags: readonly string[]): Promise<Map<string, StoreMark>> {
     const { servers, keyOf } = this.#deps;
-    const outcomes = await servers.read(
-      tags.map((tag) => ({
-        slot: slotOf(tag),
-        commands: new CommandWriter().begin(2).text("GET").text(keyOf(tag)).take(),
-        count: 1,
-      })),
-    );
+    const outcomes = await Promise.allSettled(tags.map((tag) => servers.read(tag, [["GET", keyOf(tag)]])));
     const marks = new Map<string, StoreMark>();
-    let failure: ServerError | undefined;
+    let failure: unknown;
     for (const [i, outcome] of outcomes.entries()) {
-      failure ??= outcome.error;
-      if (outcome.error !== undefined) continue;
-      const mark = this.#markFrom(keyOf(tags[i]!), outcome.replies[0]!);
-      if (mark === undefined) continue;
+      const key = keyOf(tags[i]!);
+      if (outcome.status === "rejected") {
+        const { reason } = outcome;
+        if (reason instanceof ServerError && reason.message.includes("WRONGTYPE"))
+          throw new StoreError("STORE_UNUSABLE", `cannot read ${key} as a string: ${reason.message}`);
+        failure ??= reason;
+        continue;
+      }
+      const [text] = outcome.value;
+      if (typeof text !== "string") continue;
+      const mark = this.#markFrom(key, text);
       marks.set(tags[i]!, mark);
       this.#store ??= mark.store;
     }
@@ -205,44 +214,22 @@ export class StoreMarks {
     const cluster = this.#deps.cluster();
     const nameless = [...present].filter(([, mark]) => cluster !== "" && mark.cluster === "");
     if (nameless.length === 0) return;
-    const outcomes = await servers.send(
-      nameless.map(([tag, mark]) => ({
-        slot: slotOf(tag),
-        commands: new CommandWriter()
-          .begin(6)
-          .text("EVAL")
-          .text(renameScript)
-          .text("1")
-          .text(keyOf(tag))
-          .bytes(encoded(mark))
-          .bytes(encoded({ ...mark, cluster }))
-          .take(),
-        count: 1,
-      })),
+    await Promise.all(
+      nameless.map(([tag, mark]) =>
+        servers.send(tag, [
+          ["EVAL", renameScript, 1, keyOf(tag), encoded(mark), encoded({ ...mark, cluster })],
+        ]),
+      ),
     );
-    for (const outcome of outcomes) if (outcome.error !== undefined) throw outcome.error;
     await this.#read(nameless.map(([tag]) => tag));
   }
 
   /** Marks primaries. @returns the store's name there: another broker may have been first, and then its marks hold */
-  async #set(primaries: readonly Primary[], store: string): Promise<string> {
+  async #set(primaries: readonly PrimarySlots[], store: string): Promise<string> {
     if (primaries.length === 0) return store;
-    const { servers, keyOf, cluster, newStoreId } = this.#deps;
-    const mark: StoreMark = { version: keySpaceVersion, cluster: cluster(), store, mark: newStoreId() };
-    const outcomes = await servers.send(
-      primaries.map(({ tag }) => ({
-        slot: slotOf(tag),
-        commands: new CommandWriter()
-          .begin(4)
-          .text("SET")
-          .text(keyOf(tag))
-          .bytes(encoded(mark))
-          .text("NX")
-          .take(),
-        count: 1,
-      })),
-    );
-    for (const outcome of outcomes) if (outcome.error !== undefined) throw outcome.error;
+    const { servers, keyOf, cluster, newStoreId, layout = "packed" } = this.#deps;
+    const mark = encoded({ ...formats[layout], cluster: cluster(), store, mark: newStoreId() });
+    await Promise.all(primaries.map(({ tag }) => servers.send(tag, [["SET", keyOf(tag), mark, "NX"]])));
     const present = await this.#read(primaries.map(({ tag }) => tag));
     let name = store;
     for (const [tag, mark] of present) {
@@ -252,21 +239,26 @@ export class StoreMarks {
     return name;
   }
 
-  #markFrom(key: string, reply: Reply): StoreMark | undefined {
-    if (reply === null) return undefined;
-    const text = reply instanceof Uint8Array ? Buffer.from(reply).toString() : "";
-    if (reply instanceof ReplyError)
-      throw new StoreError("STORE_UNUSABLE", `cannot read ${key} as a string: ${reply.message}`);
+  #markFrom(key: string, text: string): StoreMark {
     const mark = parsed(text);
     if (mark === undefined)
       throw new StoreError(
         "STORE_CORRUPT",
         `expected ${key} to be a mark, got ${JSON.stringify(text.slice(0, 80))}`,
       );
-    if (mark.version > keySpaceVersion)
+    const { layout = "packed" } = this.#deps;
+    const { version } = formats[layout];
+    const stored = mark.layout ?? "packed";
+    if (stored !== layout && Object.hasOwn(formats, stored))
+      throw new StoreError(
+        "STORE_UNUSABLE",
+        `the keys beside ${key} have the ${stored} layout, not the ${layout} one: set store.redis.layout to ${stored}, ` +
+          `or give the ${layout} layout another prefix or database`,
+      );
+    if (mark.version > version)
       throw new StoreError(
         "STORE_VERSION_UNKNOWN",
-        `expected ${key} to be of version ${keySpaceVersion} or earlier, got ${mark.version}`,
+        `expected ${key} to be of version ${version} or earlier, got ${mark.version}`,
       );
     const cluster = this.#deps.cluster();
     if (cluster !== "" && mark.cluster !== "" && mark.cluster !== cluster)
@@ -279,14 +271,14 @@ export class StoreMarks {
   }
 }
 
-function hasTag({ slots }: Primary, tag: string): boolean {
+function hasTag({ slots }: PrimarySlots, tag: string): boolean {
   const slot = slotOf(tag);
   return slots.some(([first, last]) => first <= slot && slot <= last);
 }
 
 /** A mark as it stands on servers. */
-function encoded({ version, cluster, store, mark }: StoreMark): Uint8Array {
-  return Buffer.from(JSON.stringify({ version, cluster, store, mark }));
+function encoded({ version, layout, cluster, store, mark }: StoreMark): string {
+  return JSON.stringify({ version, layout, cluster, store, mark });
 }
 
 function parsed(text: string): StoreMark | undefined {
@@ -297,9 +289,9 @@ function parsed(text: string): StoreMark | undefined {
     return undefined;
   }
   if (typeof value !== "object" || value === null) return undefined;
-  const { version, cluster, store, mark = "" } = value as Partial<Record<keyof StoreMark, unknown>>;
+  const { version, layout, cluster, store, mark = "" } = value as Partial<Record<keyof StoreMark, unknown>>;
   if (typeof version !== "number" || typeof cluster !== "string" || typeof store !== "string")
     return undefined;
-  if (typeof mark !== "string") return undefined;
-  return { version, cluster, store, mark };
+  if (typeof mark !== "string" || (layout !== undefined && typeof layout !== "string")) return undefined;
+  return { version, layout, cluster, store, mark };
 }

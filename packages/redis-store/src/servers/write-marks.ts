@@ -1,8 +1,6 @@
 import { randomBytes } from "node:crypto";
 import type { TimeRange } from "@mon/store";
-import { CommandWriter } from "../wire/command-writer.ts";
-import { ReplyError } from "../wire/reply.ts";
-import type { Servers } from "./servers.ts";
+import type { ServerCommands } from "./server-commands.ts";
 import { slotOf } from "./slot.ts";
 
 /** When a process last wrote to each server, as it noted there itself. Kept over restarts, it shows what was lost meanwhile. */
@@ -21,7 +19,7 @@ export interface Gap extends TimeRange {
 }
 
 export interface WriteMarksDeps {
-  readonly servers: Servers;
+  readonly servers: ServerCommands;
   /** The keys of the marks, and of the gaps that were found, with a hash tag. */
   readonly marksKey: (tag: string) => string;
   readonly gapsKey: (tag: string) => string;
@@ -106,29 +104,33 @@ export class WriteMarks {
     const tags = [...new Set([...this.#marks.keys(), ...servers.primaries().map(({ tag }) => tag)])];
     const endMs = this.#writtenAtMs;
     const marks = tags.map((tag) => Math.max(Math.floor(now()), (this.#marks.get(tag) ?? 0) + 1));
-    const outcomes = await servers.send(
-      tags.map((tag, i) => {
-        const commands = new CommandWriter();
-        commands.begin(3).text("HGET").text(marksKey(tag)).text(this.#writer);
-        commands.begin(4).text("HSET").text(marksKey(tag)).text(this.#writer).integer(marks[i]!);
-        commands.begin(2).text("SMEMBERS").text(gapsKey(tag));
-        return { slot: slotOf(tag), commands: commands.take(), count: 3 };
-      }),
-      { signal: AbortSignal.timeout(intervalMs) },
+    const signal = AbortSignal.timeout(intervalMs);
+    const outcomes = await Promise.allSettled(
+      tags.map((tag, i) =>
+        servers.send(
+          tag,
+          [
+            ["HGET", marksKey(tag), this.#writer],
+            ["HSET", marksKey(tag), this.#writer, marks[i]!],
+            ["SMEMBERS", gapsKey(tag)],
+          ],
+          { signal },
+        ),
+      ),
     );
     for (const [i, tag] of tags.entries()) {
-      const { error, replies = [] } = outcomes[i]! as { error?: unknown; replies?: readonly unknown[] };
-      if (error !== undefined || replies.some((reply) => reply instanceof ReplyError)) {
+      const outcome = outcomes[i]!;
+      if (outcome.status === "rejected") {
         this.#isDue = true;
         continue;
       }
-      const [before, , gaps] = replies;
+      const [before, , gaps] = outcome.value;
       const known = this.#marks.get(tag);
       this.#marks.set(tag, marks[i]!);
-      this.#gaps.set(tag, (gaps as readonly Uint8Array[]).flatMap(gapFrom));
+      this.#gaps.set(tag, (gaps as readonly string[]).flatMap(gapFrom));
       // A server without any mark is empty, which the store's own marks show.
-      if (!(before instanceof Uint8Array) || known === undefined) continue;
-      const beforeMs = Number(Buffer.from(before).toString());
+      if (before === null || known === undefined) continue;
+      const beforeMs = Number(before);
       if (beforeMs < known) await this.#note(tag, { startMs: beforeMs, endMs: Math.max(endMs, known) });
     }
     this.#deps.onMarked({ writer: this.#writer, marks: Object.fromEntries(this.#marks) });
@@ -145,15 +147,15 @@ export class WriteMarks {
     onGap(gap);
     if (known.length >= gapsMax) return;
     this.#gaps.set(tag, [...known, gap]);
-    const commands = new CommandWriter().begin(3).text("SADD").text(gapsKey(tag)).text(JSON.stringify(gap));
-    await servers.send([{ slot, commands: commands.take(), count: 1 }]);
+    // The gap has been logged, and a server that fails again here must not stop the checks.
+    await servers.send(tag, [["SADD", gapsKey(tag), JSON.stringify(gap)]]).catch(() => {});
   }
 }
 
 /** Reads a gap as it stands on a server; none when it is none. */
-function gapFrom(text: Uint8Array): Gap[] {
+function gapFrom(text: string): Gap[] {
   try {
-    const { startMs, endMs, slots, server } = JSON.parse(Buffer.from(text).toString()) as Gap;
+    const { startMs, endMs, slots, server } = JSON.parse(text) as Gap;
     return Number.isFinite(startMs) && Number.isFinite(endMs) && Array.isArray(slots)
       ? [{ startMs, endMs, slots, server }]
       : [];

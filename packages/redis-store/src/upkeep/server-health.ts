@@ -1,9 +1,6 @@
 import type { KeySpace } from "../keys/key-space.ts";
 import { infoFrom, replicasInSync } from "../servers/inspection.ts";
-import type { Primary, Servers } from "../servers/servers.ts";
-import { slotOf } from "../servers/slot.ts";
-import { CommandWriter } from "../wire/command-writer.ts";
-import { type Reply, ReplyError } from "../wire/reply.ts";
+import type { PrimarySlots, ServerCommands } from "../servers/server-commands.ts";
 
 /** The health of a primary. */
 export interface ServerHealth {
@@ -20,8 +17,8 @@ export interface ServerHealth {
 }
 
 export interface ServerHealthDeps {
-  readonly servers: Servers;
-  readonly keys: KeySpace;
+  readonly servers: ServerCommands;
+  readonly keys: Pick<KeySpace, "probe">;
   /** Servers that must have a write before it is acknowledged. */
   readonly copies: number;
   /** How long an answer is waited for, in milliseconds; 1,000 unless told. */
@@ -74,13 +71,23 @@ export class ServerHealthWatch {
     return this.#known;
   }
 
-  async #lookAt(primary: Primary, before: Look | undefined): Promise<Look> {
-    const { name } = primary;
-    const { patienceMs = 1_000 } = this.#deps;
+  async #lookAt({ name, tag }: PrimarySlots, before: Look | undefined): Promise<Look> {
+    const { servers, keys, patienceMs = 1_000 } = this.#deps;
     const { usedBytes = 0, fragmentation = 0, replicas = 0 } = before ?? {};
     const signal = AbortSignal.timeout(patienceMs);
     try {
-      const [problem, info] = await Promise.all([this.#probe(primary, signal), infoOf(primary, signal)]);
+      const [, sections] = await Promise.all([
+        servers.send(tag, [["SET", keys.probe(tag), "", "PX", probeMs]], { signal }),
+        servers.read(
+          tag,
+          [
+            ["INFO", "memory"],
+            ["INFO", "replication"],
+          ],
+          { signal },
+        ),
+      ]);
+      const info = infoFrom(sections.join("\r\n"));
       const number = (field: string): number => Number(info.get(field) ?? 0);
       const health = {
         name,
@@ -88,7 +95,7 @@ export class ServerHealthWatch {
         fragmentation: number("mem_fragmentation_ratio"),
         replicas: replicasInSync(info),
       };
-      return { ...health, problem: problem ?? this.#tooFew(health), isLate: false };
+      return { ...health, problem: this.#tooFew(health), isLate: false };
     } catch (error) {
       if (signal.aborted && before?.isLate === false && before.problem === undefined)
         return { ...before, isLate: true };
@@ -97,41 +104,11 @@ export class ServerHealthWatch {
     }
   }
 
-  /** @returns why a write is refused; undefined when it is not */
-  async #probe({ name, tag }: Primary, signal: AbortSignal): Promise<string | undefined> {
-    const { servers, keys } = this.#deps;
-    const commands = new CommandWriter()
-      .begin(5)
-      .text("SET")
-      .text(keys.probe(tag))
-      .text("")
-      .text("PX")
-      .integer(probeMs);
-    const [outcome] = await servers.send([{ slot: slotOf(tag), commands: commands.take(), count: 1 }], {
-      signal,
-    });
-    if (outcome!.error !== undefined) throw outcome!.error;
-    const [reply] = outcome!.replies;
-    return reply instanceof ReplyError ? named(name, reply.message) : undefined;
-  }
-
   #tooFew({ name, replicas }: Pick<ServerHealth, "name" | "replicas">): string | undefined {
     const { copies } = this.#deps;
     if (copies <= 1 + replicas) return undefined;
     return named(name, `${replicas} replicas are in sync, but ${copies} copies need ${copies - 1}`);
   }
-}
-
-async function infoOf(primary: Primary, signal: AbortSignal): Promise<ReadonlyMap<string, string>> {
-  const commands = new CommandWriter();
-  for (const section of ["memory", "replication"]) commands.begin(2).text("INFO").text(section);
-  const replies = await primary.call(commands.take(), 2, { signal });
-  return infoFrom(replies.map(textOf).join("\r\n"));
-}
-
-/** What a user may not ask is left out. */
-function textOf(reply: Reply): string {
-  return reply instanceof Uint8Array ? Buffer.from(reply).toString("latin1") : "";
 }
 
 function named(name: string, why: string): string {

@@ -15,6 +15,7 @@ import type { KnownSeriesLists } from "../series-lists/known-series-lists.ts";
 import { ServerError } from "../servers/server-error.ts";
 import type { Servers, SlotOutcome } from "../servers/servers.ts";
 import { readEndedSeries } from "./ended-series-ids.ts";
+import { clocksDiffer, olderThanRetention } from "./fates.ts";
 import { addTo, emptyGroup, type Group, hasRoom } from "./group.ts";
 import { GroupEncoder, type WriterOptions } from "./group-encoder.ts";
 import type { Registry } from "./registry.ts";
@@ -349,27 +350,6 @@ const contended: WriteFate = {
   reason: `could not write: others changed the host, or the server removed keys of it, ${attemptsMax} times in a row`,
   retryDelayMs: 100,
 };
-
-const clocksDiffer: WriteFate = {
-  status: "retry",
-  reason:
-    "the clock of redis is ahead of this one: by it the report is older than retention; set the clocks right",
-  retryDelayMs: 10_000,
-};
-const tooOld = new WeakSet<WriteFate>();
-
-function olderThanRetention(timestampMs: number, keepFromMs: number): WriteFate {
-  const [got, from] = [timestampMs, keepFromMs].map((ms) => new Date(ms).toISOString());
-  const reason = `older than retention: ${got} is before ${from}`;
-  const fate: WriteFate = { status: "rejected", reason };
-  tooOld.add(fate);
-  return fate;
-}
-
-/** Whether a fragment was rejected because its data is not kept for so long. */
-export function isOlderThanRetention(fate: WriteFate): boolean {
-  return tooOld.has(fate);
-}
 
 /** The times that a `Date` can hold, in milliseconds to either side of the epoch. */
 const timeMsMax = 8.64e15;

@@ -6,7 +6,8 @@ import {
   type RedisDeployment,
   startDeployment,
 } from "../../../../tools/redis/deployment.ts";
-import { RedisStore, type RedisStoreOptions } from "../../src/index.ts";
+import type { ServerProgram } from "../../../../tools/redis/redis-server.ts";
+import { PlainRedisStore, type RedisLayout, RedisStore, type RedisStoreOptions } from "../../src/index.ts";
 import { optionsOf } from "./servers.ts";
 
 /** What a store was made with, for it to be opened again. */
@@ -17,6 +18,8 @@ let prefixes = 0;
 export interface ConformingStore {
   readonly kind: DeploymentKind;
   readonly name: string;
+  readonly layout?: RedisLayout;
+  readonly program?: ServerProgram;
   readonly options?: RedisStoreOptions;
   /** Random histories that it lives through; a hundred in the full run. */
   readonly histories: number;
@@ -27,22 +30,26 @@ export function describeConformance(...stores: readonly ConformingStore[]): void
   for (const store of stores) describe(store.name, () => conformance(store));
 }
 
-function conformance({ kind, name, options = {}, histories }: ConformingStore): void {
+function conformance({
+  kind,
+  name,
+  layout,
+  program = "redis-server",
+  options = {},
+  histories,
+}: ConformingStore): void {
   let deployment: RedisDeployment;
   beforeAll(async () => {
-    deployment = await startDeployment(kind);
+    deployment = await startDeployment(kind, { program });
   });
   afterAll(async () => {
     await deployment.stop();
   });
 
   const open = async (all: RedisStoreOptions): Promise<MetricStore> => {
-    const store = new RedisStore({
-      servers: optionsOf(deployment),
-      now: Date.now,
-      chunkVersion: () => 2,
-      options: all,
-    });
+    const deps = { servers: optionsOf(deployment), now: Date.now, options: all };
+    const store =
+      layout === "plain" ? new PlainRedisStore(deps) : new RedisStore({ ...deps, chunkVersion: () => 2 });
     await store.open();
     origins.set(store, { options: all, deployment });
     return store;

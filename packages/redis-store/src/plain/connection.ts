@@ -1,0 +1,329 @@
+import { Cluster, type Redis } from "ioredis";
+import type { ResolvedServersOptions } from "../options.ts";
+import { infoFrom, isReplica, replicaProblem } from "../servers/inspection.ts";
+import { faultOf } from "../servers/reply-faults.ts";
+import type { Command, PrimarySlots } from "../servers/server-commands.ts";
+import { ServerError, type ServerFault } from "../servers/server-error.ts";
+import { nameOf } from "../servers/server-links.ts";
+import { type ServerUse, slotCount } from "../servers/servers.ts";
+import { slotOf, tagOf } from "../servers/slot.ts";
+import type { ServerAddress } from "../wire/link.ts";
+import { reasonOf } from "../wire/reason.ts";
+import { ReplyError } from "../wire/reply.ts";
+import { createClient } from "./ioredis-client.ts";
+
+/** Options of one pipeline. */
+export interface PipelineOptions {
+  /** Servers that must have the writes, the primary included. Default 1. */
+  readonly copies?: number;
+  /** Returns strings as buffers. */
+  readonly isBinary?: boolean;
+}
+
+/** What a pipeline returned. */
+export interface PipelineResult {
+  /** One reply for each command. */
+  readonly replies: readonly unknown[];
+  /** The servers that are known to have the writes. */
+  readonly copies: number;
+}
+
+/** What is known of the connection to one primary. */
+interface Node {
+  readonly primary: PrimarySlots;
+  readonly use: {
+    -readonly [Name in "failure" | "inFlightBytes" | "opened" | "broken" | "refused"]: ServerUse[Name];
+  };
+}
+
+/**
+ * One ioredis client, for a single server, Sentinel or a cluster. It runs pipelines on the primary that owns a slot. While that
+ * primary is unreachable, pipelines fail at once; they are never queued for later.
+ */
+export class Connection {
+  readonly #options: ResolvedServersOptions;
+  readonly #purpose: ServerUse["purpose"];
+  readonly #onChanged: () => void;
+  readonly #client: Redis | Cluster;
+  #nodes: readonly Node[] = [];
+  /** Increases whenever a socket closes. */
+  #generation = 0;
+  /** Attempts to connect that have failed in a row. */
+  #failures = 0;
+  /** The reason for which the socket is about to close. */
+  #lastError: string | undefined;
+
+  /** @param onChanged - called when a socket has opened or closed, or a primary has changed */
+  constructor(options: ResolvedServersOptions, purpose: ServerUse["purpose"], onChanged: () => void) {
+    this.#options = options;
+    this.#purpose = purpose;
+    this.#onChanged = onChanged;
+    this.#client = createClient(options, () => this.#nextRetryDelayMs());
+    this.#client.on("error", (error: unknown) => {
+      this.#lastError = reasonOf(error);
+    });
+  }
+
+  /** @throws {ServerError} when the first attempt fails */
+  async open(): Promise<void> {
+    const client = this.#client;
+    if (client instanceof Cluster) this.#watchCluster(client);
+    try {
+      await client.connect();
+    } catch (error) {
+      throw unavailable("disconnected", `cannot connect to redis: ${this.#lastError ?? reasonOf(error)}`);
+    }
+    if (client instanceof Cluster) return;
+    this.#setPrimary(client);
+    this.#watchServer(client);
+  }
+
+  close(): void {
+    this.#client.disconnect();
+  }
+
+  primaries(): readonly PrimarySlots[] {
+    return this.#nodes.map(({ primary }) => primary);
+  }
+
+  use(): ServerUse[] {
+    const { inFlightBytesMax } = this.#options;
+    return this.#nodes.map(({ primary: { name }, use }) => ({
+      ...{ name, purpose: this.#purpose, breaker: "closed", ...use, inFlightBytesMax },
+      ...{ connections: use.failure === undefined ? 1 : 0, connectionsMax: 1 },
+    }));
+  }
+
+  /**
+   * Runs commands in one pipeline on the owner of a hash tag. The commands must be idempotent, and have one key at most.
+   *
+   * @throws {ServerError} when any of them fails, or too few replicas confirm them; some may have been executed
+   */
+  async run(
+    tag: string,
+    commands: readonly Command[],
+    options: PipelineOptions = {},
+  ): Promise<PipelineResult> {
+    const node = this.#nodeOf(tag);
+    if (node === undefined) throw unavailable("unserved", `no redis server serves slot ${slotOf(tag)}`);
+    const { primary, use } = node;
+    const redis = this.#redisOf(node);
+    const bytes = sizeOf(commands);
+    // A pipeline that is larger than the limit may be sent alone.
+    const isCongested = use.inFlightBytes > 0 && use.inFlightBytes + bytes > this.#options.inFlightBytesMax;
+    if (redis === undefined || isCongested) {
+      use.refused++;
+      throw isCongested
+        ? unavailable("congested", `redis at ${primary.name} has ${use.inFlightBytes} bytes in flight`)
+        : unavailable(
+            "disconnected",
+            `redis at ${primary.name} is not connected: ${use.failure ?? closedReason}`,
+          );
+    }
+    use.inFlightBytes += bytes;
+    try {
+      return await this.#execute(redis, commands, options);
+    } catch (error) {
+      throw this.#failed(node, error);
+    } finally {
+      use.inFlightBytes -= bytes;
+    }
+  }
+
+  async #execute(
+    redis: Redis,
+    commands: readonly Command[],
+    options: PipelineOptions,
+  ): Promise<PipelineResult> {
+    const { copies = 1, isBinary = false } = options;
+    const call = isBinary ? "callBuffer" : "call";
+    const generation = this.#generation;
+    const pipeline = redis.pipeline();
+    for (const [name, ...args] of commands) pipeline[call](name, args);
+    if (copies > 1) pipeline.wait(copies - 1, this.#options.waitTimeoutMs);
+    const results = (await pipeline.exec())!;
+    const failure = results.find(([error]) => error !== null && !isRedirection(error));
+    if (failure !== undefined) throw failure[0];
+    // The cluster client follows a command to the server that its key has moved to.
+    const replies = await Promise.all(
+      commands.map(([name, ...args], i) =>
+        results[i]![0] === null ? results[i]![1] : this.#client[call](name, args),
+      ),
+    );
+    if (copies === 1) return { replies, copies };
+    const wasRedirected = results.some(([error]) => error !== null);
+    const replicas = wasRedirected
+      ? await this.#waitOnAllPrimaries(copies, generation)
+      : Number(results.at(-1)![1]);
+    if (replicas + 1 < copies)
+      throw new TooFewCopies(`${replicas + 1} of ${copies} copies were confirmed in time`);
+    return { replies, copies: replicas + 1 };
+  }
+
+  /** ioredis does not say where it has sent a redirected command, so all primaries must confirm, on unchanged sockets (R10). */
+  async #waitOnAllPrimaries(copies: number, generation: number): Promise<number> {
+    const primaries = this.#client instanceof Cluster ? this.#client.nodes("master") : [];
+    const counts = await Promise.all(
+      primaries.map((redis) => redis.wait(copies - 1, this.#options.waitTimeoutMs)),
+    );
+    return generation === this.#generation && counts.length > 0 ? Math.min(...counts) : 0;
+  }
+
+  #failed({ primary, use }: Node, error: unknown): ServerError {
+    const client = this.#client;
+    const isReply = error instanceof Error && error.name === "ReplyError";
+    const known = isReply ? faultOf(new ReplyError(error.message)) : undefined;
+    if (client instanceof Cluster) {
+      if (known?.isStale ?? !isReply) client.refreshSlotsCache();
+    } else if (known?.fault === "read-only" && use.failure === undefined) {
+      // The address may lead to the new primary by now.
+      this.#reconnect(client, "it has become a replica");
+    }
+    if (error instanceof TooFewCopies)
+      return unavailable("too-few-copies", `redis at ${primary.name}: ${error.message}`);
+    const fault = isReply ? (known?.fault ?? "unexpected") : "cut";
+    const reason = isReply ? error.message : (use.failure ?? closedReason);
+    return unavailable(fault, `redis at ${primary.name}: ${reason}`, known?.retryDelayMs);
+  }
+
+  #nodeOf(tag: string): Node | undefined {
+    const slot = slotOf(tag);
+    return this.#nodes.find(({ primary }) =>
+      primary.slots.some(([first, last]) => first <= slot && slot <= last),
+    );
+  }
+
+  #redisOf({ primary: { address }, use }: Node): Redis | undefined {
+    const client = this.#client;
+    if (!(client instanceof Cluster)) return use.failure === undefined ? client : undefined;
+    // The cluster client drops a node that has failed, and adds it again when it next reads the slots.
+    return client
+      .nodes()
+      .find(({ options }) => options.host === address.host && options.port === address.port);
+  }
+
+  #watchServer(redis: Redis): void {
+    redis.on("close", () => this.#closed(this.#nodes[0], this.#lastError));
+    redis.on("ready", async () => {
+      const generation = this.#generation;
+      // If the socket has failed, there is another event for that. Any other failure shows in the next command.
+      const info = infoFrom(await redis.info("replication").catch(() => ""));
+      if (generation !== this.#generation) return;
+      if (this.#purpose === "write" && isReplica(info)) this.#reconnect(redis, replicaProblem(info));
+      else this.#setPrimary(redis);
+    });
+  }
+
+  #reconnect(redis: Redis, reason: string): void {
+    this.#lastError = reason;
+    this.#nodes[0]!.use.failure = reason;
+    redis.disconnect(true);
+  }
+
+  #setPrimary({ stream }: Redis): void {
+    const { endpoint } = this.#options;
+    const address =
+      endpoint.deployment === "standalone"
+        ? endpoint.address
+        : { host: stream.remoteAddress ?? "", port: stream.remotePort ?? 0 };
+    this.#nodes = [this.#nodeAt(address, [[0, slotCount - 1]])];
+    this.#opened(this.#nodes[0]);
+  }
+
+  #watchCluster(cluster: Cluster): void {
+    cluster.on("refresh", () => {
+      const before = JSON.stringify(this.primaries());
+      this.#nodes = [...slotRangesOf(cluster)].map(([key, slots]) => this.#nodeAt(addressOf(key), slots));
+      if (JSON.stringify(this.primaries()) !== before) this.#onChanged();
+    });
+    cluster.on("+node", (redis: Redis) => {
+      const name = nameOf({ host: redis.options.host ?? "", port: redis.options.port ?? 0 });
+      const node = (): Node | undefined => this.#nodes.find(({ primary }) => primary.name === name);
+      let lastError: string | undefined;
+      redis.on("error", (error: unknown) => {
+        lastError = reasonOf(error);
+      });
+      redis.on("ready", () => this.#opened(node()));
+      redis.on("close", () => this.#closed(node(), lastError));
+    });
+  }
+
+  /** Returns the node of a primary, with the counters that it had before. */
+  #nodeAt(address: ServerAddress, slots: PrimarySlots["slots"]): Node {
+    const name = nameOf(address);
+    const known = this.#nodes.find(({ primary }) => primary.name === name);
+    return {
+      primary: { address, name, slots, tag: tagOf(slots[0]![0]) },
+      use: known?.use ?? { failure: undefined, inFlightBytes: 0, opened: 0, broken: 0, refused: 0 },
+    };
+  }
+
+  #opened(node: Node | undefined): void {
+    this.#failures = 0;
+    this.#lastError = undefined;
+    if (node === undefined) return;
+    node.use.failure = undefined;
+    node.use.opened++;
+    this.#onChanged();
+  }
+
+  #closed(node: Node | undefined, reason: string = closedReason): void {
+    this.#generation++;
+    if (node === undefined) return;
+    node.use.failure = reason;
+    node.use.broken++;
+    this.#onChanged();
+  }
+
+  /** The delay doubles, and varies by half so that brokers do not all reconnect at once. */
+  #nextRetryDelayMs(): number {
+    const { reconnectDelayMsMin, reconnectDelayMsMax } = this.#options;
+    const fullMs = Math.min(reconnectDelayMsMax, reconnectDelayMsMin * 2 ** Math.min(this.#failures++, 30));
+    return Math.ceil(fullMs * (0.5 + Math.random() / 2));
+  }
+}
+
+const closedReason = "the connection was closed";
+
+class TooFewCopies extends Error {}
+
+function unavailable(fault: ServerFault, message: string, retryDelayMs = 250): ServerError {
+  return new ServerError("STORE_UNAVAILABLE", message, {
+    fault,
+    isRetryable: true,
+    isInDoubt: true,
+    retryDelayMs,
+  });
+}
+
+function isRedirection({ message }: Error): boolean {
+  return /^(?:MOVED|ASK) /.test(message);
+}
+
+/** Estimates the bytes of commands. */
+function sizeOf(commands: readonly Command[]): number {
+  let bytes = 0;
+  for (const command of commands)
+    for (const part of command) bytes += typeof part === "number" ? 16 : part.length;
+  return bytes;
+}
+
+/** Returns the slots of each primary as ranges, by `host:port`. */
+function slotRangesOf(cluster: Cluster): Map<string, [first: number, last: number][]> {
+  const byKey = new Map<string, [number, number][]>();
+  for (let slot = 0; slot < slotCount; slot++) {
+    const key = cluster.slots[slot]?.[0];
+    if (key === undefined) continue;
+    const ranges = byKey.get(key) ?? [];
+    byKey.set(key, ranges);
+    const last = ranges.at(-1);
+    if (last?.[1] === slot - 1) last[1] = slot;
+    else ranges.push([slot, slot]);
+  }
+  return byKey;
+}
+
+function addressOf(key: string): ServerAddress {
+  const colon = key.lastIndexOf(":");
+  return { host: key.slice(0, colon), port: Number(key.slice(colon + 1)) };
+}

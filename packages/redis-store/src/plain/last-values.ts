@@ -1,0 +1,55 @@
+import { compareSamples, type LatestSample, seriesKey } from "@mon/store";
+import { type Command, pairsOf } from "../servers/server-commands.ts";
+import { type SampleJson, sampleFromJson, sampleToJson } from "./sample-json.ts";
+import { setLatestScript } from "./scripts.ts";
+
+/*
+ * The hash `latest:{host}` is the catalogue of a host's series. A field is a series, `{"name":"cpu","labels":{}}`, and its value is
+ * `[timestamp, kind, [value, flags]]`. Reports that disagree at that timestamp add further `[value, flags]`, and the reader folds
+ * them (R4).
+ */
+
+type Entry = [timestampMs: number, kind: number, ...values: [value: SampleJson["value"], flags: number][]];
+
+/** The most samples in one call of the script, which blocks the server while it runs. */
+const samplesPerCall = 500;
+
+/** Returns the commands that record samples as the last values of their series, unless newer ones are stored (R19). */
+export function lastValueCommands(
+  key: string,
+  samples: readonly LatestSample[],
+  expireAtMs: number,
+): Command[] {
+  const commands: Command[] = [];
+  for (let begin = 0; begin < samples.length; begin += samplesPerCall) {
+    const args = samples.slice(begin, begin + samplesPerCall).flatMap((sample) => {
+      const { name, labels, value } = sampleToJson(sample);
+      return [
+        JSON.stringify({ name, labels }),
+        sample.timestampMs,
+        sample.kind,
+        JSON.stringify([value, sample.flags]),
+      ];
+    });
+    commands.push(["EVAL", setLatestScript, 1, key, expireAtMs, ...args]);
+  }
+  return commands;
+}
+
+/** Decodes the reply to HGETALL, in order of series key. */
+export function lastValuesFrom(reply: unknown): LatestSample[] {
+  return pairsOf(reply)
+    .map(([field, entry]) => lastValueFrom(field, entry))
+    .map((sample) => ({ sample, key: seriesKey(sample) }))
+    .sort((a, b) => (a.key < b.key ? -1 : 1))
+    .map(({ sample }) => sample);
+}
+
+export function lastValueFrom(field: string, entry: string): LatestSample {
+  const { name, labels }: SampleJson = JSON.parse(field);
+  const [timestampMs, kind, ...values]: Entry = JSON.parse(entry);
+  const winner = values
+    .map(([value, flags]) => sampleFromJson({ name, labels, value, kind, flags }))
+    .reduce((a, b) => (compareSamples(a, b) >= 0 ? a : b));
+  return { ...winner, timestampMs };
+}

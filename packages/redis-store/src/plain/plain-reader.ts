@@ -1,0 +1,124 @@
+import {
+  type ColumnSlice,
+  encodeSamples,
+  type ReadRequest,
+  type Sample,
+  sliceSamplesMax,
+  type TimeRange,
+} from "@mon/store";
+import { ColumnBuilder } from "@mon/store/driver";
+import { isHostId } from "../keys/key-space.ts";
+import { clockSkewMsMax } from "../servers/clock-skew.ts";
+import { pairsOf } from "../servers/server-commands.ts";
+import { reasonOf } from "../wire/reason.ts";
+import type { PlainContext } from "./context.ts";
+import { type SampleJson, sampleFromJson } from "./sample-json.ts";
+
+/** The content of one data key. */
+export interface StoredReports {
+  readonly timestampMs: number;
+  /** The samples of each report, in the canonical encoding. */
+  readonly reports: readonly Uint8Array[];
+  /** Describes what could not be read. */
+  readonly missing: readonly string[];
+}
+
+/** A batch of keys is sized to return about this much JSON, judging by the batch before it. */
+const batchBytes = 1 << 20;
+const firstBatchKeys = 8;
+const batchKeysMax = 512;
+/** The most problems that one slice names. */
+const missingMax = 10;
+
+/** Reads the data keys of a range in order of time: ZRANGEBYSCORE on the index, then one pipeline for a batch of keys. */
+export async function* readReports(
+  context: PlainContext,
+  request: ReadRequest,
+): AsyncGenerator<StoredReports> {
+  const { servers, keys, options, now } = context;
+  const { hostId, endMs, signal, wants = () => true } = request;
+  // An older key may have expired before the cleaner has removed it from the index.
+  const keptFromMs = now() - options.retentionMs(hostId) + clockSkewMsMax;
+  for (let startMs = request.startMs, limit = firstBatchKeys; ; ) {
+    signal?.throwIfAborted();
+    const timestamps = await readIndex(context, hostId, { startMs, endMs }, limit);
+    if (timestamps.length === 0) return;
+    const names = timestamps.map((timestampMs) => keys.metrics(hostId, timestampMs));
+    const hashes = await servers.read(
+      hostId,
+      names.map((key) => ["HGETALL", key]),
+    );
+    let bytes = 1;
+    for (const [i, timestampMs] of timestamps.entries()) {
+      const fields = pairsOf(hashes[i]).filter(([field]) => field === "data" || field.startsWith("data:"));
+      const reports: Uint8Array[] = [];
+      const missing =
+        fields.length === 0 && timestampMs >= keptFromMs
+          ? [`${names[i]} is in the index, but does not exist`]
+          : [];
+      for (const [field, json] of fields) {
+        bytes += json.length;
+        try {
+          reports.push(encodeSamples(samplesFrom(json).filter(wants)));
+        } catch (error) {
+          missing.push(`the field ${field} of ${names[i]} is malformed: ${reasonOf(error)}`);
+        }
+      }
+      yield { timestampMs, reports, missing };
+    }
+    if (timestamps.length < limit) return;
+    startMs = timestamps.at(-1)! + 1;
+    limit = Math.min(batchKeysMax, Math.ceil((limit * batchBytes) / bytes));
+  }
+}
+
+/** Reads a range as columns. Reports that share a timestamp are folded (R4). @param losses - are added to the first slice */
+export async function* readSlices(
+  context: PlainContext,
+  request: ReadRequest,
+  losses: readonly string[],
+): AsyncGenerator<ColumnSlice> {
+  const builder = new ColumnBuilder(() => true);
+  const missing = [...losses];
+  const take = (range: TimeRange): ColumnSlice => {
+    const slice = {
+      ...range,
+      columns: builder.take(),
+      conflicts: builder.conflicts,
+      missing: missing.splice(0),
+    };
+    builder.conflicts = 0;
+    builder.samples = 0;
+    return slice;
+  };
+  let { startMs } = request;
+  for await (const stored of readReports(context, request)) {
+    for (const bytes of stored.reports) builder.add(stored.timestampMs, bytes);
+    if (missing.length < missingMax) missing.push(...stored.missing);
+    if (builder.samples < sliceSamplesMax) continue;
+    yield take({ startMs, endMs: stored.timestampMs });
+    startMs = stored.timestampMs + 1;
+  }
+  if (builder.samples > 0 || missing.length > 0) yield take({ startMs, endMs: request.endMs });
+}
+
+/** Returns the first timestamps that a host's index has in a range. */
+export async function readIndex(
+  { servers, keys }: PlainContext,
+  hostId: string,
+  { startMs, endMs }: TimeRange,
+  limit: number,
+): Promise<number[]> {
+  // The ends may be NaN.
+  if (!isHostId(hostId) || !(startMs <= endMs)) return [];
+  const [entries] = await servers.read(hostId, [
+    ["ZRANGEBYSCORE", keys.index(hostId), startMs, endMs, "WITHSCORES", "LIMIT", 0, limit],
+  ]);
+  return pairsOf(entries).map(([, score]) => Number(score));
+}
+
+function samplesFrom(json: string): Sample[] {
+  const samples: SampleJson[] = JSON.parse(json);
+  if (!Array.isArray(samples)) throw new TypeError("expected an array of samples");
+  return samples.map(sampleFromJson);
+}

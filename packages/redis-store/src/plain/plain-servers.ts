@@ -1,0 +1,119 @@
+import { EventEmitter } from "node:events";
+import type { ResolvedServersOptions } from "../options.ts";
+import { ask } from "../servers/administration.ts";
+import { commonClockSkew } from "../servers/clock-skew.ts";
+import type { ServerFacts } from "../servers/facts.ts";
+import { factsOf } from "../servers/inspection.ts";
+import type { Command, PrimarySlots, ServerCommands } from "../servers/server-commands.ts";
+import type { CallOptions, ServersEvents, ServersStatus, ServerUse } from "../servers/servers.ts";
+import { createTopologySource } from "../servers/topology-source.ts";
+import { Connection } from "./connection.ts";
+
+/** The servers of a plain store. Writes and reads have a connection each, so that a query never waits behind a WAIT. */
+export class PlainServers extends EventEmitter<ServersEvents> implements ServerCommands, ServersStatus {
+  readonly deployment: ServersStatus["deployment"];
+  readonly writes: Connection;
+  readonly reads: Connection;
+  readonly #options: ResolvedServersOptions & { readonly signal: AbortSignal };
+  readonly #now: () => number;
+  readonly #closed = new AbortController();
+  #facts: readonly ServerFacts[] = [];
+  #factsTimer: NodeJS.Timeout | undefined;
+  /** The primaries that the facts were last requested from. */
+  #inspected = "";
+
+  constructor(options: ResolvedServersOptions, now: () => number) {
+    super();
+    this.deployment = options.endpoint.deployment;
+    this.#options = { ...options, signal: this.#closed.signal };
+    this.#now = now;
+    this.writes = new Connection(options, "write", () => this.#changed());
+    this.reads = new Connection(options, "read", () => this.#changed());
+  }
+
+  /** @throws {ServerError} STORE_UNUSABLE for another kind of deployment or a wrong password; STORE_UNAVAILABLE */
+  async open(): Promise<void> {
+    // ioredis would only report a closed connection; this check names what is wrong.
+    const source = createTopologySource(this.#options, () => {});
+    await source.discover().finally(() => source.close());
+    await this.writes.open();
+    await this.reads.open();
+    await this.refreshFacts();
+    this.#factsTimer = setInterval(() => void this.refreshFacts(), this.#options.refreshIntervalMs).unref();
+  }
+
+  close(): void {
+    this.#closed.abort();
+    clearInterval(this.#factsTimer);
+    this.writes.close();
+    this.reads.close();
+  }
+
+  primaries(): readonly PrimarySlots[] {
+    return this.writes.primaries();
+  }
+
+  async send(
+    tag: string,
+    commands: readonly Command[],
+    { signal }: CallOptions = {},
+  ): Promise<readonly unknown[]> {
+    return (await unlessAborted(this.writes.run(tag, commands), signal)).replies;
+  }
+
+  async read(
+    tag: string,
+    commands: readonly Command[],
+    { signal }: CallOptions = {},
+  ): Promise<readonly unknown[]> {
+    return (await unlessAborted(this.reads.run(tag, commands), signal)).replies;
+  }
+
+  use(): readonly ServerUse[] {
+    return [...this.writes.use(), ...this.reads.use()];
+  }
+
+  facts(): readonly ServerFacts[] {
+    return this.#facts;
+  }
+
+  get clockSkewMs(): number | undefined {
+    return commonClockSkew(this.#facts.map(({ clockSkewMs }) => clockSkewMs));
+  }
+
+  /** Never rejects: a primary that does not respond keeps the facts that it had. */
+  async refreshFacts(): Promise<void> {
+    this.#inspected = this.#primaryNames();
+    const facts = await Promise.all(
+      this.primaries().map(({ address, name }) =>
+        ask(address, "server", this.#options, (redis) => factsOf(redis, address, this.#now)).catch(() =>
+          this.#facts.filter((known) => known.name === name),
+        ),
+      ),
+    );
+    this.#facts = facts.flat();
+  }
+
+  #changed(): void {
+    if (this.#closed.signal.aborted) return;
+    if (this.#factsTimer !== undefined && this.#primaryNames() !== this.#inspected) void this.refreshFacts();
+    this.emit("changed");
+  }
+
+  #primaryNames(): string {
+    return this.primaries()
+      .map(({ name }) => name)
+      .join();
+  }
+}
+
+/** Settles as the work does, or rejects with the signal's reason if that aborts first. */
+function unlessAborted<T>(work: Promise<T>, signal: AbortSignal | undefined): Promise<T> {
+  if (signal === undefined) return work;
+  return new Promise((resolve, reject) => {
+    const abort = (): void => reject(signal.reason);
+    if (signal.aborted) abort();
+    signal.addEventListener("abort", abort, { once: true });
+    work.then(resolve, reject).finally(() => signal.removeEventListener("abort", abort));
+  });
+}

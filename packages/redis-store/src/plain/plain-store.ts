@@ -1,0 +1,308 @@
+import { setTimeout as delay } from "node:timers/promises";
+import {
+  blockMs,
+  blockStart,
+  type ColumnSlice,
+  type Fragment,
+  type HostEntry,
+  type HostLatest,
+  type HostSeries,
+  type HostsRequest,
+  type ImportReceipt,
+  type MetricEntry,
+  type MetricStore,
+  type PackResult,
+  type Partition,
+  type ReadRequest,
+  type SeriesSelector,
+  StoreError,
+  type StoreLimits,
+  type StoreStats,
+  type TrimResult,
+  type WriteFate,
+} from "@mon/store";
+import { MetricTally, murmur3 } from "@mon/store/driver";
+import type { CleanOptions, CleanResult } from "../clean/cleaner.ts";
+import { isHostId } from "../keys/key-space.ts";
+import { resolveServersOptions, type ServersOptions } from "../options.ts";
+import { warningsOf } from "../servers/facts.ts";
+import { ServerWatch, type ServerWatchDeps } from "../servers/server-watch.ts";
+import type { ServersStatus } from "../servers/servers.ts";
+import { type RedisStoreOptions, resolveStoreOptions } from "../store-options.ts";
+import { RetentionRecords } from "../upkeep/retention-records.ts";
+import type { ServerHealth } from "../upkeep/server-health.ts";
+import { importPartition } from "../write/partition-import.ts";
+import type { PlainContext } from "./context.ts";
+import { PlainCleaner } from "./plain-cleaner.ts";
+import { hostIds, mapHosts, readHostEntry, readLatest, selectSeries, writeMetadata } from "./plain-hosts.ts";
+import { PlainKeys } from "./plain-keys.ts";
+import { PlainQueue, type PlainQueueOptions } from "./plain-queue.ts";
+import { readIndex, readReports, readSlices } from "./plain-reader.ts";
+import { PlainServers } from "./plain-servers.ts";
+import { PlainWriter } from "./plain-writer.ts";
+import { SeriesCounter } from "./series-counter.ts";
+import { SeriesLimiter } from "./series-limiter.ts";
+
+/** How a plain store keeps data. Retention counts from the timestamp of each report. */
+export type PlainRedisStoreOptions = Omit<
+  RedisStoreOptions,
+  "bucketMs" | "hostIdleMs" | "chunkCacheBytesMax"
+>;
+
+/** Collaborators and options of a plain store. */
+export interface PlainRedisStoreDeps extends ServerWatchDeps {
+  /** Which servers, and how to talk to them. `connectionsPerNode`, `bulkBytesMax` and the breaker's options do not apply. */
+  readonly servers: ServersOptions;
+  readonly options?: PlainRedisStoreOptions;
+  readonly queue?: PlainQueueOptions;
+}
+
+/** How long `stats` waits for a new count of hosts and series, in milliseconds. */
+const countMsMax = 1_000;
+
+/**
+ * A {@link MetricStore} that keeps each report as JSON in a key of its own, where any Redis client can read it. {@link PlainKeys}
+ * lists the keys. Every query is answered from Redis, so brokers that share the store see each other's writes at once.
+ */
+export class PlainRedisStore implements MetricStore {
+  readonly kind = "redis";
+  readonly durability = "process";
+  /** The queue of reports beside the store. */
+  readonly queue: PlainQueue;
+  /** Where brokers record the retention that they use this store with. */
+  readonly retentionRecords: RetentionRecords;
+  readonly #context: PlainContext;
+  readonly #watch: ServerWatch;
+  readonly #limiter: SeriesLimiter;
+  readonly #counter: SeriesCounter;
+  readonly #writer: PlainWriter;
+  readonly #writes = new Set<Promise<unknown>>();
+  readonly #closed = new AbortController();
+  #opening: Promise<void> | undefined;
+  #closing: Promise<void> | undefined;
+  #isOpen = false;
+  #isCleaning = false;
+  #conflicts = 0;
+
+  /** @throws {RangeError | TypeError} when an option is invalid */
+  constructor(deps: PlainRedisStoreDeps) {
+    const options = resolveStoreOptions(deps.options);
+    const keys = new PlainKeys(options.prefix);
+    const servers = new PlainServers(resolveServersOptions(deps.servers), deps.now);
+    this.#context = { servers, keys, options, now: deps.now };
+    this.#watch = new ServerWatch(
+      { servers, keys: keys.shared, layout: "plain", copies: options.copies },
+      deps,
+    );
+    this.#limiter = new SeriesLimiter(this.#context);
+    this.#counter = new SeriesCounter(this.#context, this.#limiter);
+    this.#writer = new PlainWriter(this.#context, this.#limiter, () => this.#counter.invalidate());
+    this.queue = new PlainQueue(this.#context, deps.queue);
+    this.retentionRecords = new RetentionRecords(servers, keys.shared.retention());
+  }
+
+  /** The servers, for status and metrics. */
+  get servers(): ServersStatus {
+    return this.#context.servers;
+  }
+
+  /** Identifies the content of the servers; an emptied store gets a new id. Undefined before the store is open. */
+  get storeId(): string | undefined {
+    return this.#watch.storeId;
+  }
+
+  /** @throws {StoreError} STORE_UNUSABLE, also for keys of the packed layout; STORE_UNAVAILABLE; STORE_VERSION_UNKNOWN */
+  async open(): Promise<void> {
+    if (this.#closed.signal.aborted) throw new StoreError("STORE_NOT_OPEN", "the store is closed");
+    this.#opening ??= this.#open();
+    await this.#opening;
+  }
+
+  async #open(): Promise<void> {
+    try {
+      await this.#context.servers.open();
+      await this.#watch.start();
+      this.#isOpen = true;
+    } catch (error) {
+      this.#context.servers.close();
+      throw error;
+    }
+  }
+
+  close(): Promise<void> {
+    this.#closed.abort();
+    this.#closing ??= this.#close();
+    return this.#closing;
+  }
+
+  async #close(): Promise<void> {
+    await Promise.allSettled([this.#opening, ...this.#writes]);
+    if (this.#isOpen) await this.#watch.close();
+    this.#context.servers.close();
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.close();
+  }
+
+  /** Marks the store as the cluster's. @throws {StoreError} STORE_UNUSABLE when it is another cluster's; STORE_UNAVAILABLE */
+  async claim(): Promise<void> {
+    this.#assertOpen();
+    await this.#watch.claim();
+  }
+
+  configure(limits: StoreLimits): void {
+    this.#limiter.configure(limits);
+    this.#counter.invalidate();
+  }
+
+  write(fragments: readonly Fragment[]): Promise<readonly WriteFate[]> {
+    return this.#write(fragments, true);
+  }
+
+  async #write(fragments: readonly Fragment[], isLimited: boolean): Promise<readonly WriteFate[]> {
+    this.#assertOpen();
+    const written = this.#writer.write(fragments, isLimited);
+    this.#writes.add(written);
+    const fates = await written.finally(() => this.#writes.delete(written));
+    if (fates.some(({ status }) => status === "stored")) this.#watch.written();
+    return fates;
+  }
+
+  /** Always reads from the primary, whatever `ageMsMax` allows. */
+  async *read(request: ReadRequest): AsyncGenerator<ColumnSlice> {
+    this.#assertOpen();
+    const { now, options } = this.#context;
+    const losses = this.#watch.lossesIn(request, now() - options.retentionMs(request.hostId));
+    for await (const slice of readSlices(this.#context, request, losses)) {
+      this.#conflicts += slice.conflicts;
+      yield slice;
+    }
+  }
+
+  async *series(selector: SeriesSelector): AsyncGenerator<HostSeries> {
+    this.#assertOpen();
+    yield* selectSeries(this.#context, selector);
+  }
+
+  async metrics(selector: SeriesSelector): Promise<readonly MetricEntry[]> {
+    const tally = new MetricTally();
+    for await (const { series } of this.series(selector)) for (const one of series) tally.add(one, 1);
+    return tally.entries();
+  }
+
+  async latest(ids: readonly string[]): Promise<readonly HostLatest[]> {
+    this.#assertOpen();
+    const found: HostLatest[] = [];
+    for await (const host of mapHosts(ids, (hostId) => readLatest(this.#context, hostId))) found.push(host);
+    return found;
+  }
+
+  async hosts(request: HostsRequest): Promise<readonly HostEntry[]> {
+    this.#assertOpen();
+    const { limit } = request;
+    if (!Number.isInteger(limit) || limit < 1)
+      throw new RangeError(`expected a limit of at least 1, got ${limit}`);
+    const entries: HostEntry[] = [];
+    for await (const entry of mapHosts(hostIds(this.#context, request), (id) =>
+      readHostEntry(this.#context, id),
+    ))
+      if (entries.push(entry) === limit) break;
+    return entries;
+  }
+
+  async setMetadata(hostId: string, metadata: Readonly<Record<string, string>>): Promise<void> {
+    this.#assertOpen();
+    if (!isHostId(hostId))
+      throw new RangeError(
+        `expected a host id of letters, digits, '.', '_' and '-', got ${JSON.stringify(hostId)}`,
+      );
+    await writeMetadata(this.#context, hostId, metadata);
+    await this.#writer.list(hostId);
+    this.#counter.invalidate();
+  }
+
+  async trim(beforeMs: number): Promise<TrimResult> {
+    this.#assertOpen();
+    return await new PlainCleaner(this.#context, { signal: this.#closed.signal })
+      .trim(beforeMs)
+      .finally(() => this.#forgetSeries());
+  }
+
+  /** Runs {@link PlainCleaner}. @throws {StoreError} STORE_UNAVAILABLE when it is running already, or a server fails */
+  async clean(options: CleanOptions = {}): Promise<CleanResult> {
+    this.#assertOpen();
+    if (this.#isCleaning) throw new StoreError("STORE_UNAVAILABLE", "another cleaning is under way");
+    this.#isCleaning = true;
+    const signal = AbortSignal.any([this.#closed.signal, ...(options.signal ? [options.signal] : [])]);
+    try {
+      return await new PlainCleaner(this.#context, { ...options, signal }).clean();
+    } finally {
+      this.#isCleaning = false;
+      this.#forgetSeries();
+    }
+  }
+
+  /** The plain layout is never packed. */
+  async pack(): Promise<PackResult> {
+    this.#assertOpen();
+    return { blocks: 0, bytesBefore: 0, bytesAfter: 0 };
+  }
+
+  async *partitions(): AsyncGenerator<Partition> {
+    this.#assertOpen();
+    const endMs = Number.POSITIVE_INFINITY;
+    for await (const hostId of hostIds(this.#context)) {
+      for (let startMs = Number.NEGATIVE_INFINITY; ; ) {
+        const [firstMs] = await readIndex(this.#context, hostId, { startMs, endMs }, 1);
+        if (firstMs === undefined) break;
+        const blockStartMs = blockStart(hostId, firstMs);
+        yield { hostId, blockStartMs };
+        startMs = blockStartMs + blockMs;
+      }
+    }
+  }
+
+  async *exportPartition({ hostId, blockStartMs }: Partition): AsyncGenerator<Fragment> {
+    this.#assertOpen();
+    const request = { hostId, startMs: blockStartMs, endMs: blockStartMs + blockMs - 1 };
+    let problem: string | undefined;
+    for await (const { timestampMs, reports, missing } of readReports(this.#context, request)) {
+      problem ??= missing[0];
+      for (const bytes of reports) {
+        const { high, low } = murmur3(bytes);
+        yield { hostId, timestampMs, idHigh: high, idLow: low, bytes };
+      }
+    }
+    if (problem !== undefined) throw new StoreError("STORE_CORRUPT", problem);
+  }
+
+  async importPartition(partition: Partition, fragments: AsyncIterable<Fragment>): Promise<ImportReceipt> {
+    const count = await importPartition(partition, fragments, (batch) => this.#write(batch, false));
+    return { fragments: count, durability: this.durability };
+  }
+
+  /** Returns within about a second, with the last known figures if the servers do not respond. */
+  async stats(): Promise<StoreStats> {
+    this.#assertOpen();
+    const counted = Promise.race([this.#counter.refresh(), delay(countMsMax, undefined, { ref: false })]);
+    const [ofServers] = await Promise.all([this.#watch.stats(), counted]);
+    const warnings = this.servers.facts().flatMap(warningsOf);
+    return { ...this.#counter.counts, ...ofServers, conflicts: this.#conflicts, warnings };
+  }
+
+  /** Returns the health of each primary; empty while the store is not open. */
+  async health(): Promise<readonly ServerHealth[]> {
+    return this.#isOpen && !this.#closed.signal.aborted ? await this.#watch.health() : [];
+  }
+
+  #forgetSeries(): void {
+    this.#limiter.clear();
+    this.#counter.invalidate();
+  }
+
+  #assertOpen(): void {
+    if (!this.#isOpen || this.#closed.signal.aborted)
+      throw new StoreError("STORE_NOT_OPEN", "the store is not open");
+  }
+}

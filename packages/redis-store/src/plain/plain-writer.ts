@@ -1,0 +1,182 @@
+import {
+  decodeSamples,
+  type Fragment,
+  fragmentId,
+  type LatestSample,
+  type Sample,
+  StoreError,
+  seriesKey,
+  type WriteFate,
+} from "@mon/store";
+import { isHostId } from "../keys/key-space.ts";
+import type { Command } from "../servers/server-commands.ts";
+import { ServerError } from "../servers/server-error.ts";
+import { clocksDiffer, olderThanRetention } from "../write/fates.ts";
+import type { PlainContext } from "./context.ts";
+import { expiryOf } from "./expiry.ts";
+import { lastValueCommands } from "./last-values.ts";
+import { sampleToJson } from "./sample-json.ts";
+import { addToIndexScript, setDataScript, setLastSeenScript } from "./scripts.ts";
+import type { SeriesLimiter } from "./series-limiter.ts";
+
+/** A fragment that is to be stored. */
+interface Report {
+  /** Its position in the call of `write`. */
+  readonly place: number;
+  readonly fragment: Fragment;
+  readonly samples: readonly Sample[];
+  readonly refusedSamples: readonly number[];
+}
+
+/** Writes reports: those of one host in one pipeline. Every command is idempotent, so a failed write is simply repeated. */
+export class PlainWriter {
+  readonly #context: PlainContext;
+  readonly #limiter: SeriesLimiter;
+  readonly #onNewSeries: () => void;
+  /** Hosts that this writer has added to the list of hosts. */
+  readonly #listed = new Set<string>();
+
+  constructor(context: PlainContext, limiter: SeriesLimiter, onNewSeries: () => void) {
+    this.#context = context;
+    this.#limiter = limiter;
+    this.#onNewSeries = onNewSeries;
+  }
+
+  /** @param isLimited - whether the hosts' limits of series apply */
+  async write(fragments: readonly Fragment[], isLimited: boolean): Promise<WriteFate[]> {
+    const fates = new Array<WriteFate>(fragments.length);
+    const byHost = Map.groupBy(fragments.keys(), (place) => fragments[place]!.hostId);
+    await Promise.all(
+      Array.from(byHost, async ([hostId, places]) => {
+        try {
+          const admit = await this.#admitter(hostId, isLimited);
+          const reports: Report[] = [];
+          for (const place of places) {
+            const result = admit(fragments[place]!, place);
+            if ("status" in result) fates[place] = result;
+            else reports.push(result);
+          }
+          if (reports.length === 0) return;
+          for (const [i, fate] of (await this.#store(hostId, reports)).entries())
+            fates[reports[i]!.place] = fate;
+        } catch (error) {
+          for (const place of places) fates[place] ??= retryAfter(error);
+        }
+      }),
+    );
+    return fates;
+  }
+
+  /** Returns a function that decides what is stored of each fragment of a host. */
+  async #admitter(
+    hostId: string,
+    isLimited: boolean,
+  ): Promise<(fragment: Fragment, place: number) => Report | WriteFate> {
+    if (!isHostId(hostId)) return () => ({ status: "rejected", reason: "the host id is not valid" });
+    const catalogue = await this.#limiter.catalogueWith(hostId);
+    const keepFromMs = this.#context.now() - this.#context.options.retentionMs(hostId);
+    return (given, place) => {
+      try {
+        if (given.timestampMs < keepFromMs) return olderThanRetention(given.timestampMs, keepFromMs);
+        if (!isLimited) catalogue.observe(given);
+        const { fragment, refusedSamples } = isLimited
+          ? catalogue.admit(given)
+          : { fragment: given, refusedSamples: [] };
+        if (fragment === undefined)
+          return { status: "rejected", reason: catalogue.limitReason, refusedSamples };
+        return { place, fragment, samples: decodeSamples(fragment.bytes), refusedSamples };
+      } catch (error) {
+        // The bytes or the timestamp are invalid.
+        return { status: "rejected", reason: error instanceof Error ? error.message : String(error) };
+      }
+    };
+  }
+
+  async #store(hostId: string, reports: readonly Report[]): Promise<WriteFate[]> {
+    const { servers, keys, options } = this.#context;
+    const retentionMs = options.retentionMs(hostId);
+    const timestamps = reports.map(({ fragment }) => fragment.timestampMs);
+    const newestMs = timestamps.reduce((a, b) => Math.max(a, b));
+    const hostExpiryMs = expiryOf(newestMs, options.hostRetentionMs(hostId));
+    const indexEntries = timestamps.flatMap((timestampMs) => [
+      timestampMs,
+      keys.metrics(hostId, timestampMs),
+    ]);
+    const data = reports.map(({ fragment, samples }): Command => {
+      const key = keys.metrics(hostId, fragment.timestampMs);
+      const json = JSON.stringify(samples.map(sampleToJson));
+      return [
+        "EVAL",
+        setDataScript,
+        1,
+        key,
+        expiryOf(fragment.timestampMs, retentionMs),
+        json,
+        fragmentId(fragment),
+      ];
+    });
+    const commands: Command[] = [
+      ...data,
+      ["EVAL", addToIndexScript, 1, keys.index(hostId), expiryOf(newestMs, retentionMs), ...indexEntries],
+      ["EVAL", setLastSeenScript, 1, keys.host(hostId), hostExpiryMs, newestMs],
+      ...lastValueCommands(keys.latest(hostId), newestSamples(reports), hostExpiryMs),
+    ];
+    const [{ replies, copies }] = await Promise.all([
+      servers.writes.run(hostId, commands, { copies: options.copies }),
+      this.list(hostId),
+    ]);
+    if (replies.slice(data.length).some((added) => Number(added) > 0)) this.#onNewSeries();
+    return reports.map(({ refusedSamples }, i) =>
+      replies[i] === 0
+        ? clocksDiffer
+        : {
+            status: "stored",
+            durability: "process",
+            copies,
+            ...(refusedSamples.length > 0 && { refusedSamples }),
+          },
+    );
+  }
+
+  /**
+   * Adds a host to the list of hosts. It is added with every write, which restores a list that was lost. Only the first time
+   * has to succeed: in a cluster the list is on one server, and hosts on the others can report while that one is away.
+   */
+  async list(hostId: string): Promise<void> {
+    const { servers, keys, options } = this.#context;
+    const isListed = this.#listed.has(hostId);
+    const copies = isListed ? 1 : options.copies;
+    try {
+      await servers.writes.run(keys.hostList, [["ZADD", keys.hostList, 0, hostId]], { copies });
+    } catch (error) {
+      if (!isListed) throw error;
+    }
+    if (this.#listed.size >= options.rememberedHosts) this.#listed.clear();
+    this.#listed.add(hostId);
+  }
+}
+
+/** Returns the result of a write that Redis has failed. Rethrows any other error. */
+export function retryAfter(error: unknown): WriteFate {
+  if (!(error instanceof StoreError)) throw error;
+  return {
+    status: "retry",
+    reason: error.message,
+    retryDelayMs: error instanceof ServerError ? error.retryDelayMs : 1_000,
+  };
+}
+
+/** Returns the samples of reports, without those that a newer sample of the same series and kind replaces. */
+function newestSamples(reports: readonly Report[]): LatestSample[] {
+  const newestMs = new Map<string, number>();
+  return reports
+    .toSorted((a, b) => b.fragment.timestampMs - a.fragment.timestampMs)
+    .flatMap(({ fragment: { timestampMs }, samples }) =>
+      samples.flatMap((sample) => {
+        const key = `${sample.kind} ${seriesKey(sample)}`;
+        if ((newestMs.get(key) ?? timestampMs) > timestampMs) return [];
+        newestMs.set(key, timestampMs);
+        return { ...sample, timestampMs };
+      }),
+    );
+}

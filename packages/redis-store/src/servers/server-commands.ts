@@ -1,0 +1,68 @@
+import { CommandWriter } from "../wire/command-writer.ts";
+import { type Reply, ReplyError } from "../wire/reply.ts";
+import { ServerError } from "./server-error.ts";
+import type { CallOptions, Primary, ReadOutcome, Servers, SlotBatch, SlotOutcome } from "./servers.ts";
+import { slotOf } from "./slot.ts";
+
+/** A Redis command with its arguments. */
+export type Command = readonly [name: string, ...args: (string | number | Buffer)[]];
+
+/** A primary and the slots that it serves. */
+export type PrimarySlots = Omit<Primary, "call">;
+
+/**
+ * Runs commands on the primary that owns a hash tag. The parts that both layouts share need nothing else of a connection.
+ *
+ * Replies are strings, numbers, null, or arrays of these. `send` and `read` throw a {@link ServerError} when the server cannot be
+ * reached or rejects any of the commands.
+ */
+export interface ServerCommands {
+  primaries(): readonly PrimarySlots[];
+  /** Uses the connection for writes. */
+  send(tag: string, commands: readonly Command[], options?: CallOptions): Promise<readonly unknown[]>;
+  /** Uses the connection for reads. */
+  read(tag: string, commands: readonly Command[], options?: CallOptions): Promise<readonly unknown[]>;
+  /** The event `changed` means that a connection or a primary has been replaced. */
+  on(event: "changed", listener: () => void): unknown;
+  off(event: "changed", listener: () => void): unknown;
+}
+
+/** Returns the {@link ServerCommands} of the packed layout's connections. */
+export function commandsOf(servers: Servers): ServerCommands {
+  return {
+    primaries: () => servers.primaries(),
+    send: async (tag, commands, options) => repliesOf(await servers.send([batchOf(tag, commands)], options)),
+    read: async (tag, commands, options) => repliesOf(await servers.read([batchOf(tag, commands)], options)),
+    on: (event, listener) => servers.on(event, listener),
+    off: (event, listener) => servers.off(event, listener),
+  };
+}
+
+function batchOf(tag: string, commands: readonly Command[]): SlotBatch {
+  const writer = new CommandWriter();
+  for (const command of commands) {
+    writer.begin(command.length);
+    for (const part of command) writer.bytes(Buffer.isBuffer(part) ? part : Buffer.from(String(part)));
+  }
+  return { slot: slotOf(tag), commands: writer.take(), count: commands.length };
+}
+
+function repliesOf([outcome]: readonly (SlotOutcome | ReadOutcome)[]): unknown[] {
+  if (outcome!.error !== undefined) throw outcome!.error;
+  return outcome!.replies.map(decoded);
+}
+
+function decoded(reply: Reply): unknown {
+  if (reply instanceof ReplyError) {
+    const facts = { fault: "unexpected", isRetryable: true, isInDoubt: true, retryDelayMs: 1_000 } as const;
+    throw new ServerError("STORE_UNAVAILABLE", `redis rejected a command: ${reply.message}`, facts);
+  }
+  if (reply instanceof Uint8Array) return Buffer.from(reply).toString();
+  return Array.isArray(reply) ? reply.map(decoded) : reply;
+}
+
+/** Converts a reply that alternates names and values, as that of HGETALL does, to pairs. */
+export function pairsOf(reply: unknown): [name: string, value: string][] {
+  const list = reply as readonly string[];
+  return Array.from({ length: list.length / 2 }, (_, i) => [list[2 * i]!, list[2 * i + 1]!]);
+}

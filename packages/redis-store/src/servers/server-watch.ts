@@ -1,0 +1,149 @@
+import { randomBytes } from "node:crypto";
+import type { StoreStats, TimeRange } from "@mon/store";
+import type { KeySpace } from "../keys/key-space.ts";
+import { type ServerHealth, ServerHealthWatch } from "../upkeep/server-health.ts";
+import type { ServerCommands } from "./server-commands.ts";
+import { slotOf } from "./slot.ts";
+import { type RedisLayout, StoreMarks, type StoreMarksReport } from "./store-marks.ts";
+import { describeGap, type LastWrites, touches, WriteMarks } from "./write-marks.ts";
+
+/** Logs what the store notices by itself; pino's loggers fit. */
+export interface RedisStoreLogger {
+  warn(facts: object, message: string): void;
+}
+
+/** What a store of either layout needs to detect that its servers have lost data, or belong to another cluster. */
+export interface ServerWatchDeps {
+  /** The clock, milliseconds since the Unix epoch. */
+  readonly now: () => number;
+  readonly logger?: RedisStoreLogger;
+  /**
+   * The name of the cluster of brokers whose store it is, empty while there is none; by default there is never one. A store of
+   * another cluster is refused, one without a cluster is claimed for this one. Call the store's `claim` when the name changes.
+   */
+  readonly cluster?: () => string;
+  /**
+   * Some primaries have come back without the data they had (R27). The store goes on: hosts are made known again as they are
+   * written to.
+   */
+  readonly onEmptied?: (report: StoreMarksReport) => void;
+  /** The store's `storeId` as the previous process knew it. If it has changed, the data is gone as well. */
+  readonly lastStoreId?: string | undefined;
+  /** The last value that `onLastWrites` gave to the process before this one: shows what servers have lost meanwhile. */
+  readonly lastWrites?: LastWrites | undefined;
+  /** Called with the time of this process's last write, once a second while it writes, and before it closes. */
+  readonly onLastWrites?: (last: LastWrites) => void;
+}
+
+/** The store that is watched. */
+export interface WatchedStore {
+  readonly servers: ServerCommands;
+  readonly keys: Pick<KeySpace, "mark" | "written" | "gaps" | "probe">;
+  readonly layout: RedisLayout;
+  /** Servers that must have a write before it is acknowledged. */
+  readonly copies: number;
+}
+
+/** The most reports of emptied servers that are kept. */
+const emptiedMax = 20;
+
+/** Watches the servers of a store: whose data they hold, whether they accept writes, and whether they have lost data. */
+export class ServerWatch {
+  readonly #servers: ServerCommands;
+  readonly #deps: ServerWatchDeps;
+  readonly #marks: StoreMarks;
+  readonly #writeMarks: WriteMarks;
+  readonly #health: ServerHealthWatch;
+  readonly #emptied: string[] = [];
+
+  constructor({ servers, keys, layout, copies }: WatchedStore, deps: ServerWatchDeps) {
+    this.#servers = servers;
+    this.#deps = deps;
+    this.#marks = new StoreMarks({
+      servers,
+      layout,
+      keyOf: (tag) => keys.mark(tag),
+      newStoreId: () => randomBytes(8).toString("hex"),
+      cluster: deps.cluster ?? (() => ""),
+      onEmptied: (report) => {
+        this.#noteEmptied(report.emptied);
+        deps.onEmptied?.(report);
+      },
+    });
+    this.#writeMarks = new WriteMarks({
+      servers,
+      marksKey: (tag) => keys.written(tag),
+      gapsKey: (tag) => keys.gaps(tag),
+      now: deps.now,
+      last: deps.lastWrites,
+      onMarked: deps.onLastWrites ?? (() => {}),
+      onGap: (gap) => deps.logger?.warn({ server: gap.server }, describeGap(gap)),
+    });
+    this.#health = new ServerHealthWatch({ servers, keys, copies });
+  }
+
+  /** @throws {StoreError} as {@link StoreMarks.start} does */
+  async start(): Promise<void> {
+    const { store } = await this.#marks.start();
+    const { lastStoreId = store } = this.#deps;
+    if (store !== lastStoreId) this.#noteEmptied(this.#servers.primaries().map(({ name }) => name));
+    await this.#writeMarks.start();
+  }
+
+  /** Records the time of the last write, and stops watching. */
+  async close(): Promise<void> {
+    await this.#writeMarks.look();
+    this.#writeMarks.close();
+    this.#marks.close();
+  }
+
+  /** Identifies the content of the servers; undefined before {@link start}. */
+  get storeId(): string | undefined {
+    return this.#marks.store;
+  }
+
+  /** Marks the store as the cluster's. @throws {StoreError} as {@link StoreMarks.look} does */
+  async claim(): Promise<void> {
+    // A check that was already running may not have known the cluster's name.
+    await this.#marks.look();
+    await this.#marks.look();
+  }
+
+  /** Records that a write was acknowledged. */
+  written(): void {
+    this.#writeMarks.written();
+  }
+
+  /** Describes the losses that may affect a range of a host, except those that ended before `keptFromMs`. */
+  lossesIn(request: TimeRange & { readonly hostId: string }, keptFromMs: number): string[] {
+    return this.#writeMarks.gaps
+      .filter((gap) => gap.endMs >= keptFromMs && touches(gap, slotOf(request.hostId), request))
+      .map(describeGap);
+  }
+
+  health(): Promise<readonly ServerHealth[]> {
+    return this.#health.look();
+  }
+
+  /** Returns the part of a store's statistics that is about its servers, within about a second. */
+  async stats(): Promise<Pick<StoreStats, "bytes" | "damage" | "unavailable">> {
+    const primaries = await this.#health.look();
+    const problems = primaries.flatMap(({ problem }) => problem ?? []);
+    const isDown = primaries.length > 0 && problems.length === primaries.length;
+    const lost = [...this.#emptied, ...this.#writeMarks.gaps.map(describeGap)];
+    return {
+      bytes: primaries.reduce((sum, { usedBytes }) => sum + usedBytes, 0),
+      damage: isDown ? lost : [...problems, ...lost],
+      ...(isDown && { unavailable: problems.join("; ") }),
+    };
+  }
+
+  #noteEmptied(names: readonly string[]): void {
+    for (const name of names) {
+      const message = `redis at ${name} came back without the data it had`;
+      this.#emptied.push(message);
+      if (this.#emptied.length > emptiedMax) this.#emptied.shift();
+      this.#deps.logger?.warn({ server: name }, message);
+    }
+  }
+}

@@ -1,0 +1,50 @@
+import { blockStart, type Fragment, type Partition, StoreError, type WriteFate } from "@mon/store";
+import { isOlderThanRetention } from "./fates.ts";
+
+/** Fragments that an import writes at once, and their bytes. */
+const importFragments = 500;
+const importBytes = 1 << 20;
+
+/**
+ * Writes the fragments of a partition in batches, and returns their number.
+ *
+ * @param write - writes regardless of the host's limit of series
+ * @throws {StoreError} STORE_FRAGMENT_INVALID, STORE_UNAVAILABLE
+ */
+export async function importPartition(
+  partition: Partition,
+  fragments: AsyncIterable<Fragment>,
+  write: (fragments: readonly Fragment[]) => Promise<readonly WriteFate[]>,
+): Promise<number> {
+  const pending: Fragment[] = [];
+  let pendingBytes = 0;
+  let count = 0;
+  for await (const fragment of fragments) {
+    assertBelongs(fragment, partition);
+    pending.push(fragment);
+    pendingBytes += fragment.bytes.length;
+    count++;
+    if (pending.length < importFragments && pendingBytes < importBytes) continue;
+    assertStored(await write(pending.splice(0)));
+    pendingBytes = 0;
+  }
+  assertStored(await write(pending));
+  return count;
+}
+
+function assertBelongs(fragment: Fragment, { hostId, blockStartMs }: Partition): void {
+  if (fragment.hostId === hostId && blockStart(hostId, fragment.timestampMs) === blockStartMs) return;
+  throw new StoreError(
+    "STORE_FRAGMENT_INVALID",
+    `the fragment of ${fragment.hostId} at ${fragment.timestampMs} is not in the block of ${hostId} at ${blockStartMs}`,
+  );
+}
+
+function assertStored(fates: readonly WriteFate[]): void {
+  for (const fate of fates) {
+    // What is too old by the time that it comes would be gone as soon as it was there.
+    if (fate.status === "stored" || isOlderThanRetention(fate)) continue;
+    const code = fate.status === "retry" ? "STORE_UNAVAILABLE" : "STORE_FRAGMENT_INVALID";
+    throw new StoreError(code, `the partition could not be stored: ${fate.reason}`);
+  }
+}
