@@ -61,6 +61,7 @@ describe("the broker's configuration", () => {
             servername: undefined,
           },
           prefix: "monitor",
+          layout: "packed",
           bucketMs: 3_600_000,
           connectionsPerNode: 1,
           commandTimeoutMs: 5_000,

@@ -8,7 +8,8 @@ const anyUrl = /^[a-z]+:\/\//i;
 /**
  * The configuration that a broker would have with another store.
  *
- * @param spec - `level`, `redis://host:port/database` or `rediss://…`, or the path of a configuration file
+ * @param spec - `level`, `redis://host:port/database` or `rediss://…`, optionally followed by `?layout=plain` or `?layout=packed`,
+ * or the path of a configuration file
  * @throws {ConfigError} when it names none
  */
 export function configWithStore(config: BrokerConfig, spec: string): BrokerConfig {
@@ -20,21 +21,40 @@ export function configWithStore(config: BrokerConfig, spec: string): BrokerConfi
 /** What the configuration file has to say for the broker to be with that store. */
 export function configTextOf(spec: string): string {
   if (spec === "level") return "store:\n  kind: level\n";
-  if (anyUrl.test(spec)) return `store:\n  kind: redis\n  redis:\n    url: ${spec}\n`;
-  return `# store: as in ${spec}\n`;
+  if (!anyUrl.test(spec)) return `# store: as in ${spec}\n`;
+  const lines = Object.entries(redisSettingsOf(spec)).map(([name, value]) => `    ${name}: ${value}\n`);
+  return `store:\n  kind: redis\n  redis:\n${lines.join("")}`;
 }
 
 /** The same within a sentence. */
 export function configPhraseOf(spec: string): string {
   if (spec === "level") return "store.kind to level";
-  if (anyUrl.test(spec)) return `store.kind to redis and store.redis.url to ${spec}`;
-  return `store as in ${spec}`;
+  if (!anyUrl.test(spec)) return `store as in ${spec}`;
+  const phrases = Object.entries(redisSettingsOf(spec)).map(
+    ([name, value]) => `store.redis.${name} to ${value}`,
+  );
+  return ["store.kind to redis", ...phrases].join(" and ");
 }
 
-function withRedis(config: BrokerConfig, url: string): BrokerConfig {
-  // Says what is wrong with the address, if something is.
-  loaded(config, { set: ["store.kind=redis", `store.redis.url=${url}`] });
-  const redis = { ...config.store.redis, url, sentinels: undefined, masterName: undefined, nodes: undefined };
+/** Returns the keys of `store.redis` that a URL sets. */
+function redisSettingsOf(spec: string): { readonly url: string; readonly layout?: string } {
+  const [url = spec, layout] = spec.split("?layout=");
+  return layout === undefined ? { url } : { url, layout };
+}
+
+function withRedis(config: BrokerConfig, spec: string): BrokerConfig {
+  const { url, layout: name = config.store.redis.layout ?? "packed" } = redisSettingsOf(spec);
+  // Says what is wrong with the address or the layout, if something is.
+  const set = ["store.kind=redis", `store.redis.url=${url}`, `store.redis.layout=${name}`];
+  const { layout = "packed" } = loaded(config, { set }).config.store.redis;
+  const redis = {
+    ...config.store.redis,
+    url,
+    layout,
+    sentinels: undefined,
+    masterName: undefined,
+    nodes: undefined,
+  };
   return { ...config, store: { ...config.store, kind: "redis", redis } };
 }
 

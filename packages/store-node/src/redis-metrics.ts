@@ -16,7 +16,12 @@ export function addRedisMetrics(registry: Registry, redis: InUse): void {
 }
 
 function addCacheMetrics(registry: Registry, redis: InUse): void {
-  const use = (): CacheUse => redis()?.store.current?.reducedCacheUse ?? { lookups: 0, hits: 0, bytes: 0 };
+  const use = (): CacheUse => {
+    const store = redis()?.store.current;
+    return store !== undefined && "reducedCacheUse" in store
+      ? store.reducedCacheUse
+      : { lookups: 0, hits: 0, bytes: 0 };
+  };
   const lookups = "Columns of closed blocks that queries needed for their windows.";
   addCounter(registry, "mon_redis_cache_lookups_total", lookups, () => use().lookups);
   const hits = "Those of them whose result was known from an earlier query.";

@@ -26,11 +26,12 @@ export function redisServersOptions(redis: RedisConfig): ServersOptions {
 }
 
 /** Where it is, for people, and the same however the URL says that it is the first database. */
-export function redisLocation({ url, sentinels, masterName, nodes, prefix }: RedisConfig): string {
+export function redisLocation({ url, sentinels, masterName, nodes, prefix, layout }: RedisConfig): string {
   const where =
     url?.replace(/\/0?$/, "") ??
     (nodes === undefined ? `sentinels ${sentinels}, ${masterName}` : `cluster ${nodes}`);
-  return prefix === "monitor" ? where : `${where}, keys ${prefix}:`;
+  const place = prefix === "monitor" ? where : `${where}, keys ${prefix}:`;
+  return layout === "plain" ? `${place}, plain layout` : place;
 }
 
 function addresses(text: string): string[] {

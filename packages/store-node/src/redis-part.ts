@@ -1,7 +1,7 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { defaultFailureDetectorOptions } from "@mon/cluster";
 import type { BrokerConfig } from "@mon/config";
-import type { RedisStore, Servers } from "@mon/redis-store";
+import type { PlainRedisStore, RedisStore, ServersStatus } from "@mon/redis-store";
 import type { Logger } from "@mon/runtime";
 import { type ChunkVersion, type Partition, StoreError } from "@mon/store";
 import { Cleaning, type CleaningCounters } from "./cleaning.ts";
@@ -13,6 +13,9 @@ import { longestRetentionMs, Retention } from "./retention.ts";
 import { limitsOf } from "./series-limits.ts";
 import { StoreIdFile } from "./store-id-file.ts";
 import type { KeptStore } from "./upkeep.ts";
+
+/** A store in Redis, of either layout. */
+export type AnyRedisStore = RedisStore | PlainRedisStore;
 
 /** What a Redis store needs, its configuration apart. */
 export interface RedisPartDeps {
@@ -36,7 +39,7 @@ export interface RedisStoreUse {
 
 /** The Redis that a broker keeps its data in, for those parts of it that know that it is one. */
 export class RedisPart {
-  readonly store: ReconnectingStore<RedisStore>;
+  readonly store: ReconnectingStore<AnyRedisStore>;
   readonly retention: Retention;
   readonly grace: GracePeriod;
   /** Where it is, for people. */
@@ -72,13 +75,14 @@ export class RedisPart {
     const changed = (): void => this.#use?.changed();
     const last = new StoreIdFile(config.dataDir, this.location, logger);
     let isClosing = false;
-    this.store = new ReconnectingStore({
+    this.store = new ReconnectingStore<AnyRedisStore>({
       kind: "redis",
       durability: "process",
       create: async () => {
         // Brokers with another store do not load it.
-        const { RedisStore } = await import("@mon/redis-store");
-        return new RedisStore({
+        const { PlainRedisStore, RedisStore } = await import("@mon/redis-store");
+        const Store = redis.layout === "plain" ? PlainRedisStore : RedisStore;
+        return new Store({
           ...{ servers, now, logger, cluster, chunkVersion, owns, options },
           queue: { ttlMs: () => this.retention.queueMs },
           onEmptied: changed,
@@ -169,7 +173,7 @@ export class RedisPart {
 }
 
 /** Says when a server that takes writes goes away, and when it, or the one in its place, is there. */
-function tellOf(servers: Servers, logger: Logger): void {
+function tellOf(servers: ServersStatus, logger: Logger): void {
   const writers = () => servers.use().filter(({ purpose }) => purpose === "write");
   const areThere = new Map(writers().map(({ name, connections }) => [name, connections > 0]));
   servers.on("changed", () => {
@@ -185,7 +189,7 @@ function tellOf(servers: Servers, logger: Logger): void {
 }
 
 /** Says at the start what an operator should see to; never rejects, as {@link RedisStore.stats} does not while it is open. */
-async function warn(store: RedisStore, logger: Logger): Promise<void> {
+async function warn(store: AnyRedisStore, logger: Logger): Promise<void> {
   const { warnings = [], unavailable, damage } = await store.stats();
   for (const warning of [...warnings, ...damage, ...(unavailable === undefined ? [] : [unavailable])])
     logger.warn({ store: "redis" }, warning);

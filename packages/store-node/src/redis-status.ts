@@ -1,10 +1,11 @@
 import type { MessageInitShape } from "@bufbuild/protobuf";
 import type { StoreServerSchema } from "@mon/proto";
-import type { RedisStore, ServerFacts } from "@mon/redis-store";
+import type { ServerFacts } from "@mon/redis-store";
+import type { AnyRedisStore } from "./redis-part.ts";
 
 /** How each primary of an open store is, as `monctl status` and the page show it. */
 export async function redisServers(
-  store: RedisStore | undefined,
+  store: AnyRedisStore | undefined,
 ): Promise<MessageInitShape<typeof StoreServerSchema>[]> {
   const { servers } = store ?? {};
   if (store === undefined || servers === undefined) return [];

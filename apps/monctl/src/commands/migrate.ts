@@ -1,6 +1,6 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { MigrationPhase, type MigrationStatus } from "@mon/proto";
-import type { Command } from "commander";
+import { type Command, Option } from "commander";
 import { type Choose, type Context, commonFormats, showOnce } from "../context.ts";
 import { MonctlError } from "../errors.ts";
 import { examples } from "../help.ts";
@@ -13,6 +13,7 @@ import type { View } from "../view.ts";
 
 interface StartOptions {
   to: string;
+  layout?: string;
   rate?: string;
   oldestFirst?: boolean;
   detach?: boolean;
@@ -56,6 +57,12 @@ function addStart(migrate: Command, choose: Choose): void {
       "redis://host:port/database, level for the broker's own directory, or the path, on the broker's machine, of a " +
         "configuration file with that store",
     )
+    .addOption(
+      new Option(
+        "--layout <layout>",
+        "layout of the Redis that --to names by URL (default: as the broker is configured)",
+      ).choices(["packed", "plain"]),
+    )
     .option("--rate <bytes>", "most bytes copied in a second, as 20MB/s (default: no limit)")
     .option("--oldest-first", "copy the oldest data first (default: the newest)")
     .option("--detach", "do not wait for the end")
@@ -63,16 +70,18 @@ function addStart(migrate: Command, choose: Choose): void {
       "after",
       examples(
         "monctl migrate --to redis://127.0.0.1:6379",
+        "monctl migrate --to redis://127.0.0.1:6379/1 --layout plain",
         "monctl migrate --to level --rate 5MB/s --detach",
         "monctl migrate --to redis://127.0.0.1:6379 --json",
       ),
     )
     .action((options: StartOptions) =>
       choose(commonFormats, async (context) => {
+        const to = targetOf(options);
         const { admin, call } = await context.broker();
         const { migration } = await admin.startMigration(
           {
-            to: options.to,
+            to,
             bytesPerSecondMax: BigInt(options.rate === undefined ? 0 : parseRate(options.rate)),
             oldestFirst: options.oldestFirst ?? false,
           },
@@ -83,6 +92,15 @@ function addStart(migrate: Command, choose: Choose): void {
         return hasFailed(last) ? 1 : 0;
       }),
     );
+}
+
+function targetOf({ to, layout }: StartOptions): string {
+  if (layout === undefined) return to;
+  if (/^rediss?:\/\//i.test(to)) return `${to}?layout=${layout}`;
+  throw new MonctlError(
+    "MONCTL_USAGE",
+    `--layout needs a redis:// URL in --to, got ${to}: in a file, set store.redis.layout`,
+  );
 }
 
 function addStatus(migrate: Command, choose: Choose): void {

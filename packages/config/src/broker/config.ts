@@ -146,6 +146,8 @@ export interface BrokerConfig {
         readonly servername: string | undefined;
       };
       readonly prefix: string;
+      /** The schema always sets it; absent means `packed`. */
+      readonly layout?: "packed" | "plain";
       /** Divides an hour. */
       readonly bucketMs: number;
       readonly connectionsPerNode: number;

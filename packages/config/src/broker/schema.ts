@@ -449,16 +449,23 @@ export const brokerSchema: Schema<BrokerConfig> = defineSchema<BrokerConfig>({
             description: "Prefix of all keys. Another prefix is another store on the same servers.",
           },
         ),
+        layout: key(oneOf("packed", "plain"), {
+          default: "packed",
+          restart: true,
+          description:
+            "`packed` is compact and fast; `plain` is JSON that other programs can read. `monctl migrate` moves data from one to the other.",
+        }),
         bucketMs: key(duration({ min: 1, max: hour }), {
           default: hour,
           restart: true,
           description:
-            "Reports of a host in this time share a key; must divide an hour. 1 ms makes a key for each instant, which takes more memory and CPU.",
+            "Reports of a host in this time share a key; must divide an hour. 1 ms makes a key for each instant, which takes more memory and CPU. Packed layout only.",
         }),
         connectionsPerNode: key(integer({ min: 1, max: 64 }), {
           default: 1,
           restart: true,
-          description: "Connections to each server for writes, and as many for reads.",
+          description:
+            "Connections to each server for writes, and as many for reads. The plain layout always has one of each.",
         }),
         commandTimeoutMs: key(duration({ min: 2 * second, max: 10 * minute }), {
           default: 5 * second,
