@@ -1,9 +1,9 @@
 import { blockMs, type Kind } from "@mon/store";
-import { ByteWriter, writeColumn } from "@mon/store/driver";
 import { firstFrom } from "../chunks/block-walk.ts";
 import { HostBlocks } from "../host-blocks.ts";
-import { checksumBytes, type SegmentInfo, windowOf } from "./format.ts";
-import { memoryOf, type Page, type Samples, TimeSet } from "./page.ts";
+import { type SegmentInfo, windowOf } from "./format.ts";
+import { type Samples, TimeSet } from "./page.ts";
+import { PageTable } from "./page-table.ts";
 import { SegmentWriter } from "./segment-writer.ts";
 import { PartNumbers, type SeriesPart } from "./series-parts.ts";
 
@@ -13,17 +13,6 @@ export interface SegmentOutput {
   /** A number that no other job has. It starts the names of the files. */
   readonly job: number;
   readonly windowHours: number;
-}
-
-/** The pages of one window, in the order in which they were added. */
-interface PageTable {
-  readonly shapes: number[];
-  readonly targets: number[];
-  readonly kinds: Kind[];
-  readonly times: TimeSet[];
-  /** The values of a page end here in `bodies`. */
-  readonly ends: number[];
-  readonly bodies: ByteWriter;
 }
 
 /** The part of a series' samples that lies in one block. */
@@ -65,21 +54,18 @@ export class SegmentBuilder {
   add(shape: number, target: number, kind: Kind, { timestampsMs, values, flags }: Samples): void {
     for (const { from, to, times, table } of this.#cutsOf(this.targets.parts[target]!.name, timestampsMs)) {
       const isWhole = to - from === values.length;
-      writeColumn(
-        table.bodies,
+      table.add(
+        shape,
+        target,
+        kind,
+        times,
         isWhole ? values : values.subarray(from, to),
         flags?.subarray(from, to),
-        "fast",
       );
-      table.shapes.push(shape);
-      table.targets.push(target);
-      table.kinds.push(kind);
-      table.times.push(times);
-      table.ends.push(table.bodies.length);
     }
   }
 
-  /** Writes one segment for each window that has samples. */
+  /** Writes one segment for each window that has samples. The builder cannot be used afterwards. */
   write(): SegmentInfo[] {
     const shapeRanks = this.shapes.ranks();
     const targetRanks = this.targets.ranks();
@@ -107,7 +93,7 @@ export class SegmentBuilder {
     const { startHour } = windowOf(blockStartMs, this.#output.windowHours);
     let table = this.#tables.get(startHour);
     if (table === undefined) {
-      table = { shapes: [], targets: [], kinds: [], times: [], ends: [], bodies: new ByteWriter() };
+      table = new PageTable();
       this.#tables.set(startHour, table);
     }
     return table;
@@ -115,17 +101,14 @@ export class SegmentBuilder {
 
   #writeWindow(
     startHour: number,
-    { shapes, targets, kinds, times, ends, bodies }: PageTable,
+    table: PageTable,
     shapeRanks: Int32Array,
     targetRanks: Int32Array,
   ): SegmentInfo | undefined {
-    const used = [...new Set(targets)].sort((a, b) => targetRanks[a]! - targetRanks[b]!);
+    using pages = table;
+    const used = [...pages.targets].sort((a, b) => targetRanks[a]! - targetRanks[b]!);
     const indexes = new Int32Array(targetRanks.length);
     for (const [index, target] of used.entries()) indexes[target] = index;
-    const added = Int32Array.from(shapes.keys());
-    const order = sortedBy(sortedBy(added, targets, targetRanks), shapes, shapeRanks);
-    bodies.reserve(checksumBytes);
-    const memory = memoryOf(bodies.bytes);
     const { folder, job, windowHours: hours } = this.#output;
     using writer = new SegmentWriter({
       folder,
@@ -135,38 +118,11 @@ export class SegmentBuilder {
       level: 0,
       targets: used.map((target): SeriesPart => this.targets.parts[target]!),
     });
-    for (let next = 0; next < order.length; ) {
-      const shape = shapes[order[next]!]!;
-      const target = targets[order[next]!]!;
-      const pages: Page[] = [];
-      for (
-        ;
-        next < order.length && shapes[order[next]!] === shape && targets[order[next]!] === target;
-        next++
-      ) {
-        const page = order[next]!;
-        pages.push({
-          times: times[page]!,
-          kind: kinds[page]!,
-          memory,
-          start: page === 0 ? 0 : ends[page - 1]!,
-          end: ends[page]!,
-        });
-      }
-      writer.addSeries(this.shapes.parts[shape]!, indexes[target]!, pages);
-    }
+    pages.forEachSeries(shapeRanks, targetRanks, (shape, target, own) =>
+      writer.addSeries(this.shapes.parts[shape]!, indexes[target]!, own),
+    );
     return writer.finish();
   }
-}
-
-/** Sorts pages by the rank of one of their parts. It is a counting sort, and stable. */
-function sortedBy(pages: Int32Array, parts: readonly number[], ranks: Int32Array): Int32Array {
-  const starts = new Int32Array(ranks.length + 1);
-  for (let i = 0; i < pages.length; i++) starts[ranks[parts[pages[i]!]!]! + 1]!++;
-  for (let rank = 1; rank < starts.length; rank++) starts[rank]! += starts[rank - 1]!;
-  const sorted = new Int32Array(pages.length);
-  for (let i = 0; i < pages.length; i++) sorted[starts[ranks[parts[pages[i]!]!]!]!++] = pages[i]!;
-  return sorted;
 }
 
 export function areEqual(a: Float64Array, b: Float64Array): boolean {
