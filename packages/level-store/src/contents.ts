@@ -160,6 +160,7 @@ export class Contents {
       onRetry: deps.onMergeRetry,
       signal: this.#end.signal,
       reserveBytes: 2 * options.generationBytes,
+      memoryBytesMax: options.hostBytesMax,
     });
     const shared = {
       upgrade: this.upgrade,

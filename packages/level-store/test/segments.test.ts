@@ -311,6 +311,40 @@ it("deletes a file that the list lacks, unless LevelDB has lost records", async 
   }
 });
 
+it("gives no merge more targets than fit into memory, however many hosts come and go", () => {
+  const targetsMax = 10_000;
+  const segment = (targets: number, level: number) => ({
+    info: {
+      ...{ name: "", startHour: 0, hours: 24, level, bytes: targets, partitions: targets, trailerBytes: 0 },
+      summary: { targets, minMs: 0, maxMs: 0 },
+    },
+    removedPartitions: 0,
+  });
+  let segments = Array.from({ length: 203 }, () => segment(1_000, 0));
+  for (
+    let plan = nextMerge(segments, Number.POSITIVE_INFINITY, targetsMax);
+    plan;
+    plan = nextMerge(segments, Number.POSITIVE_INFINITY, targetsMax)
+  ) {
+    const { inputs, level } = plan;
+    const targets = inputs.reduce((sum, { info }) => sum + info.summary.targets, 0);
+    expect(targets).toBeLessThanOrEqual(targetsMax);
+    segments = [...segments.filter((one) => !inputs.includes(one)), segment(targets, level)];
+  }
+  expect(segments).toHaveLength(21);
+  expect(backlogOf(segments, targetsMax)).toBe(0);
+});
+
+it("does not open a segment for a query of other times in its window", async () => {
+  const { directory, file } = await withOneSegment();
+  await truncate(file, 0);
+  await using store = await openStore(directory);
+  await store.pack(0);
+  const later = { startMs: t0 + 5 * blockMs, endMs: t0 + 6 * blockMs };
+  expect(await selected(store, { range: later })).toEqual({ runs: [], missing: [] });
+  expect((await selected(store, { range: always })).missing).toHaveLength(1);
+});
+
 it("rewrites a sample at most four times and keeps few segments, also under a trickle of late samples", () => {
   const segment = (bytes: number, level: number) => ({
     info: { name: "", startHour: 0, hours: 24, level, bytes, partitions: 1, trailerBytes: 0 },
@@ -322,7 +356,11 @@ it("rewrites a sample at most four times and keeps few segments, also under a tr
     const isLate = flush >= 300;
     segments.push(segment(isLate ? 1 : 1_000, 0));
     const closedBeforeMs = flush >= 299 ? Number.POSITIVE_INFINITY : 0;
-    for (let plan = nextMerge(segments, closedBeforeMs); plan; plan = nextMerge(segments, closedBeforeMs)) {
+    for (
+      let plan = nextMerge(segments, closedBeforeMs, 1);
+      plan;
+      plan = nextMerge(segments, closedBeforeMs, 1)
+    ) {
       const { inputs, level } = plan;
       const bytes = inputs.reduce((sum, { info }) => sum + info.bytes, 0);
       expect(level).toBe(1 + Math.max(...inputs.map(({ info }) => info.level)));
@@ -331,7 +369,7 @@ it("rewrites a sample at most four times and keeps few segments, also under a tr
       segments = [...segments.filter((one) => !inputs.includes(one)), segment(bytes, level)];
       rewrittenBytes += bytes;
     }
-    expect(backlogOf(segments)).toBe(0);
+    expect(backlogOf(segments, 1)).toBe(0);
     expect(segments.length).toBeLessThan(20);
   }
   expect(rewrittenBytes).toBeLessThanOrEqual(4 * 300_300);

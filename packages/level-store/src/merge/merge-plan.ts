@@ -27,23 +27,28 @@ const removedShareMin = 0.25;
  * segment. Late samples then make small segments, which are merged level by level again, so a trickle of them does not rewrite the
  * large one.
  *
+ * A merge holds the targets of all its inputs in memory, and a query those of each segment that it reads. Where hosts come and go,
+ * their number grows with every level, so a segment with many targets is not merged any further.
+ *
  * @param closedBeforeMs - windows that have ended by this time get their final merge
+ * @param targetsMax - the targets that the inputs of a merge may have together
  */
 export function nextMerge<T extends Mergeable>(
   segments: readonly T[],
   closedBeforeMs: number,
+  targetsMax: number,
 ): PlannedMerge<T> | undefined {
-  const windows = windowsOf(segments);
+  const windows = windowsOf(segments, targetsMax);
   // The last level is left to the final merge.
   for (let level = 0; level < levelMax - 1; level++) {
     for (const window of windows) {
       const tier = window.filter(({ info }) => info.level === level);
-      if (tier.length >= fanIn.min) return { inputs: tier.slice(0, fanIn.max), level: level + 1 };
+      if (tier.length >= fanIn.min) return { inputs: oneMergeOf(tier, targetsMax), level: level + 1 };
     }
   }
   for (const window of windows) {
     if (!(rangeOfWindow(window[0]!.info).endMs < closedBeforeMs)) continue;
-    const inputs = finalInputs(window);
+    const inputs = finalInputs(window, targetsMax);
     if (inputs.length > 1) return { inputs, level: Math.max(...inputs.map(({ info }) => info.level)) + 1 };
   }
   const sparse = segments.find(
@@ -53,22 +58,42 @@ export function nextMerge<T extends Mergeable>(
 }
 
 /** Counts the segments that wait for a merge of their level. */
-export function backlogOf(segments: readonly Mergeable[]): number {
-  const tiers = windowsOf(segments).flatMap((window) => [...Map.groupBy(window, ({ info }) => info.level)]);
+export function backlogOf(segments: readonly Mergeable[], targetsMax: number): number {
+  const tiers = windowsOf(segments, targetsMax).flatMap((window) => [
+    ...Map.groupBy(window, ({ info }) => info.level),
+  ]);
   return tiers.reduce(
     (sum, [level, { length }]) => sum + (level < levelMax - 1 && length >= fanIn.min ? length : 0),
     0,
   );
 }
 
-function windowsOf<T extends Mergeable>(segments: readonly T[]): T[][] {
-  return [...Map.groupBy(segments, ({ info }) => `${info.startHour}+${info.hours}`).values()];
+/** Groups segments by window. It leaves out those with so many targets that a merge could not take enough of them. */
+function windowsOf<T extends Mergeable>(segments: readonly T[], targetsMax: number): T[][] {
+  const small = segments.filter((segment) => fanIn.min * targetsOf(segment) <= targetsMax);
+  return [...Map.groupBy(small, ({ info }) => `${info.startHour}+${info.hours}`).values()];
+}
+
+/** Returns as many segments from the start of a list as one merge can take. */
+function oneMergeOf<T extends Mergeable>(segments: readonly T[], targetsMax: number): T[] {
+  let targets = 0;
+  return segments.slice(0, fanIn.max).filter((segment) => {
+    targets += targetsOf(segment);
+    return targets <= targetsMax;
+  });
+}
+
+function targetsOf({ info }: Mergeable): number {
+  return info.summary?.targets ?? 0;
 }
 
 /** Returns the segments of a final merge, or none when they would add too little to the largest segment of the window. */
-function finalInputs<T extends Mergeable>(window: readonly T[]): T[] {
+function finalInputs<T extends Mergeable>(window: readonly T[], targetsMax: number): T[] {
   const largestBytes = Math.max(...window.map(({ info }) => info.bytes));
-  const eligible = window.filter(({ info }) => info.level < levelMax).slice(0, fanIn.max);
+  const eligible = oneMergeOf(
+    window.filter(({ info }) => info.level < levelMax),
+    targetsMax,
+  );
   const sizes = eligible.map(({ info }) => info.bytes);
   const addedBytes = sizes.reduce((sum, bytes) => sum + bytes, 0) - Math.max(...sizes);
   return sizeRatioMax * addedBytes >= largestBytes ? eligible : [];

@@ -39,12 +39,16 @@ export interface MergerDeps {
   readonly signal: AbortSignal;
   /** The disk space that merges leave to the journal. */
   readonly reserveBytes: number;
+  /** The memory that one merge may take, roughly. */
+  readonly memoryBytesMax: number;
 }
 
 /** The lengths of windows, in hours. Each divides the one before. */
 const windowHours = [24, 12, 6, 3, 1] as const;
 /** With more segments waiting for a merge, flushes wait too, and so senders are slowed. */
 const backlogMax = 48;
+/** What a merge holds for each target of an input, and the number of targets that it may always have. */
+const mergeTargets = { bytes: 1_024, min: 32_768 } as const;
 /** The chunks that one conversion reads. It needs no more spare disk than that. */
 const convertBytesMin = 8 * 1024 * 1024;
 
@@ -73,7 +77,7 @@ export class Merger {
 
   /** The number of segments that wait for a merge. */
   get backlog(): number {
-    return backlogOf(this.#mergeable);
+    return backlogOf(this.#mergeable, this.#targetsMax);
   }
 
   /** Looks whether LevelDB has chunks, and starts to convert them. */
@@ -188,6 +192,10 @@ export class Merger {
     return this.#deps.segments.all.filter(({ isDamaged }) => !isDamaged);
   }
 
+  get #targetsMax(): number {
+    return Math.max(mergeTargets.min, this.#deps.memoryBytesMax / mergeTargets.bytes);
+  }
+
   #wake(): void {
     this.#background ??= this.pack(Number.NEGATIVE_INFINITY)
       .then(() => {}, this.#deps.onRetry)
@@ -209,7 +217,11 @@ export class Merger {
     if (!this.#deps.upgrade.isDone) return undefined;
     // Chunks that are left may belong to a window that has ended, so its final merge waits for them.
     const isConverting = this.hasChunks && cursor.key !== undefined;
-    const plan = nextMerge(this.#mergeable, isConverting ? Number.NEGATIVE_INFINITY : closedBeforeMs);
+    const plan = nextMerge(
+      this.#mergeable,
+      isConverting ? Number.NEGATIVE_INFINITY : closedBeforeMs,
+      this.#targetsMax,
+    );
     if (plan !== undefined) return this.#merge(plan);
     return isConverting ? this.#convert(cursor) : undefined;
   }

@@ -43,8 +43,8 @@ export class PartFilter {
   }
 
   /** Tests the labels of a target, and not its host. */
-  wantsTarget({ labels }: SeriesPart): boolean {
-    return this.#testLabels(this.#onTarget, labels);
+  wantsTarget(target: SeriesPart): boolean {
+    return this.#onTarget.length === 0 || this.#testLabels(this.#onTarget, target.labels);
   }
 
   #testLabels(conditions: readonly CachedCondition[], labels: SeriesPart["labels"]): boolean {

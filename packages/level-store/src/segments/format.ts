@@ -29,6 +29,15 @@ export interface SegmentInfo extends Window {
   readonly bytes: number;
   /** The size of one of the two copies of the directory, with its footer. */
   readonly trailerBytes: number;
+  /** It lets queries and the merge plan pass over the segment without reading its directory. A record may lack it. */
+  readonly summary?: SegmentSummary;
+}
+
+export interface SegmentSummary {
+  readonly targets: number;
+  /** The first and the last timestamp. */
+  readonly minMs: number;
+  readonly maxMs: number;
 }
 
 /** A checksummed range of a file. */
@@ -76,6 +85,16 @@ export function windowOf(blockStartMs: number, hours: number): Window {
 /** The timestamps that a window can hold. Its last blocks end up to an hour after it. */
 export function rangeOfWindow({ startHour, hours }: Window): { startMs: number; endMs: number } {
   return { startMs: startHour * blockMs, endMs: (startHour + hours + 1) * blockMs - 1 };
+}
+
+export function summaryOf(targets: number, hosts: Iterable<Omit<SegmentSummary, "targets">>): SegmentSummary {
+  let minMs = Number.POSITIVE_INFINITY;
+  let maxMs = Number.NEGATIVE_INFINITY;
+  for (const host of hosts) {
+    minMs = Math.min(minMs, host.minMs);
+    maxMs = Math.max(maxMs, host.maxMs);
+  }
+  return { targets, minMs, maxMs };
 }
 
 /** Returns the checksum of a span. It covers the position too, so that bytes which were written to the wrong place do not pass. */

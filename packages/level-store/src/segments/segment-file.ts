@@ -12,6 +12,7 @@ import {
   type SegmentInfo,
   type Span,
   segmentDamage,
+  summaryOf,
 } from "./format.ts";
 import { type Encoded, memoryOf } from "./page.ts";
 import { Directory, Group } from "./segment-index.ts";
@@ -61,14 +62,21 @@ export class SegmentFile {
       footer.length < footerBytes ? bytes : viewOf(footer).getUint32(0, true) + footerBytes;
     if (2 * trailerBytes > bytes) throw segmentDamage(name, "the file has no footer");
     const sizes = { name, bytes, trailerBytes, startHour: 0, hours: 0, level: 0, partitions: 0 };
-    const { startHour, hours, level, hosts } = await new SegmentFile(
+    const { startHour, hours, level, hosts, targets } = await new SegmentFile(
       folder,
       sizes,
       createCaches(0, 0),
     ).directory();
     let partitions = 0;
     for (const host of hosts.values()) for (let left = host.hours; left !== 0; left &= left - 1) partitions++;
-    return { ...sizes, startHour, hours, level, partitions };
+    return {
+      ...sizes,
+      startHour,
+      hours,
+      level,
+      partitions,
+      summary: summaryOf(targets.length, hosts.values()),
+    };
   }
 
   /** The spans of the two copies of the directory. */

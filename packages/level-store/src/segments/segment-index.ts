@@ -5,7 +5,7 @@ import { HostBlocks } from "../host-blocks.ts";
 import { ExtentLayout } from "./extent-layout.ts";
 import { type DirectoryRecord, type GroupRecord, segmentVersion, type Window } from "./format.ts";
 import { type BlockTimes, type Encoded, TimeSet } from "./page.ts";
-import { partFromKey, type SeriesPart } from "./series-parts.ts";
+import { partFromKey, type SeriesPart, StoredTarget } from "./series-parts.ts";
 
 /** A host in a segment. */
 export interface SegmentHost {
@@ -48,7 +48,7 @@ export class Directory implements Window {
     this.hours = record.hours;
     this.level = record.level;
     this.groups = record.groups;
-    this.targets = record.targets.map(partFromKey);
+    this.targets = record.targets.map((key) => new StoredTarget(key));
     const windowMs = record.startHour * blockMs;
     for (const [index, [hostId, hours, minMs, maxMs]] of record.hosts.entries()) {
       const firstBlockMs = new HostBlocks(hostId).startOf(windowMs + blockMs - 1);

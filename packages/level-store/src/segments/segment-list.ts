@@ -29,6 +29,8 @@ export class Segment implements Hidden {
   }
 
   overlaps({ startMs, endMs }: TimeRange): boolean {
+    const { summary } = this.info;
+    if (summary !== undefined) return summary.minMs <= endMs && summary.maxMs >= startMs;
     const own = rangeOfWindow(this.info);
     return own.startMs <= endMs && own.endMs >= startMs;
   }

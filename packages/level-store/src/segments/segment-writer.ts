@@ -12,6 +12,7 @@ import {
   hourRadix,
   type SegmentInfo,
   segmentVersion,
+  summaryOf,
   type Window,
 } from "./format.ts";
 import { type Page, putEncoded, type TimeSet } from "./page.ts";
@@ -132,7 +133,17 @@ export class SegmentWriter implements Disposable {
     this.#isFinished = true;
     const bytes = this.#position;
     const partitions = written.reduce((sum, host) => sum + host.hours.filter(Boolean).length, 0);
-    return { name, startHour, hours, level, partitions, bytes, trailerBytes: (bytes - trailerAt) / 2 };
+    const summary = summaryOf(targets.length, written);
+    return {
+      name,
+      startHour,
+      hours,
+      level,
+      partitions,
+      bytes,
+      trailerBytes: (bytes - trailerAt) / 2,
+      summary,
+    };
   }
 
   /** Closes the file, and removes it unless it was finished. */

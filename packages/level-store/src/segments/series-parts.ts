@@ -29,6 +29,24 @@ export function partFromKey(key: string): SeriesPart {
   return { key, name: texts[0]!, labels };
 }
 
+/** A target of a segment's directory. Its labels take most of its memory, and few readers need them, so they are parsed on first use. */
+export class StoredTarget implements SeriesPart {
+  readonly key: string;
+  readonly name: string;
+  #labels: readonly Label[] | undefined;
+
+  constructor(key: string) {
+    this.key = key;
+    // A host id has no character that JSON escapes.
+    this.name = key.slice(2, key.indexOf('"', 2));
+  }
+
+  get labels(): readonly Label[] {
+    this.#labels ??= partFromKey(this.key).labels;
+    return this.#labels;
+  }
+}
+
 export function shapeOf({ name, labels }: Pick<Series, "name" | "labels">): SeriesPart {
   return partOf(
     name,
