@@ -3,7 +3,7 @@ import os from "node:os";
 import path from "node:path";
 import { createInterface } from "node:readline";
 import { fileURLToPath } from "node:url";
-import { allocatorSettings } from "@mon/runtime/allocator";
+import { allocatorSettings, heapFlags } from "@mon/runtime/allocator";
 import { type RedisDeployment, startDeployment } from "../redis/deployment.ts";
 import { redisSettings } from "../redis/settings.ts";
 import { root } from "../setup.mjs";
@@ -138,9 +138,9 @@ export async function startBroker(start: BrokerStart = {}): Promise<RunningBroke
   return await withDataDirectory(
     (dataDir) =>
       new Child("the broker", script, {
-        nodeFlags: hasLoopDelay ? [...nodeFlags, "--import", loopDelayPreload] : nodeFlags,
         args: ["--data-dir", dataDir, "--grpc-port", "0", "--http-port", "0", ...args],
-        // As the installed command does.
+        // The installed command has the same heap flags and environment.
+        nodeFlags: [...heapFlags(), ...nodeFlags, ...(hasLoopDelay ? ["--import", loopDelayPreload] : [])],
         env: allocatorSettings,
       }),
     async (child) => ({

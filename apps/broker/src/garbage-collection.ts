@@ -1,12 +1,16 @@
 import { setFlagsFromString } from "node:v8";
 
 /**
- * V8 allocates lists in the old generation when those made in the same place have lived long, as some do while a broker starts.
- * Those of every batch land there then, soon dead, and whatever they list is kept, and moved twice, until the next full collection.
- * Collections of the young took 150 ms of processor time a second under full load; without that they take 40.
- *
- * To be called after the start: once a flag has changed, Node compiles its own modules instead of taking them from its cache.
+ * Sets the flags of V8's garbage collector that can change at run time. To be called after the start: once a flag has changed, Node
+ * compiles its own modules instead of taking them from its cache.
  */
-export function stopPretenuring(): void {
+export function tuneGarbageCollection(): void {
+  // V8 allocates arrays in the old generation when those made in the same place have lived long, as some do while a broker starts.
+  // Those of every batch then keep their elements alive until the next full collection. Under full load, collections of the young
+  // generation took 150 ms of processor time a second with this pretenuring, and take 40 without.
   setFlagsFromString("--no-allocation-site-pretenuring");
+  // By default the heap of each thread may grow to four times its live objects before the next full collection.
+  setFlagsFromString("--heap-growing-percent=50");
+  // The main thread has its young generation by now. The flag would override the smaller limit that worker threads ask for.
+  setFlagsFromString("--max-semi-space-size=0");
 }

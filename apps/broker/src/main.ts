@@ -25,7 +25,7 @@ import { Certificates } from "./certificates.ts";
 import { checkFiles, checkFilesAndRules } from "./check-files.ts";
 import { loadBrokerConfig, readCommandLine } from "./command-line.ts";
 import { ExitCode } from "./exit-code.ts";
-import { stopPretenuring } from "./garbage-collection.ts";
+import { tuneGarbageCollection } from "./garbage-collection.ts";
 import { returnMemoryWhenIdle } from "./idle-memory.ts";
 import { fitToMemory, fittedKeys } from "./memory.ts";
 import { returnMemoryUnderPressure } from "./memory-pressure.ts";
@@ -142,7 +142,7 @@ async function main(): Promise<void> {
     "serving",
   );
   notifySystemd();
-  stopPretenuring();
+  tuneGarbageCollection();
   returnMemoryWhenIdle();
   returnMemoryUnderPressure();
 }

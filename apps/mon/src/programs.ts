@@ -1,7 +1,7 @@
 import { type ChildProcess, spawn } from "node:child_process";
 import { constants } from "node:os";
 import { fileURLToPath } from "node:url";
-import { allocatorSettings } from "@mon/runtime/allocator";
+import { allocatorSettings, heapFlags } from "@mon/runtime/allocator";
 
 /** A program of this product that runs as a child. */
 export interface RunningProgram {
@@ -31,7 +31,8 @@ export function startProgram(
 ): RunningProgram {
   const file = fileURLToPath(new URL(programs[name], import.meta.url));
   const preload = new URL(followParent, import.meta.url).href;
-  const child = spawn(process.execPath, [...process.execArgv, "--import", preload, file, ...args], {
+  const flags = name === "broker" ? heapFlags() : [];
+  const child = spawn(process.execPath, [...flags, ...process.execArgv, "--import", preload, file, ...args], {
     stdio: ["ignore", output, output, "ipc"],
     detached: true,
     env: { ...allocatorSettings, ...env },

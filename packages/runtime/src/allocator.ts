@@ -1,3 +1,5 @@
+import { memoryLimitBytes } from "./memory-limit.ts";
+
 /**
  * Environment variables with which a broker's process is to start where the C library is glibc; others ignore them. They cannot be
  * changed later. Large messages, LevelDB's buffers and the threads of the process leave memory free in between what is still in
@@ -8,3 +10,12 @@ export const allocatorSettings: Readonly<Record<string, string>> = {
   MALLOC_MMAP_THRESHOLD_: "262144",
   MALLOC_TRIM_THRESHOLD_: "1048576",
 };
+
+/**
+ * The options of Node with which a broker's process is to start. They size V8's young generation, which takes twice this much. By
+ * default it grows to 128 MiB on a large machine, and has 2 MiB in a small container, where most requests then outlive it.
+ */
+export function heapFlags(limitBytes: number = memoryLimitBytes()): readonly string[] {
+  const semiSpaceMiB = Math.min(16, Math.ceil(limitBytes / 128 / 2 ** 20));
+  return [`--max-semi-space-size=${semiSpaceMiB}`];
+}
