@@ -34,6 +34,8 @@ export interface StoredRuleStoreDeps {
 const periods = { rules: "0000-00-00T00", recorder: "0000-00-00T01" } as const;
 /** Hosts that the series of rules are stored under: each may have so many series. */
 const parts = 8;
+/** When so many series have ended, the others continue under new ids, so that the ended ones can leave the store's memory. */
+const endedSeriesMax = 4_096;
 const samplesPerBatch = 1_000;
 /** Prometheus's stale marker. */
 const stale = { high: 0x7ff0_0000, low: 2 };
@@ -46,6 +48,8 @@ export class StoredRuleStore implements RuleStore {
   readonly #deps: StoredRuleStoreDeps;
   readonly #reads: SharedReads;
   readonly #queue = new QueryQueue();
+  /** When the ids were last changed because of ended series, and how many have ended since. */
+  #ids = { begunMs: 0, endedSeries: 0 };
 
   constructor(deps: StoredRuleStoreDeps) {
     this.#deps = deps;
@@ -78,11 +82,14 @@ export class StoredRuleStore implements RuleStore {
       value,
     }));
     const { submit, writer } = this.#deps;
+    if (this.#ids.endedSeries >= endedSeriesMax) this.#ids = { begunMs: timestampMs, endedSeries: 0 };
+    const { begunMs } = this.#ids;
+    for (const { value } of samples) if (value === undefined) this.#ids.endedSeries++;
     const problems: { readonly message: string }[] = [];
     // Batch by batch: the intake limits the samples of each, and other work goes on in between.
     for (let start = 0; start < samples.length; start += samplesPerBatch) {
       const byHost = Map.groupBy(samples.slice(start, start + samplesPerBatch), (one) =>
-        hostIdOf(writer, one, timestampMs),
+        hostIdOf(writer, one, timestampMs, begunMs),
       );
       const { refusals, rejections } = await submit(
         Array.from(byHost, ([hostId, ofHost]) => ({ hostId, timestampMs, samples: ofHost.map(plainSample) })),
@@ -96,11 +103,18 @@ export class StoredRuleStore implements RuleStore {
   }
 }
 
-function hostIdOf(writer: keyof typeof periods, { labels }: RuleSample, atMs: number): string {
-  const baseId = `${ruleHostPrefix}${periods[writer]}-${murmur3(Buffer.from(labels.key)).low % parts}`;
+function hostIdOf(
+  writer: keyof typeof periods,
+  { labels }: RuleSample,
+  atMs: number,
+  begunMs: number,
+): string {
   const name = labels.get("__name__");
   const isPerHost = alertSeriesNames.has(name) || name.startsWith("mon_host_");
-  return isPerHost ? hourlyRuleHostId(baseId, atMs) : baseId;
+  // A segment lists each pair of an id and an instance, so the series about one host share an id.
+  const spreadBy = (isPerHost && labels.get("instance")) || labels.key;
+  const baseId = `${ruleHostPrefix}${periods[writer]}-${murmur3(Buffer.from(spreadBy)).low % parts}`;
+  return isPerHost ? hourlyRuleHostId(baseId, atMs, begunMs) : baseId;
 }
 
 function plainSample({ labels, value }: RuleSample): PlainSample {

@@ -24,6 +24,37 @@ it.each([
   expect(ids.size).toBe(count);
 });
 
+it("changes to new ids within an hour when thousands of series have ended", async () => {
+  const idsOfLasting: string[] = [];
+  const store = new StoredRuleStore({
+    writer: "rules",
+    ...{ samplesMax: 1, timeoutMs: 1, signal: new AbortController().signal },
+    series: () => Promise.reject(new Error("nothing is read")),
+    submit: async (reports) => {
+      for (const { hostId, samples } of reports)
+        if (samples.some(({ value }) => value === 1)) idsOfLasting.push(hostId);
+      return { refusals: [], rejections: [] } as unknown as Outcome;
+    },
+  });
+  const labelsOf = (instance: string) => Labels.from(Object.entries({ __name__: "ALERTS", instance }));
+  for (let minute = 0; minute <= 60; minute += 10) {
+    const ended = Array.from({ length: 2_500 }, (_, i) => ({
+      labels: labelsOf(`${minute}-${i}`),
+      value: undefined,
+    }));
+    await store.write([{ labels: labelsOf("lasting"), value: 1 }, ...ended], minute * 60_000);
+  }
+  expect(idsOfLasting.map((id) => id.slice(-5))).toEqual([
+    "T00-0",
+    "T00-0",
+    "T00-3",
+    "T00-3",
+    "T00-6",
+    "T00-6",
+    "T01-0",
+  ]);
+});
+
 it("stores UTF-8 names with underscores, and reads an alert back with its own names", async () => {
   const source = new MemoryRuleStore();
   const store = new StoredRuleStore({

@@ -9,10 +9,14 @@ const baseLength = `${ruleHostPrefix}0000-00-00T00-0`.length;
 /**
  * The id that continues a base id of rules during one hour. Series that come and go with hosts are stored under these, so that
  * those that have ended leave memory with their id. In the order of ids they follow their base id, the oldest first.
+ *
+ * @param begunMs - when the writer last changed to new ids before the hour was over; each tenth of an hour has its own
  */
-export function hourlyRuleHostId(baseId: string, atMs: number): string {
-  const hour = new Date(Math.floor(atMs / hourMs) * hourMs).toISOString().slice(0, "2026-01-01T00".length);
-  return `${baseId}.hosts-${hour}-0`;
+export function hourlyRuleHostId(baseId: string, atMs: number, begunMs = 0): string {
+  const startMs = Math.floor(atMs / hourMs) * hourMs;
+  const hour = new Date(startMs).toISOString().slice(0, "2026-01-01T00".length);
+  const tenth = Math.floor((10 * Math.max(0, Math.min(begunMs, atMs) - startMs)) / hourMs);
+  return `${baseId}.hosts-${hour}-${tenth}`;
 }
 
 /** The base id that an id of {@link hourlyRuleHostId} continues, or is; undefined for the id of a host. */
