@@ -1,6 +1,6 @@
 import type { Host, HostTransition } from "@mon/hostmgr/hosts";
 import { type QuerySource, queryRange } from "@mon/query";
-import { historyIdsOf } from "./history-ids.ts";
+import { extraIdPrefix, extraIdsMax, historyIdsOf, isHistoryIdOf } from "./history-ids.ts";
 import { hostStates } from "./host-message.ts";
 import { reasonOfCode } from "./host-reasons.ts";
 
@@ -62,11 +62,18 @@ export class HostHistoryReader {
     return [...before, { ...first, from }, ...later].slice(-transitionsMax);
   }
 
+  async #idsOf(brokerId: string, key: string, startMs: number, endMs: number): Promise<string[]> {
+    const request = { prefix: extraIdPrefix(brokerId), seenSinceMs: startMs, limit: extraIdsMax(rangeMs) };
+    const extra = (await this.#deps.source.view().hosts(request)).map(({ hostId }) => hostId);
+    return [...historyIdsOf(brokerId, key, startMs, endMs), ...extra.filter((id) => isHistoryIdOf(key, id))];
+  }
+
   async #read(key: string, beforeMs: number): Promise<readonly HostTransition[]> {
     const { source, brokers } = this.#deps;
     const startMs = beforeMs - rangeMs;
+    const hostIds = await Promise.all(brokers().map((id) => this.#idsOf(id, key, startMs, beforeMs)));
     const request = {
-      hostIds: brokers().flatMap((id) => historyIdsOf(id, key, startMs, beforeMs)),
+      hostIds: hostIds.flat(),
       matchers: [
         { label: "__name__", type: "=~", value: "mon_host_state|mon_host_state_reason" },
         { label: "host", type: "=", value: key },

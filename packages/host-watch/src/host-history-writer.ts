@@ -16,6 +16,8 @@ export interface HostHistoryWriterDeps {
   readonly logger: Logger;
   /** Samples that wait at most, 50,000; beyond, new ones are dropped. */
   readonly samplesMax?: number;
+  /** Lowers {@link ownSeriesMax}, for a broker with little memory. After as many changes of state, the history gets new ids. */
+  readonly seriesMax?: number;
 }
 
 const writeEveryMs = 10_000;
@@ -44,9 +46,13 @@ export class HostHistoryWriter {
   /** By second, then by series: a later sample replaces an earlier one. */
   #waiting = new Map<number, Map<string, HostSample>>();
   #size = 0;
+  readonly #seriesMax: number;
+  /** When the ids were last changed early, and the changes of state since. Each may have been that of a new host. */
+  #ids = { begunMs: 0, changes: 0 };
 
   constructor(deps: HostHistoryWriterDeps) {
     this.#deps = deps;
+    this.#seriesMax = Math.min(ownSeriesMax, deps.seriesMax ?? ownSeriesMax);
     this.#writing = new Recurring(() => this.flush(), writeEveryMs);
   }
 
@@ -66,6 +72,7 @@ export class HostHistoryWriter {
   }
 
   changed({ key: host, to, reason, atMs }: RegistryTransition): void {
+    if (++this.#ids.changes > this.#seriesMax) this.#ids = { begunMs: atMs, changes: 0 };
     this.#add(atMs, "mon_host_state", { host }, hostStates.valueOf(to));
     this.#add(atMs, "mon_host_state_reason", { host }, codeOfReason(reason));
   }
@@ -76,14 +83,14 @@ export class HostHistoryWriter {
     const { nodeId, intake, logger } = this.#deps;
     const own = await this.#ownSeries();
     // Each sample may begin a new series, and does after a start.
-    const isFull = own + this.#size > ownSeriesMax;
+    const isFull = own + this.#size > this.#seriesMax;
     const waiting = this.#waiting;
     this.#waiting = new Map();
     this.#size = 0;
     const reports: PlainReport[] = [];
     for (const [timestampMs, samples] of waiting) {
       const idOf = ({ host }: HostSample): string =>
-        isFull ? historyIdOf(nodeId, host, timestampMs) : nodeId;
+        isFull ? historyIdOf(nodeId, host, timestampMs, this.#ids.begunMs) : nodeId;
       for (const [hostId, ofId] of Map.groupBy(samples.values(), idOf)) {
         for (let begin = 0; begin < ofId.length; begin += samplesPerReport) {
           const part = ofId.slice(begin, begin + samplesPerReport);

@@ -22,6 +22,7 @@ import { HostWatch } from "./host-watch.ts";
 import { OwnHosts } from "./own-hosts.ts";
 import { hostRoutes } from "./rest/host-routes.ts";
 import { assertScanRanges } from "./scan-ranges.ts";
+import { watchedHostsMax } from "./watched-hosts-max.ts";
 
 /** What the watching of hosts needs of the broker that it runs in. */
 export interface HostNodeDeps {
@@ -64,7 +65,13 @@ export class HostNode {
       dialer: createScanDialer(),
       clusterId: () => cluster?.state.clusterId ?? "",
     });
-    this.#history = new HostHistoryWriter({ nodeId, intake: deps.intake, source: () => source, logger });
+    this.#history = new HostHistoryWriter({
+      nodeId,
+      intake: deps.intake,
+      source: () => source,
+      logger,
+      seriesMax: watchedHostsMax(),
+    });
     this.watch = new HostWatch({
       ...{
         nodeId,

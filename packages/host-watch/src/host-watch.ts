@@ -40,7 +40,7 @@ import { ListedHosts } from "./listed-hosts.ts";
 import type { OwnHosts } from "./own-hosts.ts";
 import { ReportListener } from "./report-listener.ts";
 import { RhythmFile } from "./rhythm-file.ts";
-import { watchedHostsMax } from "./watched-hosts-max.ts";
+import { heardHostsMax, watchedHostsMax } from "./watched-hosts-max.ts";
 
 /** What a host watch works with. */
 export interface HostWatchDeps {
@@ -176,6 +176,7 @@ export class HostWatch {
     );
     this.#listener = new ReportListener({
       ...{ now, monotonicNow: () => monotonicNow(clock), hasPeers: cluster !== undefined },
+      hostsMax: heardHostsMax(),
       seen: (hostId, kind) => this.#sight(hostId, { kind }),
       unnamed: (id) => this.#dropUnnamed(id),
       sawLabels: (key, labels) => this.#owners.post({ key, is: "seriesLabels", labels }),

@@ -19,6 +19,8 @@ export interface ReportListenerDeps {
   readonly monotonicNow: () => number;
   /** Whether other brokers watch some of the hosts, and need to know their rhythms. */
   readonly hasPeers: boolean;
+  /** The number of hosts that are remembered. Above it, the one that was heard first is forgotten. */
+  readonly hostsMax: number;
   /** Called when a host is seen: twice a minute, and when its kind changes. */
   readonly seen: (hostId: string, kind: HostKind) => void;
   /** Called twice a minute for an id that is the name of a job or of a sender, and not of a host. */
@@ -33,8 +35,6 @@ export interface ReportListenerDeps {
 
 /** How often a host that keeps reporting counts as seen, in milliseconds. */
 const sightingEveryMs = 30_000;
-/** Hosts that are remembered; beyond, the one that was first heard is forgotten. */
-const hostsMax = 100_000;
 /** How long a silent host is remembered for other brokers, in milliseconds. */
 const repeatedMs = 3_600_000;
 /** Reports of a host that follow each other faster count as one, in milliseconds. */
@@ -117,7 +117,7 @@ export class ReportListener {
   #add(hostId: string): HeardHost {
     const host = new HeardHost(hostId);
     this.#hosts.set(host);
-    if (this.#hosts.size > hostsMax) this.#hosts.delete(this.#hosts.first!.hostId);
+    if (this.#hosts.size > this.#deps.hostsMax) this.#hosts.delete(this.#hosts.first!.hostId);
     return host;
   }
 

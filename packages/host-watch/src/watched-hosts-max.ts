@@ -11,3 +11,8 @@ export function watchedHostsMax(heapBytes: number = getHeapStatistics().heap_siz
   const bytes = Math.max((heapBytes - reservedBytes) / 4, heapBytes / 8);
   return Math.min(watchedMax, Math.floor(bytes / watchedHostBytes));
 }
+
+/** How many hosts a broker remembers having heard, at some 400 bytes each. Other brokers may watch them. */
+export function heardHostsMax(): number {
+  return Math.min(watchedMax, 2 * watchedHostsMax());
+}

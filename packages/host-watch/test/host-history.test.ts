@@ -11,43 +11,48 @@ const dayMs = 86_400_000;
 const t0 = Date.UTC(2026, 0, 5, 3);
 
 it.each([
-  ["come and go by the thousand", 1_000],
-  ["all come at once", 12_000],
-])("stores the states of hosts that %s, with few series an id", async (_, hostsAtOnce) => {
-  await using store = new MemoryStore();
-  await store.open();
-  const source = new StoreSource(store);
-  const batches = new BatchReader(defaultRules);
-  const submit = async (reports: readonly PlainReport[]) => {
-    const { fragments } = batches.read(reports, t0 + dayMs);
-    const sent = fragments.reduce((sum, { bytes }) => sum + decodeSamples(bytes).length, 0);
-    expect(sent).toBeLessThanOrEqual(1_000);
-    for (const fate of await store.write(fragments)) expect(fate).toMatchObject({ status: "stored" });
-    return { refusals: [], rejections: [] };
-  };
-  const writer = new HostHistoryWriter({
-    nodeId: "b1",
-    intake: () => ({ submit }) as unknown as Intake,
-    source: () => source,
-    logger: createLogger("test", "fatal"),
-  });
-  const hosts = 12_000;
-  for (let i = 0; i < hosts; i++) {
-    const atMs = hostsAtOnce === hosts ? t0 : t0 + Math.floor((i * dayMs) / hosts);
-    const change = { key: `pod-${i}`, reason: "it reports", evidence: "", seq: i, isInMaintenance: false };
-    writer.changed({ ...change, from: undefined, to: "registered", atMs });
-    writer.changed({ ...change, from: "registered", to: "healthy", atMs: atMs + 2_000 });
-    if ((i + 1) % hostsAtOnce === 0) await writer.flush();
-  }
+  ["come and go by the thousand", 1_000, dayMs, 20_000],
+  ["all come at once", 12_000, 0, 20_000],
+  ["come and go within three hours, on a small broker", 200, dayMs / 8, 1_000],
+])(
+  "stores the states of hosts that %s, with few series an id",
+  async (_, hostsAtOnce, durationMs, seriesMax) => {
+    await using store = new MemoryStore();
+    await store.open();
+    const source = new StoreSource(store);
+    const batches = new BatchReader(defaultRules);
+    const submit = async (reports: readonly PlainReport[]) => {
+      const { fragments } = batches.read(reports, t0 + dayMs);
+      const sent = fragments.reduce((sum, { bytes }) => sum + decodeSamples(bytes).length, 0);
+      expect(sent).toBeLessThanOrEqual(1_000);
+      for (const fate of await store.write(fragments)) expect(fate).toMatchObject({ status: "stored" });
+      return { refusals: [], rejections: [] };
+    };
+    const writer = new HostHistoryWriter({
+      nodeId: "b1",
+      intake: () => ({ submit }) as unknown as Intake,
+      source: () => source,
+      logger: createLogger("test", "fatal"),
+      seriesMax,
+    });
+    const hosts = 12_000;
+    for (let i = 0; i < hosts; i++) {
+      const atMs = t0 + Math.floor((i * durationMs) / hosts);
+      const change = { key: `pod-${i}`, reason: "it reports", evidence: "", seq: i, isInMaintenance: false };
+      writer.changed({ ...change, from: undefined, to: "registered", atMs });
+      writer.changed({ ...change, from: "registered", to: "healthy", atMs: atMs + 2_000 });
+      if ((i + 1) % hostsAtOnce === 0) await writer.flush();
+    }
 
-  const stored = await store.hosts({ limit: 1_000 });
-  expect(stored.reduce((sum, { series }) => sum + series, 0)).toBeGreaterThanOrEqual(2 * hosts);
-  expect(Math.max(...stored.map(({ series }) => series))).toBeLessThanOrEqual(20_000);
-  for (const { hostId } of stored) expect(hostId === "b1" || isHistoryId(hostId)).toBe(true);
+    const stored = await store.hosts({ limit: 1_000 });
+    expect(stored.reduce((sum, { series }) => sum + series, 0)).toBeGreaterThanOrEqual(2 * hosts);
+    expect(Math.max(...stored.map(({ series }) => series))).toBeLessThanOrEqual(seriesMax);
+    for (const { hostId } of stored) expect(hostId === "b1" || isHistoryId(hostId)).toBe(true);
 
-  const reader = new HostHistoryReader({ source, brokers: () => ["b1"], now: () => t0 + 2 * dayMs });
-  for (const key of ["pod-0", "pod-6000", `pod-${hosts - 1}`]) {
-    const transitions = await reader.transitionsOf({ key, transitions: [] });
-    expect(transitions.map(({ to }) => to)).toEqual(["registered", "healthy"]);
-  }
-});
+    const reader = new HostHistoryReader({ source, brokers: () => ["b1"], now: () => t0 + 2 * dayMs });
+    for (const key of ["pod-0", "pod-6000", `pod-${hosts - 1}`]) {
+      const transitions = await reader.transitionsOf({ key, transitions: [] });
+      expect(transitions.map(({ to }) => to)).toEqual(["registered", "healthy"]);
+    }
+  },
+);
