@@ -37,8 +37,8 @@ export interface ReadBatch {
   timestampsConverted: number;
 }
 
-/** Hosts in the cache. */
-const hostsMax = 65_536;
+/** The cache of hosts has one entry for so many bytes that layouts may take, within these limits. */
+const cachedHosts = { layoutBytes: 512, min: 4_096, max: 65_536 } as const;
 /** Layouts of larger scrapes are not learned: each host has its own, and learning one costs as much as checking several reports. */
 const scrapeBytesMax = 20_480;
 
@@ -75,7 +75,7 @@ export class BatchReader {
   readonly #scanner: RunScanner;
   readonly #cleaner: ReportCleaner;
   readonly #layouts: KnownLayouts;
-  readonly #hosts = new KnownHosts(hostsMax);
+  readonly #hosts: KnownHosts;
   readonly #words = new WordBuffer();
   readonly #pool = new BufferPool();
   readonly #plainWriter = new PlainSampleWriter();
@@ -93,6 +93,8 @@ export class BatchReader {
     this.#scanner = new RunScanner(rules, ranges);
     this.#cleaner = new ReportCleaner(rules, ranges, this.#pool);
     this.#layouts = new KnownLayouts(layoutBytesMax, rules, ranges);
+    const hosts = layoutBytesMax / cachedHosts.layoutBytes;
+    this.#hosts = new KnownHosts(Math.min(cachedHosts.max, Math.max(cachedHosts.min, hosts)));
   }
 
   /**
