@@ -1,4 +1,4 @@
-/** `npm run bench:soak`: a broker's memory over hours of reports and queries. `--help` shows the options. */
+/** `npm run bench:soak`: a broker's memory while hosts come and go. `--help` shows the options. */
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import path from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -17,13 +17,12 @@ import {
   replacedHostsPerMinute,
   reportIntervalMs,
   Workload,
-  warmUp,
 } from "./workload.ts";
 
-const help = `npm run bench:soak -- --cgroup DIR [--minutes 120] [--write]
+const help = `npm run bench:soak -- --cgroup DIR [--minutes 30] [--write]
 
 Runs the packed broker under the memory limit of a cgroup, as a container does, with reports and queries. Prints its
-memory each minute. Fails if the broker ends, or a sample is lost.
+memory each minute. Fails if the broker ends, a sample is lost, or a query fails.
 
   --cgroup DIR   the cgroup that the broker joins. To make one, as root:
                    mkdir /sys/fs/cgroup/mon && echo 512M > /sys/fs/cgroup/mon/memory.max
@@ -31,7 +30,9 @@ memory each minute. Fails if the broker ends, or a sample is lost.
 
 const resultFile = path.join(root, "docs", "benchmarks", "soak.md");
 const readingsPerMinute = 12;
-const tableRows = 8;
+const tableRows = 6;
+/** Queries look back for five minutes, and the broker's lists of hosts take about as long to fill. */
+const warmUpMinutes = 5;
 
 await main();
 
@@ -40,7 +41,7 @@ async function main(): Promise<void> {
     options: {
       help: { type: "boolean" },
       cgroup: { type: "string" },
-      minutes: { type: "string", default: "120" },
+      minutes: { type: "string", default: "30" },
       write: { type: "boolean" },
     },
   });
@@ -57,8 +58,8 @@ async function main(): Promise<void> {
   await using broker = startBroker(product!.folder, path.join(scratch.path, "data"), [], { cgroup });
   await using workload = new Workload(await broker.serving());
   const read = broker.measure();
-  console.log(`warming up for ${warmUp.minutes} minutes`);
-  await sleep(warmUp.minutes * 60_000);
+  console.log(`warming up for ${warmUpMinutes} minutes`);
+  await sleep(warmUpMinutes * 60_000);
   const minutes: Usage[][] = [];
   while (minutes.length < Number(values.minutes)) {
     const readings: Usage[] = [];
@@ -69,7 +70,7 @@ async function main(): Promise<void> {
     console.log(`minute ${minutes.length}: private ${mean} MiB [${least}–${most}], resident ${resident} MiB`);
   }
   const { acked, rejected, dropped } = workload.samples;
-  const text = `# Memory over hours
+  const text = `# Memory under churn
 
 Written by \`npm run bench:soak -- --cgroup DIR --write\`; \`tools/soak-bench\` is how.
 
@@ -77,7 +78,7 @@ ${machineLine(machine)}
 
 The packed broker has default settings, and a cgroup of ${limitMiB} MiB. ${whole(liveHosts)} hosts send ${samplesPerReport} samples every ${reportIntervalMs / 1_000} s,
 and ${replacedHostsPerMinute} of them are replaced each minute. A query over all hosts follows the one before after ${queryPauseMs / 1_000} s.
-Before the table begins, ${whole(warmUp.replacedHosts)} more hosts come and go in ${warmUp.minutes} minutes, which fills the broker's lists of hosts.
+The table begins after ${warmUpMinutes} minutes, when the time that a query looks back has filled with hosts.
 
 ${table(minutes)}
 
@@ -86,7 +87,7 @@ Private memory leaves out mapped files, which the kernel can take back.
 `;
   console.log(text);
   if (values.write) writeFileSync(resultFile, text);
-  if (rejected + dropped > 0) process.exitCode = 1;
+  if (rejected + dropped + workload.queriesFailed > 0) process.exitCode = 1;
 }
 
 function table(minutes: readonly Usage[][]): string {

@@ -4,9 +4,7 @@ import { SimulatedHost } from "../install-bench/simulated-host.ts";
 
 export const liveHosts = 1_000;
 export const reportIntervalMs = 5_000;
-export const replacedHostsPerMinute = 50;
-/** In the first minutes hosts are replaced faster, until the broker's lists of hosts are full, as they are after hours. */
-export const warmUp = { minutes: 5, replacedHosts: 3_500 } as const;
+export const replacedHostsPerMinute = 600;
 export const queryPauseMs = 3_000;
 /** Each is asked in turn, over all hosts. Those with a range go back that many seconds. */
 const queries: readonly { readonly query: string; readonly rangeSeconds?: number }[] = [
@@ -17,10 +15,6 @@ const queries: readonly { readonly query: string; readonly rangeSeconds?: number
 ];
 
 const tickMs = 100;
-
-function replacedHostsAfter(minutes: number): number {
-  return minutes * replacedHostsPerMinute + Math.min(1, minutes / warmUp.minutes) * warmUp.replacedHosts;
-}
 
 /** Reports of a fleet whose hosts come and go, and queries over all of them. */
 export class Workload implements AsyncDisposable {
@@ -45,7 +39,7 @@ export class Workload implements AsyncDisposable {
     const startMs = Date.now();
     for (let [sent, replaced] = [0, 0]; !this.#stop.signal.aborted; await sleep(tickMs)) {
       const elapsedMs = Date.now() - startMs;
-      for (; replaced < replacedHostsAfter(elapsedMs / 60_000); replaced++)
+      for (; replaced < (elapsedMs * replacedHostsPerMinute) / 60_000; replaced++)
         hosts[replaced % liveHosts] = new SimulatedHost(liveHosts + replaced);
       for (; sent < (elapsedMs * liveHosts) / reportIntervalMs; sent++)
         this.#client.report(hosts[sent % liveHosts]!.report(startMs + (sent * reportIntervalMs) / liveHosts));
