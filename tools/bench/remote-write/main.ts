@@ -8,6 +8,7 @@ import { parseArgs } from "node:util";
 import { root } from "../../setup.mjs";
 import { cpuSeconds, memoryBytes } from "../cpu-time.ts";
 import { twoDigits, whole } from "../figures.ts";
+import { cpuSecondsUntilIdle } from "../idle.ts";
 import { describeMachine, machineDoubts, machineLine } from "../machine.ts";
 import { UsageError } from "../options.ts";
 import { type QueryTarget, queryTargets } from "../queries/servers.ts";
@@ -31,7 +32,7 @@ const resultFile = path.join(root, "docs", "benchmarks", "remote-write.md");
 /** Requests under way at a time, as vmagent has on two cores. */
 const concurrency = 4;
 const sendingMsMax = 90_000;
-/** Both servers write some of the samples after they have answered: the processor time of so long counts too. */
+/** Both servers index new series after they have answered. That time is not counted as that of the following scrapes. */
 const settlingMs = 3_000;
 
 interface Result {
@@ -100,11 +101,11 @@ async function measure(target: QueryTarget, [first, ...others]: readonly WriteRe
     await sleep(settlingMs);
     const cpu = cpuSeconds(server.pid);
     const sent = await send(server.port, others.flat(), sendingMsMax);
-    await sleep(settlingMs);
+    const cpuUntilIdle = await cpuSecondsUntilIdle([server.pid]);
     return {
       newSeriesPerSecond: created.samples / created.seconds,
       samplesPerSecond: sent.samples / sent.seconds,
-      cpuSecondsPerSample: (cpuSeconds(server.pid) - cpu) / sent.samples,
+      cpuSecondsPerSample: (cpuUntilIdle - cpu) / sent.samples,
       bytesPerSeries: (memoryBytes(server.pid, "VmHWM") - startBytes) / created.samples,
     };
   } finally {
@@ -159,8 +160,8 @@ function pageOf(
 
 \`npm run bench -- remote-write ${argv.join(" ")}\`, ${machine}
 
-One sender, ${whole(hosts)} hosts of 1,000 series. Cores and peak memory are scaled to a million series scraped every 15 s. Only
-mon answers after storing.
+One sender, ${whole(hosts)} hosts of 1,000 series. Cores and peak memory count until merging has ended, and are scaled to a
+million series scraped every 15 s. Memory is the growth since the start. Only mon answers after storing.
 
 ${table.join("\n")}
 `;

@@ -1,8 +1,8 @@
 import fs from "node:fs";
 import path from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
-import { cpuSeconds, memoryBytes } from "../../cpu-time.ts";
-import { packEveryMs } from "../../packing-log.ts";
+import { memoryBytes } from "../../cpu-time.ts";
+import { cpuSecondsUntilIdle } from "../../idle.ts";
 import { percentile } from "../../percentile.ts";
 import type { QueryServer } from "../servers.ts";
 import {
@@ -62,8 +62,6 @@ export interface FleetResults {
   readonly phases: Readonly<Record<"loaded" | "restarted" | "receiving", Timings>>;
 }
 
-/** A server has ended its background work when it has been idle for longer than the time between two packings of a broker. */
-const idle = { forMs: packEveryMs + 5_000, sampleMs: 5_000, coresMax: 0.05, waitMsMax: 3_600_000 } as const;
 /** While samples arrive, each host is scraped this often. */
 export const liveIntervalMs = 5_000;
 
@@ -161,23 +159,13 @@ async function timeQuestion(
 
 async function loadCost({ pid, otherPids = [] }: QueryServer, folder: string): Promise<LoadCost> {
   const pids = [pid, ...otherPids];
-  const total = (measure: (pid: number) => number): number =>
-    pids.reduce((sum, one) => sum + measure(one), 0);
-  let busyUntil = total(cpuSeconds);
-  for (let idleMs = 0, waitedMs = 0; idleMs < idle.forMs; waitedMs += idle.sampleMs) {
-    if (waitedMs > idle.waitMsMax) throw new Error(`the server in ${folder} does not become idle`);
-    const before = total(cpuSeconds);
-    await delay(idle.sampleMs);
-    const after = total(cpuSeconds);
-    const isBusy = after - before > (pids.length * idle.coresMax * idle.sampleMs) / 1_000;
-    idleMs = isBusy ? 0 : idleMs + idle.sampleMs;
-    if (isBusy) busyUntil = after;
-  }
+  const cpuSeconds = await cpuSecondsUntilIdle(pids);
   const diskBytes = fs
     .readdirSync(folder, { recursive: true, encoding: "utf8" })
     .map((name) => fs.statSync(path.join(folder, name), { throwIfNoEntry: false })?.blocks ?? 0)
     .reduce((bytes, blocks) => bytes + 512 * blocks, 0);
-  return { cpuSeconds: busyUntil, residentBytesMax: total((one) => memoryBytes(one, "VmHWM")), diskBytes };
+  const residentBytesMax = pids.reduce((sum, one) => sum + memoryBytes(one, "VmHWM"), 0);
+  return { cpuSeconds, residentBytesMax, diskBytes };
 }
 
 function urlOf({ port }: QueryServer): string {
