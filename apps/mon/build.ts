@@ -11,11 +11,7 @@ await buildProgramPackage(import.meta.dirname, {
   // `npx` runs the command that is called as the package.
   aliases: { broker: "mon" },
   helpers: { "follow-parent": "tools/follow-parent.mjs" },
-  workers: [
-    "packages/level-store/src/chunk-worker.ts",
-    "packages/level-store/src/decode-worker.ts",
-    "packages/redis-store/src/encoder-worker.ts",
-  ],
+  workers: ["packages/level-store/src/chunk-worker.ts", "packages/redis-store/src/encoder-worker.ts"],
   pages: ["apps/dashboard"],
   folders: {
     // Where classic-level looks for its binary, of any platform.

@@ -19,7 +19,7 @@ const range = { startMs, endMs: startMs + blocks.length * blockMs - 1 };
 const reduction = { keep: "sum", endMs: range.endMs, stepMs: 0, rangeMs: blocks.length * blockMs } as const;
 const totals = { samples: 60 * blocks.length, sum: 1_770 * blocks.length };
 
-/** Three brokers, two of which have packed each block. @param lacks - whether an owner has missed a block */
+/** Three brokers, two of which have each block in a segment. @param lacks - whether an owner has missed a block */
 async function cluster(lacks = (_place: number, _blockStartMs: number) => false) {
   const members = ids.map((id) => ({ id, weight: 1, zone: "" }));
   const parameters = {
@@ -39,27 +39,18 @@ async function cluster(lacks = (_place: number, _blockStartMs: number) => false)
   onTestFinished(() => directory[Symbol.asyncDispose]());
   const servers = new Map<string, ReplicaServer>();
   for (const id of ids) {
-    const options = {
-      directory: join(directory.path, id),
-      now: () => range.endMs + blockMs,
-      directoryFormat: () => 2 as const,
-    };
-    await using writer = new LevelStore(options);
-    await writer.open();
+    const store = new LevelStore({ directory: join(directory.path, id), now: () => range.endMs + blockMs });
+    await store.open();
+    onTestFinished(() => store.close());
     for (const atMs of blocks) {
       const place = book.topology.inForce.owners(hostId, atMs).indexOf(id);
       if (place < 0 || lacks(place, atMs)) continue;
       const minutes = Array.from({ length: 60 }, (_, i) => i);
-      await writer.write(
+      await store.write(
         minutes.map((value) => fragmentFromSamples(hostId, atMs + value * 60_000, [{ name: "load", value }])),
       );
     }
-    await writer.pack(range.endMs + 1);
-    await writer.close();
-    // A store does not reduce the chunks of its last flushes.
-    const store = new LevelStore(options);
-    await store.open();
-    onTestFinished(() => store.close());
+    await store.pack(range.endMs + 1);
     servers.set(id, new ReplicaServer({ store, book, clock }));
     servers.get(id)!.serve();
   }
@@ -72,16 +63,7 @@ async function cluster(lacks = (_place: number, _blockStartMs: number) => false)
     );
     return createClient(ReplicaService, transport);
   });
-  let entriesSent = 0;
-  const peers = (id: string): ReadPeer => ({
-    ...reads.of(id),
-    async select(request) {
-      const reply = await reads.of(id).select!(request);
-      for (const { runs } of (reply.status === "ok" && reply.value?.hosts) || [])
-        for (const { values } of runs) entriesSent += values.length;
-      return reply;
-    },
-  });
+  const peers = (id: string): ReadPeer => reads.of(id);
   async function* hosts() {
     yield { hostId, series: [{ name: "load", labels: [], kind: 0 as const }] };
   }
@@ -90,27 +72,26 @@ async function cluster(lacks = (_place: number, _blockStartMs: number) => false)
     const [host] = await collect(reader.select(hosts(), { range, reduction }, async () => {}));
     const run = host!.runs[0]!;
     const sum = run.values.reduce((total, value) => total + value);
-    return { samples: samplesIn(run), sum, entries: run.values.length, entriesSent, missing: host!.missing };
+    return { samples: samplesIn(run), sum, missing: host!.missing };
   }
   return { read, absent };
 }
 
-it("R23: one owner reduces a closed block whose copies are equal, and the other only names it", async () => {
+it("R23: each sample of a closed block counts once, though two owners have it", async () => {
   const { read } = await cluster();
-  const entries = 2 * blocks.length;
-  expect(await read()).toEqual({ ...totals, entries, entriesSent: entries, missing: [] });
+  expect(await read()).toEqual({ ...totals, missing: [] });
 });
 
-it("R23: the other owner reduces a closed block while one is absent", async () => {
+it("R23: the other owner answers for a closed block while one is absent", async () => {
   const { read, absent } = await cluster();
   for (const id of ids) {
     absent.add(id);
-    expect(await read()).toMatchObject({ ...totals, entries: 2 * blocks.length, missing: [] });
+    expect(await read()).toEqual({ ...totals, missing: [] });
     absent.clear();
   }
 });
 
-it("R23: a host is read as samples when the first owner lacks one of its blocks", async () => {
+it("R23: a host is read whole when the first owner lacks one of its blocks", async () => {
   const { read } = await cluster((place, atMs) => place === 0 && atMs === blocks[5]);
-  expect(await read()).toMatchObject({ ...totals, entries: totals.samples, missing: [] });
+  expect(await read()).toEqual({ ...totals, missing: [] });
 });

@@ -1,7 +1,6 @@
-/** The thread in which chunks and segments are made, so that the thread that serves is never held up. */
+/** The worker thread that flushes, merges and converts, so that the main thread is not blocked. */
 import { parentPort, workerData } from "node:worker_threads";
 import { memoryOf } from "./chunks/joined-records.ts";
-import { type PackOutcome, pack } from "./chunks/packing.ts";
 import { runJob } from "./merge/jobs.ts";
 import type { WorkerAnswer, WorkerRequest } from "./threads/worker-messages.ts";
 import { takePlace } from "./worker-thread.ts";
@@ -11,9 +10,6 @@ if (parentPort === null) throw new Error("this file runs only in a worker thread
 const port = parentPort;
 takePlace(workerData);
 
-/** The rest of the generation that is being flushed. */
-let batches: ReturnType<typeof recordsOfGeneration> | undefined;
-
 port.on("message", (request: WorkerRequest) => {
   answer(request).catch((error: unknown) => {
     send({ kind: "failed", reason: error instanceof Error ? (error.stack ?? error.message) : String(error) });
@@ -22,16 +18,11 @@ port.on("message", (request: WorkerRequest) => {
 
 async function answer(request: WorkerRequest): Promise<void> {
   switch (request.kind) {
-    case "flush":
-      batches = recordsOfGeneration(request.generation);
-      sendNextBatch();
+    case "chunks": {
+      const batches = recordsOfGeneration(request.generation);
+      send({ kind: "chunks", batches }, batches.flatMap(memoryOf));
       return;
-    case "next":
-      sendNextBatch();
-      return;
-    case "pack":
-      sendOutcome(pack(request.request));
-      return;
+    }
     case "job":
       send({ kind: "done", result: await runJob(request.job) });
       return;
@@ -41,19 +32,6 @@ async function answer(request: WorkerRequest): Promise<void> {
     default:
       request satisfies never;
   }
-}
-
-function sendNextBatch(): void {
-  if (batches === undefined) throw new Error("a batch was requested before a generation was sent");
-  const next = batches.next();
-  if (next.done === true) {
-    batches = undefined;
-    send({ kind: "flushed", fragments: next.value });
-  } else send({ kind: "batch", batch: next.value }, memoryOf(next.value));
-}
-
-function sendOutcome(outcome: PackOutcome): void {
-  send({ kind: "outcome", outcome }, outcome.kind === "packed" ? [outcome.value.buffer] : []);
 }
 
 function send(message: WorkerAnswer, transferred: readonly ArrayBufferLike[] = []): void {

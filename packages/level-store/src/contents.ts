@@ -1,7 +1,5 @@
-import { type ChunkVersion, type PackResult, type Partition, StoreError, type TrimResult } from "@mon/store";
+import { type PackResult, type Partition, StoreError, type TrimResult } from "@mon/store";
 import type { Catalogue, HostRecords, Piece, PieceName } from "@mon/store/driver";
-import { Packer } from "./chunks/packer.ts";
-import { RecentChunks } from "./chunks/recent-chunks.ts";
 import type { Batch } from "./database/batch.ts";
 import { BatchLog } from "./database/batch-log.ts";
 import type { Loss } from "./database/damage.ts";
@@ -45,13 +43,14 @@ export interface ContentsDeps {
   readonly options: Required<LevelStoreOptions>;
   readonly now: () => number;
   readonly maker: ChunkMaker;
-  readonly chunkVersion: () => ChunkVersion;
   readonly allowedFormat: () => DirectoryFormat;
   readonly retentionMs: () => number;
   readonly wait: (ms: number, signal: AbortSignal) => Promise<void>;
   /** Called once, when nothing more can be written until the directory is reopened. */
   readonly onFailure: (failure: StoreError) => void;
-  /** Called when chunks could not be made; the next try follows. */
+  /** Called when a directory that was found in format 2 has moved to format 3. */
+  readonly onUpgrade: () => void;
+  /** Called when a flush has failed; the next try follows. */
   readonly onFlushRetry: (error: unknown) => void;
   /** Called when a merge in the background has failed. */
   readonly onMergeRetry: (error: unknown) => void;
@@ -61,12 +60,10 @@ export interface ContentsDeps {
 
 /** Messages about unreadable data that are kept; more of them say nothing new. */
 const unreadableMax = 100;
-/** The list of recent chunks takes this, and a quarter of a generation. */
-const recentBytesMin = 64 * 1024;
 
 /**
- * What an open directory holds: the journal, which takes what is written; the chunks that it becomes in LevelDB; and the
- * catalogue in memory.
+ * What an open directory holds: the journal, which takes what is written; the segments that it is flushed to; chunks in LevelDB
+ * that are yet to be converted; and the catalogue in memory.
  *
  * The catalogue observes a fragment when it is added to a record, so that each is decoded once at most. Until the record
  * is durable the catalogue is ahead of the disk; when one fails these contents are given up, and read back.
@@ -78,7 +75,6 @@ export class Contents {
   readonly unreadable: Set<string>;
   readonly journal: Journal;
   readonly writer: Writer;
-  readonly recentChunks: RecentChunks;
   /** What is known of hosts that the catalogue has evicted. */
   readonly stored: StoredHosts;
   readonly segments: SegmentList;
@@ -91,7 +87,6 @@ export class Contents {
   readonly #highWater: HighWaterFile;
   readonly #batches: BatchLog;
   readonly #flusher: Flusher;
-  readonly #packer: Packer;
   readonly #end = new AbortController();
   readonly #hosts: HostRecords<WriterHost>;
   readonly #cache: HostCache;
@@ -134,8 +129,7 @@ export class Contents {
       onFailure,
       buffers,
     };
-    this.recentChunks = new RecentChunks(recovered.storedMaxMs, options.generationBytes / 4 + recentBytesMin);
-    this.#batches = new BatchLog({ ...logDeps, recentChunks: this.recentChunks }, recovered.batches);
+    this.#batches = new BatchLog(logDeps, recovered.batches);
     this.journal = new Journal(logDeps, this.#headOf(recovered), recovered.journal);
     this.stored = new StoredHosts({ database, now, noteUnreadable: (reason) => this.noteUnreadable(reason) });
     this.#cache = new HostCache({
@@ -145,7 +139,11 @@ export class Contents {
       signal: this.#end.signal,
     });
     this.upgrade = new FormatUpgrade(
-      { batches: this.#batches, allowedFormat: deps.allowedFormat },
+      {
+        batches: this.#batches,
+        allowedFormat: deps.allowedFormat,
+        onUpgrade: recovered.isNew ? () => {} : deps.onUpgrade,
+      },
       recovered.version,
     );
     this.merger = new Merger({
@@ -192,12 +190,6 @@ export class Contents {
       ...shared,
       flusher: this.#flusher,
       newGeneration: (firstSequence, entries) => this.#newGeneration(firstSequence, entries),
-      signal: this.#end.signal,
-    });
-    this.#packer = new Packer({
-      ...shared,
-      chunkVersion: deps.chunkVersion,
-      noteUnreadable: (reason) => this.noteUnreadable(reason),
       signal: this.#end.signal,
     });
   }
@@ -247,8 +239,8 @@ export class Contents {
   }
 
   /**
-   * Writes down what was found out on loading, and begins to make chunks of what the journal holds of closed
-   * generations. The first writes also prove that the directory takes any.
+   * Writes down what was found out on loading, and begins to flush the closed generations of the
+   * journal. The first writes also prove that the directory takes any.
    *
    * @throws {StoreError} STORE_UNAVAILABLE when it does not; it can be read all the same
    */
@@ -339,7 +331,7 @@ export class Contents {
     this.#losses = this.#losses.filter((loss) => !isPast(loss));
   }
 
-  /** Packs what has ended; see `MetricStore.pack`. */
+  /** Flushes what has ended, converts and merges; see `MetricStore.pack`. */
   async pack(closedBeforeMs: number): Promise<PackResult> {
     await this.#flushGenerations(
       (generation) =>
@@ -347,7 +339,8 @@ export class Contents {
         (generation.maxBlockEndMs <= closedBeforeMs || this.writer.isOld),
     );
     if (this.#burst.takeEnded(this.#deps.now())) await this.#shrink();
-    const result = await ((await this.upgrade.attempt()) ? this.merger : this.#packer).pack(closedBeforeMs);
+    await this.upgrade.attempt();
+    const result = await this.merger.pack(closedBeforeMs);
     await this.#cache.evictIdle();
     return result;
   }
@@ -361,7 +354,7 @@ export class Contents {
     await this.database.compact({ gte: singleKey(space.latest), lt: endOfSpace(space.latest) });
   }
 
-  /** Stores chunks that another store has packed; see `LevelStore.addPieces`. */
+  /** Stores chunks of another store; see `LevelStore.addPieces`. */
   async importChunks(partition: Partition, pieces: readonly Piece[]): Promise<void> {
     const { catalogue, journal } = this;
     const deps = {
@@ -373,7 +366,7 @@ export class Contents {
 
   /** Removes exactly what is named; see `LevelStore.removePieces`. */
   async removePieces(
-    reading: Pick<RemovalDeps, "decoder" | "maxSliceSamples">,
+    reading: Pick<RemovalDeps, "maxSliceSamples">,
     partition: Partition,
     names: readonly PieceName[],
   ): Promise<RemovalResult> {
@@ -402,7 +395,7 @@ export class Contents {
     });
   }
 
-  /** Makes chunks of what is closed, and then of the active generation when that is wanted. */
+  /** Flushes the closed generations, and then the active generation when that is wanted. */
   async #flushGenerations(wantsActive: (generation: Generation) => boolean): Promise<void> {
     const { head } = this.journal;
     await this.#flusher.flushClosed();
@@ -420,7 +413,7 @@ export class Contents {
 
   /**
    * Takes nothing more and waits for what is under way, whatever becomes of it. The journal stays as it is: reading it
-   * takes less time at the next open than chunks would take now. The database is still open then.
+   * takes less time at the next open than a flush would take now. The database is still open then.
    */
   async close(): Promise<void> {
     this.#end.abort(new StoreError("STORE_NOT_OPEN", "the store is closing"));

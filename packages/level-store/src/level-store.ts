@@ -35,8 +35,9 @@ import {
   type PieceName,
   selectSeriesInTurns,
 } from "@mon/store/driver";
-import { BlockDecoder } from "./chunks/block-decoder.ts";
-import { selectHosts } from "./chunks/host-selection.ts";
+import type { BlockDecoder } from "./chunks/block-decoder.ts";
+import { allChunks } from "./chunks/chunk-key.ts";
+import { selectWithChunks } from "./chunks/chunk-select.ts";
 import { type ReadDeps, readColumns } from "./chunks/reader.ts";
 import type { Contents } from "./contents.ts";
 import { filesOf } from "./database/database.ts";
@@ -47,7 +48,7 @@ import { isHostId } from "./host-blocks.ts";
 import { type LevelStoreOptions, resolveOptions } from "./options.ts";
 import { type ExportDeps, exportPartition, exportPieces } from "./partitions/partition-export.ts";
 import { listPartitions } from "./partitions/partition-list.ts";
-import { listSeries, selectSeries, withSegments } from "./query/select.ts";
+import { listSeries, selectSeries } from "./query/select.ts";
 import { mergedPartitions, partitionsOfSegments } from "./segments/segment-partitions.ts";
 import { type LevelStoreLogger, StoreDirectory } from "./store-directory.ts";
 import { ChunkMaker } from "./threads/chunk-maker.ts";
@@ -61,18 +62,15 @@ export interface LevelStoreDeps {
   readonly now: () => number;
   readonly logger?: LevelStoreLogger;
   /**
-   * Waits before the directory is reopened, or chunks are made, after a failure, and between the pieces of a verification;
+   * Waits before the directory is reopened, or a flush is repeated, after a failure, and between the pieces of a verification;
    * rejects when the signal aborts. By default a timer that does not keep the process alive.
    */
   readonly wait?: (ms: number, signal: AbortSignal) => Promise<void>;
-  /** The thread that makes chunks, for stores that share one; by default the store starts and ends one. */
+  /** The worker threads, for stores that share them; by default the store starts and ends its own. */
   readonly maker?: ChunkMaker;
-  /**
-   * The threads in which large reads are decoded, for stores that share them; by default the store starts and ends
-   * one.
-   */
+  /** @deprecated It is ignored: a store decodes on the thread that reads. */
   readonly decoder?: BlockDecoder;
-  /** The version in which blocks are packed now: the newest that all read who may get its chunks. Default 1. */
+  /** @deprecated It is ignored: a store makes chunks only of version 1, which all releases read. */
   readonly chunkVersion?: () => ChunkVersion;
   /**
    * The newest format that the directory may have now; 3 by default. While it returns 2, a directory of format 2 stays readable by
@@ -94,9 +92,9 @@ const verifyBytesPerSecond = 8 * 1024 * 1024;
 
 /** Statistics of a level store. */
 export interface LevelStoreStats extends StoreStats {
-  /** Bytes of reports in memory, that are in the journal and not in chunks. */
+  /** Bytes of reports in memory, which are in the journal and not flushed yet. */
   readonly headBytes: number;
-  /** Parts that they are in: 1, or more while chunks are made. */
+  /** Parts that they are in: 1, or more during a flush. */
   readonly generations: number;
   /** Hosts that all is known of in memory: those that reported lately. */
   readonly hostsInMemory: number;
@@ -104,7 +102,7 @@ export interface LevelStoreStats extends StoreStats {
 
 /**
  * A {@link MetricStore} in a directory, for one machine: what is written goes to a journal, in group-committed, synced
- * records, and from there to chunks in LevelDB. Everything has a checksum and a sequence number, so that what is lost or
+ * records, and from there to segment files, which are sorted by series. Everything has a checksum and a sequence number, so that what is lost or
  * damaged is noticed (R12).
  *
  * When the disk fails or is full, writes are answered `retry`, reads go on, and the directory is reopened with back-off
@@ -116,7 +114,6 @@ export class LevelStore implements MetricStore {
   readonly #deps: LevelStoreDeps;
   readonly #options: Required<LevelStoreOptions>;
   readonly #maker: ChunkMaker;
-  readonly #decoder: BlockDecoder;
   #state: State = "new";
   #opening: Promise<void> | undefined;
   #closing: Promise<void> | undefined;
@@ -141,11 +138,9 @@ export class LevelStore implements MetricStore {
     this.#options = resolveOptions(deps.options);
     this.#limits = limitsOf(this.#options);
     this.#maker = deps.maker ?? new ChunkMaker();
-    this.#decoder = deps.decoder ?? new BlockDecoder();
     const { directory, now, logger, wait = waitWithTimer } = deps;
     this.#directory = new StoreDirectory({
       ...{ directory, now, logger, wait, maker: this.#maker, options: this.#options },
-      chunkVersion: deps.chunkVersion ?? (() => 1),
       allowedFormat: deps.directoryFormat ?? (() => formatVersion),
       retentionMs: deps.retentionMs ?? (() => Number.POSITIVE_INFINITY),
       limits: () => this.#limits,
@@ -205,7 +200,6 @@ export class LevelStore implements MetricStore {
     this.#state = "closing";
     this.#closed.abort();
     await this.#verification?.catch(() => {});
-    if (this.#deps.decoder === undefined) await this.#decoder.close();
     await this.#directory.close();
     if (this.#deps.maker === undefined) await this.#maker.close();
     this.#state = "closed";
@@ -268,7 +262,6 @@ export class LevelStore implements MetricStore {
     if (!isHostId(request.hostId)) return;
     try {
       for await (const slice of readColumns(this.#readDeps(contents), request)) {
-        // A block is read ahead of the one that is consumed.
         this.#assertOpen();
         this.#conflicts += slice.conflicts;
         yield slice;
@@ -295,22 +288,13 @@ export class LevelStore implements MetricStore {
   }
 
   #select(contents: Contents, selector: SampleSelector): AsyncGenerator<HostRuns> {
-    if (!contents.upgrade.isDone) return this.#selectInChunks(contents, selector);
-    if (!contents.merger.hasChunks) return selectSeries(this.#readDeps(contents), selector);
-    // A block may be in a chunk and in a segment, so none can be reduced.
-    const whole = { ...selector, reduction: undefined, omits: undefined };
-    return withSegments(this.#readDeps(contents), whole, this.#selectInChunks(contents, whole));
-  }
-
-  /** A good part of all hosts is read by a scan over the blocks of all of them; those of fewer hosts are looked up. */
-  async *#selectInChunks(contents: Contents, selector: SampleSelector): AsyncGenerator<HostRuns> {
-    const { catalogue, stored } = contents;
-    const hostIds: string[] = [];
-    for await (const { hostId } of selectSeriesInTurns(catalogue, selector, nextTurn, stored))
-      hostIds.push(hostId);
-    if (hostIds.length === 0) return;
-    this.#assertOpen();
-    yield* selectHosts(this.#readDeps(contents), hostIds, selector, catalogue.hosts);
+    const { catalogue, stored, merger } = contents;
+    const deps = this.#readDeps(contents);
+    if (!merger.hasChunks) return selectSeries(deps, selector);
+    return selectWithChunks(
+      { ...deps, listSeries: (listed) => selectSeriesInTurns(catalogue, listed, nextTurn, stored) },
+      selector,
+    );
   }
 
   #readDeps(contents: Contents): ReadDeps {
@@ -318,8 +302,6 @@ export class LevelStore implements MetricStore {
       database: contents.database,
       head: contents.journal.head,
       segments: contents.segments,
-      recentChunks: contents.recentChunks,
-      decoder: this.#decoder,
       losses: contents.losses,
       maxSliceSamples: this.#options.maxSliceSamples,
       noteUnreadable: (reason: string): void => contents.noteUnreadable(reason),
@@ -354,10 +336,10 @@ export class LevelStore implements MetricStore {
   }
 
   /**
-   * Merges the chunks of each closed block into one, in the background thread. Reports that are still in the journal are
-   * made into chunks first when all of them have ended, or have been there for `generationAgeMs`.
+   * Converts chunks to segments and does the merges that are due, in the background thread. The journal is flushed first when all of
+   * its reports have ended, or have been there for `generationAgeMs`. A directory of format 2 is upgraded if that is allowed now.
    *
-   * @throws {StoreError} STORE_UNAVAILABLE; what was packed by then stays packed
+   * @throws {StoreError} STORE_UNAVAILABLE; what was merged by then stays merged
    */
   async pack(closedBeforeMs: number): Promise<PackResult> {
     const contents = this.#writable();
@@ -407,7 +389,6 @@ export class LevelStore implements MetricStore {
       database,
       head: journal.head,
       segments,
-      decoder: this.#decoder,
       maxSliceSamples: this.#options.maxSliceSamples,
       onDamage: (reason: string): void => {
         damage ??= reason;
@@ -476,11 +457,7 @@ export class LevelStore implements MetricStore {
     if (!isHostId(partition.hostId)) return { removed: 0, left: 0 };
     const { maxSliceSamples } = this.#options;
     try {
-      return await this.#writable().removePieces(
-        { decoder: this.#decoder, maxSliceSamples },
-        partition,
-        names,
-      );
+      return await this.#writable().removePieces({ maxSliceSamples }, partition, names);
     } catch (error) {
       throw this.#readFailure(error);
     } finally {
@@ -509,7 +486,7 @@ export class LevelStore implements MetricStore {
       headBytes: contents?.journal.head.bytes ?? 0,
       generations: contents?.journal.head.generations.length ?? 0,
       hostsInMemory: contents?.catalogue.hostsInMemory ?? 0,
-      ...segmentStatsOf(contents),
+      ...(contents && (await segmentStatsOf(contents))),
       ...(outage === undefined ? {} : { unavailable: outage.reason }),
     };
   }
@@ -581,13 +558,21 @@ export class LevelStore implements MetricStore {
   }
 }
 
-function segmentStatsOf(contents: Contents | undefined): Pick<LevelStoreStats, "segments" | "warnings"> {
-  if (contents?.upgrade.isDone !== true) return {};
-  const { backlog, hasChunks: isConverting, pause } = contents.merger;
-  const { all } = contents.segments;
-  const bytes = all.reduce((sum, { info }) => sum + info.bytes, 0);
+async function segmentStatsOf(contents: Contents): Promise<Pick<LevelStoreStats, "segments" | "warnings">> {
+  const { database, merger, segments, upgrade } = contents;
+  // The statistics have to be there while the directory is reopened, too.
+  const chunkBytes = merger.hasChunks ? await database.sizeOf(allChunks).catch(() => 0) : 0;
+  const { backlog, convertedBytes, hasChunks, pause } = merger;
   return {
-    segments: { count: all.length, bytes, backlog, isConverting },
+    segments: {
+      directoryFormat: upgrade.format,
+      count: segments.all.length,
+      bytes: segments.all.reduce((sum, { info }) => sum + info.bytes, 0),
+      backlog,
+      isConverting: hasChunks && upgrade.isDone,
+      chunkBytes,
+      convertedBytes,
+    },
     ...(pause !== undefined && { warnings: [pause] }),
   };
 }

@@ -1,5 +1,6 @@
 import { StoreError, type StoreLimits } from "@mon/store";
 import { beginsWithInstance, Catalogue, HostRecords } from "@mon/store/driver";
+import { allChunks } from "./chunks/chunk-key.ts";
 import { scanChunks } from "./chunks/stored-chunk.ts";
 import type { BatchPosition } from "./database/batch-log.ts";
 import type { Loss } from "./database/damage.ts";
@@ -36,8 +37,6 @@ export interface Recovered {
   readonly highWater: HighWater;
   /** All records of the journal up to this sequence are in chunks. */
   readonly flushedSequence: number;
-  /** No sample that is in chunks alone is later. */
-  readonly storedMaxMs: number;
   /** By sequence; what is in the journal and not in chunks. */
   readonly generations: readonly Generation[];
   /** Whether the file of the last is of an older version. */
@@ -89,7 +88,6 @@ class Recovery {
   readonly #unreadable: string[] = [];
   /** The instants of fragments whose series were defined in a lost record. */
   readonly #undefinedMs = noInstants();
-  #storedMaxMs = Number.NEGATIVE_INFINITY;
 
   constructor(deps: RecoveryDeps) {
     this.#deps = deps;
@@ -139,7 +137,6 @@ class Recovery {
       lastOrdinal: journal.lastOrdinal,
       highWater,
       flushedSequence: position.settled,
-      storedMaxMs: this.#storedMaxMs,
       generations,
       isTailOld: (journal.files.at(-1)?.head.version ?? journalVersion) < journalVersion,
       segments,
@@ -204,7 +201,6 @@ class Recovery {
     for await (const [key, payload] of this.#records(space.latest, "a host's last values")) {
       const { series, ended, ...outline } = outlineOf(hostOfKey(key), payload);
       evicted.add({ ...outline, series: series.length }, series, ended);
-      this.#storedMaxMs = Math.max(this.#storedMaxMs, outline.lastSeenMs);
     }
     // When that was is not written in older stores: as of now then.
     for await (const [key] of this.#records(space.metadata, "a host's metadata"))
@@ -239,10 +235,8 @@ class Recovery {
   }
 
   async #completeFromChunks(): Promise<void> {
-    const range = { gte: singleKey(space.chunk), lt: endOfSpace(space.chunk) };
-    for await (const chunks of scanChunks(this.#database, range, this.#noteUnreadable)) {
+    for await (const chunks of scanChunks(this.#database, allChunks, this.#noteUnreadable)) {
       for (const { partition, chunk } of chunks) {
-        this.#storedMaxMs = Math.max(this.#storedMaxMs, chunk.endMs);
         const host = this.#catalogue.ensureHost(partition.hostId);
         hostOf(this.#hosts, host.hostId).change(this.#deps.nowMs);
         for (const [index, series] of chunk.series.entries()) {

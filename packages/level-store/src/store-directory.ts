@@ -1,5 +1,4 @@
 import { statfs } from "node:fs/promises";
-import type { ChunkVersion } from "@mon/store";
 import { StoreError, type StoreLimits } from "@mon/store";
 import { Contents } from "./contents.ts";
 import { describeLoss } from "./database/damage.ts";
@@ -22,7 +21,6 @@ export interface StoreDirectoryDeps {
   readonly wait: (ms: number, signal: AbortSignal) => Promise<void>;
   readonly logger: LevelStoreLogger | undefined;
   readonly maker: ChunkMaker;
-  readonly chunkVersion: () => ChunkVersion;
   readonly allowedFormat: () => DirectoryFormat;
   readonly retentionMs: () => number;
   readonly options: Required<LevelStoreOptions>;
@@ -144,10 +142,12 @@ export class StoreDirectory {
         now,
         wait,
         maker,
-        chunkVersion: this.#deps.chunkVersion,
         allowedFormat: this.#deps.allowedFormat,
         retentionMs: this.#deps.retentionMs,
         acknowledged: this.#outage?.acknowledged,
+        onUpgrade: () => {
+          logger?.info({ directory }, "the directory now has format 3; its chunks are converted to segments");
+        },
         onMergeRetry: (error) => {
           logger?.warn({ directory, error }, "segments could not be merged; they stay as they are");
         },

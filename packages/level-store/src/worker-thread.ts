@@ -1,7 +1,7 @@
 import { getPriority, setPriority } from "node:os";
 import { Worker } from "node:worker_threads";
 
-/** The workers' files beside this one, from source or built. */
+/** The worker's file is beside this one, from source or built. */
 const isSource = import.meta.url.endsWith(".ts");
 /** Flags that say how this program began would not let a worker begin; those that say what is imported must hold. */
 const execArgv = isSource
@@ -21,8 +21,8 @@ export interface WorkerStart {
 const youngHeapMiB = 12;
 
 /** Starts a thread of this package. It keeps the process alive until `unref` is called. */
-export function startWorker(name: "chunk-worker" | "decode-worker", start: WorkerStart): Worker {
-  const url = new URL(`./${name}.${isSource ? "ts" : "js"}`, import.meta.url);
+export function startWorker(start: WorkerStart): Worker {
+  const url = new URL(`./chunk-worker.${isSource ? "ts" : "js"}`, import.meta.url);
   // What is old has V8's limit, half of the memory that the process may have: hosts with very many series need it.
   const resourceLimits = { maxYoungGenerationSizeMb: youngHeapMiB };
   return new Worker(url, { execArgv, workerData: start, resourceLimits });

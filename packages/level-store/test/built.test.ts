@@ -9,7 +9,7 @@ import { temporaryDirectory } from "./directory.ts";
 const run = promisify(execFile);
 const root = fileURLToPath(new URL("..", import.meta.url));
 
-/** Stores a report, lets it become a chunk in one thread, and prints what is read then by way of another. */
+/** Stores a report, lets a worker thread flush it, and prints what is read then. */
 const program = `
 const { BlockDecoder, LevelStore } = await import(process.env.STORE_MODULE);
 const { fragmentFromSamples } = await import("@mon/store");
@@ -35,11 +35,11 @@ async function printedBy(module: string): Promise<string> {
   return stdout;
 }
 
-it("makes chunks and decodes them in its worker threads when it runs from its sources, outside of any test runner", async () => {
+it("flushes in a worker thread when it runs from its sources, outside of any test runner", async () => {
   expect(await printedBy("./src/index.ts")).toBe("42 0\n");
 });
 
-it("makes chunks and decodes them in its worker threads when it is built", async () => {
+it("flushes in a worker thread when it is built", async () => {
   await mkdir(join(root, ".reports"), { recursive: true });
   // Within the package, so that what it imports resolves.
   const built = await mkdtemp(join(root, ".reports", "built-"));

@@ -1,7 +1,6 @@
 import fs from "node:fs";
 import { syncBuiltinESMExports } from "node:module";
 import workerThreads from "node:worker_threads";
-import zlib from "node:zlib";
 import { onTestFinished } from "vitest";
 
 // Disks that fail or are slow, and threads that cannot start, cannot be had on demand. So Node's own functions are
@@ -9,7 +8,6 @@ import { onTestFinished } from "vitest";
 
 const { fdatasync } = fs;
 const { Worker } = workerThreads;
-const { zstdDecompressSync } = zlib;
 
 /** Makes Node take notice of what was replaced, until the test is over. */
 function untilTestEnds(): void {
@@ -17,7 +15,6 @@ function untilTestEnds(): void {
   onTestFinished(() => {
     fs.fdatasync = fdatasync;
     workerThreads.Worker = Worker;
-    zlib.zstdDecompressSync = zstdDecompressSync;
     syncBuiltinESMExports();
   });
 }
@@ -72,26 +69,4 @@ export function failWorkers(): void {
 /** Worker threads begin again. */
 export function mendWorkers(): void {
   replaceWorker(Worker);
-}
-
-/** Ends every worker thread that begins from now on as soon as it is sent something. */
-export function killWorkers(): void {
-  replaceWorker(
-    class extends Worker {
-      override postMessage(): void {
-        void this.terminate();
-      }
-    },
-  );
-}
-
-/** Counts how often this thread, not others, decompresses something from now on. @returns how often it did */
-export function countDecompressions(): () => number {
-  let count = 0;
-  zlib.zstdDecompressSync = ((...args: Parameters<typeof zstdDecompressSync>) => {
-    count++;
-    return zstdDecompressSync(...args);
-  }) as typeof zstdDecompressSync;
-  untilTestEnds();
-  return () => count;
 }

@@ -1,5 +1,5 @@
 import { join } from "node:path";
-import { BlockDecoder, type LevelStoreDeps } from "@mon/level-store";
+import type { LevelStoreDeps } from "@mon/level-store";
 import type { MetricStore } from "@mon/store";
 import { storeConformance } from "@mon/store/conformance";
 import { openStore, temporaryDirectory } from "./directory.ts";
@@ -13,12 +13,9 @@ async function open(directory: string, deps: Partial<LevelStoreDeps>): Promise<M
   return store;
 }
 
-/** A reader of small blocks decodes them itself, and other threads the rest: here all of them. */
-const decoder = new BlockDecoder({ threads: 2, inlineBytesMax: 0 });
-
 const variants: readonly (readonly [string, Partial<LevelStoreDeps>])[] = [
   ["LevelStore", {}],
-  ["LevelStore in format 2", { decoder, directoryFormat: () => 2 }],
+  ["LevelStore in format 2", { directoryFormat: () => 2 }],
 ];
 
 for (const [name, deps] of variants) {

@@ -7,7 +7,7 @@ import type { Fragment } from "@mon/store";
 import { afterEach, describe, expect, it } from "vitest";
 import { Attempts } from "./attempts.ts";
 import { collect, readAll, report } from "./contents.ts";
-import { copyOf, openStore, t0, temporaryDirectory } from "./directory.ts";
+import { copyOf, flushAll, openChunkStore, openStore, t0, temporaryDirectory } from "./directory.ts";
 
 const run = promisify(execFile);
 const isRoot = process.getuid?.() === 0 && process.platform === "linux";
@@ -141,6 +141,33 @@ describe.runIf(isRoot)("on a full disk", () => {
     const copy = await openStore(await copyOf(directory));
     expect((await readAll(copy, "h")).points).toHaveLength(50 * 200);
     expect((await copy.stats()).damage).toEqual([]);
+  });
+
+  it("pauses a conversion and says so, answers completely, and goes on once there is room (P7)", async () => {
+    const disk = await smallDisk();
+    const directory = join(disk, "db");
+    const options = { generationBytes: 1024 * 1024 };
+    const old = await openChunkStore(directory, { options });
+    await old.write(Array.from({ length: 50 }, (_, n) => ({ ...large, timestampMs: t0 + n })));
+    await flushAll(old);
+    await old.close();
+    const ballast = join(disk, "ballast");
+    await writeFile(ballast, new Uint8Array(4 * 1024 * 1024));
+
+    const store = await openStore(directory, { options });
+    await store.pack(t0);
+    expect(await store.stats()).toMatchObject({
+      segments: { isConverting: true, count: 0 },
+      warnings: [expect.stringMatching(/^converting chunks to segments is paused: it needs \d+ bytes/)],
+    });
+    expect(await store.write([{ ...large, timestampMs: t0 + 50 }])).toMatchObject([{ status: "stored" }]);
+    expect((await readAll(store, "h")).points).toHaveLength(51 * 200);
+
+    await rm(ballast);
+    await store.pack(t0);
+    const stats = await store.stats();
+    expect([stats.warnings, stats.segments?.isConverting]).toEqual([undefined, false]);
+    expect((await readAll(store, "h")).points).toHaveLength(51 * 200);
   });
 
   it("closes during an outage", async () => {

@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { joinRecords, memoryOf, recordsOf, sizeOfRecords } from "../src/chunks/joined-records.ts";
+import { joinRecords, memoryOf, recordsOf } from "../src/chunks/joined-records.ts";
 
 it("gives back keys and values as they were, whichever of them are large, and in which memory", () => {
   const own = (size: number, byte: number): Uint8Array => new Uint8Array(size).fill(byte);
@@ -17,7 +17,6 @@ it("gives back keys and values as they were, whichever of them are large, and in
   expect([...recordsOf(joined)].flat().map((part) => Buffer.from(part))).toEqual(
     parts.map((part) => Buffer.from(part)),
   );
-  expect(sizeOfRecords(joined)).toBe(parts.reduce((sum, { length }) => sum + length, 0));
 });
 
 it("copies no value of 256 KiB or more that has memory of its own, so that no turn is spent on that", () => {

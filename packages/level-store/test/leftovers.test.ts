@@ -23,14 +23,6 @@ async function flushedStore() {
   return store;
 }
 
-it("packs a block with one iterator of LevelDB's", async () => {
-  const store = await flushedStore();
-  const iterators = vi.spyOn(Level.prototype, "iterator");
-  await store.pack(t0 + blockMs * (hours + 2));
-  // One more for the list of blocks.
-  expect(iterators.mock.calls.length).toBe(hosts * hours + 1);
-});
-
 it("verifies chunks with an iterator for megabytes of them, and leaves no page behind", async () => {
   const store = await flushedStore();
   const iterators = vi.spyOn(Level.prototype, "iterator");
@@ -38,11 +30,10 @@ it("verifies chunks with an iterator for megabytes of them, and leaves no page b
   expect(iterators.mock.calls.length).toBe(1);
 });
 
-it("settles and packs with batches that are gone once they are written", async () => {
+it("flushes with batches that are gone once they are written", async () => {
   const batches = vi.spyOn(Level.prototype, "batch");
-  const store = await flushedStore();
-  await store.pack(t0 + blockMs * (hours + 2));
-  expect(batches.mock.calls.length).toBeGreaterThan(hosts * hours);
+  await flushedStore();
+  expect(batches).toHaveBeenCalled();
   // Without operations it would be one to fill.
   expect(batches.mock.calls.filter((operations) => operations.length === 0)).toEqual([]);
 });

@@ -12,7 +12,7 @@ const names = ["a", "b"];
 /** What the samples of the month take when they are decoded: an instant, a value and flags each. */
 const wholeBytes = blocksAMonth * instants * names.length * (8 + 8 + 4);
 
-/** Two kinds of blocks, by turns: small ones, which the reader decodes itself, and large ones, for another thread. */
+/** Two kinds of blocks, by turns: one compresses well, and one does not. */
 const values = [
   new Float64Array(instants).fill(1),
   Float64Array.from({ length: instants }, (_, i) => Math.sin(i)),

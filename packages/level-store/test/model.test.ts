@@ -1,4 +1,3 @@
-import { BlockDecoder } from "@mon/level-store";
 import { type Fragment, MemoryStore } from "@mon/store";
 import fc from "fast-check";
 import { expect, it } from "vitest";
@@ -8,9 +7,6 @@ import { copyOf, openStore, t0, temporaryDirectory } from "./directory.ts";
 const hostIds = ["a", "a.b", "b"];
 const hourMs = 3_600_000;
 const seed = Number(process.env.SEED ?? Math.floor(Math.random() * 2 ** 31));
-
-/** So that all blocks are decoded in its threads, however small. */
-const decoder = new BlockDecoder({ inlineBytesMax: 0 });
 
 type Step =
   | { readonly kind: "write"; readonly fragments: readonly Fragment[] }
@@ -58,13 +54,15 @@ function stepsOf(drawn: readonly (typeof step extends fc.Arbitrary<infer T> ? T 
   });
 }
 
-it("equals a store in memory after any steps of writing, packing, trimming, closing and crashing", async () => {
+it("equals a store in memory after any steps of writing, upgrading, merging, trimming, closing and crashing", async () => {
   await fc.assert(
     fc.asyncProperty(
       fc.array(step, { minLength: 1, maxLength: 14 }),
-      fc.boolean(),
-      async (drawn, isApart) => {
-        const deps = isApart ? { decoder } : {};
+      // The number of steps before the directory may be upgraded.
+      fc.nat(8),
+      async (drawn, stepsInFormat2) => {
+        let steps = 0;
+        const deps = { directoryFormat: () => (steps < stepsInFormat2 ? 2 : 3) };
         const model = new MemoryStore();
         await model.open();
         let directory = await temporaryDirectory();
@@ -73,6 +71,7 @@ it("equals a store in memory after any steps of writing, packing, trimming, clos
           options: { maxSliceSamples: 5, maxBatchBytes: 300 },
         });
         for (const next of stepsOf(drawn)) {
+          steps++;
           switch (next.kind) {
             case "write":
               await Promise.all(next.fragments.map((one) => store.write([one])));

@@ -1,9 +1,9 @@
-import type { LevelStore } from "@mon/level-store";
+import type { DirectoryFormat, LevelStore } from "@mon/level-store";
 import { blockMs, blockStart, type Fragment, fragmentId, type Partition } from "@mon/store";
 import { isIntact, type Piece } from "@mon/store/driver";
 import { expect, it } from "vitest";
 import { collect, contentsOf, report } from "./contents.ts";
-import { copyOf, flushAll, openChunkStore, t0, temporaryDirectory } from "./directory.ts";
+import { copyOf, flushAll, openChunkStore, openStore, t0, temporaryDirectory } from "./directory.ts";
 
 const startMs = blockStart("web-1", t0);
 const partition: Partition = { hostId: "web-1", blockStartMs: startMs };
@@ -18,9 +18,9 @@ async function piecesOf(store: LevelStore): Promise<Piece[]> {
   return await collect(store.pieces(partition));
 }
 
-/** A store with {@link three} and no more, packed. */
+/** A store with {@link three} and no more, in a segment. */
 async function packedStore(): Promise<LevelStore> {
-  const store = await openChunkStore(await temporaryDirectory());
+  const store = await openStore(await temporaryDirectory());
   await store.write(three);
   await store.pack(startMs + blockMs);
   return store;
@@ -89,41 +89,24 @@ it("a packed block goes to another store as the chunk that it is, with all that 
   const expected = await contentsOf(source, ["web-1"]);
   for (const store of [target, await openChunkStore(await copyOf(directory))]) {
     expect(await contentsOf(store, ["web-1"])).toEqual(expected);
-    expect(await piecesOf(store)).toEqual([chunk]);
-    // There is nothing to pack it with.
-    expect(await store.pack(startMs + blockMs)).toMatchObject({ blocks: 0 });
-    expect(await piecesOf(store)).toEqual([chunk]);
+    expect(await piecesOf(store)).toEqual([{ ...chunk, bytes: Buffer.from(chunk!.bytes) }]);
   }
 });
 
-it("a chunk that comes is packed with what else there is of its block", async () => {
+it("a chunk that comes is converted, and folded with what else there is of its block", async () => {
   const source = await packedStore();
-  const target = await openChunkStore(await temporaryDirectory());
+  const target = await openStore(await temporaryDirectory());
   const late = report("web-1", startMs + 9_000, { up: 9 });
   await target.write([late]);
   await target.addPieces(partition, await piecesOf(source));
   expect((await piecesOf(target)).map(({ kind }) => kind)).toEqual(["packed", "fragment"]);
   await source.write([late]);
-  expect(await target.pack(startMs + blockMs)).toMatchObject({ blocks: 1 });
+  await target.pack(startMs + blockMs);
   expect((await piecesOf(target)).map(({ kind }) => kind)).toEqual(["packed"]);
   expect(await contentsOf(target, ["web-1"])).toEqual(await contentsOf(source, ["web-1"]));
 });
 
-it("a packed chunk that comes is packed with another one that came before", async () => {
-  const other = await openChunkStore(await temporaryDirectory());
-  await other.write([report("web-1", startMs + 9_000, { up: 9 })]);
-  await other.pack(startMs + blockMs);
-  let nowMs = startMs + blockMs;
-  const target = await openChunkStore(await temporaryDirectory(), { now: () => nowMs });
-  for (const source of [other, await packedStore()])
-    await target.addPieces(partition, await piecesOf(source));
-  // What comes late to a packed block waits for an hour (R17).
-  nowMs += blockMs;
-  expect(await target.pack(startMs + blockMs)).toMatchObject({ blocks: 1 });
-  expect((await piecesOf(target)).map(({ kind }) => kind)).toEqual(["packed"]);
-});
-
-it("a chunk that is not packed goes as it is, and is packed where it comes", async () => {
+it("a store in format 2 gives its chunks as they are, and marks them as not packed for earlier releases", async () => {
   const source = await openChunkStore(await temporaryDirectory());
   await source.write(three);
   await flushAll(source);
@@ -132,9 +115,6 @@ it("a chunk that is not packed goes as it is, and is packed where it comes", asy
   expect(pieces.map(({ kind }) => kind)).toEqual(["chunk"]);
   await target.addPieces(partition, pieces);
   expect(await piecesOf(target)).toEqual(pieces);
-  for (const store of [source, target]) await store.pack(startMs + blockMs);
-  expect((await piecesOf(target)).map(({ kind }) => kind)).toEqual(["packed"]);
-  expect(await piecesOf(target)).toEqual(await piecesOf(source));
 });
 
 it("a chunk that comes does not take last values back", async () => {
@@ -148,20 +128,23 @@ it("a chunk that comes does not take last values back", async () => {
   ]);
 });
 
-it("removes a chunk that is named, and not what came since, nor what it was packed into", async () => {
-  const store = await packedStore();
-  const named = await piecesOf(store);
+it("removes a chunk that is named, and not what came since, nor what it was merged into", async () => {
+  let format: DirectoryFormat = 2;
+  const store = await openStore(await temporaryDirectory(), { directoryFormat: () => format });
+  const named = await piecesOf(await packedStore());
+  await store.addPieces(partition, named);
   const late = report("web-1", startMs + 9_000, { up: 9 });
   await store.write([late]);
   expect(await store.removePieces(partition, named)).toEqual({ removed: 1, left: 1 });
   expect(await exported(store)).toEqual([{ ...late, layout: undefined }]);
   await store.addPieces(partition, named);
+  format = 3;
   await store.pack(startMs + blockMs);
   expect(await store.removePieces(partition, named)).toEqual({ removed: 0, left: 1 });
   expect(await exported(store)).toHaveLength(4);
 });
 
-it("a packed block that would be too large a piece goes as fragments, and is removed by their names", async () => {
+it("a chunk that would be too large a piece goes as fragments, and is removed by their names", async () => {
   const random = new Float64Array(
     new BigUint64Array(79_200).map((_, i) => BigInt.asUintN(62, BigInt(2 * i + 7) ** 41n)).buffer,
   );

@@ -1,32 +1,27 @@
 import {
-  Chunk,
-  encodeChunk,
   type Fragment,
   fragmentFromSamples,
   type HostRuns,
-  joinChunk,
   type Sample,
   selectByHost,
   seriesKey,
 } from "@mon/store";
 import { Level } from "level";
-import { expect, it, onTestFinished, vi } from "vitest";
+import { expect, it } from "vitest";
 import { createRandom } from "../../../tools/bench/random.ts";
-import { WantedSeries } from "../src/chunks/wanted-series.ts";
 import { collect, report } from "./contents.ts";
 import { flushAll, openChunkStore, openStore, t0, temporaryDirectory } from "./directory.ts";
 
 const hourMs = 3_600_000;
 const range = { startMs: t0 + 600_000, endMs: t0 + 5 * hourMs };
 
-/** Hosts with five hours, the first of them in chunks, and the last in memory. */
-async function storeOfHosts(count: number, maxSliceSamples = 200_000) {
-  const store = await openStore(await temporaryDirectory(), { options: { maxSliceSamples } });
+/** Hosts with five hours, of which the last is in memory. */
+async function storeOfHosts(count: number, open = openStore) {
+  const store = await open(await temporaryDirectory());
   for (let i = 0; i < 20; i++) {
     const hosts = Array.from({ length: count }, (_, host) => `h${String(host).padStart(3, "0")}`);
     await store.write(hosts.map((host, n) => report(host, t0 + i * (hourMs / 4) + n, { a: i, b: n, c: 1 })));
-    if (i === 12) await store.trim(t0 - hourMs);
-    if (i === 13) await store.pack(t0 + 2 * hourMs);
+    if (i === 9 || i === 13) await store.pack(Number.POSITIVE_INFINITY);
   }
   return store;
 }
@@ -38,19 +33,21 @@ function plain(hosts: readonly HostRuns[]) {
   }));
 }
 
-it.each([
-  ["at once", 200_000],
-  ["in several scans, when they have more than may be held", 5],
-])("selects samples of many hosts %s, as reads of each give them", async (_, maxSliceSamples) => {
-  const store = await storeOfHosts(40, maxSliceSamples);
+const layouts = [
+  ["segments", openStore],
+  ["chunks", openChunkStore],
+] as const;
+
+it.each(layouts)("selects samples of many hosts from %s, as reads of each give them", async (_, open) => {
+  const store = await storeOfHosts(40, open);
   const selector = { range, matchers: [{ label: "__name__", type: "=~", value: "a|b" } as const] };
   const selected = plain(await collect(store.select(selector)));
   expect(selected).toEqual(plain(await collect(selectByHost(store, selector))));
   expect(selected.map(({ runs }) => runs.length)).toEqual(Array(40).fill(2));
 });
 
-it("selects samples of few hosts among many", async () => {
-  const store = await storeOfHosts(40);
+it.each(layouts)("selects samples of few hosts among many from %s", async (_, open) => {
+  const store = await storeOfHosts(40, open);
   const matchers = [{ label: "__host__", type: "=", value: "h007" } as const];
   const [host, ...others] = plain(await collect(store.select({ range, matchers })));
   expect(others).toEqual([]);
@@ -99,50 +96,34 @@ function scrape(random: () => number, timestampMs: number): Fragment[] {
     .map((part) => fragmentFromSamples("source", timestampMs, part));
 }
 
-it.each([
-  ["by a scan", 0],
-  ["by looking up its blocks", 20],
-])("selects of a source whose fragments all differ %s what a read gives, bit for bit", async (_, others) => {
-  const seed = Number(process.env.SEED ?? 1);
-  const random = createRandom(seed);
-  const store = await openStore(await temporaryDirectory());
-  await store.write(Array.from({ length: others }, (_, i) => report(`h${i}`, t0, { a: i })));
-  for (let i = 0; i < 20; i++) {
-    // Some come late, and days lie between some.
-    const timestampMs = t0 + Math.floor(20 * random()) * (hourMs / 4) + (i % 7 === 0 ? 50 * hourMs : 0);
-    await store.write(scrape(random, timestampMs));
-    if (i % 6 === 5) await flushAll(store);
-    if (i === 8) await store.pack(t0 + 2 * hourMs);
-  }
-  for (const matchers of [
-    [{ label: "__name__", type: "=", value: "m1" }],
-    [{ label: "pod", type: "=~", value: ".*[12]" }],
-  ] as const) {
-    for (const wanted of [range, { startMs: 0, endMs: Number.MAX_SAFE_INTEGER }]) {
-      const selector = { range: wanted, matchers };
-      const selected = bitsOf(await collect(store.select(selector)));
-      expect(selected, `SEED=${seed}`).toEqual(bitsOf(await collect(selectByHost(store, selector))));
-      expect(Object.keys(selected[0]!.runs).length).toBeGreaterThan(10);
+it.each(layouts)(
+  "selects from %s what a read gives, bit for bit, when all fragments differ",
+  async (_, open) => {
+    const seed = Number(process.env.SEED ?? 1);
+    const random = createRandom(seed);
+    const store = await open(await temporaryDirectory());
+    for (let i = 0; i < 20; i++) {
+      // Some come late, and days lie between some.
+      const timestampMs = t0 + Math.floor(20 * random()) * (hourMs / 4) + (i % 7 === 0 ? 50 * hourMs : 0);
+      await store.write(scrape(random, timestampMs));
+      if (i % 6 === 5) await flushAll(store);
+      if (i === 8) await store.pack(t0 + 2 * hourMs);
     }
-  }
-});
+    for (const matchers of [
+      [{ label: "__name__", type: "=", value: "m1" }],
+      [{ label: "pod", type: "=~", value: ".*[12]" }],
+    ] as const) {
+      for (const wanted of [range, { startMs: 0, endMs: Number.MAX_SAFE_INTEGER }]) {
+        const selector = { range: wanted, matchers };
+        const selected = bitsOf(await collect(store.select(selector)));
+        expect(selected, `SEED=${seed}`).toEqual(bitsOf(await collect(selectByHost(store, selector))));
+        expect(Object.keys(selected[0]!.runs).length).toBeGreaterThan(10);
+      }
+    }
+  },
+);
 
-it("names a series once to the thread that reads, and reads equal lists of series once", () => {
-  const wanted = new WantedSeries([{ label: "__name__", type: "=", value: "m1" }]);
-  const visits = vi.spyOn(Chunk.prototype, "visitSeries");
-  onTestFinished(() => visits.mockRestore());
-  for (let i = 0; i < 12; i++) {
-    const columns = Array.from({ length: 30 + (i % 2) }, (_, pod) => ({
-      series: { name: `m${pod % 3}`, labels: [{ name: "pod", value: `${pod}` }], kind: 1 as const },
-      ...{ timestampsMs: Float64Array.of(t0 + i), values: Float64Array.of(i), flags: new Uint32Array(1) },
-    }));
-    expect(wanted.inChunk(Chunk.parseLazily(joinChunk(encodeChunk(columns))))).toHaveLength(10);
-    expect(wanted.takeNew()).toHaveLength(i === 0 ? 10 : 0);
-  }
-  expect(visits).toHaveBeenCalledTimes(2);
-});
-
-it("names a damaged chunk in a selection, whether it scans or looks up, and gives all others (P5)", async () => {
+it("names a damaged chunk in a selection, and gives all others (P5)", async () => {
   const directory = await temporaryDirectory();
   const hostIds = Array.from({ length: 20 }, (_, i) => `h${10 + i}`);
   const written = await openChunkStore(directory);

@@ -3,12 +3,12 @@ import { queryObjects } from "node:v8";
 import { ChunkMaker } from "@mon/level-store";
 import type { Fragment, WriteFate } from "@mon/store";
 import { Level } from "level";
-import { describe, expect, it, vi } from "vitest";
+import { expect, it, vi } from "vitest";
 import { Generation, type GenerationOrigin } from "../src/head/generation.ts";
 import { Attempts } from "./attempts.ts";
 import { failSyncs, failWorkers, mendSyncs, mendWorkers } from "./builtins.ts";
 import { collect, contentsOf, readAll, report } from "./contents.ts";
-import { copyOf, flushAll, openChunkStore, t0, temporaryDirectory } from "./directory.ts";
+import { copyOf, flushAll, openChunkStore, openStore, t0, temporaryDirectory } from "./directory.ts";
 
 const hourMs = 3_600_000;
 /** A generation without reports; its file is not read. */
@@ -21,14 +21,9 @@ const nothing: GenerationOrigin = {
 const packAll = t0 + 1_000 * hourMs;
 
 /** A report of about half a kilobyte. */
-function wide(hostId: string, timestampMs: number, value: number, unit = ""): Fragment {
-  const values = Object.fromEntries(Array.from({ length: 20 }, (_, i) => [`metric_${i}${unit}`, value + i]));
+function wide(hostId: string, timestampMs: number, value: number): Fragment {
+  const values = Object.fromEntries(Array.from({ length: 20 }, (_, i) => [`metric_${i}`, value + i]));
   return report(hostId, timestampMs, values);
-}
-
-/** The same with names so long that packing makes even one report smaller. */
-function wordy(hostId: string, timestampMs: number, value: number): Fragment {
-  return wide(hostId, timestampMs, value, "_of_a_file_system_in_bytes");
 }
 
 /** How many keys of LevelDB begin with a letter. */
@@ -43,7 +38,7 @@ async function count(directory: string, space: string): Promise<number> {
 
 it("lets writers wait while two generations are full, and keeps its memory bounded", async () => {
   const options = { generationBytes: 5_000 };
-  const store = await openChunkStore(await temporaryDirectory(), { options });
+  const store = await openStore(await temporaryDirectory(), { options });
   let most = 0;
   for (let round = 0; round < 10; round++) {
     const writes = Array.from({ length: 20 }, (_, i) => {
@@ -63,13 +58,13 @@ it("lets writers wait while two generations are full, and keeps its memory bound
   expect(counts).toEqual([67 * 20, 67 * 20, 66 * 20]);
 });
 
-it("answers retry when no chunks can be made and memory is full, and takes writes when they can again", async () => {
+it("answers retry when flushes fail and memory is full, and takes writes when they work again", async () => {
   const attempts = new Attempts();
   const { wait, logger } = attempts;
   const options = { generationBytes: 5_000 };
   const directory = await temporaryDirectory();
   const maker = new ChunkMaker();
-  const store = await openChunkStore(directory, { options, wait, logger, maker });
+  const store = await openStore(directory, { options, wait, logger, maker });
   failWorkers();
   const fates: string[] = [];
   for (let i = 0; i < 40; i++) {
@@ -96,10 +91,10 @@ it("answers retry when no chunks can be made and memory is full, and takes write
   await maker.close();
 });
 
-it("answers all writes when it is closed while chunks are made", async () => {
+it("answers all writes when it is closed during a flush", async () => {
   const maker = new ChunkMaker();
   const directory = await temporaryDirectory();
-  const store = await openChunkStore(directory, { options: { generationBytes: 5_000 }, maker });
+  const store = await openStore(directory, { options: { generationBytes: 5_000 }, maker });
   const writes: Promise<readonly WriteFate[]>[] = [];
   // The thread takes a while to begin.
   for (let i = 0; i < 60; i++) {
@@ -115,13 +110,13 @@ it("answers all writes when it is closed while chunks are made", async () => {
   const fates = (await Promise.all(writes)).flat();
   const stored = fates.filter(({ status }) => status === "stored").length;
   expect(fates.slice(stored).every(({ status }) => status === "retry")).toBe(true);
-  expect((await readAll(await openChunkStore(directory), "h")).points).toHaveLength(20 * stored);
+  expect((await readAll(await openStore(directory), "h")).points).toHaveLength(20 * stored);
   await maker.close();
 });
 
-it("is read the same while it is made into chunks, by readers that began before (R15)", async () => {
+it("is read the same while it is flushed, by readers that began before (R15)", async () => {
   const options = { generationBytes: 40_000 };
-  const store = await openChunkStore(await temporaryDirectory(), { options });
+  const store = await openStore(await temporaryDirectory(), { options });
   for (let i = 0; i < 60; i++) await store.write([wide("h", t0 + i * 600_000, i)]);
   const expected = (await readAll(store, "h")).points;
   const points: string[] = [];
@@ -149,7 +144,7 @@ it("uses memory again that readers held on to, once they have ended", async () =
     }
   }
   vi.stubGlobal("SharedArrayBuffer", CountedMemory);
-  const store = await openChunkStore(await temporaryDirectory(), { options: { generationBytes: 30_000 } });
+  const store = await openStore(await temporaryDirectory(), { options: { generationBytes: 30_000 } });
   for (let round = 0; round < 20; round++) {
     for (let i = 0; i < 10; i++) await store.write([wide("h", t0 + (10 * round + i) * 1_000, i)]);
     const reading = store.read({ hostId: "h", startMs: t0, endMs: packAll })[Symbol.asyncIterator]();
@@ -162,7 +157,7 @@ it("uses memory again that readers held on to, once they have ended", async () =
 });
 
 it("forgets what became of reports of hosts that fell silent", async () => {
-  const store = await openChunkStore(await temporaryDirectory(), { options: { generationBytes: 5_000 } });
+  const store = await openStore(await temporaryDirectory(), { options: { generationBytes: 5_000 } });
   for (let round = 0; round < 10; round++) {
     for (let i = 0; i < 10; i++) await store.write([wide(`h${round}`, t0 + (10 * round + i) * 1_000, i)]);
     await store.pack(packAll);
@@ -174,7 +169,7 @@ it("forgets what became of reports of hosts that fell silent", async () => {
 
 it("keeps last values and data right when memory is used again", async () => {
   const options = { generationBytes: 30_000 };
-  const store = await openChunkStore(await temporaryDirectory(), { options });
+  const store = await openStore(await temporaryDirectory(), { options });
   for (let i = 0; i < 10; i++) await store.write([wide(`quiet-${i}`, t0 + i, i)]);
   for (let i = 0; i < 300; i++) await store.write([wide("busy", t0 + i * 1_000, 1_000 + i)]);
   await store.pack(packAll);
@@ -196,13 +191,13 @@ it("never writes down a last value whose report was lost (R19)", async () => {
   // Its thread takes a while to begin; the sync fails meanwhile.
   const maker = new ChunkMaker();
   const options = { generationBytes: 2_000 };
-  const store = await openChunkStore(await temporaryDirectory(), { options, wait, logger, maker });
+  const store = await openStore(await temporaryDirectory(), { options, wait, logger, maker });
   for (let i = 0; i < 5; i++) await store.write([report("h", t0 + i, { a: i }), wide("h", t0 + i, i)]);
   expect((await store.stats()).generations).toBe(2);
   failSyncs();
   expect(await store.write([report("h", t0 + 100, { a: 999 })])).toMatchObject([{ status: "retry" }]);
   mendSyncs();
-  // When this is answered the chunks are made; then last values would be written.
+  // When this is answered the flush has ended; then last values would be written.
   await collect(maker.recordsOf(new Generation(nothing), t0));
   for (let turn = 0; turn < 1_000; turn++) await setImmediate();
   await attempts.next("writes are taken again");
@@ -213,9 +208,9 @@ it("never writes down a last value whose report was lost (R19)", async () => {
   await maker.close();
 });
 
-it("makes chunks of what is old, though it is little", async () => {
+it("flushes what is old, though it is little", async () => {
   let nowMs = t0;
-  const store = await openChunkStore(await temporaryDirectory(), { now: () => nowMs });
+  const store = await openStore(await temporaryDirectory(), { now: () => nowMs });
   await store.write([wide("h", t0, 1)]);
   nowMs += 1_800_000;
   await store.write([wide("h", t0 + 1, 2)]);
@@ -228,18 +223,20 @@ it("makes chunks of what is old, though it is little", async () => {
 it.each([
   ["back", -30 * 24],
   ["forward", 30 * 24],
-])("makes chunks and packs them as ever after its clock was set %s", async (_, hours) => {
+])("flushes as ever after its clock was set %s", async (_, hours) => {
   let nowMs = t0;
-  const store = await openChunkStore(await temporaryDirectory(), { now: () => nowMs });
+  const store = await openStore(await temporaryDirectory(), { now: () => nowMs });
   await store.write([report("h", nowMs, { a: 1 })]);
   nowMs += hours * hourMs;
-  let blocks = 0;
+  let flushes = 0;
   for (let tenMinutes = 0; tenMinutes < 6 * 12; tenMinutes++) {
     nowMs += hourMs / 6;
+    const before = await store.stats();
     await store.write([report("h", nowMs, { a: tenMinutes })]);
-    blocks += (await store.pack(nowMs)).blocks;
+    await store.pack(nowMs);
+    if ((await store.stats()).headBytes <= before.headBytes) flushes++;
   }
-  expect(blocks).toBeGreaterThanOrEqual(11);
+  expect(flushes).toBeGreaterThanOrEqual(11);
 });
 
 it("makes the same chunks again when a crash came before it was noted that they were made", async () => {
@@ -265,94 +262,23 @@ it("makes the same chunks again when a crash came before it was noted that they 
   expect(await count(crashed, "k")).toBe(chunks);
 });
 
-it("stores zeros, NaNs and changing lists of series as they came", async () => {
-  const store = await openChunkStore(await temporaryDirectory());
-  for (let i = 0; i < 50; i++) {
-    const values: Record<string, number> = {
-      zero: 0,
-      sometimes: i % 3,
-      [`own_${i % 7}`]: i,
-      nan: Number.NaN,
-    };
-    await store.write([report("h", t0 + i * 1_000, values), report("h", t0 + i * 1_000, { zero: -0 })]);
-  }
-  const before = await readAll(store, "h");
-  await flushAll(store);
-  expect(await readAll(store, "h")).toEqual(before);
-  await store.pack(packAll);
-  expect(await readAll(store, "h")).toEqual(before);
-});
-
-describe("packing", () => {
-  it("leaves one chunk of a block, and nothing of what it was made of (R13)", async () => {
-    const directory = await temporaryDirectory();
-    const store = await openChunkStore(directory, { options: { generationBytes: 3_000 } });
-    for (let i = 0; i < 60; i++) await store.write([wide("h", t0 + i * 1_000, i)]);
+it.each([2, 3] as const)(
+  "stores zeros, NaNs and changing lists of series as they came, in format %i",
+  async (format) => {
+    const store = await openStore(await temporaryDirectory(), { directoryFormat: () => format });
+    for (let i = 0; i < 50; i++) {
+      const values: Record<string, number> = {
+        zero: 0,
+        sometimes: i % 3,
+        [`own_${i % 7}`]: i,
+        nan: Number.NaN,
+      };
+      await store.write([report("h", t0 + i * 1_000, values), report("h", t0 + i * 1_000, { zero: -0 })]);
+    }
     const before = await readAll(store, "h");
-    const result = await store.pack(packAll);
-    expect(result.blocks).toBe((await collect(store.partitions())).length);
-    expect(result.bytesAfter).toBeLessThan(result.bytesBefore);
+    await flushAll(store);
     expect(await readAll(store, "h")).toEqual(before);
-    expect(await store.pack(packAll)).toEqual({ blocks: 0, bytesBefore: 0, bytesAfter: 0 });
-    await store.close();
-    expect(await count(directory, "k")).toBe(result.blocks);
-    expect(await count(directory, "q")).toBe(0);
-  });
-
-  it("leaves blocks alone that have not ended", async () => {
-    const store = await openChunkStore(await temporaryDirectory());
-    await store.write([wordy("h", t0, 1), wordy("h", t0 + 5 * hourMs, 1)]);
-    await flushAll(store);
-    expect(await store.pack(t0 - hourMs)).toMatchObject({ blocks: 0 });
-    expect(await store.pack(t0 + 2 * hourMs)).toMatchObject({ blocks: 1 });
-    expect(await store.pack(Number.POSITIVE_INFINITY)).toMatchObject({ blocks: 1 });
-  });
-
-  it("packs a block again after 64 late reports, or an hour after the last, and not on each (R17)", async () => {
-    let nowMs = t0 + 10 * hourMs;
-    const store = await openChunkStore(await temporaryDirectory(), { now: () => nowMs });
-    let n = 0;
-    const late = (many: number): Promise<unknown> =>
-      store.write(Array.from({ length: many }, () => wordy("h", t0 + n, n++)));
-    await late(100);
-    expect(await store.pack(packAll)).toMatchObject({ blocks: 1 });
-    await late(1);
-    expect(await store.pack(packAll)).toMatchObject({ blocks: 0 });
-    await late(62);
-    expect(await store.pack(packAll)).toMatchObject({ blocks: 0 });
-    await late(1);
-    expect(await store.pack(packAll)).toMatchObject({ blocks: 1 });
-    await late(1);
-    nowMs += hourMs - 1;
-    expect(await store.pack(packAll)).toMatchObject({ blocks: 0 });
-    nowMs += hourMs;
-    expect(await store.pack(packAll)).toMatchObject({ blocks: 1 });
-    expect((await readAll(store, "h")).points).toHaveLength(20 * n);
-  });
-
-  it("packs late reports, though its clock was set back since they came", async () => {
-    let nowMs = t0 + 10 * hourMs;
-    const store = await openChunkStore(await temporaryDirectory(), { now: () => nowMs });
-    await store.write([wordy("h", t0, 1)]);
-    expect(await store.pack(packAll)).toMatchObject({ blocks: 1 });
-    await store.write([wordy("h", t0 + 1, 2)]);
-    expect(await store.pack(packAll)).toMatchObject({ blocks: 0 });
-    nowMs -= 5 * hourMs;
-    expect(await store.pack(packAll)).toMatchObject({ blocks: 1 });
-  });
-
-  it("ends early when the store is closed, and goes on after the next open", async () => {
-    const directory = await temporaryDirectory();
-    const store = await openChunkStore(directory);
-    for (let hour = 0; hour < 40; hour++) await store.write([wordy("h", t0 + hour * hourMs, hour)]);
-    const before = await readAll(store, "h");
-    await flushAll(store);
-    const packing = store.pack(packAll);
-    await store.close();
-    const first = await packing;
-    const again = await openChunkStore(directory);
-    const second = await again.pack(packAll);
-    expect(first.blocks + second.blocks).toBe(40);
-    expect(await readAll(again, "h")).toEqual(before);
-  });
-});
+    await store.pack(packAll);
+    expect(await readAll(store, "h")).toEqual(before);
+  },
+);

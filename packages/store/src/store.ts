@@ -248,12 +248,18 @@ export interface StoreStats {
   readonly unavailable?: string;
   /** Absent in a store that does not keep its samples in segments. */
   readonly segments?: {
+    /** 3, or 2 while the store has to stay readable by earlier releases and writes chunks instead of segments. */
+    readonly directoryFormat: number;
     readonly count: number;
     readonly bytes: number;
     /** The number of segments that wait for a merge. */
     readonly backlog: number;
-    /** Whether there are chunks that are yet to be converted to segments. */
+    /** Whether chunks are being converted to segments. */
     readonly isConverting: boolean;
+    /** The size of the chunks that are left, estimated. */
+    readonly chunkBytes: number;
+    /** The size of the chunks that were converted since the store was opened. */
+    readonly convertedBytes: number;
   };
 }
 

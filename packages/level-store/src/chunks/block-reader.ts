@@ -1,3 +1,4 @@
+import { setImmediate as nextTurn } from "node:timers/promises";
 import {
   type Chunk,
   mergeColumns,
@@ -9,122 +10,177 @@ import {
 } from "@mon/store";
 import { ColumnBuilder } from "@mon/store/driver";
 import type { FragmentList } from "../head/fragment-list.ts";
+import type { HostSegments } from "../query/host-segments.ts";
 import { firstFrom } from "./block-walk.ts";
+import { type JoinedRecords, recordsOf } from "./joined-records.ts";
+import { storedChunk } from "./stored-chunk.ts";
 
-/** What a host has of one block, or a stretch of it. */
+/** Where the samples of one block of one host are. */
 export interface BlockSource {
-  readonly chunks: readonly Chunk[];
+  /** The records of its chunks. */
+  readonly records: JoinedRecords;
   readonly head: FragmentList;
+  readonly stored?: HostSegments | undefined;
 }
 
-/** Columns of a stretch. */
+/** The folded columns of a part of a block. */
 export interface Stretch extends TimeRange {
   readonly columns: readonly SeriesColumn[];
   readonly conflicts: number;
 }
 
-/** What reading a block needs. */
 export interface BlockReadOptions {
-  /** Asked once for each series and part. */
+  /** Selects among the series of the chunks and the head. `stored` has its own selection. */
   readonly wants: (series: Series) => boolean;
   readonly maxSliceSamples: number;
+  /** Called with a message about data that cannot be read, before the stretch that lacks it is yielded. */
   readonly onDamage: (reason: string) => void;
 }
 
 /** How many slices are decoded at once: a column of a chunk is read from its beginning each time. */
-export const slicesPerPart = 4;
+const slicesPerPart = 4;
+/** The size of a sample in a fragment, roughly. */
+const bytesPerSample = 27;
+/** The samples that are decoded between two turns of the event loop: a few milliseconds. */
+const samplesPerTurn = 100_000;
+/** What a series of a chunk and a sample of a fragment cost, in samples of a chunk. */
+const cost = { series: 30, fragmentSample: 4 } as const;
 
 /**
- * Reads a stretch of a block: columns of its chunks and of fragments in memory, folded (R4). In parts of about so many
- * samples, so that memory is bounded, each cut into stretches of at most `maxSliceSamples`, but for the samples of one
- * instant. The last stretch ends with the range.
+ * Reads a range of a block, and folds its segments, chunks and fragments in memory (R4). The range is decoded in parts, so that memory
+ * is bounded. A stretch has at most `maxSliceSamples`, unless one timestamp has more. The last stretch ends with the range.
  */
-export function* readBlock(
+export function readBlock(
   source: BlockSource,
   range: TimeRange,
   options: BlockReadOptions,
-): Generator<Stretch, void, void> {
-  for (const part of partsOf(source, range, slicesPerPart * options.maxSliceSamples)) {
-    const { columns, conflicts } = columnsOf(source, part, options);
-    yield* cut(columns, conflicts, part, options.maxSliceSamples);
-  }
+): AsyncGenerator<Stretch> {
+  return new BlockRead(source, options).stretches(range);
 }
 
-/** Equal parts of a range, so many that each has about as many samples as it may, if they are spread evenly. */
-function partsOf({ chunks, head }: BlockSource, range: TimeRange, maxSamples: number): TimeRange[] {
-  let samples = 0;
-  for (const chunk of chunks) {
-    const overlap = Math.min(chunk.endMs, range.endMs) - Math.max(chunk.startMs, range.startMs) + 1;
-    samples += (chunk.samples * Math.max(overlap, 0)) / (chunk.endMs - chunk.startMs + 1);
+class BlockRead {
+  readonly #source: BlockSource;
+  readonly #options: BlockReadOptions;
+  readonly #chunks: Chunk[] = [];
+  #work = 0;
+
+  constructor(source: BlockSource, options: BlockReadOptions) {
+    this.#source = source;
+    this.#options = options;
   }
-  const inHead = head.within(range.startMs, range.endMs);
-  for (let i = 0; i < inHead.length; i++) samples += inHead.lengthAt(i) / bytesPerSample;
-  return equalParts(range, Math.ceil(samples / maxSamples));
-}
 
-/** Cuts a range into so many parts of equal length. */
-export function equalParts(range: TimeRange, count: number): TimeRange[] {
-  const stepMs = Math.ceil((range.endMs - range.startMs + 1) / count);
-  const parts: TimeRange[] = [];
-  for (let startMs = range.startMs; startMs <= range.endMs; startMs += stepMs) {
-    parts.push({ startMs, endMs: Math.min(startMs + stepMs - 1, range.endMs) });
+  async *stretches(range: TimeRange): AsyncGenerator<Stretch> {
+    const { maxSliceSamples, onDamage } = this.#options;
+    for (const [key, value] of recordsOf(this.#source.records)) {
+      const chunk = storedChunk(key, value, onDamage)?.chunk;
+      if (chunk === undefined || chunk.startMs > range.endMs || chunk.endMs < range.startMs) continue;
+      this.#chunks.push(chunk);
+      if (this.#isSpent(cost.series * chunk.series.length)) await nextTurn();
+    }
+    const parts = Math.ceil((await this.#estimate(range)) / (slicesPerPart * maxSliceSamples));
+    const stepMs = Math.ceil((range.endMs - range.startMs + 1) / Math.max(parts, 1));
+    for (let { startMs } = range; startMs <= range.endMs; startMs += stepMs) {
+      const part = { startMs, endMs: Math.min(startMs + stepMs - 1, range.endMs) };
+      const fold = new ColumnFold();
+      await this.#addSegments(part, fold);
+      await this.#addChunks(part, fold);
+      await this.#addHead(part, fold);
+      const columns: SeriesColumn[] = [];
+      for (const column of fold.columns()) {
+        columns.push(column);
+        if (this.#isSpent(column.values.length)) await nextTurn();
+      }
+      yield* cut(columns, fold.conflicts, part, maxSliceSamples);
+    }
   }
-  return parts;
-}
 
-/** Bytes of a sample in a fragment, about. */
-const bytesPerSample = 27;
+  /** Estimates the samples of a range, assuming that those of a chunk are spread evenly. */
+  async #estimate(range: TimeRange): Promise<number> {
+    let samples = (await this.#source.stored?.estimate(range)) ?? 0;
+    for (const chunk of this.#chunks) {
+      const overlap = Math.min(chunk.endMs, range.endMs) - Math.max(chunk.startMs, range.startMs) + 1;
+      samples += (chunk.samples * overlap) / (chunk.endMs - chunk.startMs + 1);
+    }
+    const fragments = this.#source.head.within(range.startMs, range.endMs);
+    for (let i = 0; i < fragments.length; i++) samples += fragments.lengthAt(i) / bytesPerSample;
+    return samples;
+  }
 
-/** The folded columns of a range. */
-function columnsOf(
-  { chunks, head }: BlockSource,
-  range: TimeRange,
-  { wants, onDamage }: BlockReadOptions,
-): { columns: SeriesColumn[]; conflicts: number } {
-  const parts = new Map<string, SeriesColumn[]>();
-  const wanted = new Map<string, boolean>();
-  const isWanted = (series: Series, key: string): boolean => {
-    const known = wanted.get(key);
-    if (known !== undefined) return known;
-    const answer = wants(series);
-    wanted.set(key, answer);
-    return answer;
-  };
-  const add = (key: string, column: SeriesColumn): void => {
-    if (column.timestampsMs.length === 0) return;
-    const known = parts.get(key);
-    if (known === undefined) parts.set(key, [column]);
-    else known.push(column);
-  };
-  for (const chunk of chunks) {
-    if (chunk.startMs > range.endMs || chunk.endMs < range.startMs) continue;
-    for (const [index, series] of chunk.series.entries()) {
-      const key = seriesKey(series);
-      if (!isWanted(series, key)) continue;
-      try {
-        add(key, chunk.column(index, range));
-      } catch (error) {
-        if (!(error instanceof StoreError)) throw error;
-        onDamage(`${key}: ${error.message}`);
+  async #addSegments(range: TimeRange, fold: ColumnFold): Promise<void> {
+    const { stored } = this.#source;
+    if (stored === undefined) return;
+    const known = stored.missing.size;
+    for await (const { conflicts, ...column } of stored.columns(range)) {
+      fold.add(column);
+      fold.conflicts += conflicts;
+    }
+    for (const reason of [...stored.missing].slice(known)) this.#options.onDamage(reason);
+  }
+
+  async #addChunks(range: TimeRange, fold: ColumnFold): Promise<void> {
+    const { wants, onDamage } = this.#options;
+    for (const chunk of this.#chunks) {
+      if (chunk.startMs > range.endMs || chunk.endMs < range.startMs) continue;
+      for (const [index, series] of chunk.series.entries()) {
+        if (this.#isSpent(cost.series)) await nextTurn();
+        if (!wants(series)) continue;
+        try {
+          fold.add(chunk.column(index, range));
+        } catch (error) {
+          if (!(error instanceof StoreError)) throw error;
+          onDamage(`${seriesKey(series)}: ${error.message}`);
+        }
+        this.#work += chunk.samples / chunk.series.length;
       }
     }
   }
-  const builder = new ColumnBuilder((series) => isWanted(series, seriesKey(series)));
-  const fragments = head.within(range.startMs, range.endMs);
-  for (let i = 0; i < fragments.length; i++) builder.add(fragments.timestampsMs[i]!, fragments.bytesAt(i));
-  for (const column of builder.take()) add(seriesKey(column.series), column);
-  let conflicts = builder.conflicts;
-  const columns = [...parts.values()].map((series) => {
-    if (series.length === 1) return series[0]!;
-    const merged = mergeColumns(series);
-    conflicts += merged.conflicts;
-    return merged.column;
-  });
-  return { columns, conflicts };
+
+  async #addHead({ startMs, endMs }: TimeRange, fold: ColumnFold): Promise<void> {
+    const builder = new ColumnBuilder(this.#options.wants);
+    const fragments = this.#source.head.within(startMs, endMs);
+    for (let i = 0; i < fragments.length; i++) {
+      builder.add(fragments.timestampsMs[i]!, fragments.bytesAt(i));
+      if (this.#isSpent((cost.fragmentSample * fragments.lengthAt(i)) / bytesPerSample)) await nextTurn();
+    }
+    for (const column of builder.take()) fold.add(column);
+    fold.conflicts += builder.conflicts;
+  }
+
+  #isSpent(work: number): boolean {
+    this.#work += work;
+    if (this.#work < samplesPerTurn) return false;
+    this.#work = 0;
+    return true;
+  }
+}
+
+/** Collects columns, and folds those of one series (R4). */
+class ColumnFold {
+  /** The conflicts that {@link columns} has found so far, and those that the caller adds. */
+  conflicts = 0;
+  readonly #parts = new Map<string, SeriesColumn[]>();
+
+  add(column: SeriesColumn): void {
+    if (column.timestampsMs.length === 0) return;
+    const key = seriesKey(column.series);
+    const known = this.#parts.get(key);
+    if (known === undefined) this.#parts.set(key, [column]);
+    else known.push(column);
+  }
+
+  /** Yields one column for each series. */
+  *columns(): Generator<SeriesColumn> {
+    for (const parts of this.#parts.values()) {
+      const { column, conflicts } =
+        parts.length === 1 ? { column: parts[0]!, conflicts: 0 } : mergeColumns(parts);
+      this.conflicts += conflicts;
+      yield column;
+    }
+  }
 }
 
 /** Cuts columns between instants, so that no stretch has more samples than it may. */
-export function* cut(
+function* cut(
   columns: readonly SeriesColumn[],
   conflicts: number,
   range: TimeRange,
@@ -171,7 +227,7 @@ function cutAfter(columns: readonly SeriesColumn[], maxSamples: number): number 
   return low;
 }
 
-export function partOf(
+function partOf(
   { series, timestampsMs, values, flags }: SeriesColumn,
   from: number,
   to: number,

@@ -1,12 +1,15 @@
 import { blockMs, type Partition } from "@mon/store";
 import type { KeyRange } from "../database/database.ts";
-import { getInteger, numberKey, putInteger, singleKey, space, viewOf } from "../database/key.ts";
+import { endOfSpace, getInteger, numberKey, putInteger, singleKey, space, viewOf } from "../database/key.ts";
 
 /** What the key of a chunk says, and that of its note in the space `q`. */
 export interface ChunkKey extends Partition {
   readonly idHigh: number;
   readonly idLow: number;
 }
+
+/** The keys of all chunks. */
+export const allChunks: KeyRange = { gte: singleKey(space.chunk), lt: endOfSpace(space.chunk) };
 
 /** Where the host's id begins, after space and block. */
 const hostOffset = 1 + 8;

@@ -54,13 +54,6 @@ export function* recordsOf({
   }
 }
 
-/** How many bytes keys and values have. */
-export function sizeOfRecords({ bytes, apart }: JoinedRecords): number {
-  let size = bytes.length;
-  for (const { length } of apart.values()) size += length;
-  return size;
-}
-
 /** The memory to hand over with joined records. */
 export function memoryOf({ bytes, apart }: JoinedRecords): ArrayBuffer[] {
   return [bytes.buffer, ...[...apart.values()].map(({ buffer }) => buffer)];

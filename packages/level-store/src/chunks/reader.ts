@@ -1,191 +1,121 @@
-import type { ColumnSlice, ReadRequest, TimeRange } from "@mon/store";
+import type { ColumnSlice, ReadRequest } from "@mon/store";
 import { describeLoss, type Loss, touches } from "../database/damage.ts";
 import type { Database, Snapshot } from "../database/database.ts";
-import type { Head, HeadFragments } from "../head/head.ts";
+import type { FragmentList } from "../head/fragment-list.ts";
+import type { Head } from "../head/head.ts";
 import { blockEnd, HostBlocks } from "../host-blocks.ts";
 import { HostSegments } from "../query/host-segments.ts";
-import { withSegmentSamples } from "../query/segment-stretches.ts";
-import type { PinnedSegments, SegmentList } from "../segments/segment-list.ts";
-import type { BlockDecoder, ReadStretch } from "./block-decoder.ts";
-import { BlockWalk, type WalkStep } from "./block-walk.ts";
-import type { RecentChunks } from "./recent-chunks.ts";
-import { BlockReads, recordsOfPartition } from "./stored-block.ts";
+import type { Segment, SegmentList } from "../segments/segment-list.ts";
+import { readBlock } from "./block-reader.ts";
+import { BlockWalk } from "./block-walk.ts";
+import { recordsOfPartition } from "./stored-block.ts";
 
 /** What a read needs. */
 export interface ReadDeps {
   readonly database: Database;
   readonly head: Head;
   readonly segments: SegmentList;
-  readonly recentChunks: RecentChunks;
-  readonly decoder: BlockDecoder;
   readonly losses: readonly Loss[];
   readonly maxSliceSamples: number;
   /** Called with a message about data that cannot be read. */
   readonly noteUnreadable: (reason: string) => void;
 }
 
+/** The chunks, the fragments in memory and the segments of one moment. */
+export interface HostView {
+  readonly snapshot: Snapshot;
+  readonly head: FragmentList;
+  readonly segments: readonly Segment[];
+}
+
 /** Messages that one slice lists at most; one more says how many there were. */
 const missingLimit = 20;
 
 /**
- * Reads the columns of one host from one snapshot (R15), and what is in memory of it at the same moment: a slice for
- * each block that has data, several when a block has more samples than a slice may. What cannot be read is named in the
- * slice where it would have been. While a block is consumed the next is fetched and decoded, and no more than that.
+ * Reads the columns of one host as of one moment (R15). It yields a slice for each block that has data, and several when a block has
+ * more samples than a slice may. What cannot be read is named in the slice where it would have been.
  */
 export async function* readColumns(deps: ReadDeps, request: ReadRequest): AsyncGenerator<ColumnSlice> {
-  const read = new HostRead(deps, request);
+  // All three are taken in one turn: samples leave one place only after they have come to the next.
+  await using snapshot = deps.database.snapshot();
+  using pinned = deps.segments.pin(request);
+  const { list, release } = deps.head.fragmentsOf(request.hostId, request.startMs, request.endMs);
   try {
-    yield* read.slices();
+    yield* readView(deps, { snapshot, head: list, segments: pinned.segments }, request);
   } finally {
-    await read.close();
+    release();
   }
 }
 
-/** A block that has been fetched, and is being decoded. */
-interface FetchedBlock {
-  readonly range: TimeRange;
-  /** What could not be fetched. */
-  readonly damage: readonly string[];
-  readonly stretches: Iterable<ReadStretch> | AsyncIterable<ReadStretch>;
-  /** Where the walk goes on. */
-  readonly after: WalkStep;
+/** Reads as {@link readColumns} does, from a view that the caller holds. */
+export async function* readView(
+  deps: ReadDeps,
+  { snapshot, head, segments }: HostView,
+  { hostId, startMs, endMs, wants = () => true, signal }: ReadRequest,
+): AsyncGenerator<ColumnSlice> {
+  const { database, maxSliceSamples } = deps;
+  const stored = await HostSegments.find(segments, hostId, { startMs, endMs }, wants);
+  const knownMs = Float64Array.from([...head.timestampsMs, ...stored.blockStartsMs]).sort();
+  const walk = new BlockWalk({ database, snapshot, blocks: new HostBlocks(hostId), knownMs }, startMs, endMs);
+  const slicer = new Slicer(deps, walk.startMs);
+  const onDamage = (reason: string): void => slicer.miss(reason);
+  for (const reason of stored.missing) onDamage(reason);
+  for (let blockStartMs = walk.first(); blockStartMs !== undefined; ) {
+    signal?.throwIfAborted();
+    const range = {
+      startMs: Math.max(blockStartMs, walk.startMs),
+      endMs: Math.min(blockEnd(blockStartMs), walk.endMs),
+    };
+    const source = {
+      records: await recordsOfPartition(database, { hostId, blockStartMs }, onDamage, snapshot),
+      head: head.within(range.startMs, range.endMs),
+      stored: stored.blockStartsMs.includes(blockStartMs) ? stored : undefined,
+    };
+    for await (const stretch of readBlock(source, range, { wants, maxSliceSamples, onDamage })) {
+      signal?.throwIfAborted();
+      if (stretch.columns.length > 0 || stretch.endMs === range.endMs)
+        yield* slicer.sliceTo(stretch.endMs, stretch);
+    }
+    const isEmpty = source.records.ends.length + source.head.length === 0 && source.stored === undefined;
+    const next = await walk.after(blockStartMs, isEmpty);
+    if (next.unreadable !== undefined) onDamage(next.unreadable);
+    const skippedEndMs = Math.min((next.blockStartMs ?? Number.POSITIVE_INFINITY) - 1, walk.endMs);
+    if (skippedEndMs > range.endMs) yield* slicer.sliceTo(skippedEndMs, { columns: [], conflicts: 0 });
+    blockStartMs = next.blockStartMs;
+  }
 }
 
-class HostRead {
-  readonly #deps: ReadDeps;
-  readonly #request: ReadRequest;
-  readonly #snapshot: Snapshot;
-  readonly #head: HeadFragments;
-  readonly #segments: PinnedSegments;
-  /** These two are set when the read begins. */
-  #stored!: HostSegments;
-  #walk!: BlockWalk;
-  readonly #reads: BlockReads;
-  /** The block after the one that is consumed. */
-  #ahead: Promise<FetchedBlock> | undefined;
-  #sliceStartMs = Number.NaN;
+/** Makes consecutive slices, and names in each what is missing from it. */
+class Slicer {
+  readonly #deps: Pick<ReadDeps, "losses" | "noteUnreadable">;
+  #startMs: number;
   #missing: string[] = [];
 
-  constructor(deps: ReadDeps, request: ReadRequest) {
-    const { database, decoder, maxSliceSamples } = deps;
-    const { hostId, startMs, endMs, signal, wants = () => true } = request;
+  constructor(deps: Pick<ReadDeps, "losses" | "noteUnreadable">, startMs: number) {
     this.#deps = deps;
-    this.#request = request;
-    this.#snapshot = database.snapshot();
-    // In the turn of the snapshot: a generation leaves the head only after its chunks have come.
-    this.#head = deps.head.fragmentsOf(hostId, startMs, endMs);
-    this.#segments = deps.segments.pin(request);
-    this.#reads = new BlockReads({ decoder, wants, maxSliceSamples, signal });
+    this.#startMs = startMs;
   }
 
-  async #begin(): Promise<void> {
-    const { hostId, startMs, endMs, wants } = this.#request;
-    this.#stored = await HostSegments.find(this.#segments.segments, hostId, { startMs, endMs }, wants);
-    this.#note([...this.#stored.missing]);
-    const { timestampsMs } = this.#head.list;
-    const { blockStartsMs } = this.#stored;
-    const knownMs =
-      blockStartsMs.length === 0
-        ? timestampsMs
-        : Float64Array.from([...timestampsMs, ...blockStartsMs]).sort();
-    const walkDeps = {
-      database: this.#deps.database,
-      snapshot: this.#snapshot,
-      blocks: new HostBlocks(hostId),
-      knownMs,
-    };
-    this.#walk = new BlockWalk(walkDeps, startMs, endMs);
-    this.#sliceStartMs = this.#walk.startMs;
+  miss(reason: string): void {
+    this.#missing.push(reason);
+    this.#deps.noteUnreadable(reason);
   }
 
-  async *slices(): AsyncGenerator<ColumnSlice> {
-    await this.#begin();
-    this.#fetchAhead(this.#walk.first());
-    while (this.#ahead !== undefined) {
-      const { range, damage, stretches, after } = await this.#ahead;
-      this.#assertWanted();
-      this.#fetchAhead(after.blockStartMs);
-      this.#note(damage);
-      for await (const stretch of stretches) {
-        this.#assertWanted();
-        this.#note(stretch.damage);
-        if (stretch.columns.length === 0 && stretch.endMs < range.endMs) continue;
-        yield* this.#sliceTo(stretch.endMs, stretch);
-      }
-      if (after.unreadable !== undefined) this.#note([after.unreadable]);
-      const skippedEnd = Math.min((after.blockStartMs ?? Number.POSITIVE_INFINITY) - 1, this.#walk.endMs);
-      if (skippedEnd >= this.#sliceStartMs) yield* this.#sliceTo(skippedEnd, nothing);
-    }
-  }
-
-  #fetchAhead(blockStartMs: number | undefined): void {
-    this.#ahead = blockStartMs === undefined ? undefined : this.#fetch(blockStartMs);
-    // A reader that stops early does not handle it.
-    this.#ahead?.catch(() => {});
-  }
-
-  async #fetch(blockStartMs: number): Promise<FetchedBlock> {
-    const damage: string[] = [];
-    const partition = { hostId: this.#request.hostId, blockStartMs };
-    const onDamage = (reason: string): void => {
-      damage.push(reason);
-    };
-    const records = await recordsOfPartition(this.#deps.database, partition, onDamage, this.#snapshot);
-    this.#assertWanted();
-    const range = {
-      startMs: Math.max(blockStartMs, this.#walk.startMs),
-      endMs: Math.min(blockEnd(blockStartMs), this.#walk.endMs),
-    };
-    const isInSegments = this.#stored.blockStartsMs.includes(blockStartMs);
-    const isEmpty =
-      !isInSegments &&
-      records.ends.length === 0 &&
-      this.#head.list.within(range.startMs, range.endMs).length === 0;
-    const others = this.#reads.read({ records, head: this.#head.list }, range);
-    const stretches = isInSegments
-      ? withSegmentSamples(this.#stored, others, range, this.#deps.maxSliceSamples)
-      : others;
-    return { range, damage, stretches, after: await this.#walk.after(blockStartMs, isEmpty) };
-  }
-
-  /** @throws the signal's reason */
-  #assertWanted(): void {
-    this.#request.signal?.throwIfAborted();
-  }
-
-  #note(damage: readonly string[]): void {
-    for (const reason of damage) {
-      this.#missing.push(reason);
-      this.#deps.noteUnreadable(reason);
-    }
-  }
-
-  /** The slice that ends at an instant, unless there is nothing to say of it. */
-  *#sliceTo(
+  /** Yields the slice that ends at a timestamp, unless it has no samples and lacks none. */
+  *sliceTo(
     endMs: number,
     { columns, conflicts }: Pick<ColumnSlice, "columns" | "conflicts">,
   ): Generator<ColumnSlice> {
     const missing = this.#missing;
-    const startMs = this.#sliceStartMs;
+    const startMs = this.#startMs;
     for (const loss of this.#deps.losses) if (touches(loss, startMs, endMs)) missing.push(describeLoss(loss));
     this.#missing = [];
-    this.#sliceStartMs = endMs + 1;
+    this.#startMs = endMs + 1;
     if (columns.length > 0 || missing.length > 0) {
       yield { startMs, endMs, columns, conflicts, missing: bounded(missing) };
     }
   }
-
-  async close(): Promise<void> {
-    // It uses the snapshot.
-    await this.#ahead?.catch(() => {});
-    this.#reads.close();
-    this.#head.release();
-    this.#segments[Symbol.dispose]();
-    await this.#snapshot.close();
-  }
 }
-
-const nothing = { columns: [], conflicts: 0 };
 
 function bounded(missing: readonly string[]): readonly string[] {
   if (missing.length <= missingLimit) return missing;

@@ -1,5 +1,4 @@
 import { StoreError } from "@mon/store";
-import type { RecentChunks } from "../chunks/recent-chunks.ts";
 import { failureOf } from "../failure.ts";
 import type { HighWaterFile } from "../journal/high-water.ts";
 import type { RecentInstants } from "../journal/sequence-record.ts";
@@ -21,7 +20,6 @@ export interface BatchPosition {
 export interface BatchLogDeps {
   readonly database: Database;
   readonly highWater: HighWaterFile;
-  readonly recentChunks: RecentChunks;
   readonly now: () => number;
   /** Called once, for the first batch that failed; nothing is written after it. */
   readonly onFailure: (failure: StoreError) => void;
@@ -105,7 +103,6 @@ export class BatchLog {
     for (let batch = this.#queue.shift(); batch !== undefined; batch = this.#queue.shift()) {
       const wallMs = this.#deps.now();
       const recent = this.#recent.add(batch.instants);
-      this.#deps.recentChunks.add(batch.chunkKeys(), batch.instants);
       try {
         await batch.commit(wallMs, this.#baseline, recent);
       } catch (cause) {

@@ -44,13 +44,6 @@ export class Batch {
     widen(this.instants, instants);
   }
 
-  /** The keys of the chunks that it writes. */
-  chunkKeys(): Uint8Array[] {
-    return this.#operations.flatMap(({ type, key }) =>
-      type === "put" && key[0] === space.chunk ? [key] : [],
-    );
-  }
-
   /** Adds the sequence record and makes everything durable. Called once. */
   async commit(wallMs: number, baseline: number, recent: InstantRange): Promise<void> {
     const record = encodeSequenceRecord({ wallMs, baseline, own: this.instants, recent });

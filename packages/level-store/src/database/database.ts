@@ -21,6 +21,7 @@ export interface KeyRange {
 /** A LevelDB with binary keys. In Node, `level` is classic-level, whose further methods its own types leave out. */
 type BinaryLevel = Level<Uint8Array, Uint8Array> & {
   compactRange(start: Uint8Array, end: Uint8Array): Promise<void>;
+  approximateSize(start: Uint8Array, end: Uint8Array): Promise<number>;
 };
 
 /** The snapshots of {@link Database.snapshot}. */
@@ -283,6 +284,15 @@ export class Database {
   async clear(range: KeyRange): Promise<void> {
     try {
       await this.#level.clear(range);
+    } catch (cause) {
+      throw failureOf(cause, this.directory);
+    }
+  }
+
+  /** Estimates the size of a range in LevelDB's tables. What is only in its log is not counted. */
+  async sizeOf({ gte, lt }: KeyRange): Promise<number> {
+    try {
+      return await this.#level.approximateSize(gte, lt);
     } catch (cause) {
       throw failureOf(cause, this.directory);
     }

@@ -5,6 +5,8 @@ export interface FormatUpgradeDeps {
   readonly batches: BatchLog;
   /** The newest format that the directory may have now. */
   readonly allowedFormat: () => DirectoryFormat;
+  /** Called when format 3 has been recorded. */
+  readonly onUpgrade: () => void;
 }
 
 /**
@@ -20,6 +22,10 @@ export class FormatUpgrade {
     this.#version = version;
   }
 
+  get format(): number {
+    return this.#version.format;
+  }
+
   /** Whether format 3 is durably recorded. */
   get isDone(): boolean {
     return this.#version.format === formatVersion;
@@ -31,6 +37,7 @@ export class FormatUpgrade {
     if (this.#deps.allowedFormat() < formatVersion) return false;
     const version = { ...this.#version, format: formatVersion };
     await this.#deps.batches.append((batch) => batch.put(versionKey, encodeVersion(version)));
+    if (!this.isDone) this.#deps.onUpgrade();
     this.#version = version;
     return true;
   }

@@ -55,20 +55,15 @@ export class Head {
     this.#generations.splice(this.#generations.indexOf(generation), 1);
   }
 
-  /** What is durable now, of all hosts. */
-  pin(): PinnedHead {
-    return new PinnedHead(this.#generations);
-  }
-
   /** The durable fragments of a host within a range, both ends included. */
   fragmentsOf(hostId: string, startMs: number, endMs: number): HeadFragments {
-    const pinned = this.pin();
+    const pinned = new PinnedHead(this.#generations);
     return { list: pinned.fragmentsOf(hostId, startMs, endMs), release: () => pinned.release() };
   }
 }
 
 /** What was durable in memory at one moment. It stays as it is until it is released. */
-export class PinnedHead {
+class PinnedHead {
   readonly #generations: readonly Generation[];
   readonly #unpin: readonly (() => void)[];
   /** Of each generation, how many of its entries were durable. */
@@ -78,7 +73,6 @@ export class PinnedHead {
   readonly #buffers: RecordBuffer["bytes"][] = [];
   readonly #starts: number[] = [];
 
-  /** Use {@link Head.pin}. */
   constructor(generations: readonly Generation[]) {
     this.#generations = [...generations];
     this.#unpin = generations.map((generation) => generation.pin());
@@ -88,15 +82,6 @@ export class PinnedHead {
       for (const { bytes } of generation.buffers) this.#buffers.push(bytes);
       for (const start of generation.starts) this.#starts.push(index * generationSpan + start);
     }
-  }
-
-  /** Whether a host has fragments within a range, both ends included. */
-  has(hostId: string, startMs: number, endMs: number): boolean {
-    return this.#generations.some(
-      (generation, i) =>
-        generation.minMs <= endMs &&
-        !generation.entriesOf(hostId, startMs, endMs, this.#counts[i]!).next().done,
-    );
   }
 
   /** The fragments of a host within a range, both ends included. */

@@ -28,7 +28,10 @@ export type SegmentJob = FlushJob | ConvertJob | MergeJob;
 export interface JobResult {
   /** The new segments, which are durable. */
   readonly segments: readonly SegmentInfo[];
-  /** The inputs that cannot be read: records by their index, or segments by theirs. A merge that has any writes nothing. */
+  /**
+   * The inputs that cannot be read, each with its index among the job's records or segments. A conversion skips them and writes the
+   * rest. A merge writes no segment if any of its inputs is damaged.
+   */
   readonly damaged: readonly { readonly index: number; readonly reason: string }[];
 }
 

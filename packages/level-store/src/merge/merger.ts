@@ -1,12 +1,11 @@
 import { statfs } from "node:fs/promises";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { blockMs, type PackResult, type Partition } from "@mon/store";
-import { isSamePartition, noteKeyOf } from "../chunks/chunk-key.ts";
+import { allChunks, firstKeyOfBlock, isSamePartition, noteKeyOf } from "../chunks/chunk-key.ts";
 import { joinOwn } from "../chunks/stored-block.ts";
 import type { BatchLog } from "../database/batch-log.ts";
-import type { Database, Entry } from "../database/database.ts";
+import type { Database, Entry, KeyRange } from "../database/database.ts";
 import type { FormatUpgrade } from "../database/format-upgrade.ts";
-import { endOfSpace, singleKey, space } from "../database/key.ts";
 import type { Generation } from "../head/generation.ts";
 import { rangeOfWindow, type SegmentInfo } from "../segments/format.ts";
 import type { SegmentOutput } from "../segments/segment-builder.ts";
@@ -59,6 +58,8 @@ const convertBytesMin = 8 * 1024 * 1024;
 export class Merger {
   /** Whether LevelDB may have chunks. Reads then have to look there too. */
   hasChunks = true;
+  /** The size of the chunks that were converted since the directory was opened. */
+  convertedBytes = 0;
   /** Why merging waits for disk space; undefined when it does not. */
   pause: string | undefined;
   readonly #deps: MergerDeps;
@@ -83,7 +84,7 @@ export class Merger {
   /** Looks whether LevelDB has chunks, and starts to convert them. */
   async begin(): Promise<void> {
     await this.#deps.segments.prepareFolder();
-    const [first] = await this.#readChunks(singleKey(space.chunk), 1);
+    const [first] = await this.#readChunks(allChunks, 1);
     if (first === undefined) this.hasChunks = false;
     this.#wake();
   }
@@ -117,7 +118,7 @@ export class Merger {
   /** Converts all chunks, and does all merges that are due. It ends early, without an error, when the store closes. */
   async pack(closedBeforeMs: number): Promise<PackResult> {
     const total = { blocks: 0, bytesBefore: 0, bytesAfter: 0 };
-    const cursor: ChunkCursor = { key: singleKey(space.chunk), imports: undefined };
+    const cursor: ChunkCursor = { ranges: conversionOrder(this.#deps.now()), imports: undefined };
     for (;;) {
       // Without any work to do, a caller that packs in a loop would never let I/O complete.
       await nextTurn();
@@ -216,7 +217,7 @@ export class Merger {
     this.pause = undefined;
     if (!this.#deps.upgrade.isDone) return undefined;
     // Chunks that are left may belong to a window that has ended, so its final merge waits for them.
-    const isConverting = this.hasChunks && cursor.key !== undefined;
+    const isConverting = this.hasChunks && cursor.ranges.length > 0;
     const plan = nextMerge(
       this.#mergeable,
       isConverting ? Number.NEGATIVE_INFINITY : closedBeforeMs,
@@ -254,12 +255,12 @@ export class Merger {
   /** Converts the next chunks. Exactly those that were read are deleted (R13), and a damaged one stays. */
   async #convert(cursor: ChunkCursor): Promise<PackResult | undefined> {
     const { database, maker, noteUnreadable } = this.#deps;
-    const from = cursor.key!;
+    const range = cursor.ranges[0]!;
     cursor.imports ??= this.#importsUnderWay === 0 ? this.#imports : -1;
-    const entries = await this.#readChunks(from, convertBytesMin, () => (cursor.imports = -1));
+    const entries = await this.#readChunks(range, convertBytesMin, () => (cursor.imports = -1));
     if (entries.length === 0) {
-      cursor.key = undefined;
-      if (cursor.imports === this.#imports) this.hasChunks = false;
+      cursor.ranges.shift();
+      if (cursor.ranges.length === 0 && cursor.imports === this.#imports) this.hasChunks = false;
       return nothing;
     }
     const bytesBefore = entries.reduce((sum, [key, value]) => sum + key.length + value.length, 0);
@@ -277,13 +278,15 @@ export class Merger {
       segments,
       keys.filter((_, index) => !left.has(index)),
     );
-    cursor.key = Uint8Array.of(...keys.at(-1)!, 0);
-    await database.compact({ gte: from, lt: cursor.key });
+    const next = Uint8Array.of(...keys.at(-1)!, 0);
+    cursor.ranges[0] = { gte: next, lt: range.lt };
+    await database.compact({ gte: range.gte, lt: next });
+    this.convertedBytes += bytesBefore;
     return resultOf(bytesBefore, segments);
   }
 
-  /** Reads whole partitions from a key on, until they have a size. */
-  async #readChunks(gte: Uint8Array, bytesMin: number, onDamage?: () => void): Promise<Entry[]> {
+  /** Reads whole partitions from the start of a range, until they have a size. */
+  async #readChunks(range: KeyRange, bytesMin: number, onDamage?: () => void): Promise<Entry[]> {
     const { database, noteUnreadable } = this.#deps;
     const options = {
       fillCache: false,
@@ -294,7 +297,7 @@ export class Merger {
     };
     const found: Entry[] = [];
     let bytes = 0;
-    for await (const entries of database.scan({ gte, lt: endOfSpace(space.chunk) }, options)) {
+    for await (const entries of database.scan(range, options)) {
       for (const entry of entries) {
         if (bytes >= bytesMin && !isSamePartition(found.at(-1)![0], entry[0])) return found;
         found.push(entry);
@@ -338,10 +341,21 @@ export class Merger {
 
 /** How far one pass over the chunks has come. */
 interface ChunkCursor {
-  /** Undefined at the end. */
-  key: Uint8Array | undefined;
+  /** The keys that are left, in the order of their conversion. */
+  readonly ranges: KeyRange[];
   /** The count of imports when the pass began; −1 when chunks may be left behind it. */
   imports: number | undefined;
+}
+
+/** The last hours and the last day are converted first, because rules and dashboards read them most. */
+function conversionOrder(nowMs: number): KeyRange[] {
+  const hours = firstKeyOfBlock(Math.floor(nowMs) - 3 * blockMs);
+  const day = firstKeyOfBlock(Math.floor(nowMs) - 25 * blockMs);
+  return [
+    { gte: hours, lt: allChunks.lt },
+    { gte: day, lt: hours },
+    { gte: allChunks.gte, lt: day },
+  ];
 }
 
 const nothing: PackResult = { blocks: 0, bytesBefore: 0, bytesAfter: 0 };

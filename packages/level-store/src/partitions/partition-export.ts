@@ -1,15 +1,14 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { blockStart, type Fragment, fragmentId, type Partition, type TimeRange } from "@mon/store";
 import { fragmentsOfColumns, murmur3, type Piece } from "@mon/store/driver";
-import type { BlockDecoder } from "../chunks/block-decoder.ts";
+import { readBlock } from "../chunks/block-reader.ts";
 import type { JoinedRecords } from "../chunks/joined-records.ts";
-import { BlockReads, joinOwn, recordsOfPartition } from "../chunks/stored-block.ts";
+import { joinOwn, recordsOfPartition } from "../chunks/stored-block.ts";
 import type { Database, Snapshot } from "../database/database.ts";
 import { FragmentList, nowhere } from "../head/fragment-list.ts";
 import type { Head } from "../head/head.ts";
 import { blockEnd } from "../host-blocks.ts";
 import { HostSegments } from "../query/host-segments.ts";
-import { withSegmentSamples } from "../query/segment-stretches.ts";
 import type { Segment, SegmentList } from "../segments/segment-list.ts";
 import { chunksOfPartition } from "./partition-chunks.ts";
 
@@ -18,7 +17,6 @@ export interface ExportDeps {
   readonly database: Database;
   readonly head: Head;
   readonly segments: SegmentList;
-  readonly decoder: BlockDecoder;
   readonly maxSliceSamples: number;
   /** Called with a message about data that cannot be read. */
   readonly onDamage: (reason: string) => void;
@@ -86,26 +84,14 @@ export function rangeOfBlock({ blockStartMs }: Partition): TimeRange {
 
 /** For what is in chunks and segments, one new fragment for each instant, by instant. */
 export async function* exportRecords(
-  { decoder, maxSliceSamples, onDamage }: Omit<ExportDeps, "head" | "database" | "segments">,
+  { maxSliceSamples, onDamage }: Omit<ExportDeps, "head" | "database" | "segments">,
   partition: Partition,
   records: JoinedRecords,
   stored?: HostSegments,
 ): AsyncGenerator<Fragment> {
-  const { hostId } = partition;
-  const range = rangeOfBlock(partition);
-  const reads = new BlockReads({ decoder, wants: () => true, maxSliceSamples });
-  try {
-    const ofChunks = reads.read({ records, head: noFragments }, range);
-    const stretches = stored?.blockStartsMs.length
-      ? withSegmentSamples(stored, ofChunks, range, maxSliceSamples)
-      : ofChunks;
-    for await (const { columns, damage } of stretches) {
-      for (const reason of damage) onDamage(reason);
-      yield* fragmentsOfColumns(hostId, columns);
-    }
-  } finally {
-    reads.close();
-  }
+  const options = { wants: () => true, maxSliceSamples, onDamage };
+  const stretches = readBlock({ records, head: noFragments, stored }, rangeOfBlock(partition), options);
+  for await (const { columns } of stretches) yield* fragmentsOfColumns(partition.hostId, columns);
 }
 
 /** All of a partition at one moment. */

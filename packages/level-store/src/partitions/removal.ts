@@ -1,6 +1,5 @@
 import { fragmentId, type Partition, StoreError } from "@mon/store";
-import type { PieceName } from "@mon/store/driver";
-import { BlockColumns, Plans, placeOf } from "../chunks/block-columns.ts";
+import { ColumnBuilder, type PieceName } from "@mon/store/driver";
 import { noteKeyOf } from "../chunks/chunk-key.ts";
 import { joinOwn } from "../chunks/stored-block.ts";
 import type { BatchLog } from "../database/batch-log.ts";
@@ -49,14 +48,18 @@ export async function removeFromChunks(
   const named = chunks.filter(({ piece }) => piece !== undefined && wanted.delete(nameOf(piece)));
   const others = chunks.filter((chunk) => !named.includes(chunk));
   const otherKeys = others.map(({ entry: [key] }) => key);
-  const cut = new BlockColumns(new Plans());
+  const cut = new ColumnBuilder(() => true);
+  let kept = 0;
   let removed = 0;
   if (wanted.size > 0) {
     const records = joinOwn(others.map(({ entry }) => entry));
     for await (const fragment of exportRecords({ ...deps, onDamage }, partition, records)) {
       const { timestampMs, bytes } = fragment;
       if (wanted.has(nameOf(fragment))) removed++;
-      else cut.add(timestampMs, placeOf(bytes), 0);
+      else {
+        cut.add(timestampMs, bytes);
+        kept++;
+      }
     }
   }
   if (damage !== undefined)
@@ -70,13 +73,11 @@ export async function removeFromChunks(
         batch.delete(noteKeyOf(key));
       }
       // After the deletes: what is left may be what one of those chunks was.
-      const made = isCut
-        ? chunkRecords(partition, cut.columns(), { fragments: cut.fragments, wallMs: now() })
-        : [];
+      const made = isCut ? chunkRecords(partition, cut.take(), now()) : [];
       for (const [key, value] of made) batch.putSealed(key, value);
       batch.touch({ minMs: partition.blockStartMs, maxMs: blockEnd(partition.blockStartMs) });
     });
-  return { removed: named.length + removed, left: isCut ? cut.fragments : others.length };
+  return { removed: named.length + removed, left: isCut ? kept : others.length };
 }
 
 /**

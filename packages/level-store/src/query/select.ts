@@ -9,7 +9,6 @@ import {
   seriesKey,
   type TimeRange,
 } from "@mon/store";
-import { RunJoiner } from "@mon/store/driver";
 import { describeLoss, type Loss, touches } from "../database/damage.ts";
 import type { Head } from "../head/head.ts";
 import type { Segment, SegmentList } from "../segments/segment-list.ts";
@@ -52,40 +51,6 @@ export async function* selectSeries(deps: SelectDeps, selector: SampleSelector):
   using view = pinView(deps, selector.range);
   const search = await searchIn(view, selector);
   yield* runsOf(deps, search, selector);
-}
-
-/**
- * Adds the samples in segments to those in chunks and in the head. Samples only move towards the segments, so these are pinned after
- * the other reader has taken its snapshot, which it has when it gives its first host.
- */
-export async function* withSegments(
-  deps: SelectDeps,
-  selector: SampleSelector,
-  others: AsyncIterable<HostRuns>,
-): AsyncGenerator<HostRuns> {
-  const joiner = new RunJoiner(nextTurn);
-  const stored = selectSeries({ ...deps, head: { generations: [] }, losses: [] }, selector);
-  try {
-    let next: IteratorResult<HostRuns> | undefined;
-    for await (const host of others) {
-      for (
-        next ??= await stored.next();
-        !next.done && next.value.hostId < host.hostId;
-        next = await stored.next()
-      )
-        yield next.value;
-      if (next.done || next.value.hostId !== host.hostId) {
-        yield host;
-        continue;
-      }
-      const runs = await joiner.joinAny([...next.value.runs, ...host.runs]);
-      yield { hostId: host.hostId, runs, missing: [...host.missing, ...next.value.missing] };
-      next = await stored.next();
-    }
-    for (next ??= await stored.next(); !next.done; next = await stored.next()) yield next.value;
-  } finally {
-    await stored.return(undefined);
-  }
 }
 
 /** The segments and the durable part of the head at one moment. */

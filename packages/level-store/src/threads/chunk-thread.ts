@@ -4,7 +4,7 @@ import { startWorker, type WorkerStart } from "../worker-thread.ts";
 import type { WorkerAnswer, WorkerRequest } from "./worker-messages.ts";
 
 /**
- * A thread that makes chunks, for one caller at a time. It is started with the first request; when it dies the request
+ * A worker thread that handles one request at a time. It is started with the first request; when it dies the request
  * fails, and the next one starts another.
  */
 export class ChunkThread {
@@ -18,22 +18,22 @@ export class ChunkThread {
     this.#start = start;
   }
 
-  /** Waits for its turn. @returns what ends it */
-  async acquire(): Promise<() => void> {
-    const before = this.#turn;
-    const { promise, resolve } = Promise.withResolvers<void>();
-    this.#turn = promise;
-    await before;
-    return resolve;
-  }
-
   /**
-   * One request at a time, in the caller's turn.
+   * Sends a request after those before it have been answered.
    *
    * @param transferred - memory of the request that goes with it
    * @throws {StoreError} STORE_UNAVAILABLE when the thread cannot start, or dies
    */
   ask(request: WorkerRequest, transferred: ArrayBuffer[] = []): Promise<WorkerAnswer> {
+    const answer = this.#turn.then(() => this.#send(request, transferred));
+    this.#turn = answer.then(
+      () => {},
+      () => {},
+    );
+    return answer;
+  }
+
+  #send(request: WorkerRequest, transferred: ArrayBuffer[]): Promise<WorkerAnswer> {
     if (this.#isClosed) return Promise.reject(makerFailure("it is closed"));
     this.#worker ??= this.#begin();
     const pending = Promise.withResolvers<WorkerAnswer>();
@@ -45,7 +45,7 @@ export class ChunkThread {
   }
 
   #begin(): Worker {
-    const worker = startWorker("chunk-worker", this.#start);
+    const worker = startWorker(this.#start);
     worker.on("message", (answer: WorkerAnswer) => {
       worker.unref();
       if (answer.kind === "failed") this.#answer(makerFailure(answer.reason));
@@ -82,7 +82,7 @@ export class ChunkThread {
   }
 }
 
-/** Why chunks could not be made. */
+/** Why a request to the thread failed. */
 export function makerFailure(reason: string): StoreError {
-  return new StoreError("STORE_UNAVAILABLE", `the thread that makes chunks failed: ${reason}`);
+  return new StoreError("STORE_UNAVAILABLE", `the store's worker thread failed: ${reason}`);
 }

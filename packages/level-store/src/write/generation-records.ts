@@ -1,14 +1,13 @@
-import { blockMs, type EncodedChunk, encodeChunk, type Partition, type SeriesColumn } from "@mon/store";
-import { BlockColumns, Plans } from "../chunks/block-columns.ts";
+/** Writes a generation as chunks, in a directory of format 2. */
+import { type EncodedChunk, encodeChunk, type Partition, type SeriesColumn } from "@mon/store";
 import { chunkKey } from "../chunks/chunk-key.ts";
 import { type JoinedRecords, joinRecords } from "../chunks/joined-records.ts";
 import { getInteger, putInteger, space, viewOf } from "../database/key.ts";
 import { sealed } from "../database/record.ts";
-import { ReferencedColumns } from "../head/referenced-columns.ts";
-import { HostBlocks } from "../host-blocks.ts";
+import { GenerationIndex, HostIndex } from "../head/generation-index.ts";
 import type { JournalMemory } from "../journal/referenced-samples.ts";
 import { type InstantRange, noInstants, widen } from "../journal/sequence-record.ts";
-import { byReference, placeNumbers } from "../journal/written-fragment.ts";
+import { PartNumbers, seriesOf } from "../segments/series-parts.ts";
 
 /** A closed generation, as it goes to the worker. */
 export interface ClosedGeneration extends JournalMemory {
@@ -34,79 +33,44 @@ export interface RecordBatch extends JoinedRecords {
 /** Bytes that make a batch worth sending. */
 const batchBytes = 512 * 1024;
 
-/**
- * Turns a generation into chunks, one for each block of each host, and notes that they have to be packed.
- *
- * @returns how many fragments they were made of
- */
-export function* recordsOfGeneration(generation: ClosedGeneration): Generator<RecordBatch, number> {
-  const plans = new Plans();
-  const views = generation.buffers.map(viewOf);
-  const { timestampsMs, places, layouts } = generation;
+/** The series that go into one chunk: a source may have a million. */
+const seriesPerChunk = 8_192;
+
+/** Turns a generation into chunks, at least one for each block of each host. */
+export function recordsOfGeneration(generation: ClosedGeneration): RecordBatch[] {
+  const batches: RecordBatch[] = [];
   let batch = new BatchBuilder();
-  let fragments = 0;
+  for (const [partition, columns] of columnsOf(generation)) {
+    batch.add(chunkRecords(partition, columns, generation.wallMs));
+    for (const { timestampsMs } of columns) batch.touch(timestampsMs[0]!, timestampsMs.at(-1)!);
+    if (batch.bytes < batchBytes) continue;
+    batches.push(batch.build());
+    batch = new BatchBuilder();
+  }
+  return batch.bytes > 0 ? [...batches, batch.build()] : batches;
+}
+
+function* columnsOf(generation: ClosedGeneration): Generator<[Partition, SeriesColumn[]]> {
+  const index = new GenerationIndex(new PartNumbers(), new PartNumbers());
+  const count = generation.timestampsMs.length;
   const hostIds = generation.hostIds === "" ? [] : generation.hostIds.split("\n");
-  for (const [host, hostId] of hostIds.entries()) {
-    plans.trim();
-    for (const [blockStartMs, entries] of blocksOf(generation, hostId, generation.lasts[host]!)) {
-      const block = new BlockColumns(plans);
-      const referenced = new ReferencedColumns(generation);
-      for (const entry of entries) {
-        const at = placeNumbers * entry;
-        if (places[at + 3] === byReference) {
-          referenced.add(timestampsMs[entry]!, places[at]!, places[at + 1]!);
-          continue;
-        }
-        const place = {
-          view: views[places[at]!]!,
-          offset: places[at + 1]!,
-          length: places[at + 2]!,
-          whole: places[at + 3]!,
-        };
-        block.add(timestampsMs[entry]!, place, layouts[entry]!);
+  for (const [number, hostId] of hostIds.entries()) {
+    const host = new HostIndex(hostId);
+    for (const _ of index.extend(host, generation, generation.lasts[number]!, count));
+    const selection = index.select(host, undefined, () => true);
+    for (const block of host.blocks()) {
+      const partition = { hostId, blockStartMs: block.startMs };
+      const kinds = selection.hasMixedKinds ? host.kinds(selection, block, count) : [];
+      const columns: SeriesColumn[] = [];
+      for (const [i, { timestampsMs, values, flags }] of host.samples(selection, block, count).entries()) {
+        if (values.length === 0) continue;
+        const { shape, target, kind } = selection.series[i]!;
+        const series = seriesOf(index.shapes.parts[shape]!, index.targets.parts[target]!, kinds[i] ?? kind);
+        columns.push({ series, timestampsMs, values, flags: flags ?? new Uint32Array(values.length) });
+        if (columns.length === seriesPerChunk) yield [partition, columns.splice(0)];
       }
-      fragments += block.fragments + referenced.fragments;
-      const unpacked = { fragments: entries.length, wallMs: generation.wallMs };
-      for (const columns of columnsOf(block, referenced)) {
-        batch.add(chunkRecords({ hostId, blockStartMs }, columns, unpacked));
-        batch.touch(timestampsMs[entries[0]!]!, timestampsMs[entries.at(-1)!]!);
-        if (batch.bytes < batchBytes) continue;
-        yield batch.build();
-        batch = new BatchBuilder();
-      }
+      yield [partition, columns];
     }
-  }
-  if (batch.bytes > 0) yield batch.build();
-  return fragments;
-}
-
-function* columnsOf(block: BlockColumns, referenced: ReferencedColumns): Generator<SeriesColumn[]> {
-  if (block.fragments > 0) yield block.columns();
-  if (referenced.fragments > 0) yield* referenced.columns();
-}
-
-/** The entries of a host by block, each in order of time. */
-function* blocksOf(
-  { timestampsMs, previous }: ClosedGeneration,
-  hostId: string,
-  last: number,
-): Generator<[number, number[]]> {
-  const entries: number[] = [];
-  let isSorted = true;
-  for (let entry = last; entry >= 0; entry = previous[entry]!) {
-    if (entries.length > 0 && timestampsMs[entry]! > timestampsMs[entries.at(-1)!]!) isSorted = false;
-    entries.push(entry);
-  }
-  entries.reverse();
-  // Stable, so that the chunk of a generation is the same whenever it is made.
-  if (!isSorted) entries.sort((a, b) => timestampsMs[a]! - timestampsMs[b]!);
-  const blocks = new HostBlocks(hostId);
-  for (let begin = 0; begin < entries.length; ) {
-    const blockStartMs = blocks.startOf(timestampsMs[entries[begin]!]!);
-    let end = begin + 1;
-    while (end < entries.length && timestampsMs[entries[end]!]! < blockStartMs + blockMs) end++;
-    yield [blockStartMs, entries.slice(begin, end)];
-    begin = end;
   }
 }
 
@@ -131,13 +95,14 @@ class BatchBuilder {
   }
 }
 
-/** The record of a block's chunk, and the note that it has to be packed. None when its reports have no samples. */
+/** Returns the records of a block's chunks, each with its note. There are none without columns. */
 export function chunkRecords(
   partition: Partition,
   columns: readonly SeriesColumn[],
-  origin: Unpacked,
+  wallMs: number,
 ): (readonly [key: Uint8Array, value: Uint8Array])[] {
-  const unpacked = encodeUnpacked(origin);
+  const fragments = columns.reduce((most, { values }) => Math.max(most, values.length), 0);
+  const unpacked = encodeUnpacked({ fragments, wallMs });
   return encodeAll(columns).flatMap((chunk) => {
     const id = { ...partition, idHigh: chunk.idHigh, idLow: chunk.idLow };
     const key = chunkKey(id, space.chunk);
@@ -158,7 +123,7 @@ function encodeAll(columns: readonly SeriesColumn[]): EncodedChunk[] {
   }
 }
 
-/** The note of a chunk that has to be packed. */
+/** The note of a chunk that is not packed. Earlier releases pack by it, and get such a chunk as a piece of the kind `chunk`. */
 export interface Unpacked {
   /** Fragments that it was made of; 1 when another store made it, 0 when that packed it. */
   readonly fragments: number;

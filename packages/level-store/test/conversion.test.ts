@@ -1,0 +1,105 @@
+import { setImmediate as nextTurn } from "node:timers/promises";
+import { ChunkMaker, type DirectoryFormat, type LevelStore } from "@mon/level-store";
+import { blockMs, blockStart, encodeChunk, selectByHost } from "@mon/store";
+import { expect, it, onTestFinished, vi } from "vitest";
+import { collect, contentsOf, report } from "./contents.ts";
+import { openChunkStore, openStore, t0, temporaryDirectory } from "./directory.ts";
+
+const hostIds = ["a", "b"];
+const range = { startMs: t0 - 100 * blockMs, endMs: t0 + blockMs };
+
+/** Writes a report of each host at some hours before {@link t0}, and flushes them. */
+async function writeHours(store: LevelStore, hoursAgo: readonly number[]): Promise<void> {
+  const values = Object.fromEntries(Array.from({ length: 200 }, (_, i) => [`m${i}`, Math.sin(i)]));
+  for (const hours of hoursAgo)
+    await store.write(hostIds.map((hostId) => report(hostId, t0 - hours * blockMs, values)));
+  await store.pack(Number.POSITIVE_INFINITY);
+}
+
+async function selected(selection: ReturnType<LevelStore["select"]>): Promise<unknown[]> {
+  return (await collect(selection)).flatMap(({ hostId, runs, missing }) =>
+    runs
+      .map(
+        ({ series, timestampsMs, values }) => `${hostId} ${series.name} ${timestampsMs} ${values} ${missing}`,
+      )
+      .sort(),
+  );
+}
+
+it("stays in format 2 until format 3 is allowed, switches without a restart, and never goes back", async () => {
+  const directory = await temporaryDirectory();
+  let allowed: DirectoryFormat = 2;
+  const store = await openStore(directory, { directoryFormat: () => allowed });
+  await writeHours(store, [50, 1]);
+  await store.pack(t0);
+  expect((await store.stats()).segments).toMatchObject({ directoryFormat: 2, count: 0, isConverting: false });
+  const contents = await contentsOf(store, hostIds);
+
+  allowed = 3;
+  await store.pack(t0);
+  expect((await store.stats()).segments).toMatchObject({ directoryFormat: 3, count: 2, isConverting: false });
+  expect(await contentsOf(store, hostIds)).toEqual(contents);
+  await store.close();
+
+  const again = await openChunkStore(directory);
+  await writeHours(again, [0]);
+  expect(await again.stats()).toMatchObject({
+    headBytes: 0,
+    segments: { directoryFormat: 3, isConverting: false },
+  });
+});
+
+it("converts recent chunks first, and reports progress and answers completely after each step", async () => {
+  const directory = await temporaryDirectory();
+  const old = await openChunkStore(directory);
+  await writeHours(old, [80, 10, 1]);
+  const expected = await selected(selectByHost(old, { range }));
+  await old.close();
+
+  const maker = new ChunkMaker();
+  onTestFinished(() => maker.close());
+  const opened = Promise.withResolvers<LevelStore>();
+  const steps: { selection: unknown[]; convertedBytes: number; isConverting: boolean; hour: number }[] = [];
+  const rewrite = maker.rewrite.bind(maker);
+  vi.spyOn(maker, "rewrite").mockImplementation(async (job) => {
+    const store = await opened.promise;
+    const result = await rewrite(job);
+    const { convertedBytes, isConverting } = (await store.stats()).segments!;
+    const selection = await selected(store.select({ range }));
+    steps.push({ selection, convertedBytes, isConverting, hour: result.segments[0]!.startHour });
+    return result;
+  });
+  const store = await openStore(directory, { maker, retentionMs: () => blockMs });
+  opened.resolve(store);
+  expect((await store.stats()).segments!.chunkBytes).toBeGreaterThan(0);
+  await store.pack(Number.NEGATIVE_INFINITY);
+
+  expect(steps).toMatchObject(Array(3).fill({ selection: expected, isConverting: true }));
+  for (const [i, step] of steps.slice(1).entries()) {
+    expect(step.hour).toBeLessThan(steps[i]!.hour);
+    expect(step.convertedBytes).toBeGreaterThan(steps[i]!.convertedBytes);
+  }
+  expect((await store.stats()).segments).toMatchObject({ isConverting: false, chunkBytes: 0 });
+  expect(await selected(store.select({ range }))).toEqual(expected);
+});
+
+it("lets other work run while it decodes a large chunk", async () => {
+  const store = await openChunkStore(await temporaryDirectory());
+  const blockStartMs = blockStart("a", t0);
+  const timestampsMs = Float64Array.from({ length: 1_000 }, (_, i) => blockStartMs + i);
+  const column = { timestampsMs, values: timestampsMs, flags: new Uint32Array(1_000) };
+  const { idHigh, idLow, joined } = encodeChunk(
+    Array.from({ length: 700 }, (_, i) => ({ ...column, series: { name: `m${i}`, labels: [], kind: 1 } })),
+  );
+  const piece = { kind: "packed", timestampMs: blockStartMs, idHigh, idLow, bytes: joined } as const;
+  await store.addPieces({ hostId: "a", blockStartMs }, [piece]);
+  let inThisTurn = 0;
+  let most = 0;
+  const wants = (): boolean => {
+    if (inThisTurn++ === 0) void nextTurn().then(() => (inThisTurn = 0));
+    most = Math.max(most, inThisTurn);
+    return true;
+  };
+  await collect(store.read({ hostId: "a", ...range, wants }));
+  expect(most).toBeLessThan(250);
+});
