@@ -119,6 +119,24 @@ describe.each(commits)("what a broker of %s left behind", (commit) => {
     await expectAll(await samplesOf(broker));
   });
 
+  it("the chunks of a data directory are converted to segments, and open whole after a kill", async () => {
+    await using directory = await TempDirectory.create();
+    const parts = ["--strip-components=1", "level/store"];
+    await promisify(execFile)("tar", ["-xzf", fixture("cluster.tar.gz"), "-C", directory.path, ...parts]);
+    const options = { dataDir: directory.path, args: keepsAll };
+    {
+      await using broker = await BrokerProcess.start(options);
+      await expectAll(await samplesOf(broker));
+      await vi.waitFor(async () => {
+        const { segments } = (await broker.admin.status({})).store!;
+        expect(segments).toMatchObject({ directoryFormat: 3, isConverting: false, chunkBytes: 0n });
+        expect(segments!.convertedBytes).toBeGreaterThan(0n);
+      }, waiting);
+    }
+    await using broker = await BrokerProcess.start(options);
+    await expectAll(await samplesOf(broker));
+  });
+
   it.runIf(process.env.MON_TEST === "full")(
     "a data directory keeps its data when the retention is too short for it",
     async () => {

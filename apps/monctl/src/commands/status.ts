@@ -1,4 +1,11 @@
-import { BrokerState, Durability, Reason, type StatusResponse, type StoreServer } from "@mon/proto";
+import {
+  BrokerState,
+  Durability,
+  Reason,
+  type SegmentStatus,
+  type StatusResponse,
+  type StoreServer,
+} from "@mon/proto";
 import type { Command } from "commander";
 import { availabilityDocument, availabilityText } from "../availability.ts";
 import { type Choose, commonFormats, showOnce, showRepeatedly } from "../context.ts";
@@ -150,6 +157,7 @@ function statusRows(status: StatusResponse): string[][] {
       ["store", "kept for", formatDuration(Number(store.retentionMs))],
       ["store", "conflicts", String(store.conflicts)],
       ["store", "series over limit", String(store.seriesOverLimit)],
+      ...(store.segments === undefined ? [] : segmentRows(store.segments)),
       ...store.servers.flatMap(serverRows),
     );
     if (store.servers.length > 0) rows.push(["store", "copies", String(store.copies)]);
@@ -173,6 +181,16 @@ function statusRows(status: StatusResponse): string[][] {
     );
   }
   return rows;
+}
+
+function segmentRows(segments: SegmentStatus): string[][] {
+  const { directoryFormat, mergeBacklog, isConverting, chunkBytes, convertedBytes } = segments;
+  if (directoryFormat < 3) return [["store", "format", `${directoryFormat}, until all brokers are upgraded`]];
+  const progress = `${bytes(convertedBytes)} of chunks done, ${bytes(chunkBytes)} left`;
+  return [
+    ["store", "segments", `${segments.count}, of which ${mergeBacklog} wait for a merge`],
+    ...(isConverting ? [["store", "converting", progress]] : []),
+  ];
 }
 
 function serverRows(server: StoreServer): string[][] {
@@ -242,6 +260,14 @@ function statusDocument(status: StatusResponse): Record<string, unknown> {
       damage: store.damage,
       warnings: store.warnings,
       copies: store.copies,
+      segments: store.segments && {
+        directoryFormat: store.segments.directoryFormat,
+        count: store.segments.count,
+        mergeBacklog: store.segments.mergeBacklog,
+        isConverting: store.segments.isConverting,
+        chunkBytes: jsonInteger(store.segments.chunkBytes),
+        convertedBytes: jsonInteger(store.segments.convertedBytes),
+      },
       servers: store.servers.map(({ $typeName: _, bytes: size, bytesMax, ...server }) => ({
         ...server,
         bytes: jsonInteger(size),

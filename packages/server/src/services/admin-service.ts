@@ -4,7 +4,7 @@ import type { ByteBudget, Clock, Intake } from "@mon/intake";
 import { type AdminService, BrokerState, FindingSeverity, type StoreServerSchema } from "@mon/proto";
 import { type BrokerIdentity, durabilityMessage, reasonMessage } from "@mon/rpc";
 import { memoryLimitBytes } from "@mon/runtime";
-import type { MetricStore } from "@mon/store";
+import type { MetricStore, StoreStats } from "@mon/store";
 import type { AlertFacts } from "../health/facts.ts";
 import type { Finding } from "../health/finding.ts";
 import type { Lifecycle } from "../lifecycle.ts";
@@ -143,6 +143,19 @@ async function storeStatus({ stored, collisions }: AdminDeps) {
     warnings: [...(stats.warnings ?? []), ...stored.warnings],
     servers: await stored.servers(),
     copies,
+    ...(stats.segments && { segments: segmentStatus(stats.segments) }),
+  };
+}
+
+function segmentStatus(segments: NonNullable<StoreStats["segments"]>) {
+  const { directoryFormat, count, backlog, isConverting, chunkBytes, convertedBytes } = segments;
+  return {
+    directoryFormat,
+    count,
+    mergeBacklog: backlog,
+    isConverting,
+    chunkBytes: BigInt(chunkBytes),
+    convertedBytes: BigInt(convertedBytes),
   };
 }
 
