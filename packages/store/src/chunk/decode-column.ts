@@ -1,3 +1,10 @@
+/**
+ * Decodes whole columns for queries. Nearly all columns of monitoring data are constants or decimals without exceptions, and these are
+ * decoded in place, without the scratch memory of the general reader.
+ *
+ * Each loop is a small function of its own, and its numbers come from a `Float64Array`. V8 then optimizes it once. In one large function
+ * it would discard the optimized code whenever a query met another encoding, or a number above 31 bits.
+ */
 import { ByteReader, chunkInvalid } from "./byte-reader.ts";
 import { decimalsHead, method } from "./column-format.ts";
 import { powerOfTen } from "./decimals.ts";
@@ -11,11 +18,15 @@ export interface ColumnMemory {
 }
 
 /** A residual of up to this many bits lies within one 32-bit word, whichever bit it starts at. */
-const wordWidthMax = 25;
+const narrowWidthMax = 25;
+/** A residual of up to this many bits is an exact double. */
+const wideWidthMax = 53;
+
+/** The header of the column that is being decoded: its first number, its first difference, its step and its power of ten. */
+const header = new Float64Array(4);
 
 /**
- * Decodes a whole column into `target`, from index `at` on. Constants and bit-packed decimals, which most columns of monitoring data
- * are, take a single pass.
+ * Decodes a whole column into `target`, from index `at` on.
  *
  * @returns the flags of the samples, or undefined when the column has none
  * @throws {StoreError} STORE_CHUNK_INVALID
@@ -28,65 +39,142 @@ export function decodeColumn(
   target: Float64Array,
   at: number,
 ): Uint32Array | undefined {
+  const stop = at + count;
   if (start === end) {
-    target.fill(0, at, at + count);
+    target.fill(0, at, stop);
     return undefined;
   }
   const reader = new ByteReader(bytes, start + 1, end);
-  const head = bytes[start + 1]!;
-  if (bytes[start] === method.constantDecimal && head <= decimalsHead.exponentMask) {
-    reader.skip(1);
-    target.fill(reader.signed() / powerOfTen(head), at, at + count);
-    return undefined;
-  }
-  if (bytes[start] === method.packed && decodePacked(reader, view, count, target, at)) return undefined;
-  return readValuesInto(new ByteReader(bytes, start, end), count, 0, target.subarray(at, at + count));
+  if (decodeDecimals(bytes[start]!, reader, view, target, at, stop)) return undefined;
+  return readValuesInto(new ByteReader(bytes, start, end), count, 0, target.subarray(at, stop));
 }
 
-/** @returns false when the column has exceptions or wide residuals, which need the general decoder */
-function decodePacked(
+/** @returns false when the column needs the general reader */
+function decodeDecimals(
+  encoding: number,
   reader: ByteReader,
   view: DataView,
-  count: number,
   target: Float64Array,
   at: number,
+  stop: number,
 ): boolean {
+  if (encoding !== method.packed && encoding !== method.varints && encoding !== method.constantDecimal)
+    return false;
   const head = reader.byte();
+  if (encoding === method.constantDecimal) {
+    if (head > decimalsHead.exponentMask) return false;
+    target.fill(reader.signed() / powerOfTen(head), at, stop);
+    return true;
+  }
   const order = (head >>> decimalsHead.orderShift) & decimalsHead.orderMask;
-  if ((head & decimalsHead.hasExceptions) !== 0 || order === 3 || count < order) return false;
-  const step = (head & decimalsHead.hasStep) === 0 ? 1 : reader.varint();
-  let number = reader.signed();
-  let difference = order === 2 ? reader.signed() * step : 0;
-  const width = reader.byte();
-  if (width > wordWidthMax) return false;
-  if (reader.remaining !== Math.ceil((width * (count - order)) / 8))
-    throw chunkInvalid(`${count} values of ${width} bits do not take ${reader.remaining} bytes`);
+  const from = at + order;
+  if ((head & decimalsHead.hasExceptions) !== 0 || order === 3 || from > stop) return false;
+  readHeader(reader, head, order);
+  const signBits = order === 0 ? 0 : 1;
+  if (encoding === method.varints) unpackVarints(reader, signBits, target, from, stop);
+  else {
+    const width = reader.byte();
+    if (width > wideWidthMax) return false;
+    if (reader.remaining !== (width * (stop - from) + 7) >>> 3)
+      throw chunkInvalid(`${stop - at} values of ${width} bits do not take ${reader.remaining} bytes`);
+    if (width > narrowWidthMax) unpackWide(view, reader.position, width, signBits, target, from, stop);
+    else unpackNarrow(view, reader.position, width, signBits, target, from, stop);
+  }
+  if (order === 0) addOffsets(target, at, stop);
+  else if (order === 1) sumOnce(target, at, stop);
+  else sumTwice(target, at, stop);
+  return true;
+}
 
-  const power = powerOfTen(head & decimalsHead.exponentMask);
+function readHeader(reader: ByteReader, head: number, order: number): void {
+  header[2] = (head & decimalsHead.hasStep) === 0 ? 1 : reader.varint();
+  header[0] = reader.signed();
+  header[1] = order === 2 ? reader.signed() : 0;
+  header[3] = powerOfTen(head & decimalsHead.exponentMask);
+}
+
+/** @param signBits - 1 when the lowest bit of a residual is its sign (zigzag), else 0 */
+function unpackNarrow(
+  view: DataView,
+  body: number,
+  width: number,
+  signBits: number,
+  target: Float64Array,
+  from: number,
+  stop: number,
+): void {
   const mask = (1 << width) - 1;
-  const body = reader.position;
-  const stop = at + count;
-  if (order === 0) {
-    for (let i = at, bit = 0; i < stop; i++, bit += width)
-      target[i] = (number + ((view.getInt32(body + (bit >>> 3), true) >>> (bit & 7)) & mask) * step) / power;
-    return true;
+  for (let i = from, bit = 0; i < stop; i++, bit += width) {
+    const residual = (view.getInt32(body + (bit >> 3), true) >> (bit & 7)) & mask;
+    target[i] = (residual >> signBits) ^ -(residual & signBits);
   }
+}
+
+function unpackWide(
+  view: DataView,
+  body: number,
+  width: number,
+  signBits: number,
+  target: Float64Array,
+  from: number,
+  stop: number,
+): void {
+  const highMask = (1 << (width - narrowWidthMax)) - 1;
+  const highFactor = 1 << (narrowWidthMax - signBits);
+  for (let i = from, bit = 0; i < stop; i++, bit += width) {
+    const low = (view.getInt32(body + (bit >> 3), true) >> (bit & 7)) & ((1 << narrowWidthMax) - 1);
+    const highBit = bit + narrowWidthMax;
+    const highAt = body + (highBit >> 3);
+    // The high part has up to 28 bits, which may reach into a fifth byte.
+    const high =
+      ((view.getInt32(highAt, true) >>> (highBit & 7)) |
+        ((view.getUint8(highAt + 4) << 24) << (8 - (highBit & 7)))) &
+      highMask;
+    const sign = -(low & signBits);
+    target[i] = (high ^ sign) * highFactor + (((low >> signBits) ^ sign) & (highFactor - 1));
+  }
+}
+
+function unpackVarints(
+  reader: ByteReader,
+  signBits: number,
+  target: Float64Array,
+  from: number,
+  stop: number,
+): void {
+  for (let i = from; i < stop; i++) target[i] = signBits === 0 ? reader.varint() : reader.signed();
+  reader.assertEnd();
+}
+
+/** The three functions below replace residuals by values. */
+function addOffsets(target: Float64Array, at: number, stop: number): void {
+  const first = header[0]!;
+  const step = header[2]!;
+  const power = header[3]!;
+  for (let i = at; i < stop; i++) target[i] = (first + target[i]! * step) / power;
+}
+
+function sumOnce(target: Float64Array, at: number, stop: number): void {
+  const step = header[2]!;
+  const power = header[3]!;
+  let number = header[0]!;
   target[at] = number / power;
-  if (order === 1) {
-    for (let i = at + 1, bit = 0; i < stop; i++, bit += width) {
-      const residual = (view.getInt32(body + (bit >>> 3), true) >>> (bit & 7)) & mask;
-      number += ((residual >>> 1) ^ -(residual & 1)) * step;
-      target[i] = number / power;
-    }
-    return true;
+  for (let i = at + 1; i < stop; i++) {
+    number += target[i]! * step;
+    target[i] = number / power;
   }
-  number += difference;
-  target[at + 1] = number / power;
-  for (let i = at + 2, bit = 0; i < stop; i++, bit += width) {
-    const residual = (view.getInt32(body + (bit >>> 3), true) >>> (bit & 7)) & mask;
-    difference += ((residual >>> 1) ^ -(residual & 1)) * step;
+}
+
+function sumTwice(target: Float64Array, at: number, stop: number): void {
+  const step = header[2]!;
+  const power = header[3]!;
+  let number = header[0]!;
+  let difference = header[1]! * step;
+  target[at] = number / power;
+  target[at + 1] = 0;
+  for (let i = at + 1; i < stop; i++) {
+    difference += target[i]! * step;
     number += difference;
     target[i] = number / power;
   }
-  return true;
 }
