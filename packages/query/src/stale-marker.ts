@@ -19,6 +19,8 @@ export function isStaleMarker(values: Float64Array, index: number): boolean {
 /** The run without stale markers; the same run when it has none. */
 export function withoutStaleMarkers(run: SampleRun): SampleRun {
   const { timestampsMs, values } = run;
+  // The native search is much faster than the loop, and few series have a NaN.
+  if (!values.includes(Number.NaN)) return run;
   let kept = 0;
   while (kept < values.length && !isStaleMarker(values, kept)) kept++;
   if (kept === values.length) return run;

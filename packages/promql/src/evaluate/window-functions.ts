@@ -132,7 +132,7 @@ function regression(
   window: Window,
   interceptMs: number,
 ): { readonly slope: number; readonly intercept: number } | undefined {
-  const { timestampsMs, values, start, end } = window;
+  const { values, start, end } = window;
   const count = end - start;
   if (count < 2) return undefined;
   const first = values[start]!;
@@ -141,15 +141,7 @@ function regression(
       ? { slope: 0, intercept: first }
       : { slope: Number.NaN, intercept: Number.NaN };
   }
-  for (let i = 0; i < 4; i++) sums.reset(i);
-  for (let i = start; i < end; i++) {
-    const x = (timestampsMs[i]! - interceptMs) / 1_000;
-    const y = values[i]!;
-    sums.add(0, x);
-    sums.add(1, y);
-    sums.add(2, x * y);
-    sums.add(3, x * x);
-  }
+  sums.setToMomentsOf(window, interceptMs);
   const [x, y, xy, xx] = [sums.at(0), sums.at(1), sums.at(2), sums.at(3)];
   const gradient = (xy - (x * y) / count) / (xx - (x * x) / count);
   return { slope: gradient, intercept: y / count - (gradient * x) / count };

@@ -15,8 +15,23 @@ function rewriteUnsupportedSyntax(text: string): string {
     .replace(/\b(?:step|range|min_of|max_of)(?=\s*\()/gi, (keyword) => keyword.toLowerCase());
 }
 
+/** Dashboards repeat their queries, so the trees of this many are cached, unless they are longer than this. */
+const cachedMax = { queries: 256, characters: 1_024 } as const;
+const cachedTrees = new Map<string, SyntaxNode>();
+
 /** Returns the grammar's tree of a query. @throws {PromqlError} PROMQL_INVALID */
 export function syntaxTree(text: string): SyntaxNode {
+  let tree = cachedTrees.get(text);
+  if (tree !== undefined) return tree;
+  tree = parseTree(text);
+  if (text.length > cachedMax.characters) return tree;
+  if (cachedTrees.size === cachedMax.queries) cachedTrees.delete(cachedTrees.keys().next().value!);
+  // The text may be a slice of a large request, which the cache must not keep alive.
+  cachedTrees.set(structuredClone(text), tree);
+  return tree;
+}
+
+function parseTree(text: string): SyntaxNode {
   try {
     return childrenOf(strictParser.parse(rewriteUnsupportedSyntax(text)).topNode).at(-1)!;
   } catch (error) {

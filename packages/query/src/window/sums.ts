@@ -1,4 +1,7 @@
 import { pooledBytes, pooledFloats } from "./array-pool.ts";
+import type { Window } from "./window.ts";
+
+type SampleSpan = Pick<Window, "timestampsMs" | "values" | "start" | "end">;
 
 /**
  * Sums of many columns that lose no small terms next to large ones.
@@ -34,6 +37,42 @@ export class Sums {
       compensation += lostOf(sum, values[i]!, total);
       sum = total;
     }
+    this.#set(column, sum, compensation);
+  }
+
+  /**
+   * Sets columns 0 to 3 to the sums of x, y, x·y and x² of the samples from `start` to before `end`.
+   *
+   * @param originMs - x is a sample's distance from it, in seconds
+   */
+  setToMomentsOf({ timestampsMs, values, start, end }: SampleSpan, originMs: number): void {
+    let sumX = 0;
+    let sumY = 0;
+    let sumXy = 0;
+    let sumXx = 0;
+    let lostX = 0;
+    let lostY = 0;
+    let lostXy = 0;
+    let lostXx = 0;
+    for (let i = start; i < end; i++) {
+      const x = (timestampsMs[i]! - originMs) / 1_000;
+      const y = values[i]!;
+      lostX += lostOf(sumX, x, sumX + x);
+      lostY += lostOf(sumY, y, sumY + y);
+      lostXy += lostOf(sumXy, x * y, sumXy + x * y);
+      lostXx += lostOf(sumXx, x * x, sumXx + x * x);
+      sumX += x;
+      sumY += y;
+      sumXy += x * y;
+      sumXx += x * x;
+    }
+    this.#set(0, sumX, lostX);
+    this.#set(1, sumY, lostY);
+    this.#set(2, sumXy, lostXy);
+    this.#set(3, sumXx, lostXx);
+  }
+
+  #set(column: number, sum: number, compensation: number): void {
     this.#sums[column] = sum;
     // A sum that is not finite stays so.
     this.#compensations[column] = Number.isFinite(sum) ? compensation : 0;
@@ -86,7 +125,7 @@ function addTo(sums: Float64Array, compensations: Float64Array, column: number, 
   else compensations[column]! += lostOf(sum, value, total);
 }
 
-/** What rounding took from the total of two numbers. */
+/** Returns the rounding error of the total of two numbers. */
 function lostOf(a: number, b: number, total: number): number {
   return Math.abs(a) >= Math.abs(b) ? a - total + b : b - total + a;
 }

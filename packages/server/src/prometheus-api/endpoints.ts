@@ -67,7 +67,7 @@ export const endpoints: Readonly<Record<Endpoint, (call: Call) => Promise<Answer
     const view = deps.source.view();
     const source = new HostSeriesSource(view, nextTurn, missing);
     // The cache holds results for the default look-back only.
-    const isCached = parameters.lookBackMs() === undefined;
+    const isCached = deps.results.isEnabled && parameters.lookBackMs() === undefined;
     const known = {
       source,
       changes: isCached ? (view.changes ?? (await view.askChanges?.(signal))) : undefined,

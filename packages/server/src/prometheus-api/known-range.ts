@@ -37,10 +37,11 @@ export async function queryKnownRange(
   range: QueryRange,
   options: QueryOptions,
 ): Promise<MatrixResult> {
+  if (changes === undefined) return await queryRange(source, query, range, options);
   const { startMs, stepMs } = range;
   const expression = parse(query, { stepMs, rangeMs: range.endMs - startMs });
   const reachMs = Number.isInteger(startMs) && Number.isInteger(stepMs) ? reachOf(expression) : undefined;
-  if (changes === undefined || reachMs === undefined) return await queryRange(source, query, range, options);
+  if (reachMs === undefined) return await queryRange(source, query, range, options);
   const change = changes.last;
   const key = `${stepMs} ${startMs % stepMs} ${format(expression)}`;
   const known = results.get(key);

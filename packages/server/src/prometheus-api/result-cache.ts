@@ -34,6 +34,10 @@ export class ResultCache {
     this.#bytesMax = bytesMax;
   }
 
+  get isEnabled(): boolean {
+    return this.#bytesMax > 0;
+  }
+
   get(key: string): KnownResult | undefined {
     const found = this.#results.get(key);
     if (found === undefined) return undefined;
