@@ -27,13 +27,17 @@ export class HeldStore {
     }
   }
 
-  /** The same for what is read as it is asked for. */
-  async *stream<T>(work: (store: MetricStore) => AsyncIterable<T>): AsyncGenerator<T> {
-    this.#uses++;
+  /** The same for a stream. @param current - returns the store to use, when the first item is requested */
+  static async *stream<T>(
+    current: () => HeldStore,
+    work: (store: MetricStore) => AsyncIterable<T>,
+  ): AsyncGenerator<T> {
+    const held = current();
+    held.#uses++;
     try {
-      yield* work(this.store);
+      yield* work(held.store);
     } finally {
-      this.#leave();
+      held.#leave();
     }
   }
 

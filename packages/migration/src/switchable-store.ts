@@ -132,16 +132,16 @@ export class SwitchableStore implements MetricStore {
     );
   }
 
-  async *series(selector: SeriesSelector): AsyncGenerator<HostSeries> {
-    yield* this.#held.stream((store) => store.series(selector));
+  series(selector: SeriesSelector): AsyncGenerator<HostSeries> {
+    return this.#stream((store) => store.series(selector));
   }
 
-  async *read(request: ReadRequest): AsyncGenerator<ColumnSlice> {
-    yield* this.#held.stream((store) => store.read(request));
+  read(request: ReadRequest): AsyncGenerator<ColumnSlice> {
+    return this.#stream((store) => store.read(request));
   }
 
-  async *select(selector: SampleSelector): AsyncGenerator<HostRuns> {
-    yield* this.#held.stream((store) => selectSamples(store, selector));
+  select(selector: SampleSelector): AsyncGenerator<HostRuns> {
+    return this.#stream((store) => selectSamples(store, selector));
   }
 
   latest(hostIds: readonly string[], matchers?: CompiledMatchers): Promise<readonly HostLatest[]> {
@@ -164,12 +164,16 @@ export class SwitchableStore implements MetricStore {
     return this.#held.use((store) => store.pack(closedBeforeMs));
   }
 
-  async *partitions(): AsyncGenerator<Partition> {
-    yield* this.#held.stream((store) => store.partitions());
+  partitions(): AsyncGenerator<Partition> {
+    return this.#stream((store) => store.partitions());
   }
 
-  async *exportPartition(partition: Partition): AsyncGenerator<Fragment> {
-    yield* this.#held.stream((store) => store.exportPartition(partition));
+  exportPartition(partition: Partition): AsyncGenerator<Fragment> {
+    return this.#stream((store) => store.exportPartition(partition));
+  }
+
+  #stream<T>(work: (store: MetricStore) => AsyncIterable<T>): AsyncGenerator<T> {
+    return HeldStore.stream(() => this.#held, work);
   }
 
   stats(): Promise<StoreStats> {
