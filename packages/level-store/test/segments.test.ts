@@ -65,6 +65,9 @@ const selectors = [
   [],
   [{ label: "__name__", type: "=", value: "m1" }],
   [{ label: "instance", type: "=~", value: "a.*" }],
+  [{ label: "instance", type: "=", value: "x" }],
+  [{ label: "instance", type: "=~", value: "b:9100|a:9100|none" }],
+  [{ label: "host_name", type: "=~", value: "b|" }],
   [
     { label: "cpu", type: "!=", value: "1" },
     { label: "instance", type: "=", value: "" },

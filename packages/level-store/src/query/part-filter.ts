@@ -7,6 +7,8 @@ export class PartFilter {
   readonly names: ReadonlySet<string> | undefined;
   /** The same for host ids. */
   readonly hostIds: ReadonlySet<string> | undefined;
+  /** A label of targets, and its only values that can match; undefined when no condition lists them. */
+  readonly targetValues: { readonly label: string; readonly values: ReadonlySet<string> } | undefined;
   /** The work of all tests so far, as in `Condition.lastCost`. */
   cost = 0;
   readonly #onName: readonly CachedCondition[];
@@ -21,6 +23,11 @@ export class PartFilter {
     const onLabels = onSeries.filter(({ label }) => label !== "__name__");
     this.names = literalsOf(onName);
     this.hostIds = hostIds === undefined ? literalsOf(onHost) : new Set(hostIds);
+    const listed = onLabels.find(
+      ({ label, literals, isNegated }) =>
+        targetLabels.has(label) && !isNegated && literals?.has("") === false,
+    );
+    this.targetValues = listed && { label: listed.label, values: listed.literals! };
     this.#onName = onName.map(cached);
     this.#onHost = onHost.map(cached);
     this.#onShape = onLabels.filter(({ label }) => !targetLabels.has(label)).map(cached);

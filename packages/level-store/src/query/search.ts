@@ -129,7 +129,8 @@ export class Search {
 
   async addSegments(segments: readonly Segment[]): Promise<void> {
     const onDamage = (reason: string): void => void this.missing.add(reason);
-    for (const segment of segments) {
+    // In order of windows, the pages of a series are nearly always found in order of time.
+    for (const segment of segments.toSorted((a, b) => a.info.startHour - b.info.startHour)) {
       const directory = await segment.readableDirectory(onDamage);
       if (directory !== undefined) await this.#addSegment(segment, directory);
     }
@@ -204,41 +205,37 @@ export class Search {
     }
   }
 
-  /** @returns the wanted targets by their index in the segment, or undefined when there is none */
-  async #targetsIn(
-    segment: Segment,
-    directory: Directory,
-  ): Promise<(WantedTarget | undefined)[] | undefined> {
+  /** @returns undefined when the segment has none of the wanted targets */
+  async #targetsIn(segment: Segment, directory: Directory): Promise<WantedTargets | undefined> {
     const filter = this.#filter;
-    let targets: (WantedTarget | undefined)[] | undefined;
-    for (const hostId of filter.hostIds ?? directory.hosts.keys()) {
+    let wanted: WantedTargets | undefined;
+    let place: HostInSegment | undefined;
+    for (const index of candidatesIn(directory, filter)) {
       if (this.#isSpent(shapeWork)) await this.#breathe();
-      const host = directory.hosts.get(hostId);
-      if (host === undefined || !filter.wantsHost(hostId)) continue;
-      let place: HostInSegment | undefined;
-      for (const index of host.targets) {
-        const target = directory.targets[index]!;
-        if (!filter.wantsTarget(target)) continue;
-        const hours = visibleHours(host, segment) & hoursIn(host, this.#range);
-        if (hours === 0) break;
-        place ??= { segment, directory, host, hours };
-        targets ??= new Array<WantedTarget | undefined>(directory.targets.length).fill(undefined);
-        targets[index] = { place, number: this.#targets.numberOf(target), found: undefined };
-      }
+      const target = directory.targets[index]!;
+      if (!filter.wantsHost(target.name) || !filter.wantsTarget(target)) continue;
+      const host = directory.hosts.get(target.name);
+      if (host === undefined) continue;
+      if (place?.host !== host)
+        place = { segment, directory, host, hours: visibleHours(host, segment) & hoursIn(host, this.#range) };
+      if (place.hours === 0) continue;
+      wanted ??= { first: index, byOffset: [] };
+      while (wanted.first + wanted.byOffset.length < index) wanted.byOffset.push(undefined);
+      wanted.byOffset.push({ place, number: this.#targets.numberOf(target), found: undefined });
     }
-    return targets;
+    return wanted;
   }
 
   /** @returns the work that it took */
-  #addShape(group: Group, shapeIndex: number, targets: readonly (WantedTarget | undefined)[]): number {
+  #addShape(group: Group, shapeIndex: number, targets: WantedTargets): number {
     const part = group.shape(shapeIndex);
     if (!this.#filter.wantsShape(part)) return 0;
-    const first = group.firstExtents[shapeIndex]!;
-    const end = group.firstExtents[shapeIndex + 1]!;
+    const first = group.firstExtentFrom(shapeIndex, targets.first);
+    const end = group.firstExtentFrom(shapeIndex, targets.first + targets.byOffset.length);
     const known = this.#extents;
     let shape = -1;
     for (let index = first; index < end; index++) {
-      const target = targets[group.targets[index]!];
+      const target = targets.byOffset[group.targets[index]! - targets.first];
       if (target === undefined || (target.place.hours & group.hours[index]!) === 0) continue;
       if (shape < 0) shape = this.#shapes.numberOf(part);
       const { place, number } = target;
@@ -269,6 +266,21 @@ export class Search {
     await nextTurn();
     this.#signal?.throwIfAborted();
   }
+}
+
+/** Lists, ascending, the indexes of the targets that may match. A query for few hosts does not look at the others. */
+function candidatesIn(directory: Directory, { hostIds, targetValues }: PartFilter): Iterable<number> {
+  const lists = hostIds
+    ? [...hostIds].map((hostId) => directory.hosts.get(hostId)?.targets ?? [])
+    : targetValues &&
+      [...targetValues.values].map((value) => directory.targetsWith(targetValues.label, value));
+  return lists === undefined ? directory.targets.keys() : lists.flat().sort((a, b) => a - b);
+}
+
+/** The targets of a segment from the first wanted one to the last. */
+interface WantedTargets {
+  readonly first: number;
+  readonly byOffset: (WantedTarget | undefined)[];
 }
 
 interface WantedTarget {

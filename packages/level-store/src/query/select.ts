@@ -13,7 +13,7 @@ import { describeLoss, type Loss, touches } from "../database/damage.ts";
 import type { Head } from "../head/head.ts";
 import type { Segment, SegmentList } from "../segments/segment-list.ts";
 import { seriesOf } from "../segments/series-parts.ts";
-import { type FoundHost, type PinnedGeneration, Search } from "./search.ts";
+import { type FoundHost, type FoundSeries, type PinnedGeneration, Search } from "./search.ts";
 import { SeriesReader, type WantedHost } from "./series-reader.ts";
 
 export interface SelectDeps {
@@ -108,7 +108,21 @@ async function* runsOf(deps: SelectDeps, search: Search, selector: SampleSelecto
 }
 
 function* wantedOf(search: Search, hosts: readonly FoundHost[]): Generator<WantedHost> {
-  for (const host of hosts) yield { host, series: search.seriesOf(host) };
+  for (const host of hosts) yield { host, series: byCoverage(search.seriesOf(host)) };
+}
+
+/**
+ * Puts series that cover the same hours next to each other. Neighbours with equal timestamps share one array, and the PromQL engine
+ * finds their windows only once.
+ */
+function byCoverage(series: readonly FoundSeries[]): readonly FoundSeries[] {
+  if (series.length < 3) return series;
+  const groups = Map.groupBy(series, ({ extents }) => {
+    let hash = 0;
+    for (const { group, index } of extents) hash = (31 * hash + group.hours[index]!) | 0;
+    return hash;
+  });
+  return groups.size === 1 ? series : [...groups.values()].flat();
 }
 
 function inOrderOfKeys(series: readonly Series[]): readonly Series[] {

@@ -6,8 +6,8 @@ export interface JoinedSamples extends Samples {
   readonly conflicts: number;
 }
 
-/** The largest slab, in samples. */
-const slabSamplesMax = 32_768;
+/** The largest slab, in samples. From 256 KiB on, glibc maps new pages for each allocation, and their faults cost more than decoding. */
+const slabSamplesMax = 16_000;
 
 /** Decodes the parts of a series into one run. Consecutive series with the same time sets share one array of timestamps. */
 export class PageJoiner {

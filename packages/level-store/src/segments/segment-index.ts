@@ -36,6 +36,8 @@ export class Directory implements Window {
   /** By metric name: the indexes of the groups that have it. */
   readonly groupsOfName: Map<string, number[]> = new Map();
   readonly memoryBytes: number;
+  /** By label and value: the indexes of targets. A label is added when a query first asks for it. */
+  readonly #targetsOfLabel = new Map<string, Map<string | undefined, number[]>>();
 
   /** @throws {StoreError} STORE_VERSION_UNKNOWN */
   constructor(json: Buffer) {
@@ -67,6 +69,18 @@ export class Directory implements Window {
       }
     }
     this.memoryBytes = 2 * json.length + partBytes * (this.targets.length + this.hosts.size);
+  }
+
+  /** Returns the indexes of the targets whose label has a value. */
+  targetsWith(label: string, value: string): readonly number[] {
+    let byValue = this.#targetsOfLabel.get(label);
+    if (byValue === undefined) {
+      const labelOf = (index: number): string | undefined =>
+        this.targets[index]!.labels.find(({ name }) => name === label)?.value;
+      byValue = Map.groupBy(this.targets.keys(), labelOf);
+      this.#targetsOfLabel.set(label, byValue);
+    }
+    return byValue.get(value) ?? [];
   }
 }
 
@@ -103,7 +117,8 @@ export class Group {
   readonly #shapes: (string | SeriesPart)[];
 
   constructor(index: Buffer) {
-    const reader = new ByteReader(index);
+    // A reader that sees both buffers and plain arrays is slower for all of its users.
+    const reader = new ByteReader(new Uint8Array(index.buffer, index.byteOffset, index.length));
     const dataAt = reader.varint();
     this.shapeCount = reader.count();
     this.firstExtents = new Uint32Array(this.shapeCount + 1);
@@ -131,6 +146,17 @@ export class Group {
     this.layout = new ExtentLayout(dataAt, lengths);
     this.#shapes = index.toString("utf8", reader.position).split("\n");
     this.memoryBytes = 2 * index.length + 32 * count + partBytes * this.shapeCount;
+  }
+
+  /** Returns the index of a shape's first extent whose target is not below `target`, or the index after its last extent. */
+  firstExtentFrom(shape: number, target: number): number {
+    let low = this.firstExtents[shape]!;
+    for (let high = this.firstExtents[shape + 1]!; low < high; ) {
+      const middle = (low + high) >>> 1;
+      if (this.targets[middle]! < target) low = middle + 1;
+      else high = middle;
+    }
+    return low;
   }
 
   shape(index: number): SeriesPart {
