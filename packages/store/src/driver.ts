@@ -26,12 +26,16 @@ export { selectSeries, selectSeriesInTurns } from "./catalogue/selection.ts";
 export { type SampleSlots, SeriesDictionary } from "./catalogue/series-dictionary.ts";
 export { ByteReader } from "./chunk/byte-reader.ts";
 export { type ColumnMemory, decodeColumn } from "./chunk/decode-column.ts";
+export { chunkFromEncoded, type EncodedColumn } from "./chunk/encode-chunk.ts";
+export { isSameSeries } from "./chunk/series-list.ts";
 export { writeColumn } from "./chunk/write-column.ts";
 export { fragmentsOfColumns } from "./column-fragments.ts";
 export { ColumnBuilder } from "./columns.ts";
 export { copySample } from "./copy-sample.ts";
+export type { DamagedPart } from "./damaged-part.ts";
 export { findsExpression } from "./expression.ts";
 export { HostRecords, hostHash } from "./host-records.ts";
+export { joinRuns } from "./join-runs.ts";
 export { Layout, Layouts } from "./layout.ts";
 export { type Hash64, murmur3, murmur3Of } from "./murmur3.ts";
 export {

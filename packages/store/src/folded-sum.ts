@@ -1,13 +1,15 @@
 import { IdSum } from "./backup/id-sum.ts";
 import type { SeriesColumn } from "./columns.ts";
-import { murmur3 } from "./murmur3.ts";
+import { murmur3, murmur3Of } from "./murmur3.ts";
 import { seriesKey } from "./sample.ts";
+import { WordBuffer } from "./word-buffer.ts";
 
 const encoder = new TextEncoder();
 
-/** Hash of the series (8 bytes), time (8), bits (8), flags (4). */
-const record = new Uint8Array(28);
-const view = new DataView(record.buffer);
+/** Hash of the series (8 bytes), time (8), bits (8) and flags (4), each big-endian. */
+const record = new WordBuffer();
+record.put(new Uint8Array(28));
+const view = new DataView(record.words.buffer);
 
 /**
  * A checksum of what readers see: the sum modulo 2⁶⁴ of hash(series, time, bits of the folded value, flags) over samples
@@ -23,14 +25,14 @@ export class FoldedSum {
     const key = murmur3(encoder.encode(seriesKey(series)));
     // A number may lose the payload of a NaN.
     const words = new Uint32Array(values.buffer, values.byteOffset, 2 * values.length);
+    view.setUint32(0, key.high);
+    view.setUint32(4, key.low);
     for (let i = 0; i < timestampsMs.length; i++) {
-      view.setUint32(0, key.high);
-      view.setUint32(4, key.low);
       view.setFloat64(8, timestampsMs[i]!);
       view.setUint32(16, words[2 * i + 1]!);
       view.setUint32(20, words[2 * i]!);
       view.setUint32(24, flags[i]!);
-      const { high, low } = murmur3(record);
+      const { high, low } = murmur3Of(record);
       this.#sum.add({ idHigh: high, idLow: low });
     }
     this.samples += timestampsMs.length;

@@ -56,12 +56,38 @@ export function encodeChunk(
   options: EncodeChunkOptions = {},
 ): EncodedChunk {
   const { effort = "fast", version = 1 } = options;
+  for (const one of columns) assertLengths(one);
+  return assemble(columns, effort, version, ({ values, flags }) => {
+    const start = apart.length;
+    writeColumn(apart, values, flags, effort);
+    if (!writeEntry(start) && version >= 2) writeSummary(body, values);
+  });
+}
+
+/** A column whose values and flags `writeColumn` has encoded with the effort `fast`. */
+export interface EncodedColumn extends Pick<SeriesColumn, "series" | "timestampsMs"> {
+  readonly bytes: Uint8Array;
+}
+
+/** Makes the chunk that {@link encodeChunk} makes of the same samples by default, without decoding them. O(bytes). */
+export function chunkFromEncoded(columns: readonly EncodedColumn[]): EncodedChunk {
+  return assemble(columns, "fast", 1, ({ bytes }) => {
+    apart.put(bytes);
+    writeEntry(apart.length - bytes.length);
+  });
+}
+
+function assemble<Column extends Pick<SeriesColumn, "series" | "timestampsMs">>(
+  columns: readonly Column[],
+  effort: Effort,
+  version: ChunkVersion,
+  writeValues: (column: Column) => void,
+): EncodedChunk {
   if (columns.length === 0) throw new RangeError("expected at least one column, got none");
   const timeSets = new TimeSets();
   const setIndices: number[] = [];
   const series: Series[] = [];
   for (const one of columns) {
-    assertLengths(one);
     setIndices.push(timeSets.indexOf(one.timestampsMs));
     series.push(one.series);
   }
@@ -78,7 +104,7 @@ export function encodeChunk(
   const ends: number[] = [];
   for (let i = 0; i < columns.length; i++) {
     if (sets.length > 1) body.varint(setIndices[i]!);
-    writeEntry(columns[i]!, effort, version);
+    writeValues(columns[i]!);
     ends.push(apart.length);
   }
   writeSeriesList(body, series);
@@ -108,21 +134,19 @@ function assertLengths({ series, timestampsMs, values, flags }: SeriesColumn): v
   );
 }
 
-/** Writes where a column is into the header's body, and the column itself there when it is small, else apart. */
-function writeEntry({ values, flags }: SeriesColumn, effort: Effort, version: ChunkVersion): void {
-  const start = apart.length;
-  writeColumn(apart, values, flags, effort);
+/** Writes the entry of the column that was written last into the header's body. A small column moves there. @returns whether it has */
+function writeEntry(start: number): boolean {
   const { bytes } = apart;
   const length = apart.length - start;
   body.varint(length);
   if (length > inlineBytesMax) {
     body.word(crc32(bytes.subarray(start, apart.length)));
-    if (version >= 2) writeSummary(body, values);
-    return;
+    return false;
   }
   body.reserve(length);
   for (let i = 0; i < length; i++) body.bytes[body.length++] = bytes[start + i]!;
   apart.length = start;
+  return true;
 }
 
 /** Bytes that zstd has to save of a header: each reader of the chunk pays for it, as much as for decoding a column or two. */

@@ -94,19 +94,16 @@ export function writeSeriesList(out: ByteWriter, list: readonly Series[]): void 
 }
 
 function sameSeries(a: readonly Series[], b: readonly Series[]): boolean {
-  if (a.length !== b.length) return false;
-  for (let i = 0; i < a.length; i++) {
-    const one = a[i]!;
-    const other = b[i]!;
-    if (one === other) continue;
-    const { labels } = one;
-    const { length } = labels;
-    if (one.kind !== other.kind || length !== other.labels.length || one.name !== other.name) return false;
-    for (let j = 0; j < length; j++) {
-      if (labels[j]!.value !== other.labels[j]!.value || labels[j]!.name !== other.labels[j]!.name)
-        return false;
-    }
-  }
+  return a.length === b.length && a.every((one, i) => one.kind === b[i]!.kind && isSameSeries(one, b[i]!));
+}
+
+/** Whether two series have the same name and labels. Their kinds may differ. */
+export function isSameSeries(a: Series, b: Series): boolean {
+  if (a === b) return true;
+  const { labels } = a;
+  if (labels.length !== b.labels.length || a.name !== b.name) return false;
+  for (let i = 0; i < labels.length; i++)
+    if (labels[i]!.value !== b.labels[i]!.value || labels[i]!.name !== b.labels[i]!.name) return false;
   return true;
 }
 
