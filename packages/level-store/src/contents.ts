@@ -22,6 +22,8 @@ import { JournalFiles } from "./journal/journal-files.ts";
 import { Merger } from "./merge/merger.ts";
 import type { LevelStoreOptions } from "./options.ts";
 import { importChunks } from "./partitions/chunk-import.ts";
+import { PartitionCache } from "./partitions/partition-cache.ts";
+import { isInHead } from "./partitions/partition-chunks.ts";
 import {
   type RemovalDeps,
   type RemovalResult,
@@ -78,6 +80,7 @@ export class Contents {
   /** What is known of hosts that the catalogue has evicted. */
   readonly stored: StoredHosts;
   readonly segments: SegmentList;
+  readonly partitionCache: PartitionCache = new PartitionCache();
   readonly merger: Merger;
   readonly upgrade: FormatUpgrade;
   readonly #burst: Burst;
@@ -364,6 +367,12 @@ export class Contents {
     await this.merger.import(() => importChunks(deps, partition, pieces));
   }
 
+  /** Flushes the head if it has samples of some partitions; see `LevelStore.flushPartitions`. */
+  async flushPartitions(partitions: readonly Partition[]): Promise<void> {
+    if (partitions.some((partition) => isInHead(this.journal.head, partition)))
+      await this.#flushGenerations(() => true);
+  }
+
   /** Removes exactly what is named; see `LevelStore.removePieces`. */
   async removePieces(
     reading: Pick<RemovalDeps, "maxSliceSamples">,
@@ -382,7 +391,7 @@ export class Contents {
     const fromChunks = (): Promise<RemovalResult> =>
       this.#exclusively(() => removeFromChunks(deps, partition, names));
     return await this.merger.remove(partition, async (segments, hide) => {
-      const ofSegments = await removeFromSegments(segments, partition, names, hide);
+      const ofSegments = await removeFromSegments(this.partitionCache, segments, partition, names, hide);
       const ofChunks = await fromChunks();
       // Reports that came since may have been flushed meanwhile.
       const later =

@@ -22,12 +22,14 @@ import {
   StoreError,
   type StoreLimits,
   type StoreStats,
+  type TimeRange,
   type TrimResult,
   type VerifyOptions,
   type VerifyResult,
   type WriteFate,
 } from "@mon/store";
 import {
+  type DamagedPart,
   latestOfHosts,
   listHostsWhole,
   listMetricsInTurns,
@@ -46,10 +48,15 @@ import { type DirectoryFormat, formatVersion } from "./database/version.ts";
 import { failureOf } from "./failure.ts";
 import { isHostId } from "./host-blocks.ts";
 import { type LevelStoreOptions, resolveOptions } from "./options.ts";
-import { type ExportDeps, exportPartition, exportPieces } from "./partitions/partition-export.ts";
+import { damagedSegments, lostRanges } from "./partitions/damaged-parts.ts";
+import {
+  type ExportDeps,
+  exportPartition,
+  exportPieces,
+  storedChecksum,
+} from "./partitions/partition-export.ts";
 import { listPartitions } from "./partitions/partition-list.ts";
 import { listSeries, selectSeries } from "./query/select.ts";
-import { mergedPartitions, partitionsOfSegments } from "./segments/segment-partitions.ts";
 import { type LevelStoreLogger, StoreDirectory } from "./store-directory.ts";
 import { ChunkMaker } from "./threads/chunk-maker.ts";
 import { verifyContents } from "./verification.ts";
@@ -357,10 +364,7 @@ export class LevelStore implements MetricStore {
     // Without a snapshot, a partition could be converted after the segments were pinned and before its chunks are listed.
     await using snapshot = database.snapshot();
     using pinned = segments.pin();
-    yield* mergedPartitions(
-      listPartitions(database, generations, after, snapshot),
-      partitionsOfSegments(pinned.segments, after),
-    );
+    yield* listPartitions({ database, snapshot, generations, segments: pinned.segments }, after);
   }
 
   /** @throws {StoreError} STORE_CORRUPT after all readable fragments, when some are not */
@@ -382,13 +386,14 @@ export class LevelStore implements MetricStore {
     partition: Partition,
     parts: (deps: ExportDeps, partition: Partition) => AsyncGenerator<Part>,
   ): AsyncGenerator<Part> {
-    const { database, journal, segments } = this.#readable();
+    const { database, journal, segments, partitionCache } = this.#readable();
     if (!isHostId(partition.hostId)) return;
     let damage: string | undefined;
     const deps = {
       database,
       head: journal.head,
       segments,
+      partitionCache,
       maxSliceSamples: this.#options.maxSliceSamples,
       onDamage: (reason: string): void => {
         damage ??= reason;
@@ -397,6 +402,44 @@ export class LevelStore implements MetricStore {
     yield* parts(deps, partition);
     if (damage !== undefined)
       throw new StoreError("STORE_CORRUPT", `the partition cannot be read in full: ${damage}`);
+  }
+
+  /**
+   * The checksum of a partition's samples (R26), from a cache. It is undefined unless a single segment has all of them.
+   *
+   * @param breathe - called now and then while checksums are computed
+   */
+  async cachedChecksum(
+    partition: Partition,
+    breathe: () => Promise<void> = nextTurn,
+  ): Promise<string | undefined> {
+    const { database, journal, segments, partitionCache } = this.#readable();
+    if (!isHostId(partition.hostId)) return undefined;
+    return await storedChecksum(
+      { database, head: journal.head, segments, partitionCache },
+      partition,
+      breathe,
+    );
+  }
+
+  /**
+   * Flushes the journal if it has samples of some partitions. A flush renames their pieces, so pieces that were named before it cannot
+   * be removed.
+   *
+   * @throws {StoreError} STORE_UNAVAILABLE
+   */
+  async flushPartitions(partitions: readonly Partition[]): Promise<void> {
+    await this.#writable().flushPartitions(partitions);
+  }
+
+  /** The partitions that start in these ranges may lack samples, because of damage. */
+  losses(): readonly TimeRange[] {
+    return lostRanges(this.#readable());
+  }
+
+  /** The segments that reads, merges or {@link verify} have found damaged. A broker with other copies can replace them. */
+  damagedParts(): readonly DamagedPart[] {
+    return damagedSegments(this.#readable());
   }
 
   async importPartition(

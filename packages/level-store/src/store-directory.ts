@@ -251,5 +251,7 @@ export class StoreDirectory {
 }
 
 function damageOf(contents: Contents): readonly string[] {
-  return [...contents.losses.map(describeLoss), ...contents.unreadable];
+  const { losses, unreadable, segments } = contents;
+  for (const reason of unreadable) if (segments.isObsolete(reason)) unreadable.delete(reason);
+  return [...losses.map(describeLoss), ...unreadable];
 }

@@ -16,6 +16,8 @@ export interface MergeJob {
   readonly output: SegmentOutput;
   readonly inputs: readonly { readonly info: SegmentInfo; readonly hidden: Hidden }[];
   readonly level: number;
+  /** Leaves out the blocks that cannot be read, instead of writing nothing. */
+  readonly skipsDamage?: boolean;
   /** Shared memory. The job is abandoned when its only element is not 0. */
   readonly cancelled: Int32Array;
 }
@@ -27,7 +29,7 @@ interface MergeResult {
 
 /** Holds one group of each input in memory. A page whose block no other input has is copied without being decoded. */
 export async function mergeSegments(job: MergeJob): Promise<MergeResult> {
-  const inputs = job.inputs.map(({ info, hidden }) => new Input(job.output.folder, info, hidden));
+  const inputs = job.inputs.map(({ info, hidden }) => new Input(job, info, hidden));
   try {
     return { segments: await merge(job, inputs), damaged: [] };
   } catch (error) {
@@ -54,7 +56,7 @@ async function merge(
   for (;;) {
     let shape: SeriesPart | undefined;
     for (const input of inputs) {
-      if (input.needsGroup) await input.loadGroup();
+      while (input.needsGroup) await input.loadGroup();
       if (input.shape !== undefined && (shape === undefined || input.shape.key < shape.key))
         shape = input.shape;
     }
@@ -86,6 +88,7 @@ class Input {
   target = noTarget;
   readonly #file: SegmentFile;
   readonly #hidden: Hidden;
+  readonly #skipsDamage: boolean;
   #directory!: Directory;
   /** These two are by target of the input. A target whose samples are all hidden has the number −1 and no times. */
   #numbers = new Int32Array(0);
@@ -96,10 +99,11 @@ class Input {
   #shapeIndex = 0;
   #extent = 0;
 
-  constructor(folder: string, info: SegmentInfo, hidden: Hidden) {
+  constructor({ output, skipsDamage = false }: MergeJob, info: SegmentInfo, hidden: Hidden) {
     this.info = info;
-    this.#file = new SegmentFile(folder, info, createCaches(0, 0));
+    this.#file = new SegmentFile(output.folder, info, createCaches(0, 0));
     this.#hidden = hidden;
+    this.#skipsDamage = skipsDamage;
   }
 
   async open(numbers: PartNumbers): Promise<void> {
@@ -110,7 +114,9 @@ class Input {
     for (const host of directory.hosts.values()) {
       const hours = visibleHours(host, this.#hidden);
       if (hours === 0) continue;
-      const times = readTimes(host, extentIn(blocks, directory.times, host.index) ?? this.#fail(), hours);
+      const encoded = this.#checked(extentIn(blocks, directory.times, host.index));
+      if (encoded === undefined) continue;
+      const times = readTimes(host, encoded, hours);
       for (const target of host.targets) {
         this.#times[target] = times;
         this.#numbers[target] = numbers.numberOf(directory.targets[target]!);
@@ -128,7 +134,8 @@ class Input {
 
   async loadGroup(): Promise<void> {
     const [group] = await this.#file.groups([this.#directory.groups[this.#nextGroup++]!]);
-    this.#group = group ?? this.#fail();
+    if (this.#checked(group) === undefined) return;
+    this.#group = group!;
     this.#blocks = await this.#file.readSpans(this.#group.layout.blocks);
     this.#shapeIndex = -1;
     this.#extent = 0;
@@ -145,8 +152,8 @@ class Input {
   takeExtent(pages: Page[]): void {
     const { layout, targets, kinds } = this.#group;
     const extent = this.#extent++;
-    const encoded = extentIn(this.#blocks, layout, extent) ?? this.#fail();
-    readPages(encoded, kinds[extent]!, this.#times[targets[extent]!]!, pages);
+    const encoded = this.#checked(extentIn(this.#blocks, layout, extent));
+    if (encoded !== undefined) readPages(encoded, kinds[extent]!, this.#times[targets[extent]!]!, pages);
     this.#skipHidden();
   }
 
@@ -157,7 +164,9 @@ class Input {
     this.target = this.#extent < end ? this.#numbers[targets[this.#extent]!]! : noTarget;
   }
 
-  #fail(): never {
+  /** @param part - undefined when its block is damaged */
+  #checked<T>(part: T | undefined): T | undefined {
+    if (part !== undefined || this.#skipsDamage) return part;
     throw segmentDamage(this.info.name, "a block does not pass its checksum");
   }
 }

@@ -1,6 +1,6 @@
 import { statfs } from "node:fs/promises";
 import { setImmediate as nextTurn } from "node:timers/promises";
-import { blockMs, type PackResult, type Partition } from "@mon/store";
+import { blockMs, type PackResult, type Partition, StoreError } from "@mon/store";
 import { allChunks, firstKeyOfBlock, isSamePartition, noteKeyOf } from "../chunks/chunk-key.ts";
 import { joinOwn } from "../chunks/stored-block.ts";
 import type { BatchLog } from "../database/batch-log.ts";
@@ -180,6 +180,38 @@ export class Merger {
         });
         for (const segment of having) segment.remove(hostId, hourBitOf(segment, partition));
       });
+    });
+  }
+
+  /** Writes what can be read of a damaged segment to a new one. The damaged one stays in the list, so that reads name the loss. */
+  salvage(segment: Segment): Promise<void> {
+    return this.#inTurn(async () => {
+      const { maker, segments } = this.#deps;
+      if (segment.isSalvaged || !segments.all.includes(segment)) return;
+      const { info, trimmedMs, removed } = segment;
+      if (!(await this.#hasRoom(info.bytes, "repairing")))
+        throw new StoreError("STORE_UNAVAILABLE", this.pause!);
+      segment.isDamaged = true;
+      const { segments: salvaged } = await maker.rewrite({
+        kind: "merge",
+        output: this.#output(),
+        inputs: [{ info, hidden: { trimmedMs, removed } }],
+        level: info.level,
+        skipsDamage: true,
+        cancelled: this.#cancelled,
+      });
+      await this.#add(salvaged);
+      segment.isSalvaged = true;
+    });
+  }
+
+  /** Deletes a salvaged segment, after other copies have replaced what it lost. */
+  discard(segment: Segment): Promise<void> {
+    return this.#inTurn(async () => {
+      const { batches, segments } = this.#deps;
+      if (!segment.isSalvaged || !segments.all.includes(segment)) return;
+      await batches.append((batch) => deleteSegment(batch, segment));
+      segments.replace([segment], []);
     });
   }
 

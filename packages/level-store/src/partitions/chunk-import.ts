@@ -1,6 +1,6 @@
 import { Chunk, type Partition, StoreError } from "@mon/store";
 import type { Catalogue, HostRecords, Piece } from "@mon/store/driver";
-import { chunkKey, noteKeyOf, partitionRange } from "../chunks/chunk-key.ts";
+import { chunkKey, noteKeyOf } from "../chunks/chunk-key.ts";
 import type { BatchLog } from "../database/batch-log.ts";
 import type { Database } from "../database/database.ts";
 import { space } from "../database/key.ts";
@@ -12,6 +12,7 @@ import { noteLastValues } from "../hosts/host-record.ts";
 import { type HostWriterDeps, writeHosts } from "../hosts/host-writer.ts";
 import { encodeUnpacked } from "../write/generation-records.ts";
 import { hostOf, type WriterHost } from "../write/writer-host.ts";
+import { isOnlyInSegments } from "./partition-chunks.ts";
 
 /** What an import of chunks needs. */
 export interface ChunkImportDeps extends HostWriterDeps {
@@ -44,7 +45,8 @@ export async function importChunks(
   });
   // First: after a crash in between, a series without samples is harmless, and samples without a series are never found.
   if (isNews) await writeHosts(deps, [hostId]);
-  const isFinal = pieces.length === 1 && pieces[0]!.kind === "packed" && (await isEmpty(deps, partition));
+  const isFinal =
+    pieces.length === 1 && pieces[0]!.kind === "packed" && (await isOnlyInSegments(deps, partition));
   const wallMs = deps.now();
   await deps.batches.append((batch) => {
     for (const { kind, idHigh, idLow, bytes } of pieces) {
@@ -55,14 +57,6 @@ export async function importChunks(
     }
     for (const { startMs, endMs } of chunks) batch.touch({ minMs: startMs, maxMs: endMs });
   });
-}
-
-/** Looks into memory first: fragments move from there into chunks. */
-async function isEmpty({ head, database }: ChunkImportDeps, partition: Partition): Promise<boolean> {
-  const { hostId, blockStartMs } = partition;
-  const { list, release } = head.fragmentsOf(hostId, blockStartMs, blockEnd(blockStartMs));
-  release();
-  return list.length === 0 && (await database.firstKey(partitionRange(partition, space.chunk))) === undefined;
 }
 
 function chunkOf({ bytes }: Piece, { hostId, blockStartMs }: Partition): Chunk {

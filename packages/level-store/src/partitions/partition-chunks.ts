@@ -1,10 +1,13 @@
 import type { Partition } from "@mon/store";
 import type { Piece } from "@mon/store/driver";
-import { noteKeyOf, parseChunkKey } from "../chunks/chunk-key.ts";
+import { noteKeyOf, parseChunkKey, partitionRange } from "../chunks/chunk-key.ts";
 import { entriesOfPartition } from "../chunks/stored-block.ts";
 import { describeChunk } from "../chunks/stored-chunk.ts";
 import type { Database, Entry, Snapshot } from "../database/database.ts";
+import { space } from "../database/key.ts";
 import { unseal } from "../database/record.ts";
+import type { Head } from "../head/head.ts";
+import { blockEnd } from "../host-blocks.ts";
 import { decodeUnpacked } from "../write/generation-records.ts";
 
 /** A chunk of a partition. */
@@ -46,6 +49,21 @@ export async function chunksOfPartition(
     }
   }
   return chunks;
+}
+
+/** Whether neither the head nor LevelDB has anything of a partition. The head is looked at first, because fragments move out of it. */
+export async function isOnlyInSegments(
+  { head, database }: { readonly head: Head; readonly database: Database },
+  partition: Partition,
+): Promise<boolean> {
+  if (isInHead(head, partition)) return false;
+  return (await database.firstKey(partitionRange(partition, space.chunk))) === undefined;
+}
+
+export function isInHead(head: Head, { hostId, blockStartMs }: Partition): boolean {
+  const { list, release } = head.fragmentsOf(hostId, blockStartMs, blockEnd(blockStartMs));
+  release();
+  return list.length > 0;
 }
 
 function textOf(key: Uint8Array): string {

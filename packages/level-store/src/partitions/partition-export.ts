@@ -9,14 +9,16 @@ import { FragmentList, nowhere } from "../head/fragment-list.ts";
 import type { Head } from "../head/head.ts";
 import { blockEnd } from "../host-blocks.ts";
 import { HostSegments } from "../query/host-segments.ts";
-import type { Segment, SegmentList } from "../segments/segment-list.ts";
-import { chunksOfPartition } from "./partition-chunks.ts";
+import { hourBitOf, type Segment, type SegmentList } from "../segments/segment-list.ts";
+import type { PartitionCache } from "./partition-cache.ts";
+import { chunksOfPartition, isOnlyInSegments } from "./partition-chunks.ts";
 
 /** What an export needs. */
 export interface ExportDeps {
   readonly database: Database;
   readonly head: Head;
   readonly segments: SegmentList;
+  readonly partitionCache: PartitionCache;
   readonly maxSliceSamples: number;
   /** Called with a message about data that cannot be read. */
   readonly onDamage: (reason: string) => void;
@@ -46,13 +48,11 @@ export async function* exportPieces(deps: ExportDeps, partition: Partition): Asy
   const view = viewOf(deps, partition);
   try {
     const chunks = await chunksOfPartition(deps.database, partition, view.snapshot, deps.onDamage);
-    const stored = await partitionInSegments(view.segments, partition);
     const given = new Set<string>();
-    for await (const piece of stored.pieces(rangeOfBlock(partition))) {
+    for await (const piece of piecesInSegments(deps, view.segments, partition)) {
       given.add(fragmentId(piece));
       yield piece;
     }
-    for (const reason of stored.missing) deps.onDamage(reason);
     // While a chunk is converted, or after it was received twice, a segment gives the same piece.
     for (const { piece } of chunks) if (piece !== undefined && !given.has(fragmentId(piece))) yield piece;
     const large = joinOwn(chunks.flatMap(({ entry, piece }) => (piece === undefined ? [entry] : [])));
@@ -67,24 +67,58 @@ export async function* exportPieces(deps: ExportDeps, partition: Partition): Asy
   }
 }
 
+/** The pieces that some pinned segments have of a partition. */
+export async function* piecesInSegments(
+  { partitionCache, onDamage }: Pick<ExportDeps, "partitionCache" | "onDamage">,
+  segments: readonly Segment[],
+  partition: Partition,
+): AsyncGenerator<Piece> {
+  const only = await partitionCache.piece(segments, partition);
+  if (only !== undefined) {
+    yield only;
+    return;
+  }
+  const stored = await partitionInSegments(segments, partition);
+  yield* stored.pieces(rangeOfBlock(partition));
+  for (const reason of stored.missing) onDamage(reason);
+}
+
+/** Returns the checksum of R26 if it is known without folding: when a single segment has all of the partition. */
+export async function storedChecksum(
+  deps: Pick<ExportDeps, "database" | "head" | "segments" | "partitionCache">,
+  partition: Partition,
+  breathe: () => Promise<void>,
+): Promise<string | undefined> {
+  // Samples only move towards the segments, so these are looked at last.
+  if (!(await isOnlyInSegments(deps, partition))) return undefined;
+  using pinned = deps.segments.pin(rangeOfBlock(partition));
+  return await deps.partitionCache.checksum(pinned.segments, partition, breathe);
+}
+
 /** Finds a partition in segments. One that is lost as a whole is left out: reads name that loss, and no copy can have its samples. */
-export async function partitionInSegments(
+async function partitionInSegments(
   segments: readonly Segment[],
   partition: Partition,
 ): Promise<HostSegments> {
   const readable: Segment[] = [];
-  for (const segment of segments)
-    if ((await segment.readableDirectory()) !== undefined) readable.push(segment);
+  for (const segment of segments) if (await mayHave(segment, partition)) readable.push(segment);
   return await HostSegments.find(readable, partition.hostId, rangeOfBlock(partition));
 }
 
-export function rangeOfBlock({ blockStartMs }: Partition): TimeRange {
+async function mayHave(segment: Segment, partition: Partition): Promise<boolean> {
+  const bit = hourBitOf(segment, partition);
+  return (
+    bit !== 0 && (((await segment.readableDirectory())?.hosts.get(partition.hostId)?.hours ?? 0) & bit) !== 0
+  );
+}
+
+function rangeOfBlock({ blockStartMs }: Partition): TimeRange {
   return { startMs: blockStartMs, endMs: blockEnd(blockStartMs) };
 }
 
 /** For what is in chunks and segments, one new fragment for each instant, by instant. */
 export async function* exportRecords(
-  { maxSliceSamples, onDamage }: Omit<ExportDeps, "head" | "database" | "segments">,
+  { maxSliceSamples, onDamage }: Pick<ExportDeps, "maxSliceSamples" | "onDamage">,
   partition: Partition,
   records: JoinedRecords,
   stored?: HostSegments,

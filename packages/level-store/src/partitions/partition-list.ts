@@ -6,32 +6,34 @@ import type { Database, Snapshot } from "../database/database.ts";
 import { endOfSpace, singleKey, space } from "../database/key.ts";
 import type { Generation } from "../head/generation.ts";
 import { HostBlocks } from "../host-blocks.ts";
+import type { Segment } from "../segments/segment-list.ts";
+import { mergedPartitions, partitionsOfSegments } from "../segments/segment-partitions.ts";
 
 /** After so many entries a walk through memory lets others run. */
 const entriesPerTurn = 50_000;
 
+/** All places that have samples, at one moment. */
+interface PartitionSources {
+  readonly database: Database;
+  readonly snapshot: Snapshot;
+  readonly generations: readonly Generation[];
+  readonly segments: readonly Segment[];
+}
+
 /**
- * Partitions that have data in memory or in chunks, each once and in the order of `comparePartitions`; when one is given, only
- * those after it. Memory, which has the newest as a rule, is looked through only when its turn comes: O(its entries).
+ * Partitions that have data, each once and in the order of `comparePartitions`; when one is given, only those after it. Memory, which
+ * has the newest as a rule, is looked through only when its turn comes: O(its entries).
  */
 export async function* listPartitions(
-  database: Database,
-  generations: readonly Generation[],
+  sources: PartitionSources,
   after: Partition | undefined,
-  snapshot?: Snapshot,
 ): AsyncGenerator<Partition> {
-  const gte = after === undefined ? singleKey(space.chunk) : partitionRange(after, space.chunk).lt;
+  const { generations, segments } = sources;
   const memoryFromMs = Math.min(...generations.map(({ minMs }) => minMs)) - blockMs;
   let inMemory: Partition[] | undefined;
   let next = 0;
-  for await (const key of database.hop(
-    { gte, lt: endOfSpace(space.chunk) },
-    firstKeyAfterPartition,
-    snapshot,
-  )) {
-    const parsed = parseChunkKey(key);
-    if (parsed === undefined) continue;
-    const partition = { hostId: parsed.hostId, blockStartMs: parsed.blockStartMs };
+  const stored = mergedPartitions(partitionsOfChunks(sources, after), partitionsOfSegments(segments, after));
+  for await (const partition of stored) {
     if (partition.blockStartMs > memoryFromMs) {
       inMemory ??= await partitionsInMemory(generations, after);
       while (next < inMemory.length && comparePartitions(inMemory[next]!, partition) < 0)
@@ -42,6 +44,21 @@ export async function* listPartitions(
   }
   inMemory ??= await partitionsInMemory(generations, after);
   yield* inMemory.slice(next);
+}
+
+async function* partitionsOfChunks(
+  { database, snapshot }: PartitionSources,
+  after: Partition | undefined,
+): AsyncGenerator<Partition> {
+  const gte = after === undefined ? singleKey(space.chunk) : partitionRange(after, space.chunk).lt;
+  for await (const key of database.hop(
+    { gte, lt: endOfSpace(space.chunk) },
+    firstKeyAfterPartition,
+    snapshot,
+  )) {
+    const parsed = parseChunkKey(key);
+    if (parsed !== undefined) yield { hostId: parsed.hostId, blockStartMs: parsed.blockStartMs };
+  }
 }
 
 async function partitionsInMemory(

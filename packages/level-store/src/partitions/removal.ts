@@ -7,11 +7,12 @@ import type { Database } from "../database/database.ts";
 import { blockEnd } from "../host-blocks.ts";
 import type { Segment } from "../segments/segment-list.ts";
 import { chunkRecords } from "../write/generation-records.ts";
+import type { PartitionCache } from "./partition-cache.ts";
 import { chunksOfPartition } from "./partition-chunks.ts";
-import { type ExportDeps, exportRecords, partitionInSegments, rangeOfBlock } from "./partition-export.ts";
+import { type ExportDeps, exportRecords, piecesInSegments } from "./partition-export.ts";
 
 /** What a removal needs. */
-export interface RemovalDeps extends Omit<ExportDeps, "head" | "segments" | "onDamage"> {
+export interface RemovalDeps extends Omit<ExportDeps, "head" | "segments" | "partitionCache" | "onDamage"> {
   readonly database: Database;
   readonly batches: BatchLog;
   readonly now: () => number;
@@ -87,18 +88,19 @@ export async function removeFromChunks(
  * @throws {StoreError} STORE_CORRUPT, and removes nothing, when not all of it can be read
  */
 export async function removeFromSegments(
+  partitionCache: PartitionCache,
   segments: readonly Segment[],
   partition: Partition,
   names: readonly PieceName[],
   hide: () => Promise<void>,
 ): Promise<RemovalResult> {
   const wanted = new Set(names.map(nameOf));
-  const stored = await partitionInSegments(segments, partition);
+  const onDamage = (reason: string): never => {
+    throw new StoreError("STORE_CORRUPT", `the partition cannot be read in full: ${reason}`);
+  };
   const own: string[] = [];
-  for await (const piece of stored.pieces(rangeOfBlock(partition))) own.push(nameOf(piece));
-  const [damage] = stored.missing;
-  if (damage !== undefined)
-    throw new StoreError("STORE_CORRUPT", `the partition cannot be read in full: ${damage}`);
+  for await (const piece of piecesInSegments({ partitionCache, onDamage }, segments, partition))
+    own.push(nameOf(piece));
   if (own.length === 0 || !own.every((name) => wanted.has(name))) return { removed: 0, left: own.length };
   await hide();
   return { removed: own.length, left: 0 };

@@ -9,7 +9,7 @@ import { type FoundHost, type FoundSeries, type HostInSegment, Search } from "./
 import { type ReadSeries, SeriesReader } from "./series-reader.ts";
 
 /** A piece ends at so many samples or series, which keeps it below the size of a message. */
-const pieceMax = { samples: 262_144, series: 2_048 } as const;
+export const pieceMax = { samples: 262_144, series: 2_048 } as const;
 
 /** What some pinned segments have of one host in a range. It serves reads by host, and the export of partitions. */
 export class HostSegments {

@@ -28,7 +28,7 @@ export async function scrub(
     if (group === undefined || !(await areSound([...group.layout.blocks, span])))
       return segment.noteDamagedBlock();
   }
-  return (await areSound(file.trailers))
-    ? undefined
-    : `segments/${segment.info.name}: one copy of the directory is damaged`;
+  if (await areSound(file.trailers)) return undefined;
+  segment.hasDamagedTrailer = true;
+  return `segments/${segment.info.name}: one copy of the directory is damaged`;
 }

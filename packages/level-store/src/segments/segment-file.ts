@@ -161,7 +161,9 @@ export class SegmentFile {
     });
     // All spans of a missing file count as damaged.
     if (file === undefined) return;
-    const reads = coalesced(spans.filter(({ at, size }) => at + size <= this.info.bytes));
+    const reads = coalesced(
+      spans.filter(({ at, size }) => at >= 0 && size >= checksumBytes && at + size <= this.info.bytes),
+    );
     const work = async (): Promise<void> => {
       for (const together of reads) {
         const first = together[0]!.at;

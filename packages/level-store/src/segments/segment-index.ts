@@ -145,6 +145,8 @@ export class Group {
     }
     this.layout = new ExtentLayout(dataAt, lengths);
     this.#shapes = index.toString("utf8", reader.position).split("\n");
+    if (this.#shapes.length !== this.shapeCount)
+      throw new RangeError(`expected the keys of ${this.shapeCount} shapes, got ${this.#shapes.length}`);
     this.memoryBytes = 2 * index.length + 32 * count + partBytes * this.shapeCount;
   }
 

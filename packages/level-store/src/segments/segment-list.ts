@@ -20,6 +20,10 @@ export class Segment implements Hidden {
   removedPartitions = 0;
   /** A damaged segment is left out of merges, which would hide the loss. */
   isDamaged = false;
+  /** Whether one copy of the directory is damaged, which loses nothing. */
+  hasDamagedTrailer = false;
+  /** Whether another segment has all that can be read of this one. It then only stands for the loss, until that is repaired. */
+  isSalvaged = false;
   /** The number of readers. The file is deleted when the segment has left the list and has none. */
   pins = 0;
 
@@ -38,6 +42,7 @@ export class Segment implements Hidden {
   /** Returns the directory, or undefined when the segment is lost as a whole. Reads name that loss. */
   async readableDirectory(onDamage?: (reason: string) => void): Promise<Directory | undefined> {
     try {
+      if (this.isSalvaged) throw segmentDamage(this.info.name, "its repair has not finished");
       return await this.file.directory();
     } catch (error) {
       if (!(error instanceof StoreError && error.code === "STORE_CORRUPT")) throw error;
@@ -124,7 +129,9 @@ export class SegmentList {
     const present = new Set(files);
     for (const segment of byName.values()) {
       const { name } = segment.info;
-      if (!present.has(name)) list.missing.push(segment.describeLoss(unreadableFile(name).message));
+      if (present.has(name)) continue;
+      segment.isDamaged = true;
+      list.missing.push(segment.describeLoss(unreadableFile(name).message));
     }
     for (const name of [...list.#unlisted, ...byName.keys()])
       list.#lastJob = Math.max(list.#lastJob, Number(fileName.exec(name)![1]));
@@ -133,6 +140,12 @@ export class SegmentList {
 
   get all(): readonly Segment[] {
     return this.#segments;
+  }
+
+  /** Whether a description of damage is about a segment that has left the list, by a repair or by retention. */
+  isObsolete(damage: string): boolean {
+    const name = /^segments\/([^:]+):/.exec(damage)?.[1];
+    return name !== undefined && !this.#segments.some(({ info }) => info.name === name);
   }
 
   /** Returns a number for the names of new files. */
