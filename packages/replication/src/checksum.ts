@@ -3,16 +3,18 @@ import type { ReplicaStore } from "./replica-store.ts";
 
 /**
  * A checksum of what readers see of a partition: the {@link FoldedSum} of its samples (R26). Two holders of the same samples
- * have the same, however each has packed them. O(samples).
+ * have the same, however each has packed them. O(samples), unless the store has it cached.
  *
  * @param breathe - called between columns; may let others run
  * @returns 16 hexadecimal digits
  */
 export async function partitionChecksum(
-  store: Pick<ReplicaStore, "read">,
+  store: Pick<ReplicaStore, "read" | "cachedChecksum">,
   { hostId, blockStartMs }: Partition,
   breathe?: () => Promise<void>,
 ): Promise<string> {
+  const cached = await store.cachedChecksum?.({ hostId, blockStartMs }, breathe);
+  if (cached !== undefined) return cached;
   const sum = new FoldedSum();
   const request = { hostId, startMs: blockStartMs, endMs: blockStartMs + blockMs - 1 };
   for await (const { columns } of store.read(request)) {

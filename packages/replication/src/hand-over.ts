@@ -5,7 +5,7 @@ import { atOnce } from "./at-once.ts";
 import type { Clock } from "./clock.ts";
 import type { Copier } from "./copier.ts";
 import { ReplicationError } from "./errors.ts";
-import { groupPartitions } from "./partition-groups.ts";
+import { groupPartitions, inCopyOrder } from "./partition-groups.ts";
 import type { ReplicaServer } from "./replica-server.ts";
 import { retentionOf } from "./retention.ts";
 import type { RingView } from "./ring-view.ts";
@@ -218,8 +218,7 @@ export class HandOver {
         absent.add(holder);
       }
     }
-    // The newest first: a store searches for last values only where they may be.
-    return [...found.values()].reverse();
+    return inCopyOrder([...found.values()]);
   }
 
   /** The partitions of a source whose owners change, and that become this broker's. */

@@ -54,6 +54,7 @@ export type {
   PeerReadRequest,
   PeerReply,
   PeerRuns,
+  PeerScanRequest,
   PeerSelectRequest,
   PeersById,
   PulledPart,

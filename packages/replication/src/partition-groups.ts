@@ -27,3 +27,18 @@ export function groupPartitions<P extends Partition>(
   }
   return groups;
 }
+
+const dayMs = 86_400_000;
+
+/**
+ * Sorts partitions for copying. The hours of one host and day follow each other, because a store that is sorted by series reads them
+ * together. The newest come first, because a store searches for last values only where they may be.
+ */
+export function inCopyOrder<P extends Partition>(partitions: readonly P[]): P[] {
+  const dayOf = ({ blockStartMs }: Partition): number => Math.floor(blockStartMs / dayMs);
+  return partitions.toSorted(
+    (a, b) =>
+      dayOf(b) - dayOf(a) ||
+      (a.hostId === b.hostId ? b.blockStartMs - a.blockStartMs : a.hostId < b.hostId ? -1 : 1),
+  );
+}

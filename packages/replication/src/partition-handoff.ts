@@ -5,7 +5,7 @@ import type { Copier } from "./copier.ts";
 import { ReplicationError } from "./errors.ts";
 import type { Propose } from "./hand-over.ts";
 import { OwnPart } from "./own-part.ts";
-import { groupPartitions } from "./partition-groups.ts";
+import { groupPartitions, inCopyOrder } from "./partition-groups.ts";
 import type { ReplicaServer } from "./replica-server.ts";
 import type { ReplicaStore } from "./replica-store.ts";
 import { retentionOf } from "./retention.ts";
@@ -136,7 +136,7 @@ export class PartitionHandoff {
       if (blockStartMs + blockMs <= keptFromMs) continue;
       if (!inForce.owners(hostId, blockStartMs).includes(nodeId)) foreign.push(partition);
     }
-    return foreign;
+    return inCopyOrder(foreign);
   }
 
   async #sweep(signal: AbortSignal | undefined): Promise<SweepResult> {
@@ -172,6 +172,10 @@ export class PartitionHandoff {
     signal: AbortSignal | undefined,
   ): Promise<Partition[]> {
     const { book, store, clock } = this.#deps;
+    await store.flushPartitions?.(partitions).catch((error: unknown) => {
+      // The owners get their copies even while this store cannot be written to.
+      if (!(error instanceof StoreError)) throw error;
+    });
     const { verified, kept } = await this.#verifyAll(partitions, topology, total, signal);
     if (verified.length > 0) await pause(clock, this.#graceMs, signal);
     for (const { partition, ids } of verified) {

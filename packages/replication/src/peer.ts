@@ -4,6 +4,7 @@ import type {
   Matcher,
   Partition,
   Reduction,
+  SampleSelector,
   SeriesColumn,
   TimeRange,
   WriteFate,
@@ -48,6 +49,11 @@ export interface PeerSelectRequest extends OfEpoch, TimeRange {
   readonly owner?: string | undefined;
   /** Aborted when the answer is no longer wanted. */
   readonly signal: AbortSignal;
+}
+
+/** All samples of a selector. */
+export interface PeerScanRequest extends OfEpoch {
+  readonly selector: Omit<SampleSelector, "reduction" | "omits">;
 }
 
 /** What one member holds of many hosts. */
@@ -129,6 +135,11 @@ export interface ReadPeer {
   read(request: PeerReadRequest): Promise<PeerReply<PeerColumns>>;
   /** The value is undefined when the broker cannot answer such a request, or finds it too large: then `read` is to be used. */
   select?(request: PeerSelectRequest): Promise<PeerReply<PeerRuns | undefined>>;
+  /**
+   * Batches of whole hosts, in order of id. A reply that is not `ok` is the last. The only value is undefined when the broker cannot
+   * answer such a request.
+   */
+  scan?(request: PeerScanRequest): AsyncIterable<PeerReply<PeerRuns | undefined>>;
 }
 
 /**
@@ -146,6 +157,8 @@ export interface Peer {
   receipts(request: PartsRequest): Promise<PeerReply<readonly Receipt[]>>;
   /** Stores pieces, and answers when they are on disk. */
   give(request: GiveRequest): Promise<PeerReply<Receipt>>;
+  /** The partitions that start in these ranges may lack samples. A broker without this call may have lost anything. */
+  losses?(request: OfEpoch): Promise<PeerReply<readonly TimeRange[]>>;
 }
 
 /** How a broker reaches the others, and itself. */

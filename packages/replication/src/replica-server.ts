@@ -4,6 +4,7 @@ import {
   type HostRuns,
   type Partition,
   type SeriesColumn,
+  type TimeRange,
   type WriteFate,
 } from "@mon/store";
 import type { Piece } from "@mon/store/driver";
@@ -14,6 +15,7 @@ import type {
   GiveRequest,
   HeldPartition,
   NamedPart,
+  OfEpoch,
   PartitionsRequest,
   PartsRequest,
   Peer,
@@ -21,6 +23,7 @@ import type {
   PeerReadRequest,
   PeerReply,
   PeerRuns,
+  PeerScanRequest,
   PeerSelectRequest,
   PulledPart,
   ReadPeer,
@@ -50,6 +53,8 @@ export interface ReplicaServerOptions {
 
 /** Samples in the answer for many hosts, at most: four times what a reader aims at. */
 const selectedSamplesMax = 8_388_608;
+/** A batch of a scan ends with the host that brings it to this size, in samples. A series counts as some samples more. */
+const batchSize = { max: 49_152, perSeries: 32 } as const;
 
 /**
  * A broker's answers to the others: stores what it is sent, reads what it holds, and serves the making of copies. It never forwards
@@ -129,6 +134,22 @@ export class ReplicaServer implements Peer, ReadPeer {
     return reply.status === "ok" && reply.epoch !== request.epoch ? this.#wrongEpoch() : reply;
   }
 
+  async *scan({ epoch, selector }: PeerScanRequest): AsyncGenerator<PeerReply<PeerRuns | undefined>> {
+    const refusal = await this.#refusal(epoch, true);
+    if (refusal !== undefined || this.#store.select === undefined) {
+      yield refusal ?? this.#ok(undefined);
+      return;
+    }
+    for await (const batch of batchesOf(this.#store.select(selector))) {
+      // Under a newer epoch, copies may have been handed over and removed before they were read.
+      if (this.#book.epoch !== epoch) {
+        yield this.#wrongEpoch();
+        return;
+      }
+      yield this.#ok(batch);
+    }
+  }
+
   async partitions(request: PartitionsRequest): Promise<PeerReply<readonly HeldPartition[]>> {
     const refusal = await this.#refusal(request.epoch, false);
     if (refusal !== undefined) return refusal;
@@ -150,6 +171,10 @@ export class ReplicaServer implements Peer, ReadPeer {
       held.push({ ...partition, checksum: await partitionChecksum(this.#store, partition, this.#breathe) });
     }
     return this.#ok(held);
+  }
+
+  async losses({ epoch }: OfEpoch): Promise<PeerReply<readonly TimeRange[]>> {
+    return (await this.#refusal(epoch, false)) ?? this.#ok(this.#store.losses?.() ?? []);
   }
 
   async pull(request: PartsRequest): Promise<PeerReply<readonly PulledPart[]>> {
@@ -304,4 +329,20 @@ export class ReplicaServer implements Peer, ReadPeer {
   #unavailable(reason: string): PeerReply<never> {
     return { status: "unavailable", epoch: this.#book.epoch, reason, retryDelayMs: 1_000 };
   }
+}
+
+/** Groups hosts into batches. There is at least one. */
+async function* batchesOf(selected: AsyncIterable<HostRuns>): AsyncGenerator<PeerRuns> {
+  let batch = { hosts: [] as HostRuns[], missing: [] as string[] };
+  let size = 0;
+  for await (const host of selected) {
+    batch.missing.push(...host.missing);
+    if (host.runs.length > 0) batch.hosts.push(host);
+    for (const { values } of host.runs) size += batchSize.perSeries + values.length;
+    if (size < batchSize.max) continue;
+    yield batch;
+    batch = { hosts: [], missing: [] };
+    size = 0;
+  }
+  yield batch;
 }

@@ -1,5 +1,5 @@
-import { type MetricStore, type Partition, StoreError } from "@mon/store";
-import type { Piece, PieceName } from "@mon/store/driver";
+import { type MetricStore, type Partition, StoreError, type TimeRange } from "@mon/store";
+import type { DamagedPart, Piece, PieceName } from "@mon/store/driver";
 
 /** What a removal did. */
 export interface Removal {
@@ -25,6 +25,14 @@ export interface ReplicaStore extends Pick<MetricStore, "write" | "read" | "sele
    * not there under this name, because it was packed meanwhile, stays. Durable when it resolves.
    */
   removePieces(partition: Partition, names: readonly PieceName[]): Promise<Removal>;
+  /** Gives the pieces of partitions the names that they will keep. It is called before pieces are named for a removal. */
+  flushPartitions?(partitions: readonly Partition[]): Promise<void>;
+  /** What `partitionChecksum` would compute, if the store has a cheaper way to it. */
+  cachedChecksum?(partition: Partition, breathe?: () => Promise<void>): Promise<string | undefined>;
+  /** The partitions that start in these ranges may lack samples, because of damage. */
+  losses?(): readonly TimeRange[];
+  /** What is damaged and can be replaced by other copies. */
+  damagedParts?(): readonly DamagedPart[];
 }
 
 /** What can be read of a partition. The rest counts as lacking: then it is copied again. */

@@ -9,6 +9,7 @@ import {
   type SeriesSelector,
   seriesKey,
 } from "@mon/store";
+import { isSameSeries } from "@mon/store/driver";
 import { callWithin, valueIn } from "./call.ts";
 import type { CataloguePeer, CataloguePeersById, HostPage } from "./catalogue-peer.ts";
 import type { Clock } from "./clock.ts";
@@ -193,7 +194,10 @@ function leastHost(streams: readonly Stream[]): string | undefined {
 /** The series of one host that any of them names, each once. */
 function unionOf(hosts: readonly HostSeries[]): HostSeries {
   const [first, ...others] = hosts;
-  if (others.length === 0) return first!;
+  const isEqual = ({ series }: HostSeries): boolean =>
+    series.length === first!.series.length &&
+    series.every((one, i) => one.kind === first!.series[i]!.kind && isSameSeries(one, first!.series[i]!));
+  if (others.every(isEqual)) return first!;
   const byKey = new Map(first!.series.map((series) => [seriesKey(series), series]));
   for (const { series } of others) {
     for (const one of series) {

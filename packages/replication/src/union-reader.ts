@@ -18,6 +18,8 @@ import { ReplicationError } from "./errors.ts";
 import type { PeerColumns, PeerReply, ReadPeer } from "./peer.ts";
 import type { RingView } from "./ring-view.ts";
 import type { Holders } from "./topology.ts";
+import type { Complain } from "./union-catalogue.ts";
+import { unionScan } from "./union-scan.ts";
 import { UnionSelection } from "./union-selection.ts";
 
 export interface UnionReaderDeps {
@@ -49,6 +51,9 @@ export interface UnionReadRequest extends ReadRequest {
   /** Conditions on series that members apply, so that fewer are sent; in addition to `wants`. */
   readonly matchers?: readonly Matcher[];
 }
+
+/** The times that a `Date` can hold, in milliseconds to either side of the epoch. */
+const instantMsMax = 8.64e15;
 
 /** What a member answered, or why it did not. */
 type Answer =
@@ -132,6 +137,40 @@ export class UnionReader {
       hosts,
       { ...range, startMs: Math.max(range.startMs, this.#keptFromMs()) },
       selection,
+    );
+  }
+
+  /**
+   * The samples of all series that match, by one call to each member, in order of host id. While a member is of a release that
+   * cannot answer that call, the series are listed and read by {@link select}.
+   *
+   * @param catalogue - lists the series of all members
+   * @param complain - called after the last host, when too many members have not answered or have lost something
+   * @param breathe - resolves when others have run
+   */
+  async *scan(
+    selector: SampleSelector,
+    catalogue: { series(selector: SampleSelector, complain: Complain): AsyncIterable<HostSeries> },
+    complain: Complain,
+    breathe: () => Promise<void>,
+  ): AsyncGenerator<HostRuns> {
+    const { reduction: _, omits: __, ...wanted } = selector;
+    const startMs = Math.ceil(Math.max(wanted.range.startMs, this.#keptFromMs(), -instantMsMax));
+    const endMs = Math.floor(Math.min(wanted.range.endMs, instantMsMax));
+    if (!(startMs <= endMs) || wanted.hostIds?.length === 0) return;
+    async function* hostsAfter(hostId: string): AsyncGenerator<HostSeries> {
+      for await (const host of catalogue.series(selector, complain)) if (host.hostId > hostId) yield host;
+    }
+    yield* unionScan(
+      this.#deps,
+      { ...wanted, range: { startMs, endMs } },
+      {
+        timeoutMs: this.#timeoutMs,
+        roundsMax: this.#roundsMax,
+        breathe,
+        complain,
+        selectAfter: (hostId) => this.select(hostsAfter(hostId), selector, breathe),
+      },
     );
   }
 

@@ -42,6 +42,7 @@ async function cluster(seed = 1) {
     const own = {
       read: server.read.bind(server),
       select: server.select.bind(server),
+      scan: server.scan.bind(server),
       ...instead.get(nodeId),
     };
     const noted = <Answer>(name: string, answer: Answer): Answer => {
@@ -51,6 +52,7 @@ async function cluster(seed = 1) {
     return {
       read: (request) => noted("read", own.read(request)),
       select: (request) => noted("select", own.select(request)),
+      scan: (request) => noted("scan", own.scan(request)),
     };
   };
   const series = () => members[0]!.store.series({});
@@ -67,6 +69,17 @@ async function cluster(seed = 1) {
         batchSamples === undefined ? {} : { batchSamples },
       );
       return bench.settle(gather(reader.select(series(), selector, async () => {})), 600_000);
+    },
+    async scan(): Promise<{ hosts: HostRuns[]; missing: string[] }> {
+      const missing: string[] = [];
+      const complain = (reasons: readonly string[]): void => void missing.push(...reasons);
+      const hosts = new UnionReader({ book, peers, clock }).scan(
+        selector,
+        { series },
+        complain,
+        async () => {},
+      );
+      return { hosts: await bench.settle(gather(hosts), 600_000), missing };
     },
     byHost(): Promise<HostRuns[]> {
       const reader = new UnionReader({ book, peers, clock });
@@ -132,4 +145,71 @@ it("R22: a selection is read again under an epoch that a member learnt before it
     expect(await select()).toEqual(expected);
     expect([book.epoch, calls]).toEqual([2, Array(6).fill("select")]);
   }
+});
+
+/** Gives the hosts of a member in batches of one, and then goes on as `rest` says. */
+function slowScan(server: ReplicaServer, hosts: number, rest: ReadPeer["scan"] & {}): Partial<ReadPeer> {
+  return {
+    async *scan(request) {
+      for await (const reply of server.scan(request)) {
+        if (reply.status !== "ok") return yield reply;
+        for (const host of reply.value!.hosts.slice(0, hosts))
+          yield { ...reply, value: { hosts: [host], missing: [] } };
+      }
+      yield* rest(request);
+    },
+  };
+}
+
+it("R23: a scan asks each member once, and gives what reads of each host give", async () => {
+  const seed = Number(process.env.SEED ?? 1);
+  const { scan, byHost, calls } = await cluster(seed);
+  const scanned = await scan();
+  expect(calls).toEqual(["scan", "scan", "scan"]);
+  expect(scanned, `SEED=${seed}`).toEqual({ hosts: await byHost(), missing: [] });
+});
+
+it("R23: a member that falls silent during a scan does no harm; with a loss at another, both are named (P5)", async () => {
+  const { scan, members, instead } = await cluster();
+  const silent = { [Symbol.asyncIterator]: () => ({ next: silence }) };
+  instead.set(
+    "b",
+    slowScan(members[1]!.server, 10, () => silent),
+  );
+  const whole = await scan();
+  expect(whole.missing).toEqual([]);
+  expect(whole.hosts.map(({ runs }) => runs[0]!.values.length)).toEqual(hostIds.map(() => 12));
+  instead.set("c", {
+    async *scan() {
+      yield { status: "ok", epoch: 1, value: { hosts: [], missing: ["table 7 is torn"] } };
+    },
+  });
+  expect((await scan()).missing).toEqual(["b: no reply within 5000 ms", "c: table 7 is torn"]);
+});
+
+it("R23: hosts are listed and selected while a member cannot be scanned", async () => {
+  const { scan, calls, instead } = await cluster();
+  const expected = await scan();
+  instead.set("b", {
+    async *scan() {
+      yield { status: "ok", epoch: 1, value: undefined };
+    },
+  });
+  expect(await scan()).toEqual(expected);
+  expect(calls).toContain("select");
+});
+
+it("R22: a scan continues under an epoch that members learn meanwhile, and gives each host once", async () => {
+  const { scan, members, instead, book } = await cluster();
+  const expected = await scan();
+  for (const { nodeId, server, view } of members) {
+    const rest: ReadPeer["scan"] = (request) => {
+      instead.delete(nodeId);
+      view.follow(ringsOf("abc", 2, 3));
+      return server.scan(request);
+    };
+    instead.set(nodeId, slowScan(server, 10, rest));
+  }
+  expect(await scan()).toEqual(expected);
+  expect(book.epoch).toBe(2);
 });

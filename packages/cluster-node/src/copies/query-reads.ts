@@ -2,6 +2,7 @@ import type { Client } from "@connectrpc/connect";
 import type { ReplicaService } from "@mon/proto";
 import type { ReadPeer } from "@mon/replication";
 import { ReadStream } from "./read-stream.ts";
+import { scanOf } from "./scans.ts";
 import { selectOf } from "./selections.ts";
 
 /** What one query reads of other brokers: single hosts on one call to each of them, a batch of hosts on a call of its own. */
@@ -25,6 +26,7 @@ export class QueryReads {
     return {
       read: (request) => this.#streamTo(nodeId, client).read(request),
       select: (request) => selectOf(client, this.#nodeId, request),
+      scan: (request) => scanOf(client, this.#nodeId, request),
     };
   }
 

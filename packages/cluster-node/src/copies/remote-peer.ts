@@ -12,6 +12,7 @@ import type {
   GiveRequest,
   HeldPartition,
   HostPage,
+  OfEpoch,
   PartitionsRequest,
   PartsRequest,
   Peer,
@@ -24,10 +25,11 @@ import type {
   WriteRequest,
 } from "@mon/replication";
 import { matcherMessages } from "@mon/rpc";
-import type { HostLatest, HostSeries, WriteFate } from "@mon/store";
+import type { HostLatest, HostSeries, TimeRange, WriteFate } from "@mon/store";
 import { refusalOf } from "../peers/flush-stream.ts";
 import { fatesFromMessages, fragmentMessage, sizeOf } from "../peers/fragment-messages.ts";
 import type { PeerConnection } from "../peers/peer-clients.ts";
+import { type PackedHost, unpackHosts } from "./packed-hosts.ts";
 import {
   decodeIds,
   encodeIds,
@@ -106,6 +108,11 @@ export class RemotePeer implements Peer, CataloguePeer {
     return replyOf(status, () => receiptOf(receipt ?? create(ReplicaReceiptSchema)));
   }
 
+  async losses({ epoch }: OfEpoch): Promise<PeerReply<readonly TimeRange[]>> {
+    const { status, losses } = await this.#client.listLosses({ caller: this.#caller(epoch) }, { timeoutMs });
+    return replyOf(status, () => losses.map(({ startMs, endMs }) => ({ startMs, endMs })));
+  }
+
   async series({ epoch, selector }: PeerSeriesRequest): Promise<PeerReply<AsyncIterable<HostSeries>>> {
     const { hostIds = [], matchers, range, signal } = selector;
     const responses = this.#client.listSeries(
@@ -114,6 +121,7 @@ export class RemotePeer implements Peer, CataloguePeer {
         hosts: [...hostIds],
         matchers: matcherMessages(matchers),
         ...(range !== undefined && { startMs: BigInt(range.startMs), endMs: BigInt(range.endMs) }),
+        acceptsPacked: true,
       },
       { timeoutMs: listTimeoutMs, ...(signal !== undefined && { signal }) },
     );
@@ -122,6 +130,7 @@ export class RemotePeer implements Peer, CataloguePeer {
     if (first.done === true) throw new ConnectError("the broker ended the list of series without an answer");
     const status = first.value.status ?? create(ReplicaStatusSchema);
     const hosts = async function* (): AsyncGenerator<HostSeries> {
+      const unpacked: PackedHost[] = [];
       try {
         for (
           let next: IteratorResult<ListSeriesResponse> = first;
@@ -129,7 +138,11 @@ export class RemotePeer implements Peer, CataloguePeer {
           next = await messages.next()
         ) {
           for (const { hostId, series } of next.value.hosts) yield { hostId, series: series.map(seriesOf) };
+          if (next.value.packed !== undefined) unpackHosts(next.value.packed, unpacked);
+          // The last host may continue in the next message.
+          yield* unpacked.splice(0, unpacked.length - 1).map(hostSeriesOf);
         }
+        yield* unpacked.map(hostSeriesOf);
       } finally {
         await messages.return?.();
       }
@@ -197,4 +210,8 @@ export class RemotePeer implements Peer, CataloguePeer {
 
 function receiptOf({ held, sumHigh, sumLow, lacking }: ReplicaReceipt): Receipt {
   return { held, sumHigh, sumLow, lacking: decodeIds(lacking) };
+}
+
+function hostSeriesOf({ hostId, runs }: PackedHost): HostSeries {
+  return { hostId, series: runs.map(({ series }) => series) };
 }

@@ -24,6 +24,7 @@ import type { Piece } from "@mon/store/driver";
 import { fateMessages, fragmentFromMessage, sizeOf } from "../peers/fragment-messages.ts";
 import { callerIdOf, createWatchService, type WatchedDeps } from "../watches/peer-watch.ts";
 import { changesSince } from "./change-mirror.ts";
+import { HostPacker } from "./packed-hosts.ts";
 import {
   ColumnEncoder,
   columnBytes,
@@ -38,6 +39,7 @@ import {
   pieceOf,
   statusMessage,
 } from "./replica-messages.ts";
+import { scanMessages } from "./scans.ts";
 import { reductionOf, selectedMessages } from "./selections.ts";
 
 /** What the service works with. */
@@ -79,6 +81,23 @@ export function createReplicaService(deps: ReplicaServiceDeps): ServiceImpl<type
       }
     },
 
+    scanReplicas({ caller, hosts, matchers, startMs, endMs }, context) {
+      const epoch = epochOf(caller, gate, context);
+      const selector = {
+        ...(hosts.length > 0 && { hostIds: hosts }),
+        matchers: matchersOf(matchers),
+        range: { startMs: Number(startMs), endMs: Number(endMs) },
+        signal: context.signal,
+      };
+      return scanMessages(server.scan({ epoch, selector }));
+    },
+
+    async listLosses({ caller }, context) {
+      const reply = await server.losses({ epoch: epochOf(caller, gate, context) });
+      const status = statusMessage(reply);
+      return reply.status === "ok" ? { status, losses: [...reply.value] } : { status };
+    },
+
     async listPartitions({ caller, ownerNodeId, keptFromMs, closedBeforeMs, after, limit }, context) {
       const reply = await server.partitions({
         epoch: epochOf(caller, gate, context),
@@ -118,7 +137,7 @@ export function createReplicaService(deps: ReplicaServiceDeps): ServiceImpl<type
       return reply.status === "ok" ? { status, receipt: receiptMessage(reply.value) } : { status };
     },
 
-    async *listSeries({ caller, hosts, matchers, startMs, endMs }, context) {
+    async *listSeries({ caller, hosts, matchers, startMs, endMs, acceptsPacked }, context) {
       const epoch = epochOf(caller, gate, context);
       const reply = await catalogue.series({
         epoch,
@@ -132,6 +151,13 @@ export function createReplicaService(deps: ReplicaServiceDeps): ServiceImpl<type
       });
       yield { status: statusMessage(reply) };
       if (reply.status !== "ok") return;
+      if (acceptsPacked) {
+        const packer = new HostPacker();
+        for await (const { hostId, series } of reply.value)
+          for (const packed of packer.addSeries(hostId, series)) yield { packed };
+        yield { packed: packer.take() };
+        return;
+      }
       let batch: ReturnType<typeof hostSeriesMessage>[] = [];
       let series = 0;
       for await (const host of reply.value) {

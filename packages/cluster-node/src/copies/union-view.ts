@@ -65,7 +65,7 @@ export class UnionView implements QueryView {
     const { catalogue, reader, readAll } = this.#deps;
     this.#look();
     try {
-      yield* reader.select(catalogue.series(selector, this.#complain), selector, nextTurn);
+      yield* reader.scan(selector, catalogue, this.#complain, nextTurn);
       this.#look();
     } finally {
       readAll();

@@ -120,7 +120,7 @@ export const audiences: ReadonlyMap<string, Audience> = new Map<string, Audience
   ["mon.v1.EnrollPeerService/EnrollFor", peers],
   ["mon.v1.FlushService/Carry", peers],
   ...[
-    ...["ReadReplicas", "ListPartitions", "PullParts", "GetReceipts"],
+    ...["ReadReplicas", "ScanReplicas", "ListLosses", "ListPartitions", "PullParts", "GetReceipts"],
     ...[
       "GivePieces",
       "ListSeries",

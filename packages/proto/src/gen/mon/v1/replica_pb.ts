@@ -16,7 +16,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file mon/v1/replica.proto.
  */
 export const file_mon_v1_replica: GenFile = /*@__PURE__*/
-  fileDesc("ChRtb24vdjEvcmVwbGljYS5wcm90bxIGbW9uLnYxIi8KDVJlcGxpY2FDYWxsZXISDwoHbm9kZV9pZBgBIAEoCRINCgVlcG9jaBgCIAEoBCJaCg1SZXBsaWNhU3RhdHVzEg0KBWVwb2NoGAEgASgEEg0KBXJpbmdzGAIgASgMEhMKC3VuYXZhaWxhYmxlGAMgASgJEhYKDnJldHJ5X2RlbGF5X21zGAQgASgEIk0KEFJlcGxpY2FQYXJ0aXRpb24SDwoHaG9zdF9pZBgBIAEoCRIWCg5ibG9ja19zdGFydF9tcxgCIAEoAxIQCghjaGVja3N1bRgDIAEoCSJrChRXcml0ZVJlcGxpY2FzUmVxdWVzdBIlCgZjYWxsZXIYASABKAsyFS5tb24udjEuUmVwbGljYUNhbGxlchIsCglmcmFnbWVudHMYAiADKAsyGS5tb24udjEuRm9yd2FyZGVkRnJhZ21lbnQiZAoVV3JpdGVSZXBsaWNhc1Jlc3BvbnNlEiUKBnN0YXR1cxgBIAEoCzIVLm1vbi52MS5SZXBsaWNhU3RhdHVzEiQKBWZhdGVzGAIgAygLMhUubW9uLnYxLkZvcndhcmRlZEZhdGUivwEKE1JlYWRSZXBsaWNhc1JlcXVlc3QSJQoGY2FsbGVyGAEgASgLMhUubW9uLnYxLlJlcGxpY2FDYWxsZXISDwoHaG9zdF9pZBgCIAEoCRIQCghzdGFydF9tcxgDIAEoAxIOCgZlbmRfbXMYBCABKAMSIQoIbWF0Y2hlcnMYBSADKAsyDy5tb24udjEuTWF0Y2hlchIrCglzZWxlY3Rpb24YBiABKAsyGC5tb24udjEuUmVwbGljYVNlbGVjdGlvbiKHAQoQUmVwbGljYVNlbGVjdGlvbhINCgVob3N0cxgBIAMoCRIQCghzdGFydF9tcxgCIAEoAxIOCgZlbmRfbXMYAyABKAMSKwoJcmVkdWN0aW9uGAQgASgLMhgubW9uLnYxLlJlcGxpY2FSZWR1Y3Rpb24SFQoNb3duZXJfbm9kZV9pZBgFIAEoCSJTChBSZXBsaWNhUmVkdWN0aW9uEgwKBGtlZXAYASABKAkSDgoGZW5kX21zGAIgASgDEg8KB3N0ZXBfbXMYAyABKAQSEAoIcmFuZ2VfbXMYBCABKAQiYgoTUmVwbGljYVJlZHVjZWRCbG9jaxIWCg5ibG9ja19zdGFydF9tcxgBIAEoAxIPCgdpZF9oaWdoGAIgASgHEg4KBmlkX2xvdxgDIAEoBxISCgppc19vbWl0dGVkGAQgASgIIloKEUdldENoYW5nZXNSZXF1ZXN0EiUKBmNhbGxlchgBIAEoCzIVLm1vbi52MS5SZXBsaWNhQ2FsbGVyEg4KBmxvZ19pZBgCIAEoCRIOCgZjaGFuZ2UYAyABKAQiWwoSR2V0Q2hhbmdlc1Jlc3BvbnNlEg4KBmxvZ19pZBgBIAEoCRIOCgZjaGFuZ2UYAiABKAQSDgoGaXNfYWxsGAMgASgIEhUKDXRpbWVzdGFtcHNfbXMYBCADKAMiOwoPUmVwbGljYVNlbGVjdGVkEigKBWhvc3RzGAEgAygLMhkubW9uLnYxLlJlcGxpY2FIb3N0U2VyaWVzIrQBChRSZWFkUmVwbGljYXNSZXNwb25zZRIlCgZzdGF0dXMYASABKAsyFS5tb24udjEuUmVwbGljYVN0YXR1cxImCgdjb2x1bW5zGAIgAygLMhUubW9uLnYxLlJlcGxpY2FDb2x1bW4SEQoJY29uZmxpY3RzGAMgASgEEg8KB21pc3NpbmcYBCADKAkSKQoIc2VsZWN0ZWQYBSABKAsyFy5tb24udjEuUmVwbGljYVNlbGVjdGVkIp8BCg1SZXBsaWNhQ29sdW1uEgwKBG5hbWUYASABKAkSHQoGbGFiZWxzGAIgAygLMg0ubW9uLnYxLkxhYmVsEhoKBGtpbmQYAyABKA4yDC5tb24udjEuS2luZBIVCg10aW1lc3RhbXBzX21zGAQgASgMEg4KBnZhbHVlcxgFIAEoDBINCgVmbGFncxgGIAEoDBIPCgdza2lwcGVkGAcgASgMItcBChVMaXN0UGFydGl0aW9uc1JlcXVlc3QSJQoGY2FsbGVyGAEgASgLMhUubW9uLnYxLlJlcGxpY2FDYWxsZXISFQoNb3duZXJfbm9kZV9pZBgCIAEoCRIUCgxrZXB0X2Zyb21fbXMYAyABKAMSHQoQY2xvc2VkX2JlZm9yZV9tcxgEIAEoA0gAiAEBEicKBWFmdGVyGAUgASgLMhgubW9uLnYxLlJlcGxpY2FQYXJ0aXRpb24SDQoFbGltaXQYBiABKA1CEwoRX2Nsb3NlZF9iZWZvcmVfbXMibQoWTGlzdFBhcnRpdGlvbnNSZXNwb25zZRIlCgZzdGF0dXMYASABKAsyFS5tb24udjEuUmVwbGljYVN0YXR1cxIsCgpwYXJ0aXRpb25zGAIgAygLMhgubW9uLnYxLlJlcGxpY2FQYXJ0aXRpb24iewoMUmVwbGljYVBpZWNlEhAKCGlzX2NodW5rGAEgASgIEhQKDHRpbWVzdGFtcF9tcxgCIAEoAxIPCgdpZF9oaWdoGAMgASgHEg4KBmlkX2xvdxgEIAEoBxIPCgdjb250ZW50GAUgASgMEhEKCWlzX3BhY2tlZBgGIAEoCCJHCgtSZXBsaWNhUGFydBIrCglwYXJ0aXRpb24YASABKAsyGC5tb24udjEuUmVwbGljYVBhcnRpdGlvbhILCgNpZHMYAiABKAwicAoQUHVsbFBhcnRzUmVxdWVzdBIlCgZjYWxsZXIYASABKAsyFS5tb24udjEuUmVwbGljYUNhbGxlchIiCgVwYXJ0cxgCIAMoCzITLm1vbi52MS5SZXBsaWNhUGFydBIRCglieXRlc19tYXgYAyABKA0iXQoRUHVsbFBhcnRzUmVzcG9uc2USJQoGc3RhdHVzGAEgASgLMhUubW9uLnYxLlJlcGxpY2FTdGF0dXMSIQoFcGFydHMYAiADKAsyEi5tb24udjEuUHVsbGVkUGFydCJECgpQdWxsZWRQYXJ0EhAKCG1hbmlmZXN0GAEgASgMEiQKBnBpZWNlcxgCIAMoCzIULm1vbi52MS5SZXBsaWNhUGllY2UicgoSR2V0UmVjZWlwdHNSZXF1ZXN0EiUKBmNhbGxlchgBIAEoCzIVLm1vbi52MS5SZXBsaWNhQ2FsbGVyEiIKBXBhcnRzGAIgAygLMhMubW9uLnYxLlJlcGxpY2FQYXJ0EhEKCWJ5dGVzX21heBgDIAEoDSJSCg5SZXBsaWNhUmVjZWlwdBIMCgRoZWxkGAEgASgNEhAKCHN1bV9oaWdoGAIgASgHEg8KB3N1bV9sb3cYAyABKAcSDwoHbGFja2luZxgEIAEoDCJmChNHZXRSZWNlaXB0c1Jlc3BvbnNlEiUKBnN0YXR1cxgBIAEoCzIVLm1vbi52MS5SZXBsaWNhU3RhdHVzEigKCHJlY2VpcHRzGAIgAygLMhYubW9uLnYxLlJlcGxpY2FSZWNlaXB0Io0BChFHaXZlUGllY2VzUmVxdWVzdBIlCgZjYWxsZXIYASABKAsyFS5tb24udjEuUmVwbGljYUNhbGxlchIrCglwYXJ0aXRpb24YAiABKAsyGC5tb24udjEuUmVwbGljYVBhcnRpdGlvbhIkCgZwaWVjZXMYAyADKAsyFC5tb24udjEuUmVwbGljYVBpZWNlImQKEkdpdmVQaWVjZXNSZXNwb25zZRIlCgZzdGF0dXMYASABKAsyFS5tb24udjEuUmVwbGljYVN0YXR1cxInCgdyZWNlaXB0GAIgASgLMhYubW9uLnYxLlJlcGxpY2FSZWNlaXB0IrABChFMaXN0U2VyaWVzUmVxdWVzdBIlCgZjYWxsZXIYASABKAsyFS5tb24udjEuUmVwbGljYUNhbGxlchINCgVob3N0cxgCIAMoCRIhCghtYXRjaGVycxgDIAMoCzIPLm1vbi52MS5NYXRjaGVyEhUKCHN0YXJ0X21zGAQgASgDSACIAQESEwoGZW5kX21zGAUgASgDSAGIAQFCCwoJX3N0YXJ0X21zQgkKB19lbmRfbXMiZQoSTGlzdFNlcmllc1Jlc3BvbnNlEiUKBnN0YXR1cxgBIAEoCzIVLm1vbi52MS5SZXBsaWNhU3RhdHVzEigKBWhvc3RzGAIgAygLMhkubW9uLnYxLlJlcGxpY2FIb3N0U2VyaWVzInkKEVJlcGxpY2FIb3N0U2VyaWVzEg8KB2hvc3RfaWQYASABKAkSJQoGc2VyaWVzGAIgAygLMhUubW9uLnYxLlJlcGxpY2FDb2x1bW4SLAoHcmVkdWNlZBgDIAMoCzIbLm1vbi52MS5SZXBsaWNhUmVkdWNlZEJsb2NrImsKEEdldExhdGVzdFJlcXVlc3QSJQoGY2FsbGVyGAEgASgLMhUubW9uLnYxLlJlcGxpY2FDYWxsZXISDQoFaG9zdHMYAiADKAkSIQoIbWF0Y2hlcnMYAyADKAsyDy5tb24udjEuTWF0Y2hlciJkChFHZXRMYXRlc3RSZXNwb25zZRIlCgZzdGF0dXMYASABKAsyFS5tb24udjEuUmVwbGljYVN0YXR1cxIoCgVob3N0cxgCIAMoCzIZLm1vbi52MS5SZXBsaWNhSG9zdExhdGVzdCJiChFSZXBsaWNhSG9zdExhdGVzdBIPCgdob3N0X2lkGAEgASgJEhQKDGxhc3Rfc2Vlbl9tcxgCIAEoAxImCgdzYW1wbGVzGAMgAygLMhUubW9uLnYxLlJlcGxpY2FDb2x1bW4ibgoXTGlzdFJlcGxpY2FIb3N0c1JlcXVlc3QSJQoGY2FsbGVyGAEgASgLMhUubW9uLnYxLlJlcGxpY2FDYWxsZXISDgoGcHJlZml4GAIgASgJEg0KBWFmdGVyGAMgASgJEg0KBWxpbWl0GAQgASgNInMKGExpc3RSZXBsaWNhSG9zdHNSZXNwb25zZRIlCgZzdGF0dXMYASABKAsyFS5tb24udjEuUmVwbGljYVN0YXR1cxIbCgVob3N0cxgCIAMoCzIMLm1vbi52MS5Ib3N0EhMKC2hvc3RzX3RvdGFsGAMgASgEIsEBChZTZXRIb3N0TWV0YWRhdGFSZXF1ZXN0EiUKBmNhbGxlchgBIAEoCzIVLm1vbi52MS5SZXBsaWNhQ2FsbGVyEg8KB2hvc3RfaWQYAiABKAkSPgoIbWV0YWRhdGEYAyADKAsyLC5tb24udjEuU2V0SG9zdE1ldGFkYXRhUmVxdWVzdC5NZXRhZGF0YUVudHJ5Gi8KDU1ldGFkYXRhRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ASJAChdTZXRIb3N0TWV0YWRhdGFSZXNwb25zZRIlCgZzdGF0dXMYASABKAsyFS5tb24udjEuUmVwbGljYVN0YXR1cyJjChRXYXRjaFJlcGxpY2FzUmVxdWVzdBIlCgZjYWxsZXIYASABKAsyFS5tb24udjEuUmVwbGljYUNhbGxlchIkCgZ3YW50ZWQYAiABKAsyFC5tb24udjEuV2F0Y2hSZXF1ZXN0IlAKFVdhdGNoUmVwbGljYXNSZXNwb25zZRIfCgdyZXBvcnRzGAEgAygLMg4ubW9uLnYxLlJlcG9ydBIWCg5yZXBvcnRzX21pc3NlZBgCIAEoDTLIBgoOUmVwbGljYVNlcnZpY2USTQoMUmVhZFJlcGxpY2FzEhsubW9uLnYxLlJlYWRSZXBsaWNhc1JlcXVlc3QaHC5tb24udjEuUmVhZFJlcGxpY2FzUmVzcG9uc2UoATABEk8KDkxpc3RQYXJ0aXRpb25zEh0ubW9uLnYxLkxpc3RQYXJ0aXRpb25zUmVxdWVzdBoeLm1vbi52MS5MaXN0UGFydGl0aW9uc1Jlc3BvbnNlEkAKCVB1bGxQYXJ0cxIYLm1vbi52MS5QdWxsUGFydHNSZXF1ZXN0GhkubW9uLnYxLlB1bGxQYXJ0c1Jlc3BvbnNlEkYKC0dldFJlY2VpcHRzEhoubW9uLnYxLkdldFJlY2VpcHRzUmVxdWVzdBobLm1vbi52MS5HZXRSZWNlaXB0c1Jlc3BvbnNlEkMKCkdpdmVQaWVjZXMSGS5tb24udjEuR2l2ZVBpZWNlc1JlcXVlc3QaGi5tb24udjEuR2l2ZVBpZWNlc1Jlc3BvbnNlEkUKCkxpc3RTZXJpZXMSGS5tb24udjEuTGlzdFNlcmllc1JlcXVlc3QaGi5tb24udjEuTGlzdFNlcmllc1Jlc3BvbnNlMAESQAoJR2V0TGF0ZXN0EhgubW9uLnYxLkdldExhdGVzdFJlcXVlc3QaGS5tb24udjEuR2V0TGF0ZXN0UmVzcG9uc2USVQoQTGlzdFJlcGxpY2FIb3N0cxIfLm1vbi52MS5MaXN0UmVwbGljYUhvc3RzUmVxdWVzdBogLm1vbi52MS5MaXN0UmVwbGljYUhvc3RzUmVzcG9uc2USQwoKR2V0Q2hhbmdlcxIZLm1vbi52MS5HZXRDaGFuZ2VzUmVxdWVzdBoaLm1vbi52MS5HZXRDaGFuZ2VzUmVzcG9uc2USUgoPU2V0SG9zdE1ldGFkYXRhEh4ubW9uLnYxLlNldEhvc3RNZXRhZGF0YVJlcXVlc3QaHy5tb24udjEuU2V0SG9zdE1ldGFkYXRhUmVzcG9uc2USTgoNV2F0Y2hSZXBsaWNhcxIcLm1vbi52MS5XYXRjaFJlcGxpY2FzUmVxdWVzdBodLm1vbi52MS5XYXRjaFJlcGxpY2FzUmVzcG9uc2UwAWIGcHJvdG8z", [file_mon_v1_peer, file_mon_v1_query, file_mon_v1_report]);
+  fileDesc("ChRtb24vdjEvcmVwbGljYS5wcm90bxIGbW9uLnYxIi8KDVJlcGxpY2FDYWxsZXISDwoHbm9kZV9pZBgBIAEoCRINCgVlcG9jaBgCIAEoBCJaCg1SZXBsaWNhU3RhdHVzEg0KBWVwb2NoGAEgASgEEg0KBXJpbmdzGAIgASgMEhMKC3VuYXZhaWxhYmxlGAMgASgJEhYKDnJldHJ5X2RlbGF5X21zGAQgASgEIk0KEFJlcGxpY2FQYXJ0aXRpb24SDwoHaG9zdF9pZBgBIAEoCRIWCg5ibG9ja19zdGFydF9tcxgCIAEoAxIQCghjaGVja3N1bRgDIAEoCSJrChRXcml0ZVJlcGxpY2FzUmVxdWVzdBIlCgZjYWxsZXIYASABKAsyFS5tb24udjEuUmVwbGljYUNhbGxlchIsCglmcmFnbWVudHMYAiADKAsyGS5tb24udjEuRm9yd2FyZGVkRnJhZ21lbnQiZAoVV3JpdGVSZXBsaWNhc1Jlc3BvbnNlEiUKBnN0YXR1cxgBIAEoCzIVLm1vbi52MS5SZXBsaWNhU3RhdHVzEiQKBWZhdGVzGAIgAygLMhUubW9uLnYxLkZvcndhcmRlZEZhdGUivwEKE1JlYWRSZXBsaWNhc1JlcXVlc3QSJQoGY2FsbGVyGAEgASgLMhUubW9uLnYxLlJlcGxpY2FDYWxsZXISDwoHaG9zdF9pZBgCIAEoCRIQCghzdGFydF9tcxgDIAEoAxIOCgZlbmRfbXMYBCABKAMSIQoIbWF0Y2hlcnMYBSADKAsyDy5tb24udjEuTWF0Y2hlchIrCglzZWxlY3Rpb24YBiABKAsyGC5tb24udjEuUmVwbGljYVNlbGVjdGlvbiKHAQoQUmVwbGljYVNlbGVjdGlvbhINCgVob3N0cxgBIAMoCRIQCghzdGFydF9tcxgCIAEoAxIOCgZlbmRfbXMYAyABKAMSKwoJcmVkdWN0aW9uGAQgASgLMhgubW9uLnYxLlJlcGxpY2FSZWR1Y3Rpb24SFQoNb3duZXJfbm9kZV9pZBgFIAEoCSJTChBSZXBsaWNhUmVkdWN0aW9uEgwKBGtlZXAYASABKAkSDgoGZW5kX21zGAIgASgDEg8KB3N0ZXBfbXMYAyABKAQSEAoIcmFuZ2VfbXMYBCABKAQiYgoTUmVwbGljYVJlZHVjZWRCbG9jaxIWCg5ibG9ja19zdGFydF9tcxgBIAEoAxIPCgdpZF9oaWdoGAIgASgHEg4KBmlkX2xvdxgDIAEoBxISCgppc19vbWl0dGVkGAQgASgIIloKEUdldENoYW5nZXNSZXF1ZXN0EiUKBmNhbGxlchgBIAEoCzIVLm1vbi52MS5SZXBsaWNhQ2FsbGVyEg4KBmxvZ19pZBgCIAEoCRIOCgZjaGFuZ2UYAyABKAQiWwoSR2V0Q2hhbmdlc1Jlc3BvbnNlEg4KBmxvZ19pZBgBIAEoCRIOCgZjaGFuZ2UYAiABKAQSDgoGaXNfYWxsGAMgASgIEhUKDXRpbWVzdGFtcHNfbXMYBCADKAMiOwoPUmVwbGljYVNlbGVjdGVkEigKBWhvc3RzGAEgAygLMhkubW9uLnYxLlJlcGxpY2FIb3N0U2VyaWVzIrQBChRSZWFkUmVwbGljYXNSZXNwb25zZRIlCgZzdGF0dXMYASABKAsyFS5tb24udjEuUmVwbGljYVN0YXR1cxImCgdjb2x1bW5zGAIgAygLMhUubW9uLnYxLlJlcGxpY2FDb2x1bW4SEQoJY29uZmxpY3RzGAMgASgEEg8KB21pc3NpbmcYBCADKAkSKQoIc2VsZWN0ZWQYBSABKAsyFy5tb24udjEuUmVwbGljYVNlbGVjdGVkIp8BCg1SZXBsaWNhQ29sdW1uEgwKBG5hbWUYASABKAkSHQoGbGFiZWxzGAIgAygLMg0ubW9uLnYxLkxhYmVsEhoKBGtpbmQYAyABKA4yDC5tb24udjEuS2luZBIVCg10aW1lc3RhbXBzX21zGAQgASgMEg4KBnZhbHVlcxgFIAEoDBINCgVmbGFncxgGIAEoDBIPCgdza2lwcGVkGAcgASgMIpABChNTY2FuUmVwbGljYXNSZXF1ZXN0EiUKBmNhbGxlchgBIAEoCzIVLm1vbi52MS5SZXBsaWNhQ2FsbGVyEg0KBWhvc3RzGAIgAygJEiEKCG1hdGNoZXJzGAMgAygLMg8ubW9uLnYxLk1hdGNoZXISEAoIc3RhcnRfbXMYBCABKAMSDgoGZW5kX21zGAUgASgDInoKFFNjYW5SZXBsaWNhc1Jlc3BvbnNlEiUKBnN0YXR1cxgBIAEoCzIVLm1vbi52MS5SZXBsaWNhU3RhdHVzEioKBnBhY2tlZBgCIAEoCzIaLm1vbi52MS5SZXBsaWNhUGFja2VkSG9zdHMSDwoHbWlzc2luZxgDIAMoCSJDChJSZXBsaWNhUGFja2VkSG9zdHMSDQoFdGV4dHMYASABKAkSDQoFaW5kZXgYAiABKAwSDwoHbnVtYmVycxgDIAEoDCI6ChFMaXN0TG9zc2VzUmVxdWVzdBIlCgZjYWxsZXIYASABKAsyFS5tb24udjEuUmVwbGljYUNhbGxlciJgChJMaXN0TG9zc2VzUmVzcG9uc2USJQoGc3RhdHVzGAEgASgLMhUubW9uLnYxLlJlcGxpY2FTdGF0dXMSIwoGbG9zc2VzGAIgAygLMhMubW9uLnYxLlJlcGxpY2FMb3NzIi8KC1JlcGxpY2FMb3NzEhAKCHN0YXJ0X21zGAEgASgBEg4KBmVuZF9tcxgCIAEoASLXAQoVTGlzdFBhcnRpdGlvbnNSZXF1ZXN0EiUKBmNhbGxlchgBIAEoCzIVLm1vbi52MS5SZXBsaWNhQ2FsbGVyEhUKDW93bmVyX25vZGVfaWQYAiABKAkSFAoMa2VwdF9mcm9tX21zGAMgASgDEh0KEGNsb3NlZF9iZWZvcmVfbXMYBCABKANIAIgBARInCgVhZnRlchgFIAEoCzIYLm1vbi52MS5SZXBsaWNhUGFydGl0aW9uEg0KBWxpbWl0GAYgASgNQhMKEV9jbG9zZWRfYmVmb3JlX21zIm0KFkxpc3RQYXJ0aXRpb25zUmVzcG9uc2USJQoGc3RhdHVzGAEgASgLMhUubW9uLnYxLlJlcGxpY2FTdGF0dXMSLAoKcGFydGl0aW9ucxgCIAMoCzIYLm1vbi52MS5SZXBsaWNhUGFydGl0aW9uInsKDFJlcGxpY2FQaWVjZRIQCghpc19jaHVuaxgBIAEoCBIUCgx0aW1lc3RhbXBfbXMYAiABKAMSDwoHaWRfaGlnaBgDIAEoBxIOCgZpZF9sb3cYBCABKAcSDwoHY29udGVudBgFIAEoDBIRCglpc19wYWNrZWQYBiABKAgiRwoLUmVwbGljYVBhcnQSKwoJcGFydGl0aW9uGAEgASgLMhgubW9uLnYxLlJlcGxpY2FQYXJ0aXRpb24SCwoDaWRzGAIgASgMInAKEFB1bGxQYXJ0c1JlcXVlc3QSJQoGY2FsbGVyGAEgASgLMhUubW9uLnYxLlJlcGxpY2FDYWxsZXISIgoFcGFydHMYAiADKAsyEy5tb24udjEuUmVwbGljYVBhcnQSEQoJYnl0ZXNfbWF4GAMgASgNIl0KEVB1bGxQYXJ0c1Jlc3BvbnNlEiUKBnN0YXR1cxgBIAEoCzIVLm1vbi52MS5SZXBsaWNhU3RhdHVzEiEKBXBhcnRzGAIgAygLMhIubW9uLnYxLlB1bGxlZFBhcnQiRAoKUHVsbGVkUGFydBIQCghtYW5pZmVzdBgBIAEoDBIkCgZwaWVjZXMYAiADKAsyFC5tb24udjEuUmVwbGljYVBpZWNlInIKEkdldFJlY2VpcHRzUmVxdWVzdBIlCgZjYWxsZXIYASABKAsyFS5tb24udjEuUmVwbGljYUNhbGxlchIiCgVwYXJ0cxgCIAMoCzITLm1vbi52MS5SZXBsaWNhUGFydBIRCglieXRlc19tYXgYAyABKA0iUgoOUmVwbGljYVJlY2VpcHQSDAoEaGVsZBgBIAEoDRIQCghzdW1faGlnaBgCIAEoBxIPCgdzdW1fbG93GAMgASgHEg8KB2xhY2tpbmcYBCABKAwiZgoTR2V0UmVjZWlwdHNSZXNwb25zZRIlCgZzdGF0dXMYASABKAsyFS5tb24udjEuUmVwbGljYVN0YXR1cxIoCghyZWNlaXB0cxgCIAMoCzIWLm1vbi52MS5SZXBsaWNhUmVjZWlwdCKNAQoRR2l2ZVBpZWNlc1JlcXVlc3QSJQoGY2FsbGVyGAEgASgLMhUubW9uLnYxLlJlcGxpY2FDYWxsZXISKwoJcGFydGl0aW9uGAIgASgLMhgubW9uLnYxLlJlcGxpY2FQYXJ0aXRpb24SJAoGcGllY2VzGAMgAygLMhQubW9uLnYxLlJlcGxpY2FQaWVjZSJkChJHaXZlUGllY2VzUmVzcG9uc2USJQoGc3RhdHVzGAEgASgLMhUubW9uLnYxLlJlcGxpY2FTdGF0dXMSJwoHcmVjZWlwdBgCIAEoCzIWLm1vbi52MS5SZXBsaWNhUmVjZWlwdCLIAQoRTGlzdFNlcmllc1JlcXVlc3QSJQoGY2FsbGVyGAEgASgLMhUubW9uLnYxLlJlcGxpY2FDYWxsZXISDQoFaG9zdHMYAiADKAkSIQoIbWF0Y2hlcnMYAyADKAsyDy5tb24udjEuTWF0Y2hlchIVCghzdGFydF9tcxgEIAEoA0gAiAEBEhMKBmVuZF9tcxgFIAEoA0gBiAEBEhYKDmFjY2VwdHNfcGFja2VkGAYgASgIQgsKCV9zdGFydF9tc0IJCgdfZW5kX21zIpEBChJMaXN0U2VyaWVzUmVzcG9uc2USJQoGc3RhdHVzGAEgASgLMhUubW9uLnYxLlJlcGxpY2FTdGF0dXMSKAoFaG9zdHMYAiADKAsyGS5tb24udjEuUmVwbGljYUhvc3RTZXJpZXMSKgoGcGFja2VkGAMgASgLMhoubW9uLnYxLlJlcGxpY2FQYWNrZWRIb3N0cyJ5ChFSZXBsaWNhSG9zdFNlcmllcxIPCgdob3N0X2lkGAEgASgJEiUKBnNlcmllcxgCIAMoCzIVLm1vbi52MS5SZXBsaWNhQ29sdW1uEiwKB3JlZHVjZWQYAyADKAsyGy5tb24udjEuUmVwbGljYVJlZHVjZWRCbG9jayJrChBHZXRMYXRlc3RSZXF1ZXN0EiUKBmNhbGxlchgBIAEoCzIVLm1vbi52MS5SZXBsaWNhQ2FsbGVyEg0KBWhvc3RzGAIgAygJEiEKCG1hdGNoZXJzGAMgAygLMg8ubW9uLnYxLk1hdGNoZXIiZAoRR2V0TGF0ZXN0UmVzcG9uc2USJQoGc3RhdHVzGAEgASgLMhUubW9uLnYxLlJlcGxpY2FTdGF0dXMSKAoFaG9zdHMYAiADKAsyGS5tb24udjEuUmVwbGljYUhvc3RMYXRlc3QiYgoRUmVwbGljYUhvc3RMYXRlc3QSDwoHaG9zdF9pZBgBIAEoCRIUCgxsYXN0X3NlZW5fbXMYAiABKAMSJgoHc2FtcGxlcxgDIAMoCzIVLm1vbi52MS5SZXBsaWNhQ29sdW1uIm4KF0xpc3RSZXBsaWNhSG9zdHNSZXF1ZXN0EiUKBmNhbGxlchgBIAEoCzIVLm1vbi52MS5SZXBsaWNhQ2FsbGVyEg4KBnByZWZpeBgCIAEoCRINCgVhZnRlchgDIAEoCRINCgVsaW1pdBgEIAEoDSJzChhMaXN0UmVwbGljYUhvc3RzUmVzcG9uc2USJQoGc3RhdHVzGAEgASgLMhUubW9uLnYxLlJlcGxpY2FTdGF0dXMSGwoFaG9zdHMYAiADKAsyDC5tb24udjEuSG9zdBITCgtob3N0c190b3RhbBgDIAEoBCLBAQoWU2V0SG9zdE1ldGFkYXRhUmVxdWVzdBIlCgZjYWxsZXIYASABKAsyFS5tb24udjEuUmVwbGljYUNhbGxlchIPCgdob3N0X2lkGAIgASgJEj4KCG1ldGFkYXRhGAMgAygLMiwubW9uLnYxLlNldEhvc3RNZXRhZGF0YVJlcXVlc3QuTWV0YWRhdGFFbnRyeRovCg1NZXRhZGF0YUVudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCToCOAEiQAoXU2V0SG9zdE1ldGFkYXRhUmVzcG9uc2USJQoGc3RhdHVzGAEgASgLMhUubW9uLnYxLlJlcGxpY2FTdGF0dXMiYwoUV2F0Y2hSZXBsaWNhc1JlcXVlc3QSJQoGY2FsbGVyGAEgASgLMhUubW9uLnYxLlJlcGxpY2FDYWxsZXISJAoGd2FudGVkGAIgASgLMhQubW9uLnYxLldhdGNoUmVxdWVzdCJQChVXYXRjaFJlcGxpY2FzUmVzcG9uc2USHwoHcmVwb3J0cxgBIAMoCzIOLm1vbi52MS5SZXBvcnQSFgoOcmVwb3J0c19taXNzZWQYAiABKA0y2gcKDlJlcGxpY2FTZXJ2aWNlEk0KDFJlYWRSZXBsaWNhcxIbLm1vbi52MS5SZWFkUmVwbGljYXNSZXF1ZXN0GhwubW9uLnYxLlJlYWRSZXBsaWNhc1Jlc3BvbnNlKAEwARJLCgxTY2FuUmVwbGljYXMSGy5tb24udjEuU2NhblJlcGxpY2FzUmVxdWVzdBocLm1vbi52MS5TY2FuUmVwbGljYXNSZXNwb25zZTABEkMKCkxpc3RMb3NzZXMSGS5tb24udjEuTGlzdExvc3Nlc1JlcXVlc3QaGi5tb24udjEuTGlzdExvc3Nlc1Jlc3BvbnNlEk8KDkxpc3RQYXJ0aXRpb25zEh0ubW9uLnYxLkxpc3RQYXJ0aXRpb25zUmVxdWVzdBoeLm1vbi52MS5MaXN0UGFydGl0aW9uc1Jlc3BvbnNlEkAKCVB1bGxQYXJ0cxIYLm1vbi52MS5QdWxsUGFydHNSZXF1ZXN0GhkubW9uLnYxLlB1bGxQYXJ0c1Jlc3BvbnNlEkYKC0dldFJlY2VpcHRzEhoubW9uLnYxLkdldFJlY2VpcHRzUmVxdWVzdBobLm1vbi52MS5HZXRSZWNlaXB0c1Jlc3BvbnNlEkMKCkdpdmVQaWVjZXMSGS5tb24udjEuR2l2ZVBpZWNlc1JlcXVlc3QaGi5tb24udjEuR2l2ZVBpZWNlc1Jlc3BvbnNlEkUKCkxpc3RTZXJpZXMSGS5tb24udjEuTGlzdFNlcmllc1JlcXVlc3QaGi5tb24udjEuTGlzdFNlcmllc1Jlc3BvbnNlMAESQAoJR2V0TGF0ZXN0EhgubW9uLnYxLkdldExhdGVzdFJlcXVlc3QaGS5tb24udjEuR2V0TGF0ZXN0UmVzcG9uc2USVQoQTGlzdFJlcGxpY2FIb3N0cxIfLm1vbi52MS5MaXN0UmVwbGljYUhvc3RzUmVxdWVzdBogLm1vbi52MS5MaXN0UmVwbGljYUhvc3RzUmVzcG9uc2USQwoKR2V0Q2hhbmdlcxIZLm1vbi52MS5HZXRDaGFuZ2VzUmVxdWVzdBoaLm1vbi52MS5HZXRDaGFuZ2VzUmVzcG9uc2USUgoPU2V0SG9zdE1ldGFkYXRhEh4ubW9uLnYxLlNldEhvc3RNZXRhZGF0YVJlcXVlc3QaHy5tb24udjEuU2V0SG9zdE1ldGFkYXRhUmVzcG9uc2USTgoNV2F0Y2hSZXBsaWNhcxIcLm1vbi52MS5XYXRjaFJlcGxpY2FzUmVxdWVzdBodLm1vbi52MS5XYXRjaFJlcGxpY2FzUmVzcG9uc2UwAWIGcHJvdG8z", [file_mon_v1_peer, file_mon_v1_query, file_mon_v1_report]);
 
 /**
  * The caller.
@@ -579,6 +579,203 @@ export const ReplicaColumnSchema: GenMessage<ReplicaColumn> = /*@__PURE__*/
   messageDesc(file_mon_v1_replica, 13);
 
 /**
+ * A selection of samples.
+ *
+ * @generated from message mon.v1.ScanReplicasRequest
+ */
+export type ScanReplicasRequest = Message<"mon.v1.ScanReplicasRequest"> & {
+  /**
+   * The caller.
+   *
+   * @generated from field: mon.v1.ReplicaCaller caller = 1;
+   */
+  caller?: ReplicaCaller | undefined;
+
+  /**
+   * Hosts by id; empty for all.
+   *
+   * @generated from field: repeated string hosts = 2;
+   */
+  hosts: string[];
+
+  /**
+   * Conditions, which must all match.
+   *
+   * @generated from field: repeated mon.v1.Matcher matchers = 3;
+   */
+  matchers: Matcher[];
+
+  /**
+   * The start, in milliseconds since the Unix epoch.
+   *
+   * @generated from field: int64 start_ms = 4;
+   */
+  startMs: bigint;
+
+  /**
+   * The end (inclusive), in milliseconds since the Unix epoch.
+   *
+   * @generated from field: int64 end_ms = 5;
+   */
+  endMs: bigint;
+};
+
+/**
+ * Describes the message mon.v1.ScanReplicasRequest.
+ * Use `create(ScanReplicasRequestSchema)` to create a new message.
+ */
+export const ScanReplicasRequestSchema: GenMessage<ScanReplicasRequest> = /*@__PURE__*/
+  messageDesc(file_mon_v1_replica, 14);
+
+/**
+ * A part of a batch of hosts.
+ *
+ * @generated from message mon.v1.ScanReplicasResponse
+ */
+export type ScanReplicasResponse = Message<"mon.v1.ScanReplicasResponse"> & {
+  /**
+   * In the last message of a batch: the status of the request.
+   *
+   * @generated from field: mon.v1.ReplicaStatus status = 1;
+   */
+  status?: ReplicaStatus | undefined;
+
+  /**
+   * Series with their samples. A long series comes in several consecutive runs.
+   *
+   * @generated from field: mon.v1.ReplicaPackedHosts packed = 2;
+   */
+  packed?: ReplicaPackedHosts | undefined;
+
+  /**
+   * In the last message of a batch: data that the broker has lost, for display.
+   *
+   * @generated from field: repeated string missing = 3;
+   */
+  missing: string[];
+};
+
+/**
+ * Describes the message mon.v1.ScanReplicasResponse.
+ * Use `create(ScanReplicasResponseSchema)` to create a new message.
+ */
+export const ScanReplicasResponseSchema: GenMessage<ScanReplicasResponse> = /*@__PURE__*/
+  messageDesc(file_mon_v1_replica, 15);
+
+/**
+ * Series of hosts, in order of host id. The last host may continue in the next message.
+ *
+ * @generated from message mon.v1.ReplicaPackedHosts
+ */
+export type ReplicaPackedHosts = Message<"mon.v1.ReplicaPackedHosts"> & {
+  /**
+   * A JSON array of all host ids, metric names, label names and label values.
+   *
+   * @generated from field: string texts = 1;
+   */
+  texts: string;
+
+  /**
+   * Varints for each series: its host id, its name, its kind, the number of its labels, the name and value of each label, and twice the
+   * number of its samples, plus 1 unless it has the timestamps of the series before. A text is given as its index in `texts`.
+   *
+   * @generated from field: bytes index = 2;
+   */
+  index: Uint8Array;
+
+  /**
+   * Little-endian doubles for each series: its timestamps if it has its own, then its values.
+   *
+   * @generated from field: bytes numbers = 3;
+   */
+  numbers: Uint8Array;
+};
+
+/**
+ * Describes the message mon.v1.ReplicaPackedHosts.
+ * Use `create(ReplicaPackedHostsSchema)` to create a new message.
+ */
+export const ReplicaPackedHostsSchema: GenMessage<ReplicaPackedHosts> = /*@__PURE__*/
+  messageDesc(file_mon_v1_replica, 16);
+
+/**
+ * A request for losses.
+ *
+ * @generated from message mon.v1.ListLossesRequest
+ */
+export type ListLossesRequest = Message<"mon.v1.ListLossesRequest"> & {
+  /**
+   * The caller.
+   *
+   * @generated from field: mon.v1.ReplicaCaller caller = 1;
+   */
+  caller?: ReplicaCaller | undefined;
+};
+
+/**
+ * Describes the message mon.v1.ListLossesRequest.
+ * Use `create(ListLossesRequestSchema)` to create a new message.
+ */
+export const ListLossesRequestSchema: GenMessage<ListLossesRequest> = /*@__PURE__*/
+  messageDesc(file_mon_v1_replica, 17);
+
+/**
+ * Known losses.
+ *
+ * @generated from message mon.v1.ListLossesResponse
+ */
+export type ListLossesResponse = Message<"mon.v1.ListLossesResponse"> & {
+  /**
+   * The status of the request.
+   *
+   * @generated from field: mon.v1.ReplicaStatus status = 1;
+   */
+  status?: ReplicaStatus | undefined;
+
+  /**
+   * In no particular order.
+   *
+   * @generated from field: repeated mon.v1.ReplicaLoss losses = 2;
+   */
+  losses: ReplicaLoss[];
+};
+
+/**
+ * Describes the message mon.v1.ListLossesResponse.
+ * Use `create(ListLossesResponseSchema)` to create a new message.
+ */
+export const ListLossesResponseSchema: GenMessage<ListLossesResponse> = /*@__PURE__*/
+  messageDesc(file_mon_v1_replica, 18);
+
+/**
+ * The partitions that start in a range of time may lack samples.
+ *
+ * @generated from message mon.v1.ReplicaLoss
+ */
+export type ReplicaLoss = Message<"mon.v1.ReplicaLoss"> & {
+  /**
+   * The start, in milliseconds since the Unix epoch; may be infinite.
+   *
+   * @generated from field: double start_ms = 1;
+   */
+  startMs: number;
+
+  /**
+   * The end (inclusive), in milliseconds since the Unix epoch; may be infinite.
+   *
+   * @generated from field: double end_ms = 2;
+   */
+  endMs: number;
+};
+
+/**
+ * Describes the message mon.v1.ReplicaLoss.
+ * Use `create(ReplicaLossSchema)` to create a new message.
+ */
+export const ReplicaLossSchema: GenMessage<ReplicaLoss> = /*@__PURE__*/
+  messageDesc(file_mon_v1_replica, 19);
+
+/**
  * Which partitions to list.
  *
  * @generated from message mon.v1.ListPartitionsRequest
@@ -632,7 +829,7 @@ export type ListPartitionsRequest = Message<"mon.v1.ListPartitionsRequest"> & {
  * Use `create(ListPartitionsRequestSchema)` to create a new message.
  */
 export const ListPartitionsRequestSchema: GenMessage<ListPartitionsRequest> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 14);
+  messageDesc(file_mon_v1_replica, 20);
 
 /**
  * Partitions.
@@ -660,7 +857,7 @@ export type ListPartitionsResponse = Message<"mon.v1.ListPartitionsResponse"> & 
  * Use `create(ListPartitionsResponseSchema)` to create a new message.
  */
 export const ListPartitionsResponseSchema: GenMessage<ListPartitionsResponse> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 15);
+  messageDesc(file_mon_v1_replica, 21);
 
 /**
  * A piece of a partition.
@@ -716,7 +913,7 @@ export type ReplicaPiece = Message<"mon.v1.ReplicaPiece"> & {
  * Use `create(ReplicaPieceSchema)` to create a new message.
  */
 export const ReplicaPieceSchema: GenMessage<ReplicaPiece> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 16);
+  messageDesc(file_mon_v1_replica, 22);
 
 /**
  * The ids of pieces of a partition.
@@ -744,7 +941,7 @@ export type ReplicaPart = Message<"mon.v1.ReplicaPart"> & {
  * Use `create(ReplicaPartSchema)` to create a new message.
  */
 export const ReplicaPartSchema: GenMessage<ReplicaPart> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 17);
+  messageDesc(file_mon_v1_replica, 23);
 
 /**
  * A request for missing pieces.
@@ -779,7 +976,7 @@ export type PullPartsRequest = Message<"mon.v1.PullPartsRequest"> & {
  * Use `create(PullPartsRequestSchema)` to create a new message.
  */
 export const PullPartsRequestSchema: GenMessage<PullPartsRequest> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 18);
+  messageDesc(file_mon_v1_replica, 24);
 
 /**
  * The missing pieces.
@@ -807,7 +1004,7 @@ export type PullPartsResponse = Message<"mon.v1.PullPartsResponse"> & {
  * Use `create(PullPartsResponseSchema)` to create a new message.
  */
 export const PullPartsResponseSchema: GenMessage<PullPartsResponse> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 19);
+  messageDesc(file_mon_v1_replica, 25);
 
 /**
  * The pieces of a partition.
@@ -835,7 +1032,7 @@ export type PulledPart = Message<"mon.v1.PulledPart"> & {
  * Use `create(PulledPartSchema)` to create a new message.
  */
 export const PulledPartSchema: GenMessage<PulledPart> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 20);
+  messageDesc(file_mon_v1_replica, 26);
 
 /**
  * A request to check pieces.
@@ -870,7 +1067,7 @@ export type GetReceiptsRequest = Message<"mon.v1.GetReceiptsRequest"> & {
  * Use `create(GetReceiptsRequestSchema)` to create a new message.
  */
 export const GetReceiptsRequestSchema: GenMessage<GetReceiptsRequest> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 21);
+  messageDesc(file_mon_v1_replica, 27);
 
 /**
  * Which of the listed pieces are on disk.
@@ -912,7 +1109,7 @@ export type ReplicaReceipt = Message<"mon.v1.ReplicaReceipt"> & {
  * Use `create(ReplicaReceiptSchema)` to create a new message.
  */
 export const ReplicaReceiptSchema: GenMessage<ReplicaReceipt> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 22);
+  messageDesc(file_mon_v1_replica, 28);
 
 /**
  * The checked pieces.
@@ -940,7 +1137,7 @@ export type GetReceiptsResponse = Message<"mon.v1.GetReceiptsResponse"> & {
  * Use `create(GetReceiptsResponseSchema)` to create a new message.
  */
 export const GetReceiptsResponseSchema: GenMessage<GetReceiptsResponse> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 23);
+  messageDesc(file_mon_v1_replica, 29);
 
 /**
  * Pieces to store.
@@ -975,7 +1172,7 @@ export type GivePiecesRequest = Message<"mon.v1.GivePiecesRequest"> & {
  * Use `create(GivePiecesRequestSchema)` to create a new message.
  */
 export const GivePiecesRequestSchema: GenMessage<GivePiecesRequest> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 24);
+  messageDesc(file_mon_v1_replica, 30);
 
 /**
  * The stored pieces.
@@ -1003,7 +1200,7 @@ export type GivePiecesResponse = Message<"mon.v1.GivePiecesResponse"> & {
  * Use `create(GivePiecesResponseSchema)` to create a new message.
  */
 export const GivePiecesResponseSchema: GenMessage<GivePiecesResponse> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 25);
+  messageDesc(file_mon_v1_replica, 31);
 
 /**
  * A selection of series.
@@ -1045,6 +1242,13 @@ export type ListSeriesRequest = Message<"mon.v1.ListSeriesRequest"> & {
    * @generated from field: optional int64 end_ms = 5;
    */
   endMs?: bigint | undefined;
+
+  /**
+   * Whether the caller reads `packed` in responses.
+   *
+   * @generated from field: bool accepts_packed = 6;
+   */
+  acceptsPacked: boolean;
 };
 
 /**
@@ -1052,7 +1256,7 @@ export type ListSeriesRequest = Message<"mon.v1.ListSeriesRequest"> & {
  * Use `create(ListSeriesRequestSchema)` to create a new message.
  */
 export const ListSeriesRequestSchema: GenMessage<ListSeriesRequest> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 26);
+  messageDesc(file_mon_v1_replica, 32);
 
 /**
  * Series of some hosts.
@@ -1073,6 +1277,13 @@ export type ListSeriesResponse = Message<"mon.v1.ListSeriesResponse"> & {
    * @generated from field: repeated mon.v1.ReplicaHostSeries hosts = 2;
    */
   hosts: ReplicaHostSeries[];
+
+  /**
+   * Instead of `hosts`, if the caller accepts it: series without samples.
+   *
+   * @generated from field: mon.v1.ReplicaPackedHosts packed = 3;
+   */
+  packed?: ReplicaPackedHosts | undefined;
 };
 
 /**
@@ -1080,7 +1291,7 @@ export type ListSeriesResponse = Message<"mon.v1.ListSeriesResponse"> & {
  * Use `create(ListSeriesResponseSchema)` to create a new message.
  */
 export const ListSeriesResponseSchema: GenMessage<ListSeriesResponse> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 27);
+  messageDesc(file_mon_v1_replica, 33);
 
 /**
  * Series of one host.
@@ -1115,7 +1326,7 @@ export type ReplicaHostSeries = Message<"mon.v1.ReplicaHostSeries"> & {
  * Use `create(ReplicaHostSeriesSchema)` to create a new message.
  */
 export const ReplicaHostSeriesSchema: GenMessage<ReplicaHostSeries> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 28);
+  messageDesc(file_mon_v1_replica, 34);
 
 /**
  * A request for last values.
@@ -1150,7 +1361,7 @@ export type GetLatestRequest = Message<"mon.v1.GetLatestRequest"> & {
  * Use `create(GetLatestRequestSchema)` to create a new message.
  */
 export const GetLatestRequestSchema: GenMessage<GetLatestRequest> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 29);
+  messageDesc(file_mon_v1_replica, 35);
 
 /**
  * Last values.
@@ -1178,7 +1389,7 @@ export type GetLatestResponse = Message<"mon.v1.GetLatestResponse"> & {
  * Use `create(GetLatestResponseSchema)` to create a new message.
  */
 export const GetLatestResponseSchema: GenMessage<GetLatestResponse> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 30);
+  messageDesc(file_mon_v1_replica, 36);
 
 /**
  * Last values of one host: a column of one sample for each series.
@@ -1213,7 +1424,7 @@ export type ReplicaHostLatest = Message<"mon.v1.ReplicaHostLatest"> & {
  * Use `create(ReplicaHostLatestSchema)` to create a new message.
  */
 export const ReplicaHostLatestSchema: GenMessage<ReplicaHostLatest> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 31);
+  messageDesc(file_mon_v1_replica, 37);
 
 /**
  * Which hosts to list.
@@ -1255,7 +1466,7 @@ export type ListReplicaHostsRequest = Message<"mon.v1.ListReplicaHostsRequest"> 
  * Use `create(ListReplicaHostsRequestSchema)` to create a new message.
  */
 export const ListReplicaHostsRequestSchema: GenMessage<ListReplicaHostsRequest> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 32);
+  messageDesc(file_mon_v1_replica, 38);
 
 /**
  * Hosts.
@@ -1290,7 +1501,7 @@ export type ListReplicaHostsResponse = Message<"mon.v1.ListReplicaHostsResponse"
  * Use `create(ListReplicaHostsResponseSchema)` to create a new message.
  */
 export const ListReplicaHostsResponseSchema: GenMessage<ListReplicaHostsResponse> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 33);
+  messageDesc(file_mon_v1_replica, 39);
 
 /**
  * Metadata of a host.
@@ -1325,7 +1536,7 @@ export type SetHostMetadataRequest = Message<"mon.v1.SetHostMetadataRequest"> & 
  * Use `create(SetHostMetadataRequestSchema)` to create a new message.
  */
 export const SetHostMetadataRequestSchema: GenMessage<SetHostMetadataRequest> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 34);
+  messageDesc(file_mon_v1_replica, 40);
 
 /**
  * The metadata is stored.
@@ -1346,7 +1557,7 @@ export type SetHostMetadataResponse = Message<"mon.v1.SetHostMetadataResponse"> 
  * Use `create(SetHostMetadataResponseSchema)` to create a new message.
  */
 export const SetHostMetadataResponseSchema: GenMessage<SetHostMetadataResponse> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 35);
+  messageDesc(file_mon_v1_replica, 41);
 
 /**
  * A subscription to reports.
@@ -1374,7 +1585,7 @@ export type WatchReplicasRequest = Message<"mon.v1.WatchReplicasRequest"> & {
  * Use `create(WatchReplicasRequestSchema)` to create a new message.
  */
 export const WatchReplicasRequestSchema: GenMessage<WatchReplicasRequest> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 36);
+  messageDesc(file_mon_v1_replica, 42);
 
 /**
  * Reports since the previous message.
@@ -1402,7 +1613,7 @@ export type WatchReplicasResponse = Message<"mon.v1.WatchReplicasResponse"> & {
  * Use `create(WatchReplicasResponseSchema)` to create a new message.
  */
 export const WatchReplicasResponseSchema: GenMessage<WatchReplicasResponse> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 37);
+  messageDesc(file_mon_v1_replica, 43);
 
 /**
  * Reads and transfers data between brokers that each have their own store; `FlushService` stores copies. No call deletes
@@ -1421,6 +1632,26 @@ export const ReplicaService: GenService<{
     methodKind: "bidi_streaming";
     input: typeof ReadReplicasRequestSchema;
     output: typeof ReadReplicasResponseSchema;
+  },
+  /**
+   * The samples of all matching series, ordered by host id, in batches of whole hosts. The last message of a batch has the status.
+   *
+   * @generated from rpc mon.v1.ReplicaService.ScanReplicas
+   */
+  scanReplicas: {
+    methodKind: "server_streaming";
+    input: typeof ScanReplicasRequestSchema;
+    output: typeof ScanReplicasResponseSchema;
+  },
+  /**
+   * The times in which the broker has lost samples.
+   *
+   * @generated from rpc mon.v1.ReplicaService.ListLosses
+   */
+  listLosses: {
+    methodKind: "unary";
+    input: typeof ListLossesRequestSchema;
+    output: typeof ListLossesResponseSchema;
   },
   /**
    * Partitions on the broker that another one owns, by host and start.

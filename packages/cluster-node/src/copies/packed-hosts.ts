@@ -1,0 +1,149 @@
+/** `ReplicaPackedHosts`: the series of hosts without a message for each label, which would cost more than reading them. */
+import type { ReplicaPackedHosts } from "@mon/proto";
+import type { Label, Series, SeriesRun } from "@mon/store";
+import { ByteReader, ByteWriter } from "@mon/store/driver";
+
+export type PackedHosts = Pick<ReplicaPackedHosts, "texts" | "index" | "numbers">;
+
+/** What a message has of one host. */
+export interface PackedHost {
+  readonly hostId: string;
+  readonly runs: SeriesRun[];
+}
+
+/** A message is full at this size. A series counts as the bytes that take as long to encode. */
+const messageBytes = 524_288;
+const seriesBytes = 256;
+/** A longer series is sent in several runs. */
+const runSamplesMax = 65_536;
+/** The samples of a series in a list of series. */
+const noNumbers = new Float64Array(0);
+
+/** Collects series for messages. */
+export class HostPacker {
+  readonly #texts = new Map<string, number>();
+  readonly #index = new ByteWriter();
+  #numbers: Float64Array[] = [];
+  #timestampsMs: Float64Array | undefined;
+  #bytes = 0;
+
+  /** Adds the runs of a host. @returns the messages that have become full; the host may continue in the next one */
+  *addRuns(hostId: string, runs: readonly SeriesRun[]): Generator<PackedHosts> {
+    for (const { series, timestampsMs, values } of runs) {
+      if (values.length <= runSamplesMax) this.#add(hostId, series, timestampsMs, values);
+      else {
+        for (let from = 0; from < values.length; from += runSamplesMax) {
+          if (this.#bytes >= messageBytes) yield this.take();
+          const to = from + runSamplesMax;
+          this.#add(hostId, series, timestampsMs.subarray(from, to), values.subarray(from, to));
+        }
+      }
+      if (this.#bytes >= messageBytes) yield this.take();
+    }
+  }
+
+  /** The same for series without samples. */
+  *addSeries(hostId: string, list: readonly Series[]): Generator<PackedHosts> {
+    for (const series of list) {
+      this.#add(hostId, series, noNumbers, noNumbers);
+      if (this.#bytes >= messageBytes) yield this.take();
+    }
+  }
+
+  /** Returns a message of what was added since the last one. */
+  take(): PackedHosts {
+    const count = this.#numbers.reduce((sum, { length }) => sum + length, 0);
+    const numbers = new Float64Array(Buffer.allocUnsafeSlow(8 * count).buffer);
+    let at = 0;
+    for (const part of this.#numbers) {
+      numbers.set(part, at);
+      at += part.length;
+    }
+    const packed = {
+      texts: JSON.stringify([...this.#texts.keys()]),
+      index: this.#index.slice(),
+      numbers: new Uint8Array(numbers.buffer),
+    };
+    this.#texts.clear();
+    this.#index.clear();
+    this.#numbers = [];
+    this.#timestampsMs = undefined;
+    this.#bytes = 0;
+    return packed;
+  }
+
+  #add(
+    hostId: string,
+    { name, kind, labels }: Series,
+    timestampsMs: Float64Array,
+    values: Float64Array,
+  ): void {
+    const index = this.#index;
+    this.#addText(hostId);
+    this.#addText(name);
+    index.varint(kind);
+    index.varint(labels.length);
+    for (const label of labels) {
+      this.#addText(label.name);
+      this.#addText(label.value);
+    }
+    const hasOwnTimes = timestampsMs !== this.#timestampsMs;
+    index.varint(2 * values.length + (hasOwnTimes ? 1 : 0));
+    if (hasOwnTimes) this.#numbers.push(timestampsMs);
+    this.#numbers.push(values);
+    this.#timestampsMs = timestampsMs;
+    this.#bytes += seriesBytes + 2 * labels.length + (hasOwnTimes ? 2 : 1) * values.byteLength;
+  }
+
+  #addText(text: string): void {
+    let number = this.#texts.get(text);
+    if (number === undefined) {
+      number = this.#texts.size;
+      this.#texts.set(text, number);
+      this.#bytes += text.length;
+    }
+    this.#index.varint(number);
+  }
+}
+
+/**
+ * Appends the hosts of a message to a list. The last host of the list may be continued.
+ *
+ * @throws {Error} when the message is malformed
+ */
+export function unpackHosts(packed: PackedHosts, hosts: PackedHost[]): void {
+  const texts: unknown = JSON.parse(packed.texts);
+  if (!Array.isArray(texts)) throw new RangeError("texts: expected a JSON array");
+  const index = new ByteReader(packed.index);
+  const nextText = (): string => {
+    const number = index.varint();
+    const text: unknown = texts[number];
+    if (typeof text !== "string") throw new RangeError(`the index refers to the unknown text ${number}`);
+    return text;
+  };
+  // The copy is aligned for doubles, which the bytes of a message are not.
+  const memory = Buffer.allocUnsafeSlow(packed.numbers.length);
+  memory.set(packed.numbers);
+  let at = 0;
+  const nextNumbers = (count: number): Float64Array => {
+    if (count === 0) return noNumbers;
+    at += 8 * count;
+    return new Float64Array(memory.buffer, at - 8 * count, count);
+  };
+  let timestampsMs: Float64Array = noNumbers;
+  while (index.remaining > 0) {
+    const hostId = nextText();
+    const name = nextText();
+    // Kinds are numbered as on the wire; one of a newer version is kept as it is.
+    const kind = index.varint() as Series["kind"];
+    const labels: Label[] = [];
+    for (let left = index.count(2); left > 0; left--) labels.push({ name: nextText(), value: nextText() });
+    const head = index.varint();
+    const count = Math.floor(head / 2);
+    if (head % 2 === 1) timestampsMs = nextNumbers(count);
+    if (timestampsMs.length !== count)
+      throw new RangeError(`${name} has ${timestampsMs.length} timestamps, but ${count} values`);
+    if (hosts.at(-1)?.hostId !== hostId) hosts.push({ hostId, runs: [] });
+    hosts.at(-1)!.runs.push({ series: { name, labels, kind }, timestampsMs, values: nextNumbers(count) });
+  }
+}

@@ -1,0 +1,155 @@
+import { type SeriesRun, seriesKey } from "@mon/store";
+import { isSameSeries, joinRuns } from "@mon/store/driver";
+
+/** What is joined in one turn of the event loop, in samples: a few milliseconds. */
+const samplesPerTurn = 1_048_576;
+/** What a run costs however short it is, in samples. */
+const samplesPerRun = 256;
+/** The values of series are cut from arrays of this length. */
+const slabSamples = 32_768;
+
+/** Consecutive samples of one copy, and their position in the joined series. */
+interface Stretch {
+  readonly copy: number;
+  readonly from: number;
+  readonly at: number;
+  length: number;
+}
+
+/** How copies with certain timestamps are joined. */
+interface Plan {
+  readonly inputs: readonly Float64Array[];
+  readonly timestampsMs: Float64Array;
+  /** These cover the joined series once. */
+  readonly taken: readonly Stretch[];
+  /** These have timestamps that another copy has too. */
+  readonly repeated: readonly Stretch[];
+}
+
+/**
+ * Folds the copies that members have of a host (R4). Each member owns other hours, so the copies of a series interleave. The series of
+ * one scrape share their timestamps, which are therefore merged once for all of them.
+ */
+export class CopyJoiner {
+  readonly #breathe: () => Promise<void>;
+  #plan: Plan | undefined;
+  #slab = new Float64Array(0);
+  #used = 0;
+  #work = 0;
+
+  /** @param breathe - resolves when others have run */
+  constructor(breathe: () => Promise<void>) {
+    this.#breathe = breathe;
+  }
+
+  /** @param members - the runs of each member that has the host; a long series may come in several runs */
+  async join(members: readonly (readonly SeriesRun[])[]): Promise<SeriesRun[]> {
+    const joined: SeriesRun[] = [];
+    for (const copies of await this.#group(members)) {
+      joined.push(copies.length === 1 ? copies[0]! : this.#joinSeries(copies));
+      if (this.#isSpent(copies.length * (samplesPerRun + copies[0]!.values.length))) await this.#breathe();
+    }
+    return joined;
+  }
+
+  /** Groups runs by series. Members mostly list the same series in the same order, which needs no keys. */
+  async #group(members: readonly (readonly SeriesRun[])[]): Promise<Iterable<readonly SeriesRun[]>> {
+    const first = members[0]!;
+    const areAligned =
+      first.every(({ series }, i) => i === 0 || !isSameSeries(series, first[i - 1]!.series)) &&
+      members.every(
+        (runs) =>
+          runs.length === first.length &&
+          runs.every(({ series }, i) => isSameSeries(series, first[i]!.series)),
+      );
+    if (areAligned) return first.map((_, i) => members.map((runs) => runs[i]!));
+    const byKey = new Map<string, SeriesRun[]>();
+    for (const run of members.flat()) {
+      const key = seriesKey(run.series);
+      const known = byKey.get(key);
+      if (known === undefined) byKey.set(key, [run]);
+      else known.push(run);
+      if (this.#isSpent(2 * samplesPerRun)) await this.#breathe();
+    }
+    return byKey.values();
+  }
+
+  #joinSeries(copies: readonly SeriesRun[]): SeriesRun {
+    const inputs = this.#plan?.inputs;
+    if (inputs?.length !== copies.length || copies.some((run, i) => run.timestampsMs !== inputs[i]))
+      this.#plan = planOf(copies.map(({ timestampsMs }) => timestampsMs));
+    const { timestampsMs, taken, repeated } = this.#plan!;
+    const values = this.#allocate(timestampsMs.length);
+    for (const { copy, from, at, length } of taken)
+      values.set(copies[copy]!.values.subarray(from, from + length), at);
+    for (const stretch of repeated)
+      if (!isRepeated(copies[stretch.copy]!.values, values, stretch)) return joinRuns([copies])[0]!;
+    let { series } = copies[0]!;
+    for (const run of copies) if (run.series.kind < series.kind) series = run.series;
+    return { series, timestampsMs, values };
+  }
+
+  #allocate(length: number): Float64Array {
+    if (this.#used + length > this.#slab.length) {
+      this.#slab = new Float64Array(
+        Math.max(length, Math.min(4 * (this.#slab.length + length), slabSamples)),
+      );
+      this.#used = 0;
+    }
+    this.#used += length;
+    return this.#slab.subarray(this.#used - length, this.#used);
+  }
+
+  #isSpent(work: number): boolean {
+    this.#work += work;
+    if (this.#work < samplesPerTurn) return false;
+    this.#work = 0;
+    return true;
+  }
+}
+
+/** Merges ascending timestamps. O(samples + stretches × copies). */
+function planOf(inputs: readonly Float64Array[]): Plan {
+  const merged = new Float64Array(inputs.reduce((sum, { length }) => sum + length, 0));
+  const positions = inputs.map(() => 0);
+  const taken: Stretch[] = [];
+  const repeated: Stretch[] = [];
+  const headOf = (copy: number): number => inputs[copy]![positions[copy]!] ?? Number.POSITIVE_INFINITY;
+  for (let at = 0; ; ) {
+    const heads = inputs.map((_, copy) => headOf(copy));
+    const firstMs = Math.min(...heads);
+    if (firstMs === Number.POSITIVE_INFINITY)
+      return { inputs, timestampsMs: merged.subarray(0, at), taken, repeated };
+    const otherMs = Math.min(...heads.filter((ms) => ms > firstMs));
+    const lead = heads.indexOf(firstMs);
+    const source = inputs[lead]!;
+    const from = positions[lead]!;
+    // The stretch ends where a further copy begins, or where those that have it differ.
+    let length = 1;
+    while (from + length < source.length && source[from + length]! < otherMs) length++;
+    for (let copy = lead + 1; copy < inputs.length; copy++)
+      if (heads[copy] === firstMs)
+        length = equalLength(source, from, inputs[copy]!, positions[copy]!, length);
+    merged.set(source.subarray(from, from + length), at);
+    for (let copy = lead; copy < inputs.length; copy++) {
+      if (heads[copy] !== firstMs) continue;
+      (copy === lead ? taken : repeated).push({ copy, from: positions[copy]!, at, length });
+      positions[copy]! += length;
+    }
+    at += length;
+  }
+}
+
+function equalLength(a: Float64Array, aFrom: number, b: Float64Array, bFrom: number, max: number): number {
+  let length = 1;
+  while (length < max && a[aFrom + length] === b[bFrom + length]) length++;
+  return length;
+}
+
+/** Whether a stretch of a copy has the values that were taken from another. NaNs and zeros are compared by their bits. */
+function isRepeated(copy: Float64Array, joined: Float64Array, { from, at, length }: Stretch): boolean {
+  const own = new Int32Array(copy.buffer, copy.byteOffset + 8 * from, 2 * length);
+  const other = new Int32Array(joined.buffer, joined.byteOffset + 8 * at, 2 * length);
+  for (let i = 0; i < own.length; i++) if (own[i] !== other[i]) return false;
+  return true;
+}
