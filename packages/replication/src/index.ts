@@ -62,7 +62,13 @@ export type {
   Receipt,
   WriteRequest,
 } from "./peer.ts";
-export { Repair, type RepairDeps, type RepairOptions, type RepairResult } from "./repair.ts";
+export {
+  Repair,
+  type RepairDeps,
+  type RepairOptions,
+  type RepairResult,
+  type Replacement,
+} from "./repair.ts";
 export { ReplicaServer, type ReplicaServerDeps, type ReplicaServerOptions } from "./replica-server.ts";
 export type { Removal, ReplicaStore } from "./replica-store.ts";
 export {

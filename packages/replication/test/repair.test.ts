@@ -1,5 +1,6 @@
 import { blockMs, blockStart, fragmentFromSamples, Kind, MemoryStore } from "@mon/store";
 import { expect, it } from "vitest";
+import { collect } from "../../../tools/testing/collect.ts";
 import { partitionChecksum, Repair } from "../src/index.ts";
 import { partitionOf } from "./sim/sim-store.ts";
 import { atMs, Bench, report, ringsOf } from "./support.ts";
@@ -7,6 +8,7 @@ import { atMs, Bench, report, ringsOf } from "./support.ts";
 const hostId = "web-1";
 const startMs = blockStart(hostId, atMs) - 5 * blockMs;
 const rings = ringsOf("ab");
+const refuse = (): Promise<never> => Promise.reject(new Error("refused"));
 
 function repairOf(bench: Bench, nodeId: string, retentionMs?: number): Repair {
   const { book, copier, store } = bench.broker(nodeId);
@@ -45,6 +47,55 @@ it("R26: a member that does not answer is named, and the others are compared wit
   expect(result).toMatchObject({ pieces: 1, absent: ["a: no route"] });
 });
 
+/** Gives a store one damaged part, of the first three blocks. @returns the steps that were taken on it */
+function damage(bench: Bench, nodeId: string): string[] {
+  const steps: string[] = [];
+  const range = { startMs, endMs: startMs + 2 * blockMs };
+  const step = (name: string) => async (): Promise<void> => void steps.push(name);
+  Object.assign(bench.broker(nodeId).store, {
+    losses: () => [range],
+    damagedParts: () => [{ name: "part", range, salvage: step("salvage"), discard: step("discard") }],
+  });
+  return steps;
+}
+
+it("R26: a damaged part is discarded after the partitions of its range have been copied", async () => {
+  const bench = new Bench("ab", rings);
+  const fragments = [-1, 0, 2, 3].map((block) => report(hostId, startMs + block * blockMs));
+  await bench.settle(bench.broker("b").store.write(fragments));
+  const steps = damage(bench, "a");
+  const results = await bench.settle(collect(repairOf(bench, "a").replaceDamaged()));
+  expect(results).toMatchObject([{ part: "part", pieces: 2, absent: [] }]);
+  expect(fragments.map((fragment) => bench.broker("a").store.has(fragment))).toEqual([
+    false,
+    true,
+    true,
+    false,
+  ]);
+  expect(steps).toEqual(["salvage", "discard"]);
+});
+
+it.each<[string, (bench: Bench) => unknown, string[]]>([
+  ["has a loss of the same time", (bench) => damage(bench, "b"), []],
+  ["cannot list its losses", (bench) => bench.instead.set("b", { losses: refuse }), []],
+  ["cannot send a partition", (bench) => bench.instead.set("b", { pull: refuse }), ["salvage"]],
+])("R26: a damaged part stays while another member %s", async (_, prepare, expected) => {
+  const bench = new Bench("ab", rings);
+  await bench.settle(bench.broker("b").store.write([report(hostId, startMs)]));
+  const steps = damage(bench, "a");
+  prepare(bench);
+  const results = await bench.settle(collect(repairOf(bench, "a").replaceDamaged()));
+  expect(results).toMatchObject([{ absent: [expect.stringMatching(/^b: /)] }]);
+  expect(steps).toEqual(expected);
+});
+
+it("R26: a damaged part stays in a cluster that keeps one copy", async () => {
+  const bench = new Bench("ab", ringsOf("ab", 1, 1));
+  const steps = damage(bench, "a");
+  await bench.settle(collect(repairOf(bench, "a").replaceDamaged()));
+  expect(steps).toEqual([]);
+});
+
 it("R26: a checksum is of what readers see, however it is packed", async () => {
   const sample = (name: string, value: number, flags = 0) => ({
     name,
@@ -57,7 +108,7 @@ it("R26: a checksum is of what readers see, however it is packed", async () => {
     await using store = new MemoryStore();
     await store.open();
     await store.write(fragments);
-    return partitionChecksum(store, partitionOf(fragments[0]!));
+    return await partitionChecksum(store, partitionOf(fragments[0]!));
   };
   const both = await checksum(fragmentFromSamples(hostId, startMs, [sample("v", 1), sample("w", 2)]));
   const apart = await checksum(

@@ -38,6 +38,8 @@ const sweepPeriodMs = 60_000;
 /** How often missing copies are made whose owners are back, in milliseconds. */
 const sharePeriodMs = 5_000;
 const repairPeriodMs = 21_600_000;
+/** How often the store is asked for damage that it has found, in milliseconds. */
+const damagePeriodMs = 5_000;
 /** How long after its end a block counts as closed, and is compared with others'; milliseconds. */
 const repairClosedAfterMs = 600_000;
 /** Comparing reads all that is stored: it works for so long, and then rests for so long; milliseconds. */
@@ -59,6 +61,7 @@ export class CopyUpkeep {
   readonly #sweeping: Recurring = new Recurring((signal) => this.#sweep(signal), sweepPeriodMs);
   readonly #sharing: Recurring = new Recurring((signal) => this.#share(signal), sharePeriodMs);
   readonly #repairing: Recurring = new Recurring((signal) => this.#repairAll(signal), repairPeriodMs);
+  readonly #replacing: Recurring = new Recurring((signal) => this.#replaceDamaged(signal), damagePeriodMs);
 
   constructor(deps: CopyUpkeepDeps) {
     this.#deps = deps;
@@ -115,13 +118,14 @@ export class CopyUpkeep {
   async start(stopped: AbortSignal): Promise<void> {
     this.#sweeping.wake();
     this.#repairing.wake();
+    this.#replacing.wake();
     await this.#attempt("look for missing copies", stopped, () => this.#noteOpen());
     this.#sharing.wake();
   }
 
   /** Breaks off what is under way: stores and Raft have what is needed to continue. */
   async stop(): Promise<void> {
-    const recurring = [this.#handingOver, this.#sweeping, this.#sharing, this.#repairing];
+    const recurring = [this.#handingOver, this.#sweeping, this.#sharing, this.#repairing, this.#replacing];
     await Promise.all(recurring.map((each) => each.stop()));
   }
 
@@ -176,6 +180,16 @@ export class CopyUpkeep {
     await this.#attempt("compare with other brokers", signal, async () => {
       const result = await this.#repair.round(signal);
       if (result.differed > 0) this.#deps.logger.warn(result, "copied data that was missing here");
+    });
+  }
+
+  async #replaceDamaged(signal: AbortSignal): Promise<void> {
+    const { logger } = this.#deps;
+    await this.#attempt("repair damaged data", signal, async () => {
+      for await (const result of this.#repair.replaceDamaged(signal)) {
+        if (result.absent.length === 0) logger.info(result, "repaired damaged data from other brokers");
+        else logger.debug(result, "could not repair damaged data yet");
+      }
     });
   }
 
