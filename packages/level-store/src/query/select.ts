@@ -50,7 +50,28 @@ export async function* listSeries(deps: SelectDeps, selector: RangeSelector): As
 export async function* selectSeries(deps: SelectDeps, selector: SampleSelector): AsyncGenerator<HostRuns> {
   using view = pinView(deps, selector.range);
   const search = await searchIn(view, selector);
-  yield* runsOf(deps, search, selector);
+  const { startMs, endMs } = selector.range;
+  const losses = deps.losses.filter((loss) => touches(loss, startMs, endMs)).map(describeLoss);
+  let named = 0;
+  const takeMissing = (): string[] => {
+    const damage = named === search.missing.size ? [] : [...search.missing].slice(named);
+    named += damage.length;
+    for (const reason of damage) deps.noteUnreadable(reason);
+    return [...losses.splice(0), ...damage];
+  };
+  const hosts = search.hosts();
+  const reader = new SeriesReader(selector.range, search.missing, selector.signal);
+  let runs: SeriesRun[] = [];
+  for await (const { hostId, series, isLast } of reader.read(wantedOf(search, hosts))) {
+    for (const { series: one, timestampsMs, values } of series)
+      runs.push({ series: one, timestampsMs, values });
+    if (!isLast) continue;
+    yield { hostId, runs, missing: takeMissing() };
+    runs = [];
+  }
+  // A loss may be the reason why nothing was found, and only a host can carry it.
+  const missing = takeMissing();
+  if (missing.length > 0) yield { hostId: selector.hostIds?.[0] ?? "", runs: [], missing };
 }
 
 /** The segments and the durable part of the head at one moment. */
@@ -80,31 +101,6 @@ async function searchIn({ segments, generations }: View, selector: RangeSelector
   await search.addSegments(segments);
   for (const generation of generations) await search.addGeneration(generation);
   return search;
-}
-
-async function* runsOf(deps: SelectDeps, search: Search, selector: SampleSelector): AsyncGenerator<HostRuns> {
-  const { startMs, endMs } = selector.range;
-  const losses = deps.losses.filter((loss) => touches(loss, startMs, endMs)).map(describeLoss);
-  let named = 0;
-  const takeMissing = (): string[] => {
-    const damage = named === search.missing.size ? [] : [...search.missing].slice(named);
-    named += damage.length;
-    for (const reason of damage) deps.noteUnreadable(reason);
-    return [...losses.splice(0), ...damage];
-  };
-  const hosts = search.hosts();
-  const reader = new SeriesReader(selector.range, search.missing, selector.signal);
-  let runs: SeriesRun[] = [];
-  for await (const { hostId, series, isLast } of reader.read(wantedOf(search, hosts))) {
-    for (const { series: one, timestampsMs, values } of series)
-      runs.push({ series: one, timestampsMs, values });
-    if (!isLast) continue;
-    yield { hostId, runs, missing: takeMissing() };
-    runs = [];
-  }
-  // A loss may be the reason why nothing was found, and only a host can carry it.
-  const missing = takeMissing();
-  if (missing.length > 0) yield { hostId: selector.hostIds?.[0] ?? "", runs: [], missing };
 }
 
 function* wantedOf(search: Search, hosts: readonly FoundHost[]): Generator<WantedHost> {

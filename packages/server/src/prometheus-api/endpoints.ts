@@ -10,7 +10,7 @@ import {
   queryInstant,
   typeOf,
 } from "@mon/promql";
-import type { Matcher, MetricEntry } from "@mon/store";
+import type { HostSeries, Matcher, MetricEntry } from "@mon/store";
 import { ApiError } from "./api-error.ts";
 import { HostSeriesSource } from "./host-series-source.ts";
 import { queryKnownRange } from "./known-range.ts";
@@ -85,13 +85,13 @@ export const endpoints: Readonly<Record<Endpoint, (call: Call) => Promise<Answer
       throw new ApiError("bad_data", "no match[] parameter provided");
     const limit = call.parameters.limit();
     const found = new Map<string, string>();
-    for await (const { hostId, series } of eachHost(call)) {
+    await visitHosts(call, ({ hostId, series }) => {
       for (const one of series) {
         const labels = hostLabels(hostId, one);
         if (!found.has(labels.key)) found.set(labels.key, labels.toJsonText());
       }
-      if (found.size > limit) break;
-    }
+      return found.size <= limit;
+    });
     const texts = [...found.values()];
     return {
       data: `[${texts.slice(0, limit).join(",")}]`,
@@ -112,9 +112,11 @@ export const endpoints: Readonly<Record<Endpoint, (call: Call) => Promise<Answer
     const values = new Set<string>();
     if (label === "__name__") for await (const { name } of eachMetric(call)) values.add(name);
     else {
-      for await (const { hostId, series } of eachHost(call, label)) {
+      const visit = ({ hostId, series }: HostSeries): boolean => {
         for (const one of series) values.add(hostLabels(hostId, one).get(label));
-      }
+        return true;
+      };
+      await visitHosts(call, visit, label);
     }
     values.delete("");
     return listAnswer(values, call);
@@ -256,15 +258,20 @@ function selectorsOf({ parameters, signal }: Call) {
     .map((matchers) => ({ matchers, signal, ...(!isWhole && { range }) }));
 }
 
-/** The series chosen, host by host. @param label - only series that have it */
-async function* eachHost(call: Call, label?: string) {
+/**
+ * Visits the selected series, host by host.
+ *
+ * @param visit - returns whether to continue
+ * @param label - selects only series that have it
+ */
+async function visitHosts(call: Call, visit: (host: HostSeries) => boolean, label?: string): Promise<void> {
   const view = call.deps.source.view();
   const having =
     label === undefined || label === "instance" ? [] : [{ label, type: "!=" as const, value: "" }];
   let seriesInTurn = 0;
   for (const selector of selectorsOf(call)) {
     for await (const host of view.series({ ...selector, matchers: [...selector.matchers, ...having] })) {
-      yield host;
+      if (!visit(host)) return;
       seriesInTurn += host.series.length;
       if (seriesInTurn < seriesPerTurn) continue;
       seriesInTurn = 0;
