@@ -1,8 +1,10 @@
 import fc from "fast-check";
 import { expect, it } from "vitest";
+import { Catalogue } from "../src/catalogue/catalogue.ts";
 import { SeriesDictionary } from "../src/catalogue/series-dictionary.ts";
+import { SeriesFilter } from "../src/catalogue/series-filter.ts";
 import { SharedTexts } from "../src/catalogue/shared-texts.ts";
-import { decodeSamples, fragmentFromSamples, seriesKey } from "../src/index.ts";
+import { compileMatchers, decodeSamples, fragmentFromSamples, seriesKey } from "../src/index.ts";
 
 const label = fc.record({
   name: fc.constantFrom("cpu", "instance", "job"),
@@ -46,4 +48,11 @@ it("stores a text once, and takes no other text with its hash for it", () => {
   const places = [0, 12, 6].map((start) => texts.add(source, start, 5, 7));
   expect(places).toEqual([0, 0, 5]);
   expect(new SharedTexts().add(source, 6, 5, 7)).toBe(0);
+});
+
+it("gives the last values of each metric that a filter lists", () => {
+  const samples = ["a", "b", "c"].map((name) => ({ name, labels: { instance: "x" }, value: 1 }));
+  const { host } = new Catalogue().admitBySeries(fragmentFromSamples("h", 1, samples), false);
+  const filter = SeriesFilter.of(compileMatchers([{ label: "__name__", type: "=~", value: "c|d|a" }]));
+  expect(host.latest(filter).samples.map(({ name }) => name)).toEqual(["a", "c"]);
 });

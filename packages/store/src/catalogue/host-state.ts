@@ -123,12 +123,7 @@ export class HostState {
     }
     const { dictionary } = this;
     for (let from = 0; dictionary !== undefined && from < dictionary.size; from += seriesAtOnce) {
-      dictionary.visit(
-        this.#adding(newest, filter),
-        filter?.nameHash,
-        from,
-        Math.min(from + seriesAtOnce, dictionary.size),
-      );
+      this.#addDictionary(newest, dictionary, filter, from, Math.min(from + seriesAtOnce, dictionary.size));
       if (!pace.isOver(seriesAtOnce * sampleSteps)) continue;
       yield;
       if (hasChanged() || this.dictionary !== dictionary) return undefined;
@@ -153,17 +148,24 @@ export class HostState {
     const newest = new Map<number, LatestSample>();
     for (const sample of this.unlistedLatest.values()) this.#addUnlisted(newest, sample, filter);
     for (const seriesList of this.seriesLists) this.#addSeriesList(newest, seriesList, filter);
-    this.dictionary?.visit(this.#adding(newest, filter), filter?.nameHash);
+    if (this.dictionary !== undefined) this.#addDictionary(newest, this.dictionary, filter);
     return newest;
   }
 
-  #adding(newest: Map<number, LatestSample>, filter: SeriesFilter | undefined): LastValueVisitor {
-    return (number, timestampMs, high, low, flags) => {
+  #addDictionary(
+    newest: Map<number, LatestSample>,
+    dictionary: SeriesDictionary,
+    filter: SeriesFilter | undefined,
+    from?: number,
+    to?: number,
+  ): void {
+    const add: LastValueVisitor = (number, timestampMs, high, low, flags) => {
       if (filter?.passes(this.#table, number) === false) return;
       const known = newest.get(number);
       if (known !== undefined && !isNewer(timestampMs, high, low, flags, known)) return;
       newest.set(number, this.#sample(number, timestampMs, high, low, flags));
     };
+    for (const nameHash of filter?.nameHashes ?? [undefined]) dictionary.visit(add, nameHash, from, to);
   }
 
   #addUnlisted(

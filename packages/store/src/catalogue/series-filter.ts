@@ -6,11 +6,13 @@ import type { SeriesTable } from "./series-table.ts";
 
 /** Lists whose places are remembered; beyond it all are forgotten. */
 const listsMax = 256;
+/** A dictionary is searched once for each metric name, up to this many. */
+const namesMax = 16;
 
 /** The conditions on series that only compare texts. Others take too long for one turn. */
 export class SeriesFilter {
-  /** The hash of the required metric name; undefined when several names can match. */
-  readonly nameHash: number | undefined;
+  /** The hashes of the only metric names that can match; undefined when the conditions do not list a few. */
+  readonly nameHashes: readonly number[] | undefined;
   readonly #conditions: readonly Condition[];
   #table: SeriesTable | undefined;
   #generation = -1;
@@ -22,9 +24,10 @@ export class SeriesFilter {
   private constructor(conditions: readonly Condition[]) {
     this.#conditions = conditions;
     const names = conditions.find(
-      ({ label, literals, isNegated }) => label === "__name__" && literals?.size === 1 && !isNegated,
+      ({ label, literals, isNegated }) =>
+        label === "__name__" && literals !== undefined && literals.size <= namesMax && !isNegated,
     )?.literals;
-    this.nameHash = names && nameHashOf([...names][0]!);
+    this.nameHashes = names && Array.from(names, nameHashOf);
   }
 
   /** Undefined when there is no such condition. */
