@@ -56,7 +56,7 @@ import {
   storedChecksum,
 } from "./partitions/partition-export.ts";
 import { listPartitions } from "./partitions/partition-list.ts";
-import { listSeries, selectSeries } from "./query/select.ts";
+import { listSeries, type SelectDeps, selectSeries } from "./query/select.ts";
 import { type LevelStoreLogger, StoreDirectory } from "./store-directory.ts";
 import { ChunkMaker } from "./threads/chunk-maker.ts";
 import { verifyContents } from "./verification.ts";
@@ -256,7 +256,7 @@ export class LevelStore implements MetricStore {
       return;
     }
     try {
-      yield* listSeries(this.#readDeps(contents), { ...selector, range });
+      yield* listSeries(this.#searchDeps(contents, selector), { ...selector, range });
     } catch (error) {
       selector.signal?.throwIfAborted();
       throw this.#readFailure(error);
@@ -296,12 +296,23 @@ export class LevelStore implements MetricStore {
 
   #select(contents: Contents, selector: SampleSelector): AsyncGenerator<HostRuns> {
     const { catalogue, stored, merger } = contents;
-    const deps = this.#readDeps(contents);
-    if (!merger.hasChunks) return selectSeries(deps, selector);
+    if (!merger.hasChunks) return selectSeries(this.#searchDeps(contents, selector), selector);
     return selectWithChunks(
-      { ...deps, listSeries: (listed) => selectSeriesInTurns(catalogue, listed, nextTurn, stored) },
+      {
+        ...this.#readDeps(contents),
+        listSeries: (listed) => selectSeriesInTurns(catalogue, listed, nextTurn, stored),
+      },
       selector,
     );
+  }
+
+  /** A search indexes all series of the head. Rules often ask for a metric that no host has, and that needs no index. */
+  #searchDeps(contents: Contents, { matchers = [] }: SeriesSelector): SelectDeps {
+    const isAbsent = matchers.some(
+      ({ label, type, value }) =>
+        label === "__name__" && type === "=" && !contents.catalogue.hasMetric(value),
+    );
+    return { ...this.#readDeps(contents), ...(isAbsent && { head: { generations: [] } }) };
   }
 
   #readDeps(contents: Contents): ReadDeps {

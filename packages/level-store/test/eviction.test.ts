@@ -142,3 +142,11 @@ it("leaves hosts that were silent for long out of a list of recent ones", async 
   const listed = await store.hosts({ limit: 3, seenSinceMs: t0 + 20 });
   expect(listed.map(({ hostId }) => hostId)).toEqual(["host-20", "host-21", "host-22"]);
 });
+
+it("selects a metric from the head although only an evicted host has it", async () => {
+  const store = await openStore(await temporaryDirectory(), { options: { hostBytesMax: 40_000 } });
+  for (let i = 10; i < 60; i++) await store.write([report(`host-${i}`, t0 + i, { [`of_${i}`]: 1 })]);
+  const matchers = [{ label: "__name__", type: "=", value: "of_10" }] as const;
+  const found = await collect(store.select({ matchers, range: { startMs: t0, endMs: t0 + hourMs } }));
+  expect(found.map(({ hostId }) => hostId)).toEqual(["host-10"]);
+});

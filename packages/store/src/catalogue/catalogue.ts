@@ -183,6 +183,11 @@ export class Catalogue {
     return this.#hosts.get(hostId);
   }
 
+  /** Whether any host, in memory or not, has a series of a metric. */
+  hasMetric(name: string): boolean {
+    return this.table.index.name(name) !== undefined || this.evicted.metrics.has(name);
+  }
+
   /** Hosts by id, each looked up when it is asked for; undefined for those that are not known. */
   *hostsOf(hostIds: Iterable<string>): Generator<HostState | undefined, void, void> {
     for (const hostId of hostIds) yield this.#hosts.get(hostId);

@@ -62,6 +62,10 @@ export class MetricTally {
     if (metric.variants.size === 0) this.#metrics.delete(series.name);
   }
 
+  has(name: string): boolean {
+    return this.#metrics.has(name);
+  }
+
   clear(): void {
     this.#metrics.clear();
     this.#numbered.clear();
