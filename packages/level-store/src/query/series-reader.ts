@@ -40,7 +40,7 @@ export class SeriesReader {
   readonly #range: TimeRange;
   readonly #missing: Set<string>;
   readonly #signal: AbortSignal | undefined;
-  readonly #joiner = new PageJoiner(slabAllocator());
+  readonly #joiner = new PageJoiner(slabAllocator(), slabAllocator());
   /** The timestamps that were cut to the range last, so that series go on sharing them. */
   #cut = {
     whole: new Float64Array(0) as Float64Array,

@@ -6,20 +6,27 @@ export interface JoinedSamples extends Samples {
   readonly conflicts: number;
 }
 
+type Allocator = (length: number) => Float64Array;
+
 /** The largest slab, in samples. From 256 KiB on, glibc maps new pages for each allocation, and their faults cost more than decoding. */
 const slabSamplesMax = 16_000;
 
 /** Decodes the parts of a series into one run. Consecutive series with the same time sets share one array of timestamps. */
 export class PageJoiner {
-  readonly #allocate: (length: number) => Float64Array;
+  readonly #allocate: Allocator;
+  readonly #allocateTimestamps: Allocator;
   #lastSets: readonly TimeSet[] = [];
   #lastTails: readonly Float64Array[] = [];
   /** The timestamps of those parts, or undefined when the parts overlap. */
   #lastTimestampsMs: Float64Array | undefined;
 
-  /** @param allocate - provides the memory for the values of a series */
-  constructor(allocate: (length: number) => Float64Array) {
+  /**
+   * @param allocate - provides the memory for the values of a series
+   * @param allocateTimestamps - must not reuse memory, because later series share it
+   */
+  constructor(allocate: Allocator, allocateTimestamps: Allocator = (length) => new Float64Array(length)) {
     this.#allocate = allocate;
+    this.#allocateTimestamps = allocateTimestamps;
   }
 
   /**
@@ -54,7 +61,7 @@ export class PageJoiner {
     let length = 0;
     for (const { count } of this.#lastSets) length += count;
     for (const tail of this.#lastTails) length += tail.length;
-    const all = new Float64Array(length);
+    const all = this.#allocateTimestamps(length);
     let isAscending = true;
     let at = 0;
     for (const set of this.#lastSets) {
@@ -80,7 +87,7 @@ export class PageJoiner {
 }
 
 /** Returns an allocator that cuts arrays from slabs. An array for each series would cost more than decoding a short one. */
-export function slabAllocator(): (length: number) => Float64Array {
+export function slabAllocator(): Allocator {
   let slab = new Float64Array(0);
   let used = 0;
   return (length) => {

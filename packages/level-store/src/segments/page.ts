@@ -59,6 +59,11 @@ export class TimeSet {
     return new TimeSet(blockStartMs, count, { memory, start, end: reader.position });
   }
 
+  static skip(reader: ByteReader): void {
+    reader.varint();
+    reader.skip(reader.varint());
+  }
+
   write(out: ByteWriter): void {
     out.varint(this.count);
     putEncoded(out, this.encoded);

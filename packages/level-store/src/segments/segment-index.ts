@@ -94,10 +94,15 @@ export function readTimes(
   const blocks: (BlockTimes | undefined)[] = [];
   for (let hour = 0; hours >>> hour !== 0; hour++) {
     const blockStartMs = host.firstBlockMs + hour * blockMs;
-    const sets: TimeSet[] = [];
     const count = (host.hours >>> hour) & 1 ? reader.count() : 0;
+    if (((hours >>> hour) & 1) === 0) {
+      for (let i = 0; i < count; i++) TimeSet.skip(reader);
+      blocks.push(undefined);
+      continue;
+    }
+    const sets: TimeSet[] = [];
     for (let i = 0; i < count; i++) sets.push(TimeSet.read(reader, memory, blockStartMs));
-    blocks.push((hours >>> hour) & 1 ? { blockStartMs, sets } : undefined);
+    blocks.push({ blockStartMs, sets });
   }
   return blocks;
 }
