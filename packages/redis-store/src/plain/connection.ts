@@ -1,7 +1,7 @@
 import { Cluster, type Redis } from "ioredis";
 import type { ResolvedServersOptions } from "../options.ts";
-import { infoFrom, isReplica, replicaProblem } from "../servers/inspection.ts";
-import { faultOf } from "../servers/reply-faults.ts";
+import { demotedReason, infoFrom, isReplica, replicaProblem } from "../servers/inspection.ts";
+import { faultOf, redirectionOf } from "../servers/reply-faults.ts";
 import type { Command, PrimarySlots } from "../servers/server-commands.ts";
 import { ServerError, type ServerFault } from "../servers/server-error.ts";
 import { nameOf } from "../servers/server-links.ts";
@@ -46,8 +46,8 @@ export class Connection {
   readonly #onChanged: () => void;
   readonly #client: Redis | Cluster;
   #nodes: readonly Node[] = [];
-  /** Increases whenever a socket closes. */
-  #generation = 0;
+  /** The client reconnects only between a successful `open` and `close`. */
+  #isOpen = false;
   /** Attempts to connect that have failed in a row. */
   #failures = 0;
   /** The reason for which the socket is about to close. */
@@ -58,7 +58,7 @@ export class Connection {
     this.#options = options;
     this.#purpose = purpose;
     this.#onChanged = onChanged;
-    this.#client = createClient(options, () => this.#nextRetryDelayMs());
+    this.#client = createClient(options, () => (this.#isOpen ? this.#nextRetryDelayMs() : null));
     this.#client.on("error", (error: unknown) => {
       this.#lastError = reasonOf(error);
     });
@@ -73,12 +73,14 @@ export class Connection {
     } catch (error) {
       throw unavailable("disconnected", `cannot connect to redis: ${this.#lastError ?? reasonOf(error)}`);
     }
+    this.#isOpen = true;
     if (client instanceof Cluster) return;
     this.#setPrimary(client);
     this.#watchServer(client);
   }
 
   close(): void {
+    this.#isOpen = false;
     this.#client.disconnect();
   }
 
@@ -130,43 +132,65 @@ export class Connection {
     }
   }
 
+  /** @param hops - how often these commands have been redirected */
   async #execute(
     redis: Redis,
     commands: readonly Command[],
     options: PipelineOptions,
+    hops = 0,
   ): Promise<PipelineResult> {
     const { copies = 1, isBinary = false } = options;
-    const call = isBinary ? "callBuffer" : "call";
-    const generation = this.#generation;
     const pipeline = redis.pipeline();
-    for (const [name, ...args] of commands) pipeline[call](name, args);
+    for (const [name, ...args] of commands) {
+      if (hops > 0) pipeline.asking();
+      pipeline[isBinary ? "callBuffer" : "call"](name, args);
+    }
+    // WAIT counts the replicas that have the writes of its own connection (R10).
     if (copies > 1) pipeline.wait(copies - 1, this.#options.waitTimeoutMs);
     const results = (await pipeline.exec())!;
-    const failure = results.find(([error]) => error !== null && !isRedirection(error));
-    if (failure !== undefined) throw failure[0];
-    // The cluster client follows a command to the server that its key has moved to.
-    const replies = await Promise.all(
-      commands.map(([name, ...args], i) =>
-        results[i]![0] === null ? results[i]![1] : this.#client[call](name, args),
-      ),
+    const [failure] = results.find(([error]) => error !== null && !isRedirection(error)) ?? [];
+    if (failure !== undefined) throw failure;
+    const confirmed = copies > 1 ? 1 + Number(results.pop()![1]) : 1;
+    if (confirmed < copies) throw new TooFewCopies(`${confirmed} of ${copies} copies were confirmed in time`);
+    const own = hops > 0 ? results.filter((_, i) => i % 2 === 1) : results;
+    const [redirection] = own.findLast(([error]) => error !== null) ?? [];
+    if (!redirection) return { replies: own.map(([, reply]) => reply), copies: confirmed };
+    const rest = await this.#follow(
+      redis,
+      redirection,
+      commands.filter((_, i) => own[i]![0] !== null),
+      options,
+      hops + 1,
     );
-    if (copies === 1) return { replies, copies };
-    const wasRedirected = results.some(([error]) => error !== null);
-    const replicas = wasRedirected
-      ? await this.#waitOnAllPrimaries(copies, generation)
-      : Number(results.at(-1)![1]);
-    if (replicas + 1 < copies)
-      throw new TooFewCopies(`${replicas + 1} of ${copies} copies were confirmed in time`);
-    return { replies, copies: replicas + 1 };
+    let next = 0;
+    const replies = own.map(([error, reply]) => (error === null ? reply : rest.replies[next++]));
+    return { replies, copies: Math.min(confirmed, rest.copies) };
   }
 
-  /** ioredis does not say where it has sent a redirected command, so all primaries must confirm, on unchanged sockets (R10). */
-  async #waitOnAllPrimaries(copies: number, generation: number): Promise<number> {
-    const primaries = this.#client instanceof Cluster ? this.#client.nodes("master") : [];
-    const counts = await Promise.all(
-      primaries.map((redis) => redis.wait(copies - 1, this.#options.waitTimeoutMs)),
-    );
-    return generation === this.#generation && counts.length > 0 ? Math.min(...counts) : 0;
+  /**
+   * Sends commands to the server that MOVED or ASK names. While a slot moves, its keys are on two servers; ioredis does not
+   * redirect a pipeline of which some commands have succeeded.
+   */
+  async #follow(
+    from: Redis,
+    redirection: Error,
+    commands: readonly Command[],
+    options: PipelineOptions,
+    hops: number,
+  ): Promise<PipelineResult> {
+    const client = this.#client;
+    const to = redirectionOf(new ReplyError(redirection.message), from.options.host ?? "");
+    if (!(client instanceof Cluster) || to === undefined || hops > this.#options.redirectionsMax)
+      throw redirection;
+    if (redirection.message.startsWith("MOVED")) client.refreshSlotsCache();
+    const known = nodeAt(client, to);
+    // The cluster client does not know a server that is importing its first slot.
+    const target = known ?? from.duplicate({ host: to.host, port: to.port }).on("error", () => {});
+    try {
+      return await this.#execute(target, commands, options, hops);
+    } finally {
+      if (known === undefined) target.disconnect();
+    }
   }
 
   #failed({ primary, use }: Node, error: unknown): ServerError {
@@ -177,7 +201,7 @@ export class Connection {
       if (known?.isStale ?? !isReply) client.refreshSlotsCache();
     } else if (known?.fault === "read-only" && use.failure === undefined) {
       // The address may lead to the new primary by now.
-      this.#reconnect(client, "it has become a replica");
+      this.#reconnect(client, demotedReason);
     }
     if (error instanceof TooFewCopies)
       return unavailable("too-few-copies", `redis at ${primary.name}: ${error.message}`);
@@ -197,18 +221,23 @@ export class Connection {
     const client = this.#client;
     if (!(client instanceof Cluster)) return use.failure === undefined ? client : undefined;
     // The cluster client drops a node that has failed, and adds it again when it next reads the slots.
-    return client
-      .nodes()
-      .find(({ options }) => options.host === address.host && options.port === address.port);
+    return nodeAt(client, address);
   }
 
   #watchServer(redis: Redis): void {
     redis.on("close", () => this.#closed(this.#nodes[0], this.#lastError));
+    // ioredis stops reconnecting when sentinels announce a new primary while it is asking them.
+    redis.on("end", () => {
+      setTimeout(() => {
+        // A failure is reported as an event too.
+        if (this.#isOpen) redis.connect().catch(() => {});
+      }, this.#nextRetryDelayMs()).unref();
+    });
     redis.on("ready", async () => {
-      const generation = this.#generation;
+      const { stream } = redis;
       // If the socket has failed, there is another event for that. Any other failure shows in the next command.
       const info = infoFrom(await redis.info("replication").catch(() => ""));
-      if (generation !== this.#generation) return;
+      if (stream.destroyed) return;
       if (this.#purpose === "write" && isReplica(info)) this.#reconnect(redis, replicaProblem(info));
       else this.#setPrimary(redis);
     });
@@ -226,14 +255,14 @@ export class Connection {
       endpoint.deployment === "standalone"
         ? endpoint.address
         : { host: stream.remoteAddress ?? "", port: stream.remotePort ?? 0 };
-    this.#nodes = [this.#nodeAt(address, [[0, slotCount - 1]])];
+    this.#nodes = [this.#nodeFor(address, [[0, slotCount - 1]])];
     this.#opened(this.#nodes[0]);
   }
 
   #watchCluster(cluster: Cluster): void {
     cluster.on("refresh", () => {
       const before = JSON.stringify(this.primaries());
-      this.#nodes = [...slotRangesOf(cluster)].map(([key, slots]) => this.#nodeAt(addressOf(key), slots));
+      this.#nodes = [...slotRangesOf(cluster)].map(([key, slots]) => this.#nodeFor(addressOf(key), slots));
       if (JSON.stringify(this.primaries()) !== before) this.#onChanged();
     });
     cluster.on("+node", (redis: Redis) => {
@@ -249,7 +278,7 @@ export class Connection {
   }
 
   /** Returns the node of a primary, with the counters that it had before. */
-  #nodeAt(address: ServerAddress, slots: PrimarySlots["slots"]): Node {
+  #nodeFor(address: ServerAddress, slots: PrimarySlots["slots"]): Node {
     const name = nameOf(address);
     const known = this.#nodes.find(({ primary }) => primary.name === name);
     return {
@@ -268,7 +297,6 @@ export class Connection {
   }
 
   #closed(node: Node | undefined, reason: string = closedReason): void {
-    this.#generation++;
     if (node === undefined) return;
     node.use.failure = reason;
     node.use.broken++;
@@ -294,6 +322,10 @@ function unavailable(fault: ServerFault, message: string, retryDelayMs = 250): S
     isInDoubt: true,
     retryDelayMs,
   });
+}
+
+function nodeAt(cluster: Cluster, { host, port }: ServerAddress): Redis | undefined {
+  return cluster.nodes().find(({ options }) => options.host === host && options.port === port);
 }
 
 function isRedirection({ message }: Error): boolean {

@@ -12,9 +12,12 @@ const slotsRefreshIntervalMs = 2_000;
  * Creates the ioredis client for a deployment; it is not connected yet. The client never sends a command again on a new
  * connection, because WAIT would then count replicas for writes that this connection has not made (R10).
  *
- * @param retryDelayMs - returns the wait before the next attempt to connect
+ * @param retryDelayMs - returns the wait before the next attempt to connect, or null to give up
  */
-export function createClient(options: ResolvedServersOptions, retryDelayMs: () => number): Redis | Cluster {
+export function createClient(
+  options: ResolvedServersOptions,
+  retryDelayMs: () => number | null,
+): Redis | Cluster {
   const { endpoint, username, password, sentinelUsername, sentinelPassword, tls } = options;
   const common = {
     ...((username ?? password) !== undefined && {
@@ -57,8 +60,7 @@ export function createClient(options: ResolvedServersOptions, retryDelayMs: () =
         }),
         ...(tls && { sentinelTLS: tls, enableTLSForSentinelMode: true }),
         sentinelCommandTimeout: sentinelTimeoutMs,
-        // Without this, ioredis keeps trying the sentinels after it has been disconnected.
-        sentinelRetryStrategy: () => null,
+        sentinelRetryStrategy: retryDelayMs,
         sentinelReconnectStrategy: () => options.reconnectDelayMsMax,
         updateSentinels: false,
         failoverDetector: true,
@@ -74,9 +76,6 @@ export function createClient(options: ResolvedServersOptions, retryDelayMs: () =
           enableReadyCheck: false,
           clusterRetryStrategy: retryDelayMs,
           slotsRefreshInterval: slotsRefreshIntervalMs,
-          maxRedirections: options.redirectionsMax,
-          retryDelayOnFailover: 0,
-          retryDelayOnClusterDown: 0,
           // Certificates are checked against host names, so these must not be replaced by their addresses.
           dnsLookup: (hostname, callback) => callback(null, hostname),
         },

@@ -36,20 +36,25 @@ export function lastValueCommands(
   return commands;
 }
 
-/** Decodes the reply to HGETALL, in order of series key. */
+/** Decodes the reply to HGETALL, in order of series key. Malformed fields are left out; the cleaner removes them. */
 export function lastValuesFrom(reply: unknown): LatestSample[] {
   return pairsOf(reply)
-    .map(([field, entry]) => lastValueFrom(field, entry))
+    .flatMap(([field, entry]) => lastValueFrom(field, entry) ?? [])
     .map((sample) => ({ sample, key: seriesKey(sample) }))
     .sort((a, b) => (a.key < b.key ? -1 : 1))
     .map(({ sample }) => sample);
 }
 
-export function lastValueFrom(field: string, entry: string): LatestSample {
-  const { name, labels }: SampleJson = JSON.parse(field);
-  const [timestampMs, kind, ...values]: Entry = JSON.parse(entry);
-  const winner = values
-    .map(([value, flags]) => sampleFromJson({ name, labels, value, kind, flags }))
-    .reduce((a, b) => (compareSamples(a, b) >= 0 ? a : b));
-  return { ...winner, timestampMs };
+/** Returns undefined for a malformed field, which only another program can have written. */
+export function lastValueFrom(field: string, entry: string): LatestSample | undefined {
+  try {
+    const { name, labels }: SampleJson = JSON.parse(field);
+    const [timestampMs, kind, ...values]: Entry = JSON.parse(entry);
+    const winner = values
+      .map(([value, flags]) => sampleFromJson({ name, labels, value, kind, flags }))
+      .reduce((a, b) => (compareSamples(a, b) >= 0 ? a : b));
+    return { ...winner, timestampMs };
+  } catch {
+    return undefined;
+  }
 }

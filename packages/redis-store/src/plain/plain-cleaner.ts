@@ -121,7 +121,7 @@ export class PlainCleaner {
     const key = this.#context.keys.latest(hostId);
     await this.#scan(hostId, ["HSCAN", key], async (page) => {
       const ended = pairsOf(page).filter(
-        ([field, entry]) => lastValueFrom(field, entry).timestampMs < beforeMs,
+        ([field, entry]) => (lastValueFrom(field, entry)?.timestampMs ?? Number.NEGATIVE_INFINITY) < beforeMs,
       );
       this.#counts.seriesRemoved += await this.#change(
         hostId,

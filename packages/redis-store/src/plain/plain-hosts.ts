@@ -6,11 +6,9 @@ import {
   type HostsRequest,
   type LatestSample,
   type SeriesSelector,
-  StoreError,
 } from "@mon/store";
 import { isHostId } from "../keys/key-space.ts";
 import { pairsOf } from "../servers/server-commands.ts";
-import { reasonOf } from "../wire/reason.ts";
 import type { PlainContext } from "./context.ts";
 import { expiryOf } from "./expiry.ts";
 import { lastValuesFrom } from "./last-values.ts";
@@ -57,12 +55,7 @@ export async function readLastValues(
   hostId: string,
 ): Promise<LatestSample[]> {
   const [reply] = await servers.read(hostId, [["HGETALL", keys.latest(hostId)]]);
-  try {
-    return lastValuesFrom(reply);
-  } catch (cause) {
-    const message = `${keys.latest(hostId)} is malformed (${reasonOf(cause)}): delete it, and new reports fill it again`;
-    throw new StoreError("STORE_CORRUPT", message, { cause });
-  }
+  return lastValuesFrom(reply);
 }
 
 /** Returns undefined for a host without series. */

@@ -76,6 +76,9 @@ export function assertPrimary(address: ServerAddress, info: Info): void {
   if (isReplica(info)) throw mismatch(address, replicaProblem(info));
 }
 
+/** Why a connection is closed when its server responds with READONLY. */
+export const demotedReason = "it has become a replica: name the new primary, or promote this server again";
+
 /** Says that a server is a replica, and what to do about it. */
 export function replicaProblem(info: Info): string {
   return `it is a replica of ${info.get("master_host")}:${info.get("master_port")}: name the primary`;
