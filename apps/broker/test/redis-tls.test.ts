@@ -59,10 +59,13 @@ afterAll(async () => {
   await temp[Symbol.asyncDispose]();
 });
 
-function brokerOn(others: Readonly<Record<string, string>> = {}): Promise<BrokerProcess> {
+async function brokerOn(others: Readonly<Record<string, string>> = {}): Promise<BrokerProcess> {
   const redis = Object.entries({ ...settings, ...others });
   const args = redis.flatMap(([name, value]) => ["--set", `store.redis.${name}=${value}`]);
-  return BrokerProcess.start({ args: ["--set", "store.kind=redis", ...args] });
+  const broker = await BrokerProcess.start({ args: ["--set", "store.kind=redis", ...args] });
+  // On a busy machine the broker serves before its first attempt to open the store has ended.
+  await expect.poll(() => readiness(broker), { timeout: 60_000 }).not.toContain("not open yet");
+  return broker;
 }
 
 async function readiness(broker: BrokerProcess): Promise<string> {
@@ -87,6 +90,19 @@ describe("a broker on a Redis with TLS and users", { timeout }, () => {
     const stranger = await file("stranger.pem", new TestAuthority("another authority").certificate);
     await using broker = await brokerOn({ "tls.caFile": stranger });
     expect(await readiness(broker)).toMatch(/certificate/);
+  });
+
+  it("connects in the same way with the plain layout", async () => {
+    await using broker = await brokerOn({ layout: "plain", prefix: "monitor:plain" });
+    const reports = [reportOf("web-1", Date.now(), [{ name: "v", value: 42 }])];
+    expect((await broker.monitor.push({ reports })).outcome).toMatchObject({ reportsStored: 1 });
+  });
+
+  it("names TLS as the cause when only the server uses it", async () => {
+    const url = `store.redis.url=redis://127.0.0.1:${server.port}`;
+    await using broker = await BrokerProcess.start({ args: ["--set", "store.kind=redis", "--set", url] });
+    await broker.logged("could not open the store yet");
+    expect(await readiness(broker)).toContain("the server requires TLS: use rediss://");
   });
 
   it("ends with 73 when its user is refused", async () => {

@@ -5,6 +5,7 @@ import { reasonOf } from "../wire/reason.ts";
 import { tlsOptionsTo } from "../wire/tls-options.ts";
 import { ServerError, type ServerErrorFacts } from "./server-error.ts";
 import { nameOf } from "./server-links.ts";
+import { tlsMismatchOf } from "./tls-mismatch.ts";
 
 /** What to log in to: servers with data, or sentinels, which have their own users. */
 export type Login = "server" | "sentinel";
@@ -49,7 +50,12 @@ export async function ask<T>(
     return await task(redis);
   } catch (error) {
     if (error instanceof ServerError) throw error;
-    throw errorFrom(address, failure ?? error);
+    const cause = failure ?? error;
+    const isWanted = connection.signal?.aborted !== true;
+    const mismatch = isWanted
+      ? await tlsMismatchOf(address, connection.tls !== undefined, reasonOf(cause))
+      : undefined;
+    throw errorFrom(address, mismatch ?? reasonOf(cause), cause);
   } finally {
     connection.signal?.removeEventListener("abort", hangUp);
     hangUp();
@@ -112,6 +118,8 @@ function redisOptions(
     // Sentinels know CLIENT SETNAME as well.
     connectionName: `${name}-administration`,
     protocol: 2,
+    // CLIENT SETINFO would need a permission of its own.
+    disableClientInfo: true,
     lazyConnect: true,
     enableReadyCheck: false,
     enableOfflineQueue: false,
@@ -127,8 +135,7 @@ function redisOptions(
 
 const refusals = /^(?:NOAUTH|NOPERM|WRONGPASS|ERR .*(?:AUTH|password))/i;
 
-function errorFrom(address: ServerAddress, cause: unknown): ServerError {
-  const message = reasonOf(cause);
+function errorFrom(address: ServerAddress, message: string, cause: unknown): ServerError {
   const isRefused = refusals.test(message);
   const facts: ServerErrorFacts = {
     fault: isRefused ? "not-permitted" : "disconnected",

@@ -69,8 +69,8 @@ export class Lane {
   }
 
   /** Cuts the link, if there is one, and opens another. */
-  renew(): void {
-    this.#link?.close();
+  renew(reason: string): void {
+    this.#link?.close(reason);
   }
 
   /** Gives the present link another number: what was remembered of it counts no more. */

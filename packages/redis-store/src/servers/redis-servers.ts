@@ -7,7 +7,7 @@ import { ask, type Connection } from "./administration.ts";
 import { commonClockSkew } from "./clock-skew.ts";
 import { Dispatcher } from "./dispatcher.ts";
 import type { ServerFacts } from "./facts.ts";
-import { factsOf } from "./inspection.ts";
+import { demotedReason, factsOf, infoFrom, isReplica, replicaProblem } from "./inspection.ts";
 import { ReplicaReader } from "./replica-reader.ts";
 import type { Script } from "./script.ts";
 import { ServerError } from "./server-error.ts";
@@ -112,8 +112,8 @@ class RedisServers implements Servers {
       onDemoted: ({ name }: ServerLinks) => {
         // An operator who moves a name from one server to another leaves connections to the old one open.
         if (this.deployment !== "standalone") return;
-        this.#writeLinks.get(name)?.renew();
-        this.#readLinks.get(name)?.renew();
+        this.#writeLinks.get(name)?.renew(demotedReason);
+        this.#readLinks.get(name)?.renew(demotedReason);
       },
       loadScripts: (server: ServerLinks, lane: Parameters<ServerLinks["exchange"]>[0]) =>
         this.#loadScripts(server, lane),
@@ -310,7 +310,7 @@ class RedisServers implements Servers {
     all: Map<string, ServerLinks>,
     address: ServerAddress,
     purpose: "write" | "read",
-    isReplica = false,
+    isForReplica = false,
   ): ServerLinks {
     const name = nameOf(address);
     const known = all.get(name);
@@ -322,11 +322,12 @@ class RedisServers implements Servers {
         ...options,
         purpose,
         connections: options.connectionsPerNode,
-        link: this.#linkOptions(isReplica && this.deployment === "cluster"),
+        link: this.#linkOptions(isForReplica && this.deployment === "cluster"),
       },
       {
         prepare: async (link) => {
-          if (!isReplica) await this.#prepare(link);
+          if (!isForReplica) await this.#prepare(link);
+          if (purpose === "write" && this.deployment === "standalone") await closeIfReplica(link);
         },
         nextIncarnation: () => ++this.#incarnations,
         random: this.#random,
@@ -412,6 +413,13 @@ class RedisServers implements Servers {
       if (onAbort !== undefined) signal.removeEventListener("abort", onAbort);
     }
   }
+}
+
+/** A link to a replica counts as a failed attempt, so that the lane backs off until the server is a primary again. */
+async function closeIfReplica(link: Link): Promise<void> {
+  const [reply] = await link.send(new CommandWriter().begin(2).text("INFO").text("replication").take(), 1);
+  const info = infoFrom(reply instanceof Uint8Array ? Buffer.from(reply).toString() : "");
+  if (isReplica(info)) link.close(replicaProblem(info));
 }
 
 function closeOthers(all: Map<string, ServerLinks>, names: ReadonlySet<string>): void {

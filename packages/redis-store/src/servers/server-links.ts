@@ -142,8 +142,8 @@ export class ServerLinks {
   }
 
   /** Cuts the links and opens others: the server's name may lead elsewhere by now. */
-  renew(): void {
-    for (const lane of this.#lanes) lane.renew();
+  renew(reason: string): void {
+    for (const lane of this.#lanes) lane.renew(reason);
   }
 
   /** Gives the links other numbers: what was remembered of them counts no more. */

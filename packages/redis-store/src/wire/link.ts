@@ -174,8 +174,8 @@ export class Link {
   }
 
   /** Hangs up. What is not answered is in doubt. Idempotent. */
-  close(): void {
-    this.#cut("LINK_CLOSED", "it was closed on this side");
+  close(reason = "it was closed on this side"): void {
+    this.#cut("LINK_CLOSED", reason);
   }
 
   async #logIn(): Promise<void> {
