@@ -1,13 +1,15 @@
+import type { RedisLayout } from "@mon/redis-store";
 import { afterAll, expect, it } from "vitest";
 import { failureOf, type RoundResult, runRound } from "../chaos/redis/round.ts";
-import { type ScenarioName, scenarioNames, scenarios } from "../chaos/redis/scenario.ts";
+import { type ScenarioName, scenarios, scenariosOf } from "../chaos/redis/scenario.ts";
 import type { Plant } from "../chaos/redis/workload.ts";
 import { type DeploymentKind, type RedisDeployment, startDeployment } from "../redis/deployment.ts";
 
 const isFull = process.env.MON_TEST === "full";
-/** One for each kind of deployment; `npm run chaos -- redis` has them all, again and again. */
-const befalling: readonly ScenarioName[] =
-  process.env.MON_TEST === "full" ? scenarioNames : ["sentinel-kill", "cluster-kill", "memory"];
+/** Each scenario once; `npm run chaos -- redis` repeats them. */
+const rounds = (["packed", "plain"] as const).flatMap((layout) =>
+  scenariosOf(layout).map((scenario) => [scenario, layout] as const),
+);
 const deployments = new Map<DeploymentKind, Promise<RedisDeployment>>();
 
 afterAll(async () => {
@@ -22,19 +24,23 @@ function deploymentOf(kind: DeploymentKind): Promise<RedisDeployment> {
 
 async function round(
   scenario: ScenarioName,
-  { seed, plant }: { readonly seed: number; readonly plant?: Plant },
+  {
+    seed,
+    plant,
+    layout = "packed",
+  }: { readonly seed: number; readonly layout?: RedisLayout; readonly plant?: Plant },
 ): Promise<{ result: RoundResult; said: string }> {
   const said: string[] = [];
   const deployment = await deploymentOf(scenarios[scenario].kind);
   const log = (line: string): void => void said.push(line);
-  const result = await runRound(deployment, { scenario, seed, calmMs: 300, plant, log });
+  const result = await runRound(deployment, { scenario, layout, seed, calmMs: 300, plant, log });
   return { result, said: said.join("\n") };
 }
 
-it.runIf(isFull).each(befalling)(
-  "%s: nothing that was acknowledged is lost or doubled (P3)",
-  async (scenario) => {
-    const { result, said } = await round(scenario, { seed: Number(process.env.SEED ?? 1) });
+it.runIf(isFull).each(rounds)(
+  "%s, %s layout: nothing that was acknowledged is lost or doubled (P3)",
+  async (scenario, layout) => {
+    const { result, said } = await round(scenario, { layout, seed: Number(process.env.SEED ?? 1) });
     expect(failureOf(result), said).toBeUndefined();
     expect(result.verified).toBeGreaterThan(1_000);
     expect(result.reads).toBeGreaterThan(0);

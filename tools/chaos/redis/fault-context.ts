@@ -1,4 +1,4 @@
-import type { RedisStore } from "@mon/redis-store";
+import type { PlainRedisStore, RedisLayout, RedisStore } from "@mon/redis-store";
 import { Redis } from "ioredis";
 import type { RedisDeployment } from "../../redis/deployment.ts";
 import type { RedisServer } from "../../redis/redis-server.ts";
@@ -9,8 +9,9 @@ import { until } from "./until.ts";
 import type { Workload } from "./workload.ts";
 
 /** What a fault has to do with. */
-export interface FaultContext<Store extends ReportedStore = RedisStore> {
+export interface FaultContext<Store extends ReportedStore = RedisStore | PlainRedisStore> {
   readonly deployment: RedisDeployment;
+  readonly layout: RedisLayout;
   /** What all keys of the round begin with. */
   readonly prefix: string;
   readonly store: Store;

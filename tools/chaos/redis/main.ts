@@ -8,7 +8,7 @@ import { reasonsOf } from "../recorded-runs.ts";
 import { Deployments } from "./deployments.ts";
 import { failureOf, isValid, type RoundResult, runRound } from "./round.ts";
 import { appendRedisRun } from "./run-record.ts";
-import { scenarioNames, scenarios } from "./scenario.ts";
+import { scenarioNames, scenarios, scenariosOf } from "./scenario.ts";
 import { type Plant, plants } from "./workload.ts";
 
 const help = `Kills, pauses, empties, fills and reshards real servers below @mon/redis-store, and kills what packs or moves a store.
@@ -17,6 +17,7 @@ const help = `Kills, pauses, empties, fills and reshards real servers below @mon
 
   --rounds N   of each scenario (default 1)
   --only X     scenarios whose names contain X: ${scenarioNames.join(", ")}
+  --layout L   packed or plain (default packed)
   --seed S     of the first round of each; the next has S + 1 (default: from the clock)
   --calm N     milliseconds of load before a fault and after it (default 1500)
   --plant P    ${plants.join(" or ")}: a mistake on purpose; then a round that finds nothing fails
@@ -39,6 +40,7 @@ export async function runRedisChaos(args: readonly string[]): Promise<number> {
     options: {
       rounds: { type: "string", default: "1" },
       only: { type: "string", default: "" },
+      layout: { type: "string", default: "packed" },
       seed: { type: "string" },
       calm: { type: "string", default: "1500" },
       plant: { type: "string" },
@@ -57,9 +59,14 @@ export async function runRedisChaos(args: readonly string[]): Promise<number> {
   const plant = plants.find((each): each is Plant => each === values.plant);
   if (values.plant !== undefined && plant === undefined)
     throw new SetupError(`expected --plant ${plants.join(" or ")}, got ${values.plant}`);
-  const names = scenarioNames.filter((name) => name.includes(values.only));
+  const { layout } = values;
+  if (layout !== "packed" && layout !== "plain")
+    throw new SetupError(`expected --layout packed or plain, got ${layout}`);
+  const names = scenariosOf(layout).filter((name) => name.includes(values.only));
   if (names.length === 0)
-    throw new SetupError(`expected --only to name some of ${scenarioNames.join(", ")}, got ${values.only}`);
+    throw new SetupError(
+      `expected --only to name some of ${scenariosOf(layout).join(", ")}, got ${values.only}`,
+    );
   const log = values.json ? console.error : console.log;
   await ensureSystemPackages(["redis"]);
 
@@ -73,7 +80,7 @@ export async function runRedisChaos(args: readonly string[]): Promise<number> {
     for (const scenario of names) {
       for (let seed = firstSeed; seed < firstSeed + rounds; seed++) {
         const deployment = await deployments.of(scenarios[scenario].kind);
-        const result = await runRound(deployment, { scenario, seed, calmMs, plant, log });
+        const result = await runRound(deployment, { scenario, layout, seed, calmMs, plant, log });
         results.push(result);
         // One that could not be mended is of no use to the next.
         if (result.unfinished !== undefined) await deployments.stop();
@@ -86,9 +93,9 @@ export async function runRedisChaos(args: readonly string[]): Promise<number> {
   }
   const totals = totalsOf(results);
   log(tableOf(totals));
-  if (values.json) console.log(JSON.stringify({ firstSeed, plant, totals, rounds: results }));
+  if (values.json) console.log(JSON.stringify({ layout, firstSeed, plant, totals, rounds: results }));
   if (values.ledger && plant === undefined)
-    appendRedisRun({ redis: redisVersion(), firstSeed, calmMs, scenarios: totals });
+    appendRedisRun({ redis: redisVersion(), layout, firstSeed, calmMs, scenarios: totals });
   if (plant !== undefined) {
     const missed = results.filter(({ doubled, lost }) => doubled.length + lost.length === 0);
     log(`${plant} caught in ${results.length - missed.length} of ${results.length} rounds`);

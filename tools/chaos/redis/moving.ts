@@ -23,11 +23,11 @@ export async function killWhileMoving(
   context: FaultContext<BrokerStore>,
   broker: SingleBroker,
 ): Promise<void> {
-  const { deployment, note, random, store } = context;
+  const { deployment, layout, note, random, store } = context;
   const { admin } = store;
   const oneOf = <T>(...all: readonly T[]): T => all[Math.floor(random() * all.length)]!;
 
-  const to = `redis://${deployment.addresses[0]}`;
+  const to = `redis://${deployment.addresses[0]}?layout=${layout}`;
   const begun = admin.startMigration({ to, bytesPerSecondMax }).catch((error: unknown) => {
     // It may die before it answers.
     if (!(error instanceof ConnectError)) throw error;

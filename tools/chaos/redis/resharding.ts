@@ -5,9 +5,11 @@ import type { RedisServer } from "../../redis/redis-server.ts";
 import { admin, type FaultContext, pick, primariesOf, replicasInSync } from "./fault-context.ts";
 import { until } from "./until.ts";
 
-/** Slots that a round moves by hand, and keys that go in one step of it. */
+/** Slots that a round moves by hand. */
 const slotsByHand = 6;
-const keysPerStep = 2;
+/** A slot moves two keys at a time, or more if that would take too many steps: the plain layout has a key for each report. */
+const keysPerStepMin = 2;
+const stepsMax = 6;
 /** Slots that `redis-cli` moves, there and back. */
 const slotsResharded = 500;
 
@@ -29,6 +31,8 @@ export async function migrateSlots(context: FaultContext): Promise<void> {
     const targetId = String(await admin(target, "CLUSTER", "MYID"));
     await admin(target, "CLUSTER", "SETSLOT", slot, "IMPORTING", sourceId);
     await admin(source, "CLUSTER", "SETSLOT", slot, "MIGRATING", targetId);
+    const keyCount = Number(await admin(source, "CLUSTER", "COUNTKEYSINSLOT", slot));
+    const keysPerStep = Math.max(keysPerStepMin, Math.ceil(keyCount / stepsMax));
     for (;;) {
       await delay(10 + context.random() * 30);
       const keys = (await admin(source, "CLUSTER", "GETKEYSINSLOT", slot, String(keysPerStep))) as string[];

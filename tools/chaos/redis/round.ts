@@ -1,6 +1,6 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { SeededRandom } from "@mon/raft/testing";
-import { RedisStore } from "@mon/redis-store";
+import { PlainRedisStore, type RedisLayout, RedisStore } from "@mon/redis-store";
 import { type RedisDeployment, serversOf } from "../../redis/deployment.ts";
 import { BrokerStore } from "./broker-store.ts";
 import { admin, type FaultContext } from "./fault-context.ts";
@@ -14,6 +14,8 @@ import { type Plant, Workload, type WorkloadCounts } from "./workload.ts";
 
 export interface RoundOptions {
   readonly scenario: ScenarioName;
+  /** Default `packed`. */
+  readonly layout?: RedisLayout;
   readonly seed: number;
   /** How long there is load before the fault, and after it is mended. */
   readonly calmMs: number;
@@ -72,8 +74,9 @@ export async function runRound(deployment: RedisDeployment, options: RoundOption
     const open = async (): Promise<BrokerStore> => new BrokerStore(broker.grpcPort);
     return await underLoad(deployment, options, open, (context) => scenario.runOnBroker(context, broker));
   }
-  const open = async (prefix: string, warn: (text: string) => void): Promise<RedisStore> => {
-    const store = new RedisStore({
+  const open = async (prefix: string, warn: (text: string) => void): Promise<FaultContext["store"]> => {
+    const Store = options.layout === "plain" ? PlainRedisStore : RedisStore;
+    const store = new Store({
       servers: { ...serversOf(deployment), commandTimeoutMs: 2_000 },
       now: Date.now,
       logger: { warn: (_facts, message) => warn(message) },
@@ -93,7 +96,7 @@ async function underLoad<Store extends ReportedStore>(
   openStore: (prefix: string, warn: (text: string) => void) => Promise<Store>,
   run: (context: FaultContext<Store>) => Promise<void>,
 ): Promise<RoundResult> {
-  const { calmMs, log, plant, scenario, seed } = options;
+  const { calmMs, layout = "packed", log, plant, scenario, seed } = options;
   const { hoursBack = 2, mayEmpty = false } = scenarios[scenario];
   const begunMs = performance.now();
   const seeded = new SeededRandom(seed, scenario);
@@ -130,6 +133,7 @@ async function underLoad<Store extends ReportedStore>(
     };
     const context: FaultContext<Store> = {
       deployment,
+      layout,
       prefix,
       store,
       ledger,

@@ -1,3 +1,4 @@
+import type { RedisLayout } from "@mon/redis-store";
 import { appendRun, type DatedRun, failuresOf, tableOf } from "../recorded-runs.ts";
 import type { RedisTotal } from "./main.ts";
 
@@ -12,6 +13,8 @@ const sources = [
 /** Rounds of one command, on one commit. */
 interface RedisRun extends DatedRun {
   readonly redis: string;
+  /** Absent means `packed`. */
+  readonly layout?: RedisLayout;
   readonly firstSeed: number;
   readonly calmMs: number;
   readonly scenarios: Readonly<Record<string, RedisTotal>>;
@@ -36,8 +39,9 @@ const faults: Readonly<Record<string, string>> = {
   migration: "a broker that moves its LevelDB to Redis is killed",
 };
 
-/** What all runs came to, for people. */
-function pageOf(runs: readonly RedisRun[]): string {
+/** The totals of each scenario in the runs of one layout. */
+function layoutTable(all: readonly RedisRun[], wanted: RedisLayout): string {
+  const runs = all.filter(({ layout = "packed" }) => layout === wanted);
   const names = [...new Set(runs.flatMap(({ scenarios }) => Object.keys(scenarios)))];
   const rows = names.map((name) => {
     const totals = runs.flatMap(({ scenarios }) => scenarios[name] ?? []);
@@ -55,7 +59,6 @@ function pageOf(runs: readonly RedisRun[]): string {
       (Math.max(...totals.map(({ stallMsMax }) => stallMsMax)) / 1_000).toFixed(1),
     ];
   });
-  const versions = [...new Set(runs.map(({ redis }) => redis))].join(", ");
   const head = [
     "scenario",
     "rounds",
@@ -67,13 +70,26 @@ function pageOf(runs: readonly RedisRun[]): string {
     "doubled",
     "longest stall, s",
   ];
+  return tableOf(head, rows);
+}
+
+/** What all runs came to, for people. */
+function pageOf(runs: readonly RedisRun[]): string {
+  const versions = [...new Set(runs.map(({ redis }) => redis))].join(", ");
   return `# Redis under faults
 
 \`npm run chaos -- redis --ledger\` adds a run to [chaos-redis.json](chaos-redis.json), which has its commit and seeds, and writes this page.
 96 hosts report through \`@mon/redis-store\` to Redis ${versions} without persistence while a fault happens. What was acknowledged is compared with
 the writer's own list, during and after it.
 
-${tableOf(head, rows)}
+## Packed layout
+
+${layoutTable(runs, "packed")}
+## Plain layout
+
+These runs have \`--layout plain\`.
+
+${layoutTable(runs, "plain")}
 - **Invalid**: fewer than 50 reports a second were acknowledged.
 - **Longest stall**: the longest time in which no host had a report acknowledged. A primary counts as dead after a second.
 

@@ -1,3 +1,4 @@
+import type { RedisLayout } from "@mon/redis-store";
 import type { DeploymentKind } from "../../redis/deployment.ts";
 import type { BrokerStore } from "./broker-store.ts";
 import { blinkPrimary, killPrimary, pausePrimary } from "./failover.ts";
@@ -45,6 +46,11 @@ export const scenarioNames = [
   "migration",
 ] as const;
 export type ScenarioName = (typeof scenarioNames)[number];
+
+/** The scenarios that apply to a layout: nothing packs the plain one. */
+export function scenariosOf(layout: RedisLayout): ScenarioName[] {
+  return scenarioNames.filter((name) => layout === "packed" || name !== "packing");
+}
 
 const pauses = async (context: FaultContext): Promise<void> => {
   await blinkPrimary(context);
