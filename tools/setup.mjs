@@ -40,6 +40,10 @@ const systemPackages = {
     commands: ["redis-server"],
     apt: ["redis-server"],
   },
+  python: {
+    commands: ["python3"],
+    apt: ["python3"],
+  },
   openssl: {
     commands: ["openssl"],
     apt: ["openssl"],

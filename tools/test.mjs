@@ -68,7 +68,7 @@ await main(async () => {
 });
 
 async function setUpPrograms() {
-  await ensureSystemPackages(["chromium", "redis", "openssl", "nmap"]);
+  await ensureSystemPackages(["chromium", "redis", "openssl", "nmap", "python"]);
   await ensureValkey();
   await ensureProgram("promtool");
   await ensureNeighbours();

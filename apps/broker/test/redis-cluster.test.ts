@@ -16,10 +16,14 @@ const timeout = 300_000;
 const waiting = { timeout: 60_000, interval: 100 };
 const hosts = Array.from({ length: 40 }, (_, i) => `h${i}`);
 
-const kinds: readonly DeploymentKind[] =
-  process.env.MON_TEST === "full" ? ["standalone", "sentinel", "cluster"] : ["standalone"];
+const stores =
+  process.env.MON_TEST === "full"
+    ? (["standalone", "sentinel", "cluster"] as const).flatMap((kind) =>
+        ["packed", "plain"].map((layout) => [kind, layout] as const),
+      )
+    : [["standalone", "packed"] as const];
 
-describe.each(kinds)("three brokers that share a Redis, %s", (kind: DeploymentKind) => {
+describe.each(stores)("three brokers that share a Redis, %s, %s layout", (kind: DeploymentKind, layout) => {
   let deployment: RedisDeployment;
   const brokers: BrokerProcess[] = [];
   /** What was acknowledged: `host:instant`, and the value. */
@@ -27,7 +31,10 @@ describe.each(kinds)("three brokers that share a Redis, %s", (kind: DeploymentKi
 
   beforeAll(async () => {
     deployment = await startDeployment(kind);
-    const settings = redisSettings(deployment).flatMap((setting) => ["--set", setting]);
+    const settings = [...redisSettings(deployment), `store.redis.layout=${layout}`].flatMap((setting) => [
+      "--set",
+      setting,
+    ]);
     const start = (nodeId: string, ...args: string[]): Promise<BrokerProcess> =>
       BrokerProcess.start({ args: ["--node-id", nodeId, "--peer-port", "0", ...settings, ...args] });
     brokers.push(await start("a", "--bootstrap"));

@@ -1,3 +1,9 @@
 import { describeConformance } from "./support/conformance.ts";
 
-describeConformance({ kind: "standalone", name: "PlainRedisStore", layout: "plain", histories: 3 });
+describeConformance({
+  kind: "standalone",
+  name: "PlainRedisStore",
+  layout: "plain",
+  hasLeastAcl: true,
+  histories: 3,
+});

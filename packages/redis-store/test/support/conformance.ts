@@ -1,11 +1,12 @@
 import type { MetricStore } from "@mon/store";
 import { type SetupOptions, storeConformance } from "@mon/store/conformance";
-import { afterAll, beforeAll, describe } from "vitest";
+import { afterAll, beforeAll, describe, expect } from "vitest";
 import {
   type DeploymentKind,
   type RedisDeployment,
   startDeployment,
 } from "../../../../tools/redis/deployment.ts";
+import { addLeastUsers, deniedBy, leastUsers } from "../../../../tools/redis/least-acl.ts";
 import type { ServerProgram } from "../../../../tools/redis/redis-server.ts";
 import { PlainRedisStore, type RedisLayout, RedisStore, type RedisStoreOptions } from "../../src/index.ts";
 import { optionsOf } from "./servers.ts";
@@ -20,9 +21,13 @@ export interface ConformingStore {
   readonly name: string;
   readonly layout?: RedisLayout;
   readonly program?: ServerProgram;
+  /** Logs in as a user with only the permissions that docs/redis.md lists. */
+  readonly hasLeastAcl?: boolean;
   readonly options?: RedisStoreOptions;
-  /** Random histories that it lives through; a hundred in the full run. */
+  /** Random histories that it lives through. */
   readonly histories: number;
+  /** The same in the full run; default 100. */
+  readonly fullHistories?: number;
 }
 
 /** Runs the conformance suite on stores of one deployment each. Files of their own run beside each other. */
@@ -33,21 +38,29 @@ export function describeConformance(...stores: readonly ConformingStore[]): void
 function conformance({
   kind,
   name,
-  layout,
+  hasLeastAcl,
+  layout = "packed",
   program = "redis-server",
   options = {},
   histories,
+  fullHistories = 100,
 }: ConformingStore): void {
   let deployment: RedisDeployment;
   beforeAll(async () => {
     deployment = await startDeployment(kind, { program });
+    if (hasLeastAcl) await addLeastUsers(deployment, layout);
   });
   afterAll(async () => {
-    await deployment.stop();
+    const denied = await deniedBy(deployment).finally(() => deployment.stop());
+    expect(denied).toEqual([]);
   });
 
   const open = async (all: RedisStoreOptions): Promise<MetricStore> => {
-    const deps = { servers: optionsOf(deployment), now: Date.now, options: all };
+    const deps = {
+      servers: { ...optionsOf(deployment), ...(hasLeastAcl && leastUsers) },
+      now: Date.now,
+      options: all,
+    };
     const store =
       layout === "plain" ? new PlainRedisStore(deps) : new RedisStore({ ...deps, chunkVersion: () => 2 });
     await store.open();
@@ -58,12 +71,12 @@ function conformance({
   storeConformance(name, {
     // Samples are of any time, so nothing may expire.
     setup: (setup: SetupOptions = {}) =>
-      open({ ...options, ...setup, retentionMs: Number.POSITIVE_INFINITY, prefix: `t${prefixes++}` }),
+      open({ ...options, ...setup, retentionMs: Number.POSITIVE_INFINITY, prefix: `monitor:t${prefixes++}` }),
     reopen: async (store) => {
       await store.close();
       return open(origins.get(store)!.options);
     },
     seed: Number(process.env.SEED ?? 1),
-    histories: process.env.MON_TEST === "full" ? 100 : histories,
+    histories: process.env.MON_TEST === "full" ? fullHistories : histories,
   });
 }
