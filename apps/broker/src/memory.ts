@@ -47,26 +47,26 @@ export function fitToMemory(
   };
 }
 
-/** Generations in memory: one that is written to, one that becomes chunks, and one that readers still have. */
+/** Generations in memory: one that is written to, one that is flushed, and one that readers still have. */
 const generationsMax = 3;
-/** What a byte of reports takes in memory, with the lists of where they stand and of their chunks. */
+/** What a byte of reports takes in memory, with the lists of where they stand, and what a flush makes of them. */
 const generationFactor = 1.4;
 
 /** The caches of segments take one and a half times as much as LevelDB's, and come on top of it. */
 const segmentCacheFactor = 2.5;
 
 /**
- * What the JavaScript heap of the main thread, caches and buffers take together at most. Threads that make chunks and decode, and
+ * What the JavaScript heap of the main thread, caches and buffers take together at most. The threads that flush and merge, and
  * the program itself, come on top.
  *
  * @param inFlightBytesMax - of reports that are not stored yet
  */
 export function memoryBoundsBytes({ intake, query, store }: BrokerConfig, inFlightBytesMax: number): number {
-  const { generationBytes, cacheBytes, writeBufferBytes, segments } = store.level;
+  const { generationBytes, cacheBytes, writeBufferBytes } = store.level;
   const ofStore =
     store.kind === "level"
       ? generationsMax * (generationFactor * generationBytes + scrapeBytesMax()) +
-        (segments ? segmentCacheFactor : 1) * cacheBytes +
+        segmentCacheFactor * cacheBytes +
         2 * writeBufferBytes
       : 0;
   const ofIntake = inFlightBytesMax + intake.dedupBytesMax + 3 * layoutBytesMax();

@@ -1,7 +1,7 @@
 import { LevelStore } from "@mon/level-store";
 import { type Corpus, inDirectory, measure } from "./corpus.ts";
 
-/** What a report costs a store that has so many, its part of making and packing chunks counted. */
+/** What a report costs a store that has so many, its part of flushing and merging counted. */
 export interface GrowthStage {
   readonly stored: number;
   readonly cpuUs: number;
@@ -12,7 +12,7 @@ export interface GrowthStage {
 }
 
 const batch = 500;
-/** Reports that are measured, as many in each stage: more than the journal holds, so that each makes chunks on the way. */
+/** Reports that are measured, as many in each stage: more than the journal holds, so that each flushes on the way. */
 const measured = 100_000;
 
 /** Measures the same work in stores that have a thousand reports, ten thousand, and so on up to `storedMax`. */
@@ -31,7 +31,7 @@ function stageOf(corpus: Corpus, parent: string, stored: number): Promise<Growth
     await store.open();
     const write = async (first: number, count: number): Promise<void> => {
       for (let n = 0; n < count; n += batch) await store.write(corpus.reports(first + n, batch));
-      // All of it becomes chunks, what would wait for more otherwise too.
+      // All of it is flushed, what would wait for more otherwise too.
       await store.pack(Number.MAX_SAFE_INTEGER);
     };
     await write(0, stored);

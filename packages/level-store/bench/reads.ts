@@ -25,7 +25,7 @@ async function rateOf(rounds: number, things: number, work: () => Promise<void>)
   return rates.sort((a, b) => a - b)[Math.floor(rounds / 2)]!;
 }
 
-/** A day of one host, from the journal's memory, from chunks as they are made, and packed; and from fragments in LevelDB. */
+/** A day of one host, from the journal's memory, from segments as they are flushed, and merged; and from fragments in LevelDB. */
 export async function dayReads(corpus: Corpus, parent: string, rounds: number): Promise<ReadResult[]> {
   const hostId = corpus.hosts[0]!;
   const range = { startMs, endMs: startMs + dayMs - 1 };

@@ -79,7 +79,7 @@ async function closedSettled(store: LevelStore): Promise<void> {
 }
 
 /**
- * The store: accepted when the journal has it, and in total with the chunks that closed generations become. Before and
+ * The store: accepted when the journal has it, and in total with the segments that closed generations become. Before and
  * after, a generation is filled in part.
  */
 export function storeWrites(corpus: Corpus, batch: number, reports: number): WriteCase {

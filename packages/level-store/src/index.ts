@@ -1,6 +1,6 @@
 /**
  * An embedded store of metric samples: the `MetricStore` of `@mon/store` in a directory of one machine, with a journal
- * of group-committed, synced, checksummed records, and chunks in LevelDB.
+ * of group-committed, synced, checksummed records, segment files that are sorted by series, and a catalogue in LevelDB.
  *
  * @packageDocumentation
  */

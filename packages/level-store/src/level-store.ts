@@ -384,8 +384,8 @@ export class LevelStore implements MetricStore {
   }
 
   /**
-   * All of a partition, as it goes to other stores of this kind: chunks as they are, and what is in the journal as fragments, by
-   * instant.
+   * All of a partition, as it goes to other stores of this kind: what segments have as new chunks, unconverted chunks as they are,
+   * and what is in the journal as fragments, by instant.
    *
    * @throws {StoreError} STORE_CORRUPT after all readable pieces, when some are not
    */
@@ -497,9 +497,9 @@ export class LevelStore implements MetricStore {
   }
 
   /**
-   * Removes exactly the pieces named, of those that {@link pieces} gives when the partition is in chunks, into which it is
-   * moved first: a fragment that shares its instant with others is not there under its name then, and stays, as does what
-   * was packed or came since. The catalogue keeps what it knows of their series until it is trimmed.
+   * Removes exactly the pieces named, of those that {@link pieces} gives once the partition is flushed, which is done
+   * first: a fragment that shares its instant with others is not there under its name then, and stays, as does what
+   * was merged with later samples or came since. The catalogue keeps what it knows of their series until it is trimmed.
    *
    * @returns how many were there, and how many others are left
    * @throws {StoreError} STORE_UNAVAILABLE; STORE_CORRUPT when not all of the partition can be read
@@ -552,7 +552,7 @@ export class LevelStore implements MetricStore {
   }
 
   /**
-   * Verifies LevelDB's tables and the chunks in them. Opening has verified only so much of the chunks (`openCheckBytes`), and
+   * Verifies the segments, LevelDB's tables and the chunks in them. Opening has verified only so much of the chunks (`openCheckBytes`), and
    * a disk may damage what was sound: call it after opening, and each day or so. When a table is damaged, what it may have
    * held is named by reads from then on, and the directory is reopened without it; until then writes are answered `retry`
    * a moment.

@@ -3,13 +3,13 @@ export interface LevelStoreOptions {
   /** @deprecated It has no effect. */
   readonly segments?: boolean;
   /**
-   * Reports in memory and in the journal before they become chunks, 32 MiB; up to twice as much while that is done. It is
-   * also what opening reads. Low values make many small chunks.
+   * Reports in memory and in the journal before they are flushed, 32 MiB; up to twice as much during a flush. It is
+   * also what opening reads. Low values make many small segments.
    */
   readonly generationBytes?: number;
   /**
-   * How long reports stay in the journal when few come, 1,800,000 ms; looked at when something is written or packed. Low
-   * values make many small chunks, high ones put off packing.
+   * How long reports stay in the journal when few come, 1,800,000 ms; looked at when something is written, and by `pack`. Low
+   * values make many small segments.
    */
   readonly generationAgeMs?: number;
   /** A record of the journal, or a batch of LevelDB, that has reached this takes nothing more, 1 MiB. */
@@ -26,7 +26,7 @@ export interface LevelStoreOptions {
   /** The same for series with a label `instance`, 1,000,000. */
   readonly maxSeriesPerSource?: number;
   /**
-   * How long what is known of a host stays in memory after its last report, 3,600,000 ms; looked at when something is packed.
+   * How long what is known of a host stays in memory after its last report, 3,600,000 ms; looked at by `pack`.
    * After that it takes some hundred bytes, and is read back when the host reports or is asked for. Low values make hosts
    * that report seldom cost a read each time.
    */
@@ -45,13 +45,13 @@ export interface LevelStoreOptions {
   /** LevelDB's table files, 4 MiB each. */
   readonly tableFileBytes?: number;
   /**
-   * Bytes of chunks in LevelDB that opening verifies, 64 MiB, in addition to all that it reads; the rest is left to `verify`. High
+   * Bytes of unconverted chunks that opening verifies, 64 MiB, in addition to all that it reads; the rest is left to `verify`. High
    * values take that much longer to open: some tenth of a second for each 64 MiB.
    */
   readonly openCheckBytes?: number;
   /**
-   * Whether LevelDB compresses table blocks with Snappy, false: chunks are coded, so that it finds a hundredth in those of
-   * many reports, and more only in those of few, until they are packed; and it tries at each compaction.
+   * Whether LevelDB compresses table blocks with Snappy, false. That makes series, last values and metadata smaller, and
+   * costs processor time at each compaction. It does not apply to segments.
    */
   readonly compression?: boolean;
   /** The first wait before the directory is reopened after a failure, 250 ms; it doubles with each attempt. */

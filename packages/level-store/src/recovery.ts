@@ -35,9 +35,9 @@ export interface Recovered {
   readonly journal: JournalPosition;
   readonly lastOrdinal: number;
   readonly highWater: HighWater;
-  /** All records of the journal up to this sequence are in chunks. */
+  /** All records of the journal up to this sequence are flushed. */
   readonly flushedSequence: number;
-  /** By sequence; what is in the journal and not in chunks. */
+  /** By sequence; what is in the journal and not flushed. */
   readonly generations: readonly Generation[];
   /** Whether the file of the last is of an older version. */
   readonly isTailOld: boolean;
@@ -71,7 +71,7 @@ const unreadableMax = 100;
 /**
  * Reads back what a directory holds: checks that all batches of LevelDB and all records of the journal are there, loads an
  * outline of all hosts as of the last flush, and replays the rest of the journal. Hosts that are not in the journal stay on
- * disk. When anything of LevelDB is damaged all hosts are read, and the catalogue is completed from all chunks.
+ * disk. When anything of LevelDB is damaged all hosts are read, and the catalogue is completed from all chunks and segments.
  *
  * @throws {StoreError} STORE_VERSION_UNKNOWN, STORE_UNAVAILABLE
  */

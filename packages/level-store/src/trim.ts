@@ -34,9 +34,10 @@ const hostsPerStep = 256;
 const hostsKeptMax = 2_048;
 
 /**
- * Removes what is older than an instant: chunks first, then series and hosts.
+ * Removes what is older than an instant: chunks that are not converted first, then series and hosts. The `Merger`
+ * removes it from segments.
  *
- * That is done in steps, however much there is. Flushing, for which writers wait, packing and eviction go on between them.
+ * That is done in steps, however much there is. Flushing, for which writers wait, and eviction go on between them.
  * After each step what is stored is whole; a crash leaves the rest to the next trim.
  */
 export class Trim {
@@ -73,7 +74,7 @@ export class Trim {
     });
   }
 
-  /** Whole partitions at a time: packing what is left of one would bring it back. */
+  /** Deletes whole partitions at a time, so that a read never gets a part of one. */
   async #clear({ gte, lt }: KeyRange): Promise<void> {
     const { database } = this.#deps;
     for (let from: Uint8Array | undefined = gte; from !== undefined; ) {

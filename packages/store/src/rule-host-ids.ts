@@ -8,7 +8,7 @@ const baseLength = `${ruleHostPrefix}0000-00-00T00-0`.length;
 
 /**
  * The id that continues a base id of rules during one hour. Series that come and go with hosts are stored under these, so that
- * those that have ended leave memory with their id. In the order of ids they follow their base id, the oldest first.
+ * those that have ended leave memory with their id: every store, Redis included, evicts whole hosts only. In the order of ids they follow their base id, the oldest first.
  *
  * @param begunMs - when the writer last changed to new ids before the hour was over; each tenth of an hour has its own
  */

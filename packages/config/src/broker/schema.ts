@@ -327,12 +327,12 @@ export const brokerSchema: Schema<BrokerConfig> = defineSchema<BrokerConfig>({
           default: 32 * MiB,
           restart: true,
           description:
-            "Reports in the journal and in memory before they are packed into chunks, up to twice as many. A start reads them again.",
+            "Reports in the journal and in memory before they are flushed to segments, up to twice as many. A start reads them again.",
         }),
         generationAgeMs: key(duration({ min: second, max: day }), {
           default: 30 * minute,
           restart: true,
-          description: "Reports are packed at this age even if they are few.",
+          description: "Reports are flushed at this age even if they are few.",
         }),
         writeBufferBytes: key(bytes({ min: MiB, max: 32 * MiB }), {
           default: 16 * MiB,
@@ -349,13 +349,13 @@ export const brokerSchema: Schema<BrokerConfig> = defineSchema<BrokerConfig>({
           default: 64 * MiB,
           restart: true,
           description:
-            "Packed samples that a start verifies. The rest is verified a minute later in the background.",
+            "Chunks, not yet converted to segments, that a start verifies. The rest is verified a minute later in the background.",
         }),
         compression: key(boolean(), {
           default: false,
           restart: true,
           description:
-            "Compresses blocks on disk. Saves space for many hosts with few reports each, until they are packed.",
+            "Compresses LevelDB's tables, which have series, last values and metadata. Segments are always compressed.",
         }),
       },
       redis: {

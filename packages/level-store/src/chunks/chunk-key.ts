@@ -16,7 +16,7 @@ const hostOffset = 1 + 8;
 /** Bytes after the host's id: a zero byte and the chunk's id. */
 const tailBytes = 1 + 8;
 
-/** The key of a chunk, or with `space.unpacked` of the note that it has to be packed. */
+/** The key of a chunk, or with `space.unpacked` of the note that it is not packed. */
 export function chunkKey({ hostId, blockStartMs, idHigh, idLow }: ChunkKey, first: number): Uint8Array {
   const key = partitionPrefix({ hostId, blockStartMs }, first, tailBytes);
   const view = viewOf(key);
@@ -25,7 +25,7 @@ export function chunkKey({ hostId, blockStartMs, idHigh, idLow }: ChunkKey, firs
   return key;
 }
 
-/** The key of the note that a chunk has to be packed, from the chunk's own key. */
+/** The key of the note that a chunk is not packed, from the chunk's own key. */
 export function noteKeyOf(key: Uint8Array): Uint8Array {
   // Not by `slice`: LevelDB may give a Buffer, whose slices are views.
   const note = new Uint8Array(key);

@@ -126,7 +126,7 @@ export class BatchLog {
    * Drops sequence records that are not needed any more: LevelDB's log cannot lose their batches once four write buffers
    * have been written after them, of which it holds two at most.
    *
-   * @param flushedSequence - goes into the position record: everything in the journal up to there is in chunks
+   * @param flushedSequence - goes into the position record: everything in the journal up to there is flushed
    */
   async retire(flushedSequence: number): Promise<void> {
     this.#addMilestone();

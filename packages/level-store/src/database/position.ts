@@ -6,7 +6,7 @@ import { jsonOfPayload, jsonPayload } from "./record.ts";
 export interface Position {
   /** The least sequence of a batch whose record is kept. */
   readonly baseline: number;
-  /** All records of the journal up to this sequence are in chunks. */
+  /** All records of the journal up to this sequence are flushed. */
   readonly settled: number;
 }
 

@@ -66,7 +66,7 @@ export class TableLosses {
     await this.#write(name, { losses, isSettled: false });
   }
 
-  /** Marks all losses as known to the catalogue, which has been completed from the remaining chunks. */
+  /** Marks all losses as known to the catalogue, which has been completed from the remaining samples. */
   async markCompleted(): Promise<void> {
     for (const [name, note] of this.#notes) {
       if (!note.isSettled) await this.#write(name, { ...note, isSettled: true });

@@ -12,7 +12,7 @@ export interface HeadFragments {
 }
 
 /**
- * The generations that are not in chunks yet, oldest first: those that are closed, and the last, which takes what is
+ * The generations that are not flushed yet, oldest first: those that are closed, and the last, which takes what is
  * written. What a reader was given stays as it is when a generation leaves, until the reader releases it.
  */
 export class Head {
@@ -50,7 +50,7 @@ export class Head {
     this.#generations.push(generation);
   }
 
-  /** Removes a generation that is in chunks. */
+  /** Removes a generation that is flushed. */
   remove(generation: Generation): void {
     this.#generations.splice(this.#generations.indexOf(generation), 1);
   }

@@ -5,7 +5,7 @@ import { JournalFile, syncDirectory } from "./journal-file.ts";
 const folder = "journal";
 
 /**
- * The files of a journal. They are numbered as they were made, and used again when what they held is in chunks: writing
+ * The files of a journal. They are numbered as they were made, and used again when what they held is flushed: writing
  * over blocks that a file has costs a third of what making it longer does.
  */
 export class JournalFiles {

@@ -14,12 +14,12 @@ export interface FoundRecord {
   readonly head: RecordHead;
 }
 
-/** A file with records that are not in chunks yet. */
+/** A file with records that are not flushed yet. */
 export interface FoundFile {
   readonly file: JournalFile;
   readonly head: FileHead;
   readonly bytes: Uint8Array;
-  /** By sequence; those that are in chunks are left out. */
+  /** By sequence; those that are flushed are left out. */
   readonly records: readonly FoundRecord[];
   /** Where the next record would go. */
   readonly end: number;
@@ -38,7 +38,7 @@ export interface JournalScan {
 
 /** What was known before the scan. */
 export interface JournalKnowledge {
-  /** Records up to this sequence are in chunks. */
+  /** Records up to this sequence are flushed. */
   readonly flushed: number;
   readonly onRecord: readonly Loss[];
   readonly highWater: Mark | undefined;

@@ -46,7 +46,7 @@ export async function* listSeries(deps: SelectDeps, selector: RangeSelector): As
   }
 }
 
-/** Reads the series of a selector from the segments and the head. LevelDB must have no chunks. */
+/** Reads the series of a selector from the segments and the head. `selectWithChunks` adds what LevelDB has. */
 export async function* selectSeries(deps: SelectDeps, selector: SampleSelector): AsyncGenerator<HostRuns> {
   using view = pinView(deps, selector.range);
   const search = await searchIn(view, selector);

@@ -19,7 +19,7 @@ export interface FlusherDeps extends HostWriterDeps {
   readonly merger: Merger;
   readonly upgrade: FormatUpgrade;
   readonly buffers: BufferPool;
-  /** All records of the journal up to this sequence are in chunks already. */
+  /** All records of the journal up to this sequence are flushed already. */
   readonly flushedSequence: number;
   readonly now: () => number;
   /** Runs one at a time with all else that rearranges what is stored. */
@@ -35,9 +35,9 @@ export interface FlusherDeps extends HostWriterDeps {
 const hostsPerTurn = 1_000;
 
 /**
- * Flushes closed generations from the journal to segments, or to chunks in LevelDB, one at a time, oldest first. A generation stays in the
- * head until all of its chunks and the new position are durable; then its file is reused. After a crash before that, the
- * journal is still there, and the next flush makes the same chunks.
+ * Flushes closed generations from the journal to segments, or in format 2 to chunks, one at a time, oldest first. A generation stays
+ * in the head until its samples and the new position are durable; then its file is reused. After a crash before that, the journal is
+ * still there and is flushed again. Reads fold the repeated samples (R4).
  */
 export class Flusher {
   readonly #deps: FlusherDeps;
@@ -53,7 +53,7 @@ export class Flusher {
     this.#flushedSequence = deps.flushedSequence;
   }
 
-  /** All records of the journal up to this sequence are in chunks. */
+  /** All records of the journal up to this sequence are flushed. */
   get flushedSequence(): number {
     return this.#flushedSequence;
   }
@@ -84,7 +84,7 @@ export class Flusher {
       if (last === undefined || closed === undefined || closed.lastSequence > last) return;
       await this.progress();
       if (this.#failure === undefined) continue;
-      throw new StoreError("STORE_UNAVAILABLE", "the journal could not be flushed to chunks", {
+      throw new StoreError("STORE_UNAVAILABLE", "the journal could not be flushed", {
         cause: this.#failure,
       });
     }

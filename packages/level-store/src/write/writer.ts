@@ -29,7 +29,7 @@ export interface WriterDeps {
 
 const stored = Object.freeze({ status: "stored", durability: "fsync", copies: 1 } satisfies WriteFate);
 
-/** Closed generations are as many as files were given up; beyond so many in all, writes wait until chunks are made. */
+/** Closed generations are as many as files were given up; beyond so many in all, writes wait for a flush. */
 const generationsMax = 3;
 /** What series add to a generation at most: its file is read whole, and positions in it have 32 bits. */
 const definedRoomMax = 2 ** 30;
@@ -115,7 +115,7 @@ export class Writer {
     if (this.#isFull) {
       this.#deps.flusher.begin();
       if (this.#deps.flusher.failure !== undefined || this.#waitingBytes > this.#deps.maxQueuedBytes) {
-        return `${this.#deps.journal.head.bytes} bytes wait to be made into chunks already`;
+        return `${this.#deps.journal.head.bytes} bytes wait to be flushed already`;
       }
       const bytes = fragments.reduce((sum, fragment) => sum + fragment.bytes.length, 0);
       this.#waitingBytes += bytes;
@@ -158,7 +158,7 @@ export class Writer {
     return active.count > 0 && Math.abs(this.#deps.now() - active.begunMs) >= this.#deps.generationAgeMs;
   }
 
-  /** Closes the active generation, to be made into chunks. There is no other that is closed. */
+  /** Closes the active generation, to be flushed. There is no other that is closed. */
   roll(): void {
     const { journal, newGeneration, flusher } = this.#deps;
     journal.roll(newGeneration(journal.nextSequence, journal.head.active.count));
