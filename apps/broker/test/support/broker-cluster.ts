@@ -11,6 +11,8 @@ export type ClusterProcessOptions = Pick<BrokerProcessOptions, "env" | "preload"
 /** Brokers that are a cluster, in processes of their own; each with a LevelDB of its own. */
 export class BrokerCluster implements AsyncDisposable {
   readonly brokers = new Map<string, BrokerProcess>();
+  /** By node id, the sources that a broker runs from its next start on; see {@link BrokerProcessOptions.sources}. */
+  readonly sources = new Map<string, string>();
   readonly #temp: TempDirectory;
   readonly #args: readonly string[];
   readonly #options: ClusterProcessOptions;
@@ -64,6 +66,7 @@ export class BrokerCluster implements AsyncDisposable {
     const started = await BrokerProcess.start({
       ...this.#options,
       dataDir,
+      sources: this.sources.get(nodeId),
       args: ["--node-id", nodeId, ...this.#args, ...args],
     });
     this.brokers.set(nodeId, started);

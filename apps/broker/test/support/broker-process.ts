@@ -25,6 +25,8 @@ export interface BrokerProcessOptions {
   readonly env?: Readonly<Record<string, string>>;
   /** URLs of modules to load before the broker. */
   readonly preload?: readonly string[];
+  /** The root of the sources to run, such as those of a release; by default this repository. */
+  readonly sources?: string | undefined;
   /** Who signs the certificate of the ports; absent for ports without TLS. */
   readonly authority?: TestAuthority;
 }
@@ -87,7 +89,7 @@ export class BrokerProcess implements AsyncDisposable {
       ...(authority === undefined ? [] : await certificateArgs(temp!.path, authority.issue())),
       ...(options.args ?? []),
     ];
-    const child = new Child(preload, args, options.env);
+    const child = new Child(preload, args, options.env, options.sources);
     try {
       return new BrokerProcess(child, dataDir, temp, await child.serving, authority);
     } catch (error) {
@@ -206,12 +208,15 @@ class Child {
     nodeArgs: readonly string[],
     args: readonly string[],
     env: Readonly<Record<string, string>> = {},
+    sources?: string,
   ) {
     // What is loaded first may change modules of the sources.
     const code =
-      nodeArgs.length === 0 ? [program.file] : ["--conditions=@mon/source", ...nodeArgs, "src/main.ts"];
+      nodeArgs.length === 0 && sources === undefined
+        ? [program.file]
+        : ["--conditions=@mon/source", ...nodeArgs, "src/main.ts"];
     this.#process = spawn(process.execPath, [...code, ...args], {
-      cwd: appDirectory,
+      cwd: sources === undefined ? appDirectory : join(sources, "apps/broker"),
       env: { ...program.env, ...env },
       stdio: ["ignore", "pipe", "pipe"],
     });

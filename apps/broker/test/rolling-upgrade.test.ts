@@ -1,0 +1,121 @@
+import { expect, it, vi } from "vitest";
+import { TempDirectory } from "../../../tools/testing/temp-directory.ts";
+import { waiting } from "../../../tools/testing/waiting.ts";
+import { BrokerCluster } from "./support/broker-cluster.ts";
+import { extractRelease, hasCommit } from "./support/release-sources.ts";
+import { queryRange, reportOf } from "./support/reports.ts";
+
+/** The last release that keeps samples in chunks. */
+const release = "92889b4";
+const ids = ["a", "b", "c"];
+const hosts = Array.from({ length: 10 }, (_, i) => `web-${i}`);
+const hourMs = 3_600_000;
+const startMs = Date.now() - 6 * hourMs;
+/** A broker looks once a minute whether it may upgrade its directory. */
+const waitingLong = { timeout: 300_000, interval: 1_000 };
+
+/** Writes reports through all brokers in turn, and remembers those that were acknowledged. */
+class Writer implements AsyncDisposable {
+  readonly acknowledged: string[] = [];
+  readonly #cluster: BrokerCluster;
+  #attempts = 0;
+  #isStopped = false;
+  #running: Promise<void> | undefined;
+
+  constructor(cluster: BrokerCluster) {
+    this.#cluster = cluster;
+  }
+
+  async write(timestampsMs: readonly number[]): Promise<void> {
+    const points = hosts.flatMap((hostId) => timestampsMs.map((atMs) => ({ hostId, atMs })));
+    const reports = points.map(({ hostId, atMs }) => reportOf(hostId, atMs, [{ name: "load", value: atMs }]));
+    await vi.waitFor(async () => {
+      const brokers = [...this.#cluster.brokers.values()];
+      const { monitor } = brokers[this.#attempts++ % brokers.length]!;
+      expect((await monitor.push({ reports })).outcome).toMatchObject({ refusals: [], rejections: [] });
+    }, waiting);
+    for (const { hostId, atMs } of points) this.acknowledged.push(`${hostId} ${atMs} ${atMs}`);
+  }
+
+  /** Writes current and late reports until it is disposed. */
+  start(): void {
+    this.#running = (async () => {
+      while (!this.#isStopped) {
+        const nowMs = Date.now();
+        await this.write([nowMs, nowMs - 3 * hourMs]);
+        await vi.waitUntil(() => Date.now() > nowMs + 500, waiting);
+      }
+    })();
+    // Disposing reports the failure.
+    this.#running.catch(() => {});
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    this.#isStopped = true;
+    await this.#running;
+  }
+}
+
+it.runIf(process.env.MON_TEST === "full" && hasCommit(release))(
+  "a rolling upgrade under writes loses nothing, can be rolled back, and switches to segments after the last broker (P3)",
+  async () => {
+    await using old = await TempDirectory.create();
+    await extractRelease(release, old.path);
+    await using cluster = await BrokerCluster.start([], ["--set", "store.level.generationAgeMs=5s"]);
+    for (const nodeId of ["a", "b"]) {
+      cluster.sources.set(nodeId, old.path);
+      await cluster.add(nodeId);
+    }
+    await cluster.settled(["a", "b"]);
+    await using writer = new Writer(cluster);
+    await writer.write(Array.from({ length: 72 }, (_, i) => startMs + i * 300_000));
+    writer.start();
+
+    /** Once a broker's answer is not partial, it has to have everything that was acknowledged before. */
+    async function expectAll(): Promise<void> {
+      await cluster.settled(ids);
+      for (const nodeId of ids) {
+        const acknowledged = [...writer.acknowledged];
+        const { series } = await vi.waitFor(async () => {
+          const request = { name: "load", startMs: BigInt(startMs) };
+          const answer = await queryRange(cluster.broker(nodeId).query, request);
+          expect(answer.summary.missing).toEqual([]);
+          return answer;
+        }, waiting);
+        const found = new Set(
+          series.flatMap(({ hostId, points }) => points.map(([atMs, value]) => `${hostId} ${atMs} ${value}`)),
+        );
+        expect(acknowledged.filter((point) => !found.has(point))).toEqual([]);
+      }
+    }
+    async function restart(nodeId: string, sources?: string): Promise<void> {
+      await cluster.broker(nodeId).stop();
+      if (sources === undefined) cluster.sources.delete(nodeId);
+      else cluster.sources.set(nodeId, sources);
+      await cluster.restart(nodeId);
+      await expectAll();
+    }
+    const storeOf = async (nodeId: string) => (await cluster.broker(nodeId).admin.status({})).store!;
+
+    // The new broker gets its share of the data from old ones.
+    await cluster.add("c");
+    await cluster.settled(ids);
+    await cluster.cleared("a");
+    await expectAll();
+    await restart("c", old.path);
+    expect((await storeOf("c")).damage).toEqual([]);
+    await restart("c");
+    await restart("a");
+    for (const nodeId of ["a", "c"])
+      expect((await storeOf(nodeId)).segments).toMatchObject({ directoryFormat: 2, count: 0 });
+
+    await restart("b");
+    for (const nodeId of ids) {
+      await vi.waitFor(async () => {
+        const segments = { directoryFormat: 3, isConverting: false };
+        expect(await storeOf(nodeId)).toMatchObject({ damage: [], segments });
+      }, waitingLong);
+    }
+    await expectAll();
+  },
+);
