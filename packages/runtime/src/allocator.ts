@@ -14,8 +14,14 @@ export const allocatorSettings: Readonly<Record<string, string>> = {
 /**
  * The options of Node with which a broker's process is to start. They size V8's young generation, which takes twice this much. By
  * default it grows to 128 MiB on a large machine, and has 2 MiB in a small container, where most requests then outlive it.
+ *
+ * @param nodeOptions - a size that the user has set there stays, although the command line would override it
  */
-export function heapFlags(limitBytes: number = memoryLimitBytes()): readonly string[] {
+export function heapFlags(
+  limitBytes: number = memoryLimitBytes(),
+  nodeOptions: string = process.env.NODE_OPTIONS ?? "",
+): readonly string[] {
+  if (/--max[-_]semi[-_]space[-_]size/.test(nodeOptions)) return [];
   const semiSpaceMiB = Math.min(16, Math.ceil(limitBytes / 128 / 2 ** 20));
   return [`--max-semi-space-size=${semiSpaceMiB}`];
 }

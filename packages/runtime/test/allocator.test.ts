@@ -1,0 +1,16 @@
+import { expect, it } from "vitest";
+import { heapFlags } from "../src/allocator.ts";
+
+const MiB = 2 ** 20;
+
+it.each([
+  [64 * MiB, 1],
+  [512 * MiB, 4],
+  [65_536 * MiB, 16],
+])("gives a process with %i bytes a semi-space of %i MiB", (limitBytes, size) => {
+  expect(heapFlags(limitBytes, "")).toEqual([`--max-semi-space-size=${size}`]);
+});
+
+it("leaves the size to a user who has set it in NODE_OPTIONS", () => {
+  expect(heapFlags(512 * MiB, "--trace-warnings --max-semi-space-size=64")).toEqual([]);
+});
