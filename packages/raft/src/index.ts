@@ -92,6 +92,7 @@ export { MemorySnapshotStore } from "./memory/memory-snapshot-store.ts";
 export { MemoryStableStore } from "./memory/memory-stable-store.ts";
 export type * from "./message.ts";
 export type { Clock, Timer } from "./node/clock.ts";
+export { systemClock } from "./node/system-clock.ts";
 export type { RaftNodeEvents } from "./node/events.ts";
 export { FsmParts } from "./node/fsm-parts.ts";
 export type { RaftMetrics } from "./node/metrics.ts";
