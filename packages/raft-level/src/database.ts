@@ -10,7 +10,7 @@ import { decodeHead, encodeHead, type Head, initialHead } from "./head.ts";
 import { HighWaterFile } from "./high-water.ts";
 import { headKey } from "./key.ts";
 import type { LevelStorageOptions } from "./options.ts";
-import { syncDirectory } from "./sync-directory.ts";
+import { makeDirectories, syncDirectory } from "./sync-directory.ts";
 
 /** A LevelDB with binary keys. In Node, `level` is classic-level, whose further methods its own types leave out. */
 type BinaryLevel = Level<Uint8Array, Uint8Array> & {
@@ -78,7 +78,7 @@ export class Database {
   }
 
   /**
-   * Opens a storage directory, and creates it when its parent exists.
+   * Opens a storage directory, and creates it and its parents when they are missing.
    *
    * @throws {RaftError} RAFT_STORAGE_LOCKED, RAFT_STORAGE_FAILED, RAFT_STORAGE_UNSUPPORTED, RAFT_LOG_CORRUPT
    */
@@ -87,9 +87,7 @@ export class Database {
     const opened: (() => Promise<void>)[] = [];
     let database: Database | undefined;
     try {
-      await mkdir(directory).catch((error: NodeJS.ErrnoException) => {
-        if (error.code !== "EEXIST") throw error;
-      });
+      await makeDirectories(directory);
       const lock = await DirectoryLock.acquire(directory).catch((error: unknown) => {
         throw lockFailure(error, directory);
       });

@@ -1,4 +1,4 @@
-import { mkdir, readdir, rename, rm } from "node:fs/promises";
+import { readdir, rename, rm } from "node:fs/promises";
 import { join } from "node:path";
 import {
   type LogPosition,
@@ -13,7 +13,7 @@ import { failureOf, isMissing, stopped } from "./failure.ts";
 import { FileSnapshotSink } from "./file-snapshot-sink.ts";
 import type { Lease } from "./lease.ts";
 import { positionOfName, SnapshotFile, snapshotName } from "./snapshot-file.ts";
-import { syncDirectory } from "./sync-directory.ts";
+import { makeDirectories, syncDirectory } from "./sync-directory.ts";
 
 /** Dependencies of a snapshot store. */
 export interface FileSnapshotStoreDeps {
@@ -174,8 +174,7 @@ export class FileSnapshotStore implements SnapshotStore {
 
 async function makeDirectory(parent: string): Promise<string> {
   const directory = join(parent, "snapshots");
-  const made = await mkdir(directory, { recursive: true });
-  if (made !== undefined) await syncDirectory(parent);
+  await makeDirectories(directory);
   return directory;
 }
 

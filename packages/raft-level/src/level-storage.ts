@@ -10,7 +10,7 @@ import { type LevelStorageOptions, resolveOptions } from "./options.ts";
 
 /** Options and callbacks of storage. */
 export interface LevelStorageDeps {
-  /** Created when its parent exists. Only one `LevelStorage` of one process can have it open. */
+  /** Created with its parents when it is missing. Only one `LevelStorage` of one process can have it open. */
   readonly directory: string;
   /** Called for each damaged snapshot that an older one replaced. */
   readonly onDamage?: (error: RaftError) => void;

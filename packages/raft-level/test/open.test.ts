@@ -1,6 +1,6 @@
 import { execFile, spawn } from "node:child_process";
 import { once } from "node:events";
-import { readFile, writeFile } from "node:fs/promises";
+import { readdir, readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
@@ -82,12 +82,10 @@ it("lets the directory go only when all of its stores are closed", async () => {
   await storageAt(directory).log.open();
 });
 
-it("makes the directory, but not its parents", async () => {
-  const parent = await temporaryDirectory();
-  await storageAt(join(parent, "raft")).log.open();
-  await expect(storageAt(join(parent, "no-such", "raft")).log.open()).rejects.toMatchObject({
-    code: "RAFT_STORAGE_FAILED",
-  });
+it("creates the directory and its missing parents", async () => {
+  const directory = join(await temporaryDirectory(), "data", "node-1", "raft");
+  await storageAt(directory).log.open();
+  expect(await readdir(directory)).toContain("log");
 });
 
 it("refuses a path that is no directory", async () => {
