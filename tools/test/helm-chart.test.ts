@@ -37,6 +37,25 @@ describe.runIf(findProgram("helm") !== undefined)("the Helm chart", () => {
     });
   });
 
+  test("mounts further volumes in the brokers", async () => {
+    const manifests = await renderChart(
+      "extraVolumes[0].name=rules",
+      "extraVolumes[0].configMap.name=mon-rules",
+      "extraVolumeMounts[0].name=rules",
+      "extraVolumeMounts[0].mountPath=/etc/mon/rules",
+    );
+    expect(objectOf(manifests, "StatefulSet").spec).toMatchObject({
+      template: {
+        spec: {
+          volumes: expect.arrayContaining([{ name: "rules", configMap: { name: "mon-rules" } }]),
+          containers: [
+            { volumeMounts: expect.arrayContaining([{ name: "rules", mountPath: "/etc/mon/rules" }]) },
+          ],
+        },
+      },
+    });
+  });
+
   describe("has pods that, run as processes,", () => {
     let folder: string;
     let secrets: Secrets;

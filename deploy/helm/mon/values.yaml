@@ -24,6 +24,10 @@ config: {}
 # Further environment of the brokers, such as MON_STORE_REDIS_PASSWORD from a Secret.
 env: []
 
+# Further volumes of the brokers, and where they are mounted: for example a ConfigMap with rule files or templates.
+extraVolumes: []
+extraVolumeMounts: []
+
 persistence:
   size: 20Gi
   storageClassName: "" # the cluster's default

@@ -147,6 +147,9 @@ spec:
             - { name: config, mountPath: /etc/mon/config, readOnly: true }
             - { name: secret, mountPath: /etc/mon/secret, readOnly: true }
             - { name: certificate, mountPath: /run/mon, readOnly: true }
+            {{- with .Values.extraVolumeMounts }}
+            {{- toYaml . | nindent 12 }}
+            {{- end }}
       volumes:
         - name: config
           configMap:
@@ -167,6 +170,9 @@ spec:
               - { key: admin.token, path: admin.token }
         - name: certificate
           emptyDir: { medium: Memory, sizeLimit: 1Mi }
+        {{- with .Values.extraVolumes }}
+        {{- toYaml . | nindent 8 }}
+        {{- end }}
   volumeClaimTemplates:
     - metadata:
         name: data
