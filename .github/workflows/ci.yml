@@ -18,7 +18,7 @@ jobs:
   # What a contributor runs: everything, on the Node that the lockfile pins.
   all:
     runs-on: ubuntu-latest
-    timeout-minutes: 30
+    timeout-minutes: 60
     steps:
       - uses: actions/checkout@v7
       - uses: actions/setup-node@v7
@@ -49,7 +49,7 @@ jobs:
   test:
     needs: build
     runs-on: ubuntu-latest
-    timeout-minutes: 30
+    timeout-minutes: 60
     strategy:
       fail-fast: false
       matrix:
@@ -65,7 +65,8 @@ jobs:
       - uses: actions/download-artifact@v8
         with:
           name: dist
-      - run: node tools/run.mjs nx run-many -t test --parallel=2
+      # It installs the programs that the tests need, such as Redis and Chromium.
+      - run: npm test
       - name: the packages built on 24 install, load and type-check
         run: node tools/run.mjs tools/pack-test.ts --no-build
 
