@@ -31,7 +31,7 @@ describe("caches and buffers", () => {
   it("count among what the broker takes at most", () => {
     const loaded = loadConfig(brokerSchema, { defaults });
     const [large, small] = [65_536, 512].map((size) => memoryBoundsBytes(fitToMemory(loaded, size * MiB), 0));
-    // Of repeats, three generations with their lists, LevelDB's cache, two write buffers, and results of queries.
-    expect((large! - small!) / MiB).toBeCloseTo(24 + 3 * 1.4 * 24 + 48 + 2 * 12 + 56, 3);
+    // Of repeats, three generations with their lists, the caches of LevelDB and segments, two write buffers, and results of queries.
+    expect((large! - small!) / MiB).toBeCloseTo(24 + 3 * 1.4 * 24 + 2.5 * 48 + 2 * 12 + 56, 3);
   });
 });
