@@ -8,7 +8,7 @@ import {
 import { beforeEach, describe, expect, it, onTestFinished } from "vitest";
 import { startDeployment } from "../../../tools/redis/deployment.ts";
 import { PlainRedisStore, type PlainRedisStoreDeps, RedisStore } from "../src/index.ts";
-import { admin, optionsOf, until } from "./support/servers.ts";
+import { admin, optionsOf, textOf, until } from "./support/servers.ts";
 import { useStandalone } from "./support/standalone.ts";
 
 const server = useStandalone();
@@ -160,6 +160,11 @@ describe("an acknowledgement", () => {
     follower.signal("SIGSTOP");
     const refused = [{ status: "retry", reason: expect.stringContaining("1 of 2 copies") }];
     expect(await store.write([report(t + 1)])).toMatchObject(refused);
+    await admin(leader, "CONFIG", "RESETSTAT");
+    const ofManyHosts = Array.from({ length: 100 }, (_, i) => report(t, 1, `host-${i}`));
+    expect(await store.write(ofManyHosts)).toMatchObject(ofManyHosts.flatMap(() => refused));
+    // The hosts share the timeouts.
+    expect(textOf(await admin(leader, "INFO", "commandstats"))).toMatch(/cmdstat_wait:calls=\d,/);
     const opened = (): number => store.servers.use()[0]!.opened;
     const before = opened();
     await admin(leader, "CLIENT", "KILL", "TYPE", "normal");

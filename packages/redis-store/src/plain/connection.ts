@@ -11,6 +11,7 @@ import type { ServerAddress } from "../wire/link.ts";
 import { reasonOf } from "../wire/reason.ts";
 import { ReplyError } from "../wire/reply.ts";
 import { createClient } from "./ioredis-client.ts";
+import { ReplicaWait } from "./replica-wait.ts";
 
 /** Options of one pipeline. */
 export interface PipelineOptions {
@@ -45,6 +46,7 @@ export class Connection {
   readonly #purpose: ServerUse["purpose"];
   readonly #onChanged: () => void;
   readonly #client: Redis | Cluster;
+  readonly #waits = new WeakMap<Redis, ReplicaWait>();
   #nodes: readonly Node[] = [];
   /** The client reconnects only between a successful `open` and `close`. */
   #isOpen = false;
@@ -82,6 +84,22 @@ export class Connection {
   close(): void {
     this.#isOpen = false;
     this.#client.disconnect();
+  }
+
+  /** Reconnects if another connection leads to a different primary, as it may after a failover. A cluster redirects by itself. */
+  follow(leader: Connection): void {
+    const [own, theirs] = [this.#client, leader.#client];
+    if (
+      own instanceof Cluster ||
+      theirs instanceof Cluster ||
+      own.status !== "ready" ||
+      theirs.status !== "ready"
+    )
+      return;
+    const isSame =
+      own.stream.remoteAddress === theirs.stream.remoteAddress &&
+      own.stream.remotePort === theirs.stream.remotePort;
+    if (!isSame && this.#isOpen) this.#reconnect(own, "another server has become the primary");
   }
 
   primaries(): readonly PrimarySlots[] {
@@ -145,12 +163,10 @@ export class Connection {
       if (hops > 0) pipeline.asking();
       pipeline[isBinary ? "callBuffer" : "call"](name, args);
     }
-    // WAIT counts the replicas that have the writes of its own connection (R10).
-    if (copies > 1) pipeline.wait(copies - 1, this.#options.waitTimeoutMs);
     const results = (await pipeline.exec())!;
     const [failure] = results.find(([error]) => error !== null && !isRedirection(error)) ?? [];
     if (failure !== undefined) throw failure;
-    const confirmed = copies > 1 ? 1 + Number(results.pop()![1]) : 1;
+    const confirmed = copies > 1 ? 1 + (await this.#waitOf(redis).replicas(copies - 1)) : 1;
     if (confirmed < copies) throw new TooFewCopies(`${confirmed} of ${copies} copies were confirmed in time`);
     const own = hops > 0 ? results.filter((_, i) => i % 2 === 1) : results;
     const [redirection] = own.findLast(([error]) => error !== null) ?? [];
@@ -191,6 +207,12 @@ export class Connection {
     } finally {
       if (known === undefined) target.disconnect();
     }
+  }
+
+  #waitOf(redis: Redis): ReplicaWait {
+    const wait = this.#waits.get(redis) ?? new ReplicaWait(redis, this.#options.waitTimeoutMs);
+    this.#waits.set(redis, wait);
+    return wait;
   }
 
   #failed({ primary, use }: Node, error: unknown): ServerError {

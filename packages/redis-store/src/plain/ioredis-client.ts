@@ -32,6 +32,8 @@ export function createClient(
     protocol: 2,
     lazyConnect: true,
     disableClientInfo: true,
+    // The check holds commands back while a server loads its data. With Sentinel it also finds a sentinel that is out of date.
+    enableReadyCheck: endpoint.deployment === "sentinel",
     autoResendUnfulfilledCommands: false,
     maxRetriesPerRequest: 0,
     connectTimeout: options.connectTimeoutMs,

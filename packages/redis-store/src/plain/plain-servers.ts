@@ -27,7 +27,10 @@ export class PlainServers extends EventEmitter<ServersEvents> implements ServerC
     this.deployment = options.endpoint.deployment;
     this.#options = { ...options, signal: this.#closed.signal };
     this.#now = now;
-    this.writes = new Connection(options, "write", () => this.#changed());
+    this.writes = new Connection(options, "write", () => {
+      this.reads.follow(this.writes);
+      this.#changed();
+    });
     this.reads = new Connection(options, "read", () => this.#changed());
   }
 
