@@ -88,6 +88,22 @@ describe("status", () => {
     );
   });
 
+  it.each([
+    [{ directoryFormat: 2 }, /^store +format +2, until all brokers are upgraded$/m],
+    [
+      { directoryFormat: 3, isConverting: true, chunkBytes: 2_048n, convertedBytes: 1_024n },
+      /^store +converting +1 KiB of chunks done, 2 KiB left$/m,
+    ],
+  ])("shows how far the conversion to segments is", async (segments, row) => {
+    await using converting = await startBroker({ admin: { status: () => ({ store: { segments } }) } });
+    expect((await runToEnd(["status", "--broker", converting.url])).stdout).toMatch(row);
+    const { stdout } = await runToEnd(["status", "--json", "--broker", converting.url]);
+    expect(JSON.parse(stdout).store.segments).toMatchObject({
+      directoryFormat: segments.directoryFormat,
+      chunkBytes: "chunkBytes" in segments ? 2_048 : 0,
+    });
+  });
+
   it("begins with what is wrong, says what that means and what to do, and with --check exits 9", async () => {
     const down = {
       ...{ kind: "broker_down", severity: FindingSeverity.WARNING, summary: "broker b4 is down" },

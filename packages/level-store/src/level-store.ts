@@ -357,6 +357,7 @@ export class LevelStore implements MetricStore {
    * Converts chunks to segments and does the merges that are due, in the background thread. The journal is flushed first when all of
    * its reports have ended, or have been there for `generationAgeMs`. A directory of format 2 is upgraded if that is allowed now.
    *
+   * @returns what was flushed, converted and merged since the last call, also in the background
    * @throws {StoreError} STORE_UNAVAILABLE; what was merged by then stays merged
    */
   async pack(closedBeforeMs: number): Promise<PackResult> {

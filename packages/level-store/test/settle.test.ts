@@ -208,6 +208,14 @@ it("never writes down a last value whose report was lost (R19)", async () => {
   await maker.close();
 });
 
+it("counts what was flushed in the background in the result of the next pack, once", async () => {
+  const store = await openStore(await temporaryDirectory());
+  await store.write([wide("h", t0, 1), wide("h", t0 + hourMs, 2)]);
+  await flushAll(store);
+  expect(await store.pack(0)).toMatchObject({ blocks: 2 });
+  expect(await store.pack(0)).toEqual({ blocks: 0, bytesBefore: 0, bytesAfter: 0 });
+});
+
 it("flushes what is old, though it is little", async () => {
   let nowMs = t0;
   const store = await openStore(await temporaryDirectory(), { now: () => nowMs });

@@ -67,6 +67,8 @@ export class Merger {
   /** Merges, conversions, trims and removals run one at a time, after this. Flushes do not wait for them. */
   #turn: Promise<unknown> = Promise.resolve();
   #background: Promise<void> | undefined;
+  /** What was flushed, converted and merged since `pack` returned last. */
+  #unreported = nothing;
   /** Rises before and after chunks are imported. */
   #imports = 0;
   #importsUnderWay = 0;
@@ -99,6 +101,7 @@ export class Merger {
     const { maker, now } = this.#deps;
     const { segments } = await maker.flushToSegments(generation, now(), this.#output());
     await this.#add(segments);
+    this.#count(resultOf(generation.bytes, segments));
     this.#wake();
   }
 
@@ -115,9 +118,19 @@ export class Merger {
     }
   }
 
-  /** Converts all chunks, and does all merges that are due. It ends early, without an error, when the store closes. */
+  /**
+   * Converts all chunks, and does all merges that are due. It ends early, without an error, when the store closes.
+   *
+   * @returns the work since the last call, most of which is done in the background
+   */
   async pack(closedBeforeMs: number): Promise<PackResult> {
-    const total = { blocks: 0, bytesBefore: 0, bytesAfter: 0 };
+    await this.#work(closedBeforeMs);
+    const result = this.#unreported;
+    this.#unreported = nothing;
+    return result;
+  }
+
+  async #work(closedBeforeMs: number): Promise<void> {
     const cursor: ChunkCursor = { ranges: conversionOrder(this.#deps.now()), imports: undefined };
     for (;;) {
       // Without any work to do, a caller that packs in a loop would never let I/O complete.
@@ -125,11 +138,18 @@ export class Merger {
       const step = await this.#inTurn(() => this.#step(closedBeforeMs, cursor)).catch((error: unknown) => {
         if (!this.#deps.signal.aborted) throw error;
       });
-      if (step === undefined) return total;
-      total.blocks += step.blocks;
-      total.bytesBefore += step.bytesBefore;
-      total.bytesAfter += step.bytesAfter;
+      if (step === undefined) return;
+      this.#count(step);
     }
+  }
+
+  #count({ blocks, bytesBefore, bytesAfter }: PackResult): void {
+    const total = this.#unreported;
+    this.#unreported = {
+      blocks: total.blocks + blocks,
+      bytesBefore: total.bytesBefore + bytesBefore,
+      bytesAfter: total.bytesAfter + bytesAfter,
+    };
   }
 
   /**
@@ -230,8 +250,8 @@ export class Merger {
   }
 
   #wake(): void {
-    this.#background ??= this.pack(Number.NEGATIVE_INFINITY)
-      .then(() => {}, this.#deps.onRetry)
+    this.#background ??= this.#work(Number.NEGATIVE_INFINITY)
+      .catch(this.#deps.onRetry)
       .finally(() => {
         this.#background = undefined;
       });
