@@ -36,7 +36,6 @@ describe("the broker's configuration", () => {
         retentionGraceMs: 86_400_000,
         backup: { everyMs: 0, keep: 7, directory: undefined },
         level: {
-          segments: true,
           generationBytes: 32 * 2 ** 20,
           generationAgeMs: 1_800_000,
           writeBufferBytes: 16 * 2 ** 20,

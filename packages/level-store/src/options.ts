@@ -1,7 +1,5 @@
 /** How a level store behaves. All sizes in bytes. */
 export interface LevelStoreOptions {
-  /** @deprecated It has no effect. */
-  readonly segments?: boolean;
   /**
    * Reports in memory and in the journal before they are flushed, 32 MiB; up to twice as much during a flush. It is
    * also what opening reads. Low values make many small segments.
@@ -67,7 +65,6 @@ const MiB = 1024 * 1024;
 
 /** What holds where an option is not given. */
 export const defaults: Readonly<Required<LevelStoreOptions>> = Object.freeze({
-  segments: true,
   generationBytes: 32 * MiB,
   generationAgeMs: 1_800_000,
   maxBatchBytes: MiB,
@@ -86,9 +83,7 @@ export const defaults: Readonly<Required<LevelStoreOptions>> = Object.freeze({
   reopenDelayMsMax: 5_000,
 });
 
-const ranges: Readonly<
-  Record<Exclude<keyof LevelStoreOptions, "compression" | "segments">, readonly [number, number]>
-> = {
+const ranges: Readonly<Record<Exclude<keyof LevelStoreOptions, "compression">, readonly [number, number]>> = {
   generationBytes: [1, 256 * MiB],
   generationAgeMs: [1, 86_400_000],
   maxBatchBytes: [1, 64 * MiB],

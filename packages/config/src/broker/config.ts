@@ -116,7 +116,6 @@ export interface BrokerConfig {
       readonly directory: string | undefined;
     };
     readonly level: {
-      readonly segments?: boolean;
       readonly generationBytes: number;
       readonly generationAgeMs: number;
       readonly writeBufferBytes: number;

@@ -318,11 +318,6 @@ export const brokerSchema: Schema<BrokerConfig> = defineSchema<BrokerConfig>({
         }),
       },
       level: {
-        segments: key(boolean(), {
-          default: true,
-          restart: true,
-          description: "Has no effect.",
-        }),
         generationBytes: key(bytes({ min: MiB, max: 256 * MiB }), {
           default: 32 * MiB,
           restart: true,
