@@ -106,7 +106,7 @@ export function runsOf({ buffers, starts }: JournalMemory, buffer: number, offse
 }
 
 /** The buffer that holds a position. */
-export function bufferAt({ starts }: JournalMemory, position: number): number {
+function bufferAt({ starts }: JournalMemory, position: number): number {
   return firstFrom(starts, position + 1) - 1;
 }
 
