@@ -1,7 +1,7 @@
 import { Cluster, type Redis } from "ioredis";
 import type { ResolvedServersOptions } from "../options.ts";
 import { demotedReason, infoFrom, isReplica, replicaProblem } from "../servers/inspection.ts";
-import { faultOf, redirectionOf } from "../servers/reply-faults.ts";
+import { faultOf } from "../servers/reply-faults.ts";
 import type { Command, PrimarySlots } from "../servers/server-commands.ts";
 import { ServerError, type ServerFault } from "../servers/server-error.ts";
 import { nameOf } from "../servers/server-links.ts";
@@ -11,23 +11,13 @@ import type { ServerAddress } from "../wire/link.ts";
 import { reasonOf } from "../wire/reason.ts";
 import { ReplyError } from "../wire/reply.ts";
 import { createClient } from "./ioredis-client.ts";
-import { ReplicaWait } from "./replica-wait.ts";
-
-/** Options of one pipeline. */
-export interface PipelineOptions {
-  /** Servers that must have the writes, the primary included. Default 1. */
-  readonly copies?: number;
-  /** Returns strings as buffers. */
-  readonly isBinary?: boolean;
-}
-
-/** What a pipeline returned. */
-export interface PipelineResult {
-  /** One reply for each command. */
-  readonly replies: readonly unknown[];
-  /** The servers that are known to have the writes. */
-  readonly copies: number;
-}
+import {
+  nodeAt,
+  type PipelineOptions,
+  type PipelineResult,
+  PipelineRunner,
+  TooFewCopies,
+} from "./pipeline-runner.ts";
 
 /** What is known of the connection to one primary. */
 interface Node {
@@ -46,7 +36,7 @@ export class Connection {
   readonly #purpose: ServerUse["purpose"];
   readonly #onChanged: () => void;
   readonly #client: Redis | Cluster;
-  readonly #waits = new WeakMap<Redis, ReplicaWait>();
+  readonly #pipelines: PipelineRunner;
   #nodes: readonly Node[] = [];
   /** The client reconnects only between a successful `open` and `close`. */
   #isOpen = false;
@@ -61,6 +51,7 @@ export class Connection {
     this.#purpose = purpose;
     this.#onChanged = onChanged;
     this.#client = createClient(options, () => (this.#isOpen ? this.#nextRetryDelayMs() : null));
+    this.#pipelines = new PipelineRunner(this.#client, options);
     this.#client.on("error", (error: unknown) => {
       this.#lastError = reasonOf(error);
     });
@@ -142,77 +133,12 @@ export class Connection {
     }
     use.inFlightBytes += bytes;
     try {
-      return await this.#execute(redis, commands, options);
+      return await this.#pipelines.run(redis, commands, options);
     } catch (error) {
       throw this.#failed(node, error);
     } finally {
       use.inFlightBytes -= bytes;
     }
-  }
-
-  /** @param hops - how often these commands have been redirected */
-  async #execute(
-    redis: Redis,
-    commands: readonly Command[],
-    options: PipelineOptions,
-    hops = 0,
-  ): Promise<PipelineResult> {
-    const { copies = 1, isBinary = false } = options;
-    const pipeline = redis.pipeline();
-    for (const [name, ...args] of commands) {
-      if (hops > 0) pipeline.asking();
-      pipeline[isBinary ? "callBuffer" : "call"](name, args);
-    }
-    const results = (await pipeline.exec())!;
-    const [failure] = results.find(([error]) => error !== null && !isRedirection(error)) ?? [];
-    if (failure !== undefined) throw failure;
-    const confirmed = copies > 1 ? 1 + (await this.#waitOf(redis).replicas(copies - 1)) : 1;
-    if (confirmed < copies) throw new TooFewCopies(`${confirmed} of ${copies} copies were confirmed in time`);
-    const own = hops > 0 ? results.filter((_, i) => i % 2 === 1) : results;
-    const [redirection] = own.findLast(([error]) => error !== null) ?? [];
-    if (!redirection) return { replies: own.map(([, reply]) => reply), copies: confirmed };
-    const rest = await this.#follow(
-      redis,
-      redirection,
-      commands.filter((_, i) => own[i]![0] !== null),
-      options,
-      hops + 1,
-    );
-    let next = 0;
-    const replies = own.map(([error, reply]) => (error === null ? reply : rest.replies[next++]));
-    return { replies, copies: Math.min(confirmed, rest.copies) };
-  }
-
-  /**
-   * Sends commands to the server that MOVED or ASK names. While a slot moves, its keys are on two servers; ioredis does not
-   * redirect a pipeline of which some commands have succeeded.
-   */
-  async #follow(
-    from: Redis,
-    redirection: Error,
-    commands: readonly Command[],
-    options: PipelineOptions,
-    hops: number,
-  ): Promise<PipelineResult> {
-    const client = this.#client;
-    const to = redirectionOf(new ReplyError(redirection.message), from.options.host ?? "");
-    if (!(client instanceof Cluster) || to === undefined || hops > this.#options.redirectionsMax)
-      throw redirection;
-    if (redirection.message.startsWith("MOVED")) client.refreshSlotsCache();
-    const known = nodeAt(client, to);
-    // The cluster client does not know a server that is importing its first slot.
-    const target = known ?? from.duplicate({ host: to.host, port: to.port }).on("error", () => {});
-    try {
-      return await this.#execute(target, commands, options, hops);
-    } finally {
-      if (known === undefined) target.disconnect();
-    }
-  }
-
-  #waitOf(redis: Redis): ReplicaWait {
-    const wait = this.#waits.get(redis) ?? new ReplicaWait(redis, this.#options.waitTimeoutMs);
-    this.#waits.set(redis, wait);
-    return wait;
   }
 
   #failed({ primary, use }: Node, error: unknown): ServerError {
@@ -335,8 +261,6 @@ export class Connection {
 
 const closedReason = "the connection was closed";
 
-class TooFewCopies extends Error {}
-
 function unavailable(fault: ServerFault, message: string, retryDelayMs = 250): ServerError {
   return new ServerError("STORE_UNAVAILABLE", message, {
     fault,
@@ -344,14 +268,6 @@ function unavailable(fault: ServerFault, message: string, retryDelayMs = 250): S
     isInDoubt: true,
     retryDelayMs,
   });
-}
-
-function nodeAt(cluster: Cluster, { host, port }: ServerAddress): Redis | undefined {
-  return cluster.nodes().find(({ options }) => options.host === host && options.port === port);
-}
-
-function isRedirection({ message }: Error): boolean {
-  return /^(?:MOVED|ASK) /.test(message);
 }
 
 /** Estimates the bytes of commands. */

@@ -1,0 +1,112 @@
+import { Cluster, type Redis } from "ioredis";
+import type { ResolvedServersOptions } from "../options.ts";
+import { redirectionOf } from "../servers/reply-faults.ts";
+import type { Command } from "../servers/server-commands.ts";
+import type { ServerAddress } from "../wire/link.ts";
+import { ReplyError } from "../wire/reply.ts";
+import { ReplicaWait } from "./replica-wait.ts";
+
+/** Options of one pipeline. */
+export interface PipelineOptions {
+  /** Servers that must have the writes, the primary included. Default 1. */
+  readonly copies?: number;
+  /** Returns strings as buffers. */
+  readonly isBinary?: boolean;
+}
+
+/** What a pipeline returned. */
+export interface PipelineResult {
+  /** One reply for each command. */
+  readonly replies: readonly unknown[];
+  /** The servers that are known to have the writes. */
+  readonly copies: number;
+}
+
+/** The primary has the writes, but too few replicas have confirmed them. */
+export class TooFewCopies extends Error {}
+
+/** Runs pipelines on the servers of one client: it follows redirections, and waits for replicas. Errors of ioredis pass through. */
+export class PipelineRunner {
+  readonly #client: Redis | Cluster;
+  readonly #options: ResolvedServersOptions;
+  readonly #waits = new WeakMap<Redis, ReplicaWait>();
+
+  constructor(client: Redis | Cluster, options: ResolvedServersOptions) {
+    this.#client = client;
+    this.#options = options;
+  }
+
+  /** @param hops - how often these commands have been redirected */
+  async run(
+    redis: Redis,
+    commands: readonly Command[],
+    options: PipelineOptions,
+    hops = 0,
+  ): Promise<PipelineResult> {
+    const { copies = 1, isBinary = false } = options;
+    const pipeline = redis.pipeline();
+    for (const [name, ...args] of commands) {
+      if (hops > 0) pipeline.asking();
+      pipeline[isBinary ? "callBuffer" : "call"](name, args);
+    }
+    const results = (await pipeline.exec())!;
+    const [failure] = results.find(([error]) => error !== null && !isRedirection(error)) ?? [];
+    if (failure !== undefined) throw failure;
+    const confirmed = copies > 1 ? 1 + (await this.#waitOf(redis).replicas(copies - 1)) : 1;
+    if (confirmed < copies) throw new TooFewCopies(`${confirmed} of ${copies} copies were confirmed in time`);
+    const own = hops > 0 ? results.filter((_, i) => i % 2 === 1) : results;
+    const [redirection] = own.findLast(([error]) => error !== null) ?? [];
+    if (!redirection) return { replies: own.map(([, reply]) => reply), copies: confirmed };
+    const rest = await this.#follow(
+      redis,
+      redirection,
+      commands.filter((_, i) => own[i]![0] !== null),
+      options,
+      hops + 1,
+    );
+    let next = 0;
+    const replies = own.map(([error, reply]) => (error === null ? reply : rest.replies[next++]));
+    return { replies, copies: Math.min(confirmed, rest.copies) };
+  }
+
+  /**
+   * Sends commands to the server that MOVED or ASK names. While a slot moves, its keys are on two servers; ioredis does not
+   * redirect a pipeline of which some commands have succeeded.
+   */
+  async #follow(
+    from: Redis,
+    redirection: Error,
+    commands: readonly Command[],
+    options: PipelineOptions,
+    hops: number,
+  ): Promise<PipelineResult> {
+    const client = this.#client;
+    const to = redirectionOf(new ReplyError(redirection.message), from.options.host ?? "");
+    if (!(client instanceof Cluster) || to === undefined || hops > this.#options.redirectionsMax)
+      throw redirection;
+    if (redirection.message.startsWith("MOVED")) client.refreshSlotsCache();
+    const known = nodeAt(client, to);
+    // The cluster client does not know a server that is importing its first slot.
+    const target = known ?? from.duplicate({ host: to.host, port: to.port }).on("error", () => {});
+    try {
+      return await this.run(target, commands, options, hops);
+    } finally {
+      if (known === undefined) target.disconnect();
+    }
+  }
+
+  #waitOf(redis: Redis): ReplicaWait {
+    const wait = this.#waits.get(redis) ?? new ReplicaWait(redis, this.#options.waitTimeoutMs);
+    this.#waits.set(redis, wait);
+    return wait;
+  }
+}
+
+/** Returns the cluster client's connection to a server, if it has one. */
+export function nodeAt(cluster: Cluster, { host, port }: ServerAddress): Redis | undefined {
+  return cluster.nodes().find(({ options }) => options.host === host && options.port === port);
+}
+
+function isRedirection({ message }: Error): boolean {
+  return /^(?:MOVED|ASK) /.test(message);
+}
