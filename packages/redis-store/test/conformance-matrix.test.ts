@@ -3,11 +3,12 @@ import { describe } from "vitest";
 import { deploymentKinds } from "../../../tools/redis/deployment.ts";
 import { describeConformance } from "./support/conformance.ts";
 
-const hasValkey = spawnSync("valkey-server", ["--version"]).status === 0;
+const valkey = "valkey-server";
+const hasValkey = spawnSync(valkey, ["--version"]).status === 0;
 const copies = { standalone: 1, sentinel: 3, cluster: 2 };
 
 // The other conformance files have the long runs of random histories.
-for (const program of ["redis-server", "valkey-server"] as const) {
+for (const program of ["redis-server", valkey] as const) {
   describe.runIf(process.env.MON_TEST === "full" && (program === "redis-server" || hasValkey))(
     program,
     () => {
