@@ -145,6 +145,21 @@ describe("an acknowledgement", () => {
     ]);
   });
 
+  it("is refused while the server hangs, and given again when it continues", async () => {
+    await using deployment = await startDeployment("standalone");
+    const store = await open({
+      servers: { ...optionsOf(deployment), commandTimeoutMs: 2_000, waitTimeoutMs: 100 },
+    });
+    const isStored = async (): Promise<boolean> => (await store.write([report(t)]))[0]!.status === "stored";
+    await until("a stored report", isStored);
+    deployment.servers[0]!.signal("SIGSTOP");
+    expect(await store.write([report(t)])).toMatchObject([
+      { status: "retry", reason: expect.stringContaining("no reply within 2000 ms") },
+    ]);
+    deployment.servers[0]!.signal("SIGCONT");
+    await until("a stored report", isStored);
+  });
+
   it("counts only replicas that have the report, also when it is sent again (R8, R10)", async () => {
     await using replica = await startDeployment("standalone");
     await using primary = await startDeployment("standalone");

@@ -18,6 +18,7 @@ import {
   PipelineRunner,
   TooFewCopies,
 } from "./pipeline-runner.ts";
+import { closeOnSilence } from "./silence-timeout.ts";
 
 /** What is known of the connection to one primary. */
 interface Node {
@@ -61,6 +62,7 @@ export class Connection {
   async open(): Promise<void> {
     const client = this.#client;
     if (client instanceof Cluster) this.#watchCluster(client);
+    else closeOnSilence(client, this.#options.commandTimeoutMs);
     try {
       await client.connect();
     } catch (error) {
@@ -214,6 +216,7 @@ export class Connection {
       if (JSON.stringify(this.primaries()) !== before) this.#onChanged();
     });
     cluster.on("+node", (redis: Redis) => {
+      closeOnSilence(redis, this.#options.commandTimeoutMs);
       const name = nameOf({ host: redis.options.host ?? "", port: redis.options.port ?? 0 });
       const node = (): Node | undefined => this.#nodes.find(({ primary }) => primary.name === name);
       let lastError: string | undefined;

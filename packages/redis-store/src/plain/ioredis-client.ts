@@ -37,7 +37,6 @@ export function createClient(
     autoResendUnfulfilledCommands: false,
     maxRetriesPerRequest: 0,
     connectTimeout: options.connectTimeoutMs,
-    socketTimeout: options.commandTimeoutMs,
     // A server that hangs does not close its end of the connection.
     disconnectTimeout: 0,
   } as const;

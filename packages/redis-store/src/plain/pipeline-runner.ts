@@ -5,6 +5,7 @@ import type { Command } from "../servers/server-commands.ts";
 import type { ServerAddress } from "../wire/link.ts";
 import { ReplyError } from "../wire/reply.ts";
 import { ReplicaWait } from "./replica-wait.ts";
+import { closeOnSilence } from "./silence-timeout.ts";
 
 /** Options of one pipeline. */
 export interface PipelineOptions {
@@ -88,6 +89,7 @@ export class PipelineRunner {
     const known = nodeAt(client, to);
     // The cluster client does not know a server that is importing its first slot.
     const target = known ?? from.duplicate({ host: to.host, port: to.port }).on("error", () => {});
+    if (known === undefined) closeOnSilence(target, this.#options.commandTimeoutMs);
     try {
       return await this.run(target, commands, options, hops);
     } finally {
