@@ -6,7 +6,7 @@ import { arbitraryColumns, bitsOfValues, Random } from "./support/arbitrary-colu
 import { check } from "./support/check.ts";
 
 /** Encodes a column between bytes that are all ones, with exactly the four bytes after it that the decoder may read. */
-function encoded(values, flags) {
+function encoded(values: Float64Array, flags?: Uint32Array) {
   const out = new ByteWriter();
   writeColumn(out, values, flags, "fast");
   const bytes = new Uint8Array(3 + out.length + 4).fill(0xff);
@@ -14,7 +14,7 @@ function encoded(values, flags) {
   return { memory: { bytes, view: new DataView(bytes.buffer) }, end: 3 + out.length };
 }
 
-function expectRoundTrip(values, flags) {
+function expectRoundTrip(values: Float64Array, flags?: Uint32Array) {
   const { memory, end } = encoded(values, flags);
   const target = new Float64Array(values.length + 2).fill(7);
   const decodedFlags = decodeColumn(memory, 3, end, values.length, target, 1);
@@ -40,7 +40,8 @@ describe("decodeColumn", () => {
         const values = Float64Array.from({ length }, () =>
           Math.floor((random.next() + random.next() / 2 ** 32 - 0.5) * 2 ** width),
         );
-        for (let pass = 0; pass < order; pass++) for (let i = 1; i < length; i++) values[i] += values[i - 1];
+        for (let pass = 0; pass < order; pass++)
+          for (let i = 1; i < length; i++) values[i]! += values[i - 1]!;
         expectRoundTrip(values);
       }
     }
@@ -48,14 +49,15 @@ describe("decodeColumn", () => {
 
   it("throws only STORE_CHUNK_INVALID for a damaged column", () => {
     check(
-      fc.property(arbitraryColumns, fc.nat(), fc.integer({ min: 1, max: 255 }), ([{ values }], at, mask) => {
+      fc.property(arbitraryColumns, fc.nat(), fc.integer({ min: 1, max: 255 }), ([column], at, mask) => {
+        const { values } = column!;
         const { memory, end } = encoded(values);
-        memory.bytes[3 + (at % Math.min(end - 2, 16))] ^= mask;
+        memory.bytes[3 + (at % Math.min(end - 2, 16))]! ^= mask;
         try {
           decodeColumn(memory, 3, end, values.length, new Float64Array(values.length), 0);
         } catch (error) {
           expect(error).toBeInstanceOf(StoreError);
-          expect(error.code).toBe("STORE_CHUNK_INVALID");
+          expect(error).toMatchObject({ code: "STORE_CHUNK_INVALID" });
         }
       }),
     );
