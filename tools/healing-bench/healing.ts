@@ -8,13 +8,12 @@ import { createGrpcTransport } from "@connectrpc/connect-node";
 import type { HashRing } from "@mon/hashring";
 import { LevelStore } from "@mon/level-store";
 import { AdminService, type GetRingResponse } from "@mon/proto";
-import { blockMs, blockStart, encodeChunk, Kind, type Partition, type SeriesColumn } from "@mon/store";
-import type { Piece } from "@mon/store/driver";
+import { blockMs } from "@mon/store";
 import { LoadProcess } from "../bench/load-process.ts";
-import { createRandom } from "../bench/random.ts";
 import { type LogLine, type RunningBroker, startBroker } from "../bench/server.ts";
 import { freePort } from "../chaos/free-port.ts";
 import { ringOf } from "../cluster-bench/bench-cluster.ts";
+import type { History, PackedHour } from "./histories.ts";
 
 /** What happened after one of three brokers was killed. */
 export interface HealingVisit {
@@ -32,12 +31,10 @@ export interface HealingVisit {
 }
 
 const nodeIds = ["a", "b", "c"] as const;
+/** The hosts that report during the healing. */
 const hosts = 1_000;
 /** That are filled at once. */
 const partitionsAtATime = 32;
-const seriesPerHost = 20;
-/** Of a series in an hour. */
-const instants = 360;
 /** How long a broker may be away here before the others make its copies again. */
 export const waitedSeconds = 30;
 /** Questions in a row that a living broker may leave unanswered. */
@@ -49,7 +46,7 @@ const load = { reports: 100, batchesPerSecond: 10, windowMs: 10_000 } as const;
  *
  * @param bytes - of reports to fill them with, each counted once
  */
-export async function watchHealing(bytes: number, progress: (text: string) => void): Promise<HealingVisit> {
+export async function watchHealing(history: History, bytes: number, progress: (text: string) => void): Promise<HealingVisit> {
   await using stack = new AsyncDisposableStack();
   const parent = await mkdtemp(path.join(os.tmpdir(), "mon-healing-"));
   stack.defer(() => rm(parent, { recursive: true, force: true }));
@@ -76,7 +73,7 @@ export async function watchHealing(bytes: number, progress: (text: string) => vo
   const stored = await fill(
     brokers.map(({ id, dataDir }) => ({ id, directory: path.join(dataDir, "store") })),
     ring,
-    bytes,
+    history(bytes, Date.now() - blockMs),
   );
 
   const running = await Promise.all(nodeIds.map((_, index) => start(index)));
@@ -160,11 +157,11 @@ async function until(
   }
 }
 
-/** Stores packed hours of random values in two copies each. @returns bytes, without the second copies */
+/** Stores hours in two copies each, as brokers keep them when their background work has ended. @returns bytes, without the second copies */
 async function fill(
   members: readonly { readonly id: string; readonly directory: string }[],
   ring: HashRing,
-  bytesWanted: number,
+  hours: Generator<PackedHour>,
 ): Promise<number> {
   await using stack = new AsyncDisposableStack();
   const stores = new Map<string, LevelStore>();
@@ -174,52 +171,16 @@ async function fill(
     stack.defer(() => store.close());
     stores.set(id, store);
   }
-  const values = randomValues();
-  const bytesOfHour = hosts * packedHour(0, values, 0).bytes.length;
-  const hours = Math.max(1, Math.round(bytesWanted / bytesOfHour));
-  const nowMs = Date.now();
   let bytes = 0;
-  const partitions = partitionsBefore(nowMs - blockMs, hours).values();
-  let turn = 0;
   // Several at a time share a sync of the disk.
   const lanes = Array.from({ length: partitionsAtATime }, async () => {
-    for (const partition of partitions) {
-      const piece = packedHour(partition.blockStartMs, values, turn++);
+    for (const { partition, piece } of hours) {
       bytes += piece.bytes.length;
       const owners = ring.ownersOf(partition.hostId, partition.blockStartMs, 2);
       await Promise.all(owners.map((id) => stores.get(id)!.addPieces(partition, [piece])));
     }
   });
   await Promise.all(lanes);
+  await Promise.all([...stores.values()].map((store) => store.pack(Date.now())));
   return bytes;
-}
-
-/** The hours of all hosts, the newest first: in the order of the store's keys, and with last values that never change. */
-function partitionsBefore(instantMs: number, hours: number): Partition[] {
-  return Array.from({ length: hosts * hours }, (_, i): Partition => {
-    const hostId = `stored-${String(i % hosts).padStart(4, "0")}`;
-    return { hostId, blockStartMs: blockStart(hostId, instantMs - Math.ceil((i + 1) / hosts) * blockMs) };
-  }).sort((a, b) => b.blockStartMs - a.blockStartMs);
-}
-
-/** More values than a host has in an hour, so that each hour can have others. */
-function randomValues(): Float64Array {
-  const random = createRandom(20_261_224);
-  return Float64Array.from({ length: 2 * seriesPerHost * instants }, () => 1e6 * random());
-}
-
-function packedHour(blockStartMs: number, values: Float64Array, turn: number): Piece {
-  const timestampsMs = Float64Array.from(
-    { length: instants },
-    (_, i) => blockStartMs + i * (blockMs / instants),
-  );
-  const flags = new Uint32Array(instants);
-  const first = turn % (seriesPerHost * instants);
-  const columns = Array.from({ length: seriesPerHost }, (_, i): SeriesColumn => {
-    const start = first + i * instants;
-    const series = { name: `metric_${i}`, labels: [], kind: Kind.gauge };
-    return { series, timestampsMs, values: values.subarray(start, start + instants), flags };
-  });
-  const { idHigh, idLow, joined: bytes } = encodeChunk(columns);
-  return { kind: "packed", timestampMs: blockStartMs, idHigh, idLow, bytes };
 }

@@ -9,13 +9,16 @@ import { markdownTable } from "../bench/table.ts";
 import { onStopSignal } from "../children.mjs";
 import { root } from "../setup.mjs";
 import { type HealingVisit, waitedSeconds, watchHealing } from "./healing.ts";
+import { histories } from "./histories.ts";
 
-const help = `npm run bench:healing -- [--gigabytes 10] [--write]
+const help = `npm run bench:healing -- [--gigabytes 10] [--history random] [--write]
 
 Fills three brokers with reports in two copies, kills one while more reports come, and measures the time until the two
 others have made its copies again. Needs three times the size in the folder for temporary files.
 
   --gigabytes <n>  reports in the cluster, each counted once (default: 10)
+  --history <name> random: 1,000 hosts with 20 series of random values every 10 s (default);
+                   node-exporter: whole days of 200 hosts with 568 series every 60 s
   --write          writes docs/benchmarks/healing.md, too`;
 
 const resultFile = path.join(root, "docs", "benchmarks", "healing.md");
@@ -30,6 +33,7 @@ async function main(): Promise<void> {
     options: {
       help: { type: "boolean" },
       gigabytes: { type: "string", default: "10" },
+      history: { type: "string", default: "random" },
       write: { type: "boolean" },
     },
   });
@@ -41,9 +45,14 @@ async function main(): Promise<void> {
     process.exitCode = values.help ? 0 : 64;
     return;
   }
+  if (!Object.hasOwn(histories, values.history)) {
+    console.log(`--history must be ${Object.keys(histories).join(" or ")}, got ${values.history}\n${help}`);
+    process.exitCode = 64;
+    return;
+  }
   const machine = describeMachine();
   for (const doubt of machineDoubts(machine)) progress(doubt);
-  const text = reportOf(await watchHealing(gigabytes * 1e9, progress), machineLine(machine));
+  const text = reportOf(await watchHealing(histories[values.history]!, gigabytes * 1e9, progress), machineLine(machine));
   console.log(text);
   if (values.write) writeFileSync(resultFile, `${text}\n`);
 }
