@@ -156,6 +156,7 @@ export class Contents {
       segments: this.segments,
       maker: deps.maker,
       now,
+      wait,
       retentionMs: deps.retentionMs,
       noteUnreadable: (reason) => this.noteUnreadable(reason),
       onRetry: deps.onMergeRetry,

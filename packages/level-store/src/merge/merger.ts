@@ -29,6 +29,7 @@ export interface MergerDeps {
   readonly upgrade: FormatUpgrade;
   readonly maker: ChunkMaker;
   readonly now: () => number;
+  readonly wait: (ms: number, signal: AbortSignal) => Promise<void>;
   readonly retentionMs: () => number;
   /** Called with a message about data that cannot be read. */
   readonly noteUnreadable: (reason: string) => void;
@@ -50,6 +51,8 @@ const backlogMax = 48;
 const mergeTargets = { bytes: 1_024, min: 32_768 } as const;
 /** The chunks that one conversion reads. It needs no more spare disk than that. */
 const convertBytesMin = 8 * 1024 * 1024;
+/** Imported chunks are converted when no others have come for this long, in milliseconds. */
+const quietMs = 2_000;
 
 /**
  * Makes all changes to the list of segments: it adds flushed generations, converts the chunks in LevelDB, merges, and hides what is
@@ -69,6 +72,8 @@ export class Merger {
   #background: Promise<void> | undefined;
   /** What was flushed, converted and merged since `pack` returned last. */
   #unreported = nothing;
+  /** Waits for the end of imports. */
+  #quiet: Promise<void> | undefined;
   /** Rises before and after chunks are imported. */
   #imports = 0;
   #importsUnderWay = 0;
@@ -105,7 +110,7 @@ export class Merger {
     this.#wake();
   }
 
-  /** Runs a write of chunks to LevelDB. They are converted by the next `pack`. */
+  /** Runs a write of chunks to LevelDB. They are converted when no more come, or by the next `pack`. */
   async import(write: () => Promise<void>): Promise<void> {
     this.hasChunks = true;
     this.#imports++;
@@ -115,7 +120,25 @@ export class Merger {
     } finally {
       this.#imports++;
       this.#importsUnderWay--;
+      if (this.#deps.upgrade.isDone) this.#quiet ??= this.#wakeWhenQuiet();
     }
+  }
+
+  /** Queries are slower while there are chunks. A conversion for each import would make too many small segments. */
+  async #wakeWhenQuiet(): Promise<void> {
+    const { wait, signal } = this.#deps;
+    try {
+      for (let seen = -1; seen !== this.#imports; ) {
+        seen = this.#imports;
+        await wait(quietMs, signal);
+        // A pass that is under way may have left the new chunks behind.
+        await this.#background;
+      }
+      if (!signal.aborted) this.#wake();
+    } catch {
+      // The store is closing.
+    }
+    this.#quiet = undefined;
   }
 
   /**
