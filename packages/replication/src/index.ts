@@ -43,6 +43,7 @@ export {
   type SweepResult,
 } from "./partition-handoff.ts";
 export type {
+  DigestRequest,
   GiveRequest,
   HeldPartition,
   NamedPart,

@@ -54,6 +54,17 @@ export interface PeerSelectRequest extends OfEpoch, TimeRange {
 /** All samples of a selector. */
 export interface PeerScanRequest extends OfEpoch {
   readonly selector: Omit<SampleSelector, "reduction" | "omits">;
+  /** When given, `reduced` has the digests of blocks, and the samples of a block are only sent by one of its owners. */
+  readonly digests?: DigestRequest | undefined;
+}
+
+/** Which blocks get a digest. The reader sends their samples to itself if it is an owner, and otherwise the first owner does. */
+export interface DigestRequest {
+  readonly readerId: string;
+  /** The member that is asked. */
+  readonly nodeId: string;
+  /** Only blocks that end at or before this time. */
+  readonly endMs: number;
 }
 
 /** What one member holds of many hosts. */

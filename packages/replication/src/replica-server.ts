@@ -8,6 +8,7 @@ import {
   type WriteFate,
 } from "@mon/store";
 import type { Piece } from "@mon/store/driver";
+import { withDigests } from "./block-digests.ts";
 import { partitionChecksum } from "./checksum.ts";
 import type { Clock } from "./clock.ts";
 import { type ContentId, contentIdOf, contentKey, sumOf } from "./content.ts";
@@ -53,8 +54,8 @@ export interface ReplicaServerOptions {
 
 /** Samples in the answer for many hosts, at most: four times what a reader aims at. */
 const selectedSamplesMax = 8_388_608;
-/** A batch of a scan ends with the host that brings it to this size, in samples. A series counts as some samples more. */
-const batchSize = { max: 49_152, perSeries: 32 } as const;
+/** A batch of a scan ends when so many samples were read for it, or are sent in it. A series counts as some samples more. */
+const batchSize = { readMax: 262_144, sentMax: 49_152, perSeries: 32 } as const;
 
 /**
  * A broker's answers to the others: stores what it is sent, reads what it holds, and serves the making of copies. It never forwards
@@ -134,13 +135,23 @@ export class ReplicaServer implements Peer, ReadPeer {
     return reply.status === "ok" && reply.epoch !== request.epoch ? this.#wrongEpoch() : reply;
   }
 
-  async *scan({ epoch, selector }: PeerScanRequest): AsyncGenerator<PeerReply<PeerRuns | undefined>> {
+  async *scan({ epoch, selector, digests }: PeerScanRequest): AsyncGenerator<PeerReply<PeerRuns | undefined>> {
     const refusal = await this.#refusal(epoch, true);
     if (refusal !== undefined || this.#store.select === undefined) {
       yield refusal ?? this.#ok(undefined);
       return;
     }
-    for await (const batch of batchesOf(this.#store.select(selector))) {
+    const { inForce } = this.#book.topology;
+    const prepare = (host: HostRuns): SentHost => {
+      if (digests === undefined) return { hostId: host.hostId, runs: host.runs };
+      const { readerId, nodeId, endMs } = digests;
+      return withDigests(host, endMs, (blockStartMs) => {
+        if (nodeId === readerId) return false;
+        const owners = inForce.owners(host.hostId, blockStartMs);
+        return owners.includes(readerId) || owners[0] !== nodeId;
+      });
+    };
+    for await (const batch of batchesOf(this.#store.select(selector), prepare)) {
       // Under a newer epoch, copies may have been handed over and removed before they were read.
       if (this.#book.epoch !== epoch) {
         yield this.#wrongEpoch();
@@ -331,18 +342,27 @@ export class ReplicaServer implements Peer, ReadPeer {
   }
 }
 
+type SentHost = PeerRuns["hosts"][number];
+
 /** Groups hosts into batches. There is at least one. */
-async function* batchesOf(selected: AsyncIterable<HostRuns>): AsyncGenerator<PeerRuns> {
-  let batch = { hosts: [] as HostRuns[], missing: [] as string[] };
-  let size = 0;
+async function* batchesOf(selected: AsyncIterable<HostRuns>, prepare: (host: HostRuns) => SentHost): AsyncGenerator<PeerRuns> {
+  let batch = { hosts: [] as SentHost[], missing: [] as string[] };
+  let [read, sent] = [0, 0];
   for await (const host of selected) {
     batch.missing.push(...host.missing);
-    if (host.runs.length > 0) batch.hosts.push(host);
-    for (const { values } of host.runs) size += batchSize.perSeries + values.length;
-    if (size < batchSize.max) continue;
+    if (host.runs.length === 0) continue;
+    const prepared = prepare(host);
+    batch.hosts.push(prepared);
+    read += sizeOf(host);
+    sent += sizeOf(prepared);
+    if (read < batchSize.readMax && sent < batchSize.sentMax) continue;
     yield batch;
     batch = { hosts: [], missing: [] };
-    size = 0;
+    [read, sent] = [0, 0];
   }
   yield batch;
+}
+
+function sizeOf({ runs }: SentHost): number {
+  return runs.reduce((sum, { values }) => sum + batchSize.perSeries + values.length, 0);
 }

@@ -1,5 +1,6 @@
 import { bucketStart } from "@mon/hashring";
 import {
+  blockMs,
   type ColumnSlice,
   type HostRuns,
   type HostSeries,
@@ -19,7 +20,7 @@ import type { PeerColumns, PeerReply, ReadPeer } from "./peer.ts";
 import type { RingView } from "./ring-view.ts";
 import type { Holders } from "./topology.ts";
 import type { Complain } from "./union-catalogue.ts";
-import { unionScan } from "./union-scan.ts";
+import { type UnionScanOptions, unionScan } from "./union-scan.ts";
 import { UnionSelection } from "./union-selection.ts";
 
 export interface UnionReaderDeps {
@@ -44,6 +45,11 @@ export interface UnionReaderOptions {
    * without a beginning takes no longer than one of all that is kept. Default: the range begins where it says.
    */
   readonly keptFromMs?: () => number;
+  /**
+   * Lets one owner answer a {@link UnionReader.scan} for equal copies. It names this broker, and the time before which writes are rarely
+   * still under way, in milliseconds since the Unix epoch. Default: every member sends all its samples.
+   */
+  readonly equalCopies?: { readonly nodeId: string; readonly beforeMs: () => number };
 }
 
 /** What to read, of one host. */
@@ -72,6 +78,7 @@ export class UnionReader {
   readonly #batchSamples: number;
   readonly #roundsMax: number;
   readonly #keptFromMs: () => number;
+  readonly #equalCopies: UnionReaderOptions["equalCopies"];
 
   constructor(deps: UnionReaderDeps, options: UnionReaderOptions = {}) {
     this.#deps = deps;
@@ -81,6 +88,7 @@ export class UnionReader {
     this.#batchSamples = options.batchSamples ?? 2_097_152;
     this.#roundsMax = options.roundsMax ?? 3;
     this.#keptFromMs = options.keptFromMs ?? (() => Number.NEGATIVE_INFINITY);
+    this.#equalCopies = options.equalCopies;
   }
 
   /**
@@ -169,9 +177,17 @@ export class UnionReader {
         roundsMax: this.#roundsMax,
         breathe,
         complain,
+        digests: this.#digestsFor(endMs),
         selectAfter: (hostId) => this.select(hostsAfter(hostId), selector, breathe),
       },
     );
+  }
+
+  #digestsFor(rangeEndMs: number): UnionScanOptions["digests"] {
+    if (this.#equalCopies === undefined) return undefined;
+    const beforeMs = Math.floor(this.#equalCopies.beforeMs());
+    // When the range ends early enough, its last block counts too.
+    return { readerId: this.#equalCopies.nodeId, endMs: rangeEndMs < beforeMs ? rangeEndMs + blockMs : beforeMs };
   }
 
   async #readStretch(request: UnionReadRequest, buckets: readonly TimeRange[]): Promise<ColumnSlice> {

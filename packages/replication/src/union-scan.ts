@@ -1,8 +1,9 @@
 import type { HostRuns, SampleSelector } from "@mon/store";
+import { areOmissionsCovered } from "./block-digests.ts";
 import { callWithin, valueIn } from "./call.ts";
 import { CopyJoiner } from "./copy-joiner.ts";
 import { ReplicationError } from "./errors.ts";
-import type { PeerRuns, PeerScanRequest } from "./peer.ts";
+import type { DigestRequest, PeerRuns, PeerScanRequest } from "./peer.ts";
 import type { Complain } from "./union-catalogue.ts";
 import type { UnionReaderDeps } from "./union-reader.ts";
 
@@ -13,13 +14,18 @@ export interface UnionScanOptions {
   /** Resolves when others have run. */
   readonly breathe: () => Promise<void>;
   readonly complain: Complain;
+  /** Without it, all members send all their samples. */
+  readonly digests: Omit<DigestRequest, "nodeId"> | undefined;
   /** Reads the hosts after an id in another way. It is used when a member cannot answer a scan. */
   readonly selectAfter: (hostId: string) => AsyncIterable<HostRuns>;
 }
 
 /**
  * Has every member stream the samples of a selector in order of host id, and folds what they have of each host (R23). It holds one
- * batch of each member at a time. When the ring changes meanwhile, the scan starts again and skips the hosts that it has given.
+ * batch of each member at a time.
+ *
+ * At first, only one owner sends the samples of a block, and the others a digest. When these differ, or the ring changes, the scan
+ * starts again, and skips the hosts that it has given. After a difference all members send their samples.
  */
 export async function* unionScan(
   deps: UnionReaderDeps,
@@ -28,41 +34,107 @@ export async function* unionScan(
 ): AsyncGenerator<HostRuns> {
   const { book } = deps;
   const joiner = new CopyJoiner(options.breathe);
+  /** The members that have failed, with the reason. They are not waited for again. */
+  const failures = new Map<string, string>();
+  let { digests } = options;
+  let roundsLeft = options.roundsMax;
   let lastHostId = "";
-  for (let round = 1; ; round++) {
-    const { epoch, topology } = book;
-    const { nodeIds, quorum } = topology.allHolders();
-    const ended = new AbortController();
-    const request = { epoch, selector: { ...selector, signal: ended.signal } };
-    const members = nodeIds.map((nodeId) => new MemberScan(deps, nodeId, request, options.timeoutMs));
-    const end = (): void => ended.abort(selector.signal?.reason);
-    selector.signal?.addEventListener("abort", end);
-    try {
-      for (;;) {
-        selector.signal?.throwIfAborted();
-        if (members.some(({ needsBatch }) => needsBatch)) {
-          await Promise.all(members.map((member) => member.fill()));
-          continue;
-        }
-        if (members.some(({ isUnable }) => isUnable)) break;
-        if (book.epoch > epoch && round < options.roundsMax) break;
-        const hostId = leastHost(members);
-        if (hostId === undefined) {
-          const losses = members.flatMap(({ loss }) => loss ?? []);
-          if (losses.length >= quorum) options.complain(losses);
-          return;
-        }
-        const copies = members.flatMap((member) => (member.head?.hostId === hostId ? [member.take()] : []));
-        if (hostId <= lastHostId) continue;
-        lastHostId = hostId;
-        yield { hostId, runs: await joiner.join(copies.map(({ runs }) => runs)), missing: [] };
+  for (;;) {
+    using scan = new Round(deps, selector, { ...options, digests }, failures);
+    for (;;) {
+      while (scan.needsBatch) await scan.fill();
+      selector.signal?.throwIfAborted();
+      if (scan.isUnsupported) {
+        scan[Symbol.dispose]();
+        return yield* options.selectAfter(lastHostId);
       }
-    } finally {
-      selector.signal?.removeEventListener("abort", end);
-      end();
-      for (const member of members) member.close();
+      if (book.epoch > scan.epoch && roundsLeft > 1) {
+        roundsLeft--;
+        failures.clear();
+        break;
+      }
+      const copies = scan.takeHost();
+      if (copies.length === 0) return scan.complainOfLosses();
+      const { hostId } = copies[0]!;
+      if (hostId <= lastHostId) continue;
+      if (digests !== undefined && !areOmissionsCovered(copies)) {
+        digests = undefined;
+        break;
+      }
+      lastHostId = hostId;
+      const parts = copies.flatMap(({ runs }) => (runs.length === 0 ? [] : [runs]));
+      yield { hostId, runs: await joiner.join(parts), missing: [] };
     }
-    if (members.some(({ isUnable }) => isUnable)) return yield* options.selectAfter(lastHostId);
+  }
+}
+
+/** One call to each member, under one epoch. */
+class Round implements Disposable {
+  readonly epoch: number;
+  readonly #members: readonly MemberScan[];
+  readonly #quorum: number;
+  readonly #failures: Map<string, string>;
+  readonly #complain: Complain;
+  readonly #signal: AbortSignal | undefined;
+  readonly #ended = new AbortController();
+  readonly #abort = (): void => this.#ended.abort(this.#signal?.reason);
+
+  /** @param failures - members that are not asked; those that fail now are added */
+  constructor(deps: UnionReaderDeps, selector: SampleSelector, options: UnionScanOptions, failures: Map<string, string>) {
+    const { epoch, topology } = deps.book;
+    const { nodeIds, quorum } = topology.allHolders();
+    const own = { ...selector, signal: this.#ended.signal };
+    this.epoch = epoch;
+    this.#quorum = quorum;
+    this.#failures = failures;
+    this.#complain = options.complain;
+    this.#signal = selector.signal;
+    this.#signal?.throwIfAborted();
+    this.#signal?.addEventListener("abort", this.#abort);
+    this.#members = nodeIds
+      .filter((nodeId) => !failures.has(nodeId))
+      .map((nodeId) => {
+        const request = { epoch, selector: own, digests: options.digests && { ...options.digests, nodeId } };
+        return new MemberScan(deps, nodeId, request, options.timeoutMs);
+      });
+  }
+
+  get needsBatch(): boolean {
+    return this.#members.some(({ needsBatch }) => needsBatch);
+  }
+
+  get isUnsupported(): boolean {
+    return this.#members.some(({ isUnable }) => isUnable);
+  }
+
+  /** Waits for the next batch of each member whose last one is used up. */
+  async fill(): Promise<void> {
+    const filling = this.#members.map((member) =>
+      member.fill().catch((error: unknown) => this.#failures.set(member.nodeId, ReplicationError.from(error).message)),
+    );
+    await Promise.all(filling);
+  }
+
+  /** Takes the copies of the host with the smallest id; none at the end. */
+  takeHost(): MemberHost[] {
+    let least: string | undefined;
+    for (const { head } of this.#members)
+      if (head !== undefined && (least === undefined || head.hostId < least)) least = head.hostId;
+    return least === undefined ? [] : this.#members.filter(({ head }) => head?.hostId === least).map((member) => member.take());
+  }
+
+  /** A member that has lost something counts as one that did not answer; what it has is folded in nevertheless. */
+  complainOfLosses(): void {
+    const losses = new Map(this.#failures);
+    for (const { nodeId, missing } of this.#members)
+      if (missing.size > 0 && !losses.has(nodeId)) losses.set(nodeId, [...missing].join("; "));
+    if (losses.size >= this.#quorum) this.#complain(Array.from(losses, ([nodeId, reason]) => `${nodeId}: ${reason}`));
+  }
+
+  [Symbol.dispose](): void {
+    this.#signal?.removeEventListener("abort", this.#abort);
+    if (this.#members.some(({ isFinished }) => !isFinished)) this.#abort();
+    for (const member of this.#members) member.close();
   }
 }
 
@@ -70,21 +142,23 @@ type MemberHost = PeerRuns["hosts"][number];
 
 /** The hosts of one member, one after another. */
 class MemberScan {
-  /** Whether the member may have further batches. */
-  isOpen = true;
+  readonly nodeId: string;
+  /** What the member knows to be lost. */
+  readonly missing: Set<string> = new Set();
+  /** Whether its answer has come to its regular end. */
+  isFinished = false;
   /** Whether it does not support scans. */
   isUnable = false;
   readonly #deps: UnionReaderDeps;
-  readonly #nodeId: string;
   readonly #timeoutMs: number;
   readonly #batches: AsyncGenerator<PeerRuns | undefined, void>;
-  readonly #missing = new Set<string>();
+  #isOpen = true;
   #hosts: readonly MemberHost[] = [];
   #next = 0;
 
   constructor(deps: UnionReaderDeps, nodeId: string, request: PeerScanRequest, timeoutMs: number) {
     this.#deps = deps;
-    this.#nodeId = nodeId;
+    this.nodeId = nodeId;
     this.#timeoutMs = timeoutMs;
     this.#batches = this.#read(request);
   }
@@ -94,35 +168,25 @@ class MemberScan {
   }
 
   get needsBatch(): boolean {
-    return this.isOpen && this.#next === this.#hosts.length;
-  }
-
-  /** Why its answer is incomplete, if it is. What a member with a loss does have is folded in nevertheless. */
-  get loss(): string | undefined {
-    return this.#missing.size === 0 ? undefined : `${this.#nodeId}: ${[...this.#missing].join("; ")}`;
+    return this.#isOpen && this.#next === this.#hosts.length;
   }
 
   take(): MemberHost {
     return this.#hosts[this.#next++]!;
   }
 
-  /** Waits for the next batch, if the last one is used up. A failure ends the member's answer. */
+  /** Waits for the next batch, if the last one is used up. @throws {ReplicationError} which ends the member's answer */
   async fill(): Promise<void> {
     if (!this.needsBatch) return;
-    try {
-      const { done, value } = await callWithin(this.#deps.clock, this.#timeoutMs, () => this.#batches.next());
-      if (done === true || value === undefined) {
-        this.isOpen = false;
-        this.isUnable = done !== true;
-        return;
-      }
-      this.#hosts = value.hosts;
-      this.#next = 0;
-      for (const reason of value.missing) this.#missing.add(reason);
-    } catch (error) {
-      this.isOpen = false;
-      this.#missing.add(ReplicationError.from(error).message);
-    }
+    this.#isOpen = false;
+    const { done, value } = await callWithin(this.#deps.clock, this.#timeoutMs, () => this.#batches.next());
+    this.isFinished = done === true;
+    this.isUnable = done !== true && value === undefined;
+    if (done === true || value === undefined) return;
+    this.#isOpen = true;
+    this.#hosts = value.hosts;
+    this.#next = 0;
+    for (const reason of value.missing) this.missing.add(reason);
   }
 
   close(): void {
@@ -132,15 +196,9 @@ class MemberScan {
 
   async *#read(request: PeerScanRequest): AsyncGenerator<PeerRuns | undefined, void> {
     const { peers, book } = this.#deps;
-    const replies = peers(this.#nodeId).scan?.(request);
+    const replies = peers(this.nodeId).scan?.(request);
     if (replies === undefined) yield undefined;
     else for await (const reply of replies) yield valueIn(reply, book);
   }
 }
 
-function leastHost(members: readonly MemberScan[]): string | undefined {
-  let least: string | undefined;
-  for (const { head } of members)
-    if (head !== undefined && (least === undefined || head.hostId < least)) least = head.hostId;
-  return least;
-}

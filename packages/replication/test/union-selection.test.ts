@@ -1,7 +1,8 @@
-import { blockMs, type HostRuns, MemoryStore, type MetricStore, selectByHost } from "@mon/store";
+import { blockMs, fragmentFromSamples, type HostRuns, type HostSeries, MemoryStore, type MetricStore, selectByHost } from "@mon/store";
 import { expect, it } from "vitest";
 import { createRandom } from "../../../tools/bench/random.ts";
-import { type ReadPeer, ReplicaServer, RingView, UnionReader } from "../src/index.ts";
+import { collect } from "../../../tools/testing/collect.ts";
+import { type ReadPeer, ReplicaServer, RingView, UnionReader, type UnionReaderOptions } from "../src/index.ts";
 import { atMs, Bench, report, ringsOf, silence } from "./support.ts";
 
 const selector = { range: { startMs: atMs, endMs: atMs + 3 * blockMs } };
@@ -12,9 +13,8 @@ class SelectingStore extends MemoryStore {
 }
 
 /** Three members, of which each report is at two; the third may have another value. */
-async function cluster(seed = 1) {
+async function cluster(seed = 1, rings = ringsOf("abc", 1, 3), reportsOfHost = 12) {
   const random = createRandom(seed);
-  const rings = ringsOf("abc", 1, 3);
   const bench = new Bench("a", rings);
   const { clock, book } = bench.broker("a");
   const members = [..."abc"].map((nodeId) => {
@@ -26,7 +26,7 @@ async function cluster(seed = 1) {
   for (const { store } of members) await store.open();
   for (const hostId of hostIds) {
     const isEqual = random() < 0.5;
-    for (let i = 0; i < 12; i++) {
+    for (let i = 0; i < reportsOfHost; i++) {
       const odd = isEqual && i < 11 ? -1 : Math.floor(3 * random());
       for (const [index, { store }] of members.entries()) {
         const value = index === odd ? 20 * random() : i;
@@ -55,7 +55,13 @@ async function cluster(seed = 1) {
       scan: (request) => noted("scan", own.scan(request)),
     };
   };
-  const series = () => members[0]!.store.series({});
+  async function* series(): AsyncGenerator<HostSeries> {
+    for (const hostId of hostIds) {
+      const listed = await Promise.all(members.map(({ store }) => collect(store.series({ hostIds: [hostId] }))));
+      const byName = new Map(listed.flat().flatMap((host) => host.series.map((one) => [one.name, one])));
+      yield { hostId, series: [...byName.values()] };
+    }
+  }
   const gather = async (hosts: AsyncIterable<HostRuns>): Promise<HostRuns[]> => {
     const all: HostRuns[] = [];
     for await (const host of hosts) all.push({ ...host, missing: [...new Set(host.missing)].sort() });
@@ -70,10 +76,10 @@ async function cluster(seed = 1) {
       );
       return bench.settle(gather(reader.select(series(), selector, async () => {})), 600_000);
     },
-    async scan(): Promise<{ hosts: HostRuns[]; missing: string[] }> {
+    async scan(options: UnionReaderOptions = {}): Promise<{ hosts: HostRuns[]; missing: string[] }> {
       const missing: string[] = [];
       const complain = (reasons: readonly string[]): void => void missing.push(...reasons);
-      const hosts = new UnionReader({ book, peers, clock }).scan(
+      const hosts = new UnionReader({ book, peers, clock }, options).scan(
         selector,
         { series },
         complain,
@@ -212,4 +218,63 @@ it("R22: a scan continues under an epoch that members learn meanwhile, and gives
   }
   expect(await scan()).toEqual(expected);
   expect(book.epoch).toBe(2);
+});
+
+/** Three members with two equal copies of everything. @param sent - gets the number of samples that members other than `a` send */
+async function equalCluster(sent: number[]) {
+  const made = await cluster(1, ringsOf("abc", 1, 2), 0);
+  for (const { nodeId, store, server } of made.members) {
+    const all = hostIds.flatMap((hostId) => Array.from({ length: 12 }, (_, i) => report(hostId, atMs + i * (blockMs / 4), i)));
+    await store.write(all.filter((one) => made.book.topology.inForce.owners(one.hostId, one.timestampMs).includes(nodeId)));
+    if (nodeId === "a") continue;
+    made.instead.set(nodeId, {
+      async *scan(request) {
+        for await (const reply of server.scan(request)) {
+          for (const { runs } of reply.status === "ok" ? reply.value!.hosts : []) sent.push(...runs.map(({ values }) => values.length));
+          yield reply;
+        }
+      },
+    });
+  }
+  return made;
+}
+
+function samplesOf(hosts: readonly HostRuns[]): string[] {
+  return hosts.flatMap(({ hostId, runs }) => runs.map((run) => `${hostId} ${run.series.name} ${run.timestampsMs} ${run.values}`)).sort();
+}
+
+const equalCopies = { nodeId: "a", beforeMs: () => atMs + 9 * blockMs };
+
+it("R23: of equal copies, members send only the samples that the reader does not own, and those once", async () => {
+  const sent: number[] = [];
+  const { scan, byHost, members, calls } = await equalCluster(sent);
+  const scanned = await scan({ equalCopies });
+  expect(calls).toEqual(["scan", "scan", "scan"]);
+  expect(scanned).toEqual({ hosts: await byHost(), missing: [] });
+  const own = (await collect(members[0]!.store.select(selector))).flatMap(({ runs }) => [...runs[0]!.values]);
+  expect(sent.reduce((sum, count) => sum + count)).toBe(12 * hostIds.length - own.length);
+});
+
+it.each([
+  ["a sample", report("web-20", atMs + 1, 7)],
+  ["a greater value", report("web-20", atMs + blockMs, 99)],
+  ["a series", fragmentFromSamples("web-20", atMs + blockMs, [{ name: "other", value: 1 }])],
+])("R23: %s that only one member has is returned, whichever member that is", async (_, fragment) => {
+  for (const member of [0, 1, 2]) {
+    const { scan, byHost, members } = await equalCluster([]);
+    const before = await byHost();
+    await members[member]!.store.write([fragment]);
+    const { hosts } = await scan({ equalCopies });
+    expect(samplesOf(hosts)).toEqual(samplesOf(await byHost()));
+    expect(samplesOf(hosts)).not.toEqual(samplesOf(before));
+  }
+});
+
+it("R23: the other owner sends its samples when the first is silent, which is waited for once", async () => {
+  const { scan, instead, calls } = await equalCluster([]);
+  const expected = await scan();
+  instead.set("b", { scan: () => ({ [Symbol.asyncIterator]: () => ({ next: silence }) }) });
+  calls.length = 0;
+  expect(await scan({ equalCopies })).toEqual(expected);
+  expect(calls).toHaveLength(5);
 });

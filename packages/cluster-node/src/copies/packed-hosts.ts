@@ -11,9 +11,10 @@ export interface PackedHost {
   readonly runs: SeriesRun[];
 }
 
-/** A message is full at this size. A series counts as the bytes that take as long to encode. */
-const messageBytes = 524_288;
-const seriesBytes = 256;
+/** A message is full at this size. From 256 KiB on, each of its copies would be a new mapping of memory. */
+const messageBytes = 196_608;
+/** A series counts as the bytes that take as long to encode. */
+const seriesBytes = 128;
 /** A longer series is sent in several runs. */
 const runSamplesMax = 65_536;
 /** The samples of a series in a list of series. */

@@ -81,7 +81,7 @@ export function createReplicaService(deps: ReplicaServiceDeps): ServiceImpl<type
       }
     },
 
-    scanReplicas({ caller, hosts, matchers, startMs, endMs }, context) {
+    scanReplicas({ caller, hosts, matchers, startMs, endMs, digests: wanted }, context) {
       const epoch = epochOf(caller, gate, context);
       const selector = {
         ...(hosts.length > 0 && { hostIds: hosts }),
@@ -89,7 +89,8 @@ export function createReplicaService(deps: ReplicaServiceDeps): ServiceImpl<type
         range: { startMs: Number(startMs), endMs: Number(endMs) },
         signal: context.signal,
       };
-      return scanMessages(server.scan({ epoch, selector }));
+      const digests = wanted && { readerId: caller!.nodeId, nodeId: wanted.nodeId, endMs: Number(wanted.endMs) };
+      return scanMessages(server.scan({ epoch, selector, digests }));
     },
 
     async listLosses({ caller }, context) {

@@ -78,6 +78,8 @@ const storePeriodMs = 1_000;
 /** How long a broker that was away offers what is not its own before it serves all the same, in milliseconds. */
 const offerTimeoutMs = 30_000;
 const retryDelayMs = 1_000;
+/** Samples of this age have usually reached all their owners, in milliseconds. Queries read newer ones from every copy. */
+const writeLagMs = 60_000;
 /** The lane of what too few brokers can store now. */
 const nowhere = "?";
 /** Hosts whose reports stand for all: their places on the ring are spread evenly. */
@@ -202,7 +204,10 @@ export class Replication implements IntakeRoutes, ReplicaServices, QuerySource {
           ...{ book: view, clock: steadyClock },
           peers: (id) => (id === cluster.nodeId ? this.#server : reads.of(id)),
         },
-        { keptFromMs: () => knownNow() - retentionMs() - blockMs },
+        {
+ keptFromMs: () => knownNow() - retentionMs() - blockMs,
+ equalCopies: { nodeId: cluster.nodeId, beforeMs: () => knownNow() - writeLagMs },
+},
       ),
       catalogue: this.#catalogue,
       changes: (signal) =>

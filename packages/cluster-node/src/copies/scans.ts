@@ -1,9 +1,10 @@
 /** Both ends of `ScanReplicas`. */
 import type { MessageInitShape } from "@bufbuild/protobuf";
 import { type Client, Code, ConnectError } from "@connectrpc/connect";
-import type { ReplicaService, ScanReplicasResponseSchema } from "@mon/proto";
+import type { ReplicaHostDigests, ReplicaService, ScanReplicasResponseSchema } from "@mon/proto";
 import type { PeerReply, PeerRuns, PeerScanRequest } from "@mon/replication";
 import { matcherMessages } from "@mon/rpc";
+import type { ReducedBlock } from "@mon/store";
 import { HostPacker, type PackedHost, unpackHosts } from "./packed-hosts.ts";
 import { replyOf, statusMessage } from "./replica-messages.ts";
 
@@ -17,7 +18,7 @@ type Batch = PeerReply<PeerRuns | undefined>;
 export async function* scanOf(
   client: Client<typeof ReplicaService>,
   nodeId: string,
-  { epoch, selector }: PeerScanRequest,
+  { epoch, selector, digests: wanted }: PeerScanRequest,
 ): AsyncGenerator<Batch> {
   const { hostIds = [], matchers, range, signal } = selector;
   const request = {
@@ -26,15 +27,16 @@ export async function* scanOf(
     matchers: matcherMessages(matchers),
     startMs: BigInt(range.startMs),
     endMs: BigInt(range.endMs),
+    ...(wanted && { digests: { nodeId: wanted.nodeId, endMs: BigInt(wanted.endMs) } }),
   };
   let hosts: PackedHost[] = [];
   try {
-    for await (const { packed, status, missing } of client.scanReplicas(request, {
+    for await (const { packed, status, missing, digests } of client.scanReplicas(request, {
       ...(signal && { signal }),
     })) {
       if (packed !== undefined) unpackHosts(packed, hosts);
       if (status === undefined) continue;
-      yield replyOf(status, () => ({ hosts, missing }));
+      yield replyOf(status, () => ({ hosts: digests.length === 0 ? hosts : withDigests(hosts, digests), missing }));
       hosts = [];
     }
   } catch (error) {
@@ -57,6 +59,42 @@ export async function* scanMessages(
     if (batch.value === undefined) throw new ConnectError("this store cannot be scanned", Code.Unimplemented);
     for (const { hostId, runs } of batch.value.hosts)
       for (const packed of packer.addRuns(hostId, runs)) yield { packed };
-    yield { packed: packer.take(), status, missing: [...batch.value.missing] };
+    const digests = batch.value.hosts.flatMap(({ hostId, reduced }) => (reduced ? [{ hostId, blocks: encodeDigests(reduced) }] : []));
+    yield { packed: packer.take(), status, digests, missing: [...batch.value.missing] };
   }
+}
+
+/** A host whose samples are all omitted has only digests. */
+function withDigests(hosts: readonly PackedHost[], digests: readonly ReplicaHostDigests[]): PeerRuns["hosts"] {
+  const runs = new Map(hosts.map((host) => [host.hostId, host.runs]));
+  return digests.map(({ hostId, blocks }) => ({ hostId, runs: runs.get(hostId) ?? [], reduced: decodeDigests(blocks) }));
+}
+
+const digestBytes = 17;
+
+function encodeDigests(blocks: readonly ReducedBlock[]): Uint8Array {
+  const bytes = Buffer.allocUnsafe(digestBytes * blocks.length);
+  let at = 0;
+  for (const { blockStartMs, idHigh, idLow, isOmitted } of blocks) {
+    at = bytes.writeDoubleLE(blockStartMs, at);
+    at = bytes.writeUInt32LE(idHigh, at);
+    at = bytes.writeUInt32LE(idLow, at);
+    bytes[at++] = isOmitted === true ? 1 : 0;
+  }
+  return bytes;
+}
+
+/** @throws {RangeError} when they are cut off */
+function decodeDigests({ buffer, byteOffset, length }: Uint8Array): ReducedBlock[] {
+  const view = new DataView(buffer, byteOffset, length);
+  const blocks: ReducedBlock[] = [];
+  for (let at = 0; at < length; at += digestBytes) {
+    blocks.push({
+      blockStartMs: view.getFloat64(at, true),
+      idHigh: view.getUint32(at + 8, true),
+      idLow: view.getUint32(at + 12, true),
+      isOmitted: view.getUint8(at + 16) === 1,
+    });
+  }
+  return blocks;
 }

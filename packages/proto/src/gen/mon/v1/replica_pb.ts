@@ -16,7 +16,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file mon/v1/replica.proto.
  */
 export const file_mon_v1_replica: GenFile = /*@__PURE__*/
-  fileDesc("ChRtb24vdjEvcmVwbGljYS5wcm90bxIGbW9uLnYxIi8KDVJlcGxpY2FDYWxsZXISDwoHbm9kZV9pZBgBIAEoCRINCgVlcG9jaBgCIAEoBCJaCg1SZXBsaWNhU3RhdHVzEg0KBWVwb2NoGAEgASgEEg0KBXJpbmdzGAIgASgMEhMKC3VuYXZhaWxhYmxlGAMgASgJEhYKDnJldHJ5X2RlbGF5X21zGAQgASgEIk0KEFJlcGxpY2FQYXJ0aXRpb24SDwoHaG9zdF9pZBgBIAEoCRIWCg5ibG9ja19zdGFydF9tcxgCIAEoAxIQCghjaGVja3N1bRgDIAEoCSJrChRXcml0ZVJlcGxpY2FzUmVxdWVzdBIlCgZjYWxsZXIYASABKAsyFS5tb24udjEuUmVwbGljYUNhbGxlchIsCglmcmFnbWVudHMYAiADKAsyGS5tb24udjEuRm9yd2FyZGVkRnJhZ21lbnQiZAoVV3JpdGVSZXBsaWNhc1Jlc3BvbnNlEiUKBnN0YXR1cxgBIAEoCzIVLm1vbi52MS5SZXBsaWNhU3RhdHVzEiQKBWZhdGVzGAIgAygLMhUubW9uLnYxLkZvcndhcmRlZEZhdGUivwEKE1JlYWRSZXBsaWNhc1JlcXVlc3QSJQoGY2FsbGVyGAEgASgLMhUubW9uLnYxLlJlcGxpY2FDYWxsZXISDwoHaG9zdF9pZBgCIAEoCRIQCghzdGFydF9tcxgDIAEoAxIOCgZlbmRfbXMYBCABKAMSIQoIbWF0Y2hlcnMYBSADKAsyDy5tb24udjEuTWF0Y2hlchIrCglzZWxlY3Rpb24YBiABKAsyGC5tb24udjEuUmVwbGljYVNlbGVjdGlvbiKHAQoQUmVwbGljYVNlbGVjdGlvbhINCgVob3N0cxgBIAMoCRIQCghzdGFydF9tcxgCIAEoAxIOCgZlbmRfbXMYAyABKAMSKwoJcmVkdWN0aW9uGAQgASgLMhgubW9uLnYxLlJlcGxpY2FSZWR1Y3Rpb24SFQoNb3duZXJfbm9kZV9pZBgFIAEoCSJTChBSZXBsaWNhUmVkdWN0aW9uEgwKBGtlZXAYASABKAkSDgoGZW5kX21zGAIgASgDEg8KB3N0ZXBfbXMYAyABKAQSEAoIcmFuZ2VfbXMYBCABKAQiYgoTUmVwbGljYVJlZHVjZWRCbG9jaxIWCg5ibG9ja19zdGFydF9tcxgBIAEoAxIPCgdpZF9oaWdoGAIgASgHEg4KBmlkX2xvdxgDIAEoBxISCgppc19vbWl0dGVkGAQgASgIIloKEUdldENoYW5nZXNSZXF1ZXN0EiUKBmNhbGxlchgBIAEoCzIVLm1vbi52MS5SZXBsaWNhQ2FsbGVyEg4KBmxvZ19pZBgCIAEoCRIOCgZjaGFuZ2UYAyABKAQiWwoSR2V0Q2hhbmdlc1Jlc3BvbnNlEg4KBmxvZ19pZBgBIAEoCRIOCgZjaGFuZ2UYAiABKAQSDgoGaXNfYWxsGAMgASgIEhUKDXRpbWVzdGFtcHNfbXMYBCADKAMiOwoPUmVwbGljYVNlbGVjdGVkEigKBWhvc3RzGAEgAygLMhkubW9uLnYxLlJlcGxpY2FIb3N0U2VyaWVzIrQBChRSZWFkUmVwbGljYXNSZXNwb25zZRIlCgZzdGF0dXMYASABKAsyFS5tb24udjEuUmVwbGljYVN0YXR1cxImCgdjb2x1bW5zGAIgAygLMhUubW9uLnYxLlJlcGxpY2FDb2x1bW4SEQoJY29uZmxpY3RzGAMgASgEEg8KB21pc3NpbmcYBCADKAkSKQoIc2VsZWN0ZWQYBSABKAsyFy5tb24udjEuUmVwbGljYVNlbGVjdGVkIp8BCg1SZXBsaWNhQ29sdW1uEgwKBG5hbWUYASABKAkSHQoGbGFiZWxzGAIgAygLMg0ubW9uLnYxLkxhYmVsEhoKBGtpbmQYAyABKA4yDC5tb24udjEuS2luZBIVCg10aW1lc3RhbXBzX21zGAQgASgMEg4KBnZhbHVlcxgFIAEoDBINCgVmbGFncxgGIAEoDBIPCgdza2lwcGVkGAcgASgMIpABChNTY2FuUmVwbGljYXNSZXF1ZXN0EiUKBmNhbGxlchgBIAEoCzIVLm1vbi52MS5SZXBsaWNhQ2FsbGVyEg0KBWhvc3RzGAIgAygJEiEKCG1hdGNoZXJzGAMgAygLMg8ubW9uLnYxLk1hdGNoZXISEAoIc3RhcnRfbXMYBCABKAMSDgoGZW5kX21zGAUgASgDInoKFFNjYW5SZXBsaWNhc1Jlc3BvbnNlEiUKBnN0YXR1cxgBIAEoCzIVLm1vbi52MS5SZXBsaWNhU3RhdHVzEioKBnBhY2tlZBgCIAEoCzIaLm1vbi52MS5SZXBsaWNhUGFja2VkSG9zdHMSDwoHbWlzc2luZxgDIAMoCSJDChJSZXBsaWNhUGFja2VkSG9zdHMSDQoFdGV4dHMYASABKAkSDQoFaW5kZXgYAiABKAwSDwoHbnVtYmVycxgDIAEoDCI6ChFMaXN0TG9zc2VzUmVxdWVzdBIlCgZjYWxsZXIYASABKAsyFS5tb24udjEuUmVwbGljYUNhbGxlciJgChJMaXN0TG9zc2VzUmVzcG9uc2USJQoGc3RhdHVzGAEgASgLMhUubW9uLnYxLlJlcGxpY2FTdGF0dXMSIwoGbG9zc2VzGAIgAygLMhMubW9uLnYxLlJlcGxpY2FMb3NzIi8KC1JlcGxpY2FMb3NzEhAKCHN0YXJ0X21zGAEgASgBEg4KBmVuZF9tcxgCIAEoASLXAQoVTGlzdFBhcnRpdGlvbnNSZXF1ZXN0EiUKBmNhbGxlchgBIAEoCzIVLm1vbi52MS5SZXBsaWNhQ2FsbGVyEhUKDW93bmVyX25vZGVfaWQYAiABKAkSFAoMa2VwdF9mcm9tX21zGAMgASgDEh0KEGNsb3NlZF9iZWZvcmVfbXMYBCABKANIAIgBARInCgVhZnRlchgFIAEoCzIYLm1vbi52MS5SZXBsaWNhUGFydGl0aW9uEg0KBWxpbWl0GAYgASgNQhMKEV9jbG9zZWRfYmVmb3JlX21zIm0KFkxpc3RQYXJ0aXRpb25zUmVzcG9uc2USJQoGc3RhdHVzGAEgASgLMhUubW9uLnYxLlJlcGxpY2FTdGF0dXMSLAoKcGFydGl0aW9ucxgCIAMoCzIYLm1vbi52MS5SZXBsaWNhUGFydGl0aW9uInsKDFJlcGxpY2FQaWVjZRIQCghpc19jaHVuaxgBIAEoCBIUCgx0aW1lc3RhbXBfbXMYAiABKAMSDwoHaWRfaGlnaBgDIAEoBxIOCgZpZF9sb3cYBCABKAcSDwoHY29udGVudBgFIAEoDBIRCglpc19wYWNrZWQYBiABKAgiRwoLUmVwbGljYVBhcnQSKwoJcGFydGl0aW9uGAEgASgLMhgubW9uLnYxLlJlcGxpY2FQYXJ0aXRpb24SCwoDaWRzGAIgASgMInAKEFB1bGxQYXJ0c1JlcXVlc3QSJQoGY2FsbGVyGAEgASgLMhUubW9uLnYxLlJlcGxpY2FDYWxsZXISIgoFcGFydHMYAiADKAsyEy5tb24udjEuUmVwbGljYVBhcnQSEQoJYnl0ZXNfbWF4GAMgASgNIl0KEVB1bGxQYXJ0c1Jlc3BvbnNlEiUKBnN0YXR1cxgBIAEoCzIVLm1vbi52MS5SZXBsaWNhU3RhdHVzEiEKBXBhcnRzGAIgAygLMhIubW9uLnYxLlB1bGxlZFBhcnQiRAoKUHVsbGVkUGFydBIQCghtYW5pZmVzdBgBIAEoDBIkCgZwaWVjZXMYAiADKAsyFC5tb24udjEuUmVwbGljYVBpZWNlInIKEkdldFJlY2VpcHRzUmVxdWVzdBIlCgZjYWxsZXIYASABKAsyFS5tb24udjEuUmVwbGljYUNhbGxlchIiCgVwYXJ0cxgCIAMoCzITLm1vbi52MS5SZXBsaWNhUGFydBIRCglieXRlc19tYXgYAyABKA0iUgoOUmVwbGljYVJlY2VpcHQSDAoEaGVsZBgBIAEoDRIQCghzdW1faGlnaBgCIAEoBxIPCgdzdW1fbG93GAMgASgHEg8KB2xhY2tpbmcYBCABKAwiZgoTR2V0UmVjZWlwdHNSZXNwb25zZRIlCgZzdGF0dXMYASABKAsyFS5tb24udjEuUmVwbGljYVN0YXR1cxIoCghyZWNlaXB0cxgCIAMoCzIWLm1vbi52MS5SZXBsaWNhUmVjZWlwdCKNAQoRR2l2ZVBpZWNlc1JlcXVlc3QSJQoGY2FsbGVyGAEgASgLMhUubW9uLnYxLlJlcGxpY2FDYWxsZXISKwoJcGFydGl0aW9uGAIgASgLMhgubW9uLnYxLlJlcGxpY2FQYXJ0aXRpb24SJAoGcGllY2VzGAMgAygLMhQubW9uLnYxLlJlcGxpY2FQaWVjZSJkChJHaXZlUGllY2VzUmVzcG9uc2USJQoGc3RhdHVzGAEgASgLMhUubW9uLnYxLlJlcGxpY2FTdGF0dXMSJwoHcmVjZWlwdBgCIAEoCzIWLm1vbi52MS5SZXBsaWNhUmVjZWlwdCLIAQoRTGlzdFNlcmllc1JlcXVlc3QSJQoGY2FsbGVyGAEgASgLMhUubW9uLnYxLlJlcGxpY2FDYWxsZXISDQoFaG9zdHMYAiADKAkSIQoIbWF0Y2hlcnMYAyADKAsyDy5tb24udjEuTWF0Y2hlchIVCghzdGFydF9tcxgEIAEoA0gAiAEBEhMKBmVuZF9tcxgFIAEoA0gBiAEBEhYKDmFjY2VwdHNfcGFja2VkGAYgASgIQgsKCV9zdGFydF9tc0IJCgdfZW5kX21zIpEBChJMaXN0U2VyaWVzUmVzcG9uc2USJQoGc3RhdHVzGAEgASgLMhUubW9uLnYxLlJlcGxpY2FTdGF0dXMSKAoFaG9zdHMYAiADKAsyGS5tb24udjEuUmVwbGljYUhvc3RTZXJpZXMSKgoGcGFja2VkGAMgASgLMhoubW9uLnYxLlJlcGxpY2FQYWNrZWRIb3N0cyJ5ChFSZXBsaWNhSG9zdFNlcmllcxIPCgdob3N0X2lkGAEgASgJEiUKBnNlcmllcxgCIAMoCzIVLm1vbi52MS5SZXBsaWNhQ29sdW1uEiwKB3JlZHVjZWQYAyADKAsyGy5tb24udjEuUmVwbGljYVJlZHVjZWRCbG9jayJrChBHZXRMYXRlc3RSZXF1ZXN0EiUKBmNhbGxlchgBIAEoCzIVLm1vbi52MS5SZXBsaWNhQ2FsbGVyEg0KBWhvc3RzGAIgAygJEiEKCG1hdGNoZXJzGAMgAygLMg8ubW9uLnYxLk1hdGNoZXIiZAoRR2V0TGF0ZXN0UmVzcG9uc2USJQoGc3RhdHVzGAEgASgLMhUubW9uLnYxLlJlcGxpY2FTdGF0dXMSKAoFaG9zdHMYAiADKAsyGS5tb24udjEuUmVwbGljYUhvc3RMYXRlc3QiYgoRUmVwbGljYUhvc3RMYXRlc3QSDwoHaG9zdF9pZBgBIAEoCRIUCgxsYXN0X3NlZW5fbXMYAiABKAMSJgoHc2FtcGxlcxgDIAMoCzIVLm1vbi52MS5SZXBsaWNhQ29sdW1uIm4KF0xpc3RSZXBsaWNhSG9zdHNSZXF1ZXN0EiUKBmNhbGxlchgBIAEoCzIVLm1vbi52MS5SZXBsaWNhQ2FsbGVyEg4KBnByZWZpeBgCIAEoCRINCgVhZnRlchgDIAEoCRINCgVsaW1pdBgEIAEoDSJzChhMaXN0UmVwbGljYUhvc3RzUmVzcG9uc2USJQoGc3RhdHVzGAEgASgLMhUubW9uLnYxLlJlcGxpY2FTdGF0dXMSGwoFaG9zdHMYAiADKAsyDC5tb24udjEuSG9zdBITCgtob3N0c190b3RhbBgDIAEoBCLBAQoWU2V0SG9zdE1ldGFkYXRhUmVxdWVzdBIlCgZjYWxsZXIYASABKAsyFS5tb24udjEuUmVwbGljYUNhbGxlchIPCgdob3N0X2lkGAIgASgJEj4KCG1ldGFkYXRhGAMgAygLMiwubW9uLnYxLlNldEhvc3RNZXRhZGF0YVJlcXVlc3QuTWV0YWRhdGFFbnRyeRovCg1NZXRhZGF0YUVudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCToCOAEiQAoXU2V0SG9zdE1ldGFkYXRhUmVzcG9uc2USJQoGc3RhdHVzGAEgASgLMhUubW9uLnYxLlJlcGxpY2FTdGF0dXMiYwoUV2F0Y2hSZXBsaWNhc1JlcXVlc3QSJQoGY2FsbGVyGAEgASgLMhUubW9uLnYxLlJlcGxpY2FDYWxsZXISJAoGd2FudGVkGAIgASgLMhQubW9uLnYxLldhdGNoUmVxdWVzdCJQChVXYXRjaFJlcGxpY2FzUmVzcG9uc2USHwoHcmVwb3J0cxgBIAMoCzIOLm1vbi52MS5SZXBvcnQSFgoOcmVwb3J0c19taXNzZWQYAiABKA0y2gcKDlJlcGxpY2FTZXJ2aWNlEk0KDFJlYWRSZXBsaWNhcxIbLm1vbi52MS5SZWFkUmVwbGljYXNSZXF1ZXN0GhwubW9uLnYxLlJlYWRSZXBsaWNhc1Jlc3BvbnNlKAEwARJLCgxTY2FuUmVwbGljYXMSGy5tb24udjEuU2NhblJlcGxpY2FzUmVxdWVzdBocLm1vbi52MS5TY2FuUmVwbGljYXNSZXNwb25zZTABEkMKCkxpc3RMb3NzZXMSGS5tb24udjEuTGlzdExvc3Nlc1JlcXVlc3QaGi5tb24udjEuTGlzdExvc3Nlc1Jlc3BvbnNlEk8KDkxpc3RQYXJ0aXRpb25zEh0ubW9uLnYxLkxpc3RQYXJ0aXRpb25zUmVxdWVzdBoeLm1vbi52MS5MaXN0UGFydGl0aW9uc1Jlc3BvbnNlEkAKCVB1bGxQYXJ0cxIYLm1vbi52MS5QdWxsUGFydHNSZXF1ZXN0GhkubW9uLnYxLlB1bGxQYXJ0c1Jlc3BvbnNlEkYKC0dldFJlY2VpcHRzEhoubW9uLnYxLkdldFJlY2VpcHRzUmVxdWVzdBobLm1vbi52MS5HZXRSZWNlaXB0c1Jlc3BvbnNlEkMKCkdpdmVQaWVjZXMSGS5tb24udjEuR2l2ZVBpZWNlc1JlcXVlc3QaGi5tb24udjEuR2l2ZVBpZWNlc1Jlc3BvbnNlEkUKCkxpc3RTZXJpZXMSGS5tb24udjEuTGlzdFNlcmllc1JlcXVlc3QaGi5tb24udjEuTGlzdFNlcmllc1Jlc3BvbnNlMAESQAoJR2V0TGF0ZXN0EhgubW9uLnYxLkdldExhdGVzdFJlcXVlc3QaGS5tb24udjEuR2V0TGF0ZXN0UmVzcG9uc2USVQoQTGlzdFJlcGxpY2FIb3N0cxIfLm1vbi52MS5MaXN0UmVwbGljYUhvc3RzUmVxdWVzdBogLm1vbi52MS5MaXN0UmVwbGljYUhvc3RzUmVzcG9uc2USQwoKR2V0Q2hhbmdlcxIZLm1vbi52MS5HZXRDaGFuZ2VzUmVxdWVzdBoaLm1vbi52MS5HZXRDaGFuZ2VzUmVzcG9uc2USUgoPU2V0SG9zdE1ldGFkYXRhEh4ubW9uLnYxLlNldEhvc3RNZXRhZGF0YVJlcXVlc3QaHy5tb24udjEuU2V0SG9zdE1ldGFkYXRhUmVzcG9uc2USTgoNV2F0Y2hSZXBsaWNhcxIcLm1vbi52MS5XYXRjaFJlcGxpY2FzUmVxdWVzdBodLm1vbi52MS5XYXRjaFJlcGxpY2FzUmVzcG9uc2UwAWIGcHJvdG8z", [file_mon_v1_peer, file_mon_v1_query, file_mon_v1_report]);
+  fileDesc("ChRtb24vdjEvcmVwbGljYS5wcm90bxIGbW9uLnYxIi8KDVJlcGxpY2FDYWxsZXISDwoHbm9kZV9pZBgBIAEoCRINCgVlcG9jaBgCIAEoBCJaCg1SZXBsaWNhU3RhdHVzEg0KBWVwb2NoGAEgASgEEg0KBXJpbmdzGAIgASgMEhMKC3VuYXZhaWxhYmxlGAMgASgJEhYKDnJldHJ5X2RlbGF5X21zGAQgASgEIk0KEFJlcGxpY2FQYXJ0aXRpb24SDwoHaG9zdF9pZBgBIAEoCRIWCg5ibG9ja19zdGFydF9tcxgCIAEoAxIQCghjaGVja3N1bRgDIAEoCSJrChRXcml0ZVJlcGxpY2FzUmVxdWVzdBIlCgZjYWxsZXIYASABKAsyFS5tb24udjEuUmVwbGljYUNhbGxlchIsCglmcmFnbWVudHMYAiADKAsyGS5tb24udjEuRm9yd2FyZGVkRnJhZ21lbnQiZAoVV3JpdGVSZXBsaWNhc1Jlc3BvbnNlEiUKBnN0YXR1cxgBIAEoCzIVLm1vbi52MS5SZXBsaWNhU3RhdHVzEiQKBWZhdGVzGAIgAygLMhUubW9uLnYxLkZvcndhcmRlZEZhdGUivwEKE1JlYWRSZXBsaWNhc1JlcXVlc3QSJQoGY2FsbGVyGAEgASgLMhUubW9uLnYxLlJlcGxpY2FDYWxsZXISDwoHaG9zdF9pZBgCIAEoCRIQCghzdGFydF9tcxgDIAEoAxIOCgZlbmRfbXMYBCABKAMSIQoIbWF0Y2hlcnMYBSADKAsyDy5tb24udjEuTWF0Y2hlchIrCglzZWxlY3Rpb24YBiABKAsyGC5tb24udjEuUmVwbGljYVNlbGVjdGlvbiKHAQoQUmVwbGljYVNlbGVjdGlvbhINCgVob3N0cxgBIAMoCRIQCghzdGFydF9tcxgCIAEoAxIOCgZlbmRfbXMYAyABKAMSKwoJcmVkdWN0aW9uGAQgASgLMhgubW9uLnYxLlJlcGxpY2FSZWR1Y3Rpb24SFQoNb3duZXJfbm9kZV9pZBgFIAEoCSJTChBSZXBsaWNhUmVkdWN0aW9uEgwKBGtlZXAYASABKAkSDgoGZW5kX21zGAIgASgDEg8KB3N0ZXBfbXMYAyABKAQSEAoIcmFuZ2VfbXMYBCABKAQiYgoTUmVwbGljYVJlZHVjZWRCbG9jaxIWCg5ibG9ja19zdGFydF9tcxgBIAEoAxIPCgdpZF9oaWdoGAIgASgHEg4KBmlkX2xvdxgDIAEoBxISCgppc19vbWl0dGVkGAQgASgIIloKEUdldENoYW5nZXNSZXF1ZXN0EiUKBmNhbGxlchgBIAEoCzIVLm1vbi52MS5SZXBsaWNhQ2FsbGVyEg4KBmxvZ19pZBgCIAEoCRIOCgZjaGFuZ2UYAyABKAQiWwoSR2V0Q2hhbmdlc1Jlc3BvbnNlEg4KBmxvZ19pZBgBIAEoCRIOCgZjaGFuZ2UYAiABKAQSDgoGaXNfYWxsGAMgASgIEhUKDXRpbWVzdGFtcHNfbXMYBCADKAMiOwoPUmVwbGljYVNlbGVjdGVkEigKBWhvc3RzGAEgAygLMhkubW9uLnYxLlJlcGxpY2FIb3N0U2VyaWVzIrQBChRSZWFkUmVwbGljYXNSZXNwb25zZRIlCgZzdGF0dXMYASABKAsyFS5tb24udjEuUmVwbGljYVN0YXR1cxImCgdjb2x1bW5zGAIgAygLMhUubW9uLnYxLlJlcGxpY2FDb2x1bW4SEQoJY29uZmxpY3RzGAMgASgEEg8KB21pc3NpbmcYBCADKAkSKQoIc2VsZWN0ZWQYBSABKAsyFy5tb24udjEuUmVwbGljYVNlbGVjdGVkIp8BCg1SZXBsaWNhQ29sdW1uEgwKBG5hbWUYASABKAkSHQoGbGFiZWxzGAIgAygLMg0ubW9uLnYxLkxhYmVsEhoKBGtpbmQYAyABKA4yDC5tb24udjEuS2luZBIVCg10aW1lc3RhbXBzX21zGAQgASgMEg4KBnZhbHVlcxgFIAEoDBINCgVmbGFncxgGIAEoDBIPCgdza2lwcGVkGAcgASgMIrkBChNTY2FuUmVwbGljYXNSZXF1ZXN0EiUKBmNhbGxlchgBIAEoCzIVLm1vbi52MS5SZXBsaWNhQ2FsbGVyEg0KBWhvc3RzGAIgAygJEiEKCG1hdGNoZXJzGAMgAygLMg8ubW9uLnYxLk1hdGNoZXISEAoIc3RhcnRfbXMYBCABKAMSDgoGZW5kX21zGAUgASgDEicKB2RpZ2VzdHMYBiABKAsyFi5tb24udjEuUmVwbGljYURpZ2VzdHMiMQoOUmVwbGljYURpZ2VzdHMSDwoHbm9kZV9pZBgBIAEoCRIOCgZlbmRfbXMYAiABKAMiNQoSUmVwbGljYUhvc3REaWdlc3RzEg8KB2hvc3RfaWQYASABKAkSDgoGYmxvY2tzGAIgASgMIqcBChRTY2FuUmVwbGljYXNSZXNwb25zZRIlCgZzdGF0dXMYASABKAsyFS5tb24udjEuUmVwbGljYVN0YXR1cxIqCgZwYWNrZWQYAiABKAsyGi5tb24udjEuUmVwbGljYVBhY2tlZEhvc3RzEg8KB21pc3NpbmcYAyADKAkSKwoHZGlnZXN0cxgEIAMoCzIaLm1vbi52MS5SZXBsaWNhSG9zdERpZ2VzdHMiQwoSUmVwbGljYVBhY2tlZEhvc3RzEg0KBXRleHRzGAEgASgJEg0KBWluZGV4GAIgASgMEg8KB251bWJlcnMYAyABKAwiOgoRTGlzdExvc3Nlc1JlcXVlc3QSJQoGY2FsbGVyGAEgASgLMhUubW9uLnYxLlJlcGxpY2FDYWxsZXIiYAoSTGlzdExvc3Nlc1Jlc3BvbnNlEiUKBnN0YXR1cxgBIAEoCzIVLm1vbi52MS5SZXBsaWNhU3RhdHVzEiMKBmxvc3NlcxgCIAMoCzITLm1vbi52MS5SZXBsaWNhTG9zcyIvCgtSZXBsaWNhTG9zcxIQCghzdGFydF9tcxgBIAEoARIOCgZlbmRfbXMYAiABKAEi1wEKFUxpc3RQYXJ0aXRpb25zUmVxdWVzdBIlCgZjYWxsZXIYASABKAsyFS5tb24udjEuUmVwbGljYUNhbGxlchIVCg1vd25lcl9ub2RlX2lkGAIgASgJEhQKDGtlcHRfZnJvbV9tcxgDIAEoAxIdChBjbG9zZWRfYmVmb3JlX21zGAQgASgDSACIAQESJwoFYWZ0ZXIYBSABKAsyGC5tb24udjEuUmVwbGljYVBhcnRpdGlvbhINCgVsaW1pdBgGIAEoDUITChFfY2xvc2VkX2JlZm9yZV9tcyJtChZMaXN0UGFydGl0aW9uc1Jlc3BvbnNlEiUKBnN0YXR1cxgBIAEoCzIVLm1vbi52MS5SZXBsaWNhU3RhdHVzEiwKCnBhcnRpdGlvbnMYAiADKAsyGC5tb24udjEuUmVwbGljYVBhcnRpdGlvbiJ7CgxSZXBsaWNhUGllY2USEAoIaXNfY2h1bmsYASABKAgSFAoMdGltZXN0YW1wX21zGAIgASgDEg8KB2lkX2hpZ2gYAyABKAcSDgoGaWRfbG93GAQgASgHEg8KB2NvbnRlbnQYBSABKAwSEQoJaXNfcGFja2VkGAYgASgIIkcKC1JlcGxpY2FQYXJ0EisKCXBhcnRpdGlvbhgBIAEoCzIYLm1vbi52MS5SZXBsaWNhUGFydGl0aW9uEgsKA2lkcxgCIAEoDCJwChBQdWxsUGFydHNSZXF1ZXN0EiUKBmNhbGxlchgBIAEoCzIVLm1vbi52MS5SZXBsaWNhQ2FsbGVyEiIKBXBhcnRzGAIgAygLMhMubW9uLnYxLlJlcGxpY2FQYXJ0EhEKCWJ5dGVzX21heBgDIAEoDSJdChFQdWxsUGFydHNSZXNwb25zZRIlCgZzdGF0dXMYASABKAsyFS5tb24udjEuUmVwbGljYVN0YXR1cxIhCgVwYXJ0cxgCIAMoCzISLm1vbi52MS5QdWxsZWRQYXJ0IkQKClB1bGxlZFBhcnQSEAoIbWFuaWZlc3QYASABKAwSJAoGcGllY2VzGAIgAygLMhQubW9uLnYxLlJlcGxpY2FQaWVjZSJyChJHZXRSZWNlaXB0c1JlcXVlc3QSJQoGY2FsbGVyGAEgASgLMhUubW9uLnYxLlJlcGxpY2FDYWxsZXISIgoFcGFydHMYAiADKAsyEy5tb24udjEuUmVwbGljYVBhcnQSEQoJYnl0ZXNfbWF4GAMgASgNIlIKDlJlcGxpY2FSZWNlaXB0EgwKBGhlbGQYASABKA0SEAoIc3VtX2hpZ2gYAiABKAcSDwoHc3VtX2xvdxgDIAEoBxIPCgdsYWNraW5nGAQgASgMImYKE0dldFJlY2VpcHRzUmVzcG9uc2USJQoGc3RhdHVzGAEgASgLMhUubW9uLnYxLlJlcGxpY2FTdGF0dXMSKAoIcmVjZWlwdHMYAiADKAsyFi5tb24udjEuUmVwbGljYVJlY2VpcHQijQEKEUdpdmVQaWVjZXNSZXF1ZXN0EiUKBmNhbGxlchgBIAEoCzIVLm1vbi52MS5SZXBsaWNhQ2FsbGVyEisKCXBhcnRpdGlvbhgCIAEoCzIYLm1vbi52MS5SZXBsaWNhUGFydGl0aW9uEiQKBnBpZWNlcxgDIAMoCzIULm1vbi52MS5SZXBsaWNhUGllY2UiZAoSR2l2ZVBpZWNlc1Jlc3BvbnNlEiUKBnN0YXR1cxgBIAEoCzIVLm1vbi52MS5SZXBsaWNhU3RhdHVzEicKB3JlY2VpcHQYAiABKAsyFi5tb24udjEuUmVwbGljYVJlY2VpcHQiyAEKEUxpc3RTZXJpZXNSZXF1ZXN0EiUKBmNhbGxlchgBIAEoCzIVLm1vbi52MS5SZXBsaWNhQ2FsbGVyEg0KBWhvc3RzGAIgAygJEiEKCG1hdGNoZXJzGAMgAygLMg8ubW9uLnYxLk1hdGNoZXISFQoIc3RhcnRfbXMYBCABKANIAIgBARITCgZlbmRfbXMYBSABKANIAYgBARIWCg5hY2NlcHRzX3BhY2tlZBgGIAEoCEILCglfc3RhcnRfbXNCCQoHX2VuZF9tcyKRAQoSTGlzdFNlcmllc1Jlc3BvbnNlEiUKBnN0YXR1cxgBIAEoCzIVLm1vbi52MS5SZXBsaWNhU3RhdHVzEigKBWhvc3RzGAIgAygLMhkubW9uLnYxLlJlcGxpY2FIb3N0U2VyaWVzEioKBnBhY2tlZBgDIAEoCzIaLm1vbi52MS5SZXBsaWNhUGFja2VkSG9zdHMieQoRUmVwbGljYUhvc3RTZXJpZXMSDwoHaG9zdF9pZBgBIAEoCRIlCgZzZXJpZXMYAiADKAsyFS5tb24udjEuUmVwbGljYUNvbHVtbhIsCgdyZWR1Y2VkGAMgAygLMhsubW9uLnYxLlJlcGxpY2FSZWR1Y2VkQmxvY2siawoQR2V0TGF0ZXN0UmVxdWVzdBIlCgZjYWxsZXIYASABKAsyFS5tb24udjEuUmVwbGljYUNhbGxlchINCgVob3N0cxgCIAMoCRIhCghtYXRjaGVycxgDIAMoCzIPLm1vbi52MS5NYXRjaGVyImQKEUdldExhdGVzdFJlc3BvbnNlEiUKBnN0YXR1cxgBIAEoCzIVLm1vbi52MS5SZXBsaWNhU3RhdHVzEigKBWhvc3RzGAIgAygLMhkubW9uLnYxLlJlcGxpY2FIb3N0TGF0ZXN0ImIKEVJlcGxpY2FIb3N0TGF0ZXN0Eg8KB2hvc3RfaWQYASABKAkSFAoMbGFzdF9zZWVuX21zGAIgASgDEiYKB3NhbXBsZXMYAyADKAsyFS5tb24udjEuUmVwbGljYUNvbHVtbiJuChdMaXN0UmVwbGljYUhvc3RzUmVxdWVzdBIlCgZjYWxsZXIYASABKAsyFS5tb24udjEuUmVwbGljYUNhbGxlchIOCgZwcmVmaXgYAiABKAkSDQoFYWZ0ZXIYAyABKAkSDQoFbGltaXQYBCABKA0icwoYTGlzdFJlcGxpY2FIb3N0c1Jlc3BvbnNlEiUKBnN0YXR1cxgBIAEoCzIVLm1vbi52MS5SZXBsaWNhU3RhdHVzEhsKBWhvc3RzGAIgAygLMgwubW9uLnYxLkhvc3QSEwoLaG9zdHNfdG90YWwYAyABKAQiwQEKFlNldEhvc3RNZXRhZGF0YVJlcXVlc3QSJQoGY2FsbGVyGAEgASgLMhUubW9uLnYxLlJlcGxpY2FDYWxsZXISDwoHaG9zdF9pZBgCIAEoCRI+CghtZXRhZGF0YRgDIAMoCzIsLm1vbi52MS5TZXRIb3N0TWV0YWRhdGFSZXF1ZXN0Lk1ldGFkYXRhRW50cnkaLwoNTWV0YWRhdGFFbnRyeRILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAk6AjgBIkAKF1NldEhvc3RNZXRhZGF0YVJlc3BvbnNlEiUKBnN0YXR1cxgBIAEoCzIVLm1vbi52MS5SZXBsaWNhU3RhdHVzImMKFFdhdGNoUmVwbGljYXNSZXF1ZXN0EiUKBmNhbGxlchgBIAEoCzIVLm1vbi52MS5SZXBsaWNhQ2FsbGVyEiQKBndhbnRlZBgCIAEoCzIULm1vbi52MS5XYXRjaFJlcXVlc3QiUAoVV2F0Y2hSZXBsaWNhc1Jlc3BvbnNlEh8KB3JlcG9ydHMYASADKAsyDi5tb24udjEuUmVwb3J0EhYKDnJlcG9ydHNfbWlzc2VkGAIgASgNMtoHCg5SZXBsaWNhU2VydmljZRJNCgxSZWFkUmVwbGljYXMSGy5tb24udjEuUmVhZFJlcGxpY2FzUmVxdWVzdBocLm1vbi52MS5SZWFkUmVwbGljYXNSZXNwb25zZSgBMAESSwoMU2NhblJlcGxpY2FzEhsubW9uLnYxLlNjYW5SZXBsaWNhc1JlcXVlc3QaHC5tb24udjEuU2NhblJlcGxpY2FzUmVzcG9uc2UwARJDCgpMaXN0TG9zc2VzEhkubW9uLnYxLkxpc3RMb3NzZXNSZXF1ZXN0GhoubW9uLnYxLkxpc3RMb3NzZXNSZXNwb25zZRJPCg5MaXN0UGFydGl0aW9ucxIdLm1vbi52MS5MaXN0UGFydGl0aW9uc1JlcXVlc3QaHi5tb24udjEuTGlzdFBhcnRpdGlvbnNSZXNwb25zZRJACglQdWxsUGFydHMSGC5tb24udjEuUHVsbFBhcnRzUmVxdWVzdBoZLm1vbi52MS5QdWxsUGFydHNSZXNwb25zZRJGCgtHZXRSZWNlaXB0cxIaLm1vbi52MS5HZXRSZWNlaXB0c1JlcXVlc3QaGy5tb24udjEuR2V0UmVjZWlwdHNSZXNwb25zZRJDCgpHaXZlUGllY2VzEhkubW9uLnYxLkdpdmVQaWVjZXNSZXF1ZXN0GhoubW9uLnYxLkdpdmVQaWVjZXNSZXNwb25zZRJFCgpMaXN0U2VyaWVzEhkubW9uLnYxLkxpc3RTZXJpZXNSZXF1ZXN0GhoubW9uLnYxLkxpc3RTZXJpZXNSZXNwb25zZTABEkAKCUdldExhdGVzdBIYLm1vbi52MS5HZXRMYXRlc3RSZXF1ZXN0GhkubW9uLnYxLkdldExhdGVzdFJlc3BvbnNlElUKEExpc3RSZXBsaWNhSG9zdHMSHy5tb24udjEuTGlzdFJlcGxpY2FIb3N0c1JlcXVlc3QaIC5tb24udjEuTGlzdFJlcGxpY2FIb3N0c1Jlc3BvbnNlEkMKCkdldENoYW5nZXMSGS5tb24udjEuR2V0Q2hhbmdlc1JlcXVlc3QaGi5tb24udjEuR2V0Q2hhbmdlc1Jlc3BvbnNlElIKD1NldEhvc3RNZXRhZGF0YRIeLm1vbi52MS5TZXRIb3N0TWV0YWRhdGFSZXF1ZXN0Gh8ubW9uLnYxLlNldEhvc3RNZXRhZGF0YVJlc3BvbnNlEk4KDVdhdGNoUmVwbGljYXMSHC5tb24udjEuV2F0Y2hSZXBsaWNhc1JlcXVlc3QaHS5tb24udjEuV2F0Y2hSZXBsaWNhc1Jlc3BvbnNlMAFiBnByb3RvMw", [file_mon_v1_peer, file_mon_v1_query, file_mon_v1_report]);
 
 /**
  * The caller.
@@ -618,6 +618,13 @@ export type ScanReplicasRequest = Message<"mon.v1.ScanReplicasRequest"> & {
    * @generated from field: int64 end_ms = 5;
    */
   endMs: bigint;
+
+  /**
+   * When set, the broker sends digests of blocks, and omits the samples of those that another broker is to send.
+   *
+   * @generated from field: mon.v1.ReplicaDigests digests = 6;
+   */
+  digests?: ReplicaDigests | undefined;
 };
 
 /**
@@ -626,6 +633,62 @@ export type ScanReplicasRequest = Message<"mon.v1.ScanReplicasRequest"> & {
  */
 export const ScanReplicasRequestSchema: GenMessage<ScanReplicasRequest> = /*@__PURE__*/
   messageDesc(file_mon_v1_replica, 14);
+
+/**
+ * Which blocks get a digest. The samples of such a block are sent by the caller if it is an owner, and otherwise by the first owner.
+ *
+ * @generated from message mon.v1.ReplicaDigests
+ */
+export type ReplicaDigests = Message<"mon.v1.ReplicaDigests"> & {
+  /**
+   * The id of the broker that is asked.
+   *
+   * @generated from field: string node_id = 1;
+   */
+  nodeId: string;
+
+  /**
+   * Only blocks that end at or before this time, in milliseconds since the Unix epoch.
+   *
+   * @generated from field: int64 end_ms = 2;
+   */
+  endMs: bigint;
+};
+
+/**
+ * Describes the message mon.v1.ReplicaDigests.
+ * Use `create(ReplicaDigestsSchema)` to create a new message.
+ */
+export const ReplicaDigestsSchema: GenMessage<ReplicaDigests> = /*@__PURE__*/
+  messageDesc(file_mon_v1_replica, 15);
+
+/**
+ * The digests of the selected samples of a host.
+ *
+ * @generated from message mon.v1.ReplicaHostDigests
+ */
+export type ReplicaHostDigests = Message<"mon.v1.ReplicaHostDigests"> & {
+  /**
+   * The host.
+   *
+   * @generated from field: string host_id = 1;
+   */
+  hostId: string;
+
+  /**
+   * 17 bytes for each block: its start as a double, both halves of the digest, and 1 if its samples are omitted; little-endian.
+   *
+   * @generated from field: bytes blocks = 2;
+   */
+  blocks: Uint8Array;
+};
+
+/**
+ * Describes the message mon.v1.ReplicaHostDigests.
+ * Use `create(ReplicaHostDigestsSchema)` to create a new message.
+ */
+export const ReplicaHostDigestsSchema: GenMessage<ReplicaHostDigests> = /*@__PURE__*/
+  messageDesc(file_mon_v1_replica, 16);
 
 /**
  * A part of a batch of hosts.
@@ -653,6 +716,13 @@ export type ScanReplicasResponse = Message<"mon.v1.ScanReplicasResponse"> & {
    * @generated from field: repeated string missing = 3;
    */
   missing: string[];
+
+  /**
+   * In the last message of a batch, if digests were requested: all hosts of the batch, in order of id.
+   *
+   * @generated from field: repeated mon.v1.ReplicaHostDigests digests = 4;
+   */
+  digests: ReplicaHostDigests[];
 };
 
 /**
@@ -660,7 +730,7 @@ export type ScanReplicasResponse = Message<"mon.v1.ScanReplicasResponse"> & {
  * Use `create(ScanReplicasResponseSchema)` to create a new message.
  */
 export const ScanReplicasResponseSchema: GenMessage<ScanReplicasResponse> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 15);
+  messageDesc(file_mon_v1_replica, 17);
 
 /**
  * Series of hosts, in order of host id. The last host may continue in the next message.
@@ -696,7 +766,7 @@ export type ReplicaPackedHosts = Message<"mon.v1.ReplicaPackedHosts"> & {
  * Use `create(ReplicaPackedHostsSchema)` to create a new message.
  */
 export const ReplicaPackedHostsSchema: GenMessage<ReplicaPackedHosts> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 16);
+  messageDesc(file_mon_v1_replica, 18);
 
 /**
  * A request for losses.
@@ -717,7 +787,7 @@ export type ListLossesRequest = Message<"mon.v1.ListLossesRequest"> & {
  * Use `create(ListLossesRequestSchema)` to create a new message.
  */
 export const ListLossesRequestSchema: GenMessage<ListLossesRequest> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 17);
+  messageDesc(file_mon_v1_replica, 19);
 
 /**
  * Known losses.
@@ -745,7 +815,7 @@ export type ListLossesResponse = Message<"mon.v1.ListLossesResponse"> & {
  * Use `create(ListLossesResponseSchema)` to create a new message.
  */
 export const ListLossesResponseSchema: GenMessage<ListLossesResponse> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 18);
+  messageDesc(file_mon_v1_replica, 20);
 
 /**
  * The partitions that start in a range of time may lack samples.
@@ -773,7 +843,7 @@ export type ReplicaLoss = Message<"mon.v1.ReplicaLoss"> & {
  * Use `create(ReplicaLossSchema)` to create a new message.
  */
 export const ReplicaLossSchema: GenMessage<ReplicaLoss> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 19);
+  messageDesc(file_mon_v1_replica, 21);
 
 /**
  * Which partitions to list.
@@ -829,7 +899,7 @@ export type ListPartitionsRequest = Message<"mon.v1.ListPartitionsRequest"> & {
  * Use `create(ListPartitionsRequestSchema)` to create a new message.
  */
 export const ListPartitionsRequestSchema: GenMessage<ListPartitionsRequest> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 20);
+  messageDesc(file_mon_v1_replica, 22);
 
 /**
  * Partitions.
@@ -857,7 +927,7 @@ export type ListPartitionsResponse = Message<"mon.v1.ListPartitionsResponse"> & 
  * Use `create(ListPartitionsResponseSchema)` to create a new message.
  */
 export const ListPartitionsResponseSchema: GenMessage<ListPartitionsResponse> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 21);
+  messageDesc(file_mon_v1_replica, 23);
 
 /**
  * A piece of a partition.
@@ -913,7 +983,7 @@ export type ReplicaPiece = Message<"mon.v1.ReplicaPiece"> & {
  * Use `create(ReplicaPieceSchema)` to create a new message.
  */
 export const ReplicaPieceSchema: GenMessage<ReplicaPiece> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 22);
+  messageDesc(file_mon_v1_replica, 24);
 
 /**
  * The ids of pieces of a partition.
@@ -941,7 +1011,7 @@ export type ReplicaPart = Message<"mon.v1.ReplicaPart"> & {
  * Use `create(ReplicaPartSchema)` to create a new message.
  */
 export const ReplicaPartSchema: GenMessage<ReplicaPart> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 23);
+  messageDesc(file_mon_v1_replica, 25);
 
 /**
  * A request for missing pieces.
@@ -976,7 +1046,7 @@ export type PullPartsRequest = Message<"mon.v1.PullPartsRequest"> & {
  * Use `create(PullPartsRequestSchema)` to create a new message.
  */
 export const PullPartsRequestSchema: GenMessage<PullPartsRequest> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 24);
+  messageDesc(file_mon_v1_replica, 26);
 
 /**
  * The missing pieces.
@@ -1004,7 +1074,7 @@ export type PullPartsResponse = Message<"mon.v1.PullPartsResponse"> & {
  * Use `create(PullPartsResponseSchema)` to create a new message.
  */
 export const PullPartsResponseSchema: GenMessage<PullPartsResponse> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 25);
+  messageDesc(file_mon_v1_replica, 27);
 
 /**
  * The pieces of a partition.
@@ -1032,7 +1102,7 @@ export type PulledPart = Message<"mon.v1.PulledPart"> & {
  * Use `create(PulledPartSchema)` to create a new message.
  */
 export const PulledPartSchema: GenMessage<PulledPart> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 26);
+  messageDesc(file_mon_v1_replica, 28);
 
 /**
  * A request to check pieces.
@@ -1067,7 +1137,7 @@ export type GetReceiptsRequest = Message<"mon.v1.GetReceiptsRequest"> & {
  * Use `create(GetReceiptsRequestSchema)` to create a new message.
  */
 export const GetReceiptsRequestSchema: GenMessage<GetReceiptsRequest> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 27);
+  messageDesc(file_mon_v1_replica, 29);
 
 /**
  * Which of the listed pieces are on disk.
@@ -1109,7 +1179,7 @@ export type ReplicaReceipt = Message<"mon.v1.ReplicaReceipt"> & {
  * Use `create(ReplicaReceiptSchema)` to create a new message.
  */
 export const ReplicaReceiptSchema: GenMessage<ReplicaReceipt> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 28);
+  messageDesc(file_mon_v1_replica, 30);
 
 /**
  * The checked pieces.
@@ -1137,7 +1207,7 @@ export type GetReceiptsResponse = Message<"mon.v1.GetReceiptsResponse"> & {
  * Use `create(GetReceiptsResponseSchema)` to create a new message.
  */
 export const GetReceiptsResponseSchema: GenMessage<GetReceiptsResponse> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 29);
+  messageDesc(file_mon_v1_replica, 31);
 
 /**
  * Pieces to store.
@@ -1172,7 +1242,7 @@ export type GivePiecesRequest = Message<"mon.v1.GivePiecesRequest"> & {
  * Use `create(GivePiecesRequestSchema)` to create a new message.
  */
 export const GivePiecesRequestSchema: GenMessage<GivePiecesRequest> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 30);
+  messageDesc(file_mon_v1_replica, 32);
 
 /**
  * The stored pieces.
@@ -1200,7 +1270,7 @@ export type GivePiecesResponse = Message<"mon.v1.GivePiecesResponse"> & {
  * Use `create(GivePiecesResponseSchema)` to create a new message.
  */
 export const GivePiecesResponseSchema: GenMessage<GivePiecesResponse> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 31);
+  messageDesc(file_mon_v1_replica, 33);
 
 /**
  * A selection of series.
@@ -1256,7 +1326,7 @@ export type ListSeriesRequest = Message<"mon.v1.ListSeriesRequest"> & {
  * Use `create(ListSeriesRequestSchema)` to create a new message.
  */
 export const ListSeriesRequestSchema: GenMessage<ListSeriesRequest> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 32);
+  messageDesc(file_mon_v1_replica, 34);
 
 /**
  * Series of some hosts.
@@ -1291,7 +1361,7 @@ export type ListSeriesResponse = Message<"mon.v1.ListSeriesResponse"> & {
  * Use `create(ListSeriesResponseSchema)` to create a new message.
  */
 export const ListSeriesResponseSchema: GenMessage<ListSeriesResponse> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 33);
+  messageDesc(file_mon_v1_replica, 35);
 
 /**
  * Series of one host.
@@ -1326,7 +1396,7 @@ export type ReplicaHostSeries = Message<"mon.v1.ReplicaHostSeries"> & {
  * Use `create(ReplicaHostSeriesSchema)` to create a new message.
  */
 export const ReplicaHostSeriesSchema: GenMessage<ReplicaHostSeries> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 34);
+  messageDesc(file_mon_v1_replica, 36);
 
 /**
  * A request for last values.
@@ -1361,7 +1431,7 @@ export type GetLatestRequest = Message<"mon.v1.GetLatestRequest"> & {
  * Use `create(GetLatestRequestSchema)` to create a new message.
  */
 export const GetLatestRequestSchema: GenMessage<GetLatestRequest> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 35);
+  messageDesc(file_mon_v1_replica, 37);
 
 /**
  * Last values.
@@ -1389,7 +1459,7 @@ export type GetLatestResponse = Message<"mon.v1.GetLatestResponse"> & {
  * Use `create(GetLatestResponseSchema)` to create a new message.
  */
 export const GetLatestResponseSchema: GenMessage<GetLatestResponse> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 36);
+  messageDesc(file_mon_v1_replica, 38);
 
 /**
  * Last values of one host: a column of one sample for each series.
@@ -1424,7 +1494,7 @@ export type ReplicaHostLatest = Message<"mon.v1.ReplicaHostLatest"> & {
  * Use `create(ReplicaHostLatestSchema)` to create a new message.
  */
 export const ReplicaHostLatestSchema: GenMessage<ReplicaHostLatest> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 37);
+  messageDesc(file_mon_v1_replica, 39);
 
 /**
  * Which hosts to list.
@@ -1466,7 +1536,7 @@ export type ListReplicaHostsRequest = Message<"mon.v1.ListReplicaHostsRequest"> 
  * Use `create(ListReplicaHostsRequestSchema)` to create a new message.
  */
 export const ListReplicaHostsRequestSchema: GenMessage<ListReplicaHostsRequest> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 38);
+  messageDesc(file_mon_v1_replica, 40);
 
 /**
  * Hosts.
@@ -1501,7 +1571,7 @@ export type ListReplicaHostsResponse = Message<"mon.v1.ListReplicaHostsResponse"
  * Use `create(ListReplicaHostsResponseSchema)` to create a new message.
  */
 export const ListReplicaHostsResponseSchema: GenMessage<ListReplicaHostsResponse> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 39);
+  messageDesc(file_mon_v1_replica, 41);
 
 /**
  * Metadata of a host.
@@ -1536,7 +1606,7 @@ export type SetHostMetadataRequest = Message<"mon.v1.SetHostMetadataRequest"> & 
  * Use `create(SetHostMetadataRequestSchema)` to create a new message.
  */
 export const SetHostMetadataRequestSchema: GenMessage<SetHostMetadataRequest> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 40);
+  messageDesc(file_mon_v1_replica, 42);
 
 /**
  * The metadata is stored.
@@ -1557,7 +1627,7 @@ export type SetHostMetadataResponse = Message<"mon.v1.SetHostMetadataResponse"> 
  * Use `create(SetHostMetadataResponseSchema)` to create a new message.
  */
 export const SetHostMetadataResponseSchema: GenMessage<SetHostMetadataResponse> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 41);
+  messageDesc(file_mon_v1_replica, 43);
 
 /**
  * A subscription to reports.
@@ -1585,7 +1655,7 @@ export type WatchReplicasRequest = Message<"mon.v1.WatchReplicasRequest"> & {
  * Use `create(WatchReplicasRequestSchema)` to create a new message.
  */
 export const WatchReplicasRequestSchema: GenMessage<WatchReplicasRequest> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 42);
+  messageDesc(file_mon_v1_replica, 44);
 
 /**
  * Reports since the previous message.
@@ -1613,7 +1683,7 @@ export type WatchReplicasResponse = Message<"mon.v1.WatchReplicasResponse"> & {
  * Use `create(WatchReplicasResponseSchema)` to create a new message.
  */
 export const WatchReplicasResponseSchema: GenMessage<WatchReplicasResponse> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 43);
+  messageDesc(file_mon_v1_replica, 45);
 
 /**
  * Reads and transfers data between brokers that each have their own store; `FlushService` stores copies. No call deletes

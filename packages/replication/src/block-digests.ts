@@ -1,0 +1,158 @@
+/**
+ * Lets one member answer for equal copies. Each member hashes what it has selected of a block. One of them sends the samples, and the
+ * others only their digests, by which the reader sees that they have nothing more.
+ */
+import { blockMs, blockStart, type ReducedBlock, type Series, type SeriesRun } from "@mon/store";
+import type { PeerRuns } from "./peer.ts";
+
+type MemberHost = PeerRuns["hosts"][number];
+
+/** The samples of one block in an array of timestamps. */
+interface Slice {
+  readonly from: number;
+  readonly to: number;
+  readonly timesHash: Hash;
+  readonly digest: { blockStartMs: number; idHigh: number; idLow: number; isOmitted: boolean };
+}
+
+/** How runs with certain timestamps are cut. */
+interface Cut {
+  readonly whole: Float64Array;
+  readonly slices: readonly Slice[];
+  /** The ranges of samples that are sent, and their timestamps. */
+  readonly kept: readonly (readonly [from: number, to: number])[];
+  readonly timestampsMs: Float64Array;
+}
+
+/**
+ * Computes the digests of a host's blocks, and leaves out the samples of some. O(samples).
+ *
+ * @param endMs - only blocks that end at or before this time get a digest
+ * @param omits - is asked once for each of these blocks
+ */
+export function withDigests(
+  { hostId, runs }: MemberHost,
+  endMs: number,
+  omits: (blockStartMs: number) => boolean,
+): MemberHost {
+  const originMs = blockStart(hostId, 0);
+  const digests = new Map<number, Slice["digest"]>();
+  const digestOf = (blockStartMs: number): Slice["digest"] => {
+    const known = digests.get(blockStartMs) ?? { blockStartMs, idHigh: 0, idLow: 0, isOmitted: omits(blockStartMs) };
+    digests.set(blockStartMs, known);
+    return known;
+  };
+  const sent: SeriesRun[] = [];
+  let cut: Cut | undefined;
+  for (const run of runs) {
+    const { series, timestampsMs, values } = run;
+    if (cut?.whole !== timestampsMs) cut = cutOf(timestampsMs, originMs, endMs, digestOf);
+    const words = wordsOf(values);
+    const seed = cut.slices.length === 0 ? noHash : hashOfSeries(series);
+    for (const { from, to, timesHash, digest } of cut.slices) {
+      const { high, low } = hashOf(words, from, to, seed.high ^ timesHash.high, seed.low ^ timesHash.low);
+      // A sum does not depend on the order of the series.
+      digest.idHigh = (digest.idHigh + high) >>> 0;
+      digest.idLow = (digest.idLow + low) >>> 0;
+    }
+    if (cut.timestampsMs === timestampsMs) sent.push(run);
+    else if (cut.kept.length > 0)
+      sent.push({ series, timestampsMs: cut.timestampsMs, values: gathered(values, cut.kept) });
+  }
+  return { hostId, runs: sent, reduced: [...digests.values()] };
+}
+
+/** Whether some member has sent the samples of each block that another has left out. */
+export function areOmissionsCovered(copies: readonly MemberHost[]): boolean {
+  const blocks = copies.flatMap(({ reduced = [] }) => reduced);
+  const byStart = Map.groupBy(blocks, ({ blockStartMs }) => blockStartMs);
+  const isSent = ({ blockStartMs, idHigh, idLow }: ReducedBlock): boolean =>
+    byStart.get(blockStartMs)!.some((other) => !other.isOmitted && other.idHigh === idHigh && other.idLow === idLow);
+  return blocks.every((block) => !block.isOmitted || isSent(block));
+}
+
+function cutOf(
+  whole: Float64Array,
+  originMs: number,
+  endMs: number,
+  digestOf: (blockStartMs: number) => Slice["digest"],
+): Cut {
+  const words = wordsOf(whole);
+  const slices: Slice[] = [];
+  const kept: [number, number][] = [];
+  for (let from = 0, to = 0; from < whole.length; from = to) {
+    const blockStartMs = originMs + Math.floor((whole[from]! - originMs) / blockMs) * blockMs;
+    while (to < whole.length && whole[to]! < blockStartMs + blockMs) to++;
+    const digest = blockStartMs + blockMs <= endMs ? digestOf(blockStartMs) : undefined;
+    if (digest !== undefined) slices.push({ from, to, digest, timesHash: hashOf(words, from, to, 0, 0) });
+    if (digest?.isOmitted !== true) kept.push([from, to]);
+  }
+  const isWhole = slices.every(({ digest }) => !digest.isOmitted);
+  return { whole, slices, kept, timestampsMs: isWhole ? whole : gathered(whole, kept) };
+}
+
+function gathered(numbers: Float64Array, ranges: Cut["kept"]): Float64Array {
+  if (ranges.length === 1) return numbers.subarray(...ranges[0]!);
+  let length = 0;
+  for (const [from, to] of ranges) length += to - from;
+  const all = new Float64Array(length);
+  let at = 0;
+  for (const [from, to] of ranges) {
+    all.set(numbers.subarray(from, to), at);
+    at += to - from;
+  }
+  return all;
+}
+
+interface Hash {
+  readonly high: number;
+  readonly low: number;
+}
+
+const noHash: Hash = { high: 0, low: 0 };
+
+function wordsOf({ buffer, byteOffset, length }: Float64Array): Int32Array {
+  return new Int32Array(buffer, byteOffset, 2 * length);
+}
+
+/** Holds the characters of a series during one call. */
+let characters = new Int32Array(256);
+
+function hashOfSeries({ name, labels }: Series): Hash {
+  let length = 0;
+  const add = (text: string): void => {
+    if (length + text.length + 2 > characters.length) {
+      const grown = new Int32Array(2 * (length + text.length + 2));
+      grown.set(characters);
+      characters = grown;
+    }
+    characters[length++] = text.length;
+    // Behind the end of the text, the code is NaN, which counts as 0.
+    for (let i = 0; i < text.length; i += 2) characters[length++] = text.charCodeAt(i) | (text.charCodeAt(i + 1) << 16);
+  };
+  add(name);
+  for (const label of labels) {
+    add(label.name);
+    add(label.value);
+  }
+  characters[length] = 0;
+  return hashOf(characters, 0, Math.ceil(length / 2), 0, 0);
+}
+
+/**
+ * A 64-bit hash of pairs of words, with MurmurHash3's constants. Each step is a bijection of the state, so a change of one pair always
+ * changes the result. It is part of the protocol between brokers.
+ */
+function hashOf(words: Int32Array, fromPair: number, toPair: number, seedHigh: number, seedLow: number): Hash {
+  let a = seedHigh ^ 0x561ccd1b;
+  let b = seedLow ^ (toPair - fromPair);
+  for (let i = 2 * fromPair; i < 2 * toPair; i += 2) {
+    a = Math.imul(a ^ words[i]!, 0x239b961b);
+    b = Math.imul(b ^ words[i + 1]!, 0xab0e9789);
+    a = (((a << 15) | (a >>> 17)) + b) | 0;
+    b = (((b << 13) | (b >>> 19)) + a) | 0;
+  }
+  a = Math.imul(a ^ (a >>> 16), 0x85ebca6b);
+  b = Math.imul(b ^ (b >>> 13) ^ a, 0xc2b2ae35);
+  return { high: a ^ (b >>> 16), low: b };
+}
