@@ -2,6 +2,7 @@
  * Lets one member answer for equal copies. Each member hashes what it has selected of a block. One of them sends the samples, and the
  * others only their digests, by which the reader sees that they have nothing more.
  */
+import { Buffer } from "node:buffer";
 import { blockMs, blockStart, type ReducedBlock, type Series, type SeriesRun } from "@mon/store";
 import type { PeerRuns } from "./peer.ts";
 
@@ -64,11 +65,17 @@ export function withDigests(
 
 /** Whether some member has sent the samples of each block that another has left out. */
 export function areOmissionsCovered(copies: readonly MemberHost[]): boolean {
-  const blocks = copies.flatMap(({ reduced = [] }) => reduced);
-  const byStart = Map.groupBy(blocks, ({ blockStartMs }) => blockStartMs);
-  const isSent = ({ blockStartMs, idHigh, idLow }: ReducedBlock): boolean =>
-    byStart.get(blockStartMs)!.some((other) => !other.isOmitted && other.idHigh === idHigh && other.idLow === idLow);
-  return blocks.every((block) => !block.isOmitted || isSent(block));
+  // When two blocks share the high half of their digests, the result may be false, which only costs time.
+  const sent = new Map<number, ReducedBlock>();
+  for (const { reduced = [] } of copies) for (const block of reduced) if (!block.isOmitted) sent.set(block.idHigh | 0, block);
+  for (const { reduced = [] } of copies) {
+    for (const { isOmitted, blockStartMs, idHigh, idLow } of reduced) {
+      if (!isOmitted) continue;
+      const other = sent.get(idHigh | 0);
+      if (other?.blockStartMs !== blockStartMs || other.idLow !== idLow) return false;
+    }
+  }
+  return true;
 }
 
 function cutOf(
@@ -85,7 +92,10 @@ function cutOf(
     while (to < whole.length && whole[to]! < blockStartMs + blockMs) to++;
     const digest = blockStartMs + blockMs <= endMs ? digestOf(blockStartMs) : undefined;
     if (digest !== undefined) slices.push({ from, to, digest, timesHash: hashOf(words, from, to, 0, 0) });
-    if (digest?.isOmitted !== true) kept.push([from, to]);
+    if (digest?.isOmitted === true) continue;
+    const last = kept.at(-1);
+    if (last?.[1] === from) last[1] = to;
+    else kept.push([from, to]);
   }
   const isWhole = slices.every(({ digest }) => !digest.isOmitted);
   return { whole, slices, kept, timestampsMs: isWhole ? whole : gathered(whole, kept) };
@@ -95,7 +105,9 @@ function gathered(numbers: Float64Array, ranges: Cut["kept"]): Float64Array {
   if (ranges.length === 1) return numbers.subarray(...ranges[0]!);
   let length = 0;
   for (const [from, to] of ranges) length += to - from;
-  const all = new Float64Array(length);
+  // Short arrays come from the pool of buffers, which aligns them.
+  const { buffer, byteOffset } = Buffer.allocUnsafe(8 * length);
+  const all = new Float64Array(buffer, byteOffset, length);
   let at = 0;
   for (const [from, to] of ranges) {
     all.set(numbers.subarray(from, to), at);

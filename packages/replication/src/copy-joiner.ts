@@ -5,8 +5,8 @@ import { isSameSeries, joinRuns } from "@mon/store/driver";
 const samplesPerTurn = 1_048_576;
 /** What a run costs however short it is, in samples. */
 const samplesPerRun = 256;
-/** The values of series are cut from arrays of this length. */
-const slabSamples = 32_768;
+/** Joined series are cut from arrays of this length. Each array of 256 KiB or more would be a new mapping of memory. */
+const slabSamples = 24_576;
 
 /** Consecutive samples of one copy, and their position in the joined series. */
 interface Stretch {
@@ -77,11 +77,10 @@ export class CopyJoiner {
   #joinSeries(copies: readonly SeriesRun[]): SeriesRun {
     const inputs = this.#plan?.inputs;
     if (inputs?.length !== copies.length || copies.some((run, i) => run.timestampsMs !== inputs[i]))
-      this.#plan = planOf(copies.map(({ timestampsMs }) => timestampsMs));
+      this.#plan = planOf(copies.map(({ timestampsMs }) => timestampsMs), this.#allocate);
     const { timestampsMs, taken, repeated } = this.#plan!;
     const values = this.#allocate(timestampsMs.length);
-    for (const { copy, from, at, length } of taken)
-      values.set(copies[copy]!.values.subarray(from, from + length), at);
+    for (const stretch of taken) copyStretch(copies[stretch.copy]!.values, values, stretch);
     for (const stretch of repeated)
       if (!isRepeated(copies[stretch.copy]!.values, values, stretch)) return joinRuns([copies])[0]!;
     let { series } = copies[0]!;
@@ -89,7 +88,7 @@ export class CopyJoiner {
     return { series, timestampsMs, values };
   }
 
-  #allocate(length: number): Float64Array {
+  readonly #allocate = (length: number): Float64Array => {
     if (this.#used + length > this.#slab.length) {
       this.#slab = new Float64Array(
         Math.max(length, Math.min(4 * (this.#slab.length + length), slabSamples)),
@@ -98,7 +97,7 @@ export class CopyJoiner {
     }
     this.#used += length;
     return this.#slab.subarray(this.#used - length, this.#used);
-  }
+  };
 
   #isSpent(work: number): boolean {
     this.#work += work;
@@ -109,35 +108,51 @@ export class CopyJoiner {
 }
 
 /** Merges ascending timestamps. O(samples + stretches × copies). */
-function planOf(inputs: readonly Float64Array[]): Plan {
-  const merged = new Float64Array(inputs.reduce((sum, { length }) => sum + length, 0));
-  const positions = inputs.map(() => 0);
+function planOf(inputs: readonly Float64Array[], allocate: (length: number) => Float64Array): Plan {
+  const positions = new Int32Array(inputs.length);
   const taken: Stretch[] = [];
   const repeated: Stretch[] = [];
-  const headOf = (copy: number): number => inputs[copy]![positions[copy]!] ?? Number.POSITIVE_INFINITY;
-  for (let at = 0; ; ) {
-    const heads = inputs.map((_, copy) => headOf(copy));
-    const firstMs = Math.min(...heads);
-    if (firstMs === Number.POSITIVE_INFINITY)
-      return { inputs, timestampsMs: merged.subarray(0, at), taken, repeated };
-    const otherMs = Math.min(...heads.filter((ms) => ms > firstMs));
-    const lead = heads.indexOf(firstMs);
+  let at = 0;
+  for (;;) {
+    let lead = -1;
+    let firstMs = Number.POSITIVE_INFINITY;
+    let otherMs = Number.POSITIVE_INFINITY;
+    for (let copy = 0; copy < inputs.length; copy++) {
+      const headMs = headOf(inputs[copy]!, positions[copy]!);
+      if (headMs < firstMs) {
+        otherMs = firstMs;
+        firstMs = headMs;
+        lead = copy;
+      } else if (headMs > firstMs && headMs < otherMs) otherMs = headMs;
+    }
+    if (lead < 0) break;
     const source = inputs[lead]!;
     const from = positions[lead]!;
     // The stretch ends where a further copy begins, or where those that have it differ.
     let length = 1;
-    while (from + length < source.length && source[from + length]! < otherMs) length++;
-    for (let copy = lead + 1; copy < inputs.length; copy++)
-      if (heads[copy] === firstMs)
+    while (headOf(source, from + length) < otherMs) length++;
+    for (let copy = lead + 1; copy < inputs.length; copy++) {
+      if (headOf(inputs[copy]!, positions[copy]!) === firstMs)
         length = equalLength(source, from, inputs[copy]!, positions[copy]!, length);
-    merged.set(source.subarray(from, from + length), at);
+    }
     for (let copy = lead; copy < inputs.length; copy++) {
-      if (heads[copy] !== firstMs) continue;
+      if (headOf(inputs[copy]!, positions[copy]!) !== firstMs) continue;
       (copy === lead ? taken : repeated).push({ copy, from: positions[copy]!, at, length });
       positions[copy]! += length;
     }
     at += length;
   }
+  const timestampsMs = allocate(at);
+  for (const stretch of taken) copyStretch(inputs[stretch.copy]!, timestampsMs, stretch);
+  return { inputs, timestampsMs, taken, repeated };
+}
+
+function headOf(timestampsMs: Float64Array, position: number): number {
+  return position < timestampsMs.length ? timestampsMs[position]! : Number.POSITIVE_INFINITY;
+}
+
+function copyStretch(source: Float64Array, target: Float64Array, { from, at, length }: Stretch): void {
+  target.set(source.subarray(from, from + length), at);
 }
 
 function equalLength(a: Float64Array, aFrom: number, b: Float64Array, bFrom: number, max: number): number {
