@@ -346,6 +346,7 @@ export class Contents {
     await this.upgrade.attempt();
     const result = await this.merger.pack(closedBeforeMs);
     await this.#cache.evictIdle();
+    this.partitionCache.dropPages();
     return result;
   }
 

@@ -54,6 +54,8 @@ export interface ReplicaServerOptions {
 
 /** Samples in the answer for many hosts, at most: four times what a reader aims at. */
 const selectedSamplesMax = 8_388_608;
+/** An answer about partitions is sent after this time, in milliseconds. A caller that gives up would have to ask for all of it again. */
+const partsMsMax = 2_000;
 /** A batch of a scan ends when so many samples were read for it, or are sent in it. A series counts as some samples more. */
 const batchSize = { readMax: 262_144, sentMax: 49_152, perSeries: 32 } as const;
 
@@ -222,7 +224,7 @@ export class ReplicaServer implements Peer, ReadPeer {
     return (await this.#refusal(epoch, true)) ?? this.#ok(await value());
   }
 
-  /** Answers for partitions in their order, until what was read of them fills a message. */
+  /** Answers for partitions in their order, until what was read of them fills a message, or reading has taken long. */
   async #answerParts<Value>(
     { epoch, parts, bytesMax }: PartsRequest,
     read: (partition: Partition) => AsyncIterable<Piece>,
@@ -238,9 +240,10 @@ export class ReplicaServer implements Peer, ReadPeer {
       }
     };
     const answers: Value[] = [];
+    const untilMs = this.#clock.now() + partsMsMax;
     for (const part of parts) {
       answers.push(await answer(part, counted(part.partition)));
-      if (bytes >= bytesMax) break;
+      if (bytes >= bytesMax || this.#clock.now() >= untilMs) break;
     }
     return this.#ok(answers);
   }

@@ -1,7 +1,7 @@
 import { IdSum } from "./backup/id-sum.ts";
 import type { SeriesColumn } from "./columns.ts";
-import { murmur3, murmur3Of } from "./murmur3.ts";
-import { seriesKey } from "./sample.ts";
+import { type Hash64, murmur3, murmur3Of } from "./murmur3.ts";
+import { type Series, seriesKey } from "./sample.ts";
 import { WordBuffer } from "./word-buffer.ts";
 
 const encoder = new TextEncoder();
@@ -10,6 +10,18 @@ const encoder = new TextEncoder();
 const record = new WordBuffer();
 record.put(new Uint8Array(28));
 const view = new DataView(record.words.buffer);
+
+/** The hours of a host are mostly summed one after another, with the same objects as their series. */
+const hashes = new WeakMap<Series, Hash64>();
+
+function hashOf(series: Series): Hash64 {
+  let hash = hashes.get(series);
+  if (hash === undefined) {
+    hash = murmur3(encoder.encode(seriesKey(series)));
+    hashes.set(series, hash);
+  }
+  return hash;
+}
 
 /**
  * A checksum of what readers see: the sum modulo 2⁶⁴ of hash(series, time, bits of the folded value, flags) over samples
@@ -22,7 +34,7 @@ export class FoldedSum {
 
   /** Adds all samples of a column. O(samples). */
   add({ series, timestampsMs, values, flags }: SeriesColumn): void {
-    const key = murmur3(encoder.encode(seriesKey(series)));
+    const key = hashOf(series);
     // A number may lose the payload of a NaN.
     const words = new Uint32Array(values.buffer, values.byteOffset, 2 * values.length);
     view.setUint32(0, key.high);

@@ -1,23 +1,23 @@
+import { setImmediate as nextTurn } from "node:timers/promises";
 import { type SeriesColumn, seriesKey } from "@mon/store";
-import { chunkFromEncoded, type Piece } from "@mon/store/driver";
+import { chunkFromEncoded, decodeColumn, type Piece } from "@mon/store/driver";
 import { pieceMax } from "../query/host-segments.ts";
-import { Search } from "../query/search.ts";
-import { checksumBytes, rangeOfWindow } from "../segments/format.ts";
+import { type FoundHost, Search } from "../query/search.ts";
+import { checksumBytes, rangeOfWindow, type Span } from "../segments/format.ts";
 import {
   type BlockTimes,
-  decodePage,
   type Encoded,
   memoryOf,
   type Page,
   readPages,
 } from "../segments/page.ts";
-import { extentIn } from "../segments/segment-file.ts";
+import { type Blocks, extentIn } from "../segments/segment-file.ts";
 import { readTimes } from "../segments/segment-index.ts";
 import type { Segment } from "../segments/segment-list.ts";
 import { seriesOf } from "../segments/series-parts.ts";
 
-/** A host that takes more memory than this is read partition by partition instead. */
-const memoryBytesMax = 6 * 1024 * 1024;
+/** The memory of the hosts of one pass. A host that takes more is read partition by partition instead. */
+const memoryBytesMax = 8 * 1024 * 1024;
 /** The approximate memory of an extent, beyond its bytes. */
 const extentBytes = 250;
 
@@ -44,20 +44,35 @@ export class HostPages {
     this.memoryBytes = bytes;
   }
 
-  /** @returns undefined when the host is too large, or some of it cannot be read */
-  static async load(segment: Segment, hostId: string): Promise<HostPages | undefined> {
-    const search = new Search({ hostIds: [hostId], range: rangeOfWindow(segment.info) });
+  /** Reads hosts in one pass. Those that are too large together, or cannot be read in full, are left out. */
+  static async load(segment: Segment, hostIds: readonly string[]): Promise<Map<string, HostPages>> {
+    const loaded = new Map<string, HostPages>();
+    const search = new Search({ hostIds, range: rangeOfWindow(segment.info) });
     await search.addSegments([segment]);
-    const [found] = search.hosts();
-    if (found === undefined || search.missing.size > 0) return undefined;
-    const { directory, host, hours } = found.extents[0]!.place;
-    let size = directory.times.lengths[host.index]!;
-    for (const { group, index } of found.extents) size += group.layout.lengths[index]!;
-    const memoryBytes = size + extentBytes * found.extents.length;
-    if (memoryBytes > memoryBytesMax) return undefined;
+    if (search.missing.size > 0) return loaded;
+    const spans = new Set<Span>();
+    let bytesLeft = memoryBytesMax;
+    const fitting = search.hosts().filter((found) => {
+      const bytes = sizeOf(found) + extentBytes * found.extents.length;
+      if (bytes > bytesLeft) return false;
+      bytesLeft -= bytes;
+      const { directory, host } = found.extents[0]!.place;
+      spans.add(directory.times.blockOf(host.index));
+      for (const { group, index } of found.extents) spans.add(group.layout.blockOf(index));
+      return true;
+    });
+    const blocks = await segment.file.readSpans([...spans]);
+    for (const found of fitting) {
+      const pages = HostPages.#copy(search, found, blocks);
+      if (pages !== undefined) loaded.set(found.hostId, pages);
+      await nextTurn();
+    }
+    return loaded;
+  }
 
-    const spans = found.extents.map(({ group, index }) => group.layout.blockOf(index));
-    const blocks = await segment.file.readSpans([...new Set(spans), directory.times.blockOf(host.index)]);
+  static #copy(search: Search, found: FoundHost, blocks: Blocks): HostPages | undefined {
+    const { directory, host, hours } = found.extents[0]!.place;
+    const size = sizeOf(found);
     // The blocks have the extents of other hosts too, so they are not kept.
     const memory = memoryOf(new Uint8Array(size + checksumBytes));
     let end = 0;
@@ -80,7 +95,7 @@ export class HostPages {
       }
     }
     const extents = keyed.sort(([a], [b]) => (a < b ? -1 : 1)).map(([, extent]) => extent);
-    return new HostPages(extents, readTimes(host, keep(times), hours), memoryBytes);
+    return new HostPages(extents, readTimes(host, keep(times), hours), size + extentBytes * extents.length);
   }
 
   /** Makes the chunk of an hour of the window by copying its pages. @returns undefined when it needs several chunks */
@@ -98,12 +113,14 @@ export class HostPages {
     return { kind: "packed", timestampMs: this.#times[hour]!.blockStartMs, idHigh, idLow, bytes: joined };
   }
 
-  /** Decodes an hour of the window. */
+  /** Decodes an hour of the window. The arrays of a column are used again for the next one. */
   *columns(hour: number): Generator<SeriesColumn> {
+    let values = new Float64Array(0);
     let noFlags = new Uint32Array(0);
     for (const { series, page } of this.#pagesOf(hour)) {
-      const { timestampsMs, values, flags } = decodePage(page);
-      if (noFlags.length !== values.length) noFlags = new Uint32Array(values.length);
+      const { count, timestampsMs } = page.times;
+      if (values.length !== count) [values, noFlags] = [new Float64Array(count), new Uint32Array(count)];
+      const flags = decodeColumn(page.memory, page.start, page.end, count, values, 0);
       yield { series, timestampsMs, values, flags: flags ?? noFlags };
     }
   }
@@ -120,4 +137,12 @@ export class HostPages {
     }
     return found;
   }
+}
+
+/** Returns the bytes of a host's extents and time sets. */
+function sizeOf({ extents }: FoundHost): number {
+  const { directory, host } = extents[0]!.place;
+  let size = directory.times.lengths[host.index]!;
+  for (const { group, index } of extents) size += group.layout.lengths[index]!;
+  return size;
 }

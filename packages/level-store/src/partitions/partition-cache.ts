@@ -7,33 +7,41 @@ import { visibleHours } from "../segments/visibility.ts";
 import { HostPages } from "./host-pages.ts";
 
 /** The memory for the pages of the hosts that were exported last. Several peers copy several hosts at a time. */
-const pagesBytesMax = 16 * 1024 * 1024;
-/** What it costs to remember that a host cannot be loaded. */
+const pagesBytesMax = 32 * 1024 * 1024;
+/** Neighbouring hosts share blocks, so they are read together: so many, and so many bytes of the file. */
+const neighboursMax = { hosts: 8, bytes: 3 * 1024 * 1024 } as const;
+/** The samples after which no further checksums are computed ahead. A peer waits for those of twenty partitions. */
+const checksumSamplesMax = 500_000;
+/** What it costs to remember that hosts cannot be loaded. */
 const entryBytes = 1_024;
 
-/** What is remembered of one segment. Segments never change, so nothing has to be invalidated. */
-interface Remembered {
-  readonly pages: Map<string, Promise<HostPages | undefined>>;
-  /** By host and hour of the window; 0 where the checksum has not been computed. It takes 8 bytes for each partition. */
-  checksums: BigUint64Array | undefined;
-}
+type Neighbours = ReadonlyMap<string, HostPages>;
 
 /**
  * Speeds up the export and the checksum of a partition that lies in a single segment, as nearly all closed ones do. Both methods return
- * undefined for other partitions, which have to be decoded and folded.
+ * undefined for other partitions, which have to be decoded and folded. Segments never change, so nothing has to be invalidated.
  */
 export class PartitionCache {
-  readonly #segments = new WeakMap<Segment, Remembered>();
-  readonly #pages = new FifoCache(pagesBytesMax);
+  /** By host and hour of the window; 0 where the checksum has not been computed. */
+  readonly #checksums = new WeakMap<Segment, BigUint64Array>();
+  /** By the index of the first of the hosts. */
+  #pages = new WeakMap<Segment, Map<number, Promise<Neighbours>>>();
+  #limit = new FifoCache(pagesBytesMax);
+
+  /** Frees the memory of the pages, which are only of use while a copy is under way. */
+  dropPages(): void {
+    this.#pages = new WeakMap();
+    this.#limit = new FifoCache(pagesBytesMax);
+  }
 
   /** Returns the only piece that some pinned segments have of a partition. The other hours of its host cost no further reads. */
   async piece(segments: readonly Segment[], partition: Partition): Promise<Piece | undefined> {
     const place = await onlyPlaceOf(segments, partition);
-    return place && (await this.#pagesOf(place.segment, partition.hostId))?.piece(place.hour);
+    return place && (await this.#neighboursOf(place)).get(partition.hostId)?.piece(place.hour);
   }
 
   /**
-   * Returns the checksum of R26 for what some pinned segments have of a partition. The first call computes it for all hours of the host.
+   * Returns the checksum of R26 for what some pinned segments have of a partition. The first call computes it for the later hours of the host too.
    *
    * @param breathe - called after each partition
    */
@@ -46,38 +54,41 @@ export class PartitionCache {
     if (place === undefined) return undefined;
     const { segment, hour, hostIndex, hosts } = place;
     const { hours } = segment.info;
-    const remembered = this.#rememberedOf(segment);
-    remembered.checksums ??= new BigUint64Array(hosts * hours);
-    const own = remembered.checksums.subarray(hostIndex * hours, (hostIndex + 1) * hours);
+    const checksums = this.#checksums.get(segment) ?? new BigUint64Array(hosts.size * hours);
+    this.#checksums.set(segment, checksums);
+    const own = checksums.subarray(hostIndex * hours, (hostIndex + 1) * hours);
     if (own[hour] === 0n) {
-      const pages = await HostPages.load(segment, partition.hostId);
+      const pages = (await HostPages.load(segment, [partition.hostId])).get(partition.hostId);
       if (pages === undefined) return undefined;
-      for (let each = 0; each < hours; each++) {
+      for (let each = hour, samples = 0; each < hours && samples < checksumSamplesMax; each++) {
         const sum = new FoldedSum();
         for (const column of pages.columns(each)) sum.add(column);
         own[each] = BigInt(`0x${sum}`);
+        samples += sum.samples;
         if (sum.samples > 0) await breathe();
       }
     }
     return own[hour]!.toString(16).padStart(16, "0");
   }
 
-  #pagesOf(segment: Segment, hostId: string): Promise<HostPages | undefined> {
-    const { pages } = this.#rememberedOf(segment);
-    let loading = pages.get(hostId);
+  #neighboursOf({ segment, hostIndex, hosts }: Place): Promise<Neighbours> {
+    const fitting = Math.floor((neighboursMax.bytes * hosts.size) / segment.info.bytes);
+    const count = Math.max(1, Math.min(fitting, neighboursMax.hosts));
+    const first = hostIndex - (hostIndex % count);
+    const known = this.#pages.get(segment) ?? new Map<number, Promise<Neighbours>>();
+    this.#pages.set(segment, known);
+    let loading = known.get(first);
     if (loading === undefined) {
-      loading = HostPages.load(segment, hostId);
-      pages.set(hostId, loading);
-      const forget = (): void => void pages.delete(hostId);
-      loading.then((loaded) => this.#pages.add(entryBytes + (loaded?.memoryBytes ?? 0), forget), forget);
+      loading = HostPages.load(segment, [...hosts.keys()].slice(first, first + count));
+      known.set(first, loading);
+      const forget = (): void => void known.delete(first);
+      const keep = (loaded: Neighbours): void => {
+        const bytes = [...loaded.values()].reduce((sum, { memoryBytes }) => sum + memoryBytes, entryBytes);
+        this.#limit.add(bytes, forget);
+      };
+      loading.then(keep, forget);
     }
     return loading;
-  }
-
-  #rememberedOf(segment: Segment): Remembered {
-    const known = this.#segments.get(segment) ?? { pages: new Map(), checksums: undefined };
-    this.#segments.set(segment, known);
-    return known;
   }
 }
 
@@ -86,8 +97,8 @@ interface Place {
   /** The hour of the window. */
   readonly hour: number;
   readonly hostIndex: number;
-  /** The number of hosts in the segment. */
-  readonly hosts: number;
+  /** All hosts of the segment, in order of index. */
+  readonly hosts: ReadonlyMap<string, unknown>;
 }
 
 /** Finds the segment that has a partition, unless there are several or it is damaged. */
@@ -102,7 +113,7 @@ async function onlyPlaceOf(segments: readonly Segment[], partition: Partition): 
     if (host === undefined || (visibleHours(host, segment) & bit) === 0) continue;
     if (place !== undefined || segment.isDamaged) return undefined;
     const hour = hourOf(blockStartMs) - segment.info.startHour;
-    place = { segment, hour, hostIndex: host.index, hosts: hosts!.size };
+    place = { segment, hour, hostIndex: host.index, hosts: hosts! };
   }
   return place;
 }
