@@ -46,7 +46,11 @@ const load = { reports: 100, batchesPerSecond: 10, windowMs: 10_000 } as const;
  *
  * @param bytes - of reports to fill them with, each counted once
  */
-export async function watchHealing(history: History, bytes: number, progress: (text: string) => void): Promise<HealingVisit> {
+export async function watchHealing(
+  history: History,
+  bytes: number,
+  progress: (text: string) => void,
+): Promise<HealingVisit> {
   await using stack = new AsyncDisposableStack();
   const parent = await mkdtemp(path.join(os.tmpdir(), "mon-healing-"));
   stack.defer(() => rm(parent, { recursive: true, force: true }));

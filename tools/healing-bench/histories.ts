@@ -12,7 +12,10 @@ export interface PackedHour {
 /** Generates hours that end before a time. The newest come first, so that last values never change. */
 export type History = (bytes: number, beforeMs: number) => Generator<PackedHour>;
 
-export const histories: Readonly<Record<string, History>> = { random: randomHours, "node-exporter": nodeExporterHours };
+export const histories: Readonly<Record<string, History>> = {
+  random: randomHours,
+  "node-exporter": nodeExporterHours,
+};
 
 const random = { hosts: 1_000, series: 20, instants: 360 } as const;
 
@@ -24,7 +27,10 @@ function* randomHours(bytes: number, beforeMs: number): Generator<PackedHour> {
   const values = Float64Array.from({ length: 2 * series * instants }, () => 1e6 * next());
   const flags = new Uint32Array(instants);
   const hourOf = (partition: Partition, turn: number): PackedHour => {
-    const timestampsMs = Float64Array.from({ length: instants }, (_, i) => partition.blockStartMs + i * (blockMs / instants));
+    const timestampsMs = Float64Array.from(
+      { length: instants },
+      (_, i) => partition.blockStartMs + i * (blockMs / instants),
+    );
     const columns = Array.from({ length: series }, (_, i): SeriesColumn => {
       const start = (turn % (series * instants)) + i * instants;
       const own = { name: `metric_${i}`, labels: [], kind: Kind.gauge };
@@ -33,10 +39,13 @@ function* randomHours(bytes: number, beforeMs: number): Generator<PackedHour> {
     return packed(partition, columns);
   };
   const bytesOfHour = hosts * hourOf({ hostId: "", blockStartMs: 0 }, 0).piece.bytes.length;
-  const partitions = Array.from({ length: hosts * Math.max(1, Math.round(bytes / bytesOfHour)) }, (_, i): Partition => {
-    const hostId = `stored-${String(i % hosts).padStart(4, "0")}`;
-    return { hostId, blockStartMs: blockStart(hostId, beforeMs - Math.ceil((i + 1) / hosts) * blockMs) };
-  }).sort((a, b) => b.blockStartMs - a.blockStartMs);
+  const partitions = Array.from(
+    { length: hosts * Math.max(1, Math.round(bytes / bytesOfHour)) },
+    (_, i): Partition => {
+      const hostId = `stored-${String(i % hosts).padStart(4, "0")}`;
+      return { hostId, blockStartMs: blockStart(hostId, beforeMs - Math.ceil((i + 1) / hosts) * blockMs) };
+    },
+  ).sort((a, b) => b.blockStartMs - a.blockStartMs);
   for (const [turn, partition] of partitions.entries()) yield hourOf(partition, turn);
 }
 
@@ -56,7 +65,12 @@ function* nodeExporterHours(bytes: number, beforeMs: number): Generator<PackedHo
           const hour = Math.floor(from / 60);
           const to = Math.min(end, 60 * (hour + 1));
           const values = new Float64Array(to - from).map(() => next());
-          hours[hour]!.push({ series, timestampsMs: timestampsMs.subarray(from, to), values, flags: new Uint32Array(to - from) });
+          hours[hour]!.push({
+            series,
+            timestampsMs: timestampsMs.subarray(from, to),
+            values,
+            flags: new Uint32Array(to - from),
+          });
           from = to;
         }
       }

@@ -52,7 +52,10 @@ async function main(): Promise<void> {
   }
   const machine = describeMachine();
   for (const doubt of machineDoubts(machine)) progress(doubt);
-  const text = reportOf(await watchHealing(histories[values.history]!, gigabytes * 1e9, progress), machineLine(machine));
+  const text = reportOf(
+    await watchHealing(histories[values.history]!, gigabytes * 1e9, progress),
+    machineLine(machine),
+  );
   console.log(text);
   if (values.write) writeFileSync(resultFile, `${text}\n`);
 }

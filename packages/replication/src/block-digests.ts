@@ -39,7 +39,12 @@ export function withDigests(
   const originMs = blockStart(hostId, 0);
   const digests = new Map<number, Slice["digest"]>();
   const digestOf = (blockStartMs: number): Slice["digest"] => {
-    const known = digests.get(blockStartMs) ?? { blockStartMs, idHigh: 0, idLow: 0, isOmitted: omits(blockStartMs) };
+    const known = digests.get(blockStartMs) ?? {
+      blockStartMs,
+      idHigh: 0,
+      idLow: 0,
+      isOmitted: omits(blockStartMs),
+    };
     digests.set(blockStartMs, known);
     return known;
   };
@@ -67,7 +72,8 @@ export function withDigests(
 export function areOmissionsCovered(copies: readonly MemberHost[]): boolean {
   // When two blocks share the high half of their digests, the result may be false, which only costs time.
   const sent = new Map<number, ReducedBlock>();
-  for (const { reduced = [] } of copies) for (const block of reduced) if (!block.isOmitted) sent.set(block.idHigh | 0, block);
+  for (const { reduced = [] } of copies)
+    for (const block of reduced) if (!block.isOmitted) sent.set(block.idHigh | 0, block);
   for (const { reduced = [] } of copies) {
     for (const { isOmitted, blockStartMs, idHigh, idLow } of reduced) {
       if (!isOmitted) continue;
@@ -140,7 +146,8 @@ function hashOfSeries({ name, labels }: Series): Hash {
     }
     characters[length++] = text.length;
     // Behind the end of the text, the code is NaN, which counts as 0.
-    for (let i = 0; i < text.length; i += 2) characters[length++] = text.charCodeAt(i) | (text.charCodeAt(i + 1) << 16);
+    for (let i = 0; i < text.length; i += 2)
+      characters[length++] = text.charCodeAt(i) | (text.charCodeAt(i + 1) << 16);
   };
   add(name);
   for (const label of labels) {
@@ -155,7 +162,13 @@ function hashOfSeries({ name, labels }: Series): Hash {
  * A 64-bit hash of pairs of words, with MurmurHash3's constants. Each step is a bijection of the state, so a change of one pair always
  * changes the result. It is part of the protocol between brokers.
  */
-function hashOf(words: Int32Array, fromPair: number, toPair: number, seedHigh: number, seedLow: number): Hash {
+function hashOf(
+  words: Int32Array,
+  fromPair: number,
+  toPair: number,
+  seedHigh: number,
+  seedLow: number,
+): Hash {
   let a = seedHigh ^ 0x561ccd1b;
   let b = seedLow ^ (toPair - fromPair);
   for (let i = 2 * fromPair; i < 2 * toPair; i += 2) {

@@ -77,7 +77,10 @@ export class CopyJoiner {
   #joinSeries(copies: readonly SeriesRun[]): SeriesRun {
     const inputs = this.#plan?.inputs;
     if (inputs?.length !== copies.length || copies.some((run, i) => run.timestampsMs !== inputs[i]))
-      this.#plan = planOf(copies.map(({ timestampsMs }) => timestampsMs), this.#allocate);
+      this.#plan = planOf(
+        copies.map(({ timestampsMs }) => timestampsMs),
+        this.#allocate,
+      );
     const { timestampsMs, taken, repeated } = this.#plan!;
     const values = this.#allocate(timestampsMs.length);
     for (const stretch of taken) copyStretch(copies[stretch.copy]!.values, values, stretch);

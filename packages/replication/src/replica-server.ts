@@ -137,7 +137,11 @@ export class ReplicaServer implements Peer, ReadPeer {
     return reply.status === "ok" && reply.epoch !== request.epoch ? this.#wrongEpoch() : reply;
   }
 
-  async *scan({ epoch, selector, digests }: PeerScanRequest): AsyncGenerator<PeerReply<PeerRuns | undefined>> {
+  async *scan({
+    epoch,
+    selector,
+    digests,
+  }: PeerScanRequest): AsyncGenerator<PeerReply<PeerRuns | undefined>> {
     const refusal = await this.#refusal(epoch, true);
     if (refusal !== undefined || this.#store.select === undefined) {
       yield refusal ?? this.#ok(undefined);
@@ -348,7 +352,10 @@ export class ReplicaServer implements Peer, ReadPeer {
 type SentHost = PeerRuns["hosts"][number];
 
 /** Groups hosts into batches. There is at least one. */
-async function* batchesOf(selected: AsyncIterable<HostRuns>, prepare: (host: HostRuns) => SentHost): AsyncGenerator<PeerRuns> {
+async function* batchesOf(
+  selected: AsyncIterable<HostRuns>,
+  prepare: (host: HostRuns) => SentHost,
+): AsyncGenerator<PeerRuns> {
   let batch = { hosts: [] as SentHost[], missing: [] as string[] };
   let [read, sent] = [0, 0];
   for await (const host of selected) {

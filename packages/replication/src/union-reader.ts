@@ -187,7 +187,10 @@ export class UnionReader {
     if (this.#equalCopies === undefined) return undefined;
     const beforeMs = Math.floor(this.#equalCopies.beforeMs());
     // When the range ends early enough, its last block counts too.
-    return { readerId: this.#equalCopies.nodeId, endMs: rangeEndMs < beforeMs ? rangeEndMs + blockMs : beforeMs };
+    return {
+      readerId: this.#equalCopies.nodeId,
+      endMs: rangeEndMs < beforeMs ? rangeEndMs + blockMs : beforeMs,
+    };
   }
 
   async #readStretch(request: UnionReadRequest, buckets: readonly TimeRange[]): Promise<ColumnSlice> {

@@ -80,7 +80,12 @@ class Round implements Disposable {
   readonly #abort = (): void => this.#ended.abort(this.#signal?.reason);
 
   /** @param failures - members that are not asked; those that fail now are added */
-  constructor(deps: UnionReaderDeps, selector: SampleSelector, options: UnionScanOptions, failures: Map<string, string>) {
+  constructor(
+    deps: UnionReaderDeps,
+    selector: SampleSelector,
+    options: UnionScanOptions,
+    failures: Map<string, string>,
+  ) {
     const { epoch, topology } = deps.book;
     const { nodeIds, quorum } = topology.allHolders();
     const own = { ...selector, signal: this.#ended.signal };
@@ -110,7 +115,9 @@ class Round implements Disposable {
   /** Waits for the next batch of each member whose last one is used up. */
   async fill(): Promise<void> {
     const filling = this.#members.map((member) =>
-      member.fill().catch((error: unknown) => this.#failures.set(member.nodeId, ReplicationError.from(error).message)),
+      member
+        .fill()
+        .catch((error: unknown) => this.#failures.set(member.nodeId, ReplicationError.from(error).message)),
     );
     await Promise.all(filling);
   }
@@ -120,7 +127,9 @@ class Round implements Disposable {
     let least: string | undefined;
     for (const { head } of this.#members)
       if (head !== undefined && (least === undefined || head.hostId < least)) least = head.hostId;
-    return least === undefined ? [] : this.#members.filter(({ head }) => head?.hostId === least).map((member) => member.take());
+    return least === undefined
+      ? []
+      : this.#members.filter(({ head }) => head?.hostId === least).map((member) => member.take());
   }
 
   /** A member that has lost something counts as one that did not answer; what it has is folded in nevertheless. */
@@ -128,7 +137,8 @@ class Round implements Disposable {
     const losses = new Map(this.#failures);
     for (const { nodeId, missing } of this.#members)
       if (missing.size > 0 && !losses.has(nodeId)) losses.set(nodeId, [...missing].join("; "));
-    if (losses.size >= this.#quorum) this.#complain(Array.from(losses, ([nodeId, reason]) => `${nodeId}: ${reason}`));
+    if (losses.size >= this.#quorum)
+      this.#complain(Array.from(losses, ([nodeId, reason]) => `${nodeId}: ${reason}`));
   }
 
   [Symbol.dispose](): void {
@@ -201,4 +211,3 @@ class MemberScan {
     else for await (const reply of replies) yield valueIn(reply, book);
   }
 }
-

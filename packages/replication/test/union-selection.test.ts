@@ -1,8 +1,22 @@
-import { blockMs, fragmentFromSamples, type HostRuns, type HostSeries, MemoryStore, type MetricStore, selectByHost } from "@mon/store";
+import {
+  blockMs,
+  fragmentFromSamples,
+  type HostRuns,
+  type HostSeries,
+  MemoryStore,
+  type MetricStore,
+  selectByHost,
+} from "@mon/store";
 import { expect, it } from "vitest";
 import { createRandom } from "../../../tools/bench/random.ts";
 import { collect } from "../../../tools/testing/collect.ts";
-import { type ReadPeer, ReplicaServer, RingView, UnionReader, type UnionReaderOptions } from "../src/index.ts";
+import {
+  type ReadPeer,
+  ReplicaServer,
+  RingView,
+  UnionReader,
+  type UnionReaderOptions,
+} from "../src/index.ts";
 import { atMs, Bench, report, ringsOf, silence } from "./support.ts";
 
 const selector = { range: { startMs: atMs, endMs: atMs + 3 * blockMs } };
@@ -57,7 +71,9 @@ async function cluster(seed = 1, rings = ringsOf("abc", 1, 3), reportsOfHost = 1
   };
   async function* series(): AsyncGenerator<HostSeries> {
     for (const hostId of hostIds) {
-      const listed = await Promise.all(members.map(({ store }) => collect(store.series({ hostIds: [hostId] }))));
+      const listed = await Promise.all(
+        members.map(({ store }) => collect(store.series({ hostIds: [hostId] }))),
+      );
       const byName = new Map(listed.flat().flatMap((host) => host.series.map((one) => [one.name, one])));
       yield { hostId, series: [...byName.values()] };
     }
@@ -224,13 +240,18 @@ it("R22: a scan continues under an epoch that members learn meanwhile, and gives
 async function equalCluster(sent: number[]) {
   const made = await cluster(1, ringsOf("abc", 1, 2), 0);
   for (const { nodeId, store, server } of made.members) {
-    const all = hostIds.flatMap((hostId) => Array.from({ length: 12 }, (_, i) => report(hostId, atMs + i * (blockMs / 4), i)));
-    await store.write(all.filter((one) => made.book.topology.inForce.owners(one.hostId, one.timestampMs).includes(nodeId)));
+    const all = hostIds.flatMap((hostId) =>
+      Array.from({ length: 12 }, (_, i) => report(hostId, atMs + i * (blockMs / 4), i)),
+    );
+    await store.write(
+      all.filter((one) => made.book.topology.inForce.owners(one.hostId, one.timestampMs).includes(nodeId)),
+    );
     if (nodeId === "a") continue;
     made.instead.set(nodeId, {
       async *scan(request) {
         for await (const reply of server.scan(request)) {
-          for (const { runs } of reply.status === "ok" ? reply.value!.hosts : []) sent.push(...runs.map(({ values }) => values.length));
+          for (const { runs } of reply.status === "ok" ? reply.value!.hosts : [])
+            sent.push(...runs.map(({ values }) => values.length));
           yield reply;
         }
       },
@@ -240,7 +261,11 @@ async function equalCluster(sent: number[]) {
 }
 
 function samplesOf(hosts: readonly HostRuns[]): string[] {
-  return hosts.flatMap(({ hostId, runs }) => runs.map((run) => `${hostId} ${run.series.name} ${run.timestampsMs} ${run.values}`)).sort();
+  return hosts
+    .flatMap(({ hostId, runs }) =>
+      runs.map((run) => `${hostId} ${run.series.name} ${run.timestampsMs} ${run.values}`),
+    )
+    .sort();
 }
 
 const equalCopies = { nodeId: "a", beforeMs: () => atMs + 9 * blockMs };

@@ -89,7 +89,11 @@ export function createReplicaService(deps: ReplicaServiceDeps): ServiceImpl<type
         range: { startMs: Number(startMs), endMs: Number(endMs) },
         signal: context.signal,
       };
-      const digests = wanted && { readerId: caller!.nodeId, nodeId: wanted.nodeId, endMs: Number(wanted.endMs) };
+      const digests = wanted && {
+        readerId: caller!.nodeId,
+        nodeId: wanted.nodeId,
+        endMs: Number(wanted.endMs),
+      };
       return scanMessages(server.scan({ epoch, selector, digests }));
     },
 

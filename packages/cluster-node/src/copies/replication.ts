@@ -205,9 +205,9 @@ export class Replication implements IntakeRoutes, ReplicaServices, QuerySource {
           peers: (id) => (id === cluster.nodeId ? this.#server : reads.of(id)),
         },
         {
- keptFromMs: () => knownNow() - retentionMs() - blockMs,
- equalCopies: { nodeId: cluster.nodeId, beforeMs: () => knownNow() - writeLagMs },
-},
+          keptFromMs: () => knownNow() - retentionMs() - blockMs,
+          equalCopies: { nodeId: cluster.nodeId, beforeMs: () => knownNow() - writeLagMs },
+        },
       ),
       catalogue: this.#catalogue,
       changes: (signal) =>

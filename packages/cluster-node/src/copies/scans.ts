@@ -36,7 +36,10 @@ export async function* scanOf(
     })) {
       if (packed !== undefined) unpackHosts(packed, hosts);
       if (status === undefined) continue;
-      yield replyOf(status, () => ({ hosts: digests.length === 0 ? hosts : withDigests(hosts, digests), missing }));
+      yield replyOf(status, () => ({
+        hosts: digests.length === 0 ? hosts : withDigests(hosts, digests),
+        missing,
+      }));
       hosts = [];
     }
   } catch (error) {
@@ -59,15 +62,24 @@ export async function* scanMessages(
     if (batch.value === undefined) throw new ConnectError("this store cannot be scanned", Code.Unimplemented);
     for (const { hostId, runs } of batch.value.hosts)
       for (const packed of packer.addRuns(hostId, runs)) yield { packed };
-    const digests = batch.value.hosts.flatMap(({ hostId, reduced }) => (reduced ? [{ hostId, blocks: encodeDigests(reduced) }] : []));
+    const digests = batch.value.hosts.flatMap(({ hostId, reduced }) =>
+      reduced ? [{ hostId, blocks: encodeDigests(reduced) }] : [],
+    );
     yield { packed: packer.take(), status, digests, missing: [...batch.value.missing] };
   }
 }
 
 /** A host whose samples are all omitted has only digests. */
-function withDigests(hosts: readonly PackedHost[], digests: readonly ReplicaHostDigests[]): PeerRuns["hosts"] {
+function withDigests(
+  hosts: readonly PackedHost[],
+  digests: readonly ReplicaHostDigests[],
+): PeerRuns["hosts"] {
   const runs = new Map(hosts.map((host) => [host.hostId, host.runs]));
-  return digests.map(({ hostId, blocks }) => ({ hostId, runs: runs.get(hostId) ?? [], reduced: decodeDigests(blocks) }));
+  return digests.map(({ hostId, blocks }) => ({
+    hostId,
+    runs: runs.get(hostId) ?? [],
+    reduced: decodeDigests(blocks),
+  }));
 }
 
 const digestBytes = 17;

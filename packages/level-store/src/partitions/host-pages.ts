@@ -4,13 +4,7 @@ import { chunkFromEncoded, decodeColumn, type Piece } from "@mon/store/driver";
 import { pieceMax } from "../query/host-segments.ts";
 import { type FoundHost, Search } from "../query/search.ts";
 import { checksumBytes, rangeOfWindow, type Span } from "../segments/format.ts";
-import {
-  type BlockTimes,
-  type Encoded,
-  memoryOf,
-  type Page,
-  readPages,
-} from "../segments/page.ts";
+import { type BlockTimes, type Encoded, memoryOf, type Page, readPages } from "../segments/page.ts";
 import { type Blocks, extentIn } from "../segments/segment-file.ts";
 import { readTimes } from "../segments/segment-index.ts";
 import type { Segment } from "../segments/segment-list.ts";
