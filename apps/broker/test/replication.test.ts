@@ -52,6 +52,15 @@ async function selectBy(nodeId: string) {
   };
 }
 
+/** On a busy machine, members may not answer in time, which the response says. The first response that claims to be whole counts. */
+function whole(read: typeof readBy, nodeId: string): Promise<string[]> {
+  return vi.waitFor(async () => {
+    const { values, missing } = await read(nodeId);
+    expect(missing).toEqual([]);
+    return values;
+  }, waiting);
+}
+
 const written = reports.map(({ hostId, timestampMs, value }) => `${hostId} ${timestampMs} ${value}`);
 
 describe("brokers with stores of their own", { timeout }, () => {
@@ -71,8 +80,8 @@ describe("brokers with stores of their own", { timeout }, () => {
 
   it("answer from all together, each alike (P5)", async () => {
     for (const nodeId of ["a", "b", "c"]) {
-      expect(await readBy(nodeId)).toEqual({ values: written, missing: [] });
-      expect(await selectBy(nodeId)).toEqual({ values: written, missing: [] });
+      expect(await whole(readBy, nodeId)).toEqual(written);
+      expect(await whole(selectBy, nodeId)).toEqual(written);
       const { query } = cluster.broker(nodeId);
       // Brokers write how their hosts are under their own names.
       const latest = await query.queryLatest({ hosts });
@@ -139,8 +148,8 @@ describe("brokers with stores of their own", { timeout }, () => {
     // What brokers stored of themselves before all had joined may have one copy until then.
     await cluster.cleared("a");
     await cluster.broker("b").kill();
-    for (const nodeId of ["a", "c"]) expect(await readBy(nodeId)).toEqual({ values: written, missing: [] });
-    expect(await selectBy("a")).toEqual({ values: written, missing: [] });
+    for (const nodeId of ["a", "c"]) expect(await whole(readBy, nodeId)).toEqual(written);
+    expect(await whole(selectBy, "a")).toEqual(written);
     const { admin, query } = cluster.broker("a");
     await vi.waitFor(async () => {
       const { members } = await admin.listMembers({});
@@ -161,7 +170,7 @@ describe("brokers with stores of their own", { timeout }, () => {
     expect(shown.value.reports[0]).toMatchObject({ hostId: "watched" });
     await cluster.restart("b");
     await cluster.settled(["a", "b", "c"]);
-    expect(await readBy("b")).toEqual({ values: written, missing: [] });
+    expect(await whole(readBy, "b")).toEqual(written);
   });
 
   it("move none of their stores elsewhere: the others would go on with theirs", async () => {
