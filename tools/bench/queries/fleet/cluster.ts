@@ -28,7 +28,7 @@ export function clusterContender(folder: string, brokers: number, settings: read
 }
 
 /** Starts a broker for each port, and waits until all of them serve their share. An empty folder gets a new cluster. */
-export async function startCluster(
+async function startCluster(
   folder: string,
   peerPorts: readonly number[],
   settings: readonly string[],
