@@ -164,11 +164,10 @@ describe.runIf(canMount)("a power cut at any moment of writing, settling, packin
             for (const point of points) if (point.startsWith("n ")) found.add(Number(point.split(" ")[2]));
           }
           expect({ cut, fate, lost: acked.filter((n) => !found.has(n)) }).toEqual({ cut, fate, lost: [] });
-          // A manifest that was being written may have to be rebuilt, which loses nothing, and is reported.
+          // The manifest and the high-water marks may be torn while they are written. That loses nothing, and is reported.
           const { damage } = await store.stats();
-          expect(damage.filter((text) => !/\/MANIFEST-\d+: .*rebuilt from the tables/.test(text))).toEqual(
-            [],
-          );
+          const harmless = /\/MANIFEST-\d+: .*rebuilt from the tables|HIGHWATER does not pass its checksum/;
+          expect(damage.filter((text) => !harmless.test(text))).toEqual([]);
           await store.close();
         }
         // Not before: it would fill the disk while what it left is looked at.
