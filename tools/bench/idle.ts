@@ -8,6 +8,8 @@ const idle = { forMs: packEveryMs + 5_000, sampleMs: 5_000, coresMax: 0.05, wait
 /** Waits until the processes of a server have ended their background work. @returns their processor time up to then, in seconds */
 export async function cpuSecondsUntilIdle(pids: readonly number[]): Promise<number> {
   const total = (): number => pids.reduce((sum, pid) => sum + cpuSeconds(pid), 0);
+  // The members of an idle cluster still exchange heartbeats, and store their own series.
+  const coresMax = idle.coresMax * (1 + 4 * (pids.length - 1));
   let busyUntil = total();
   for (let idleMs = 0, waitedMs = 0; idleMs < idle.forMs; waitedMs += idle.sampleMs) {
     if (waitedMs > idle.waitMsMax)
@@ -15,7 +17,7 @@ export async function cpuSecondsUntilIdle(pids: readonly number[]): Promise<numb
     const before = total();
     await delay(idle.sampleMs);
     const after = total();
-    const isBusy = after - before > (pids.length * idle.coresMax * idle.sampleMs) / 1_000;
+    const isBusy = after - before > (coresMax * idle.sampleMs) / 1_000;
     idleMs = isBusy ? 0 : idleMs + idle.sampleMs;
     if (isBusy) busyUntil = after;
   }
