@@ -11,13 +11,7 @@ import { startBroker, type Usage } from "../install-bench/program.ts";
 import { samplesPerReport } from "../install-bench/simulated-host.ts";
 import { root } from "../setup.mjs";
 import { TempDirectory } from "../testing/temp-directory.ts";
-import {
-  liveHosts,
-  queryPauseMs,
-  replacedHostsPerMinute,
-  reportIntervalMs,
-  Workload,
-} from "./workload.ts";
+import { liveHosts, queryPauseMs, replacedHostsPerMinute, reportIntervalMs, Workload } from "./workload.ts";
 
 const help = `npm run bench:soak -- --cgroup DIR [--minutes 30] [--write]
 

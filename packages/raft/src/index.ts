@@ -92,7 +92,6 @@ export { MemorySnapshotStore } from "./memory/memory-snapshot-store.ts";
 export { MemoryStableStore } from "./memory/memory-stable-store.ts";
 export type * from "./message.ts";
 export type { Clock, Timer } from "./node/clock.ts";
-export { systemClock } from "./node/system-clock.ts";
 export type { RaftNodeEvents } from "./node/events.ts";
 export { FsmParts } from "./node/fsm-parts.ts";
 export type { RaftMetrics } from "./node/metrics.ts";
@@ -113,6 +112,7 @@ export {
   withSessions,
 } from "./node/sessions.ts";
 export { RaftSupervisor, type RaftSupervisorEvents, type RaftSupervisorOptions } from "./node/supervisor.ts";
+export { systemClock } from "./node/system-clock.ts";
 export type { Random } from "./random.ts";
 export type { SnapshotMeta, SnapshotPoint } from "./snapshot.ts";
 export type {
