@@ -98,6 +98,9 @@ export function layerOf({ manifest }: Workspace): Layer | undefined {
   return named.length === 1 && layer !== undefined && layers.includes(layer) ? (layer as Layer) : undefined;
 }
 
+/** Raft exports a clock for its callers to pass in, because it has no dependency that could. Its own code does not use it. */
+const exportedClock = "packages/raft/src/node/system-clock.ts";
+
 /**
  * Checks what every file imports, and what core touches without importing it.
  *
@@ -131,7 +134,7 @@ export function importViolations(
           ...declarationViolations(shipped, file, wanted),
           ...layerViolations(layer, workspace, byName, file, wanted),
         ]),
-        ...(layer === "core" || layer === "host"
+        ...((layer === "core" || layer === "host") && file.path !== exportedClock
           ? file.ambient.map((use) => `${file.path}: ${layer} uses ${use}, which must come in by hand`)
           : []),
       ]),

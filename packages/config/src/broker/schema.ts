@@ -448,7 +448,7 @@ export const brokerSchema: Schema<BrokerConfig> = defineSchema<BrokerConfig>({
           default: "packed",
           restart: true,
           description:
-            "`packed` is compact and fast; `plain` is JSON that other programs can read. `monctl migrate` moves data from one to the other.",
+            "The layout `packed` is compact and fast; `plain` is JSON that other programs can read. `monctl migrate` moves data from one to the other.",
         }),
         bucketMs: key(duration({ min: 1, max: hour }), {
           default: hour,
