@@ -125,7 +125,7 @@ it("a query over a thousand hosts costs one call for its samples to each other b
   expect(pair.calls.filter((name) => name === "ReadReplicas")).toHaveLength(1);
 });
 
-it("a selection of many hosts is one request to each other broker, and gives what reads of each host do", async () => {
+it("a selection of many hosts whose copies differ is two requests to each other broker, and gives what reads of each host do", async () => {
   await using pair = new Pair();
   await pair.start();
   const stale = { value: Number.NaN, nan: { high: 0x7ff0_0000, low: 2 } };
@@ -154,8 +154,12 @@ it("a selection of many hosts is one request to each other broker, and gives wha
   const selects = vi.spyOn(pair.stores.b, "select");
   const view = pair.brokers.a.view();
   const selected = await bitsOf(view.select!(selector));
-  expect([selected.length, view.missing.size, selects.mock.calls.length]).toEqual([600, 0, 1]);
-  expect(pair.calls.filter((name) => name === "ReadReplicas")).toHaveLength(1);
+  // The first request gets digests, which do not match.
+  expect([selected.length, view.missing.size, selects.mock.calls.length]).toEqual([600, 0, 2]);
+  expect(pair.calls.filter((name) => /^(Scan|Read)Replicas$/.test(name))).toEqual([
+    "ScanReplicas",
+    "ScanReplicas",
+  ]);
   expect(selected).toEqual(await bitsOf(selectByHost(pair.brokers.a.view(), selector)));
 
   const latest = vi.spyOn(pair.stores.b, "latest");
