@@ -157,6 +157,7 @@ describe.each(stores)("three brokers that share a Redis, %s, %s layout", (kind: 
     timeout,
   }, async () => {
     const settings = redisSettings(deployment).flatMap((setting) => ["--set", setting]);
+    settings.push("--set", `store.redis.layout=${layout}`);
     const args = ["--node-id", "x", "--peer-port", "0", "--bootstrap", ...settings];
     await expect(BrokerProcess.start({ args })).rejects.toThrow(
       /exit code 73: .*expected monitor:meta:\{\d+\} to belong to the cluster [-0-9a-f]{36}, got [-0-9a-f]{36}: /s,
