@@ -14,6 +14,7 @@ import { parseArgs } from "node:util";
 import { compareRates, median } from "./bench/verdict.ts";
 import { readManifest } from "./checks/workspace.ts";
 import { root } from "./setup.mjs";
+import { workspaceFolders } from "./workspaces.mjs";
 
 /** Of `bench/results.json`: `area/case` → its rate and more. */
 type Results = Readonly<Record<string, { readonly opsPerSecond?: number }>>;
@@ -72,14 +73,11 @@ function compareTrees(): boolean {
 
 /** Folders of the projects that have a `bench` script, of all or of those asked for. */
 function benchFolders(tree: string): string[] {
-  return ["packages", "apps"]
-    .flatMap((parent) => fs.readdirSync(path.join(tree, parent)).map((name) => `${parent}/${name}`))
-    .filter((folder) => fs.existsSync(path.join(tree, folder, "package.json")))
-    .filter((folder) => {
-      const { name, scripts } = readManifest(path.join(tree, folder));
-      if (scripts?.bench === undefined || uncompared.has(name)) return false;
-      return values.project?.includes(name) ?? true;
-    });
+  return workspaceFolders(tree).filter((folder) => {
+    const { name, scripts } = readManifest(path.join(tree, folder));
+    if (scripts?.bench === undefined || uncompared.has(name)) return false;
+    return values.project?.includes(name) ?? true;
+  });
 }
 
 function runBench(tree: string, folder: string): Results {

@@ -12,13 +12,14 @@ import { KeptDeclarations } from "./build/kept-declarations.ts";
 import { programThatUses } from "./build/program-that-uses.ts";
 import { readManifest } from "./checks/workspace.ts";
 import { root } from "./setup.mjs";
+import { packageFolders } from "./workspaces.mjs";
 
 const [name, source = root] = process.argv.slice(2);
 if (name === undefined)
   throw new Error("missing name: give the version or commit whose declarations these are");
 const target = path.join(import.meta.dirname, "test/fixtures/declarations", name);
 
-const packages = fs.globSync("packages/*", { cwd: source }).map((folder) => {
+const packages = packageFolders(source).map((folder) => {
   const dist = path.join(source, folder, "dist");
   const { name, exports = {} } = readManifest(path.join(source, folder));
   const files = fs.globSync("*.d.ts", { cwd: dist }).map((file) => {

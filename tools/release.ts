@@ -89,7 +89,7 @@ function writeVersions(): string[] {
 
 /** nx puts a new entry above the title. */
 function tidyChangelogs(): void {
-  for (const file of globSync("{packages,apps}/*/CHANGELOG.md"))
+  for (const file of globSync("{packages,packages/broker-parts,packages/support,apps}/*/CHANGELOG.md"))
     rewrite(file, (text) => `# Changelog\n\n${text.replace(/^# Changelog\n+/m, "").trim()}\n`);
 }
 

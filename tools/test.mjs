@@ -26,6 +26,7 @@ import {
 import { runStaticChecks } from "./static-checks.mjs";
 import { filesToRepeat, tally } from "./tally.mjs";
 import { readProgress, stoppedTasks, supervise } from "./watchdog.mjs";
+import { workspaceFolders } from "./workspaces.mjs";
 
 /** A run in which no test ends for this long hangs: a test that merely waits times out after 5 minutes. */
 const stallMs = 7 * 60_000;
@@ -84,14 +85,8 @@ async function section(title, run) {
 
 /** @returns project name → folder, of all workspaces or of those named, with or without the scope */
 function foldersByProject(names) {
-  const folders = ["packages", "apps"].flatMap((parent) =>
-    fs.readdirSync(path.join(root, parent)).map((name) => path.join(root, parent, name)),
-  );
-  const all = new Map();
-  for (const folder of [...folders, path.join(root, "tools")]) {
-    const manifest = path.join(folder, "package.json");
-    if (fs.existsSync(manifest)) all.set(JSON.parse(fs.readFileSync(manifest, "utf8")).name, folder);
-  }
+  const folders = workspaceFolders(root).map((folder) => path.join(root, folder));
+  const all = new Map(folders.map((folder) => [readJson(path.join(folder, "package.json")).name, folder]));
   if (names.length === 0) return all;
   return new Map(
     names.map((name) => {

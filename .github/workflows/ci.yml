@@ -43,6 +43,8 @@ jobs:
           name: dist
           path: |
             packages/*/dist
+            packages/broker-parts/*/dist
+            packages/support/*/dist
             apps/*/dist
           retention-days: 7
 

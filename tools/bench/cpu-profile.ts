@@ -61,7 +61,7 @@ export function packageOf(url: string): string {
     const [first = "", second = ""] = installed.split("/");
     return first.startsWith("@") ? `${first}/${second}` : first;
   }
-  const own = /\/(?:packages|apps)\/([^/]+)\//.exec(url)?.[1];
+  const own = /\/(?:packages|apps)\/(?:broker-parts\/|support\/)?([^/]+)\//.exec(url)?.[1];
   return own === undefined ? "(other)" : `@mon/${own}`;
 }
 

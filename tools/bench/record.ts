@@ -229,7 +229,12 @@ function save(): void {
 /** What a child of this process does until it is ended. */
 async function work(kind: string): Promise<void> {
   if (kind === "compile") {
-    const packages = ["packages/query", "packages/client", "packages/config", "apps/agent"];
+    const packages = [
+      "packages/broker-parts/query",
+      "packages/client",
+      "packages/broker-parts/config",
+      "apps/agent",
+    ];
     for (let i = 0; ; i++) {
       const compiler = spawn("tsc", ["--noEmit"], { cwd: join(root, packages[i % packages.length]!) });
       const end = (): void => {

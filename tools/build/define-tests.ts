@@ -16,7 +16,7 @@ const testTimeout = process.env.MON_TEST === "full" ? 3_600_000 : 300_000;
  */
 const nativeSources =
   Number.parseInt(process.versions.node, 10) >= 24
-    ? [/\/(?:packages|apps)\/(?!dashboard\/)[^/]+\/src\/.*\.ts$/]
+    ? [/\/(?:packages|apps)\/(?:broker-parts\/|support\/)?(?!dashboard\/)[^/]+\/src\/.*\.ts$/]
     : [];
 
 /**

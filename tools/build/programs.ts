@@ -5,6 +5,7 @@ import path from "node:path";
 import { promisify } from "node:util";
 import { build } from "esbuild";
 import type { TestProject } from "vitest/node";
+import { packageFolders } from "../workspaces.mjs";
 
 const root = path.resolve(import.meta.dirname, "../..");
 
@@ -50,7 +51,13 @@ export function bundled(
 async function bundle(name: AppName, isAlsoRunFromSources: boolean): Promise<Program> {
   // Beside `src`: an app finds others by where it is.
   const directory = await mkdtemp(path.join(root, "apps", name, ".program-"));
-  const workers = name === "broker" ? globSync("packages/*/src/*-worker.ts", { cwd: root }) : [];
+  const workers =
+    name === "broker"
+      ? globSync(
+          packageFolders(root).map((folder) => `${folder}/src/*-worker.ts`),
+          { cwd: root },
+        )
+      : [];
   await build({
     entryPoints: [`apps/${name}/src/main.ts`, ...workers],
     absWorkingDir: root,

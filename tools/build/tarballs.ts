@@ -1,10 +1,10 @@
 import { execFile, spawn } from "node:child_process";
 import { once } from "node:events";
-import { readdirSync } from "node:fs";
 import path from "node:path";
 import { promisify } from "node:util";
 import { readManifest } from "../checks/workspace.ts";
 import { root } from "../setup.mjs";
+import { packageFolders } from "../workspaces.mjs";
 
 /** A package as `npm pack` leaves it. */
 export interface Tarball {
@@ -20,7 +20,7 @@ export const programPackages: readonly string[] = ["apps/mon/dist", "apps/agent/
 
 /** The folders of the libraries, from the repository's folder. */
 export function libraryFolders(): string[] {
-  return readdirSync(path.join(root, "packages")).map((name) => `packages/${name}`);
+  return packageFolders(root);
 }
 
 /** Builds all that is packed. @returns whether that succeeded; the tools have printed why not */

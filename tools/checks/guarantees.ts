@@ -32,7 +32,7 @@ export function linkTests(page: string, files: ReadonlyMap<string, readonly stri
 /** `packages/raft/test/core/reads.test.ts` as `raft/core/reads`. */
 function shortName(file: string): string {
   return file
-    .replace(/^(packages|apps)\//, "")
+    .replace(/^(packages|apps)\/(broker-parts\/|support\/)?/, "")
     .replace(/\/(test|src)\//, "/")
     .replace(/(\.test)?\.ts$/, "");
 }

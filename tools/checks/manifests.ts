@@ -1,7 +1,7 @@
+import path from "node:path";
 import type { Manifest, Workspace } from "./workspace.ts";
 
 const scripts = ["test", "typecheck"];
-const prepack = "node ../../tools/build/require-dist.mjs";
 /** Of siblings, so that a project can have the newest of each: what one release exports, later ones do, too. */
 const siblingRange = /^>=0\.\d+\.\d+ <1\.0\.0$/;
 
@@ -53,6 +53,7 @@ function dependencyViolations(
 }
 
 function packageViolations(folder: string, manifest: Manifest): string[] {
+  const prepack = `node ${path.posix.relative(folder, "tools/build/require-dist.mjs")}`;
   return [
     manifest.private === true ? ["a package is published: expected no private"] : [],
     manifest.scripts?.prepack === prepack ? [] : [`expected the script prepack to be ${prepack}`],

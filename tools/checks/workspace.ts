@@ -1,5 +1,6 @@
 import fs from "node:fs";
 import path from "node:path";
+import { workspaceFolders } from "../workspaces.mjs";
 import { parseSource, type SourceFile } from "./source-file.ts";
 
 /** The fields of a package.json that the checks look at. */
@@ -39,9 +40,8 @@ const skipped: ReadonlySet<string> = new Set(["node_modules", "dist", "fixtures"
 
 /** Reads every package and app below `root`. */
 export function readWorkspaces(root: string): Workspace[] {
-  return ["packages", "apps"]
-    .flatMap((parent) => fs.readdirSync(path.join(root, parent)).map((name) => `${parent}/${name}`))
-    .filter((folder) => fs.existsSync(path.join(root, folder, "package.json")))
+  return workspaceFolders(root)
+    .filter((folder) => folder !== "tools")
     .map((folder) => {
       const files = typescriptFiles(root, folder).map((file) => parsedOnUse(root, file));
       const isSource = (file: SourceFile): boolean => file.path.startsWith(`${folder}/src/`);

@@ -21,13 +21,16 @@ import {
   type Transport,
 } from "@mon/raft";
 import { LogImage, SimProcess } from "@mon/raft/testing";
-import { createClusterService } from "../../packages/cluster-node/src/members/cluster-service.ts";
-import { admit } from "../../packages/cluster-node/src/members/departures.ts";
-import { Heartbeats, type HeartbeatsDeps } from "../../packages/cluster-node/src/members/heartbeats.ts";
+import { createClusterService } from "../../packages/broker-parts/cluster-node/src/members/cluster-service.ts";
+import { admit } from "../../packages/broker-parts/cluster-node/src/members/departures.ts";
+import {
+  Heartbeats,
+  type HeartbeatsDeps,
+} from "../../packages/broker-parts/cluster-node/src/members/heartbeats.ts";
 import {
   MembershipReconciler,
   type MembershipReconcilerDeps,
-} from "../../packages/cluster-node/src/members/membership-reconciler.ts";
+} from "../../packages/broker-parts/cluster-node/src/members/membership-reconciler.ts";
 import { SimCopies } from "./copies.ts";
 import type { World } from "./world.ts";
 

@@ -3,7 +3,7 @@ import { Code, ConnectError } from "@connectrpc/connect";
 import { MemberState } from "@mon/proto";
 import { isVoter } from "@mon/raft";
 import { type RemovalDeps, runRemoval } from "../../apps/monctl/src/removal.ts";
-import { scaledMembers } from "../../packages/cluster-node/src/scaling/scaled-members.ts";
+import { scaledMembers } from "../../packages/broker-parts/cluster-node/src/scaling/scaled-members.ts";
 import type { SimBroker } from "./broker.ts";
 import type { World } from "./world.ts";
 

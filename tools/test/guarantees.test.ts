@@ -10,7 +10,7 @@ const page = fs.readFileSync(pagePath, "utf8");
 
 /** Where tests are: those of the store's conformance suite are published with it. */
 const testFiles = [
-  "{packages,apps}/*/test/**/*.test.ts",
+  "{packages,packages/broker-parts,packages/support,apps}/*/test/**/*.test.ts",
   "packages/store/src/conformance/*.ts",
   "tools/test/*.test.ts",
 ];

@@ -12,7 +12,10 @@ test("a wait without a bound of its own is found", () => {
 });
 
 test("no test gives up after a second: `expect.poll` has a longer bound, and `vi.waitFor` needs one", () => {
-  const files = globSync(["{packages,apps}/*/test/**/*.{ts,tsx}", "tools/test/**/*.ts"], { cwd: root });
+  const files = globSync(
+    ["{packages,packages/broker-parts,packages/support,apps}/*/test/**/*.{ts,tsx}", "tools/test/**/*.ts"],
+    { cwd: root },
+  );
   const found = files.flatMap((file) =>
     hastyWaits(file, readFileSync(path.join(root, file), "utf8")).map((line) => `${file}:${line}`),
   );

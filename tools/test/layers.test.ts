@@ -133,7 +133,7 @@ test("an app that imports another: caught", () => {
 });
 
 test("what io packages share is imported by those it is for, and by no other", () => {
-  const common = workspace("packages/level-directory", "io", "export {};");
+  const common = workspace("packages/support/level-directory", "io", "export {};");
   const edges = (source: string) => [{ source, target: "@mon/level-directory" }];
   const user = (folder: string) =>
     workspace(folder, "io", `import "@mon/level-directory";`, { dependencies: ["@mon/level-directory"] });

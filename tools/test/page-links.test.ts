@@ -5,7 +5,10 @@ import { brokenLinks } from "../checks/page-links.ts";
 import { root } from "../setup.mjs";
 
 test("every link of the pages leads to a file and a heading that exist", () => {
-  const files = fs.globSync(["*.md", "docs/**/*.md", "{packages,apps}/*/README.md"], { cwd: root });
+  const files = fs.globSync(
+    ["*.md", "docs/**/*.md", "{packages,packages/broker-parts,packages/support,apps}/*/README.md"],
+    { cwd: root },
+  );
   const pages = new Map(files.map((file) => [file, fs.readFileSync(path.join(root, file), "utf8")]));
   expect(brokenLinks(pages, (file) => fs.existsSync(path.join(root, file)))).toEqual([]);
 });

@@ -1,16 +1,17 @@
-import { globSync } from "node:fs";
 import { readdir, readFile } from "node:fs/promises";
 import path from "node:path";
 import { describe, expect, it } from "vitest";
 import { readmeSnippets, runSnippet, snippetsIn, snippetTypeErrors } from "../build/readme-snippets.ts";
+import { packageFolders } from "../workspaces.mjs";
 
 const tools = path.join(import.meta.dirname, "..");
+const root = path.join(tools, "..");
 const releases = path.join(import.meta.dirname, "fixtures/released");
 
 /** Programs that READMEs have today: each package runs its own. */
 const current = new Set<string>();
-for (const readme of globSync("../packages/*/README.md", { cwd: tools }))
-  for (const { code } of await readmeSnippets(path.join(tools, path.dirname(readme)))) current.add(code);
+for (const folder of packageFolders(root))
+  for (const { code } of await readmeSnippets(path.join(root, folder))) current.add(code);
 
 describe.each(await readdir(releases))("the programs of %s", async (name) => {
   const programs = snippetsIn(await readFile(path.join(releases, name), "utf8"));

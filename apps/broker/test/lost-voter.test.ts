@@ -11,7 +11,9 @@ it.runIf(process.env.MON_TEST === "full")(
   { timeout: 240_000 },
   async () => {
     await using cluster = await BrokerCluster.start(ids, [], {
-      preload: [import.meta.resolve("../../../packages/cluster-node/test/support/long-silence.ts")],
+      preload: [
+        import.meta.resolve("../../../packages/broker-parts/cluster-node/test/support/long-silence.ts"),
+      ],
     });
     await cluster.settled(ids);
     const raftBy = (nodeId: string) => cluster.broker(nodeId).admin.getRaftStatus({});

@@ -1,4 +1,4 @@
-import { compressed } from "../../../packages/prometheus/test/support/compress.ts";
+import { compressed } from "../../../packages/broker-parts/prometheus/test/support/compress.ts";
 import { encodeWrite } from "../../testing/encode-write.ts";
 
 export const intervalMs = 15_000;

@@ -2,11 +2,11 @@ import { appendRun, type DatedRun, failuresOf, tableOf } from "../recorded-runs.
 import type { ClusterTotal } from "./main.ts";
 
 const sources = [
-  "packages/replication/src",
-  "packages/cluster/src",
-  "packages/cluster-node/src",
-  "packages/store-node/src",
-  "packages/server/src",
+  "packages/broker-parts/replication/src",
+  "packages/broker-parts/cluster/src",
+  "packages/broker-parts/cluster-node/src",
+  "packages/broker-parts/store-node/src",
+  "packages/broker-parts/server/src",
   "packages/level-store/src",
   "packages/redis-store/src",
 ];

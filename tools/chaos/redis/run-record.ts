@@ -3,8 +3,8 @@ import { appendRun, type DatedRun, failuresOf, tableOf } from "../recorded-runs.
 import type { RedisTotal } from "./main.ts";
 
 const sources = [
-  "packages/store-node/src",
-  "packages/migration/src",
+  "packages/broker-parts/store-node/src",
+  "packages/broker-parts/migration/src",
   "packages/redis-store/src",
   "packages/store/src",
   "tools/chaos/redis",

@@ -21,9 +21,9 @@ test("a profile is summed up by function and package, within the time asked for,
   const profile = {
     nodes: [
       { id: 1, callFrame: frame("(idle)", "") },
-      { id: 2, callFrame: frame("scan", "file:///repo/packages/intake/src/scan.ts", 40) },
+      { id: 2, callFrame: frame("scan", "file:///repo/packages/broker-parts/intake/src/scan.ts", 40) },
       { id: 3, callFrame: frame("(garbage collector)", "") },
-      { id: 4, callFrame: frame("scan", "file:///repo/packages/intake/src/scan.ts", 40) },
+      { id: 4, callFrame: frame("scan", "file:///repo/packages/broker-parts/intake/src/scan.ts", 40) },
     ],
     startTime: 1_000,
     samples: [2, 2, 1, 4, 3, 2],

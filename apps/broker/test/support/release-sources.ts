@@ -1,7 +1,8 @@
 import { execFile, spawnSync } from "node:child_process";
-import { mkdir, readdir, readlink, symlink } from "node:fs/promises";
-import { join, resolve } from "node:path";
+import { mkdir, readdir, symlink } from "node:fs/promises";
+import { basename, join, resolve } from "node:path";
 import { promisify } from "node:util";
+import { workspaceFolders } from "../../../../tools/workspaces.mjs";
 
 const run = promisify(execFile);
 const root = resolve(import.meta.dirname, "../../../..");
@@ -20,9 +21,6 @@ export async function extractRelease(commit: string, directory: string): Promise
   const names = (await readdir(join(root, "node_modules"))).filter((name) => name !== "@mon");
   for (const path of [...names.map((name) => `node_modules/${name}`), "apps/broker/node_modules"])
     await symlink(join(root, path), join(directory, path));
-  // The links to the workspace's packages are relative, so their copies point to the packages of the release.
-  for (const name of await readdir(join(root, "node_modules/@mon"))) {
-    const path = `node_modules/@mon/${name}`;
-    await symlink(await readlink(join(root, path)), join(directory, path));
-  }
+  for (const folder of workspaceFolders(directory))
+    await symlink(join(directory, folder), join(directory, "node_modules/@mon", basename(folder)));
 }

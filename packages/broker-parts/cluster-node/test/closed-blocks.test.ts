@@ -1,0 +1,97 @@
+import { join } from "node:path";
+import { createClient, createRouterTransport } from "@connectrpc/connect";
+import { LevelStore } from "@mon/level-store";
+import { ReplicaService } from "@mon/proto";
+import { type ReadPeer, ReplicaServer, RingView, UnionReader } from "@mon/replication";
+import { steadyClock as clock } from "@mon/runtime";
+import { blockMs, blockStart, fragmentFromSamples, samplesIn } from "@mon/store";
+import { expect, it, onTestFinished } from "vitest";
+import { collect } from "../../../../tools/testing/collect.ts";
+import { TempDirectory } from "../../../../tools/testing/temp-directory.ts";
+import { QueryReads } from "../src/copies/query-reads.ts";
+import { createReplicaService, type ReplicaServiceDeps } from "../src/copies/replica-service.ts";
+
+const ids = ["a", "b", "c"];
+const hostId = "web-1";
+const startMs = blockStart(hostId, 1_700_000_000_000);
+const blocks = Array.from({ length: 12 }, (_, i) => startMs + i * blockMs);
+const range = { startMs, endMs: startMs + blocks.length * blockMs - 1 };
+const reduction = { keep: "sum", endMs: range.endMs, stepMs: 0, rangeMs: blocks.length * blockMs } as const;
+const totals = { samples: 60 * blocks.length, sum: 1_770 * blocks.length };
+
+/** Three brokers, two of which have each block in a segment. @param lacks - whether an owner has missed a block */
+async function cluster(lacks = (_place: number, _blockStartMs: number) => false) {
+  const members = ids.map((id) => ({ id, weight: 1, zone: "" }));
+  const parameters = {
+    vnodes: 20,
+    hash: "crc32-fmix32",
+    seed: 0,
+    shardBucketMs: blockMs,
+    replicationFactor: 2,
+  };
+  const book = new RingView({
+    members: new Map(),
+    ring: { epoch: 1, members, parameters },
+    change: undefined,
+    past: [],
+  });
+  const directory = await TempDirectory.create();
+  onTestFinished(() => directory[Symbol.asyncDispose]());
+  const servers = new Map<string, ReplicaServer>();
+  for (const id of ids) {
+    const store = new LevelStore({ directory: join(directory.path, id), now: () => range.endMs + blockMs });
+    await store.open();
+    onTestFinished(() => store.close());
+    for (const atMs of blocks) {
+      const place = book.topology.inForce.owners(hostId, atMs).indexOf(id);
+      if (place < 0 || lacks(place, atMs)) continue;
+      const minutes = Array.from({ length: 60 }, (_, i) => i);
+      await store.write(
+        minutes.map((value) => fragmentFromSamples(hostId, atMs + value * 60_000, [{ name: "load", value }])),
+      );
+    }
+    await store.pack(range.endMs + 1);
+    servers.set(id, new ReplicaServer({ store, book, clock }));
+    servers.get(id)!.serve();
+  }
+  const absent = new Set<string>();
+  const reads = new QueryReads("a", (id) => {
+    if (absent.has(id)) throw new Error("does not answer");
+    const deps = { server: servers.get(id), gate: { assertMember() {} } } as unknown as ReplicaServiceDeps;
+    const transport = createRouterTransport(({ service }) =>
+      service(ReplicaService, createReplicaService(deps)),
+    );
+    return createClient(ReplicaService, transport);
+  });
+  const peers = (id: string): ReadPeer => reads.of(id);
+  async function* hosts() {
+    yield { hostId, series: [{ name: "load", labels: [], kind: 0 as const }] };
+  }
+  async function read() {
+    const reader = new UnionReader({ book, peers, clock });
+    const [host] = await collect(reader.select(hosts(), { range, reduction }, async () => {}));
+    const run = host!.runs[0]!;
+    const sum = run.values.reduce((total, value) => total + value);
+    return { samples: samplesIn(run), sum, missing: host!.missing };
+  }
+  return { read, absent };
+}
+
+it("R23: each sample of a closed block counts once, though two owners have it", async () => {
+  const { read } = await cluster();
+  expect(await read()).toEqual({ ...totals, missing: [] });
+});
+
+it("R23: the other owner answers for a closed block while one is absent", async () => {
+  const { read, absent } = await cluster();
+  for (const id of ids) {
+    absent.add(id);
+    expect(await read()).toEqual({ ...totals, missing: [] });
+    absent.clear();
+  }
+});
+
+it("R23: a host is read whole when the first owner lacks one of its blocks", async () => {
+  const { read } = await cluster((place, atMs) => place === 0 && atMs === blocks[5]);
+  expect(await read()).toEqual({ ...totals, missing: [] });
+});

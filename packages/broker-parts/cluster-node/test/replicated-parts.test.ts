@@ -1,0 +1,116 @@
+import type { Entry, FSM, FsmSnapshot } from "@mon/raft";
+import { describe, expect, it, vi } from "vitest";
+import { TestCluster } from "../../../../tools/testing/test-cluster.ts";
+import { waiting } from "../../../../tools/testing/waiting.ts";
+import { Agreement } from "../src/agreement/agreement.ts";
+import { everyPart, type PartOutcome, type ReplicatedPart } from "../src/agreement/replicated-parts.ts";
+
+/** Notes that members agree on. */
+class Notes implements FSM<PartOutcome> {
+  texts: readonly string[] = [];
+  readonly #changed: (added: string | undefined) => void;
+
+  constructor(changed: (added: string | undefined) => void) {
+    this.#changed = changed;
+  }
+
+  apply(entries: readonly Entry[]): readonly PartOutcome[] {
+    return entries.map(({ data }) => {
+      const text = Buffer.from(data).toString();
+      if (this.texts.includes(text)) return { ok: false, reason: `${text} is noted already` };
+      this.texts = [...this.texts, text];
+      this.#changed(text);
+      return { ok: true };
+    });
+  }
+
+  snapshot(): FsmSnapshot {
+    const bytes = Buffer.from(JSON.stringify(this.texts));
+    return { chunks: () => [bytes] };
+  }
+
+  async restore(chunks: AsyncIterable<Uint8Array>): Promise<void> {
+    const bytes = await joined(chunks);
+    this.texts = bytes.length === 0 ? [] : JSON.parse(bytes.toString());
+    this.#changed(undefined);
+  }
+
+  hash(): string {
+    return this.texts.join();
+  }
+}
+
+/** What brokers without the notes know. */
+const { knownVersion } = new Agreement();
+
+/** A part that came with the next version of commands. */
+const notes: ReplicatedPart<Notes, string, string> = {
+  number: everyPart.length + 1,
+  since: knownVersion + 1,
+  create: (changed) => new Notes(changed),
+  encode: (text) => Buffer.from(text),
+};
+const parts = [...everyPart, notes];
+
+async function snapshotOf(agreement: Agreement): Promise<Buffer> {
+  return await joined((await agreement.snapshot()).chunks());
+}
+
+async function joined(chunks: AsyncIterable<Uint8Array> | Iterable<Uint8Array>): Promise<Buffer> {
+  const all: Uint8Array[] = [];
+  for await (const chunk of chunks) all.push(chunk);
+  return Buffer.concat(all);
+}
+
+async function* chunksOf(bytes: Uint8Array): AsyncGenerator<Uint8Array, void> {
+  yield bytes;
+}
+
+describe("a part that came later", { timeout: 300_000 }, () => {
+  it("is in no snapshot or fingerprint before the members have agreed on it", async () => {
+    const [older, newer] = [new Agreement(), new Agreement(parts)];
+    expect(newer.hash()).toBe(older.hash());
+    expect(await snapshotOf(newer)).toEqual(await snapshotOf(older));
+    await newer.replaceCluster({ ...newer.cluster.state, commandVersion: notes.since });
+    expect(newer.hash()).not.toBe(older.hash());
+    const snapshot = await snapshotOf(newer);
+    const restored = new Agreement(parts);
+    await restored.restore(chunksOf(snapshot));
+    expect(restored.hash()).toBe(newer.hash());
+    await expect(older.restore(chunksOf(snapshot))).rejects.toThrow(RangeError);
+  });
+
+  it("is not written to while a member does not know it, and is once that member was upgraded", async () => {
+    await using cluster = await TestCluster.create("shared");
+    const a = await cluster.start("a", { parts });
+    const older = await cluster.start("b");
+    const versionOf = () => a.state.commandVersion;
+    await vi.waitFor(
+      () => expect([versionOf(), a.state.ring.members.length]).toEqual([knownVersion, 2]),
+      waiting,
+    );
+    const own = a.part(notes);
+    await expect(own.propose("one")).rejects.toThrow("upgrade b (0.1.0) first");
+    await vi.waitFor(() => expect(older.stateHash()).toBe(a.stateHash()), waiting);
+
+    await older.stop();
+    const b = await cluster.start("b", { parts });
+    const changes: (string | undefined)[] = [];
+    b.part(notes).subscribe((added) => changes.push(added));
+    // First it is called for all that there is.
+    await vi.waitFor(() => expect([versionOf(), changes]).toEqual([notes.since, [undefined]]), waiting);
+    await own.propose("one");
+    await expect(b.part(notes).propose("one")).rejects.toThrow("one is noted already");
+    await vi.waitFor(() => expect(b.part(notes).machine.texts).toEqual(["one"]), waiting);
+    expect(changes).toEqual([undefined, "one"]);
+    expect(b.stateHash()).toBe(a.stateHash());
+
+    await expect(cluster.start("c")).rejects.toThrow(
+      "c runs 0.1.0, which does not know what the other brokers have agreed on",
+    );
+    await b.stop();
+    const again = await cluster.start("b", { parts });
+    await vi.waitFor(() => expect(again.part(notes).machine.texts).toEqual(["one"]), waiting);
+    expect(cluster.failures).toEqual([]);
+  });
+});

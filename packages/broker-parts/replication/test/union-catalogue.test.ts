@@ -1,0 +1,116 @@
+import { fragmentFromSamples, Kind, MemoryStore } from "@mon/store";
+import { expect, it } from "vitest";
+import { LoopClock } from "../../../../tools/build/loop-clock.ts";
+import { collect } from "../../../../tools/testing/collect.ts";
+import {
+  type CataloguePeer,
+  CatalogueServer,
+  ReplicaServer,
+  type Rings,
+  RingView,
+  UnionCatalogue,
+} from "../src/index.ts";
+import { atMs, changing, ringsOf, silence } from "./support.ts";
+
+const clock = new LoopClock(100);
+
+function report(hostId: string, timestampMs: number, values: Record<string, number>) {
+  const samples = Object.entries(values).map(([name, value]) => ({
+    ...{ name, value, labels: [], kind: Kind.gauge, flags: 0 },
+  }));
+  return fragmentFromSamples(hostId, timestampMs, samples);
+}
+
+/** Brokers with what each has, and a reader that asks them. */
+async function members(has: Record<string, ReturnType<typeof report>[]>, rings: Rings) {
+  const peers = new Map<string, CataloguePeer>();
+  for (const [nodeId, fragments] of Object.entries(has)) {
+    const store = new MemoryStore();
+    await store.open();
+    await store.write(fragments);
+    const server = new ReplicaServer({ store, book: new RingView(rings), clock });
+    server.serve();
+    peers.set(nodeId, new CatalogueServer({ store, server }));
+  }
+  const missing: string[] = [];
+  const complain = (reasons: readonly string[]): void => void missing.push(...reasons);
+  const book = new RingView(rings);
+  const catalogue = new UnionCatalogue({ book, peers: (id) => peers.get(id)!, clock });
+  return { peers, catalogue, missing, complain, book };
+}
+
+const abc = ringsOf("abc");
+const spread = {
+  a: [report("web-1", atMs, { up: 1 }), report("web-3", atMs, { up: 1 })],
+  b: [report("web-1", atMs + 5, { up: 2, down: 1 }), report("web-2", atMs, { up: 1 })],
+  c: [report("web-3", atMs, { up: 1 }), report("web-1", atMs + 5, { up: 7 })],
+};
+
+it("R23: names the series of all members, each once, host by host in order", async () => {
+  const { catalogue, missing, complain } = await members(spread, abc);
+  const found = await collect(catalogue.series({}, complain));
+  expect(found.map(({ hostId, series }) => [hostId, ...series.map(({ name }) => name)])).toEqual([
+    ["web-1", "down", "up"],
+    ["web-2", "up"],
+    ["web-3", "up"],
+  ]);
+  expect(missing).toEqual([]);
+});
+
+it("R19: gives the newest value of each series; of one instant, that which the fold chooses", async () => {
+  const { catalogue, complain } = await members(spread, abc);
+  const [web1, web3] = await catalogue.latest(["web-1", "web-9", "web-3"], complain);
+  expect(web1?.samples.map(({ name, value }) => [name, value])).toEqual([
+    ["down", 1],
+    ["up", 7],
+  ]);
+  expect([web1?.lastSeenMs, web3?.hostId]).toEqual([atMs + 5, "web-3"]);
+});
+
+it("lists hosts a page at a time, however they are spread", async () => {
+  const { catalogue, complain } = await members(spread, abc);
+  const { hosts, total } = await catalogue.hosts({ limit: 2 }, complain);
+  expect([hosts.map(({ hostId, series }) => [hostId, series]), total]).toEqual([
+    [
+      ["web-1", 2],
+      ["web-2", 1],
+    ],
+    3,
+  ]);
+  const rest = await catalogue.hosts({ limit: 2, after: "web-2" }, complain);
+  expect(rest.hosts.map(({ hostId }) => hostId)).toEqual(["web-3"]);
+});
+
+it("R23: one absent member of an acknowledging majority does no harm; two are named", async () => {
+  const { catalogue, missing, complain, peers } = await members(spread, abc);
+  const away = { series: silence, latest: silence, hosts: silence };
+  peers.set("b", away);
+  await catalogue.hosts({ limit: 9 }, complain);
+  await collect(catalogue.series({}, complain));
+  expect(missing).toEqual([]);
+  peers.set("c", away);
+  await collect(catalogue.series({}, complain));
+  expect(missing).toEqual([expect.stringMatching(/^b: /), expect.stringMatching(/^c: /)]);
+});
+
+it("R23: a member that fails half-way counts as missing, and the others are still read", async () => {
+  const { catalogue, missing, complain, peers } = await members(spread, ringsOf("abc", 1, 1));
+  const breaking = async function* () {
+    yield { hostId: "web-1", series: [] };
+    throw new Error("cut off");
+  };
+  peers.set("b", { ...peers.get("b")!, series: async () => ({ status: "ok", epoch: 1, value: breaking() }) });
+  const found = await collect(catalogue.series({}, complain));
+  expect(found.map(({ hostId }) => hostId)).toEqual(["web-1", "web-3"]);
+  expect(missing).toEqual(["b: cut off"]);
+});
+
+it("R22: asks again, and new members too, when a member has a newer epoch", async () => {
+  const newer = changing(abc, "abcd");
+  const { peers } = await members({ ...spread, d: [report("web-4", atMs, { up: 1 })] }, newer);
+  const book = new RingView(abc);
+  const catalogue = new UnionCatalogue({ book, peers: (id) => peers.get(id)!, clock });
+  const { hosts } = await catalogue.hosts({ limit: 9 }, () => {});
+  expect(hosts.map(({ hostId }) => hostId)).toContain("web-4");
+  expect(book.epoch).toBe(2);
+});

@@ -1,0 +1,305 @@
+import {
+  blockMs,
+  fragmentFromSamples,
+  type HostRuns,
+  type HostSeries,
+  MemoryStore,
+  type MetricStore,
+  selectByHost,
+} from "@mon/store";
+import { expect, it } from "vitest";
+import { createRandom } from "../../../../tools/bench/random.ts";
+import { collect } from "../../../../tools/testing/collect.ts";
+import {
+  type ReadPeer,
+  ReplicaServer,
+  RingView,
+  UnionReader,
+  type UnionReaderOptions,
+} from "../src/index.ts";
+import { atMs, Bench, report, ringsOf, silence } from "./support.ts";
+
+const selector = { range: { startMs: atMs, endMs: atMs + 3 * blockMs } };
+const hostIds = Array.from({ length: 30 }, (_, i) => `web-${10 + i}`);
+
+class SelectingStore extends MemoryStore {
+  readonly select: NonNullable<MetricStore["select"]> = (wanted) => selectByHost(this, wanted);
+}
+
+/** Three members, of which each report is at two; the third may have another value. */
+async function cluster(seed = 1, rings = ringsOf("abc", 1, 3), reportsOfHost = 12) {
+  const random = createRandom(seed);
+  const bench = new Bench("a", rings);
+  const { clock, book } = bench.broker("a");
+  const members = [..."abc"].map((nodeId) => {
+    const [store, view] = [new SelectingStore(), new RingView(rings)];
+    const server = new ReplicaServer({ store, book: view, clock });
+    server.serve();
+    return { nodeId, store, view, server };
+  });
+  for (const { store } of members) await store.open();
+  for (const hostId of hostIds) {
+    const isEqual = random() < 0.5;
+    for (let i = 0; i < reportsOfHost; i++) {
+      const odd = isEqual && i < 11 ? -1 : Math.floor(3 * random());
+      for (const [index, { store }] of members.entries()) {
+        const value = index === odd ? 20 * random() : i;
+        if (index !== odd || random() < 0.3)
+          await store.write([report(hostId, atMs + i * (blockMs / 4), value)]);
+      }
+    }
+  }
+  const calls: string[] = [];
+  const instead = new Map<string, Partial<ReadPeer>>();
+  const peers = (nodeId: string): ReadPeer => {
+    const { server } = members.find((member) => member.nodeId === nodeId)!;
+    const own = {
+      read: server.read.bind(server),
+      select: server.select.bind(server),
+      scan: server.scan.bind(server),
+      ...instead.get(nodeId),
+    };
+    const noted = <Answer>(name: string, answer: Answer): Answer => {
+      calls.push(name);
+      return answer;
+    };
+    return {
+      read: (request) => noted("read", own.read(request)),
+      select: (request) => noted("select", own.select(request)),
+      scan: (request) => noted("scan", own.scan(request)),
+    };
+  };
+  async function* series(): AsyncGenerator<HostSeries> {
+    for (const hostId of hostIds) {
+      const listed = await Promise.all(
+        members.map(({ store }) => collect(store.series({ hostIds: [hostId] }))),
+      );
+      const byName = new Map(listed.flat().flatMap((host) => host.series.map((one) => [one.name, one])));
+      yield { hostId, series: [...byName.values()] };
+    }
+  }
+  const gather = async (hosts: AsyncIterable<HostRuns>): Promise<HostRuns[]> => {
+    const all: HostRuns[] = [];
+    for await (const host of hosts) all.push({ ...host, missing: [...new Set(host.missing)].sort() });
+    return all;
+  };
+  return {
+    ...{ members, calls, instead, book },
+    select(batchSamples?: number): Promise<HostRuns[]> {
+      const reader = new UnionReader(
+        { book, peers, clock },
+        batchSamples === undefined ? {} : { batchSamples },
+      );
+      return bench.settle(gather(reader.select(series(), selector, async () => {})), 600_000);
+    },
+    async scan(options: UnionReaderOptions = {}): Promise<{ hosts: HostRuns[]; missing: string[] }> {
+      const missing: string[] = [];
+      const complain = (reasons: readonly string[]): void => void missing.push(...reasons);
+      const hosts = new UnionReader({ book, peers, clock }, options).scan(
+        selector,
+        { series },
+        complain,
+        async () => {},
+      );
+      return { hosts: await bench.settle(gather(hosts), 600_000), missing };
+    },
+    byHost(): Promise<HostRuns[]> {
+      const reader = new UnionReader({ book, peers, clock });
+      return bench.settle(
+        gather(selectByHost({ series, read: (one) => reader.read(one) }, selector)),
+        600_000,
+      );
+    },
+  };
+}
+
+it("R23: many hosts are read by one call to each member, and are what reads of each give", async () => {
+  const seed = Number(process.env.SEED ?? 1);
+  const { select, byHost, calls } = await cluster(seed);
+  const selected = await select();
+  expect(calls).toEqual(["select", "select", "select"]);
+  expect(selected, `SEED=${seed}`).toEqual(await byHost());
+  expect(selected.map(({ runs }) => runs[0]!.values.length)).toEqual(hostIds.map(() => 12));
+  for (const batchSamples of [5, 100]) expect(await select(batchSamples), `SEED=${seed}`).toEqual(selected);
+});
+
+it("R23: one absent member does no harm to a selection; two are named (P5)", async () => {
+  const { select, byHost, calls, instead } = await cluster();
+  instead.set("b", { read: silence, select: silence });
+  const whole = await select();
+  expect([calls.includes("read"), whole.flatMap(({ missing }) => missing)]).toEqual([false, []]);
+  expect(whole).toEqual(await byHost());
+  const lost = { status: "ok", epoch: 1 } as const;
+  instead.set("c", {
+    read: async () => ({ ...lost, value: { columns: [], conflicts: 0, missing: ["table 7 is torn"] } }),
+    select: async () => ({ ...lost, value: { hosts: [], missing: ["table 7 is torn"] } }),
+  });
+  const partial = await select();
+  expect(partial[0]!.missing).toEqual(["b: no reply within 5000 ms", "c: table 7 is torn"]);
+  expect(partial).toEqual(await byHost());
+});
+
+it("R23: a member that cannot answer for many hosts is read host by host, and asked only once", async () => {
+  const { select, calls, instead } = await cluster();
+  const expected = await select();
+  calls.length = 0;
+  instead.set("b", { select: async () => ({ status: "ok", epoch: 1, value: undefined }) });
+  expect(await select(1_000)).toEqual(expected);
+  expect(calls.filter((name) => name === "select")).toHaveLength(3);
+});
+
+it("R22: a selection is read again under an epoch that a member learnt before it, or while it read", async () => {
+  for (const isWhileRead of [false, true]) {
+    const { select, members, book, calls } = await cluster();
+    const expected = await select();
+    const follow = (): void => {
+      for (const { view } of members) view.follow(ringsOf("abc", 2, 3));
+    };
+    const { store } = members[2]!;
+    const read = store.read.bind(store);
+    if (isWhileRead) {
+      store.read = (request) => {
+        follow();
+        return read(request);
+      };
+    } else follow();
+    calls.length = 0;
+    expect(await select()).toEqual(expected);
+    expect([book.epoch, calls]).toEqual([2, Array(6).fill("select")]);
+  }
+});
+
+/** Gives the hosts of a member in batches of one, and then goes on as `rest` says. */
+function slowScan(server: ReplicaServer, hosts: number, rest: ReadPeer["scan"] & {}): Partial<ReadPeer> {
+  return {
+    async *scan(request) {
+      for await (const reply of server.scan(request)) {
+        if (reply.status !== "ok") return yield reply;
+        for (const host of reply.value!.hosts.slice(0, hosts))
+          yield { ...reply, value: { hosts: [host], missing: [] } };
+      }
+      yield* rest(request);
+    },
+  };
+}
+
+it("R23: a scan asks each member once, and gives what reads of each host give", async () => {
+  const seed = Number(process.env.SEED ?? 1);
+  const { scan, byHost, calls } = await cluster(seed);
+  const scanned = await scan();
+  expect(calls).toEqual(["scan", "scan", "scan"]);
+  expect(scanned, `SEED=${seed}`).toEqual({ hosts: await byHost(), missing: [] });
+});
+
+it("R23: a member that falls silent during a scan does no harm; with a loss at another, both are named (P5)", async () => {
+  const { scan, members, instead } = await cluster();
+  const silent = { [Symbol.asyncIterator]: () => ({ next: silence }) };
+  instead.set(
+    "b",
+    slowScan(members[1]!.server, 10, () => silent),
+  );
+  const whole = await scan();
+  expect(whole.missing).toEqual([]);
+  expect(whole.hosts.map(({ runs }) => runs[0]!.values.length)).toEqual(hostIds.map(() => 12));
+  instead.set("c", {
+    async *scan() {
+      yield { status: "ok", epoch: 1, value: { hosts: [], missing: ["table 7 is torn"] } };
+    },
+  });
+  expect((await scan()).missing).toEqual(["b: no reply within 5000 ms", "c: table 7 is torn"]);
+});
+
+it("R23: hosts are listed and selected while a member cannot be scanned", async () => {
+  const { scan, calls, instead } = await cluster();
+  const expected = await scan();
+  instead.set("b", {
+    async *scan() {
+      yield { status: "ok", epoch: 1, value: undefined };
+    },
+  });
+  expect(await scan()).toEqual(expected);
+  expect(calls).toContain("select");
+});
+
+it("R22: a scan continues under an epoch that members learn meanwhile, and gives each host once", async () => {
+  const { scan, members, instead, book } = await cluster();
+  const expected = await scan();
+  for (const { nodeId, server, view } of members) {
+    const rest: ReadPeer["scan"] = (request) => {
+      instead.delete(nodeId);
+      view.follow(ringsOf("abc", 2, 3));
+      return server.scan(request);
+    };
+    instead.set(nodeId, slowScan(server, 10, rest));
+  }
+  expect(await scan()).toEqual(expected);
+  expect(book.epoch).toBe(2);
+});
+
+/** Three members with two equal copies of everything. @param sent - gets the number of samples that members other than `a` send */
+async function equalCluster(sent: number[]) {
+  const made = await cluster(1, ringsOf("abc", 1, 2), 0);
+  for (const { nodeId, store, server } of made.members) {
+    const all = hostIds.flatMap((hostId) =>
+      Array.from({ length: 12 }, (_, i) => report(hostId, atMs + i * (blockMs / 4), i)),
+    );
+    await store.write(
+      all.filter((one) => made.book.topology.inForce.owners(one.hostId, one.timestampMs).includes(nodeId)),
+    );
+    if (nodeId === "a") continue;
+    made.instead.set(nodeId, {
+      async *scan(request) {
+        for await (const reply of server.scan(request)) {
+          for (const { runs } of reply.status === "ok" ? reply.value!.hosts : [])
+            sent.push(...runs.map(({ values }) => values.length));
+          yield reply;
+        }
+      },
+    });
+  }
+  return made;
+}
+
+function samplesOf(hosts: readonly HostRuns[]): string[] {
+  return hosts
+    .flatMap(({ hostId, runs }) =>
+      runs.map((run) => `${hostId} ${run.series.name} ${run.timestampsMs} ${run.values}`),
+    )
+    .sort();
+}
+
+const equalCopies = { nodeId: "a", beforeMs: () => atMs + 9 * blockMs };
+
+it("R23: of equal copies, members send only the samples that the reader does not own, and those once", async () => {
+  const sent: number[] = [];
+  const { scan, byHost, members, calls } = await equalCluster(sent);
+  const scanned = await scan({ equalCopies });
+  expect(calls).toEqual(["scan", "scan", "scan"]);
+  expect(scanned).toEqual({ hosts: await byHost(), missing: [] });
+  const own = (await collect(members[0]!.store.select(selector))).flatMap(({ runs }) => [...runs[0]!.values]);
+  expect(sent.reduce((sum, count) => sum + count)).toBe(12 * hostIds.length - own.length);
+});
+
+it.each([
+  ["a sample", report("web-20", atMs + 1, 7)],
+  ["a greater value", report("web-20", atMs + blockMs, 99)],
+  ["a series", fragmentFromSamples("web-20", atMs + blockMs, [{ name: "other", value: 1 }])],
+])("R23: %s that only one member has is returned, whichever member that is", async (_, fragment) => {
+  for (const member of [0, 1, 2]) {
+    const { scan, byHost, members } = await equalCluster([]);
+    const before = await byHost();
+    await members[member]!.store.write([fragment]);
+    const { hosts } = await scan({ equalCopies });
+    expect(samplesOf(hosts)).toEqual(samplesOf(await byHost()));
+    expect(samplesOf(hosts)).not.toEqual(samplesOf(before));
+  }
+});
+
+it("R23: the other owner sends its samples when the first is silent, which is waited for once", async () => {
+  const { scan, instead, calls } = await equalCluster([]);
+  const expected = await scan();
+  instead.set("b", { scan: () => ({ [Symbol.asyncIterator]: () => ({ next: silence }) }) });
+  calls.length = 0;
+  expect(await scan({ equalCopies })).toEqual(expected);
+  expect(calls).toHaveLength(5);
+});

@@ -1,0 +1,326 @@
+import { readFileSync } from "node:fs";
+import { describe, expect, it } from "vitest";
+import type { AlertFacts, ClusterFacts, HealthFacts, MemberFacts } from "../src/health/facts.ts";
+import { findingKinds, findingText } from "../src/health/finding.ts";
+import { findingsFrom } from "../src/health/findings.ts";
+
+const day = 86_400_000;
+const nowMs = 1_700_000_000_000;
+
+function member(nodeId: string, change: Partial<MemberFacts> = {}): MemberFacts {
+  return {
+    ...{ nodeId, state: "active", version: "1.2.0", agentAddress: `${nodeId}:7400` },
+    silentMs: nodeId === "a" ? undefined : 200,
+    ...{ takesReports: true, ...change },
+  };
+}
+
+const dead = { state: "down", silentMs: 60_000, takesReports: false } as const;
+const suspect = { silentMs: 3_000, takesReports: false } as const;
+
+function clusterOf(change: Partial<ClusterFacts> = {}): ClusterFacts {
+  return {
+    ...{ nodeId: "a", scope: "local", isLogUsable: true, leaderId: "a" },
+    members: ["a", "b", "c"].map((nodeId) => member(nodeId)),
+    copies: { wanted: 2, least: 2, missingShare: 0 },
+    ...{ exclusion: undefined, idleSettings: [] },
+    ...{ refusedShare: 0, change: undefined, ...change },
+  };
+}
+
+function findings(change: Partial<HealthFacts>) {
+  return findingsFrom({
+    refusal: undefined,
+    store: { damage: [] },
+    clock: { offset: undefined, doubt: undefined },
+    hostListProblems: [],
+    ruleProblems: [],
+    certificates: [],
+    cluster: undefined,
+    nowMs,
+    ...change,
+  });
+}
+
+function told(change: Partial<HealthFacts>): string[] {
+  return findings(change).map((finding) => `${finding.severity}: ${findingText(finding)}`);
+}
+
+const inCluster = (change: Partial<ClusterFacts>): Partial<HealthFacts> => ({ cluster: clusterOf(change) });
+const certificate = (lifeDays: number, leftDays: number) => ({
+  key: "tls.certFile",
+  beginsAtMs: nowMs - (lifeDays - leftDays) * day,
+  endsAtMs: nowMs + leftDays * day,
+});
+
+describe("findings", () => {
+  it.each<[string, Partial<HealthFacts>, readonly string[]]>([
+    ["nothing of a broker that is well", {}, []],
+    ["nothing of a cluster that is well", inCluster({}), []],
+    [
+      "that reports are refused while a shared store is down",
+      {
+        ...inCluster({ scope: "shared", copies: undefined }),
+        store: { damage: [], unavailable: "redis is down" },
+      },
+      ["critical: redis is down: reports are refused"],
+    ],
+    [
+      "a shorter retention, with what it deletes",
+      {
+        pendingRetentions: [{ summary: "the retention is shortened", consequence: "2 GiB will be deleted" }],
+      },
+      ["notice: the retention is shortened: 2 GiB will be deleted"],
+    ],
+    [
+      "hosts that fell silent, event by event",
+      {
+        silence: {
+          outages: [
+            { sinceMs: nowMs - 60_000, hosts: ["a", "b", "c", "d", "e", "f"], common: "rack=r12" },
+            { sinceMs: nowMs - 2 * day, hosts: ["db-7"], common: "" },
+          ],
+          unheardSinceMs: undefined,
+        },
+      },
+      [
+        "warning: 6 hosts silent since 22:12 UTC (all rack=r12): a, b, c, d and 2 more",
+        "warning: 1 host silent since 2023-11-12 22:13 UTC: db-7",
+      ],
+    ],
+    [
+      "many events in few lines, after the silence of all",
+      {
+        silence: {
+          outages: ["a", "b", "c", "d"].map((key) => ({ sinceMs: nowMs, hosts: [key], common: "" })),
+          unheardSinceMs: nowMs - 60_000,
+        },
+      },
+      [
+        "warning: no reports since 22:12 UTC: all hosts are silent, or this broker is cut off from them",
+        "warning: 1 host silent since 22:13 UTC: a",
+        "warning: 1 host silent since 22:13 UTC: b",
+        "warning: 2 other hosts silent, the first since 22:13 UTC: c, d",
+      ],
+    ],
+    [
+      "a dead broker, and how many copies are left",
+      inCluster({
+        members: [member("a"), member("b"), member("c", dead)],
+        copies: { wanted: 2, least: 1, missingShare: 0.667 },
+      }),
+      [
+        "warning: broker c is down: others take its part",
+        "warning: 67 % of the data has 1 of 2 copies: it is lost if another disk fails",
+      ],
+    ],
+    [
+      "a dead broker that alone had something",
+      inCluster({
+        members: [member("a"), member("b", dead)],
+        copies: { wanted: 1, least: 0, missingShare: 0.5 },
+      }),
+      ["critical: broker b is down", "critical: 50 % of the data has 0 of 1 copies: answers lack it"],
+    ],
+    [
+      "a lost majority where each has a store, and that reports are refused",
+      {
+        refusal: "too few brokers answer to store reports",
+        ...inCluster({
+          members: [member("a"), member("b", dead), member("c", { ...suspect, silentMs: 20_000 })],
+          leaderId: undefined,
+          refusedShare: 1,
+          copies: { wanted: 2, least: 0, missingShare: 1 },
+        }),
+      },
+      [
+        "critical: too few brokers answer to store reports: reports are refused",
+        "critical: brokers b and c are down",
+        "critical: some data has 0 of 2 copies: answers lack it",
+        "warning: no leader of the cluster is known: changes of the cluster wait for a majority",
+      ],
+    ],
+    [
+      "a broker that has just gone silent",
+      inCluster({ members: [member("a"), member("b", suspect)] }),
+      ["notice: broker b does not answer: that counts as down after 10 seconds"],
+    ],
+    [
+      "nothing of a broker that is back, and down by what the cluster has agreed on",
+      inCluster({ members: [member("a"), member("b", { state: "down" })] }),
+      [],
+    ],
+    [
+      "a broker whose disk is full",
+      inCluster({ members: [member("a", { takesReports: false }), member("b", { takesReports: false })] }),
+      ["notice: broker b stores nothing for now: others store their part"],
+    ],
+    [
+      "hosts that too few brokers are there for",
+      inCluster({ refusedShare: 0.2 }),
+      ["critical: 20 % of the reports are refused: too few brokers answer to store them"],
+    ],
+    [
+      "only that it is no member, to a broker that has left",
+      inCluster({ members: [member("b", dead), member("c", dead)], leaderId: undefined }),
+      ["warning: this broker is no member of the cluster: it has left, and stores nothing"],
+    ],
+    [
+      "only the findings of others, on a broker that was removed without its knowledge",
+      inCluster({
+        members: [member("a"), member("b", dead), member("c", dead)],
+        exclusion: "a was removed from the cluster",
+      }),
+      ["warning: this broker is no member of the cluster: a was removed from the cluster"],
+    ],
+    [
+      "a key that has no effect",
+      inCluster({
+        idleSettings: [
+          { key: "cluster.copies", configured: "3", agreed: "2", command: "monctl ring set --copies 3" },
+        ],
+      }),
+      ["notice: cluster.copies is 3 here, which has no effect: the cluster has 2"],
+    ],
+    [
+      "a broker that has left, and died before it had handed over all its data",
+      inCluster({ members: [member("a"), member("b"), member("c", { ...dead, state: "left" })] }),
+      ["warning: broker c is down: others take its part"],
+    ],
+    [
+      "an upgrade that is not done",
+      inCluster({
+        members: [
+          member("a", { version: "1.10.0" }),
+          member("b", { version: "1.9.0" }),
+          member("c", { version: "1.9.1" }),
+          member("d", { version: "1.8.0", state: "left" }),
+        ],
+      }),
+      [
+        "notice: brokers c and b are older than version 1.10.0: brokers one minor version apart work together",
+      ],
+    ],
+    [
+      "a clock that makes it refuse reports, once",
+      { refusal: "this clock is 60 s off", clock: { offset: "this clock is 60 s off", doubt: undefined } },
+      ["critical: this clock is 60 s off: reports are refused"],
+    ],
+    [
+      "a store that cannot be written, of a broker that is alone",
+      { store: { unavailable: "no space left", damage: [] } },
+      ["critical: no space left: reports are refused"],
+    ],
+    ["nothing of a certificate that is good", { certificates: [certificate(365, 31)] }, []],
+    [
+      "a certificate that expires",
+      { certificates: [certificate(365, 20)] },
+      ["notice: the certificate of tls.certFile expires in 20 days: callers refuse to connect from then on"],
+    ],
+    [
+      "a certificate that was not renewed in its last week",
+      { certificates: [certificate(365, 3)] },
+      ["warning: the certificate of tls.certFile expires in 3 days: callers refuse to connect from then on"],
+    ],
+    [
+      "a certificate that is over",
+      { certificates: [certificate(365, -1)] },
+      ["critical: the certificate of tls.certFile has expired: callers refuse to connect"],
+    ],
+    ["nothing of one for a day that programs renew", { certificates: [certificate(1, 0.5)] }, []],
+  ])("name %s", (_, facts, expected) => {
+    expect(told(facts)).toEqual(expected);
+  });
+
+  const change = { wish: "add d", ageMs: 240_000, waitsFor: ["b", "d"], isDraining: false, absent: [] };
+  it.each<[string, Partial<ClusterFacts>, readonly string[]]>([
+    ["is under way", { change }, []],
+    ["waits for one that is down", { change, members: [member("a"), member("d", dead)] }, ["d"]],
+    ["copies from one that does not answer", { change: { ...change, absent: ["c"] } }, ["c"]],
+    ["waits for writes that take minutes", { change: { ...change, isDraining: true } }, ["b", "d"]],
+    ["waits for writes that have just begun", { change: { ...change, isDraining: true, ageMs: 2_000 } }, []],
+  ])("name whom a change of the ring that %s waits for", (_, facts, expected) => {
+    const hanging = findings(inCluster(facts)).filter(({ kind }) => kind === "ring_change_hangs");
+    expect(hanging.flatMap(({ brokerIds }) => brokerIds)).toEqual(expected);
+    if (expected.length === 0) return;
+    expect(hanging[0]!.summary).toMatch(/^a change of the ring \(add d\) has waited 4 minutes for broker/);
+    expect(hanging[0]!.remedy).toContain("monctl ring abort");
+  });
+
+  const alert: AlertFacts = {
+    ...{ name: "HostDown", summary: "db-7 is down", instance: "db-7" },
+    severity: "critical",
+    ...{ sinceMs: nowMs, isAboutBroker: false },
+  };
+  const silence = { outages: [{ sinceMs: nowMs, hosts: ["db-7"], common: "" }], unheardSinceMs: undefined };
+
+  it("name a silent host once, as badly as its alert, and other alerts by rule", () => {
+    const disk = { ...alert, name: "HostDiskFull", summary: "/ of db-7 is 99 % full" };
+    const elsewhere = { ...disk, instance: "db-8", summary: "/ of db-8 is 98 % full", sinceMs: nowMs + 1 };
+    expect(told({ silence, alerts: [alert, disk, elsewhere] })).toEqual([
+      "critical: 1 host silent since 22:13 UTC: db-7",
+      "critical: / of db-7 is 99 % full (HostDiskFull since 22:13 UTC, and 1 more)",
+    ]);
+    expect(told({ alerts: [{ ...alert, summary: "" }] })).toEqual([
+      "critical: an alert fires for db-7 (HostDown since 22:13 UTC)",
+    ]);
+  });
+
+  it("leave out alerts that say what a finding says", () => {
+    const alerts = ["MonStoreUnavailable", "MonNotReady"].map((name) => ({ ...alert, name }));
+    expect(told({ store: { damage: [], unavailable: "the disk is full" }, alerts })).toHaveLength(1);
+  });
+
+  it("are all explained to operators", () => {
+    const page = readFileSync(new URL("../../../../docs/operations.md", import.meta.url), "utf8");
+    const explained = [...page.matchAll(/^\| `(\w+)` +\| (?:critical|warning|notice)/gm)].map(
+      ([, kind]) => kind,
+    );
+    expect(explained).toEqual([...findingKinds]);
+  });
+
+  it("take a few lines, however much is wrong", () => {
+    const ids = Array.from({ length: 40 }, (_, index) => `mon-${index}`);
+    const damage = ids.map((id) => `a block of ${id} is damaged`);
+    const facts = {
+      store: { damage },
+      ...inCluster({ members: [member("a"), ...ids.map((id) => member(id, dead))] }),
+    };
+    expect(told(facts)).toEqual([
+      "warning: a block of mon-0 is damaged",
+      "warning: a block of mon-1 is damaged",
+      "warning: 38 more of the same kind",
+      "warning: brokers mon-0, mon-1, mon-2, mon-3 and 36 others are down: others take their part",
+    ]);
+  });
+
+  it("have a remedy, unless they end by themselves", () => {
+    const [down] = findings(inCluster({ members: [member("a"), member("b"), member("c", dead)] }));
+    expect(down!.remedy).toMatch(/^start it; /);
+    expect(down!.brokerIds).toEqual(["c"]);
+  });
+});
+
+it("names the brokers whose notifications fail, once for each problem", () => {
+  const failing = { summary: "a notification to slack failed", answer: "HTTP 404", ongoing: true };
+  const deliveryProblems = [
+    {
+      brokerId: "a",
+      summary: "2 notifications wait for the rate limit of wecom",
+      answer: "",
+      ongoing: false,
+    },
+    { brokerId: "a", ...failing },
+    { brokerId: "b", ...failing },
+  ];
+  expect(findings({ ...inCluster({}), deliveryProblems })).toMatchObject([
+    {
+      kind: "alert_delivery",
+      severity: "warning",
+      summary: `on a, b, ${failing.summary}`,
+      meaning: "HTTP 404",
+      brokerIds: ["a", "b"],
+    },
+    { kind: "alert_delivery", severity: "notice", brokerIds: ["a"] },
+  ]);
+});

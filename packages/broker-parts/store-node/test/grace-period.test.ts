@@ -1,0 +1,315 @@
+import { copyFile, mkdir, rm, writeFile } from "node:fs/promises";
+import { join } from "node:path";
+import { Code, ConnectError, createClient, createRouterTransport } from "@connectrpc/connect";
+import type { Member } from "@mon/cluster";
+import { type BrokerConfig, brokerSchema, loadConfig } from "@mon/config";
+import { AdminService } from "@mon/proto";
+import { systemClock } from "@mon/runtime";
+import { fragmentFromSamples } from "@mon/store";
+import { createStore, Migrations, StoreNode } from "@mon/store-node";
+import { pino } from "pino";
+import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { type RedisDeployment, startDeployment } from "../../../../tools/redis/deployment.ts";
+import { redisSettings } from "../../../../tools/redis/settings.ts";
+import { collect } from "../../../../tools/testing/collect.ts";
+import { TempDirectory } from "../../../../tools/testing/temp-directory.ts";
+import { waiting } from "../../../../tools/testing/waiting.ts";
+import type { GraceCluster } from "../src/grace/grace-peers.ts";
+
+const hour = 3_600_000;
+const day = 24 * hour;
+const logger = pino({ level: "silent" });
+
+let temp: TempDirectory;
+let redis: RedisDeployment;
+let stores = 0;
+
+beforeAll(async () => {
+  [temp, redis] = await Promise.all([TempDirectory.create(), startDeployment("standalone")]);
+});
+afterAll(async () => {
+  await redis[Symbol.asyncDispose]();
+  await temp[Symbol.asyncDispose]();
+});
+
+/** An empty store, and a clock for the brokers that use it. */
+class Site {
+  readonly name = `store-${stores++}`;
+  readonly kind: "level" | "redis";
+  readonly members = new Map<string, StoreNode | undefined>();
+  aheadMs = 0;
+  isSettled = true;
+
+  constructor(kind: "level" | "redis") {
+    this.kind = kind;
+  }
+
+  dataDirOf(nodeId: string): string {
+    return join(temp.path, `${this.name}-${nodeId}`);
+  }
+
+  configOf(nodeId: string, settings: readonly string[]): BrokerConfig {
+    const store = this.kind === "redis" ? [...redisSettings(redis), `store.redis.prefix=${this.name}`] : [];
+    const set = [`dataDir=${this.dataDirOf(nodeId)}`, ...store, ...settings];
+    return loadConfig(brokerSchema, { set, defaults: { nodeId } }).config;
+  }
+
+  get cluster(): GraceCluster {
+    const { members } = this;
+    return {
+      get state() {
+        return {
+          members: new Map(
+            [...members.keys()].map((nodeId) => [nodeId, { nodeId, state: "active" } as Member]),
+          ),
+        };
+      },
+      peer(nodeId) {
+        const node = members.get(nodeId);
+        if (node === undefined) throw new ConnectError("down", Code.Unavailable);
+        const transport = createRouterTransport((router) => node.routes(router, { assertMember() {} }));
+        return { client: (service) => createClient(service, transport) };
+      },
+    };
+  }
+
+  /** Starts the store of a broker. It is a member of the cluster if `members` names it. */
+  async start(nodeId: string, ...settings: string[]) {
+    const config = this.configOf(nodeId, settings);
+    const nothing = (): void => {};
+    const node = new StoreNode({
+      config,
+      identity: { brokerId: nodeId, version: "0.0.0" },
+      created: createStore(config, { now: Date.now, logger, cluster: () => "" }),
+      cluster: this.members.has(nodeId) ? this.cluster : undefined,
+      migrations: undefined,
+      restoreTarget: undefined,
+      share: undefined,
+      writeTo: async () => {},
+      take: async () => [],
+      isRefusing: () => false,
+      clock: { ...systemClock, now: () => Date.now() + this.aheadMs },
+      clockProblem: () => undefined,
+      clockCheck: { isAhead: false, problem: undefined },
+      isConfigSettled: () => this.isSettled,
+      contentChanged: nothing,
+      switched: nothing,
+      draining: new AbortController().signal,
+      logger,
+    });
+    await node.open();
+    await expect.poll(async () => (await node.store.stats()).unavailable, waiting).toBeUndefined();
+    if (this.members.has(nodeId)) this.members.set(nodeId, node);
+    node.start();
+    const admin = createClient(
+      AdminService,
+      createRouterTransport((router) => router.service(AdminService, node.retentionService)),
+    );
+    return {
+      node,
+      apply: () => admin.applyRetention({}),
+      /** Runs a round, which reads and writes the records. @returns what is pending afterwards */
+      pending: async (): Promise<string[]> => {
+        await admin.applyRetention({ dryRun: true });
+        return node.pendingRetentions.map(({ summary }) => summary);
+      },
+      configure: (...changed: string[]): void => node.prepare(this.configOf(nodeId, changed))(),
+      write: async (hostId: string, ...agesDays: number[]): Promise<void> => {
+        const samples = [{ name: "t", value: 1 }];
+        const fates = await node.store.write(
+          agesDays.map((days) => fragmentFromSamples(hostId, Date.now() - days * day, samples)),
+        );
+        expect(fates).toMatchObject(agesDays.map(() => ({ status: "stored" })));
+      },
+      blocks: async (): Promise<number> => (await collect(node.store.partitions())).length,
+      [Symbol.asyncDispose]: async (): Promise<void> => {
+        if (this.members.has(nodeId)) this.members.set(nodeId, undefined);
+        await node.stop();
+        await node.close();
+      },
+    };
+  }
+}
+
+const long = "store.retentionMs=90d";
+const shortened = "the retention is shortened (store.retentionMs from 90d to 7d)";
+
+describe.each(["level", "redis"] as const)("a shorter retention with %s", (kind) => {
+  it("waits across restarts, says what it deletes, and is forgotten when the value is restored", async () => {
+    const site = new Site(kind);
+    {
+      await using broker = await site.start("a", long);
+      await broker.write("web-1", 60, 30, 10, 1);
+      expect(await broker.pending()).toEqual([]);
+    }
+    let effectiveAtMs: bigint | undefined;
+    {
+      await using broker = await site.start("a");
+      expect(broker.node.retentionMs).toBe(90 * day);
+      expect(await broker.pending()).toEqual([shortened]);
+      expect(broker.node.pendingRetentions[0]!.consequence).toMatch(
+        /^about .*B \(75% .* will be deleted at .*Z, in 24 hours$/,
+      );
+      effectiveAtMs = broker.node.pendingRetentions[0]!.effectiveAtMs;
+    }
+    site.aheadMs = 23 * hour;
+    await using broker = await site.start("a");
+    await broker.pending();
+    expect(broker.node.pendingRetentions).toMatchObject([{ effectiveAtMs }]);
+    broker.configure(long);
+    site.aheadMs = 25 * hour;
+    expect([await broker.pending(), await broker.blocks()]).toEqual([[], 4]);
+  });
+
+  it.each(["has passed", "is ended by the operator"])("deletes when the grace period %s", async (end) => {
+    const site = new Site(kind);
+    await using broker = await site.start("a", long);
+    await broker.write("web-1", 60, 1);
+    expect(await broker.node.previewRetention(site.configOf("a", []))).toMatchObject([
+      { summary: shortened, share: 0.5 },
+    ]);
+    expect(await broker.pending()).toEqual([]);
+    broker.configure();
+    expect([await broker.pending(), broker.node.retentionMs]).toEqual([[shortened], 90 * day]);
+    if (end === "has passed") site.aheadMs = day + 1_000;
+    else
+      expect((await broker.apply()).applied).toMatchObject([
+        { share: 0.5, consequence: expect.stringMatching(/deleted now$/) },
+      ]);
+    expect([await broker.pending(), broker.node.retentionMs]).toEqual([[], 7 * day]);
+    await expect.poll(broker.blocks, waiting).toBe(1);
+  });
+
+  it("keeps the data of a store that has no record, as an older broker leaves it", async () => {
+    const site = new Site(kind);
+    {
+      const { store } = createStore(site.configOf("a", [long]), { now: Date.now, logger, cluster: () => "" });
+      await store.open();
+      await expect.poll(async () => (await store.stats()).unavailable, waiting).toBeUndefined();
+      await store.write([fragmentFromSamples("web-1", Date.now() - 60 * day, [{ name: "t", value: 1 }])]);
+      await store.close();
+    }
+    await using broker = await site.start("a");
+    expect(broker.node.retentionMs).toBeGreaterThan(61 * day);
+    expect(await broker.pending()).toEqual([
+      expect.stringContaining("has older data than its retention allows"),
+    ]);
+    broker.configure("store.retentionMs=61d");
+    expect([await broker.pending(), await broker.blocks()]).toEqual([[], 1]);
+  });
+
+  it("holds for a broker that joins during the grace period, and is applied on all brokers by one", async () => {
+    const site = new Site(kind);
+    site.members.set("a", undefined);
+    await using a = await site.start("a", long);
+    await a.pending();
+    a.configure();
+    await a.pending();
+    site.members.set("b", undefined);
+    await using b = await site.start("b");
+    expect(b.node.copyRetentionMs).toBeGreaterThanOrEqual(90 * day);
+    expect([await b.pending(), b.node.retentionMs]).toEqual([[shortened], 90 * day]);
+    await b.apply();
+    expect([await a.pending(), a.node.retentionMs, b.node.copyRetentionMs]).toEqual([[], 7 * day, 7 * day]);
+  });
+
+  it("of one broker is reported by the others", async () => {
+    const site = new Site(kind);
+    site.members.set("a", undefined).set("b", undefined);
+    await using a = await site.start("a", long);
+    await using b = await site.start("b", long);
+    await b.pending();
+    b.configure();
+    await b.pending();
+    expect(await a.pending()).toEqual([`on broker b ${shortened}`]);
+    b.configure(long);
+    expect([await b.pending(), await a.pending()]).toEqual([[], []]);
+  });
+});
+
+describe("the grace period", () => {
+  it("holds rules and the host retention for a new broker on an existing Redis", async () => {
+    const site = new Site("redis");
+    {
+      const rules = 'store.retentionRules=[{ hosts: "db-*", retentionMs: 30d }]';
+      await using old = await site.start("old", rules, "store.redis.hostRetentionMs=90d");
+      await old.pending();
+    }
+    {
+      await using broker = await site.start("new");
+      const { retention } = broker.node;
+      expect([retention.of("db-1"), retention.of("web-1"), retention.ofHost("web-1")]).toEqual([
+        30 * day,
+        7 * day,
+        90 * day,
+      ]);
+      await broker.write("db-1", 20);
+      await broker.apply();
+    }
+    // The first broker's record does not start another grace period.
+    await using broker = await site.start("newer");
+    expect([await broker.pending(), broker.node.retention.of("db-1")]).toEqual([[], 7 * day]);
+  });
+
+  it("continues in the store that the data is moved to", async () => {
+    const site = new Site("redis");
+    const deps = { now: Date.now, logger, cluster: () => "" };
+    const level = new Site("level");
+    {
+      await using broker = await level.start("a", long);
+      await broker.write("web-1", 60);
+    }
+    const create = (config: BrokerConfig) => createStore(config, deps);
+    const config = level.configOf("a", [`store.redis.prefix=${site.name}`]);
+    const migrations = Migrations.of({ config, create, clock: systemClock, logger });
+    await using store = migrations.store;
+    await store.open();
+    await migrations.created.grace!.read();
+    await migrations.start({
+      to: `redis://${redis.addresses[0]}`,
+      order: "oldest",
+      bytesPerSecondMax: undefined,
+    });
+    await expect.poll(() => migrations.created.redis, waiting).toBeDefined();
+    expect(migrations.created.retention.defaultMs).toBe(90 * day);
+    expect(await collect(store.partitions())).toHaveLength(1);
+    await migrations.stop();
+  });
+
+  it("does not end while the configuration may still be rolled back", async () => {
+    const site = new Site("level");
+    await using broker = await site.start("a", long);
+    broker.configure();
+    site.isSettled = false;
+    site.aheadMs = 2 * day;
+    broker.configure("limits.labelsMax=8");
+    await expect(broker.apply()).rejects.toMatchObject({ code: Code.FailedPrecondition });
+    expect(broker.node.retentionMs).toBe(90 * day);
+  });
+
+  it("continues from a record of version 1", async () => {
+    const site = new Site("level");
+    await mkdir(site.dataDirOf("a"));
+    const fixture = join(import.meta.dirname, "fixtures/retention-1.json");
+    await copyFile(fixture, join(site.dataDirOf("a"), "retention.json"));
+    // The record was written at this time, when the retention was shortened from 90 to 7 days.
+    site.aheadMs = Date.UTC(2026, 11, 26, 19) - Date.now();
+    await using broker = await site.start("a");
+    expect([await broker.pending(), broker.node.retentionMs]).toEqual([[shortened], 90 * day]);
+  });
+
+  it("does not depend on a readable or writable record", async () => {
+    const site = new Site("level");
+    {
+      await using broker = await site.start("a", long);
+      await broker.write("web-1", 60, 1);
+    }
+    await writeFile(join(site.dataDirOf("a"), "retention.json"), '{"version":1,"pol');
+    await using broker = await site.start("a");
+    expect(await broker.pending()).toHaveLength(1);
+    await rm(join(site.dataDirOf("a"), "retention.json"));
+    await mkdir(join(site.dataDirOf("a"), "retention.json"));
+    await broker.apply();
+    await expect.poll(broker.blocks, waiting).toBe(1);
+  });
+});

@@ -1,0 +1,211 @@
+import { createReadStream } from "node:fs";
+import { mkdir, readdir, writeFile } from "node:fs/promises";
+import { createLogger } from "@mon/runtime";
+import { fragmentFromSamples, Kind, MemoryStore, StoreError } from "@mon/store";
+import { createBackup, verifyBackup } from "@mon/store/backup";
+import { Registry } from "prom-client";
+import { describe, expect, it, vi } from "vitest";
+import { metricValue } from "../../../../tools/testing/metrics-text.ts";
+import { TempDirectory } from "../../../../tools/testing/temp-directory.ts";
+import { BackupDirectory } from "../src/backup-directory.ts";
+import { ScheduledBackups } from "../src/scheduled-backups.ts";
+
+const logger = createLogger("b1", "silent");
+const day = 86_400_000;
+const startMs = Date.UTC(2026, 0, 1);
+
+/** A clock whose timers fire when they are told to. */
+class HandClock {
+  nowMs = startMs;
+  #timers: { atMs: number; callback: () => void }[] = [];
+
+  now(): number {
+    return this.nowMs;
+  }
+
+  setTimeout(callback: () => void, delayMs: number): { cancel: () => void } {
+    const timer = { atMs: this.nowMs + delayMs, callback };
+    this.#timers.push(timer);
+    return {
+      cancel: () => {
+        this.#timers = this.#timers.filter((one) => one !== timer);
+      },
+    };
+  }
+
+  get nextMs(): number | undefined {
+    return this.#timers[0]?.atMs;
+  }
+
+  /** Lets the next timer fire. */
+  fire(): void {
+    const [timer] = this.#timers.splice(0, 1);
+    this.nowMs = timer!.atMs;
+    timer!.callback();
+  }
+
+  /** Lets the next timer fire, and waits for the one after it. @returns when that is due */
+  async turn(): Promise<number> {
+    this.fire();
+    await expect.poll(() => this.nextMs).toBeDefined();
+    return this.nextMs!;
+  }
+}
+
+async function setUp(path: string, clock: HandClock, store: MemoryStore, keep = 2) {
+  const directory = new BackupDirectory(path, "b1");
+  const backups = new ScheduledBackups({
+    ...{ store, directory, clock, logger, schedule: { everyMs: day, keep } },
+    ...{ brokerId: "b1", monVersion: "0.1.0", storeId: () => "s" },
+  });
+  const registry = new Registry();
+  backups.addMetrics(registry);
+  backups.start();
+  await expect.poll(() => clock.nextMs).toBeDefined();
+  return { backups, directory, metrics: () => registry.metrics() };
+}
+
+async function storeOf(): Promise<MemoryStore> {
+  const store = new MemoryStore();
+  await store.open();
+  const samples = [{ name: "v", labels: [], value: 1, kind: Kind.gauge, flags: 0 }];
+  await store.write([fragmentFromSamples("h", startMs, samples)]);
+  return store;
+}
+
+describe("scheduled backups", () => {
+  it("are made when they are due, whole, and the oldest go", async () => {
+    await using temp = await TempDirectory.create();
+    await using store = await storeOf();
+    const path = `${temp.path}/backups`;
+    const clock = new HandClock();
+    await mkdir(path);
+    const others = ["mon-b2-2020-01-01T000000.000Z.backup", "notes.txt"];
+    for (const name of [...others, "mon-b1-2020-01-01T000000.000Z.backup.partial"])
+      await writeFile(`${path}/${name}`, "x");
+    const { backups, directory, metrics } = await setUp(path, clock, store);
+    for (let made = 0; made < 4; made++) {
+      expect(clock.nextMs).toBe(startMs + made * day);
+      await clock.turn();
+    }
+    const kept = await directory.list();
+    expect(kept.map(({ createdAtMs }) => createdAtMs)).toEqual([startMs + 2 * day, startMs + 3 * day]);
+    expect(await verifyBackup(createReadStream(kept[0]!.path))).toMatchObject({ fragments: 1, hosts: 1 });
+    expect((await readdir(path)).filter((name) => !kept.some((one) => one.path.endsWith(name)))).toEqual(
+      others,
+    );
+    clock.nowMs += 3_600_000;
+    expect(metricValue(await metrics(), "mon_backup_age_seconds")).toBe(3_600);
+    expect(metricValue(await metrics(), "mon_backup_bytes")).toBeGreaterThan(100);
+    await backups.stop();
+
+    // A broker that starts again makes the next one when it is due.
+    const again = await setUp(path, clock, store);
+    expect(clock.nextMs).toBe(startMs + 4 * day);
+    expect(metricValue(await again.metrics(), "mon_backup_age_seconds")).toBe(3_600);
+    await again.backups.stop();
+  });
+
+  it("are tried again when they fail, and are counted", async () => {
+    await using temp = await TempDirectory.create();
+    await using store = await storeOf();
+    const clock = new HandClock();
+    const { backups, directory, metrics } = await setUp(`${temp.path}/backups`, clock, store);
+    const failing = vi.spyOn(store, "partitions").mockImplementation(() => {
+      throw new StoreError("STORE_UNAVAILABLE", "no answer");
+    });
+    clock.fire();
+    await expect.poll(() => clock.nextMs).toBe(startMs + 60_000);
+    expect(await directory.list()).toEqual([]);
+    expect(metricValue(await metrics(), "mon_backup_failures_total")).toBe(1);
+    failing.mockRestore();
+    clock.fire();
+    await expect.poll(() => directory.list()).toHaveLength(1);
+    await backups.stop();
+  });
+
+  it("neither wait for one that a wrong clock dated in the future, nor give way to it", async () => {
+    await using temp = await TempDirectory.create();
+    await using store = await storeOf();
+    await writeFile(`${temp.path}/mon-b1-2036-01-01T000000.000Z.backup`, "x");
+    const clock = new HandClock();
+    const { backups } = await setUp(temp.path, clock, store, 1);
+    expect(clock.nextMs).toBe(startMs);
+    await clock.turn();
+    expect(await readdir(temp.path)).toEqual(["mon-b1-2026-01-01T000000.000Z.backup"]);
+    await backups.stop();
+  });
+
+  it("stay though the clock was set back while they were made", async () => {
+    await using temp = await TempDirectory.create();
+    await using store = await storeOf();
+    await writeFile(`${temp.path}/mon-b1-2025-12-31T000000.000Z.backup`, "x");
+    const clock = new HandClock();
+    const { backups } = await setUp(temp.path, clock, store, 1);
+    const partitions = store.partitions.bind(store);
+    store.partitions = () => {
+      clock.nowMs -= 1_000;
+      return partitions();
+    };
+    await clock.turn();
+    expect(await readdir(temp.path)).toEqual(["mon-b1-2026-01-01T000000.000Z.backup"]);
+    await backups.stop();
+  });
+
+  it("are made, and not again and again, though an old one and what one has left cannot be deleted", async () => {
+    await using temp = await TempDirectory.create();
+    await using store = await storeOf();
+    // As one that is immutable: what `rm` says of either is an error.
+    await mkdir(`${temp.path}/mon-b1-2020-01-01T000000.000Z.backup`);
+    await mkdir(`${temp.path}/mon-b1-2021-01-01T000000.000Z.backup.partial`);
+    const clock = new HandClock();
+    const { backups } = await setUp(temp.path, clock, store, 1);
+    expect(await clock.turn()).toBe(startMs + day);
+    await backups.stop();
+  });
+
+  it("need not share the disk with what one that was cut has left", async () => {
+    await using temp = await TempDirectory.create();
+    await using store = await storeOf();
+    await writeFile(`${temp.path}/mon-b1-2025-12-31T000000.000Z.backup.partial`, "x");
+    const there: string[][] = [];
+    const partitions = store.partitions.bind(store);
+    store.partitions = async function* () {
+      there.push(await readdir(temp.path));
+      yield* partitions();
+    };
+    const clock = new HandClock();
+    const { backups } = await setUp(temp.path, clock, store);
+    await clock.turn();
+    expect(there).toEqual([["mon-b1-2026-01-01T000000.000Z.backup.partial"]]);
+    await backups.stop();
+  });
+
+  it("follow another schedule, and end with one of 0", async () => {
+    await using temp = await TempDirectory.create();
+    await using store = await storeOf();
+    const clock = new HandClock();
+    const { backups, directory } = await setUp(temp.path, clock, store);
+    await clock.turn();
+    backups.configure({ everyMs: 3_600_000, keep: 1 });
+    await expect.poll(() => clock.nextMs).toBe(startMs + 3_600_000);
+    await clock.turn();
+    expect(await directory.list()).toMatchObject([{ createdAtMs: startMs + 3_600_000 }]);
+    backups.configure({ everyMs: 0, keep: 1 });
+    await expect.poll(() => clock.nextMs).toBeUndefined();
+    await backups.stop();
+  });
+
+  it("are not read back when the broker stops", async () => {
+    await using temp = await TempDirectory.create();
+    await using store = await storeOf();
+    const directory = new BackupDirectory(temp.path, "b1");
+    const stop = new AbortController();
+    const pieces = async function* () {
+      yield* createBackup(store, { createdAtMs: startMs, storeId: "s", brokerId: "b1", monVersion: "0.1.0" });
+      stop.abort(new Error("stopped"));
+    };
+    await expect(directory.add(startMs, pieces(), stop.signal)).rejects.toThrow();
+    expect(await readdir(temp.path)).toEqual([]);
+  });
+});

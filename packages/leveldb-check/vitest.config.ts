@@ -1,3 +1,0 @@
-import { defineTests } from "../../tools/build/define-tests.ts";
-
-export default defineTests();

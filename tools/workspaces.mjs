@@ -1,0 +1,28 @@
+import fs from "node:fs";
+import path from "node:path";
+
+/**
+ * Lists the workspaces of a checkout, as the `workspaces` of its root manifest name them. Plain JavaScript, because
+ * `npm test` needs it before anything is installed.
+ *
+ * @param {string} root - the folder of the checkout, which may be that of an older commit
+ * @returns {string[]} their folders, from `root` and with `/`
+ */
+export function workspaceFolders(root) {
+  const { workspaces } = JSON.parse(fs.readFileSync(path.join(root, "package.json"), "utf8"));
+  return workspaces
+    .flatMap((pattern) => {
+      if (!pattern.endsWith("/*")) return [pattern];
+      const parent = path.posix.dirname(pattern);
+      return fs.readdirSync(path.join(root, parent)).map((name) => `${parent}/${name}`);
+    })
+    .filter((folder) => fs.existsSync(path.join(root, folder, "package.json")));
+}
+
+/**
+ * @param {string} root - the folder of the checkout
+ * @returns {string[]} the folders of the workspaces below `packages/`
+ */
+export function packageFolders(root) {
+  return workspaceFolders(root).filter((folder) => folder.startsWith("packages/"));
+}
