@@ -38,8 +38,11 @@ async function startMon({ folder, alertmanagerUrl, stack }: Setting): Promise<Ru
   const file = path.join(folder, "rules.yaml");
   await writeFile(file, "groups: []");
   const settings = {
-    ...{ ruleFiles: JSON.stringify([file]), alertmanagers: JSON.stringify([alertmanagerUrl]) },
-    ...{ starterRules: false, log: false, everyMs: intervalMs },
+    ruleFiles: JSON.stringify([file]),
+    alertmanagers: JSON.stringify([alertmanagerUrl]),
+    starterRules: false,
+    log: false,
+    everyMs: intervalMs,
   };
   const { promise: serving, resolve } = Promise.withResolvers<string>();
   const { pid } = stack.use(
@@ -55,7 +58,8 @@ async function startMon({ folder, alertmanagerUrl, stack }: Setting): Promise<Ru
     pids: [pid],
     async push(hosts, timestampMs) {
       const reports = hosts.map(({ host, values }) => ({
-        ...{ hostId: host, timestampMs },
+        hostId: host,
+        timestampMs,
         samples: corpusSeries.map((series, i) => ({ ...series, value: values[i] })),
       }));
       await post(`${url}/mon.v1.MonitorService/Push`, JSON.stringify({ reports }), "application/json");

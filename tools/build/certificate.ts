@@ -35,7 +35,11 @@ export class TestAuthority {
   issue(uri?: string, hosts: readonly string[] = ["localhost", "127.0.0.1"]): TestCertificate {
     const { publicKey, privateKey } = createKeyPair();
     const certificate = this.#authority.issue({
-      ...{ publicKey, name: "localhost", uri, hosts, validityMs },
+      publicKey,
+      name: "localhost",
+      uri,
+      hosts,
+      validityMs,
       nowMs: Date.now(),
     });
     return { certificate, key: privateKey };

@@ -43,8 +43,12 @@ function emitDeclarations(entry: readonly string[]): Record<string, string> {
   const project = {
     extends: path.resolve("tsconfig.json"),
     compilerOptions: {
-      ...{ noEmit: false, noCheck: true, emitDeclarationOnly: true },
-      ...{ outDir, rootDir: path.resolve("src"), typeRoots: [path.join(modules, "@types")] },
+      noEmit: false,
+      noCheck: true,
+      emitDeclarationOnly: true,
+      outDir,
+      rootDir: path.resolve("src"),
+      typeRoots: [path.join(modules, "@types")],
     },
     files: entry.map((file) => path.resolve(file)),
     include: [path.resolve("src/**/*.d.ts")],

@@ -142,7 +142,12 @@ async function bundle(options: BuildOptions): Promise<Set<string>> {
 function manifestFor(app: string, bin: Readonly<Record<string, string>>): object {
   const { name, version, description, license } = readManifest(path.join(root, app));
   return {
-    ...{ name, version, description, license, type: "module", bin },
+    name,
+    version,
+    description,
+    license,
+    type: "module",
+    bin,
     repository: { type: "git", url: "git+https://github.com/mon-broker/mon.git", directory: app },
     engines: { node: ">=22.15" },
     publishConfig: { access: "public", provenance: true },

@@ -60,7 +60,9 @@ export class BenchCluster implements AsyncDisposable {
     this.#seed ||= peerPort;
     const transport = createGrpcTransport({ baseUrl: `http://127.0.0.1:${broker.port}` });
     const member = {
-      ...{ ...broker, nodeId, admin: createClient(AdminService, transport) },
+      ...broker,
+      nodeId,
+      admin: createClient(AdminService, transport),
       packed: (): Promise<void> => {
         packed = Promise.withResolvers();
         return packed.promise;

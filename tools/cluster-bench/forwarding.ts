@@ -43,8 +43,12 @@ export async function visitHabit(habit: Habit, scope: Scope, batches: number): P
         : host % size === i;
     const mine = everyHost.filter(isMine);
     return {
-      ...{ port, serverPid: pid, ack: scope.ack, corpus: "compact" },
-      ...{ hosts: mine, reports: reportsPerBatch },
+      port,
+      serverPid: pid,
+      ack: scope.ack,
+      corpus: "compact",
+      hosts: mine,
+      reports: reportsPerBatch,
       shape: { connections: 2, streams: 2, window: 8 },
       // In step with the hosts, so that all brokers have something to do until the end.
       load: { kind: "fixed", batches: Math.ceil((batches * mine.length) / hosts) },

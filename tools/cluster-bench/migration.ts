@@ -35,14 +35,18 @@ export async function watchMigration(scope: Scope, reports: number): Promise<Mig
   const passes = Math.ceil(reports / hosts);
   await client.run({
     ...common,
-    ...{ corpus: "wide", reports: 40, shape: { connections: 2, streams: 2, window: 8 } },
+    corpus: "wide",
+    reports: 40,
+    shape: { connections: 2, streams: 2, window: 8 },
     load: { kind: "fixed", batches: Math.ceil((passes * hosts) / 40) },
     history: { startMs: Date.now() - 6 * hour, stepMs: Math.floor((4 * hour) / passes) },
   });
   await Promise.all(cluster.members.map((member) => member.packed()));
   const live: LoadJob = {
     ...common,
-    ...{ corpus: "compact", reports: 100, shape: { connections: 2, streams: 4, window: 64 } },
+    corpus: "compact",
+    reports: 100,
+    shape: { connections: 2, streams: 4, window: 64 },
     load: { kind: "open", batchesPerSecond: 50, warmMs: 0, measureMs: windowMs },
   };
   const watch = async () => {
@@ -58,7 +62,9 @@ export async function watchMigration(scope: Scope, reports: number): Promise<Mig
   await joined;
   const { bytes, seconds } = await copied;
   return {
-    ...{ samples: passes * hosts * samplesPerReport, bytes, seconds },
+    samples: passes * hosts * samplesPerReport,
+    bytes,
+    seconds,
     latency: [before.latency, meanwhile.latency],
     delay: [before.delay, meanwhile.delay],
     failed: before.failed + meanwhile.failed,

@@ -35,8 +35,13 @@ export async function watchSlowPeer(scope: Scope, pairs: number): Promise<readon
     const isOfSlow = (host: number): boolean =>
       instants.some((atMs) => ownersOf(host, atMs).includes(slow!.nodeId));
     const job = (which: readonly number[], batchesPerSecond: number): LoadJob => ({
-      ...{ port: taker!.port, serverPid: taker!.pid, ack: scope.ack, corpus: "compact" },
-      ...{ hosts: which, reports: 20, shape: { connections: 1, streams: 4, window: 256 } },
+      port: taker!.port,
+      serverPid: taker!.pid,
+      ack: scope.ack,
+      corpus: "compact",
+      hosts: which,
+      reports: 20,
+      shape: { connections: 1, streams: 4, window: 256 },
       load: { kind: "open", batchesPerSecond, warmMs: 0, measureMs: stopMs },
     });
     const [seen] = await Promise.all([

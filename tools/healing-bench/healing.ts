@@ -92,8 +92,13 @@ export async function watchHealing(
   const reporting = async (): Promise<void> => {
     while (!isDone) {
       const result = await reporters.run({
-        ...{ port: taker!.port, serverPid: taker!.pid, ack: "outcome", corpus: "compact", hosts },
-        ...{ reports: load.reports, shape: { connections: 2, streams: 4, window: 64 } },
+        port: taker!.port,
+        serverPid: taker!.pid,
+        ack: "outcome",
+        corpus: "compact",
+        hosts,
+        reports: load.reports,
+        shape: { connections: 2, streams: 4, window: 64 },
         load: { kind: "open", batchesPerSecond: load.batchesPerSecond, warmMs: 0, measureMs: load.windowMs },
       });
       taken += result.reportsTaken;
@@ -117,7 +122,10 @@ export async function watchHealing(
   await reported;
   const seconds = (endedMs - killedMs) / 1_000;
   return {
-    ...{ bytes: stored, copiedBytes, seconds, failed },
+    bytes: stored,
+    copiedBytes,
+    seconds,
+    failed,
     copySeconds: (endedMs - beganMs) / 1_000,
     reportsPerSecond: taken / seconds,
   };

@@ -30,8 +30,12 @@ const help = `npm run bench:hosts -- [${sections.join("|")}]... [--quick] [--wri
 /** How much of everything. */
 const full = { rounds: 5, hosts: 10_000, settleMs: 5_000, warmMs: 35_000, stretchMs: 60_000, minutes: 20 };
 const quick: typeof full = {
-  ...{ rounds: 1, hosts: 1_000, minutes: 3 },
-  ...{ settleMs: 500, warmMs: 1_000, stretchMs: 3_000 },
+  rounds: 1,
+  hosts: 1_000,
+  minutes: 3,
+  settleMs: 500,
+  warmMs: 1_000,
+  stretchMs: 3_000,
 };
 
 await main();

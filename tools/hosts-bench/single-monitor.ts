@@ -24,7 +24,9 @@ export function startSingleMonitor(options: LoneMonitorOptions): HostMonitor {
   const { clock, probes, hosts, port, addressOf, onWrite } = options;
   const fsm = new HostsFsm((keys) => monitor.agreedOn(keys));
   const monitor: HostMonitor = new HostMonitor({
-    ...{ clock, probes, agreed: fsm },
+    clock,
+    probes,
+    agreed: fsm,
     self: "a",
     ownerOf: () => "a",
     checksOf: ({ key }) => [

@@ -41,7 +41,10 @@ export async function countWrites(hosts: number, minutes: number): Promise<Write
   };
   const none = (): Promise<never> => Promise.reject(new Error("expected TCP checks only"));
   const monitor = startSingleMonitor({
-    ...{ clock, hosts, port: 1, probes: { connect, get: none, grpcHealth: none, run: none } },
+    clock,
+    hosts,
+    port: 1,
+    probes: { connect, get: none, grpcHealth: none, run: none },
     addressOf: (host) => `host-${host}`,
     onWrite(bytes) {
       const now = counted[minute()];

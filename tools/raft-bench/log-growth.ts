@@ -62,11 +62,17 @@ function open(): RaftNode<number> {
   const { log, snapshots, stable } = storage;
   return new RaftNode<number>(
     {
-      ...{ id: "a", clusterId: "bench", bootstrap: { voters: ["a"] } },
-      ...{ snapshotEveryEntries: 0, proposalTimeoutMs },
+      id: "a",
+      clusterId: "bench",
+      bootstrap: { voters: ["a"] },
+      snapshotEveryEntries: 0,
+      proposalTimeoutMs,
     },
     {
-      ...{ log, snapshots, stable, clock },
+      log,
+      snapshots,
+      stable,
+      clock,
       fsm: new Values(),
       transport: new MemoryNetwork(clock).transport("a"),
       random: { next: Math.random },

@@ -17,7 +17,10 @@ async function round(
 ): Promise<{ result: RoundResult; said: string }> {
   const said: string[] = [];
   const result = await runRound({
-    ...{ scenario, setting: "level-2", isPlanted, deployments },
+    scenario,
+    setting: "level-2",
+    isPlanted,
+    deployments,
     seed: Number(process.env.SEED ?? 1),
     calmMs: 500,
     log: (line) => void said.push(line),

@@ -68,7 +68,9 @@ describe.runIf(process.env.MON_TEST === "full" && process.platform === "linux")(
       onTestFinished(() => rmSync(folder, { recursive: true, force: true }));
       const args = ["run", "cluster", "--", "--nodes", "2", "--store", store, "--port", `${port}`];
       const npm = spawn("npm", args, {
-        ...{ cwd: root, env: environment, detached: true },
+        cwd: root,
+        env: environment,
+        detached: true,
         stdio: ["ignore", "pipe", "pipe"],
       });
       const exited = once(npm, "exit");

@@ -3,16 +3,14 @@ import { type DayOptions, simulateDay } from "../ring-sim/day.ts";
 import { drawDay } from "../ring-sim/picture.ts";
 
 const options: DayOptions = {
-  ...{
-    brokers: 20,
-    hosts: 2_000,
-    hours: 6,
-    changesPerHour: 4,
-    zones: 0,
-    replicationFactor: 2,
-    stepMinutes: 30,
-    seed: 3,
-  },
+  brokers: 20,
+  hosts: 2_000,
+  hours: 6,
+  changesPerHour: 4,
+  zones: 0,
+  replicationFactor: 2,
+  stepMinutes: 30,
+  seed: 3,
 };
 const day = simulateDay(options);
 

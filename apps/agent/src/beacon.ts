@@ -37,7 +37,9 @@ export class Beacon {
       ? {}
       : { interfaces: [listen.host === "localhost" ? "127.0.0.1" : listen.host] };
     this.#multicast = new MulticastSocket({
-      ...{ group: group.address, port: group.port, ...interfaces },
+      group: group.address,
+      port: group.port,
+      ...interfaces,
       onPacket() {},
       onFault: ({ message }) => onFault(message),
     });

@@ -102,7 +102,15 @@ async function run(
     log,
   );
   const agent = new Agent({
-    ...{ client, collection, log, hostId, version, brokers, durability, identityServer, scraper },
+    client,
+    collection,
+    log,
+    hostId,
+    version,
+    brokers,
+    durability,
+    identityServer,
+    scraper,
   });
   if (task === "report") {
     let port: number | undefined;
@@ -142,7 +150,10 @@ async function startBeacon(
   // Most agents send none, and need not hold what sends them.
   const { Beacon } = await import("./beacon.ts");
   const beacon = new Beacon({
-    ...{ ...said, group, listen: { host: listen!.host, port }, identity: { version, hostId } },
+    ...said,
+    group,
+    listen: { host: listen!.host, port },
+    identity: { version, hostId },
     onFault: (reason) => log.warn({ reason }, "no beacons go out at an interface"),
   });
   try {

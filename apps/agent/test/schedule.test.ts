@@ -19,14 +19,23 @@ afterEach(() => {
 function running() {
   const reported: number[] = [];
   const client = {
-    ...{ on() {}, start() {}, stop: async () => {}, register: async () => ({}), ledger: {} },
+    on() {},
+    start() {},
+    stop: async () => {},
+    register: async () => ({}),
+    ledger: {},
     report: ({ timestampMs }: ReportInput) => void reported.push(timestampMs as number),
   } as unknown as MonClient;
   const load = { name: "load", collect: () => [{ name: "system_cpu_load_average_1m", value: 1 }] } as const;
   const collection = new Collection([load], { onFailed() {}, onRecovered() {} });
   const agent = new Agent({
-    ...{ client, collection, log: pino({ level: "silent" }), hostId: "web-1" },
-    ...{ version: "1.0.0", brokers: [], durability: "stored" },
+    client,
+    collection,
+    log: pino({ level: "silent" }),
+    hostId: "web-1",
+    version: "1.0.0",
+    brokers: [],
+    durability: "stored",
   });
   const stop = new AbortController();
   return { reported, stop, done: agent.run(intervalMs, stop.signal) };

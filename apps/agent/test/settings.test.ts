@@ -30,8 +30,12 @@ test("an empty variable is not set", () => {
   for (const name of names) vi.stubEnv(`MON_AGENT_${name}`, name === "CA" ? " " : "");
   try {
     expect(settingsOf().settings).toMatchObject({
-      ...{ brokers: ["http://127.0.0.1:7400"], durability: "stored" },
-      ...{ caFile: undefined, certFile: undefined, tokenFile: undefined, listen: undefined },
+      brokers: ["http://127.0.0.1:7400"],
+      durability: "stored",
+      caFile: undefined,
+      certFile: undefined,
+      tokenFile: undefined,
+      listen: undefined,
     });
   } finally {
     vi.unstubAllEnvs();

@@ -88,8 +88,18 @@ export class Broker {
     const { telemetry, load, scaling, clockWatch, availability, readiness, metadataWriter } = this.#parts;
     const { replication, descriptions } = this.#parts;
     const running = [
-      ...[telemetry, load, scaling, hosts, clockWatch, availability, readiness, metadataWriter],
-      ...[descriptions, store, replication, cluster],
+      telemetry,
+      load,
+      scaling,
+      hosts,
+      clockWatch,
+      availability,
+      readiness,
+      metadataWriter,
+      descriptions,
+      store,
+      replication,
+      cluster,
     ];
     for (const part of running) await part?.stop();
     await store.close();

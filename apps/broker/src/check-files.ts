@@ -73,8 +73,11 @@ function assertHosts(file: string, ranges: readonly string[]): void {
   if (problemCount === 0) return;
   throw new ConfigError(
     problems.map((problem) => ({
-      ...{ path: "hosts.file", expected: problem.expected, value: problem.value },
-      ...{ origin: "file", source: sourceOf(problem) },
+      path: "hosts.file",
+      expected: problem.expected,
+      value: problem.value,
+      origin: "file",
+      source: sourceOf(problem),
     })),
     problemCount - problems.length,
   );

@@ -190,7 +190,10 @@ export function composeBroker(deps: BrokerDeps): BrokerParts {
   const availability = new BrokerAvailability({
     fileOf: (name) => fileOf(config, name),
     isReady: () => readiness.isReady,
-    ...{ cluster, now: knownNow, monotonicNow, logger },
+    cluster,
+    now: knownNow,
+    monotonicNow,
+    logger,
   });
 
   // Reports: from the intake to the store, or to the brokers whose they are.
@@ -209,16 +212,14 @@ export function composeBroker(deps: BrokerDeps): BrokerParts {
     member &&
     created.ownStore &&
     new member.Replication({
-      ...{
-        cluster,
-        store: created.ownStore,
-        watchHub,
-        stored,
-        budget: peerBudget,
-        knownNow,
-        draining,
-        logger,
-      },
+      cluster,
+      store: created.ownStore,
+      watchHub,
+      stored,
+      budget: peerBudget,
+      knownNow,
+      draining,
+      logger,
       retentionMs: () => storeNode.copyRetentionMs,
       copyBytesPerSecondMax: config.cluster.copyBytesPerSecondMax,
       epochChanged: forgetRepeats,
@@ -239,17 +240,15 @@ export function composeBroker(deps: BrokerDeps): BrokerParts {
     });
   const followRetention = (): void => intake.configure(intakeRules(inForce.config, storeNode.retention));
   const storeNode: StoreNode = new StoreNode({
-    ...{
-      config,
-      identity,
-      created,
-      migrations,
-      clock: knownClock,
-      clockProblem,
-      clockCheck,
-      draining,
-      logger,
-    },
+    config,
+    identity,
+    created,
+    migrations,
+    clock: knownClock,
+    clockProblem,
+    clockCheck,
+    draining,
+    logger,
     restoreTarget: replication && member && new member.OwnersTarget(replication),
     writeTo: (other) => intake.writeTo(other),
     take: (fragments) => intake.take(fragments),
@@ -267,8 +266,12 @@ export function composeBroker(deps: BrokerDeps): BrokerParts {
   const source = replication ?? new StoreSource(store);
   const intake: Intake = new Intake(
     {
-      ...{ store: created.store, queue: storeNode.queue, routes: replication ?? router },
-      ...{ refusal, clock, stored },
+      store: created.store,
+      queue: storeNode.queue,
+      routes: replication ?? router,
+      refusal,
+      clock,
+      stored,
       judge: clockCheck.judgeOf(undefined),
       received: (fragments) => {
         hosts.watch.received(fragments);
@@ -295,7 +298,15 @@ export function composeBroker(deps: BrokerDeps): BrokerParts {
   // Hosts.
   const liveness = new Liveness((hostId, nowMs) => hosts.watch.heartbeat(hostId, nowMs));
   const hosts = new HostNode({
-    ...{ config, version, cluster, store, source, liveness, clock: knownClock, draining, logger },
+    config,
+    version,
+    cluster,
+    store,
+    source,
+    liveness,
+    clock: knownClock,
+    draining,
+    logger,
     file: fileOf(config, "hosts.jsonl"),
     intake: () => intake,
   });
@@ -309,7 +320,9 @@ export function composeBroker(deps: BrokerDeps): BrokerParts {
 
   // Calls.
   const access = new AccessControl({
-    ...{ cluster, audit, now: () => clock.now() },
+    cluster,
+    audit,
+    now: () => clock.now(),
     adminToken: config.access.adminToken,
     isGuarded: isGuarded(config),
   });
@@ -323,17 +336,15 @@ export function composeBroker(deps: BrokerDeps): BrokerParts {
   const foreign = intake.forProtocol({ nan: "keep", infinite: "keep", utf8Names: true, exactRepeats: true });
   const monitor = new MonitorHandlers({
     scrapeProtocol: foreign,
-    ...{
-      identity,
-      intake,
-      budget,
-      metadataWriter,
-      liveness,
-      telemetry,
-      clock: knownClock,
-      draining,
-      samplesMax,
-    },
+    identity,
+    intake,
+    budget,
+    metadataWriter,
+    liveness,
+    telemetry,
+    clock: knownClock,
+    draining,
+    samplesMax,
     judgeOf: (address, bootId) => judges[senders.of(address, bootId)],
     get heartbeatIntervalMs() {
       return inForce.config.agents.heartbeatIntervalMs;
@@ -348,7 +359,14 @@ export function composeBroker(deps: BrokerDeps): BrokerParts {
   });
   const results = new ResultCache(config.query.cacheBytesMax);
   const queries = {
-    ...{ source, liveness, watch: hosts.watch, clock: knownClock, clockProblem, draining, version, results },
+    source,
+    liveness,
+    watch: hosts.watch,
+    clock: knownClock,
+    clockProblem,
+    draining,
+    version,
+    results,
     watchHub: replication?.watches ?? sharedWatches?.union ?? watchHub,
     limiter: new ConcurrencyLimiter(config.query.concurrencyMax, "queries"),
     descriptions,
@@ -356,7 +374,14 @@ export function composeBroker(deps: BrokerDeps): BrokerParts {
     timeoutMs: config.query.timeoutMs,
   };
   const admin = createAdminService({
-    ...{ identity, lifecycle, availability, stored: storeNode, intake, budget, telemetry, clock },
+    identity,
+    lifecycle,
+    availability,
+    stored: storeNode,
+    intake,
+    budget,
+    telemetry,
+    clock,
     collisions,
     alerts: () => alerts.firing(),
     clusterId: () => cluster?.state.clusterId ?? "",
@@ -366,7 +391,11 @@ export function composeBroker(deps: BrokerDeps): BrokerParts {
   const protocols = { remote_write: new ProtocolActivity(), otlp: new ProtocolActivity() };
   const keepsNames = (): boolean => inForce.config.intake.keepNames === true;
   const writesBy = ({ counters, rejected }: ProtocolActivity) => ({
-    ...{ rejected, draining, budget, samplesMax, bodyBytesMax: writeBytesMax },
+    rejected,
+    draining,
+    budget,
+    samplesMax,
+    bodyBytesMax: writeBytesMax,
     describe: descriptions.describe,
     keepsNames,
     submit: (
@@ -384,7 +413,14 @@ export function composeBroker(deps: BrokerDeps): BrokerParts {
 
   const portNames = new Map<number, string>();
   const metrics = createMetrics({
-    ...{ intake, budget, store, watchHub, telemetry, lifecycle, certificates, ports: portNames },
+    intake,
+    budget,
+    store,
+    watchHub,
+    telemetry,
+    lifecycle,
+    certificates,
+    ports: portNames,
     dataDir: config.dataDir,
     now: () => clock.now(),
   });
@@ -400,7 +436,12 @@ export function composeBroker(deps: BrokerDeps): BrokerParts {
     member?.addClusterMetrics(metrics, cluster, router, replication);
 
   const alerts = new AlertNode({
-    ...{ config, cluster, metrics, clock: knownClock, draining, logger },
+    config,
+    cluster,
+    metrics,
+    clock: knownClock,
+    draining,
+    logger,
     file: fileOf(config, "alerts.json"),
     // Every start writes this file, and this one has not done so yet.
     isRestart: existsSync(fileOf(config, "clock.json") ?? ""),
@@ -433,7 +474,10 @@ export function composeBroker(deps: BrokerDeps): BrokerParts {
     deps.setLogLevel(changed.log.level);
   };
   const configuration = new ConfigNode({
-    ...{ local: deps.local, cluster, now: knownNow, logger },
+    local: deps.local,
+    cluster,
+    now: knownNow,
+    logger,
     configure: (loaded) => configure(fitToMemory(loaded, memoryLimitBytes())),
     previewRetention: (changed) => storeNode.previewRetention(changed),
   });
@@ -483,26 +527,38 @@ export function composeBroker(deps: BrokerDeps): BrokerParts {
       if (path === "/api/v1/write") protocols.remote_write.rejected("name_refused", 1);
       if (path === "/v1/metrics") protocols.otlp.rejected("name_refused", 1);
     },
-    ...{ page, access, limits, samplesMax, lifecycle, tls, telemetry, logger },
+    page,
+    access,
+    limits,
+    samplesMax,
+    lifecycle,
+    tls,
+    telemetry,
+    logger,
   });
   ports.setHostNames(config.listen.hostNames);
   return {
-    ...{ inForce, lifecycle, readiness, availability, telemetry, store: storeNode, intake, metadataWriter },
+    inForce,
+    lifecycle,
+    readiness,
+    availability,
+    telemetry,
+    store: storeNode,
+    intake,
+    metadataWriter,
     descriptions,
     clockWatch: new ClockWatch({ check: clockCheck, file: fileOf(config, "clock.json"), logger }),
-    ...{
-      configuration,
-      hosts,
-      alerts,
-      queries,
-      ports,
-      portNames,
-      enrolment,
-      peerBudget,
-      replication,
-      sharedWatches,
-      scaling,
-    },
+    configuration,
+    hosts,
+    alerts,
+    queries,
+    ports,
+    portNames,
+    enrolment,
+    peerBudget,
+    replication,
+    sharedWatches,
+    scaling,
     load: new OwnLoad({ ackLatency: telemetry.ackLatency, connections: () => ports.connections }),
   };
 }

@@ -85,7 +85,11 @@ async function main(): Promise<void> {
     identity &&
     member &&
     new member.ClusterNode({
-      ...{ config, identity, version, logger, audit },
+      config,
+      identity,
+      version,
+      logger,
+      audit,
       scope: config.store.kind === "redis" ? "shared" : "local",
       tls: certificates.peers,
       fatal: fail,
@@ -106,7 +110,10 @@ async function main(): Promise<void> {
   const { created } = found;
   const authority = readAuthority(config);
   const broker = new Broker({
-    ...{ config, local, created, migrations },
+    config,
+    local,
+    created,
+    migrations,
     setLogLevel: (level) => setLogLevel(logger, audited, level),
     page: await Page.load(pageDirectory),
     tls: certificates.ports,

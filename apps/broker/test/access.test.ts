@@ -345,7 +345,11 @@ it("the log has a line for each action of an admin and for refusals, and no toke
   }, waiting);
   expect(audit).toContainEqual(
     expect.objectContaining({
-      ...{ audit: "refusal", who: `token:${id("reader")}`, role: "reader", address: "127.0.0.1", operation },
+      audit: "refusal",
+      who: `token:${id("reader")}`,
+      role: "reader",
+      address: "127.0.0.1",
+      operation,
       reason: `the role reader may not call ${operation}`,
     }),
   );

@@ -84,9 +84,15 @@ it.runIf(isFull)(
     const settings = {
       ruleFiles: JSON.stringify([join(temp.path, "rules.yaml")]),
       alertmanagers: JSON.stringify([alertmanager.url]),
-      ...{ "webhook.url": `${hooks.url}/webhook`, "email.server": `smtp://127.0.0.1:${mail.port}` },
-      ...{ "email.from": "mon@example.test", "email.to": "ann@example.test" },
-      ...{ starterRules: false, everyMs: "1s", groupBy: '["case"]', groupWaitMs: 0, groupIntervalMs: 0 },
+      "webhook.url": `${hooks.url}/webhook`,
+      "email.server": `smtp://127.0.0.1:${mail.port}`,
+      "email.from": "mon@example.test",
+      "email.to": "ann@example.test",
+      starterRules: false,
+      everyMs: "1s",
+      groupBy: '["case"]',
+      groupWaitMs: 0,
+      groupIntervalMs: 0,
     };
     const args = Object.entries(settings).flatMap(([key, value]) => ["--set", `alerts.${key}=${value}`]);
     await using cluster = await BrokerCluster.start(ids, args);

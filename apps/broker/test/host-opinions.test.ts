@@ -20,7 +20,13 @@ it("hosts that die at once stay suspect on every broker until they are forced do
   await using dying = await LoopbackServer.start("127.0.0.1", 0, agentOf("dying"));
   const hostIds = Array.from({ length: 48 }, (_, i) => (i < 6 ? `lasting-${i}` : `dying-${i}`));
   const ruleOf = (hosts: string, { port }: LoopbackServer) => ({
-    ...{ hosts, port, checkId: "agent", kind: "tcp", host: "127.0.0.1", intervalMs: 1_000, timeoutMs: 900 },
+    hosts,
+    port,
+    checkId: "agent",
+    kind: "tcp",
+    host: "127.0.0.1",
+    intervalMs: 1_000,
+    timeoutMs: 900,
   });
   const file = join(temp.path, "hosts.json");
   await writeFile(file, JSON.stringify(hostIds.map((hostId) => ({ hostId }))));

@@ -17,7 +17,10 @@ it("a broker that is alone knows after kill -9 what it has answered for, and bri
   const options: BrokerProcessOptions = { dataDir: temp.path, args: ["--node-id", "a"] };
   const untilMs = BigInt(Date.now() + 3_600_000);
   const db = {
-    ...{ key: "db-1", state: HostState.REGISTERED, sources: [HostSource.API], labels: { zone: "b" } },
+    key: "db-1",
+    state: HostState.REGISTERED,
+    sources: [HostSource.API],
+    labels: { zone: "b" },
     maintenance: { untilMs, by: "anonymous", reason: "disks" },
   };
   {

@@ -319,7 +319,12 @@ describe("a scan", { timeout }, () => {
     const scan = await over(begun.scan!.scanId);
     expect(scan).toMatchObject({
       state: ScanState.DONE,
-      ...{ addresses: 254n, looked: 254n, accepted: 2n, incompatible: 1n, foreign: 1n, notAgents: 1n },
+      addresses: 254n,
+      looked: 254n,
+      accepted: 2n,
+      incompatible: 1n,
+      foreign: 1n,
+      notAgents: 1n,
     });
     expect(scan.rejected.map(({ address, reason }) => `${address} ${reason}`).sort()).toEqual([
       `127.9.0.100:${port} it reports to cluster elsewhere`,

@@ -36,7 +36,10 @@ beforeAll(async () => {
     port: port!,
     directives: {
       // No port without TLS, no caller without a password, and no keys but ours.
-      ...{ port: 0, "tls-port": port!, "tls-auth-clients": "yes", save: '""' },
+      port: 0,
+      "tls-port": port!,
+      "tls-auth-clients": "yes",
+      save: '""',
       "tls-cert-file": await file("redis.pem", own.certificate),
       "tls-key-file": await file("redis-key.pem", own.key),
       "tls-ca-cert-file": caFile,

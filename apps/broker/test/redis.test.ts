@@ -30,7 +30,9 @@ function brokerOn(deployment: RedisDeployment, ...settings: string[]): Promise<B
 
 /** The outcome of a report that may be sent again. */
 const refused = {
-  ...{ reportsStored: 0, durability: Durability.UNSPECIFIED, rejections: [] },
+  reportsStored: 0,
+  durability: Durability.UNSPECIFIED,
+  rejections: [],
   refusals: [{ reportIndex: 0 }],
   retryDelayMs: expect.toSatisfy((delayMs: number) => delayMs > 0),
 };
@@ -71,7 +73,9 @@ describe.concurrent("a broker on Redis", { timeout }, () => {
       expect([series[0]?.points, summary.partial, summary.ageMs]).toEqual([[[timestampMs, 42]], false, 0]);
       // All replicas that there are had it before it was acknowledged.
       const old = await queryRange(broker.query, {
-        ...{ name: "v", startMs: BigInt(timestampMs - 1_000), endMs: BigInt(timestampMs) },
+        name: "v",
+        startMs: BigInt(timestampMs - 1_000),
+        endMs: BigInt(timestampMs),
         ageMsMax: 60_000,
       });
       expect(old.series).toEqual(series);
@@ -82,8 +86,10 @@ describe.concurrent("a broker on Redis", { timeout }, () => {
       expect(store).toMatchObject({ kind: "redis", hosts: 1n, series: 1n, copies });
       expect(store?.servers).toHaveLength(kind === "cluster" ? 3 : 1);
       expect(store?.servers[0]).toMatchObject({
-        ...{ problem: "", replicas: copies - 1 },
-        ...{ persistence: "nothing", evictionPolicy: "noeviction" },
+        problem: "",
+        replicas: copies - 1,
+        persistence: "nothing",
+        evictionPolicy: "noeviction",
       });
       expect(store?.warnings[0]).toMatch(/persists nothing: a restart empties it/);
       const metrics = await (await fetch(`${broker.httpUrl}/metrics`)).text();

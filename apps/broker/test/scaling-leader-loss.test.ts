@@ -66,7 +66,9 @@ describe.runIf(process.env.MON_TEST === "full")("a cluster whose leader is kille
     const { actions } = await scalingOf(cluster.broker("a")).listScalingDecisions({});
     expect(actions.map(({ state }) => state)).toEqual(deathsOut.flatMap(() => ["gone", "active"]));
     const { series } = await queryRange(cluster.broker("a").query, {
-      ...{ name: "load", startMs: BigInt(timestampMs), endMs: BigInt(timestampMs + 1) },
+      name: "load",
+      startMs: BigInt(timestampMs),
+      endMs: BigInt(timestampMs + 1),
     });
     expect(series.map(({ points }) => points)).toEqual([[[timestampMs, 7]]]);
   });

@@ -262,9 +262,12 @@ it("asks a webhook for brokers, and shows their progress", { timeout }, async ()
     response.end(JSON.stringify(answers[action] ?? {}));
   });
   const scaling = {
-    ...{ provider: "webhook", "webhook.url": `http://127.0.0.1:${service.port}/` },
+    provider: "webhook",
+    "webhook.url": `http://127.0.0.1:${service.port}/`,
     "webhook.secret": "a secret that only the two of them have",
-    ...{ minBrokers: 1, everyMs: "100ms", pollMs: "100ms" },
+    minBrokers: 1,
+    everyMs: "100ms",
+    pollMs: "100ms",
   };
   await using cluster = await BrokerCluster.start(["a"], scalingFlags(scaling));
   const client = scalingOf(cluster.broker("a"));

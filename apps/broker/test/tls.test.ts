@@ -166,13 +166,13 @@ describe("certificates of callers and brokers", { timeout }, () => {
     await writeFile(file("ca.pem"), authority.certificate);
     await writeFile(file("ca.key"), authority.key);
     const settings = {
-      ...{
-        "tls.certFile": file("port.pem"),
-        "tls.keyFile": file("port.key"),
-        "tls.clientCaFile": file("ca.pem"),
-      },
-      ...{ "cluster.tls.certFile": file("peer.pem"), "cluster.tls.keyFile": file("peer.key") },
-      ...{ "cluster.tls.caFile": file("ca.pem"), "cluster.tls.caKeyFile": file("ca.key") },
+      "tls.certFile": file("port.pem"),
+      "tls.keyFile": file("port.key"),
+      "tls.clientCaFile": file("ca.pem"),
+      "cluster.tls.certFile": file("peer.pem"),
+      "cluster.tls.keyFile": file("peer.key"),
+      "cluster.tls.caFile": file("ca.pem"),
+      "cluster.tls.caKeyFile": file("ca.key"),
       "store.kind": "memory",
     };
     const set = Object.entries(settings).flatMap(([path, value]) => ["--set", `${path}=${value}`]);
@@ -185,7 +185,9 @@ describe("certificates of callers and brokers", { timeout }, () => {
       return createClient(AdminService, createGrpcTransport({ baseUrl, nodeOptions }));
     };
     return {
-      ...{ process, write, adminOf },
+      process,
+      write,
+      adminOf,
       async [Symbol.asyncDispose]() {
         await process[Symbol.asyncDispose]();
         await temp[Symbol.asyncDispose]();
@@ -204,7 +206,9 @@ describe("certificates of callers and brokers", { timeout }, () => {
     });
     const { certificate: cert, key } = authority.issue("spiffe://mon/admin/ann");
     const session = connectHttp2(`https://127.0.0.1:${broker.process.peerPort}`, {
-      ...{ ca: authority.certificate, cert, key },
+      ca: authority.certificate,
+      cert,
+      key,
     });
     session.on("error", () => {});
     const pinged = new Promise<boolean>((resolve) => {

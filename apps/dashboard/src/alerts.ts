@@ -33,8 +33,11 @@ export interface Alerts {
 }
 
 const LEVELS: Readonly<Record<string, FiringAlert["level"]>> = {
-  ...{ critical: "bad", page: "bad", error: "bad" },
-  ...{ info: "waiting", notice: "waiting" },
+  critical: "bad",
+  page: "bad",
+  error: "bad",
+  info: "waiting",
+  notice: "waiting",
 };
 const WORST_FIRST: readonly HealthLevel[] = ["bad", "warning", "waiting"];
 
@@ -65,7 +68,14 @@ function firingAlert({ name, query }: AlertRule, alert: Alert): FiringAlert | nu
   if (state !== AlertState.FIRING || severity === "none") return null;
   const { summary = "", runbook_url: url = "" } = annotations;
   return {
-    ...{ name, query, severity, summary, value, labels, isSilenced: silenced, sinceMs: Number(firedAtMs) },
+    name,
+    query,
+    severity,
+    summary,
+    value,
+    labels,
+    isSilenced: silenced,
+    sinceMs: Number(firedAtMs),
     level: LEVELS[severity] ?? "warning",
     // Others than web addresses may run code.
     runbookUrl: /^https?:\/\//.test(url) ? url : "",

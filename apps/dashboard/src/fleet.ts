@@ -45,6 +45,9 @@ export function fleetFrom({ expected, maintained }: FleetAnswer): Fleet {
   });
   return {
     total: Number(expected.total + maintained.total),
-    ...{ byState, troubles, maintained: Number(maintained.total), alarm: expected.alarm },
+    byState,
+    troubles,
+    maintained: Number(maintained.total),
+    alarm: expected.alarm,
   };
 }

@@ -50,7 +50,9 @@ export function memberRows({ members, ring, raft }: ClusterAnswer): MemberRow[] 
     // A newer broker may know of more states.
     const [state, level] = STATES[member.state] ?? STATES[MemberState.UNSPECIFIED];
     return {
-      ...{ nodeId, isSelf, state },
+      nodeId,
+      isSelf,
+      state,
       level: level === "good" && member.health > PeerHealth.ALIVE ? "warning" : level,
       sinceMs: Number(member.sinceMs),
       heartbeat: isSelf ? "answers here" : heartbeatText(member),

@@ -20,7 +20,9 @@ it("hosts in maintenance are counted, and are no trouble", () => {
     ],
   });
   const maintained = create(FindHostsResponseSchema, {
-    ...{ total: 1n, byState: [{ state: DOWN, hosts: 1n }], hosts: [{ key: "db-3", state: DOWN }] },
+    total: 1n,
+    byState: [{ state: DOWN, hosts: 1n }],
+    hosts: [{ key: "db-3", state: DOWN }],
   });
   const fleet = fleetFrom({ expected, maintained });
   expect([fleet.total, fleet.maintained, fleet.byState.get(DOWN)]).toEqual([8, 1, 3]);

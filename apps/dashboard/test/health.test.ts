@@ -26,7 +26,8 @@ const inputs = (change: Partial<HealthInputs> = {}): HealthInputs => ({
   status: status(),
   silenceMs: 0,
   failing: false,
-  ...{ fleet, alerts },
+  fleet,
+  alerts,
   history: [],
   ...change,
 });
@@ -67,7 +68,8 @@ describe("the sentence on health", () => {
     const finding = { kind: "hosts_alert", severity: FindingSeverity.CRITICAL, summary };
     const troubles = [{ state: "down", count: 1, names: ["db-7"], isSilence: false }];
     const down = {
-      ...{ status: status({ findings: [finding] }), fleet: { ...fleet, troubles } },
+      status: status({ findings: [finding] }),
+      fleet: { ...fleet, troubles },
       alerts: { ...alerts, downHosts: new Set(["db-7"]) },
     };
     expect(allSaid(down)).toEqual([`bad: ${summary}: `]);
@@ -114,7 +116,9 @@ describe("the sentence on health", () => {
     const findings = [
       {
         severity: FindingSeverity.CRITICAL,
-        ...{ summary: "broker c is down", meaning: "answers lack what only it has", remedy: "start it" },
+        summary: "broker c is down",
+        meaning: "answers lack what only it has",
+        remedy: "start it",
       },
       { severity: FindingSeverity.WARNING, summary: "all data has 1 of 2 copies" },
     ];

@@ -5,8 +5,12 @@ import { INITIAL_STATE } from "../src/page-state.ts";
 
 it("what the page's state says of hosts is what the broker is asked for", () => {
   const filter = {
-    ...{ search: " web  env=prod zone=a=b", states: ["down", "degraded"], source: "file", maintained: true },
-    ...{ sort: { column: "since", descending: true } as const, after: "web-1" },
+    search: " web  env=prod zone=a=b",
+    states: ["down", "degraded"],
+    source: "file",
+    maintained: true,
+    sort: { column: "since", descending: true } as const,
+    after: "web-1",
   };
   expect(queryOf(filter)).toEqual({
     states: [HostState.DOWN, HostState.DEGRADED],
@@ -23,8 +27,14 @@ it("what the page's state says of hosts is what the broker is asked for", () => 
 
 it("without a filter all hosts are asked for, in maintenance or not", () => {
   expect(queryOf(INITIAL_STATE)).toEqual({
-    ...{ states: [], sources: [], labels: {}, text: "", pageToken: "", pageSize: 50 },
-    ...{ order: HostOrder.UNSPECIFIED, isDescending: false },
+    states: [],
+    sources: [],
+    labels: {},
+    text: "",
+    pageToken: "",
+    pageSize: 50,
+    order: HostOrder.UNSPECIFIED,
+    isDescending: false,
   });
   expect([isFiltered(INITIAL_STATE), isFiltered({ ...INITIAL_STATE, states: ["down"] })]).toEqual([
     false,

@@ -13,7 +13,9 @@ function rowAt(
   const latest = create(HostLatestSchema, { hostId: "web-1", lastSeenMs: BigInt(atMs), values });
   return hostRow({
     watched: create(WatchedHostSchema, { key: "web-1", hostId: "web-1" }),
-    ...{ latest, before, asOfMs: atMs + 100 },
+    latest,
+    before,
+    asOfMs: atMs + 100,
   });
 }
 

@@ -21,7 +21,11 @@ const answer = {
   }),
   ring: create(GetRingResponseSchema, { ring: { members: [{ nodeId: "n1", share: 0.6 }] } }),
   raft: create(GetRaftStatusResponseSchema, {
-    ...{ nodeId: "n1", role: "leader", lastIndex: 20n, committed: 18n, applied: 18n },
+    nodeId: "n1",
+    role: "leader",
+    lastIndex: 20n,
+    committed: 18n,
+    applied: 18n,
     voters: ["n1", "n2", "n3"],
     learners: ["n4"],
     followers: [

@@ -36,7 +36,9 @@ export async function replayView(
   const lengthOf = ({ startMs: from, endMs: to }: { startMs: number; endMs: number | undefined }): number =>
     (to ?? endMs) - from;
   const rows = rules.map(({ group, name, firings, lastError }) => ({
-    ...{ group, name, times: firings.length },
+    group,
+    name,
+    times: firings.length,
     totalMs: firings.reduce((sum, firing) => sum + lengthOf(firing), 0),
     firings: firings.map((firing) => ({
       labels: Object.fromEntries(firing.labels),
@@ -73,8 +75,11 @@ export async function replayView(
           if (first === undefined || last === undefined) return [printable(name), "0", "", "", "", ""];
           const { alertname: _, ...labels } = last.labels;
           return [
-            ...[printable(name), `${times}`, formatDuration(totalMs)],
-            ...[formatInstant(first.startMs), formatInstant(last.startMs)],
+            printable(name),
+            `${times}`,
+            formatDuration(totalMs),
+            formatInstant(first.startMs),
+            formatInstant(last.startMs),
             printable(
               Object.entries(labels)
                 .map(([label, value]) => `${label}=${value}`)

@@ -22,11 +22,17 @@ interface Change {
 /** Keys with their values. */
 export function keysView({ version, brokerId, confirmByMs, keys }: GetConfigResponse, nowMs: number): View {
   const rows = keys.map(({ key, value, source, isClusterKey, needsRestart }) => ({
-    ...{ key, value: value || null, source, isClusterKey, needsRestart },
+    key,
+    value: value || null,
+    source,
+    isClusterKey,
+    needsRestart,
   }));
   return {
     document: { version, brokerId, confirmByMs: instant(confirmByMs), keys: rows },
-    ...{ rows, ids: keys.map(({ key }) => key), notes: confirmNotes(version, confirmByMs, nowMs) },
+    rows,
+    ids: keys.map(({ key }) => key),
+    notes: confirmNotes(version, confirmByMs, nowMs),
     table: tableOf(
       ["KEY", "VALUE", "SOURCE"],
       keys.map(({ key, value, source }) => [key, value || "-", source]),
@@ -39,15 +45,11 @@ export function outcomeView(outcome: ConfigOutcome, nowMs: number): View {
   const { version, brokers, rollback, confirmByMs, pendingRetentions } = outcome;
   const { version: number, changes } = version!;
   const document = {
-    ...{
-      version: number || null,
-      changes: changes.map(changeDocument),
-      brokers: brokers.map(brokerDocument),
-    },
-    ...{
-      rollback: rollback === undefined ? null : versionDocument(rollback),
-      confirmByMs: instant(confirmByMs),
-    },
+    version: number || null,
+    changes: changes.map(changeDocument),
+    brokers: brokers.map(brokerDocument),
+    rollback: rollback === undefined ? null : versionDocument(rollback),
+    confirmByMs: instant(confirmByMs),
     pendingRetentions: pendingRetentions.map(retentionDocument),
   };
   const answering = brokers.filter(({ hasResponded }) => hasResponded);
@@ -60,7 +62,9 @@ export function outcomeView(outcome: ConfigOutcome, nowMs: number): View {
     return `${rollback.comment}\nversion ${rollback.version} has the old values, on ${count(rollback.version)} brokers`;
   };
   return {
-    ...{ document, rows: [document], ids: number === 0 ? [] : [`${number}`] },
+    document,
+    rows: [document],
+    ids: number === 0 ? [] : [`${number}`],
     notes: [
       ...brokerNotes(brokers),
       ...retentionNotes(outcome, nowMs),
@@ -74,12 +78,16 @@ export function outcomeView(outcome: ConfigOutcome, nowMs: number): View {
 export function historyView(versions: readonly ConfigVersion[], nowMs: number): View {
   const rows = versions.map(versionDocument);
   return {
-    ...{ document: { versions: rows }, rows, ids: versions.map(({ version }) => `${version}`) },
+    document: { versions: rows },
+    rows,
+    ids: versions.map(({ version }) => `${version}`),
     notes: versions.length === 0 ? ["no versions yet: monctl config set makes the first"] : [],
     table: tableOf(
       ["VERSION", "WHEN", "AUTHOR", "CHANGES", "COMMENT"],
       versions.map(({ version, atMs, author, changes, comment }) => [
-        ...[`${version}`, formatAge(Number(atMs), nowMs), author],
+        `${version}`,
+        formatAge(Number(atMs), nowMs),
+        author,
         changes.length === 1
           ? shortened(changeText(changes[0]!))
           : shortened(changes.map(({ key }) => key).join(", ")),
@@ -94,13 +102,20 @@ export function versionView(version: ConfigVersion): View {
   const document = versionDocument(version);
   const settings = Object.entries(version.settings).map(([key, value]) => `  ${key}: ${value}`);
   return {
-    ...{ document, rows: [document], ids: [`${version.version}`], notes: [] },
+    document,
+    rows: [document],
+    ids: [`${version.version}`],
+    notes: [],
     table: () =>
       linesOf([
         `version ${version.version}, by ${version.author}, ${formatInstant(Number(version.atMs))}`,
         ...(version.comment === "" ? [] : [version.comment]),
-        ...["", "changes:", ...version.changes.map((change) => `  ${changeText(change)}`)],
-        ...["", settings.length === 0 ? "sets no key" : "sets:", ...settings.sort()],
+        "",
+        "changes:",
+        ...version.changes.map((change) => `  ${changeText(change)}`),
+        "",
+        settings.length === 0 ? "sets no key" : "sets:",
+        ...settings.sort(),
       ]),
   };
 }
@@ -109,7 +124,9 @@ export function versionView(version: ConfigVersion): View {
 export function changesView(from: number, to: number, changes: readonly Change[]): View {
   const rows = changes.map(changeDocument);
   return {
-    ...{ document: { from, to, changes: rows }, rows, ids: changes.map(({ key }) => key) },
+    document: { from, to, changes: rows },
+    rows,
+    ids: changes.map(({ key }) => key),
     notes: changes.length === 0 ? ["nothing differs"] : [],
     table: tableOf(
       ["KEY", `VERSION ${from}`, `VERSION ${to}`],
@@ -124,12 +141,17 @@ export function disagreementsView({ brokers, disagreements }: GetConfigStatusRes
     values.map(({ brokerId, value, source }) => ({ key, brokerId, value, source, clusterValue })),
   );
   return {
-    ...{ document: { disagreements: rows }, rows, ids: disagreements.map(({ key }) => key) },
+    document: { disagreements: rows },
+    rows,
+    ids: disagreements.map(({ key }) => key),
     notes: [...absentNotes(brokers), ...(rows.length === 0 ? ["nothing differs"] : [])],
     table: tableOf(
       ["KEY", "BROKER", "ITS VALUE", "SOURCE", "IN FORCE"],
       rows.map(({ key, brokerId, value, source, clusterValue }) => [
-        ...[key, brokerId, value || "-", source],
+        key,
+        brokerId,
+        value || "-",
+        source,
         clusterValue === null ? "its value" : `${clusterValue}, the cluster's`,
       ]),
     ),
@@ -151,7 +173,8 @@ export function statusView(
   const differing = disagreements.map(({ key }) => key);
   return {
     document: { version, confirmByMs: instant(confirmByMs), brokers: rows, differingKeys: differing },
-    ...{ rows, ids: brokers.map(({ brokerId }) => brokerId) },
+    rows,
+    ids: brokers.map(({ brokerId }) => brokerId),
     notes: [
       ...confirmNotes(version, confirmByMs, nowMs),
       ...(differing.length === 0

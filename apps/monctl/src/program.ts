@@ -65,9 +65,24 @@ export function createProgram(version: string, choose: Choose, write: (text: str
     ) + exitCodesHelp,
   );
   const adders = [
-    ...[addStatus, addHosts, addMetrics, addQuery, addPush, addWatch, addAlert],
-    ...[addConfig, addCluster, addScale, addRing, addRaft, addBackup, addMigrate, addStore],
-    ...[addToken, addTls, addCompletion],
+    addStatus,
+    addHosts,
+    addMetrics,
+    addQuery,
+    addPush,
+    addWatch,
+    addAlert,
+    addConfig,
+    addCluster,
+    addScale,
+    addRing,
+    addRaft,
+    addBackup,
+    addMigrate,
+    addStore,
+    addToken,
+    addTls,
+    addCompletion,
   ];
   for (const add of adders) add(program, choose);
   return program;

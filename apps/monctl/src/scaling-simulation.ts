@@ -58,8 +58,12 @@ export function simulate({ brokers: first, phases, forMs, set }: Simulation): Sc
     const decision = scaler.decide({
       nowMs,
       loads: brokers.map((activeSinceMs, i): BrokerLoad => ({ nodeId: `${i}`, activeSinceMs, ...load })),
-      ...{ creating: 0, removing: 0, changes, pause: "none" },
-      ...{ replicationFactor: cluster.copies, voters: Math.min(first, 3) },
+      creating: 0,
+      removing: 0,
+      changes,
+      pause: "none",
+      replicationFactor: cluster.copies,
+      voters: Math.min(first, 3),
     });
     if (isNews(decision, steps.at(-1))) steps.push(decision);
     const added = decision.desired - decision.current;

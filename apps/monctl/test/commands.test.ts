@@ -106,11 +106,16 @@ describe("status", () => {
 
   it("begins with what is wrong, says what that means and what to do, and with --check exits 9", async () => {
     const down = {
-      ...{ kind: "broker_down", severity: FindingSeverity.WARNING, summary: "broker b4 is down" },
-      ...{ remedy: "start it", brokerIds: ["b4"] },
+      kind: "broker_down",
+      severity: FindingSeverity.WARNING,
+      summary: "broker b4 is down",
+      remedy: "start it",
+      brokerIds: ["b4"],
     };
     const copies = {
-      ...{ kind: "copies_missing", severity: FindingSeverity.WARNING, summary: "all data has 1 of 2 copies" },
+      kind: "copies_missing",
+      severity: FindingSeverity.WARNING,
+      summary: "all data has 1 of 2 copies",
       meaning: "it is lost if another disk fails",
     };
     await using degraded = await startBroker({
@@ -169,7 +174,9 @@ describe("status", () => {
     await using damaged = await startBroker({
       admin: {
         status: () => ({
-          ...{ brokerId: "b3", state: BrokerState.DEGRADED, problems: ["no leader", lost] },
+          brokerId: "b3",
+          state: BrokerState.DEGRADED,
+          problems: ["no leader", lost],
           store: { kind: "redis", damage: [lost] },
         }),
       },

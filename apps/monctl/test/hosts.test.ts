@@ -97,7 +97,9 @@ describe.each(deployments)("monctl hosts on %s", { timeout }, (deployment) => {
       hostsDown: 9,
       brokers: [
         {
-          ...{ broker: "mon-1", hostsDown: 9, problem: null },
+          broker: "mon-1",
+          hostsDown: 9,
+          problem: null,
           alarm: { sinceMs: 1_000, failing: 9, watched: 10, endsAtMs: null },
         },
         { broker: "mon-2", alarm: null, hostsDown: 0, problem: "mon-2 is silent" },
@@ -139,7 +141,8 @@ describe.each(deployments)("monctl hosts on %s", { timeout }, (deployment) => {
     expect(await watching.exitCode).toBe(0);
     expect(JSON.parse(text.split("\n", 1)[0]!)).toMatchObject({
       host: expect.stringMatching(/^db-\d+$/),
-      ...{ to: "healthy", reason: "its heartbeat comes" },
+      to: "healthy",
+      reason: "its heartbeat comes",
     });
   });
 

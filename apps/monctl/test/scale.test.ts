@@ -41,7 +41,10 @@ describe("scale", () => {
     ]);
     expect(stderr).toContain("b9 runs and is no member");
     expect(JSON.parse((await run("status", "--json")).stdout)).toMatchObject({
-      ...{ provider: "process", manual: null, paused: "in", orphans: ["b9"] },
+      provider: "process",
+      manual: null,
+      paused: "in",
+      orphans: ["b9"],
       decision: { desired: 4, reasons: ["AsWanted", "PolicyLimited"] },
       loads: [
         { broker: "b1", cpu: 0.9 },

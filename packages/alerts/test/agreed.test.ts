@@ -3,7 +3,11 @@ import { expect, it } from "vitest";
 import { type AlertsChange, AlertsFsm, encodeAlertsCommand, type Silence } from "../src/agreed.ts";
 
 const silence: Silence = {
-  ...{ id: "s1", startsAtMs: 0, endsAtMs: 1_000, createdBy: "ann", comment: "" },
+  id: "s1",
+  startsAtMs: 0,
+  endsAtMs: 1_000,
+  createdBy: "ann",
+  comment: "",
   matchers: [{ label: "host", type: "=", value: "a" }],
 };
 const commandOf = (change: AlertsChange, atMs = 0): { data: Uint8Array } => ({

@@ -17,8 +17,13 @@ const alertOf = (host: string, times: Partial<Alert> = {}): Alert => ({
     ["host", host],
   ]),
   annotations: new Map([["summary", `${host} is down`]]),
-  ...{ state: "firing", value: 0, activeAtMs: 0, firedAtMs: 0 },
-  ...{ keepFiringSinceMs: undefined, resolvedAtMs: undefined, notifiedAtMs: undefined },
+  state: "firing",
+  value: 0,
+  activeAtMs: 0,
+  firedAtMs: 0,
+  keepFiringSinceMs: undefined,
+  resolvedAtMs: undefined,
+  notifiedAtMs: undefined,
   ...times,
 });
 const resolved = (host: string, atMs: number): Alert =>
@@ -87,7 +92,11 @@ it("does not repeat what another broker has told all receivers", () => {
 it("keeps silenced alerts back, and tells of them when the silence ends", () => {
   const groups = new NotificationGroups({ ...groupingDefaults, groupWaitMs: 0 });
   const silence = {
-    ...{ id: "1", createdBy: "", comment: "", startsAtMs: 0, endsAtMs: hour },
+    id: "1",
+    createdBy: "",
+    comment: "",
+    startsAtMs: 0,
+    endsAtMs: hour,
     matchers: [{ label: "host", type: "=~", value: "a|b" }],
   } as const;
   const alerts = [alertOf("a"), alertOf("c")];

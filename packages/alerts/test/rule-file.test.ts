@@ -20,15 +20,25 @@ groups:
     const labels = [["team", "web"]];
     expect(groups).toEqual([
       {
-        ...{ name: "hosts", intervalMs: 30_000, queryOffsetMs: 10_000, limit: 5 },
+        name: "hosts",
+        intervalMs: 30_000,
+        queryOffsetMs: 10_000,
+        limit: 5,
         rules: [
           {
-            ...{ kind: "recording", name: "job:up:sum", query: "sum by (job) (up)" },
+            kind: "recording",
+            name: "job:up:sum",
+            query: "sum by (job) (up)",
             labels: [...labels, ["severity", "low"]],
           },
           {
-            ...{ kind: "alerting", name: "Down", query: "up == 0", forMs: 90_000, keepFiringForMs: 0 },
-            ...{ labels: [...labels, ["severity", "1"]], annotations: [["summary", "down"]] },
+            kind: "alerting",
+            name: "Down",
+            query: "up == 0",
+            forMs: 90_000,
+            keepFiringForMs: 0,
+            labels: [...labels, ["severity", "1"]],
+            annotations: [["summary", "down"]],
           },
         ],
       },

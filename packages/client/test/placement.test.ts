@@ -69,7 +69,9 @@ async function startBrokers({ shardBucketMs = hourMs } = {}): Promise<readonly T
   const addresses = brokers.map(({ port }) => `127.0.0.1:${port}`);
   for (const [i, broker] of brokers.entries()) {
     broker.behaviour.register = () => ({
-      ...{ brokerId: nodeIds[i]!, heartbeatIntervalMs: 3_600_000, brokerAddresses: addresses },
+      brokerId: nodeIds[i]!,
+      heartbeatIntervalMs: 3_600_000,
+      brokerAddresses: addresses,
       ring: told({ addresses, shardBucketMs }),
     });
   }

@@ -15,7 +15,11 @@ describe("the text of a file of hosts", () => {
   ])("has numbers, booleans and dates as they are written: %s", (_, text) => {
     const [host] = read(`\ufeff${text}`).hosts;
     expect(Object.fromEntries(host!.labels)).toEqual({
-      ...{ rack: "012", id: "72044e0", up: "yes", on: "true", day: "2026-12-24" },
+      rack: "012",
+      id: "72044e0",
+      up: "yes",
+      on: "true",
+      day: "2026-12-24",
     });
   });
 

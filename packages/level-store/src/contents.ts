@@ -136,8 +136,14 @@ export class Contents {
     this.journal = new Journal(logDeps, this.#headOf(recovered), recovered.journal);
     this.stored = new StoredHosts({ database, now, noteUnreadable: (reason) => this.noteUnreadable(reason) });
     this.#cache = new HostCache({
-      ...{ catalogue: this.catalogue, hosts: this.#hosts, journal: this.journal, batches: this.#batches },
-      ...{ stored: this.stored, now, hostIdleMs: options.hostIdleMs, hostBytesMax: options.hostBytesMax },
+      catalogue: this.catalogue,
+      hosts: this.#hosts,
+      journal: this.journal,
+      batches: this.#batches,
+      stored: this.stored,
+      now,
+      hostIdleMs: options.hostIdleMs,
+      hostBytesMax: options.hostBytesMax,
       exclusively: (task) => this.#exclusively(task),
       signal: this.#end.signal,
     });
@@ -309,8 +315,14 @@ export class Contents {
     const { database, catalogue, journal, writer } = this;
     if (journal.head.minMs < beforeMs) await this.#flushGenerations(() => true);
     const deps = {
-      ...{ database, catalogue, journal, writer, hosts: this.#hosts, cache: this.#cache },
-      ...{ batches: this.#batches, signal: this.#end.signal },
+      database,
+      catalogue,
+      journal,
+      writer,
+      hosts: this.#hosts,
+      cache: this.#cache,
+      batches: this.#batches,
+      signal: this.#end.signal,
       exclusively: <T>(task: () => Promise<T>): Promise<T> => this.#exclusively(task),
     };
     const trim = new Trim(deps, beforeMs);
@@ -363,8 +375,14 @@ export class Contents {
   async importChunks(partition: Partition, pieces: readonly Piece[]): Promise<void> {
     const { catalogue, journal } = this;
     const deps = {
-      ...{ catalogue, journal, hosts: this.#hosts, cache: this.#cache },
-      ...{ database: this.database, head: journal.head, batches: this.#batches, now: this.#deps.now },
+      catalogue,
+      journal,
+      hosts: this.#hosts,
+      cache: this.#cache,
+      database: this.database,
+      head: journal.head,
+      batches: this.#batches,
+      now: this.#deps.now,
     };
     await this.merger.import(() => importChunks(deps, partition, pieces));
   }

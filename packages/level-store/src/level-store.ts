@@ -147,7 +147,12 @@ export class LevelStore implements MetricStore {
     this.#maker = deps.maker ?? new ChunkMaker();
     const { directory, now, logger, wait = waitWithTimer } = deps;
     this.#directory = new StoreDirectory({
-      ...{ directory, now, logger, wait, maker: this.#maker, options: this.#options },
+      directory,
+      now,
+      logger,
+      wait,
+      maker: this.#maker,
+      options: this.#options,
       allowedFormat: deps.directoryFormat ?? (() => formatVersion),
       retentionMs: deps.retentionMs ?? (() => Number.POSITIVE_INFINITY),
       limits: () => this.#limits,

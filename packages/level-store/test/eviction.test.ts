@@ -65,7 +65,10 @@ async function answersOf(store: LevelStore): Promise<unknown> {
   const matchers = [{ label: "disk", type: "=~", value: "sd." } as const];
   const range = { startMs: t0 + 3 * hourMs, endMs: Number.MAX_SAFE_INTEGER };
   return {
-    ...{ hosts, series, seriesOverLimit, contents: await contentsOf(store, hostIds) },
+    hosts,
+    series,
+    seriesOverLimit,
+    contents: await contentsOf(store, hostIds),
     matching: await collect(store.series({ matchers })),
     recent: await collect(store.series({ range })),
     named: await collect(store.series({ hostIds: ["c", "a", "unknown"], matchers, range })),

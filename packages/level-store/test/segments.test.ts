@@ -318,7 +318,13 @@ it("gives no merge more targets than fit into memory, however many hosts come an
   const targetsMax = 10_000;
   const segment = (targets: number, level: number) => ({
     info: {
-      ...{ name: "", startHour: 0, hours: 24, level, bytes: targets, partitions: targets, trailerBytes: 0 },
+      name: "",
+      startHour: 0,
+      hours: 24,
+      level,
+      bytes: targets,
+      partitions: targets,
+      trailerBytes: 0,
       summary: { targets, minMs: 0, maxMs: 0 },
     },
     removedPartitions: 0,

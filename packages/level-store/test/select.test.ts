@@ -28,7 +28,8 @@ async function storeOfHosts(count: number, open = openStore) {
 
 function plain(hosts: readonly HostRuns[]) {
   return hosts.map(({ hostId, runs, missing }) => ({
-    ...{ hostId, missing },
+    hostId,
+    missing,
     runs: runs.map(({ series, timestampsMs, values }) => [series.name, [...timestampsMs], [...values]]),
   }));
 }
@@ -69,7 +70,8 @@ it("ends a selection with the signal's reason", async () => {
 /** By host and series key: the kind, instants and the bits of values. */
 function bitsOf(hosts: readonly HostRuns[]) {
   return hosts.map(({ hostId, runs, missing }) => ({
-    ...{ hostId, missing },
+    hostId,
+    missing,
     runs: Object.fromEntries(
       runs.map(({ series, timestampsMs, values }) => [
         seriesKey(series),

@@ -230,7 +230,9 @@ export class RedisStore implements MetricStore {
     const registry = new Registry(servers, keys, this.#options.copies);
     const mirror = new Mirror(
       {
-        ...{ servers, keys, seriesLists },
+        servers,
+        keys,
+        seriesLists,
         written: () => writerHosts.registered(),
         register: (hostIds) => registry.registerHosts(hostIds),
         now,

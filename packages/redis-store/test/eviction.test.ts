@@ -88,7 +88,9 @@ async function answersOf(store: RedisStore): Promise<unknown> {
   const matchers = [{ label: "disk", type: "=~", value: "sd." } as const];
   const range = { startMs: t0 + 3 * blockMs, endMs: Number.MAX_SAFE_INTEGER };
   return {
-    ...{ hosts, series, seriesOverLimit },
+    hosts,
+    series,
+    seriesOverLimit,
     all: await collect(store.series({})),
     matching: await collect(store.series({ matchers })),
     recent: await collect(store.series({ range })),

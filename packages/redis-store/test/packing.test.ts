@@ -294,7 +294,10 @@ it("reads a block once that is better left as it is, until more comes", async ()
       hostId,
       start + offset,
       Array.from({ length: 100 }, (_, i) => ({
-        ...{ name: `series_of_a_host_${i}`, labels: [], kind: Kind.gauge, flags: 0 },
+        name: `series_of_a_host_${i}`,
+        labels: [],
+        kind: Kind.gauge,
+        flags: 0,
         value: Math.sin(offset + i),
       })),
     );

@@ -45,7 +45,8 @@ function sourceFrom(seeds: readonly ServerAddress[]): TopologySource {
 
 test("a node that is cut off from the others and answers first does not hide who is primary now", async () => {
   const view = (state: View["state"], epoch: number, port: number): View => ({
-    ...{ state, epoch },
+    state,
+    epoch,
     nodes: () => `id${port} 127.0.0.1:${port}@1 master - 0 0 1 connected 0-16383\n`,
   });
   // A replica that asks for votes and gets none counts on.

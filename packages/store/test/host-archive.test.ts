@@ -110,7 +110,10 @@ it("gives with matchers the last values that match of all, and looks at no other
   const matchers = compileMatchers([{ label: "__name__", type: "=", value: "m1" }]);
   const report = (hostId: string, timestampMs: number, series: number, share: number): void => {
     const samples = Array.from({ length: series }, (_, i) => ({
-      ...{ name: `m${i % 5}`, labels: [{ name: "n", value: `${i}` }], kind: 1 as const, flags: 0 },
+      name: `m${i % 5}`,
+      labels: [{ name: "n", value: `${i}` }],
+      kind: 1 as const,
+      flags: 0,
       value: Math.floor(3 * random()),
     })).filter((_, i) => i === 0 || random() < share);
     own.observe(fragmentFromSamples(hostId, timestampMs, samples));
@@ -138,7 +141,10 @@ it.each([40, 1_500])(
     const own = new Catalogue();
     const scrape = (timestampMs: number, from: number): void => {
       const samples = Array.from({ length: count - from }, (_, i) => ({
-        ...{ name: `m${(from + i) % (count / 4)}`, kind: 1 as const, flags: 0, value: timestampMs + i },
+        name: `m${(from + i) % (count / 4)}`,
+        kind: 1 as const,
+        flags: 0,
+        value: timestampMs + i,
         labels: [
           { name: "instance", value: "h:9100" },
           { name: "n", value: `${count - from - i}` },

@@ -4,7 +4,11 @@ import { Layouts } from "../src/layout.ts";
 
 function bytesOf(series: number): Uint8Array {
   const samples = Array.from({ length: series }, (_, i) => ({
-    ...{ name: `metric_${i}`.padEnd(200, "x"), labels: [], kind: Kind.gauge, value: 1, flags: 0 },
+    name: `metric_${i}`.padEnd(200, "x"),
+    labels: [],
+    kind: Kind.gauge,
+    value: 1,
+    flags: 0,
   }));
   return fragmentFromSamples("h", 1, samples).bytes;
 }

@@ -27,8 +27,10 @@ const handle = connectNodeAdapter({
         }
         for (const [error] of (await pipeline.exec()) ?? []) if (error !== null) throw error;
         const outcome = {
-          ...{ reportsStored: reports.length, samplesStored },
-          ...{ durability: Durability.PROCESS, copies: 1 },
+          reportsStored: reports.length,
+          samplesStored,
+          durability: Durability.PROCESS,
+          copies: 1,
         };
         yield { sequence, outcome };
       }

@@ -106,7 +106,9 @@ export async function runRound(options: RoundOptions): Promise<RoundResult> {
   const logs = path.join(root, ".mon", "chaos", `${setting}-${scenario}-${seed}`);
   await mkdir(logs, { recursive: true });
   const brokers = await Brokers.start(members, {
-    ...{ args, logs, alarm },
+    args,
+    logs,
+    alarm,
     hasProxies: needsProxies,
     hasSmallDisks: needsSmallDisks,
   });
@@ -115,7 +117,14 @@ export async function runRound(options: RoundOptions): Promise<RoundResult> {
     const startMs = Date.now() - 120 * hourMs;
     const dropAt = isPlanted ? seeded.stream("plant").below(reportsMin) : undefined;
     const workload = new Workload(brokers, ledger, {
-      ...{ hosts, burst, lanes, startMs, stepMs: 60_000, random, dropAt, alarm },
+      hosts,
+      burst,
+      lanes,
+      startMs,
+      stepMs: 60_000,
+      random,
+      dropAt,
+      alarm,
     });
     const agents = new Agents(ledger, { ...agentLoad, brokers: brokers.agentUrls, alarm });
     const loadMs = performance.now();
@@ -154,7 +163,14 @@ export async function runRound(options: RoundOptions): Promise<RoundResult> {
     const result: RoundResult = {
       ...workload.counts,
       ...verdict,
-      ...{ scenario, setting, seed, alarms, unfinished, faults, writableMs, errorPart },
+      scenario,
+      setting,
+      seed,
+      alarms,
+      unfinished,
+      faults,
+      writableMs,
+      errorPart,
       unansweredMs: Math.round(agents.unansweredMs),
       waitMsMax: Math.round(agents.waitMsMax),
       acknowledged: ledger.acknowledged,

@@ -10,10 +10,18 @@ import type { BrokerProcess } from "./broker-process.ts";
 
 /** Settings of a cluster that scales at once, by connections of agents alone. */
 export const scalesAtOnce = {
-  ...{ everyMs: "250ms", pollMs: "250ms", maxBrokers: 4, targetConnections: 4 },
+  everyMs: "250ms",
+  pollMs: "250ms",
+  maxBrokers: 4,
+  targetConnections: 4,
   // A machine that is busy with other tests says nothing of these brokers.
-  ...{ ackP95Ms: "10m", targetCpuPercent: 100 },
-  ...{ warmUpMs: 0, outWindowMs: "1s", inWindowMs: "1s", inPeriodMs: 0, inAfterOutMs: 0 },
+  ackP95Ms: "10m",
+  targetCpuPercent: 100,
+  warmUpMs: 0,
+  outWindowMs: "1s",
+  inWindowMs: "1s",
+  inPeriodMs: 0,
+  inAfterOutMs: 0,
 };
 
 export const scalingFlags = (settings: Readonly<Record<string, string | number>>): string[] =>

@@ -77,7 +77,11 @@ function activeAlerts({ groups }: ListRuleGroupsResponse): Alert[] {
 function documentOf(alert: Alert): Readonly<Record<string, unknown>> {
   const { labels, annotations, state, value, silenced } = alert;
   return {
-    ...{ labels, annotations, silenced, state: enumWord(AlertState, state), value: jsonNumber(value) },
+    labels,
+    annotations,
+    silenced,
+    state: enumWord(AlertState, state),
+    value: jsonNumber(value),
     activeAtMs: jsonInteger(alert.activeAtMs),
     firedAtMs: alert.firedAtMs === 0n ? null : jsonInteger(alert.firedAtMs),
   };

@@ -71,13 +71,14 @@ function doneView(name: string, done: string): View {
 function rulesView(answer: ListRuleGroupsResponse, nowMs: number): View {
   const all = answer.groups.flatMap((group) => group.rules.map((rule) => ({ group, rule })));
   const rows = all.map(({ group, rule }) => ({
-    ...{ file: group.file, group: group.name, brokerId: group.brokerId, name: rule.name },
-    ...{
-      kind: enumWord(RuleKind, rule.kind),
-      query: rule.query,
-      health: rule.health,
-      lastError: rule.lastError || null,
-    },
+    file: group.file,
+    group: group.name,
+    brokerId: group.brokerId,
+    name: rule.name,
+    kind: enumWord(RuleKind, rule.kind),
+    query: rule.query,
+    health: rule.health,
+    lastError: rule.lastError || null,
     evaluatedAtMs: jsonInteger(rule.evaluatedAtMs),
   }));
   return {

@@ -87,13 +87,12 @@ function userName(): string {
 
 function silencesView(silences: readonly Silence[], problems: readonly string[]): View {
   const rows = silences.map(({ id, matchers, startsAtMs, endsAtMs, createdBy, comment }) => ({
-    ...{
-      id,
-      createdBy,
-      comment,
-      matchers: matchers.map(({ label, type, value }) => `${label}${type}${value}`),
-    },
-    ...{ startsAtMs: jsonInteger(startsAtMs), endsAtMs: jsonInteger(endsAtMs) },
+    id,
+    createdBy,
+    comment,
+    matchers: matchers.map(({ label, type, value }) => `${label}${type}${value}`),
+    startsAtMs: jsonInteger(startsAtMs),
+    endsAtMs: jsonInteger(endsAtMs),
   }));
   return {
     document: { silences: rows, ...(problems.length > 0 && { problems }) },

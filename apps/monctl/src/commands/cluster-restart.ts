@@ -75,11 +75,9 @@ function planView({ all, waiting, obstacle }: RestartPlan): View {
       ? "restart them one at a time, in this order"
       : `wait before you restart one: ${obstacle}`;
   return {
-    ...{
-      document: { brokers: rows, obstacle: obstacle ?? null },
-      rows,
-      ids: rows.map(({ brokerId }) => brokerId),
-    },
+    document: { brokers: rows, obstacle: obstacle ?? null },
+    rows,
+    ids: rows.map(({ brokerId }) => brokerId),
     notes: [...absentNotes(all), rows.length === 0 ? "no broker needs a restart" : advice],
     table: tableOf(
       ["BROKER", "KEYS"],

@@ -126,7 +126,11 @@ function numberOf(text: string, field: string, min: number, max: number): number
 
 function simulationView(steps: readonly ScalingDecision[]): View {
   const rows = steps.map(({ atMs: afterMs, current, wanted, desired, reasons }) => ({
-    ...{ afterMs, current, wanted, desired, reasons },
+    afterMs,
+    current,
+    wanted,
+    desired,
+    reasons,
   }));
   return {
     document: { decisions: rows },

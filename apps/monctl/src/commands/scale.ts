@@ -155,10 +155,16 @@ function statusView(response: GetScalingResponse, nowMs: number): View {
   }));
   const actions = response.actions.map(actionDocument);
   const document = {
-    ...{ provider: provider || null, minBrokers, maxBrokers, manual: manual || null },
+    provider: provider || null,
+    minBrokers,
+    maxBrokers,
+    manual: manual || null,
     paused: Object.entries(pauses).find(([, value]) => value === pause)?.[0] ?? null,
     decision: decision === undefined ? null : decisionDocument(decision),
-    ...{ loads, actions, orphans, problem: problem || null },
+    loads,
+    actions,
+    orphans,
+    problem: problem || null,
   };
   const heads = [
     `${loads.length} brokers; ${wayOf(response)}`,
@@ -297,18 +303,30 @@ function decisionDocument(decision: ScalingDecision) {
   const { atMs, current, desired, wanted, replicationFactor, voters, proposals, reasons } = decision;
   return {
     atMs: jsonInteger(atMs),
-    ...{ current, wanted, desired, reasons, replicationFactor, voters },
+    current,
+    wanted,
+    desired,
+    reasons,
+    replicationFactor,
+    voters,
     signals: proposals.map(({ signal, value, target, missing, brokers }) => ({
-      ...{ signal, value: value ?? null, target, missing, brokers: brokers ?? null },
+      signal,
+      value: value ?? null,
+      target,
+      missing,
+      brokers: brokers ?? null,
     })),
   };
 }
 
 function actionDocument({ nodeId, isRemoval, state, sinceMs, begunMs, attempts, failure }: ScalingAction) {
   return {
-    ...{ broker: nodeId, isRemoval, state },
+    broker: nodeId,
+    isRemoval,
+    state,
     begunMs: jsonInteger(begunMs),
     sinceMs: jsonInteger(sinceMs),
-    ...{ attempts, failure: failure || null },
+    attempts,
+    failure: failure || null,
   };
 }

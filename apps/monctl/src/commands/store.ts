@@ -81,7 +81,8 @@ function cleanView(result: CleanStoreResponse, isDry: boolean): View {
     hostsFound: jsonInteger(result.hostsFound),
     elapsedMs: jsonInteger(result.elapsedMs),
     servers: result.servers.map(({ name, bytes, fragmentation }) => ({
-      ...{ name, fragmentation },
+      name,
+      fragmentation,
       bytes: jsonInteger(bytes),
     })),
   };

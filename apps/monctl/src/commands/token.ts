@@ -95,7 +95,10 @@ function addRevoke(token: Command, choose: Choose): void {
           await admin.revokeToken({ id }, call);
           const document = { id, revoked: true };
           return {
-            ...{ document, rows: [document], ids: [printable(id)], notes: [] },
+            document,
+            rows: [document],
+            ids: [printable(id)],
+            notes: [],
             table: () => `${printable(id)}: revoked\n`,
           };
         }),
@@ -177,11 +180,20 @@ function listView({ tokens, joinTokens }: ListTokensResponse, nowMs: number): Vi
         ["ID", "ROLE", "FOR", "MADE", "ENDS", "NOTE"].map((title) => ({ title })),
         [
           ...callers.map(({ id, role, hosts, createdAtMs, expiresAtMs, note }) => [
-            ...[printable(id), role, printable(hosts), formatAge(Number(createdAtMs), nowMs)],
-            ...[end(expiresAtMs), printable(note)],
+            printable(id),
+            role,
+            printable(hosts),
+            formatAge(Number(createdAtMs), nowMs),
+            end(expiresAtMs),
+            printable(note),
           ]),
           ...brokers.map(({ id, broker, expiresAtMs }) => [
-            ...[printable(id), "join", printable(broker), "-", end(expiresAtMs), ""],
+            printable(id),
+            "join",
+            printable(broker),
+            "-",
+            end(expiresAtMs),
+            "",
           ]),
         ],
         { headers, styleHeader: (line) => style("dim", line) },

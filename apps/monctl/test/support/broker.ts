@@ -133,22 +133,35 @@ async function* recorded<T extends object>(messages: AsyncIterable<T>, record: (
 
 const decision = {
   atMs: BigInt(dataStartMs),
-  ...{ current: 3, desired: 4, wanted: 5, reasons: ["AsWanted", "PolicyLimited"] },
-  ...{ replicationFactor: 2, voters: 3 },
+  current: 3,
+  desired: 4,
+  wanted: 5,
+  reasons: ["AsWanted", "PolicyLimited"],
+  replicationFactor: 2,
+  voters: 3,
   proposals: [
     { signal: "cpu", value: 0.9, target: 0.7, missing: 1, brokers: 5 },
     { signal: "ackP95Ms", target: 200, missing: 3 },
   ],
 };
 const coming = {
-  ...{ key: "k", nodeId: "b4", state: "booting", attempts: 1 },
-  ...{ begunMs: BigInt(dataStartMs), sinceMs: BigInt(dataStartMs + 30_000) },
+  key: "k",
+  nodeId: "b4",
+  state: "booting",
+  attempts: 1,
+  begunMs: BigInt(dataStartMs),
+  sinceMs: BigInt(dataStartMs + 30_000),
 };
 
 const scaling: Partial<ServiceImpl<typeof ScalingService>> = {
   getScaling: () => ({
-    ...{ provider: "process", minBrokers: 3, maxBrokers: 9, pause: ScalingPause.IN },
-    ...{ decision, actions: [coming], orphans: ["b9"] },
+    provider: "process",
+    minBrokers: 3,
+    maxBrokers: 9,
+    pause: ScalingPause.IN,
+    decision,
+    actions: [coming],
+    orphans: ["b9"],
     loads: [
       { nodeId: "b1", load: { cpu: 0.9, memory: 0.25, agentConnections: 12, ackP95Ms: 4.5 } },
       { nodeId: "b2" },

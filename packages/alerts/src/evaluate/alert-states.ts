@@ -74,7 +74,10 @@ export class AlertStates {
       (isOn ? before.firedAtMs : undefined) ?? (atMs - activeAtMs >= this.#rule.forMs ? atMs : undefined);
     return {
       ...finding,
-      ...{ activeAtMs, firedAtMs, keepFiringSinceMs: undefined, resolvedAtMs: undefined },
+      activeAtMs,
+      firedAtMs,
+      keepFiringSinceMs: undefined,
+      resolvedAtMs: undefined,
       notifiedAtMs: isOn ? before.notifiedAtMs : undefined,
       state: firedAtMs !== undefined ? "firing" : "pending",
     };

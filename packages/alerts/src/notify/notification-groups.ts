@@ -188,9 +188,15 @@ export class NotificationGroups {
     let group = this.#groups.get(groupLabels.key);
     if (group === undefined) {
       group = {
-        ...{ labels: groupLabels, alerts: new Map(), told: new Set(), known: new Set() },
-        ...{ begunAtMs: nowMs, toldAtMs: undefined, takenAtMs: undefined },
-        ...{ retryAtMs: undefined, retryMs: retryMsMin },
+        labels: groupLabels,
+        alerts: new Map(),
+        told: new Set(),
+        known: new Set(),
+        begunAtMs: nowMs,
+        toldAtMs: undefined,
+        takenAtMs: undefined,
+        retryAtMs: undefined,
+        retryMs: retryMsMin,
       };
       this.#groups.set(groupLabels.key, group);
     }

@@ -234,12 +234,23 @@ export class AlertNode {
       signal: draining,
     };
     this.#recorder = new Recorder({
-      ...{ nodeId, metrics, hostStates, isOwn, clock, logger, everyMs: this.#config.everyMs },
+      nodeId,
+      metrics,
+      hostStates,
+      isOwn,
+      clock,
+      logger,
+      everyMs: this.#config.everyMs,
       senders: this.#deps.senders,
       store: new StoredRuleStore({ ...stored, series, writer: "recorder" }),
     });
     this.#engine = new AlertEngine({
-      ...{ nodeId, config: this.#config, metrics, isOwn, clock, logger },
+      nodeId,
+      config: this.#config,
+      metrics,
+      isOwn,
+      clock,
+      logger,
       store: new StoredRuleStore({
         series: async () =>
           withMutedTargets(withHostStates(await series(), hostStates, clock.now()), mutedHosts),

@@ -48,8 +48,13 @@ function groupsData(groups: readonly RuleGroup[], parameters: URLSearchParams): 
     const durationMs = rules.reduce((sum, rule) => sum + rule.durationMs, 0);
     return [
       {
-        ...{ name, file, limit, rules: shown.map(ruleData), interval: Number(intervalMs) / 1_000 },
-        ...{ evaluationTime: durationMs / 1_000, lastEvaluation: timeText(lastMs) },
+        name,
+        file,
+        limit,
+        rules: shown.map(ruleData),
+        interval: Number(intervalMs) / 1_000,
+        evaluationTime: durationMs / 1_000,
+        lastEvaluation: timeText(lastMs),
       },
     ];
   });
@@ -58,7 +63,10 @@ function groupsData(groups: readonly RuleGroup[], parameters: URLSearchParams): 
 function ruleData(rule: AlertRule): unknown {
   const { name, query, labels, annotations, health, lastError } = rule;
   const common = {
-    ...{ name, query, labels, health },
+    name,
+    query,
+    labels,
+    health,
     ...(lastError !== "" && { lastError }),
     evaluationTime: rule.durationMs / 1_000,
     lastEvaluation: timeText(Number(rule.evaluatedAtMs)),
@@ -67,9 +75,13 @@ function ruleData(rule: AlertRule): unknown {
   const alerts = alertsData(rule);
   const isFiring = alerts.some(({ state }) => state === "firing");
   return {
-    ...{ state: isFiring ? "firing" : alerts.length > 0 ? "pending" : "inactive" },
-    ...{ ...common, annotations, alerts, type: "alerting" },
-    ...{ duration: Number(rule.forMs) / 1_000, keepFiringFor: Number(rule.keepFiringForMs) / 1_000 },
+    state: isFiring ? "firing" : alerts.length > 0 ? "pending" : "inactive",
+    ...common,
+    annotations,
+    alerts,
+    type: "alerting",
+    duration: Number(rule.forMs) / 1_000,
+    keepFiringFor: Number(rule.keepFiringForMs) / 1_000,
   };
 }
 
@@ -86,7 +98,9 @@ function alertsData({ alerts }: AlertRule): AlertData[] {
 
 function alertData({ labels, annotations, state, activeAtMs, keepFiringSinceMs, value }: Alert): AlertData {
   return {
-    ...{ labels, annotations, state: state === AlertState.FIRING ? "firing" : "pending" },
+    labels,
+    annotations,
+    state: state === AlertState.FIRING ? "firing" : "pending",
     activeAt: timeText(Number(activeAtMs)),
     ...(keepFiringSinceMs !== 0n && { keepFiringSince: timeText(Number(keepFiringSinceMs)) }),
     value: formatNumber(value),

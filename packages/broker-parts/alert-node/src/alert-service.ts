@@ -65,7 +65,9 @@ export function createAlertService({
     async createSilence({ silence }) {
       const { matchers = [], startsAtMs = 0n, endsAtMs = 0n, createdBy = "", comment = "" } = silence ?? {};
       const created = await silences.create({
-        ...{ id: randomUUID(), createdBy, comment },
+        id: randomUUID(),
+        createdBy,
+        comment,
         matchers: matchers.map(({ label, type, value }) => ({ label, type: type as Matcher["type"], value })),
         startsAtMs: Number(startsAtMs) || now(),
         endsAtMs: Number(endsAtMs),
@@ -106,7 +108,9 @@ function silenceMessage({
   comment,
 }: Silence): MessageInitShape<typeof SilenceSchema> {
   return {
-    ...{ id, createdBy, comment },
+    id,
+    createdBy,
+    comment,
     matchers: matchers.map(({ label, type, value }) => ({ label, type, value })),
     startsAtMs: BigInt(startsAtMs),
     endsAtMs: BigInt(endsAtMs),

@@ -79,8 +79,12 @@ export class AlertmanagerSilences {
 function silenceFromApi({ id, matchers, startsAt, endsAt, createdBy, comment }: ApiSilence): Silence {
   const [, author = createdBy, ownId = id] = passedOn.exec(createdBy) ?? [];
   return {
-    ...{ id: ownId, createdBy: author, comment, matchers: matchers.map(matcherFromApi) },
-    ...{ startsAtMs: Date.parse(startsAt), endsAtMs: Date.parse(endsAt) },
+    id: ownId,
+    createdBy: author,
+    comment,
+    matchers: matchers.map(matcherFromApi),
+    startsAtMs: Date.parse(startsAt),
+    endsAtMs: Date.parse(endsAt),
   };
 }
 

@@ -13,8 +13,11 @@ export interface FiringAlert {
 
 /** What the label `severity` may be, besides `warning` and words that are not known. */
 const severities: Readonly<Record<string, FiringAlert["severity"]>> = {
-  ...{ critical: "critical", page: "critical", error: "critical" },
-  ...{ info: "notice", notice: "notice" },
+  critical: "critical",
+  page: "critical",
+  error: "critical",
+  info: "notice",
+  notice: "notice",
 };
 
 /** The alerts that fire, without silenced ones, and without those that always fire and have the severity `none`. */
@@ -26,7 +29,10 @@ export function firingAlertsOf(groups: OwnAlerts["groups"]): FiringAlert[] {
         if (state !== AlertState.FIRING || silenced || severity === "none") return [];
         return [
           {
-            ...{ name, instance, summary: annotations.summary ?? "", sinceMs: Number(firedAtMs) },
+            name,
+            instance,
+            summary: annotations.summary ?? "",
+            sinceMs: Number(firedAtMs),
             severity: severities[severity] ?? "warning",
             isAboutBroker: file === "starter" && (group === "broker" || group === "cluster"),
           },

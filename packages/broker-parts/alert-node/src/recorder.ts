@@ -69,7 +69,11 @@ export class Recorder {
   #runner(key: string, isOwn: (key: string) => boolean, create: () => Evaluated): GroupRunner<Evaluated> {
     const { clock, logger } = this.#deps;
     return new GroupRunner({
-      ...{ key, create, clock, logger, intervalMs: repeatMs },
+      key,
+      create,
+      clock,
+      logger,
+      intervalMs: repeatMs,
       isOwn: () => isOwn(key),
       changed: () => {},
     });

@@ -24,7 +24,11 @@ export function ruleMessage(
   isSilenced: (labels: Labels) => boolean,
 ): MessageInitShape<typeof AlertRuleSchema> {
   const common = {
-    ...{ name: rule.name, query: rule.query, health, lastError, durationMs },
+    name: rule.name,
+    query: rule.query,
+    health,
+    lastError,
+    durationMs,
     labels: Object.fromEntries(rule.labels),
     evaluatedAtMs: BigInt(evaluatedAtMs),
   };
@@ -42,7 +46,9 @@ export function ruleMessage(
 function alertMessage(alert: Alert, silenced: boolean): MessageInitShape<typeof AlertSchema> {
   const { labels, annotations, state, value, activeAtMs, firedAtMs, keepFiringSinceMs, resolvedAtMs } = alert;
   return {
-    ...{ value, silenced, state: states[state] },
+    value,
+    silenced,
+    state: states[state],
     labels: Object.fromEntries(labels),
     annotations: Object.fromEntries(annotations),
     activeAtMs: BigInt(activeAtMs),

@@ -123,7 +123,8 @@ function plainSample({ labels, value }: RuleSample): PlainSample {
   return {
     name: labels.get("__name__"),
     labels: [...others, ...(hasInstance ? [] : [["instance", noInstance] as const])].map(([name, text]) => ({
-      ...{ name, value: text },
+      name,
+      value: text,
     })),
     ...(value === undefined ? { value: Number.NaN, nan: stale } : { value }),
   };

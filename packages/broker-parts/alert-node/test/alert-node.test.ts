@@ -55,14 +55,16 @@ it("evaluates rule files, and sends alerts until receivers accept them", async (
   const clock = new ManualClock();
   const store = new MemoryRuleStore();
   const config = {
-    ...{
-      ruleFiles: [path.join(folder, "*.yaml")],
-      starterRules: false,
-      everyMs: 1_000,
-      externalUrl: undefined,
-    },
-    ...{ log: false, alertmanagers: [`${url}/am`], groupBy: ["alertname"], groupWaitMs: 0 },
-    ...{ groupIntervalMs: 0, repeatIntervalMs: 3_600_000 },
+    ruleFiles: [path.join(folder, "*.yaml")],
+    starterRules: false,
+    everyMs: 1_000,
+    externalUrl: undefined,
+    log: false,
+    alertmanagers: [`${url}/am`],
+    groupBy: ["alertname"],
+    groupWaitMs: 0,
+    groupIntervalMs: 0,
+    repeatIntervalMs: 3_600_000,
     webhook: { url: `${url}/hook`, secret: undefined, bodyFile: undefined },
     email: { server: undefined, username: undefined, password: undefined, from: undefined, to: undefined },
   };
@@ -72,7 +74,11 @@ it("evaluates rule files, and sends alerts until receivers accept them", async (
     nodeId: "b1",
     config,
     receivers,
-    ...{ store, clock, metrics: new Registry(), logger, isOwn: () => true },
+    store,
+    clock,
+    metrics: new Registry(),
+    logger,
+    isOwn: () => true,
     agreement: new OwnAgreement(undefined, clock.now),
   });
   store.add(up, clock.nowMs, 0);

@@ -85,10 +85,14 @@ describe.runIf(hasAlertmanager)("with Alertmanagers", () => {
   it("one that was made at an Alertmanager is listed, and can be ended", async () => {
     const { silenceID: id } = await call<{ silenceID: string }>(second.url, "silences", {
       matchers: [{ name: "job", value: "theirs", isRegex: false }],
-      ...{ startsAt: new Date(), endsAt: new Date(Date.now() + hour), createdBy: "bob", comment: "there" },
+      startsAt: new Date(),
+      endsAt: new Date(Date.now() + hour),
+      createdBy: "bob",
+      comment: "there",
     });
     expect((await test.client.listSilences({})).silences.find((one) => one.id === id)).toMatchObject({
-      ...{ createdBy: "bob", matchers: silenceOf("theirs").matchers },
+      createdBy: "bob",
+      matchers: silenceOf("theirs").matchers,
     });
     expect(await test.client.endSilence({ id })).toMatchObject({ silence: { id }, problems: [] });
     expect(await isSilenced(second, { job: "theirs" })).toBe(false);
@@ -113,8 +117,12 @@ describe.runIf(hasAlertmanager)("with Alertmanagers", () => {
     agreement.propose = () => Promise.reject(new Error("no leader"));
     const silences = new Silences({ agreement, alertmanagers: () => [first.url], now: Date.now });
     const { problems } = await silences.create({
-      ...{ id: crypto.randomUUID(), createdBy: "", comment: "", startsAtMs: Date.now() },
-      ...{ matchers: [{ label: "job", type: "=", value: "minority" }], endsAtMs: Date.now() + hour },
+      id: crypto.randomUUID(),
+      createdBy: "",
+      comment: "",
+      startsAtMs: Date.now(),
+      matchers: [{ label: "job", type: "=", value: "minority" }],
+      endsAtMs: Date.now() + hour,
     });
     expect(problems).toEqual([expect.stringMatching(/^only Alertmanager has the change: .*no leader$/)]);
     expect(await isSilenced(first, { job: "minority" })).toBe(true);

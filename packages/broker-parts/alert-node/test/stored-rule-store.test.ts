@@ -12,7 +12,9 @@ it.each([
   const ids = new Set();
   const store = new StoredRuleStore({
     writer: "rules",
-    ...{ samplesMax: 1, timeoutMs: 1, signal: new AbortController().signal },
+    samplesMax: 1,
+    timeoutMs: 1,
+    signal: new AbortController().signal,
     series: () => Promise.reject(new Error("nothing is read")),
     submit: async (reports) => {
       for (const { hostId } of reports) ids.add(hostId);
@@ -28,7 +30,9 @@ it("changes to new ids within an hour when thousands of series have ended", asyn
   const idsOfLasting: string[] = [];
   const store = new StoredRuleStore({
     writer: "rules",
-    ...{ samplesMax: 1, timeoutMs: 1, signal: new AbortController().signal },
+    samplesMax: 1,
+    timeoutMs: 1,
+    signal: new AbortController().signal,
     series: () => Promise.reject(new Error("nothing is read")),
     submit: async (reports) => {
       for (const { hostId, samples } of reports)

@@ -46,7 +46,10 @@ it("a group stays where it is until its broker, which has returned, has loaded i
   const [nodeId] = ownersOf("g", new Set([owner!]));
   let nowMs = 0;
   const owners = new GroupOwners({
-    ...{ nodeId: nodeId!, state: () => state, startMs: () => 60_000, now: () => nowMs },
+    nodeId: nodeId!,
+    state: () => state,
+    startMs: () => 60_000,
+    now: () => nowMs,
     isDown: (id) => id === owner && nowMs <= 10_000,
   });
   const isOwnAt = (atMs: number): boolean => {
@@ -63,11 +66,17 @@ it("a takeover does not begin `for` again", async () => {
   let owner = "a";
   const runners = ["a", "b"].map((id) => {
     const runner = new GroupRunner({
-      ...{ key: "g", intervalMs: 1_000, clock, logger: pino({ level: "silent" }), changed: () => {} },
+      key: "g",
+      intervalMs: 1_000,
+      clock,
+      logger: pino({ level: "silent" }),
+      changed: () => {},
       isOwn: () => owner === id,
       create: () =>
         new GroupEvaluator(groups[0]!, {
-          ...{ store, settings: { externalLabels: Labels.empty, externalUrl: "" }, monotonicNow: () => 0 },
+          store,
+          settings: { externalLabels: Labels.empty, externalUrl: "" },
+          monotonicNow: () => 0,
         }),
     });
     runner.start();

@@ -142,7 +142,11 @@ export class ClusterNode {
     const routes = (router: ConnectRouter): void => this.#addRoutes(router);
     this.#server = new PeerServer({ tls, routes, gate: this.#gate, logger });
     this.#log = new AgreedLog({
-      ...{ dataDir: config.dataDir, tls, logger, parts, onGivenUp: fatal },
+      dataDir: config.dataDir,
+      tls,
+      logger,
+      parts,
+      onGivenUp: fatal,
       identity: () => identity.identity,
       addressOf: (nodeId) => this.#search?.addressOf(nodeId),
       serve: (transport) => {
@@ -475,15 +479,32 @@ export class ClusterNode {
     const { agentPort, discovery } = services;
     const { knownVersion } = this.#log;
     const facts = memberFacts({
-      ...{ config, identity: identity.identity, agentPort, peerPort, version, knownVersion },
+      config,
+      identity: identity.identity,
+      agentPort,
+      peerPort,
+      version,
+      knownVersion,
     });
     this.#search = new PeerSearch({
-      ...{ config, identity, facts, isStoreShared: scope === "shared", clients: this.#clients, signal },
+      config,
+      identity,
+      facts,
+      isStoreShared: scope === "shared",
+      clients: this.#clients,
+      signal,
       state: () => this.state,
       discovered: () => discovery?.brokersOf(identity.identity.clusterId),
     });
     this.#membership = new Membership({
-      ...{ config, identity, scope, facts, search: this.#search, log: this.#log, logger, signal },
+      config,
+      identity,
+      scope,
+      facts,
+      search: this.#search,
+      log: this.#log,
+      logger,
+      signal,
       propose: (command, options) => this.propose(command, options),
     });
     return this.#membership;
@@ -491,7 +512,9 @@ export class ClusterNode {
 
   #createHeartbeats(): Heartbeats {
     this.#heartbeats = new Heartbeats({
-      ...{ nodeId: this.nodeId, clusterId: this.clusterId, clients: this.#clients },
+      nodeId: this.nodeId,
+      clusterId: this.clusterId,
+      clients: this.#clients,
       epoch: () => this.state.ring.epoch,
       leader: () => this.raftStatus() ?? { leaderId: undefined, term: 0 },
       decidesAlone: () => this.#log.decidesAlone,
@@ -504,7 +527,9 @@ export class ClusterNode {
   #createReconciler(heartbeats: Heartbeats, { replicas }: MemberServices): MembershipReconciler {
     const { scope, logger } = this.#deps;
     this.#reconciler = new MembershipReconciler({
-      ...{ nodeId: this.nodeId, heartbeats, logger },
+      nodeId: this.nodeId,
+      heartbeats,
+      logger,
       options: () => this.#options,
       raft: () => this.#log.node,
       state: () => this.state,
@@ -520,7 +545,9 @@ export class ClusterNode {
   #addRoutes(router: ConnectRouter): void {
     const { identity } = this.#deps;
     addPeerRoutes(router, {
-      ...{ member: this, gate: this.#gate, services: this.#services },
+      member: this,
+      gate: this.#gate,
+      services: this.#services,
       identity: () => identity.identity,
       self: () => this.#search?.self,
     });

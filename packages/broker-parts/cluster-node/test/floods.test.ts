@@ -34,7 +34,9 @@ class CrowdedBroker {
 
   constructor(cluster: ClusterNode) {
     this.replication = new Replication({
-      ...{ cluster, store: this.store, watchHub: new WatchHub() },
+      cluster,
+      store: this.store,
+      watchHub: new WatchHub(),
       stored: () => {},
       budget: new ByteBudget(1),
       retentionMs: () => 86_400_000,

@@ -132,7 +132,10 @@ it("a selection of many hosts whose copies differ is two requests to each other 
   for (let host = 0; host < 300; host++) {
     for (let i = 0; i < 3; i++) {
       const samples = ["up", "down", "other"].map((name, n) => ({
-        ...{ name, labels: [{ name: "x".repeat(1_000), value: "y" }], kind: Kind.gauge, flags: 0 },
+        name,
+        labels: [{ name: "x".repeat(1_000), value: "y" }],
+        kind: Kind.gauge,
+        flags: 0,
         ...(n === i ? stale : { value: host + i + n }),
       }));
       const store = pair.stores[(host + i) % 3 === 0 ? "a" : "b"];

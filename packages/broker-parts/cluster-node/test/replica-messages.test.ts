@@ -76,7 +76,12 @@ it("last values come as they went, NaNs bit for bit", () => {
   const samples = [
     { name: "up", labels: [], kind: Kind.counter, value: 1.5, flags: 1, timestampMs: 1_700_000_000_000 },
     {
-      ...{ name: "nan", labels: [], kind: Kind.gauge, value: Number.NaN, flags: 0, timestampMs: 9 },
+      name: "nan",
+      labels: [],
+      kind: Kind.gauge,
+      value: Number.NaN,
+      flags: 0,
+      timestampMs: 9,
       nan: { high: 0x7ff0_0000, low: 2 },
     },
   ];

@@ -63,7 +63,9 @@ export class ConfigNode {
     const log = cluster?.configVersions ?? new StandaloneLog(local.file, own);
     this.#log = log;
     this.#reconciler = new VersionReconciler({
-      ...{ ...deps, nodeId, log },
+      ...deps,
+      nodeId,
+      log,
       applied: (version, changed) => this.#logVersion(version, changed),
     });
     const peers = new ConfigPeers(nodeId, cluster, {
@@ -72,7 +74,11 @@ export class ConfigNode {
     });
     this.#peers = peers;
     const changes = new ConfigChanges({
-      ...{ local, log, peers, cluster, now },
+      local,
+      log,
+      peers,
+      cluster,
+      now,
       previewRetention: deps.previewRetention ?? (async () => []),
       until: (isWanted) => this.#until(() => isWanted(log.state), waitMs),
     });
@@ -187,8 +193,11 @@ export class ConfigNode {
     const { problems, restartKeys } = this.facts;
     return {
       status: {
-        ...{ brokerId: local.started.config.nodeId, hasResponded: true, version: local.version?.number ?? 0 },
-        ...{ problems: [...problems], restartKeys: [...restartKeys] },
+        brokerId: local.started.config.nodeId,
+        hasResponded: true,
+        version: local.version?.number ?? 0,
+        problems: [...problems],
+        restartKeys: [...restartKeys],
       },
       values: local.ownValues,
     };

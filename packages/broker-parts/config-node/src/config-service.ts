@@ -49,7 +49,9 @@ export function createConfigService({
   const confirmByMs = (): bigint => BigInt(log.state.confirmByMs ?? 0);
   return {
     getConfig: () => ({
-      ...{ brokerId: nodeId, version: newestOf(log.state).number, confirmByMs: confirmByMs() },
+      brokerId: nodeId,
+      version: newestOf(log.state).number,
+      confirmByMs: confirmByMs(),
       keys: keyMessages(local.loaded, cluster && ringSettingsOf(cluster.state)),
     }),
     changeConfig: async ({ set, unset, options }, context) => ({
@@ -69,7 +71,8 @@ export function createConfigService({
       const reports = await peers.reports(0);
       const { number, settings } = newestOf(log.state);
       return {
-        ...{ version: number, confirmByMs: confirmByMs() },
+        version: number,
+        confirmByMs: confirmByMs(),
         brokers: reports.map(({ status }) => status),
         disagreements: disagreementsOf(reports, settings),
       };
@@ -104,13 +107,12 @@ function keyMessages(loaded: Loaded, ring: Settings | undefined): MessageInitSha
         }));
     }
     return {
-      ...{
-        ...about,
-        key: path,
-        value: shownValueOf(loaded, path),
-        source: loaded.settings.get(path)!.source,
-      },
-      ...{ isClusterKey: homeOf(path) === "cluster", needsRestart: options.restart },
+      ...about,
+      key: path,
+      value: shownValueOf(loaded, path),
+      source: loaded.settings.get(path)!.source,
+      isClusterKey: homeOf(path) === "cluster",
+      needsRestart: options.restart,
     };
   });
 }
@@ -118,7 +120,11 @@ function keyMessages(loaded: Loaded, ring: Settings | undefined): MessageInitSha
 function versionMessage(version: ConfigVersion): MessageInitShape<typeof ConfigVersionSchema> {
   const { number, atMs, author, comment, settings, changes } = version;
   return {
-    ...{ version: number, atMs: BigInt(atMs), author, comment, settings },
+    version: number,
+    atMs: BigInt(atMs),
+    author,
+    comment,
+    settings,
     changes: changes.map((change) => ({
       ...change,
       isUnset: homeOf(change.key) === "cluster" && settings[change.key] === undefined,
@@ -134,7 +140,9 @@ function outcomeMessage({
   pendingRetentions = [],
 }: ChangeOutcome): MessageInitShape<typeof ConfigOutcomeSchema> {
   return {
-    ...{ version: versionMessage(version), brokers: [...brokers], confirmByMs: BigInt(confirmByMs) },
+    version: versionMessage(version),
+    brokers: [...brokers],
+    confirmByMs: BigInt(confirmByMs),
     pendingRetentions: [...pendingRetentions],
     ...(rollback !== undefined && { rollback: versionMessage(rollback) }),
   };

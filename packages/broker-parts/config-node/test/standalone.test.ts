@@ -17,21 +17,29 @@ async function start(directory: string, text?: string) {
   const broken = new Set<string>();
   const local = new LocalConfig({
     read: () => ({
-      ...{ set: [`dataDir=${join(directory, "data")}`], defaults: { nodeId: "one" } },
+      set: [`dataDir=${join(directory, "data")}`],
+      defaults: { nodeId: "one" },
       file: { path, text: readFileSync(path, "utf8") },
     }),
     load: (input) => loadConfig(brokerSchema, input),
     checkFiles({ config }) {
       const missing = config.hosts.checks.flatMap((check) => (check.kind === "script" ? check.path : []));
       const problems = [...broken, ...missing].map((value) => ({
-        ...{ path: "a.file", value, expected: "a file", origin: "file" as const, source: "here" },
+        path: "a.file",
+        value,
+        expected: "a file",
+        origin: "file" as const,
+        source: "here",
       }));
       if (problems.length > 0) throw new ConfigError(problems);
     },
   });
   const broker = { config: local.started.config, nowMs: 1_000_000 };
   const node = new ConfigNode({
-    ...{ local, cluster: undefined, logger, now: () => broker.nowMs },
+    local,
+    cluster: undefined,
+    logger,
+    now: () => broker.nowMs,
     configure({ config }) {
       broker.config = config;
       if (config.limits.labelsMax === 13) throw new Error("bad luck");
@@ -43,7 +51,10 @@ async function start(directory: string, text?: string) {
     createRouterTransport(({ service }) => service(AdminService, node.service)),
   );
   return Object.assign(broker, {
-    ...{ node, admin, broken, [Symbol.dispose]: () => node.stop() },
+    node,
+    admin,
+    broken,
+    [Symbol.dispose]: () => node.stop(),
     set: async (set: Record<string, string>, options = {}) =>
       (await admin.changeConfig({ set, options })).outcome!,
     history: async () => (await admin.listConfigVersions({})).versions,

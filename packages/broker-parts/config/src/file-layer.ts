@@ -39,7 +39,10 @@ export function givenByFile<C>(schema: Schema<C>, file: ConfigFile, problems: Pr
         const raw =
           typeof value === "string" && !child.secretFile ? child.schemaKey.key.type.fromText(value) : value;
         given.push({
-          ...{ entry: child, raw, origin: "file" as const, sourceAt },
+          entry: child,
+          raw,
+          origin: "file" as const,
+          sourceAt,
           writtenAt: (path) => writtenAt(childNode, path),
         });
       } else {

@@ -42,7 +42,8 @@ describe("loading", () => {
     const { config } = loadYaml('listen: { grpcPort: "7500" }\ninsecure: "true"\nlog: { level: INFO }');
     expect([config.listen.grpcPort, config.insecure, config.log.level]).toEqual([7_500, true, "info"]);
     expect(load({ env: { MON_LOG_LEVEL: "Debug", MON_INSECURE: "TRUE" } }).config).toMatchObject({
-      ...{ insecure: true, log: { level: "debug" } },
+      insecure: true,
+      log: { level: "debug" },
     });
   });
 

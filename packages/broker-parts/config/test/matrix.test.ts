@@ -60,8 +60,16 @@ function outside({ type, range }: KeyDescription): BadValue[] {
 // By hand, so that the test does not lean on the parser it tests.
 function boundOf(type: string, text: string): number {
   const sizes: Record<string, number> = {
-    ...{ ms: 1, s: 1e3, m: 6e4, h: 36e5, d: 864e5 },
-    ...{ B: 1, KiB: 2 ** 10, MiB: 2 ** 20, GiB: 2 ** 30, TiB: 2 ** 40 },
+    ms: 1,
+    s: 1e3,
+    m: 6e4,
+    h: 36e5,
+    d: 864e5,
+    B: 1,
+    KiB: 2 ** 10,
+    MiB: 2 ** 20,
+    GiB: 2 ** 30,
+    TiB: 2 ** 40,
   };
   if (type === "integer" || text === "0") return Number(text);
   const [, count, unit] = /^(\d+)(\w+)$/.exec(text)!;

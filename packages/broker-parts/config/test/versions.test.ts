@@ -50,7 +50,9 @@ it("undoes a version once however many brokers ask, and never undoes the undoing
     ...["ok", "version 2 is not the newest", "version 3 cannot be undone"],
   ]);
   expect(newestOf(fsm.state)).toMatchObject({
-    ...{ number: 3, author: "broker:b", settings: { "limits.labelsMax": "8" } },
+    number: 3,
+    author: "broker:b",
+    settings: { "limits.labelsMax": "8" },
     changes: [{ key: "limits.labelsMax", before: "9", after: "2" }],
   });
 });

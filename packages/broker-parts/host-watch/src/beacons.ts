@@ -61,7 +61,9 @@ export class Beacons {
     const { secret, group, port, interfaces, logger } = deps;
     this.#reader = new BeaconReader(beaconKeyOf(secret));
     this.#socket = new MulticastSocket({
-      ...{ group, port, ...(interfaces.length > 0 && { interfaces }) },
+      group,
+      port,
+      ...(interfaces.length > 0 && { interfaces }),
       onPacket: (bytes, from) => this.#receive(bytes, from),
       onFault: ({ message: reason }) => logger.warn({ reason }, "beacons do not work on a network interface"),
     });

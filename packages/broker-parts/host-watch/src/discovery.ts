@@ -54,17 +54,17 @@ export class Discovery {
     this.#nodeId = nodeId;
     this.registrar = new HostRegistrar({ hosts, addresses, agents, clock });
     this.#own = new Scans({
-      ...{ nodeId, ...scanLimitsOf(config.hosts) },
-      ...{
-        clusterId: () => cluster?.state.clusterId ?? "",
-        dialer: createScanDialer(),
-        clock,
-        logger,
-        found,
-      },
+      nodeId,
+      ...scanLimitsOf(config.hosts),
+      clusterId: () => cluster?.state.clusterId ?? "",
+      dialer: createScanDialer(),
+      clock,
+      logger,
+      found,
     });
     this.scans = new SharedScans({
-      ...{ nodeId, own: this.#own },
+      nodeId,
+      own: this.#own,
       ownerOf: (name) => hosts.ownerOf(name) || nodeId,
       others: () => [...(cluster?.state.members.keys() ?? [])].filter((id) => id !== nodeId),
       peerOf: (id) => cluster!.scanPeerOf(id),

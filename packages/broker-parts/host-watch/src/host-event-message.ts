@@ -115,7 +115,10 @@ export function hostOfAnswer({ host, memory }: wire.AskForHostResponse): Host | 
   if (host === undefined || memory === undefined || state === undefined) return undefined;
   const { key, hostId, agentVersion, addresses, labels, sinceMs, maintenance } = host;
   return {
-    ...{ key, addresses, state, sinceMs: Number(sinceMs) },
+    key,
+    addresses,
+    state,
+    sinceMs: Number(sinceMs),
     hostId: hostId || undefined,
     agentVersion: agentVersion || undefined,
     labels: new Map(Object.entries(labels)),
@@ -153,8 +156,11 @@ function reportMessage({
 }: HeardReport): MessageInitShape<typeof wire.HostReportedSchema> {
   const { intervalMs = 0, ageMs = 0 } = known ?? {};
   return {
-    ...{ atMs: BigInt(atMs), delayMs: BigInt(delayMs), isLast },
-    ...{ intervalMs: BigInt(Math.round(intervalMs)), ageMs: BigInt(Math.round(ageMs)) },
+    atMs: BigInt(atMs),
+    delayMs: BigInt(delayMs),
+    isLast,
+    intervalMs: BigInt(Math.round(intervalMs)),
+    ageMs: BigInt(Math.round(ageMs)),
   };
 }
 
@@ -162,7 +168,9 @@ function reportOf(message: wire.HostReported, aheadMs: number): HeardReport {
   const { atMs, delayMs, intervalMs, ageMs, isLast } = message;
   const known = { intervalMs: Number(intervalMs), ageMs: Number(ageMs) };
   return {
-    ...{ atMs: Number(atMs) + aheadMs, delayMs: Number(delayMs), isLast },
+    atMs: Number(atMs) + aheadMs,
+    delayMs: Number(delayMs),
+    isLast,
     known: known.intervalMs === 0 ? undefined : known,
   };
 }
@@ -170,9 +178,13 @@ function reportOf(message: wire.HostReported, aheadMs: number): HeardReport {
 function sightingMessage(sighting: HostSighting): MessageInitShape<typeof wire.HostSightingSchema> {
   const { source, address = "", hostId = "", labels, agentVersion = "", leaseMs = 0, atMs } = sighting;
   return {
-    ...{ source: hostSources.valueOf(source), address, hostId, agentVersion },
+    source: hostSources.valueOf(source),
+    address,
+    hostId,
+    agentVersion,
     ...(labels !== undefined && { labels: { values: Object.fromEntries(labels) } }),
-    ...{ leaseMs: BigInt(leaseMs), atMs: BigInt(atMs) },
+    leaseMs: BigInt(leaseMs),
+    atMs: BigInt(atMs),
     kind: sighting.kind === undefined ? wire.HostKind.UNSPECIFIED : hostKinds.valueOf(sighting.kind),
   };
 }
@@ -210,9 +222,11 @@ function handoverMessage(handover: HostHandover): MessageInitShape<typeof wire.H
     transitions: transitions.map(transitionMessage),
     sources: [...sources].map(([source, { seenMs, leaseMs = 0 }]) => ({
       source: hostSources.valueOf(source),
-      ...{ seenMs: BigInt(seenMs), leaseMs: BigInt(leaseMs) },
+      seenMs: BigInt(seenMs),
+      leaseMs: BigInt(leaseMs),
     })),
-    ...{ lastReportMs: BigInt(lastReportMs), lastHeartbeatMs: BigInt(lastHeartbeatMs) },
+    lastReportMs: BigInt(lastReportMs),
+    lastHeartbeatMs: BigInt(lastHeartbeatMs),
   };
 }
 

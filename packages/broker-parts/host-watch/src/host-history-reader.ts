@@ -78,7 +78,9 @@ export class HostHistoryReader {
         { label: "__name__", type: "=~", value: "mon_host_state|mon_host_state_reason" },
         { label: "host", type: "=", value: key },
       ],
-      ...{ startMs, endMs: beforeMs - 1, stepMs: 0 },
+      startMs,
+      endMs: beforeMs - 1,
+      stepMs: 0,
     } as const;
     const states = new Map<number, number>();
     const reasons = new Map<number, number>();

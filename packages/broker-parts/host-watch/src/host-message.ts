@@ -76,7 +76,11 @@ export function watchedHostMessage(
   const { key, hostId = "", addresses, labels, sources, agentVersion = "", state, maintenance } = host;
   const last = host.transitions.at(-1);
   return {
-    ...{ key, hostId, agentVersion, brokerId, state: hostStates.valueOf(state) },
+    key,
+    hostId,
+    agentVersion,
+    brokerId,
+    state: hostStates.valueOf(state),
     addresses: [...addresses],
     labels: Object.fromEntries(labels),
     sources: [...sources.keys()].map((source) => hostSources.valueOf(source)),
@@ -101,7 +105,11 @@ export function transitionMessage(
 ): MessageInitShape<typeof wire.HostTransitionSchema> {
   const { seq, from, to, reason, evidence, atMs } = transition;
   return {
-    ...{ seq: BigInt(seq), to: hostStates.valueOf(to), reason, evidence, atMs: BigInt(atMs) },
+    seq: BigInt(seq),
+    to: hostStates.valueOf(to),
+    reason,
+    evidence,
+    atMs: BigInt(atMs),
     from: from === undefined ? wire.HostState.UNSPECIFIED : hostStates.valueOf(from),
   };
 }

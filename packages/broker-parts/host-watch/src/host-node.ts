@@ -73,28 +73,36 @@ export class HostNode {
       seriesMax: watchedHostsMax(),
     });
     this.watch = new HostWatch({
-      ...{
-        nodeId,
-        cluster,
-        store,
-        config: config.hosts,
-        addresses,
-        agents,
-        history: this.#history,
-        clock,
-        logger,
-      },
+      nodeId,
+      cluster,
+      store,
+      config: config.hosts,
+      addresses,
+      agents,
+      history: this.#history,
+      clock,
+      logger,
       own: new OwnHosts({ file: deps.file, logger }),
       rhythmFile: deps.file && join(dirname(deps.file), "host-rhythms.json"),
       heartbeatMs: config.agents.heartbeatIntervalMs,
       lastHeartbeatMs: (hostId) => liveness.lastHeartbeatMs(hostId),
     });
     this.discovery = new Discovery({
-      ...{ config, version, hosts: this.watch, addresses, agents, cluster, clock, logger },
+      config,
+      version,
+      hosts: this.watch,
+      addresses,
+      agents,
+      cluster,
+      clock,
+      logger,
     });
     const { registrar, scans } = this.discovery;
     this.service = createHostService({
-      ...{ hosts: this.watch, registrar, scans, draining },
+      hosts: this.watch,
+      registrar,
+      scans,
+      draining,
       history: new HostHistoryReader({
         source,
         brokers: () => [...(cluster?.state.members.keys() ?? [nodeId])],
@@ -102,7 +110,11 @@ export class HostNode {
       }),
     });
     this.routes = hostRoutes({
-      ...{ version, source, liveness, watch: this.watch, registrar },
+      version,
+      source,
+      liveness,
+      watch: this.watch,
+      registrar,
       bodyBytesMax: config.limits.httpBodyBytesMax,
     });
   }

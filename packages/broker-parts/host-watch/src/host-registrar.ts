@@ -65,7 +65,11 @@ export class HostRegistrar {
         : await this.#agentAt(address, hostId, by?.mayReportFor !== undefined, signal);
     const atMs = this.#deps.clock.now();
     const key = await this.#deps.hosts.see({
-      ...{ source: "api", address, ...agent, leaseMs, atMs },
+      source: "api",
+      address,
+      ...agent,
+      leaseMs,
+      atMs,
       ...(labels !== undefined && { labels: new Map(Object.entries(labels)) }),
     });
     if (key === undefined)

@@ -144,7 +144,9 @@ export function createHostService(deps: HostServiceDeps): ServiceImpl<typeof Hos
       const brokers = await hosts.guards.force();
       return {
         brokers: brokers.map(({ brokerId, alarm, hostsDown, problem }) => ({
-          ...{ brokerId, hostsDown: BigInt(hostsDown), problem },
+          brokerId,
+          hostsDown: BigInt(hostsDown),
+          problem,
           ...(alarm !== undefined && { alarm: alarmMessage(alarm) }),
         })),
       };

@@ -133,7 +133,9 @@ export class HostWatch {
     const now = (): number => clock.now();
     this.#peers = cluster && new HostPeers({ nodeId, hostPeerOf: (id) => cluster.hostPeerOf(id), now });
     this.#owners = new HostOwners({
-      ...{ nodeId, peers: this.#peers, now: () => monotonicNow(clock) },
+      nodeId,
+      peers: this.#peers,
+      now: () => monotonicNow(clock),
       apply: (event) => this.#apply(event),
       host: (key) => this.#monitor.host(key),
       sendEveryMs: sendPeriodMs(heartbeatMs),
@@ -175,7 +177,9 @@ export class HostWatch {
       },
     );
     this.#listener = new ReportListener({
-      ...{ now, monotonicNow: () => monotonicNow(clock), hasPeers: cluster !== undefined },
+      now,
+      monotonicNow: () => monotonicNow(clock),
+      hasPeers: cluster !== undefined,
       hostsMax: heardHostsMax(),
       seen: (hostId, kind) => this.#sight(hostId, { kind }),
       unnamed: (id) => this.#dropUnnamed(id),
@@ -184,7 +188,9 @@ export class HostWatch {
       heard: (key, report) => this.#owners.post({ key, is: "report", report }),
     });
     this.guards = new HostGuards({
-      ...{ nodeId, own: this.#monitor, logger },
+      nodeId,
+      own: this.#monitor,
+      logger,
       others: () => this.#peers?.others ?? [],
       // Without a cluster there are no other brokers.
       peerOf: (id) => cluster!.hostPeerOf(id),
@@ -193,7 +199,11 @@ export class HostWatch {
       file === undefined
         ? undefined
         : new ListedHosts({
-            ...{ file, agents, clock, logger, addresses },
+            file,
+            agents,
+            clock,
+            logger,
+            addresses,
             // A list may name very many hosts.
             seen: (sighting) => this.#owners.enqueue(this.#sightingEvent(sighting)),
             gone: (host) =>

@@ -41,7 +41,8 @@ export class ListedHosts {
     this.#deps = deps;
     const { agents, clock, logger, seen } = deps;
     this.#agents = new ListedAgents({
-      ...{ agents, logger },
+      agents,
+      logger,
       identified: ({ address, labels }, { hostId, version: agentVersion }) =>
         seen({ source: "file", address, labels, hostId, agentVersion, leaseMs, atMs: clock.now() }),
     });

@@ -11,12 +11,31 @@ export interface Inspection {
 
 /** Metrics that describe a machine, of mon-agent and the Collector, node_exporter, windows_exporter and Telegraf. */
 const machinePrefixes = [
-  ...["system_cpu_time", "system_cpu_utilization", "system_cpu_load_average", "system_uptime"],
-  ...["system_memory_usage", "system_memory_utilization", "system_memory_limit", "system_memory_linux"],
-  ...["system_filesystem_", "system_disk_io", "system_network_io"],
-  ...["node_cpu_", "node_load", "node_memory_", "node_filesystem_", "node_disk_", "node_network_"],
-  ...["node_boot_time", "node_uname_", "windows_cpu_", "windows_memory_", "windows_logical_disk_"],
-  ...["cpu_usage_idle", "mem_available", "system_load1"],
+  "system_cpu_time",
+  "system_cpu_utilization",
+  "system_cpu_load_average",
+  "system_uptime",
+  "system_memory_usage",
+  "system_memory_utilization",
+  "system_memory_limit",
+  "system_memory_linux",
+  "system_filesystem_",
+  "system_disk_io",
+  "system_network_io",
+  "node_cpu_",
+  "node_load",
+  "node_memory_",
+  "node_filesystem_",
+  "node_disk_",
+  "node_network_",
+  "node_boot_time",
+  "node_uname_",
+  "windows_cpu_",
+  "windows_memory_",
+  "windows_logical_disk_",
+  "cpu_usage_idle",
+  "mem_available",
+  "system_load1",
 ].map(ascii);
 const machinePrefixesByFirstByte = Map.groupBy(machinePrefixes, (prefix) => prefix[0]);
 /** Labels that a pod or a container gives to all its series, or to its `target_info`. */

@@ -16,7 +16,12 @@ export function scanMessage(report: ScanReport, brokerId: string): HostScan {
   const { scanId, ranges, port, startedAtMs, progress, problem } = report;
   const { verdicts } = progress;
   return create(HostScanSchema, {
-    ...{ scanId, brokerId, ranges: [...ranges], port, state: states[progress.state], problem },
+    scanId,
+    brokerId,
+    ranges: [...ranges],
+    port,
+    state: states[progress.state],
+    problem,
     startedAtMs: BigInt(startedAtMs),
     tookMs: BigInt(Math.round(progress.tookMs)),
     remainingMs: BigInt(progress.state === "scanning" ? (progress.remainingMs ?? 0) : 0),

@@ -174,7 +174,13 @@ export class Scans {
     );
     const cancelling = new AbortController();
     const entry: Entry = {
-      ...{ scanId, ranges: request.ranges, port, startedAtMs, scan, cancelling, problem: "" },
+      scanId,
+      ranges: request.ranges,
+      port,
+      startedAtMs,
+      scan,
+      cancelling,
+      problem: "",
       run: scan.run(cancelling.signal).then(
         () => this.#over(entry),
         (error: unknown) => {

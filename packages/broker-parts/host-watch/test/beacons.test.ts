@@ -9,7 +9,10 @@ it("members answer a broker that looks for a cluster, and it refuses to choose b
   let nowMs = 1_000_000;
   const start = async (id: string, clusterId: string, peerPort = 7_401): Promise<Beacons> => {
     const beacons = new Beacons({
-      ...{ secret: "what these brokers share", group: "239.255.77.79", port, interfaces: ["127.0.0.1"] },
+      secret: "what these brokers share",
+      group: "239.255.77.79",
+      port,
+      interfaces: ["127.0.0.1"],
       self: () => ({ role: "broker", id, clusterId, port: peerPort, version: "0.1.0" }),
       agents: { verify: () => Promise.reject(new Error("no agent sends beacons here")) },
       // The clock fires no timers: beacons are sent only in answer to others.

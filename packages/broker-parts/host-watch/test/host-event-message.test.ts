@@ -45,13 +45,20 @@ const handover: Arbitrary<HostHandover> = fc.record({
 });
 const sighting = fc
   .record({
-    ...{ source, address: optional(text), hostId: optional(text), labels: optional(labels) },
-    ...{ agentVersion: optional(text), leaseMs: optional(time), atMs: time },
+    source,
+    address: optional(text),
+    hostId: optional(text),
+    labels: optional(labels),
+    agentVersion: optional(text),
+    leaseMs: optional(time),
+    atMs: time,
   })
   .filter(({ address, hostId }) => address !== undefined || hostId !== undefined);
 
 const report = fc.record({
-  ...{ atMs: time, delayMs: fc.integer({ min: -9_999, max: 9_999 }), isLast: fc.boolean() },
+  atMs: time,
+  delayMs: fc.integer({ min: -9_999, max: 9_999 }),
+  isLast: fc.boolean(),
   known: optional(fc.record({ intervalMs: fc.integer({ min: 1, max: 300_000 }), ageMs: fc.nat(9_999) })),
 });
 
@@ -97,8 +104,14 @@ it("a host is the same for the broker that requests it", () => {
     .tuple(
       handover,
       fc.record({
-        ...{ key: text, hostId: optional(text), addresses: fc.array(text), labels, state, sinceMs: time },
-        ...{ agentVersion: optional(text), maintenance: optional(maintenance) },
+        key: text,
+        hostId: optional(text),
+        addresses: fc.array(text),
+        labels,
+        state,
+        sinceMs: time,
+        agentVersion: optional(text),
+        maintenance: optional(maintenance),
       }),
     )
     .map(([known, rest]) => ({ ...known, ...rest }));

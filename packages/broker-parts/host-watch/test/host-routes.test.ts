@@ -16,7 +16,10 @@ it("/api/v1/hosts answers 503 with retry-after while the store cannot be read (D
     activityOf: async () => new Map(),
   };
   const routes = hostRoutes({
-    ...{ version: "1.2.3", source: new StoreSource(store), liveness: { lastHeartbeatMs: () => 0 }, watch },
+    version: "1.2.3",
+    source: new StoreSource(store),
+    liveness: { lastHeartbeatMs: () => 0 },
+    watch,
     // Only changes use it.
     registrar: undefined as unknown as HostRoutesDeps["registrar"],
     bodyBytesMax: 1_024,

@@ -25,9 +25,18 @@ async function openHosts(): Promise<OwnHosts> {
 }
 
 const recordWith = (key: string, label = ""): HostRecord => ({
-  ...{ key, hostId: key, addresses: [], labels: new Map([["note", label]]), sources: [] },
-  ...{ agentVersion: undefined, state: "healthy", sinceMs: 1, reason: "", maintenance: undefined },
-  ...{ isBeating: false, isFlapping: false },
+  key,
+  hostId: key,
+  addresses: [],
+  labels: new Map([["note", label]]),
+  sources: [],
+  agentVersion: undefined,
+  state: "healthy",
+  sinceMs: 1,
+  reason: "",
+  maintenance: undefined,
+  isBeating: false,
+  isFlapping: false,
 });
 const put = (...records: readonly HostRecord[]) => ({ atMs: 0, put: records, forget: [] });
 

@@ -37,7 +37,10 @@ it("tells the brokers that watch hosts when each was heard, and how often it rep
   const seen: string[] = [];
   const heard: [string, HeardReport][] = [];
   const listener = new ReportListener({
-    ...{ now: () => nowMs, monotonicNow: () => nowMs, hasPeers: true, hostsMax: 100 },
+    now: () => nowMs,
+    monotonicNow: () => nowMs,
+    hasPeers: true,
+    hostsMax: 100,
     seen: (hostId) => seen.push(hostId),
     unnamed: () => {},
     sawLabels: () => {},

@@ -22,7 +22,11 @@ function scheduled(begin: () => void, intervalMs = 60_000) {
     },
   };
   const schedule = new ScanSchedule({
-    ...{ ranges: ["10.0.0.0/24"], port: 7_410, intervalMs, clock: systemClock, scans },
+    ranges: ["10.0.0.0/24"],
+    port: 7_410,
+    intervalMs,
+    clock: systemClock,
+    scans,
     // The schedule only logs errors.
     logger: { error: (fault: unknown) => failures.push(fault) } as never,
   });

@@ -86,7 +86,10 @@ describe("a report of plain values", () => {
   it("may come with the faults of values that could not be converted, and the rest is stored", async () => {
     const { intake, written } = setUp();
     const noNumber: Fault = {
-      ...{ sampleIndex: 1, name: "b", reason: "value_nan", field: "samples[1].value" },
+      sampleIndex: 1,
+      name: "b",
+      reason: "value_nan",
+      field: "samples[1].value",
       message: "expected a number, got null",
     };
     const noTime: Fault = {
@@ -96,7 +99,8 @@ describe("a report of plain values", () => {
       message: "expected a time, got soon",
     };
     const report = {
-      ...{ hostId: "web-1", timestampMs: nowMs },
+      hostId: "web-1",
+      timestampMs: nowMs,
       samples: ["a", "b", "c"].map((name) => ({ name, value: 1 })),
     };
     const { rejections } = await intake.submit([

@@ -19,9 +19,17 @@ const clock: Clock = {
   },
 };
 const record: MigrationRecord = {
-  ...{ phase: "copying", from: "a", to: "b", order: "newest", startedAtMs: clock.now() },
-  ...{ fragments: 0, bytes: 0, repaired: 0 },
-  ...{ bytesPerSecondMax: undefined, copiedWindowMs: undefined, switchedAtMs: undefined },
+  phase: "copying",
+  from: "a",
+  to: "b",
+  order: "newest",
+  startedAtMs: clock.now(),
+  fragments: 0,
+  bytes: 0,
+  repaired: 0,
+  bytesPerSecondMax: undefined,
+  copiedWindowMs: undefined,
+  switchedAtMs: undefined,
 };
 const fragmentOf = (hostId: string, timestampMs: number): Fragment =>
   fragmentFromSamples(hostId, timestampMs, [

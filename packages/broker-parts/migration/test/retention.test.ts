@@ -36,9 +36,17 @@ it("moves of each host what is kept of it, and nothing that is past that", async
       retentionMs: (hostId) => (hostId === "db-1" ? 30 : 7) * dayMs,
     },
     {
-      ...{ phase: "copying", from: "a", to: "b", order: "newest", startedAtMs: nowMs },
-      ...{ fragments: 0, bytes: 0, repaired: 0 },
-      ...{ bytesPerSecondMax: undefined, copiedWindowMs: undefined, switchedAtMs: undefined },
+      phase: "copying",
+      from: "a",
+      to: "b",
+      order: "newest",
+      startedAtMs: nowMs,
+      fragments: 0,
+      bytes: 0,
+      repaired: 0,
+      bytesPerSecondMax: undefined,
+      copiedWindowMs: undefined,
+      switchedAtMs: undefined,
     },
   );
   await migration.run();

@@ -25,7 +25,9 @@ beforeAll(async () => {
   const intake = new Intake({ store: current, clock }, { dedupBytesMax: 0 });
   const { submit } = intake.forProtocol({ nan: "keep", infinite: "keep" });
   const route = createRemoteWrite({
-    ...{ submit, budget: new ByteBudget(50_000), bodyBytesMax: 100_000 },
+    submit,
+    budget: new ByteBudget(50_000),
+    bodyBytesMax: 100_000,
     draining: new AbortController().signal,
     rejected: (reason, count) => void rejected.set(reason, count),
   });

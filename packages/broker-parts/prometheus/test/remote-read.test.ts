@@ -45,7 +45,10 @@ beforeAll(async () => {
         },
       },
     }),
-    ...{ budget, samplesMax: 100, timeoutMs: 10_000, draining: new AbortController().signal },
+    budget,
+    samplesMax: 100,
+    timeoutMs: 10_000,
+    draining: new AbortController().signal,
     limiter: { enter: () => () => {} },
     refusalOf: () => undefined,
   });
@@ -69,7 +72,8 @@ it("answers with the samples that Prometheus answers with", async () => {
   expect(snappy.uncompress(bytes)).toEqual(snappy.uncompress(prometheusAnswer("samples")));
   expect(asked.at(-1)).toMatchObject({
     matchers: [{ label: "__name__", type: "=", value: "awkward" }],
-    ...{ afterMs: query.startMs - 1, untilMs: query.endMs },
+    afterMs: query.startMs - 1,
+    untilMs: query.endMs,
   });
 });
 

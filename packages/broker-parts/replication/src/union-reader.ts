@@ -135,7 +135,10 @@ export class UnionReader {
     const { matchers = [], range, reduction, signal } = selector;
     const source = { read: (request: ReadRequest) => this.read({ ...request, matchers }) };
     const selection = new UnionSelection(this.#deps, {
-      ...{ matchers, reduction, breathe, ...(signal && { signal }) },
+      matchers,
+      reduction,
+      breathe,
+      ...(signal && { signal }),
       timeoutMs: this.#timeoutMs,
       roundsMax: this.#roundsMax,
       samplesPerRead: this.#batchSamples,

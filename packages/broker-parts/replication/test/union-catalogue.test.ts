@@ -16,7 +16,11 @@ const clock = new LoopClock(100);
 
 function report(hostId: string, timestampMs: number, values: Record<string, number>) {
   const samples = Object.entries(values).map(([name, value]) => ({
-    ...{ name, value, labels: [], kind: Kind.gauge, flags: 0 },
+    name,
+    value,
+    labels: [],
+    kind: Kind.gauge,
+    flags: 0,
   }));
   return fragmentFromSamples(hostId, timestampMs, samples);
 }

@@ -84,7 +84,10 @@ async function cluster(seed = 1, rings = ringsOf("abc", 1, 3), reportsOfHost = 1
     return all;
   };
   return {
-    ...{ members, calls, instead, book },
+    members,
+    calls,
+    instead,
+    book,
     select(batchSamples?: number): Promise<HostRuns[]> {
       const reader = new UnionReader(
         { book, peers, clock },

@@ -9,9 +9,13 @@ const nowMs = 1_700_000_000_000;
 
 function member(nodeId: string, change: Partial<MemberFacts> = {}): MemberFacts {
   return {
-    ...{ nodeId, state: "active", version: "1.2.0", agentAddress: `${nodeId}:7400` },
+    nodeId,
+    state: "active",
+    version: "1.2.0",
+    agentAddress: `${nodeId}:7400`,
     silentMs: nodeId === "a" ? undefined : 200,
-    ...{ takesReports: true, ...change },
+    takesReports: true,
+    ...change,
   };
 }
 
@@ -20,11 +24,17 @@ const suspect = { silentMs: 3_000, takesReports: false } as const;
 
 function clusterOf(change: Partial<ClusterFacts> = {}): ClusterFacts {
   return {
-    ...{ nodeId: "a", scope: "local", isLogUsable: true, leaderId: "a" },
+    nodeId: "a",
+    scope: "local",
+    isLogUsable: true,
+    leaderId: "a",
     members: ["a", "b", "c"].map((nodeId) => member(nodeId)),
     copies: { wanted: 2, least: 2, missingShare: 0 },
-    ...{ exclusion: undefined, idleSettings: [] },
-    ...{ refusedShare: 0, change: undefined, ...change },
+    exclusion: undefined,
+    idleSettings: [],
+    refusedShare: 0,
+    change: undefined,
+    ...change,
   };
 }
 
@@ -248,9 +258,12 @@ describe("findings", () => {
   });
 
   const alert: AlertFacts = {
-    ...{ name: "HostDown", summary: "db-7 is down", instance: "db-7" },
+    name: "HostDown",
+    summary: "db-7 is down",
+    instance: "db-7",
     severity: "critical",
-    ...{ sinceMs: nowMs, isAboutBroker: false },
+    sinceMs: nowMs,
+    isAboutBroker: false,
   };
   const silence = { outages: [{ sinceMs: nowMs, hosts: ["db-7"], common: "" }], unheardSinceMs: undefined };
 

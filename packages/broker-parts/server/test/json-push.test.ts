@@ -102,7 +102,8 @@ describe("a push in JSON", () => {
     };
     const stored = ({ layout: _, ...fragment }: Fragment) => ({ ...fragment, bytes: [...fragment.bytes] });
     await fc.assert(fc.asyncProperty(fc.array(report, { maxLength: 4 }), check), {
-      ...{ numRuns: 200, seed: Number(process.env.SEED ?? 20261224) },
+      numRuns: 200,
+      seed: Number(process.env.SEED ?? 20261224),
     });
   });
 

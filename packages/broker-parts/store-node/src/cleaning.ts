@@ -32,8 +32,16 @@ export interface CleaningCounters {
 /** Has a store in Redis cleaned from time to time, and says what that did. */
 export class Cleaning {
   readonly counters: CleaningCounters = {
-    ...{ runs: 0, failures: 0, keysRemoved: 0, expiriesSet: 0, blocksRemoved: 0 },
-    ...{ seriesRemoved: 0, hostsRemoved: 0, hostsFound: 0, endedAtMs: 0, tookMs: 0 },
+    runs: 0,
+    failures: 0,
+    keysRemoved: 0,
+    expiriesSet: 0,
+    blocksRemoved: 0,
+    seriesRemoved: 0,
+    hostsRemoved: 0,
+    hostsFound: 0,
+    endedAtMs: 0,
+    tookMs: 0,
   };
   readonly #deps: CleaningDeps;
   readonly #stopped = new AbortController();

@@ -247,10 +247,15 @@ export class Migrations {
     const goesOn = before?.to === to && before.from === from && before.phase !== "switched";
     const fresh: MigrationRecord = {
       phase: "copying",
-      ...{ from, to, order, bytesPerSecondMax },
+      from,
+      to,
+      order,
+      bytesPerSecondMax,
       startedAtMs: clock.now(),
       copiedWindowMs: undefined,
-      ...{ fragments: 0, bytes: 0, repaired: 0 },
+      fragments: 0,
+      bytes: 0,
+      repaired: 0,
       switchedAtMs: undefined,
     };
     const record = goesOn ? { ...before, bytesPerSecondMax } : fresh;

@@ -21,7 +21,8 @@ export function redisServersOptions(redis: RedisConfig): ServersOptions {
     ...(sentinelUsername !== undefined && { sentinelUsername }),
     ...(sentinelPassword !== undefined && { sentinelPassword }),
     ...(tls !== undefined && { tls }),
-    ...{ connectionsPerNode, commandTimeoutMs },
+    connectionsPerNode,
+    commandTimeoutMs,
   };
 }
 

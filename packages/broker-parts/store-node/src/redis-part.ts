@@ -63,7 +63,9 @@ export class RedisPart {
     this.retention = retention;
     this.grace = grace;
     const options = {
-      ...{ prefix, bucketMs, copies },
+      prefix,
+      bucketMs,
+      copies,
       // An expiry that is too early deletes data, whereas the next cleaning corrects one that is too late.
       retentionMs: (hostId: string) => (grace.isLoaded ? retention.of(hostId) : longestRetentionMs),
       hostRetentionMs: (hostId: string) => retention.ofHost(hostId),
@@ -83,7 +85,13 @@ export class RedisPart {
         const { PlainRedisStore, RedisStore } = await import("@mon/redis-store");
         const Store = redis.layout === "plain" ? PlainRedisStore : RedisStore;
         return new Store({
-          ...{ servers, now, logger, cluster, chunkVersion, owns, options },
+          servers,
+          now,
+          logger,
+          cluster,
+          chunkVersion,
+          owns,
+          options,
           queue: { ttlMs: () => this.retention.queueMs },
           onEmptied: changed,
           lastStoreId: last.storeId,

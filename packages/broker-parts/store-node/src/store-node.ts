@@ -140,8 +140,14 @@ export class StoreNode {
     this.migrationService = createMigrationService(migrations);
     this.streamingService = {
       ...createBackupService({
-        ...{ identity: deps.identity, store: this.store, target: deps.restoreTarget ?? this.store },
-        ...{ storeId: () => this.#inUse.storeId(), retention: () => this.retention, clock, logger, draining },
+        identity: deps.identity,
+        store: this.store,
+        target: deps.restoreTarget ?? this.store,
+        storeId: () => this.#inUse.storeId(),
+        retention: () => this.retention,
+        clock,
+        logger,
+        draining,
       }),
       ...createCleanService({
         redis: () => this.redis,
@@ -297,10 +303,15 @@ export class StoreNode {
     const { config, identity, clock, clockCheck, isConfigSettled, logger } = this.#deps;
     const { directory = join(config.dataDir, "backups"), ...schedule } = config.store.backup;
     return new ScheduledBackups({
-      ...{ store: this.store, storeId: () => this.#inUse.storeId(), schedule, clock, logger },
+      store: this.store,
+      storeId: () => this.#inUse.storeId(),
+      schedule,
+      clock,
+      logger,
       directory: new BackupDirectory(directory, config.nodeId),
       mayDelete: () => clockCheck.problem === undefined && isConfigSettled(),
-      ...{ brokerId: identity.brokerId, monVersion: identity.version },
+      brokerId: identity.brokerId,
+      monVersion: identity.version,
     });
   }
 

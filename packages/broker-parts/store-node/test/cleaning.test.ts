@@ -4,8 +4,14 @@ import { Cleaning } from "../src/cleaning.ts";
 
 const intervalMs = 600_000;
 const result: CleanResult = {
-  ...{ keys: 9, keysTotal: 10, keysRemoved: 1, expiriesSet: 2 },
-  ...{ blocksRemoved: 3, seriesRemoved: 4, hostsRemoved: 5, hostsFound: 6 },
+  keys: 9,
+  keysTotal: 10,
+  keysRemoved: 1,
+  expiriesSet: 2,
+  blocksRemoved: 3,
+  seriesRemoved: 4,
+  hostsRemoved: 5,
+  hostsFound: 6,
 };
 
 beforeEach(() => {

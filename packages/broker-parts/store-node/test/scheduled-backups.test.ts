@@ -55,8 +55,14 @@ class HandClock {
 async function setUp(path: string, clock: HandClock, store: MemoryStore, keep = 2) {
   const directory = new BackupDirectory(path, "b1");
   const backups = new ScheduledBackups({
-    ...{ store, directory, clock, logger, schedule: { everyMs: day, keep } },
-    ...{ brokerId: "b1", monVersion: "0.1.0", storeId: () => "s" },
+    store,
+    directory,
+    clock,
+    logger,
+    schedule: { everyMs: day, keep },
+    brokerId: "b1",
+    monVersion: "0.1.0",
+    storeId: () => "s",
   });
   const registry = new Registry();
   backups.addMetrics(registry);

@@ -84,7 +84,9 @@ export class ClusterScaler {
     const { clock, provider, members, state, propose, onFault } = deps;
     this.#runner = new ScalingRunner(
       {
-        ...{ clock, provider, members },
+        clock,
+        provider,
+        members,
         actions: () => state().actions,
         propose: (action, call) => propose({ kind: "advance", action }, call),
         onFault: (action, error) => onFault?.(error, action),
@@ -151,7 +153,12 @@ export class ClusterScaler {
     if (decisions.length === 0 && manual === undefined && settled.length < this.#options.minBrokers) return;
     const nowMs = clock.now();
     let decision = this.#autoscaler.decide({
-      ...{ nowMs, loads: settled, replicationFactor, voters, pause, manual },
+      nowMs,
+      loads: settled,
+      replicationFactor,
+      voters,
+      pause,
+      manual,
       creating: open.filter(({ kind }) => kind === "out").length,
       removing: open.filter(({ kind }) => kind === "in").length,
       changes: actions.map(({ kind, begunMs }) => ({ atMs: begunMs, brokers: kind === "out" ? 1 : -1 })),
@@ -173,7 +180,10 @@ export class ClusterScaler {
         // The id is unique among all clusters, and so is the key.
         key: `${this.#deps.nameOf(begun + i)}-${first.kind}`,
         nodeId,
-        ...{ begunMs: nowMs, sinceMs: nowMs, step: 0, attempts: 0 },
+        begunMs: nowMs,
+        sinceMs: nowMs,
+        step: 0,
+        attempts: 0,
       }),
     );
     await this.#within((call) => propose({ kind: "decide", revision, decision, actions: begins }, call));

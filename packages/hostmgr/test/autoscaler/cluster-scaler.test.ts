@@ -16,8 +16,14 @@ const signal = new AbortController().signal;
 const brokerOf = (nodeId: string, more: Partial<ScaledBroker> = {}): ScaledBroker => ({
   nodeId,
   activeSinceMs: -3_600_000,
-  ...{ cpu: 0.7, memory: 0.75, agentConnections: 5_000, ackP95Ms: 20 },
-  ...{ zone: nodeId, isHealthy: true, canLeave: true, isLeader: nodeId === "b1" },
+  cpu: 0.7,
+  memory: 0.75,
+  agentConnections: 5_000,
+  ackP95Ms: 20,
+  zone: nodeId,
+  isHealthy: true,
+  canLeave: true,
+  isLeader: nodeId === "b1",
   ...more,
 });
 
@@ -30,7 +36,10 @@ function scalerOf(
 ): ClusterScaler {
   return new ClusterScaler(
     {
-      ...{ clock, provider, members, propose },
+      clock,
+      provider,
+      members,
+      propose,
       cluster: () => ({
         brokers: cluster.active.map((nodeId) => brokerOf(nodeId, load)),
         replicationFactor: 2,

@@ -14,14 +14,22 @@ const apply = (fsm: ScalingFsm, ...commands: ScalingCommand[]) => fsm.apply(comm
 
 const actionOf = (key: string, more: Partial<ScalingAction> = {}): ScalingAction =>
   ({
-    ...{ kind: "out", key, nodeId: `n-${key}`, state: "planned" },
-    ...{ begunMs: 1, sinceMs: 1, step: 0, attempts: 0 },
+    kind: "out",
+    key,
+    nodeId: `n-${key}`,
+    state: "planned",
+    begunMs: 1,
+    sinceMs: 1,
+    step: 0,
+    attempts: 0,
     ...more,
   }) as ScalingAction;
 
 const decisionOf = (desired: number, current = 3): ScalingDecision => ({
   atMs: 1,
-  ...{ current, desired, wanted: desired },
+  current,
+  desired,
+  wanted: desired,
   proposals: [{ signal: "cpu", value: 0.9, target: 0.7, missing: 0, brokers: desired }],
   reasons: ["AsWanted"],
 });

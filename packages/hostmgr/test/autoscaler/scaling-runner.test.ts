@@ -21,7 +21,9 @@ function runnerOf(
   more: Partial<ScalingRunnerDeps> = {},
 ): ScalingRunner {
   return new ScalingRunner({
-    ...{ clock, provider, members },
+    clock,
+    provider,
+    members,
     actions: () => cluster.actions,
     propose: (action) => propose({ kind: "advance", action }),
     ...more,

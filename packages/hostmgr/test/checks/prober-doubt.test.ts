@@ -16,7 +16,9 @@ describe("a prober does not trust its results", () => {
     expect(doubt.doubt(1)).toBeUndefined();
     doubt.checked("bad10", true, false, 1);
     expect(doubt.doubt(1)).toEqual({
-      ...{ score: 1, sinceMs: 1, isCutOff: true },
+      score: 1,
+      sinceMs: 1,
+      isCutOff: true,
       reason: "11 of 21 hosts failed within a round",
     });
     expect(doubt.stretch).toBe(2);

@@ -147,7 +147,11 @@ async function evaluate<Value extends QueryValue>(
   const annotations = new Annotations(query);
   const { subqueryStepMs = defaultSubqueryStepMs } = options;
   const context = {
-    ...{ source, budget, annotations, query: grid, subqueryStepMs },
+    source,
+    budget,
+    annotations,
+    query: grid,
+    subqueryStepMs,
     lookBackMs: options.lookBackMs ?? lookBackMs,
   };
   try {

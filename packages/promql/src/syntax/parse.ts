@@ -77,9 +77,22 @@ const modifierNodes: ReadonlySet<string> = new Set([
 
 /** Operators by how strongly they bind; modifiers bind more strongly than all of them, and a sign as `*` does. */
 const precedences: Readonly<Record<BinaryOperator, number>> = {
-  ...{ or: 1, and: 2, unless: 2 },
-  ...{ "==": 3, "!=": 3, "<": 3, "<=": 3, ">": 3, ">=": 3 },
-  ...{ "+": 4, "-": 4, "*": 5, "/": 5, "%": 5, atan2: 5, "^": 6 },
+  or: 1,
+  and: 2,
+  unless: 2,
+  "==": 3,
+  "!=": 3,
+  "<": 3,
+  "<=": 3,
+  ">": 3,
+  ">=": 3,
+  "+": 4,
+  "-": 4,
+  "*": 5,
+  "/": 5,
+  "%": 5,
+  atan2: 5,
+  "^": 6,
 };
 
 /**

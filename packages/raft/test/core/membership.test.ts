@@ -312,12 +312,21 @@ it("a membership in the log says that the one before it is committed, over a res
   const cluster = new Cluster(three);
   const b = cluster.get("b");
   const config = (index: number, learner: string): Entry => ({
-    ...{ index, term: 2, type: "config", timestampMs: 0 },
+    index,
+    term: 2,
+    type: "config",
+    timestampMs: 0,
     data: encodeConfState(conf(three, { learners: [learner] })),
   });
   b.raw.step({
-    ...{ type: "append", from: "a", to: "b", term: 2, session: 1 },
-    ...{ prevIndex: 1, prevTerm: 1, commit: 1 },
+    type: "append",
+    from: "a",
+    to: "b",
+    term: 2,
+    session: 1,
+    prevIndex: 1,
+    prevTerm: 1,
+    commit: 1,
     entries: [entry(2, 2), config(3, "l"), entry(4, 2), config(5, "m")],
   });
   expect(b.status.committed).toBe(3);

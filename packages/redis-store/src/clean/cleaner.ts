@@ -131,7 +131,8 @@ export class Cleaner {
       seriesBefore: (hostId) => nowMs - hostRetentionMs(hostId),
       hasData: (hostId) => restorer.hasData(hostId),
       isDry,
-      ...{ pace, signal },
+      pace,
+      signal,
       onPage: (page) => {
         counts.blocksRemoved += page.blocks;
         counts.seriesRemoved += page.series;

@@ -102,8 +102,13 @@ export class Connection {
   use(): ServerUse[] {
     const { inFlightBytesMax } = this.#options;
     return this.#nodes.map(({ primary: { name }, use }) => ({
-      ...{ name, purpose: this.#purpose, breaker: "closed", ...use, inFlightBytesMax },
-      ...{ connections: use.failure === undefined ? 1 : 0, connectionsMax: 1 },
+      name,
+      purpose: this.#purpose,
+      breaker: "closed",
+      ...use,
+      inFlightBytesMax,
+      connections: use.failure === undefined ? 1 : 0,
+      connectionsMax: 1,
     }));
   }
 

@@ -26,8 +26,15 @@ export class PlainCleaner {
   readonly #options: CleanOptions;
   readonly #pace = createCleaningPace();
   readonly #counts: Counts = {
-    ...{ keys: 0, keysTotal: 0, keysRemoved: 0, expiriesSet: 0, blocksRemoved: 0 },
-    ...{ seriesRemoved: 0, hostsRemoved: 0, hostsFound: 0, blocksFound: 0 },
+    keys: 0,
+    keysTotal: 0,
+    keysRemoved: 0,
+    expiriesSet: 0,
+    blocksRemoved: 0,
+    seriesRemoved: 0,
+    hostsRemoved: 0,
+    hostsFound: 0,
+    blocksFound: 0,
   };
 
   constructor(context: PlainContext, options: CleanOptions = {}) {

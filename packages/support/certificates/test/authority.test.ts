@@ -111,16 +111,24 @@ describe("an authority", () => {
     const client = issued({ uri: "spiffe://mon/agent/a" });
     const ca = authority.certificate;
     const listener = createServer({
-      ...{ cert: server.certificate, key: server.key, ca },
-      ...{ requestCert: true, rejectUnauthorized: true, minVersion: "TLSv1.3" },
+      cert: server.certificate,
+      key: server.key,
+      ca,
+      requestCert: true,
+      rejectUnauthorized: true,
+      minVersion: "TLSv1.3",
     });
     listener.listen(0, "127.0.0.1");
     await once(listener, "listening");
     const { port } = listener.address() as AddressInfo;
     const accepted = once(listener, "secureConnection");
     const socket = connect({
-      ...{ port, host: "127.0.0.1", servername: "localhost", ca },
-      ...{ cert: client.certificate, key: client.key },
+      port,
+      host: "127.0.0.1",
+      servername: "localhost",
+      ca,
+      cert: client.certificate,
+      key: client.key,
     });
     const [peer] = (await accepted) as [TLSSocket];
     expect([peer.authorized, peer.getPeerX509Certificate()?.subjectAltName]).toEqual([

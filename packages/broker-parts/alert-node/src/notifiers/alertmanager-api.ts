@@ -15,7 +15,8 @@ export async function callAlertmanager(
   { method, path, body, signal }: AlertmanagerCall,
 ): Promise<{ readonly status: number; readonly text: string }> {
   const response = await fetch(new URL(`api/v2/${path}`, url.replace(/\/?$/, "/")), {
-    ...{ method, signal },
+    method,
+    signal,
     ...(body !== undefined && {
       headers: { "content-type": "application/json" },
       body: JSON.stringify(body),

@@ -85,7 +85,9 @@ export class Alertmanager implements Receiver {
       generatorURL: this.#externalUrl,
     }));
     const { status } = await callAlertmanager(this.#url, {
-      ...{ method: "POST", path: "alerts", body },
+      method: "POST",
+      path: "alerts",
+      body,
       signal: AbortSignal.any([signal, AbortSignal.timeout(timeoutMs)]),
     });
     return `HTTP ${status}`;

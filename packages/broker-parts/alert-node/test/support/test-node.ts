@@ -53,8 +53,12 @@ export class TestNode {
       response.writeHead(request.url === "/wrong" ? 404 : 200).end();
     });
     this.node = new AlertNode({
-      ...{ config: configOf(this.#settings), cluster: undefined, file: undefined },
-      ...{ metrics: this.metrics, clock: this.clock, draining: new AbortController().signal },
+      config: configOf(this.#settings),
+      cluster: undefined,
+      file: undefined,
+      metrics: this.metrics,
+      clock: this.clock,
+      draining: new AbortController().signal,
       logger: pino({}, { write: (line) => this.logged.push(JSON.parse(line).msg) }),
       series: async () => ({ source: this.store, missing: () => [] }),
       submit: async (reports) => this.#store(reports),

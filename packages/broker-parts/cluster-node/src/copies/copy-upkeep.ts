@@ -72,7 +72,13 @@ export class CopyUpkeep {
     this.#throttle = throttle;
     const copier = new Copier({ store, book, peers, clock, throttle });
     const shared = {
-      ...{ nodeId, store, book, server, copier, clock, clusterTimeMs: knownNow },
+      nodeId,
+      store,
+      book,
+      server,
+      copier,
+      clock,
+      clusterTimeMs: knownNow,
       propose: rings.propose.bind(rings),
     };
     this.#handOver = new HandOver(shared, { retentionMs });

@@ -172,7 +172,9 @@ export class RemotePeer implements Peer, CataloguePeer {
     );
     return replyOf(status, () => ({
       hosts: hosts.map(({ hostId, lastSeenMs, series, metadata }) => ({
-        ...{ hostId, series, metadata },
+        hostId,
+        series,
+        metadata,
         lastSeenMs: Number(lastSeenMs),
       })),
       total: Number(hostsTotal),

@@ -188,7 +188,9 @@ export class ColumnDecoder {
     const { series, timestampsMs, values } = this.decodeRun(column);
     const { flags } = column;
     return {
-      ...{ series, timestampsMs: timestampsMs.slice(), values },
+      series,
+      timestampsMs: timestampsMs.slice(),
+      values,
       flags: flags.length > 0 ? new Uint32Array(copyOf(flags)) : new Uint32Array(values.length),
     };
   }
@@ -229,7 +231,11 @@ export function copyProgressMessage(
 ): MessageInitShape<typeof CopyProgressSchema> {
   const { epoch, partitions, partitionsTotal, bytes, bytesPerSecond, leftMs, absent } = progress;
   return {
-    ...{ nodeId, epoch: BigInt(epoch), bytesPerSecond, absent: [...absent], isDone },
+    nodeId,
+    epoch: BigInt(epoch),
+    bytesPerSecond,
+    absent: [...absent],
+    isDone,
     partitions: BigInt(partitions),
     partitionsTotal: BigInt(partitionsTotal),
     bytes: BigInt(bytes),

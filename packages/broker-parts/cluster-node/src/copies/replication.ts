@@ -128,14 +128,18 @@ export class Replication implements IntakeRoutes, ReplicaServices, QuerySource {
     this.#upkeep = new CopyUpkeep({ ...deps, nodeId, rings: this.#rings, peers, server, takesReports });
     this.#coordinator = new Coordinator(
       {
-        ...{ book, peers, isLive: takesReports, clock },
+        book,
+        peers,
+        isLive: takesReports,
+        clock,
         isOverdue: (id) => isOverdue(cluster.silentMsOf(id)),
         underReplicated: (fragment) => this.#upkeep.noteMissingCopies(fragment),
       },
       { timeoutMs: writeTimeoutMs, retryDelayMs },
     );
     this.#catalogue = new UnionCatalogue({
-      ...{ book, clock },
+      book,
+      clock,
       peers: (id) => (id === nodeId ? catalogueServer : this.#remote(id)),
     });
     this.watches = new WatchUnion({
@@ -185,7 +189,12 @@ export class Replication implements IntakeRoutes, ReplicaServices, QuerySource {
   routes(router: ConnectRouter, gate: PeerGate): void {
     const { store, watchHub, draining } = this.#deps;
     const service = createReplicaService({
-      ...{ ...this.receiver, catalogue: this.#catalogueServer, store, watchHub, draining, gate },
+      ...this.receiver,
+      catalogue: this.#catalogueServer,
+      store,
+      watchHub,
+      draining,
+      gate,
     });
     router.service(ReplicaService, service);
   }
@@ -201,7 +210,8 @@ export class Replication implements IntakeRoutes, ReplicaServices, QuerySource {
     return new UnionView({
       reader: new UnionReader(
         {
-          ...{ book: view, clock: steadyClock },
+          book: view,
+          clock: steadyClock,
           peers: (id) => (id === cluster.nodeId ? this.#server : reads.of(id)),
         },
         {

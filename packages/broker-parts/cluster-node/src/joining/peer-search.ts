@@ -56,8 +56,13 @@ export class PeerSearch {
     const { peerAddress } = facts;
     const ringEpoch = state().ring.epoch;
     return {
-      ...{ nodeId, incarnation, clusterId, isForming: this.isForming, ringEpoch },
-      ...{ address: peerAddress, peerAddress },
+      nodeId,
+      incarnation,
+      clusterId,
+      isForming: this.isForming,
+      ringEpoch,
+      address: peerAddress,
+      peerAddress,
     };
   }
 

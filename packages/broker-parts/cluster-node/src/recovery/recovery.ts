@@ -88,10 +88,13 @@ async function createCluster(
   const { nodeId, dataDir } = config;
   const incarnation = newIncarnation();
   const member = memberFacts({
-    ...{ config, version, identity: { nodeId, incarnation } },
+    config,
+    version,
+    identity: { nodeId, incarnation },
     knownVersion: agreement.knownVersion,
     // Ports that the system chooses are reported when it starts.
-    ...{ agentPort: config.listen.grpcPort, peerPort: config.cluster.listenPort },
+    agentPort: config.listen.grpcPort,
+    peerPort: config.cluster.listenPort,
   });
   const mark = randomBytes(4).toString("hex");
   const state = recoveredState(agreement.cluster.state, { member, mark, atMs: Date.now() });

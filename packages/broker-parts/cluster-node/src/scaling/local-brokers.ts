@@ -27,15 +27,17 @@ export interface LocalBrokersOptions {
 
 /** What is one broker's alone. Backups are set for one broker where all share a store. */
 const ownKeys: ReadonlySet<string> = new Set([
-  ...["nodeId", "dataDir", "listen.grpcPort", "listen.httpPort", "store.backup.everyMs"],
-  ...[
-    "cluster.bootstrap",
-    "cluster.join",
-    "cluster.peersFile",
-    "cluster.listenPort",
-    "cluster.tls.certFile",
-    "cluster.tls.keyFile",
-  ],
+  "nodeId",
+  "dataDir",
+  "listen.grpcPort",
+  "listen.httpPort",
+  "store.backup.everyMs",
+  "cluster.bootstrap",
+  "cluster.join",
+  "cluster.peersFile",
+  "cluster.listenPort",
+  "cluster.tls.certFile",
+  "cluster.tls.keyFile",
 ]);
 const validityMs = 365 * 86_400_000;
 
@@ -110,7 +112,11 @@ export class LocalBrokers implements BrokerProvider {
     const hosts = new Set(peers().flatMap((address) => parseHostAndPort(address)?.host ?? []));
     const uri = uriOf({ role: "peer", name: nodeId });
     const signed = authority.issue({
-      ...{ publicKey, name: nodeId, uri, validityMs, nowMs: Date.now() },
+      publicKey,
+      name: nodeId,
+      uri,
+      validityMs,
+      nowMs: Date.now(),
       hosts: [...hosts],
     });
     const files = { certFile: `${signed}${authority.certificate}`, keyFile: privateKey };

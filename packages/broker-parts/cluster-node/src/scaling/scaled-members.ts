@@ -66,7 +66,10 @@ function brokerOf({ nodeId, zone, state, sinceMs }: Member, cluster: ClusterNode
   return {
     nodeId,
     activeSinceMs: sinceMs,
-    ...{ cpu, memory, agentConnections, ackP95Ms },
+    cpu,
+    memory,
+    agentConnections,
+    ackP95Ms,
     // One without a zone is one by itself, as on the ring.
     zone: zone || nodeId,
     isHealthy: state === "active",

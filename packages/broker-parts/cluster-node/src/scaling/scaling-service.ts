@@ -64,7 +64,9 @@ export function createScalingService({
       const last = decisions.at(-1);
       const share = member.state.ring.members.map(({ id }) => id);
       return {
-        ...{ provider: scaling?.isOn === true ? provider : "", minBrokers, maxBrokers },
+        provider: scaling?.isOn === true ? provider : "",
+        minBrokers,
+        maxBrokers,
         manual: manual ?? 0,
         pause: pauses[pause],
         ...(last !== undefined && { decision: decisionMessage(last) }),
@@ -148,5 +150,5 @@ function decisionMessage({
 function actionMessage(action: ScalingAction): MessageInitShape<typeof ScalingActionSchema> {
   const { key, nodeId, kind, state, sinceMs, begunMs, attempts, failure = "" } = action;
   const times = { sinceMs: BigInt(sinceMs), begunMs: BigInt(begunMs) };
-  return { ...{ key, nodeId, isRemoval: kind === "in", state, attempts, failure }, ...times };
+  return { key, nodeId, isRemoval: kind === "in", state, attempts, failure, ...times };
 }

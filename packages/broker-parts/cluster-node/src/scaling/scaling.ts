@@ -119,7 +119,9 @@ export class Scaling {
     const { cluster, logger } = this.#deps;
     return new ClusterScaler(
       {
-        ...{ clock: systemClock, provider, members: this.#members },
+        clock: systemClock,
+        provider,
+        members: this.#members,
         cluster: () => scaledCluster(cluster, this.#config.cluster.replaceAfterMs),
         state: () => this.#agreed.machine.state,
         propose: async (command, options) => {

@@ -77,8 +77,13 @@ describe("a broker that an operator has removed", () => {
     const up: ClusterCommand = { kind: "markUp", nodeId: "b", incarnation: "b1", atMs: 6 };
     expect(refused(() => after(leaving, up))).toEqual(refusal);
     const situation = {
-      ...{ leaderId: "a", healthOf: () => "alive" as const, answeringAs: (id: string) => `${id}1` },
-      ...{ caughtUp: new Set<string>(), mayActivate: true, replaceAfterMs: 0, nowMs: 7 },
+      leaderId: "a",
+      healthOf: () => "alive" as const,
+      answeringAs: (id: string) => `${id}1`,
+      caughtUp: new Set<string>(),
+      mayActivate: true,
+      replaceAfterMs: 0,
+      nowMs: 7,
     };
     expect(nextMembershipChange({ ...situation, state: after(local, down) })?.kind).toBe("markUp");
     expect(nextMembershipChange({ ...situation, state: leaving })).toBeUndefined();

@@ -40,7 +40,9 @@ const commandSchema: z.ZodType<VersionsCommand> = z.discriminatedUnion("type", [
     type: z.literal("commit"),
     base: count,
     draft: z.object({
-      ...{ id: z.string().min(1), ...authored, settings: z.record(z.string(), z.string()) },
+      id: z.string().min(1),
+      ...authored,
+      settings: z.record(z.string(), z.string()),
       changes: z.array(z.object({ key: z.string(), before: z.string(), after: z.string() })),
     }),
     isRollback: z.boolean(),

@@ -43,7 +43,12 @@ export function nextState(state: VersionsState, command: VersionsCommand): Versi
   if (previous === undefined || newest.isRevert) return `version ${newest.number} cannot be undone`;
   const { atMs, author, comment } = command;
   return withVersion(state, {
-    ...{ number: newest.number + 1, id: `${newest.id}-undone`, atMs, author, comment, isRevert: true },
+    number: newest.number + 1,
+    id: `${newest.id}-undone`,
+    atMs,
+    author,
+    comment,
+    isRevert: true,
     settings: previous.settings,
     changes: newest.changes.map(({ key, before, after }) => ({ key, before: after, after: before })),
   });

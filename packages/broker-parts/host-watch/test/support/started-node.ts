@@ -25,7 +25,12 @@ export async function startedOn(file: string | undefined, set: readonly string[]
   const store = new MemoryStore();
   await store.open();
   const node = new HostNode({
-    ...{ config: configOf(...set), version: "0.1.0", cluster: undefined, file, store, clock },
+    config: configOf(...set),
+    version: "0.1.0",
+    cluster: undefined,
+    file,
+    store,
+    clock,
     // The history of hosts is not looked at here.
     intake: () => ({ submit: async () => ({ refusals: [], rejections: [] }) }) as unknown as Intake,
     source: new StoreSource(store),

@@ -44,7 +44,10 @@ export function withTime(report: Uint8Array, timeMs: number): Uint8Array {
 /** The encoded report of plain values. */
 export function encodePlain({ hostId, timestampMs, time, samples }: PlainReport): Uint8Array {
   const sent = samples.map(({ name, value, labels = [], kind = 0, flags = 0 }) => ({
-    ...{ name: textOf(name), value, kind: kind as Kind, flags },
+    name: textOf(name),
+    value,
+    kind: kind as Kind,
+    flags,
     labels: (labels as readonly PlainLabel[]).map((label) => ({
       name: textOf(label.name),
       value: textOf(label.value),

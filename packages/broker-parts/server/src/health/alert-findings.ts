@@ -68,7 +68,9 @@ function alertFindings(alerts: readonly AlertFacts[], nowMs: number): Finding[] 
     kind: kindOf(rest),
     severity: worst(rest.map(({ severity }) => severity)),
     summary: `${rest.length} more alerts fire`,
-    ...{ meaning: "", remedy: "`monctl alert ls` lists them", brokerIds: [] },
+    meaning: "",
+    remedy: "`monctl alert ls` lists them",
+    brokerIds: [],
   };
   return [...findings, further];
 }

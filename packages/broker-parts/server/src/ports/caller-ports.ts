@@ -185,7 +185,11 @@ export class CallerPorts {
     this.#otlpGrpc = new GrpcServer(byOtlp, limits, tls);
     this.#otlpHttp = new HttpServer(
       {
-        ...{ rpc: only(() => {}), page: { serve: () => false }, admit, hostNames, logger },
+        rpc: only(() => {}),
+        page: { serve: () => false },
+        admit,
+        hostNames,
+        logger,
         refusedName,
         routes: Object.fromEntries(Object.entries(routes).filter(([operation]) => operation === otlpRoute)),
       },

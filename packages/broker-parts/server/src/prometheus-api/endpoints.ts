@@ -157,7 +157,11 @@ export const endpoints: Readonly<Record<Endpoint, (call: Call) => Promise<Answer
     );
     for (const reason of view.missing) missing.add(reason);
     const entries = reads.map(({ selector, afterMs, untilMs, series, samples, examples = [] }) => ({
-      ...{ selector, after: afterMs / 1_000, until: untilMs / 1_000, series, samples },
+      selector,
+      after: afterMs / 1_000,
+      until: untilMs / 1_000,
+      series,
+      samples,
       examples: examples.map((labels) => Object.fromEntries(labels)),
     }));
     return { data: JSON.stringify(entries) };

@@ -14,7 +14,8 @@ export interface ReadAccess extends Pick<QueryDeps, "limiter" | "samplesMax" | "
 export function readAccess(deps: QueryDeps): ReadAccess {
   const { source, limiter, draining } = deps;
   return {
-    ...{ limiter, draining },
+    limiter,
+    draining,
     get samplesMax() {
       return deps.samplesMax;
     },

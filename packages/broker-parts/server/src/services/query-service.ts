@@ -209,7 +209,9 @@ async function* answerRange(deps: QueryDeps, request: QueryRangeRequest, context
         const { series, samplesRead, missing, ageMs } = next.value;
         yield create(QueryRangeResponseSchema, {
           summary: {
-            ...{ series, samplesRead: BigInt(samplesRead), ageMs },
+            series,
+            samplesRead: BigInt(samplesRead),
+            ageMs,
             ...completeness(deps, [...missing, ...view.missing]),
           },
         });

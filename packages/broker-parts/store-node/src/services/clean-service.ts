@@ -19,8 +19,14 @@ export interface CleanDeps {
 const progressMs = 1_000;
 
 const nothing: CleanResult = {
-  ...{ keys: 0, keysTotal: 0, keysRemoved: 0, expiriesSet: 0 },
-  ...{ blocksRemoved: 0, seriesRemoved: 0, hostsRemoved: 0, hostsFound: 0 },
+  keys: 0,
+  keysTotal: 0,
+  keysRemoved: 0,
+  expiriesSet: 0,
+  blocksRemoved: 0,
+  seriesRemoved: 0,
+  hostsRemoved: 0,
+  hostsFound: 0,
 };
 
 /** `CleanStore` of `mon.v1.AdminService`. */
