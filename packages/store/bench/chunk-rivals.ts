@@ -1,5 +1,5 @@
 import { constants, gzipSync, zstdCompressSync } from "node:zlib";
-import { ByteWriter } from "../src/byte-writer.ts";
+import { ByteWriter } from "../src/bytes/byte-writer.ts";
 import { writeXor } from "../src/chunk/xor.ts";
 import { encodeChunk, joinChunk, type SeriesColumn } from "../src/index.ts";
 

@@ -4,7 +4,7 @@
  *
  * @packageDocumentation
  */
-export { blockMs, blockStart } from "./block.ts";
+
 export { ChangeLog } from "./change-log.ts";
 export { Chunk } from "./chunk/chunk.ts";
 export {
@@ -16,14 +16,11 @@ export {
 export { type ChunkVersion, newestChunkVersion } from "./chunk/format.ts";
 export { type MergedColumn, mergeColumns } from "./chunk/merge-columns.ts";
 export type { ColumnSummary } from "./chunk/summary.ts";
-export type { SeriesColumn } from "./columns.ts";
-export { decodeSamples } from "./decode-samples.ts";
 export * from "./deprecated.ts";
-export { encodeSamples } from "./encode-samples.ts";
 export { StoreError, type StoreErrorCode } from "./errors.ts";
-export { compareBits, compareSamples, type ValueBits, valueBits } from "./fold.ts";
-export { FoldedSum } from "./folded-sum.ts";
-export { type Fragment, fragmentFromSamples, fragmentId, type SampleInput } from "./fragment.ts";
+export { blockMs, blockStart } from "./fragment/block.ts";
+export { FoldedSum } from "./fragment/folded-sum.ts";
+export { type Fragment, fragmentFromSamples, fragmentId, type SampleInput } from "./fragment/fragment.ts";
 export {
   type CompiledMatchers,
   type Condition,
@@ -31,16 +28,21 @@ export {
   type Matcher,
   type MatchType,
   matcherLimits,
-} from "./matcher.ts";
+} from "./matcher/matcher.ts";
 export { MemoryStore, type MemoryStoreOptions } from "./memory-store.ts";
+export type { SeriesColumn } from "./read/columns.ts";
 export {
   type ReducedBlock,
   type Reduction,
   reductionKinds,
   samplesIn,
   usefulReduction,
-} from "./reduction.ts";
+} from "./read/reduction.ts";
+export { selectByHost, selectSamples } from "./read/select-by-host.ts";
 export { baseRuleHostId, hostsWithoutRuleIds, hourlyRuleHostId, ruleHostPrefix } from "./rule-host-ids.ts";
+export { decodeSamples } from "./sample/decode-samples.ts";
+export { encodeSamples } from "./sample/encode-samples.ts";
+export { compareBits, compareSamples, type ValueBits, valueBits } from "./sample/fold.ts";
 export {
   Kind,
   type Label,
@@ -49,8 +51,7 @@ export {
   SampleFlag,
   type Series,
   seriesKey,
-} from "./sample.ts";
-export { selectByHost, selectSamples } from "./select-by-host.ts";
+} from "./sample/sample.ts";
 export type {
   ColumnSlice,
   Durability,

@@ -1,4 +1,3 @@
-import { blockMs, blockStart } from "./block.ts";
 import { type Admission, Catalogue, type CatalogueOptions } from "./catalogue/catalogue.ts";
 import { listHosts } from "./catalogue/host-list.ts";
 import { latestInTurns } from "./catalogue/latest-values.ts";
@@ -6,11 +5,12 @@ import { listMetricsInTurns } from "./catalogue/metric-list.ts";
 import { selectSeriesInTurns } from "./catalogue/selection.ts";
 import { ChangeLog } from "./change-log.ts";
 import { Chunk } from "./chunk/chunk.ts";
-import { fragmentsOfColumns } from "./column-fragments.ts";
-import { ColumnBuilder } from "./columns.ts";
 import { StoreError } from "./errors.ts";
-import { type Fragment, fragmentId } from "./fragment.ts";
-import type { Piece, PieceName } from "./piece.ts";
+import { blockMs, blockStart } from "./fragment/block.ts";
+import { fragmentsOfColumns } from "./fragment/column-fragments.ts";
+import { type Fragment, fragmentId } from "./fragment/fragment.ts";
+import type { Piece, PieceName } from "./fragment/piece.ts";
+import { ColumnBuilder } from "./read/columns.ts";
 import {
   type ColumnSlice,
   comparePartitions,

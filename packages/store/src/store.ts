@@ -1,9 +1,9 @@
 import type { ChangeLog } from "./change-log.ts";
-import type { SeriesColumn } from "./columns.ts";
-import type { Fragment } from "./fragment.ts";
-import type { CompiledMatchers, Matcher } from "./matcher.ts";
-import type { ReducedBlock, Reduction } from "./reduction.ts";
-import type { Sample, Series } from "./sample.ts";
+import type { Fragment } from "./fragment/fragment.ts";
+import type { CompiledMatchers, Matcher } from "./matcher/matcher.ts";
+import type { SeriesColumn } from "./read/columns.ts";
+import type { ReducedBlock, Reduction } from "./read/reduction.ts";
+import type { Sample, Series } from "./sample/sample.ts";
 
 /**
  * How safe a copy is; each value includes the promises of those before it. `queued`: in a queue, on its way to a store, and

@@ -1,8 +1,8 @@
 import fc from "fast-check";
 import { RE2JS } from "re2js";
 import { describe, expect, it } from "vitest";
-import { compileExpression, findsExpression } from "../src/expression.ts";
-import { expressionSize } from "../src/expression-size.ts";
+import { compileExpression, findsExpression } from "../src/matcher/expression.ts";
+import { expressionSize } from "../src/matcher/expression-size.ts";
 import { check, nightly } from "./support/check.ts";
 
 const pieces = [

@@ -1,6 +1,6 @@
 import { expect, it } from "vitest";
 import { fragmentFromSamples, Kind } from "../src/index.ts";
-import { Layouts } from "../src/layout.ts";
+import { Layouts } from "../src/sample/layout.ts";
 
 function bytesOf(series: number): Uint8Array {
   const samples = Array.from({ length: series }, (_, i) => ({

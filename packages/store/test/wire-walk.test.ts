@@ -1,6 +1,6 @@
 import fc from "fast-check";
 import { expect, it } from "vitest";
-import { commonPrefixLength, isSameBytes } from "../src/wire-walk.ts";
+import { commonPrefixLength, isSameBytes } from "../src/sample/wire-walk.ts";
 import { check } from "./support/check.ts";
 
 it("finds the first byte in which two runs differ, wherever it is", () => {

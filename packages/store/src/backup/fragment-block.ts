@@ -1,5 +1,5 @@
-import type { Fragment } from "../fragment.ts";
-import { murmur3 } from "../murmur3.ts";
+import { murmur3 } from "../bytes/murmur3.ts";
+import type { Fragment } from "../fragment/fragment.ts";
 import type { Partition } from "../store.ts";
 import { invalidAt } from "./backup-error.ts";
 import { IdSum } from "./id-sum.ts";

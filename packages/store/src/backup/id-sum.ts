@@ -1,4 +1,4 @@
-import type { Fragment } from "../fragment.ts";
+import type { Fragment } from "../fragment/fragment.ts";
 
 /** The sum of fragments' ids modulo 2⁶⁴, in any order. Together with their count it identifies a set of fragments. */
 export class IdSum {

@@ -1,5 +1,5 @@
-import { blockMs, blockStart } from "../block.ts";
-import type { Fragment } from "../fragment.ts";
+import { blockMs, blockStart } from "../fragment/block.ts";
+import type { Fragment } from "../fragment/fragment.ts";
 import type { Partition } from "../store.ts";
 import { invalidAt } from "./backup-error.ts";
 import type { Pieces } from "./byte-source.ts";

@@ -1,4 +1,4 @@
-import type { Fragment } from "../fragment.ts";
+import type { Fragment } from "../fragment/fragment.ts";
 import type { Durability, MetricStore, Partition } from "../store.ts";
 import type { Pieces } from "./byte-source.ts";
 import type { HostDocument } from "./document.ts";

@@ -1,21 +1,21 @@
-import { decodeSamples } from "../decode-samples.ts";
 import { StoreError } from "../errors.ts";
-import { type Fragment, fragmentFromSamples } from "../fragment.ts";
-import { Layouts } from "../layout.ts";
-import type { ValueLocation } from "../newest-fragment.ts";
-import { type Sample, type Series, seriesKey } from "../sample.ts";
+import { type Fragment, fragmentFromSamples } from "../fragment/fragment.ts";
+import type { ValueLocation } from "../fragment/newest-fragment.ts";
+import { decodeSamples } from "../sample/decode-samples.ts";
+import { Layouts } from "../sample/layout.ts";
+import { type Sample, type Series, seriesKey } from "../sample/sample.ts";
+import { EvictedHosts } from "./evicted-hosts.ts";
+import { HostSeriesList, HostState } from "./host-state.ts";
+import { OrderedIds } from "./ordered-ids.ts";
+import { type Postings, withPosting } from "./postings.ts";
+import { type SampleSlots, SeriesDictionary } from "./series-dictionary.ts";
 import {
   defaultSeriesLimits,
   hasInstance,
   limitReason,
   type SeriesLimits,
   SeriesRoom,
-} from "../series-limits.ts";
-import { EvictedHosts } from "./evicted-hosts.ts";
-import { HostSeriesList, HostState } from "./host-state.ts";
-import { OrderedIds } from "./ordered-ids.ts";
-import { type Postings, withPosting } from "./postings.ts";
-import { type SampleSlots, SeriesDictionary } from "./series-dictionary.ts";
+} from "./series-limits.ts";
 import { SeriesTable } from "./series-table.ts";
 import { keySteps, lookSteps, Pace, turnSteps } from "./turns.ts";
 

@@ -1,5 +1,5 @@
-import { hasInstance, type SeriesCounts } from "../series-limits.ts";
 import type { LastValueVisitor } from "./series-dictionary.ts";
+import { hasInstance, type SeriesCounts } from "./series-limits.ts";
 import type { SeriesSet } from "./series-set.ts";
 
 /** A series without a stale marker has ended when its last value is older than this. */

@@ -1,8 +1,8 @@
-import type { Series } from "../sample.ts";
-import { hasInstance, type SeriesCounts, type SeriesLimits, SeriesRoom } from "../series-limits.ts";
+import type { Series } from "../sample/sample.ts";
 import type { TimeRange } from "../store.ts";
 import { MetricTally } from "./metric-tally.ts";
 import { OrderedIds } from "./ordered-ids.ts";
+import { hasInstance, type SeriesCounts, type SeriesLimits, SeriesRoom } from "./series-limits.ts";
 import { SharedLists } from "./shared-lists.ts";
 
 /** What a catalogue keeps in memory of a host that it has evicted. */

@@ -1,5 +1,5 @@
-import type { CompiledMatchers } from "../matcher.ts";
-import type { Series } from "../sample.ts";
+import type { CompiledMatchers } from "../matcher/matcher.ts";
+import type { Series } from "../sample/sample.ts";
 import type { HostLatest } from "../store.ts";
 import type { Catalogue } from "./catalogue.ts";
 import type { HostState } from "./host-state.ts";

@@ -1,7 +1,7 @@
-import { compareBits, valueBits } from "../fold.ts";
-import type { Layouts } from "../layout.ts";
-import { type FragmentContent, NewestFragment } from "../newest-fragment.ts";
-import { seriesKey } from "../sample.ts";
+import { type FragmentContent, NewestFragment } from "../fragment/newest-fragment.ts";
+import { compareBits, valueBits } from "../sample/fold.ts";
+import type { Layouts } from "../sample/layout.ts";
+import { seriesKey } from "../sample/sample.ts";
 import type { HostLatest, LatestSample } from "../store.ts";
 import { EndedSeries } from "./ended-series.ts";
 import type { HostOutline } from "./evicted-hosts.ts";

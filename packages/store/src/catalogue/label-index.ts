@@ -1,5 +1,5 @@
-import { type Condition, textOf } from "../matcher.ts";
-import type { Label, Series } from "../sample.ts";
+import { type Condition, textOf } from "../matcher/matcher.ts";
+import type { Label, Series } from "../sample/sample.ts";
 import { BitSet } from "./bit-set.ts";
 import { itemsOf, type Postings, withoutPostings, withPosting } from "./postings.ts";
 import { type InTurns, lookSteps, type Pace } from "./turns.ts";

@@ -1,4 +1,4 @@
-import type { Series } from "../sample.ts";
+import type { Series } from "../sample/sample.ts";
 import type { MetricEntry, SeriesSelector } from "../store.ts";
 import type { Catalogue } from "./catalogue.ts";
 import type { HostArchive } from "./host-archive.ts";

@@ -1,5 +1,5 @@
-import { type CompiledMatchers, textOf } from "../matcher.ts";
-import type { Kind, Label, Series } from "../sample.ts";
+import { type CompiledMatchers, textOf } from "../matcher/matcher.ts";
+import type { Kind, Label, Series } from "../sample/sample.ts";
 import type { MetricEntry } from "../store.ts";
 import type { InTurns, Pace } from "./turns.ts";
 

@@ -1,5 +1,5 @@
-import { type CompiledMatchers, compileMatchers } from "../matcher.ts";
-import { type Series, seriesKey } from "../sample.ts";
+import { type CompiledMatchers, compileMatchers } from "../matcher/matcher.ts";
+import { type Series, seriesKey } from "../sample/sample.ts";
 import type { HostSeries, SeriesSelector, TimeRange } from "../store.ts";
 import { BitSet } from "./bit-set.ts";
 import type { Catalogue } from "./catalogue.ts";

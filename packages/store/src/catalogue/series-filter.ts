@@ -1,6 +1,6 @@
-import type { CompiledMatchers, Condition } from "../matcher.ts";
-import { textOf } from "../matcher.ts";
-import type { Series } from "../sample.ts";
+import type { CompiledMatchers, Condition } from "../matcher/matcher.ts";
+import { textOf } from "../matcher/matcher.ts";
+import type { Series } from "../sample/sample.ts";
 import { nameHashOf } from "./series-dictionary.ts";
 import type { SeriesTable } from "./series-table.ts";
 

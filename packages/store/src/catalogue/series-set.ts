@@ -1,5 +1,5 @@
-import { type Kind, type Series, seriesKey } from "../sample.ts";
-import { hasInstance } from "../series-limits.ts";
+import { type Kind, type Series, seriesKey } from "../sample/sample.ts";
+import { hasInstance } from "./series-limits.ts";
 import type { SeriesTable } from "./series-table.ts";
 import { type InTurns, keySteps, type Pace, sorted } from "./turns.ts";
 

@@ -1,5 +1,5 @@
-import type { Condition } from "../matcher.ts";
-import type { Kind, Label, Series } from "../sample.ts";
+import type { Condition } from "../matcher/matcher.ts";
+import type { Kind, Label, Series } from "../sample/sample.ts";
 import { LabelIndex, type LabelValue } from "./label-index.ts";
 import { countOf, hasPosting, itemsOf, type Postings, withoutPostings, withPosting } from "./postings.ts";
 import { SharedLists } from "./shared-lists.ts";

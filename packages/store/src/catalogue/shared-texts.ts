@@ -1,4 +1,4 @@
-import { copyWords, isSameBytes } from "../wire-walk.ts";
+import { copyWords, isSameBytes } from "../sample/wire-walk.ts";
 
 /** Words are copied, so that reading and writing go on for some bytes behind a text. */
 export const spareBytes = 8;

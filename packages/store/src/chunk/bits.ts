@@ -1,4 +1,4 @@
-import type { ByteWriter } from "../byte-writer.ts";
+import type { ByteWriter } from "../bytes/byte-writer.ts";
 import { chunkInvalid } from "./byte-reader.ts";
 
 /** How many bits a whole number from 0 to 2^53 has. */

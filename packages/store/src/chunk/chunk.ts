@@ -1,7 +1,7 @@
 import { crc32, zstdDecompressSync } from "node:zlib";
-import type { SeriesColumn } from "../columns.ts";
 import { StoreError } from "../errors.ts";
-import type { Series } from "../sample.ts";
+import type { SeriesColumn } from "../read/columns.ts";
+import type { Series } from "../sample/sample.ts";
 import type { TimeRange } from "../store.ts";
 import { ByteReader, chunkInvalid } from "./byte-reader.ts";
 import { headerBytesMax, headerFlag, inlineBytesMax, newestChunkVersion } from "./format.ts";

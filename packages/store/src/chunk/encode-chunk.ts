@@ -1,7 +1,7 @@
 import { constants, crc32, zstdCompressSync } from "node:zlib";
-import { ByteWriter } from "../byte-writer.ts";
-import type { SeriesColumn } from "../columns.ts";
-import type { Series } from "../sample.ts";
+import { ByteWriter } from "../bytes/byte-writer.ts";
+import type { SeriesColumn } from "../read/columns.ts";
+import type { Series } from "../sample/sample.ts";
 import { chunkId } from "./chunk-id.ts";
 import type { Effort } from "./column-format.ts";
 import { type ChunkVersion, headerBytesMax, headerFlag, inlineBytesMax } from "./format.ts";

@@ -1,5 +1,5 @@
-import type { SeriesColumn } from "../columns.ts";
-import { compareBits } from "../fold.ts";
+import type { SeriesColumn } from "../read/columns.ts";
+import { compareBits } from "../sample/fold.ts";
 
 /** A column of several, and how often they disagreed. */
 export interface MergedColumn {

@@ -1,4 +1,4 @@
-import type { ByteWriter } from "../byte-writer.ts";
+import type { ByteWriter } from "../bytes/byte-writer.ts";
 import { BitReader, BitWriter, bitLength, pastEnd } from "./bits.ts";
 import { type ByteReader, chunkInvalid } from "./byte-reader.ts";
 import { codeLengthMax, PrefixCode } from "./prefix-code.ts";

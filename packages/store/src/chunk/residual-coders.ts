@@ -1,4 +1,4 @@
-import { type ByteWriter, varintSize } from "../byte-writer.ts";
+import { type ByteWriter, varintSize } from "../bytes/byte-writer.ts";
 import { BitReader, BitWriter, pastEnd, spareBytes } from "./bits.ts";
 import { type ByteReader, chunkInvalid } from "./byte-reader.ts";
 

@@ -1,4 +1,4 @@
-import { type ByteWriter, zigzag } from "../byte-writer.ts";
+import { type ByteWriter, zigzag } from "../bytes/byte-writer.ts";
 import { bitLength } from "./bits.ts";
 import { type ByteReader, chunkInvalid, unzigzag } from "./byte-reader.ts";
 

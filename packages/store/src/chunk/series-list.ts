@@ -1,5 +1,5 @@
-import type { ByteWriter } from "../byte-writer.ts";
-import type { Kind, Label, Series } from "../sample.ts";
+import type { ByteWriter } from "../bytes/byte-writer.ts";
+import type { Kind, Label, Series } from "../sample/sample.ts";
 import { ByteReader, chunkInvalid } from "./byte-reader.ts";
 import { headerBytesMax } from "./format.ts";
 

@@ -1,4 +1,4 @@
-import type { ByteWriter } from "../byte-writer.ts";
+import type { ByteWriter } from "../bytes/byte-writer.ts";
 import { type ByteReader, chunkInvalid } from "./byte-reader.ts";
 import { readValuesInto } from "./read-column.ts";
 import { writeColumn } from "./write-column.ts";

@@ -1,4 +1,4 @@
-import { ByteWriter } from "../byte-writer.ts";
+import { ByteWriter } from "../bytes/byte-writer.ts";
 import { columnSamplesMax, type Effort } from "./column-format.ts";
 import { writeColumn } from "./write-column.ts";
 

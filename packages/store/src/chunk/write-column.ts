@@ -1,5 +1,5 @@
 import { zstdCompressSync } from "node:zlib";
-import { ByteWriter } from "../byte-writer.ts";
+import { ByteWriter } from "../bytes/byte-writer.ts";
 import { bitLength } from "./bits.ts";
 import { columnFlag, decimalsHead, type Effort, method, zstdMagic, zstdOptions } from "./column-format.ts";
 import { scratch } from "./column-scratch.ts";

@@ -1,7 +1,7 @@
 import { expect, it } from "vitest";
-import { blockMs } from "../block.ts";
-import type { Fragment } from "../fragment.ts";
-import { Kind, type Sample } from "../sample.ts";
+import { blockMs } from "../fragment/block.ts";
+import type { Fragment } from "../fragment/fragment.ts";
+import { Kind, type Sample } from "../sample/sample.ts";
 import {
   collect,
   everything,

@@ -1,9 +1,9 @@
 import { expect, it } from "vitest";
-import { blockMs, blockStart } from "../block.ts";
-import { type Fragment, fragmentId } from "../fragment.ts";
-import type { MatchType } from "../matcher.ts";
+import { blockMs, blockStart } from "../fragment/block.ts";
+import { type Fragment, fragmentId } from "../fragment/fragment.ts";
+import type { MatchType } from "../matcher/matcher.ts";
 import { MemoryStore } from "../memory-store.ts";
-import { Kind, type Sample } from "../sample.ts";
+import { Kind, type Sample } from "../sample/sample.ts";
 import type { MetricStore } from "../store.ts";
 import {
   collect,

@@ -1,8 +1,8 @@
 import { expect, it } from "vitest";
-import { blockMs, blockStart } from "../block.ts";
-import type { Fragment } from "../fragment.ts";
-import { Layout } from "../layout.ts";
-import { murmur3 } from "../murmur3.ts";
+import { murmur3 } from "../bytes/murmur3.ts";
+import { blockMs, blockStart } from "../fragment/block.ts";
+import type { Fragment } from "../fragment/fragment.ts";
+import { Layout } from "../sample/layout.ts";
 import { sliceSamplesMax } from "../store.ts";
 import { collect, everything, gauge, readPoints, report, type Subject, t0, writeTo } from "./subject.ts";
 

@@ -1,7 +1,7 @@
 import { expect, it } from "vitest";
-import { blockMs } from "../block.ts";
-import { type Reduction, reductionKinds, samplesIn } from "../reduction.ts";
-import { selectSamples } from "../select-by-host.ts";
+import { blockMs } from "../fragment/block.ts";
+import { type Reduction, reductionKinds, samplesIn } from "../read/reduction.ts";
+import { selectSamples } from "../read/select-by-host.ts";
 import type { SeriesRun } from "../store.ts";
 import { collect, createRandom, gauge, report, type Subject, t0 } from "./subject.ts";
 

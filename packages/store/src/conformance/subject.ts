@@ -1,7 +1,7 @@
 import { expect } from "vitest";
-import { type Fragment, fragmentFromSamples } from "../fragment.ts";
-import { Kind, type Sample, seriesKey } from "../sample.ts";
-import { selectSamples } from "../select-by-host.ts";
+import { type Fragment, fragmentFromSamples } from "../fragment/fragment.ts";
+import { selectSamples } from "../read/select-by-host.ts";
+import { Kind, type Sample, seriesKey } from "../sample/sample.ts";
 import type { MetricStore, ReadRequest, SampleSelector, SeriesSelector } from "../store.ts";
 
 /** What a store is asked to be opened with. */

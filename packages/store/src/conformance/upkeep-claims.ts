@@ -1,8 +1,8 @@
 import { expect, it } from "vitest";
-import { blockMs, blockStart } from "../block.ts";
-import type { Fragment } from "../fragment.ts";
-import { Kind } from "../sample.ts";
-import { selectSamples } from "../select-by-host.ts";
+import { blockMs, blockStart } from "../fragment/block.ts";
+import type { Fragment } from "../fragment/fragment.ts";
+import { selectSamples } from "../read/select-by-host.ts";
+import { Kind } from "../sample/sample.ts";
 import type { Partition } from "../store.ts";
 import {
   collect,

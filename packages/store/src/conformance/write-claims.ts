@@ -1,8 +1,8 @@
 import { expect, it } from "vitest";
-import { blockMs } from "../block.ts";
-import { compareSamples, valueBits } from "../fold.ts";
-import type { Fragment } from "../fragment.ts";
-import { type Sample, SampleFlag } from "../sample.ts";
+import { blockMs } from "../fragment/block.ts";
+import type { Fragment } from "../fragment/fragment.ts";
+import { compareSamples, valueBits } from "../sample/fold.ts";
+import { type Sample, SampleFlag } from "../sample/sample.ts";
 import {
   collect,
   doubleClasses,

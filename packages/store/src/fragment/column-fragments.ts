@@ -1,7 +1,7 @@
-import type { SeriesColumn } from "./columns.ts";
-import { SampleEncoder, type SampleValue } from "./encode-samples.ts";
+import { murmur3 } from "../bytes/murmur3.ts";
+import type { SeriesColumn } from "../read/columns.ts";
+import { SampleEncoder, type SampleValue } from "../sample/encode-samples.ts";
 import type { Fragment } from "./fragment.ts";
-import { murmur3 } from "./murmur3.ts";
 
 /**
  * A fragment for each instant of a host's columns, in order: the export of what was packed. O(instants ×

@@ -1,6 +1,6 @@
-import { chunkId } from "./chunk/chunk-id.ts";
+import { murmur3 } from "../bytes/murmur3.ts";
+import { chunkId } from "../chunk/chunk-id.ts";
 import type { Fragment } from "./fragment.ts";
-import { murmur3 } from "./murmur3.ts";
 
 /**
  * What a partition is made of where it is copied as it is: fragments, and chunks of many. Both are named by their content (R3),

@@ -1,7 +1,7 @@
-import { encodeSamples } from "./encode-samples.ts";
-import type { Layout } from "./layout.ts";
-import { murmur3 } from "./murmur3.ts";
-import { Kind, type Label, type Sample } from "./sample.ts";
+import { murmur3 } from "../bytes/murmur3.ts";
+import { encodeSamples } from "../sample/encode-samples.ts";
+import type { Layout } from "../sample/layout.ts";
+import { Kind, type Label, type Sample } from "../sample/sample.ts";
 
 /**
  * What one program said of one host at one instant: the canonical bytes of its samples, named by their hash (R1 to R3).

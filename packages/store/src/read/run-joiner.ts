@@ -1,6 +1,6 @@
+import { seriesKey } from "../sample/sample.ts";
+import type { SeriesRun } from "../store.ts";
 import { joinRuns } from "./join-runs.ts";
-import { seriesKey } from "./sample.ts";
-import type { SeriesRun } from "./store.ts";
 
 /** What is sorted or joined in one turn of the event loop, in samples: a few milliseconds. */
 const samplesPerTurn = 1_048_576;

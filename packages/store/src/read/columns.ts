@@ -1,6 +1,6 @@
-import { compareBits } from "./fold.ts";
-import type { Series } from "./sample.ts";
-import { SampleReader } from "./sample-reader.ts";
+import { compareBits } from "../sample/fold.ts";
+import type { Series } from "../sample/sample.ts";
+import { SampleReader } from "../sample/sample-reader.ts";
 
 /**
  * Samples of one series, as columns of equal length. Owned by the reader that got them, who may hand their memory on or

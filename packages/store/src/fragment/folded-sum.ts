@@ -1,8 +1,8 @@
-import { IdSum } from "./backup/id-sum.ts";
-import type { SeriesColumn } from "./columns.ts";
-import { type Hash64, murmur3, murmur3Of } from "./murmur3.ts";
-import { type Series, seriesKey } from "./sample.ts";
-import { WordBuffer } from "./word-buffer.ts";
+import { IdSum } from "../backup/id-sum.ts";
+import { type Hash64, murmur3, murmur3Of } from "../bytes/murmur3.ts";
+import { WordBuffer } from "../bytes/word-buffer.ts";
+import type { SeriesColumn } from "../read/columns.ts";
+import { type Series, seriesKey } from "../sample/sample.ts";
 
 const encoder = new TextEncoder();
 

@@ -1,6 +1,6 @@
-import type { Series } from "./sample.ts";
-import { tag } from "./tag.ts";
-import { fieldEnd, varintEnd } from "./wire-walk.ts";
+import type { Series } from "../sample/sample.ts";
+import { tag } from "../sample/tag.ts";
+import { fieldEnd, varintEnd } from "../sample/wire-walk.ts";
 
 /** How many active series a host may have before new ones are refused. The two kinds are counted apart. */
 export interface SeriesLimits {

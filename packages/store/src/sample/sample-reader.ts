@@ -1,6 +1,6 @@
 import { Buffer } from "node:buffer";
+import { StoreError } from "../errors.ts";
 import { decodeSamples } from "./decode-samples.ts";
-import { StoreError } from "./errors.ts";
 import type { Kind, Series } from "./sample.ts";
 import { tag } from "./tag.ts";
 

@@ -1,7 +1,7 @@
+import { WordBuffer } from "../bytes/word-buffer.ts";
 import { type SamplePlaces, samplePlacesOf } from "./sample-places.ts";
 import { tag } from "./tag.ts";
 import { fieldEnd, isZero, varintEnd } from "./wire-walk.ts";
-import { WordBuffer } from "./word-buffer.ts";
 
 /** Layouts created so far. */
 let layouts = 0;

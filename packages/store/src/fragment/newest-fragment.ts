@@ -1,10 +1,10 @@
-import { decodeSamples } from "./decode-samples.ts";
-import { encodeSamples } from "./encode-samples.ts";
-import { compareSamples } from "./fold.ts";
+import { decodeSamples } from "../sample/decode-samples.ts";
+import { encodeSamples } from "../sample/encode-samples.ts";
+import { compareSamples } from "../sample/fold.ts";
+import type { Layout, Layouts } from "../sample/layout.ts";
+import { tag } from "../sample/tag.ts";
+import { fieldEnd, isZero, varintEnd } from "../sample/wire-walk.ts";
 import type { Fragment } from "./fragment.ts";
-import type { Layout, Layouts } from "./layout.ts";
-import { tag } from "./tag.ts";
-import { fieldEnd, isZero, varintEnd } from "./wire-walk.ts";
 
 /** The part of a fragment that does not depend on its host. */
 export type FragmentContent = Pick<Fragment, "timestampMs" | "bytes" | "layout">;

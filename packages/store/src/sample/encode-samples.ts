@@ -1,4 +1,4 @@
-import { ByteWriter, varintSize } from "./byte-writer.ts";
+import { ByteWriter, varintSize } from "../bytes/byte-writer.ts";
 import { type ValueBits, valueBits } from "./fold.ts";
 import type { Sample, Series } from "./sample.ts";
 import { tag } from "./tag.ts";

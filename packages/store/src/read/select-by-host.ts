@@ -1,6 +1,6 @@
+import { seriesKey } from "../sample/sample.ts";
+import type { HostRuns, HostSeries, MetricStore, SampleSelector, SeriesRun } from "../store.ts";
 import { joinRuns } from "./join-runs.ts";
-import { seriesKey } from "./sample.ts";
-import type { HostRuns, HostSeries, MetricStore, SampleSelector, SeriesRun } from "./store.ts";
 
 /** Hosts that are read at the same time, so that the store is never idle. */
 const hostsAtOnce = 8;

@@ -1,6 +1,6 @@
-import { StoreError } from "./errors.ts";
+import { StoreError } from "../errors.ts";
+import type { Series } from "../sample/sample.ts";
 import { compileExpression, type Expression, expressionLimits } from "./expression.ts";
-import type { Series } from "./sample.ts";
 
 /** How a matcher compares, in Prometheus's spelling. */
 export type MatchType = "=" | "!=" | "=~" | "!~";

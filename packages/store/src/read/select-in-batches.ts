@@ -1,6 +1,6 @@
+import type { HostRuns, HostSeries, TimeRange } from "../store.ts";
 import { samplesIn } from "./reduction.ts";
 import { RunJoiner } from "./run-joiner.ts";
-import type { HostRuns, HostSeries, TimeRange } from "./store.ts";
 
 /** Reads several hosts at a time. */
 export interface BatchReader {

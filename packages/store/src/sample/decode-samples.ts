@@ -1,4 +1,4 @@
-import { StoreError } from "./errors.ts";
+import { StoreError } from "../errors.ts";
 import type { Kind, Label, Sample } from "./sample.ts";
 import { compareRuns, compareSeries } from "./series-order.ts";
 import { tag } from "./tag.ts";
