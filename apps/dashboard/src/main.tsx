@@ -9,10 +9,10 @@ import "./styles/intake.css";
 import "./styles/cluster.css";
 import "./styles/configuration.css";
 import { render } from "preact";
-import { AccessToken } from "./access-token.ts";
-import { brokerAt } from "./broker.ts";
-import { BrokerClock } from "./broker-clock.ts";
-import { Page } from "./page.tsx";
+import { AccessToken } from "./api/access-token.ts";
+import { brokerAt } from "./api/broker.ts";
+import { BrokerClock } from "./api/broker-clock.ts";
+import { Page } from "./page/page.tsx";
 
 const token = new AccessToken(() => sessionStorage);
 

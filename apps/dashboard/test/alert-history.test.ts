@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { pointsOf, withoutThreshold } from "../src/alert-history.ts";
+import { pointsOf, withoutThreshold } from "../src/alerts/alert-history.ts";
 
 it.each([
   ["disk_used_ratio > 0.9", "disk_used_ratio"],

@@ -1,8 +1,8 @@
 import { createRouterTransport } from "@connectrpc/connect";
 import { QueryService } from "@mon/proto";
 import { describe, expect, it } from "vitest";
-import { Broker } from "../src/broker.ts";
-import { BrokerClock } from "../src/broker-clock.ts";
+import { Broker } from "../src/api/broker.ts";
+import { BrokerClock } from "../src/api/broker-clock.ts";
 
 const { signal } = new AbortController();
 const grid = { startMs: 0, endMs: 10_000, stepMs: 1_000 };

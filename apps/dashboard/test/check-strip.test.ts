@@ -1,7 +1,7 @@
 import { create } from "@bufbuild/protobuf";
 import { CheckPointSchema, CheckStatus } from "@mon/proto";
 import { expect, it } from "vitest";
-import { checksText } from "../src/check-strip.tsx";
+import { checksText } from "../src/hosts/check-strip.tsx";
 
 it("the strip says how many checks failed, and when the latest of them did", () => {
   const { PASSING, CRITICAL, WARNING } = CheckStatus;

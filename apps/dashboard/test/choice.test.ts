@@ -1,10 +1,10 @@
 import { create } from "@bufbuild/protobuf";
 import { WatchedHostSchema } from "@mon/proto";
 import { expect, it } from "vitest";
-import { choiceAfterClick, ownChoice } from "../src/choice.ts";
-import { type HostRow, hostRow } from "../src/host.ts";
-import { HOSTS_MAX } from "../src/page-state.ts";
-import { lineStyle, lineStyles } from "../src/palette.ts";
+import { lineStyle, lineStyles } from "../src/charts/palette.ts";
+import { choiceAfterClick, ownChoice } from "../src/hosts/choice.ts";
+import { type HostRow, hostRow } from "../src/hosts/host.ts";
+import { HOSTS_MAX } from "../src/page/page-state.ts";
 
 const asOfMs = 1_700_000_000_000;
 

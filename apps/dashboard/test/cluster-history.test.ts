@@ -1,7 +1,7 @@
 import { create } from "@bufbuild/protobuf";
 import { GetRaftStatusResponseSchema } from "@mon/proto";
 import { describe, expect, it } from "vitest";
-import { type ClusterPoint, pointFromRaft } from "../src/cluster-history.ts";
+import { type ClusterPoint, pointFromRaft } from "../src/cluster/cluster-history.ts";
 
 /** Looks a second apart. */
 function historyOf(looks: readonly (readonly [term: bigint, committed: bigint])[]): ClusterPoint[] {

@@ -1,6 +1,6 @@
 import { readFileSync } from "node:fs";
 import { describe, expect, it } from "vitest";
-import { COLOURS } from "../src/palette.ts";
+import { COLOURS } from "../src/charts/palette.ts";
 import {
   colourFromHex,
   contrast,

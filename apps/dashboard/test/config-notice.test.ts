@@ -1,7 +1,7 @@
 import { create } from "@bufbuild/protobuf";
 import { ConfigOutcomeSchema } from "@mon/proto";
 import { expect, it } from "vitest";
-import { outcomeNotice } from "../src/config-notice.ts";
+import { outcomeNotice } from "../src/configuration/config-notice.ts";
 
 it("warns of what a shorter retention deletes, also in a dry run", () => {
   const outcome = create(ConfigOutcomeSchema, {

@@ -1,7 +1,7 @@
 import { create } from "@bufbuild/protobuf";
 import { FindHostsResponseSchema, HostState } from "@mon/proto";
 import { expect, it } from "vitest";
-import { fleetFrom } from "../src/fleet.ts";
+import { fleetFrom } from "../src/hosts/fleet.ts";
 
 it("hosts in maintenance are counted, and are no trouble", () => {
   const { DOWN, SUSPECT, HEALTHY } = HostState;

@@ -1,7 +1,14 @@
 import { create } from "@bufbuild/protobuf";
 import { type SeriesValues, SeriesValuesSchema } from "@mon/proto";
 import { describe, expect, it } from "vitest";
-import { frameOfSeries, gridSeconds, LINES_MAX, markGaps, pieceOfPromql, summarise } from "../src/frame.ts";
+import {
+  frameOfSeries,
+  gridSeconds,
+  LINES_MAX,
+  markGaps,
+  pieceOfPromql,
+  summarise,
+} from "../src/charts/frame.ts";
 
 const grid = { startMs: 1_000_000, endMs: 1_004_000, stepMs: 1_000 };
 

@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { formatAge, formatInstant, freshnessOf } from "../src/freshness.ts";
+import { formatAge, formatInstant, freshnessOf } from "../src/common/freshness.ts";
 
 const now = 1_700_000_000_000;
 

@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { gridAction } from "../src/grid-key.ts";
+import { gridAction } from "../src/hosts/grid-key.ts";
 
 const at = (active: number) => ({ active, rows: 100, rowsInView: 12 });
 

@@ -8,9 +8,9 @@ import {
   StatusResponseSchema,
 } from "@mon/proto";
 import { describe, expect, it } from "vitest";
-import type { Fleet } from "../src/fleet.ts";
-import { type HealthInputs, healthOf } from "../src/health.ts";
-import { pointFromStatus, withPoint } from "../src/intake-history.ts";
+import type { Fleet } from "../src/hosts/fleet.ts";
+import { pointFromStatus, withPoint } from "../src/intake/intake-history.ts";
+import { type HealthInputs, healthOf } from "../src/page/health.ts";
 
 const status = (change: Parameters<typeof create<typeof StatusResponseSchema>>[1] = {}): StatusResponse =>
   create(StatusResponseSchema, {

@@ -1,7 +1,7 @@
 import { create, type MessageInitShape } from "@bufbuild/protobuf";
 import { WatchHostsResponseSchema } from "@mon/proto";
 import { expect, it } from "vitest";
-import { HostChanges } from "../src/host-changes.ts";
+import { HostChanges } from "../src/hosts/host-changes.ts";
 
 it("hosts are asked for when one has changed, and rarely otherwise; each time while no stream is heard", async () => {
   let nowMs = 0;

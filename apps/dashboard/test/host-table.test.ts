@@ -1,10 +1,10 @@
 import { createRouterTransport } from "@connectrpc/connect";
 import { HostService, QueryService } from "@mon/proto";
 import { describe, expect, it } from "vitest";
-import { Broker } from "../src/broker.ts";
-import { HostChanges } from "../src/host-changes.ts";
-import { HostTable } from "../src/host-table.ts";
-import { INITIAL_STATE } from "../src/page-state.ts";
+import { Broker } from "../src/api/broker.ts";
+import { HostChanges } from "../src/hosts/host-changes.ts";
+import { HostTable } from "../src/hosts/host-table.ts";
+import { INITIAL_STATE } from "../src/page/page-state.ts";
 
 const { signal } = new AbortController();
 

@@ -1,7 +1,7 @@
 import { create, type MessageInitShape } from "@bufbuild/protobuf";
 import { HostLatestSchema, HostResourcesSchema, WatchedHostSchema } from "@mon/proto";
 import { describe, expect, it } from "vitest";
-import { type HostRow, hostRow } from "../src/host.ts";
+import { type HostRow, hostRow } from "../src/hosts/host.ts";
 
 const now = 1_700_000_000_000;
 

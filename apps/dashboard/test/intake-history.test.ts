@@ -1,7 +1,7 @@
 import { Reason } from "@mon/proto";
 import { describe, expect, it } from "vitest";
-import { type IntakePoint, POINTS_MAX, recentRejections, withPoint } from "../src/intake-history.ts";
-import { adviceFor } from "../src/rejection.ts";
+import { type IntakePoint, POINTS_MAX, recentRejections, withPoint } from "../src/intake/intake-history.ts";
+import { adviceFor } from "../src/intake/rejection.ts";
 
 const point = (timeMs: number, count = 0, uptimeMs = timeMs): IntakePoint => ({
   timeMs,

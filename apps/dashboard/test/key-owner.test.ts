@@ -1,6 +1,6 @@
 import { createRing } from "@mon/hashring";
 import { describe, expect, it } from "vitest";
-import { keyOwner } from "../src/key-owner.ts";
+import { keyOwner } from "../src/cluster/key-owner.ts";
 
 const members = ["n1", "n2", "n3"].map((id) => ({ id }));
 const ring = createRing({ members, parameters: { replicationFactor: 2 } });

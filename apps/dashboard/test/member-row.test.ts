@@ -7,7 +7,7 @@ import {
   PeerHealth,
 } from "@mon/proto";
 import { describe, expect, it } from "vitest";
-import { memberRows } from "../src/member-row.ts";
+import { memberRows } from "../src/cluster/member-row.ts";
 
 const answer = {
   members: create(ListMembersResponseSchema, {

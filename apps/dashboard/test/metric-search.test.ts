@@ -1,7 +1,7 @@
 import { create } from "@bufbuild/protobuf";
 import { MetricSchema } from "@mon/proto";
 import { expect, it } from "vitest";
-import { MATCHES_MAX, searchMetrics } from "../src/metric-search.ts";
+import { MATCHES_MAX, searchMetrics } from "../src/charts/metric-search.ts";
 
 const metrics = (names: string[]) => names.map((name) => create(MetricSchema, { name }));
 

@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { Poller, type PollerDeps } from "../src/poller.ts";
+import { Poller, type PollerDeps } from "../src/api/poller.ts";
 
 /** A tab whose time and visibility the test moves by hand. */
 class Tab implements PollerDeps {

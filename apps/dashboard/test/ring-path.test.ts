@@ -1,7 +1,7 @@
 import { createRing } from "@mon/hashring";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { pathsOf, pointAt } from "../src/ring-path.ts";
+import { pathsOf, pointAt } from "../src/cluster/ring-path.ts";
 
 const circle = { x: 0, y: 0, radius: 100 };
 const seed = process.env.SEED === undefined ? {} : { seed: Number(process.env.SEED) };

@@ -2,7 +2,7 @@ import { create } from "@bufbuild/protobuf";
 import { createRing } from "@mon/hashring";
 import { type RingState, RingStateSchema } from "@mon/proto";
 import { describe, expect, it } from "vitest";
-import { ringFromState } from "../src/ring.ts";
+import { ringFromState } from "../src/cluster/ring.ts";
 
 const ring = createRing({
   members: [{ id: "n1", weight: 2, zone: "a" }, { id: "n2", zone: "b" }, { id: "n3" }],

@@ -1,7 +1,7 @@
 import { create } from "@bufbuild/protobuf";
 import { ScalingDecisionSchema, ScalingProposalSchema } from "@mon/proto";
 import { expect, it } from "vitest";
-import { signalText, whyOf } from "../src/scaling-decision.ts";
+import { signalText, whyOf } from "../src/cluster/scaling-decision.ts";
 
 it("a decision says what was asked for when a limit changed it, and every reason", () => {
   const limited = create(ScalingDecisionSchema, { wanted: 12, desired: 9, reasons: ["AsWanted", "AtMax"] });

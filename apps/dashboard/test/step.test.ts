@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { chooseStep, gridUntil, RANGES, refreshMs } from "../src/step.ts";
+import { chooseStep, gridUntil, RANGES, refreshMs } from "../src/charts/step.ts";
 
 describe("the step of a chart", () => {
   const base = { rangeMs: 300_000, widthPx: 1_280, intervalMs: 1_000, rate: false };

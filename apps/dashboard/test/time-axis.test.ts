@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { formatClock } from "../src/time-axis.ts";
+import { formatClock } from "../src/charts/time-axis.ts";
 
 /** Seconds since the epoch of a time by the local clock. */
 const local = (hours: number, minutes = 0, seconds = 0): number =>

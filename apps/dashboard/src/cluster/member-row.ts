@@ -1,0 +1,104 @@
+import { type ClusterMember, MemberState, PeerHealth } from "@mon/proto";
+import type { ClusterAnswer } from "../api/broker.ts";
+import { formatDuration } from "../common/unit.ts";
+import type { HealthLevel } from "../page/health.ts";
+
+/** A broker of the cluster, as the table shows it. */
+export interface MemberRow {
+  readonly nodeId: string;
+  /** Whether it is the one that answers. */
+  readonly isSelf: boolean;
+  readonly state: string;
+  readonly level: HealthLevel;
+  /** When it came to be in that state, in milliseconds since the Unix epoch. */
+  readonly sinceMs: number;
+  /** Its last heartbeat, in words. */
+  readonly heartbeat: string;
+  /** Its share of all keys, from 0 to 1; null when it has none. */
+  readonly share: number | null;
+  /** Its part in Raft. */
+  readonly part: "leads" | "votes" | "learns" | "–";
+  /** Entries of the log that it is not known to have; null where the broker that answers does not know. */
+  readonly behind: number | null;
+  /** How the leader sends to it; empty when it is not the leader that answers. */
+  readonly sending: string;
+  readonly zone: string;
+  readonly weight: number;
+  readonly version: string;
+  readonly agentAddress: string;
+  readonly peerAddress: string;
+}
+
+const STATES: Readonly<Record<MemberState, readonly [word: string, level: HealthLevel]>> = {
+  [MemberState.UNSPECIFIED]: ["Not known", "waiting"],
+  [MemberState.JOINING]: ["Joining", "waiting"],
+  [MemberState.ACTIVE]: ["Active", "good"],
+  [MemberState.LEAVING]: ["Leaving", "waiting"],
+  [MemberState.LEFT]: ["Left", "waiting"],
+  [MemberState.DOWN]: ["Down", "bad"],
+};
+
+/** The members of a cluster, by id. */
+export function memberRows({ members, ring, raft }: ClusterAnswer): MemberRow[] {
+  const shares = new Map(ring.ring?.members.map(({ nodeId, share }) => [nodeId, share]));
+  const followers = new Map(raft.followers.map((follower) => [follower.nodeId, follower]));
+  return members.members.map((member) => {
+    const { facts } = member;
+    const nodeId = facts?.nodeId ?? "";
+    const isSelf = nodeId === raft.nodeId;
+    const follower = followers.get(nodeId);
+    // A newer broker may know of more states.
+    const [state, level] = STATES[member.state] ?? STATES[MemberState.UNSPECIFIED];
+    return {
+      nodeId,
+      isSelf,
+      state,
+      level: level === "good" && member.health > PeerHealth.ALIVE ? "warning" : level,
+      sinceMs: Number(member.sinceMs),
+      heartbeat: isSelf ? "answers here" : heartbeatText(member),
+      share: shares.get(nodeId) ?? null,
+      part: partOf(nodeId, members.leaderId, raft),
+      behind: behindOf(isSelf, follower?.match, raft),
+      sending: follower?.state ?? "",
+      zone: facts?.zone ?? "",
+      weight: facts?.weight ?? 1,
+      version: facts?.version ?? "",
+      agentAddress: facts?.agentAddress ?? "",
+      peerAddress: facts?.peerAddress ?? "",
+    };
+  });
+}
+
+function partOf(
+  nodeId: string,
+  leaderId: string,
+  { voters, learners }: ClusterAnswer["raft"],
+): MemberRow["part"] {
+  if (nodeId === leaderId) return "leads";
+  if (voters.includes(nodeId)) return "votes";
+  return learners.includes(nodeId) ? "learns" : "–";
+}
+
+/** The leader knows of all; every broker knows how far it has itself applied what is committed. */
+function behindOf(
+  isSelf: boolean,
+  match: bigint | undefined,
+  { lastIndex, committed, applied }: ClusterAnswer["raft"],
+): number | null {
+  if (match !== undefined) return Math.max(0, Number(lastIndex - match));
+  return isSelf ? Math.max(0, Number(committed - applied)) : null;
+}
+
+function heartbeatText({ health, silentMs }: ClusterMember): string {
+  const ago = silentMs === undefined ? "" : formatDuration(Number(silentMs));
+  switch (health) {
+    case PeerHealth.ALIVE:
+      return ago === "" ? "answers" : `${ago} ago`;
+    case PeerHealth.SUSPECT:
+      return ago === "" ? "suspect" : `suspect, silent for ${ago}`;
+    case PeerHealth.DOWN:
+      return ago === "" ? "silent" : `silent for ${ago}`;
+    default:
+      return "–";
+  }
+}
