@@ -101,6 +101,9 @@ export function layerOf({ manifest }: Workspace): Layer | undefined {
 /** Raft exports a clock for its callers to pass in, because it has no dependency that could. Its own code does not use it. */
 const exportedClock = "packages/raft/src/node/system-clock.ts";
 
+/** `@mon/base` is core, but this subpath of it, with the folder of the same name, belongs to the layer runtime. */
+const baseOnNode = { specifier: "@mon/base/node", files: /^packages\/support\/base\/src\/node(\.ts$|\/)/ };
+
 /**
  * Checks what every file imports, and what core touches without importing it.
  *
@@ -128,16 +131,19 @@ export function importViolations(
       manifest.name,
     ]);
     return [
-      ...workspace.sources.flatMap((file) => [
-        ...file.imports.flatMap((wanted) => [
-          ...placeViolations(workspace, file, wanted),
-          ...declarationViolations(shipped, file, wanted),
-          ...layerViolations(layer, workspace, byName, file, wanted),
-        ]),
-        ...((layer === "core" || layer === "host") && file.path !== exportedClock
-          ? file.ambient.map((use) => `${file.path}: ${layer} uses ${use}, which must come in by hand`)
-          : []),
-      ]),
+      ...workspace.sources.flatMap((file) => {
+        const fileLayer = baseOnNode.files.test(file.path) ? "runtime" : layer;
+        return [
+          ...file.imports.flatMap((wanted) => [
+            ...placeViolations(workspace, file, wanted),
+            ...declarationViolations(shipped, file, wanted),
+            ...layerViolations(fileLayer, workspace, byName, file, wanted),
+          ]),
+          ...(isPureLayer(fileLayer) && file.path !== exportedClock
+            ? file.ambient.map((use) => `${file.path}: ${layer} uses ${use}, which must come in by hand`)
+            : []),
+        ];
+      }),
       ...workspace.others.flatMap((file) =>
         file.imports.flatMap((wanted) => [
           ...placeViolations(workspace, file, wanted),
@@ -182,12 +188,15 @@ function layerViolations(
   file: SourceFile,
   { specifier, names }: ModuleImport,
 ): string[] {
+  const isPure = isPureLayer(layer);
+  const target = specifier.startsWith(".") ? path.posix.join(path.posix.dirname(file.path), specifier) : "";
+  if (isPure && (specifier === baseOnNode.specifier || baseOnNode.files.test(target)))
+    return [`${file.path}: imports ${specifier}: ${layer} may not import runtime`];
   if (specifier.startsWith(".") || layer === "app") {
     const app = byName.get(packageOf(specifier));
     const isApp = app !== undefined && layerOf(app) === "app";
     return isApp ? [`${file.path}: imports ${specifier}: ${reason(workspace, app)}`] : [];
   }
-  const isPure = layer === "core" || layer === "host";
   const name = packageOf(specifier);
   const sibling = byName.get(name);
   if (sibling !== undefined) {
@@ -245,6 +254,10 @@ function declarationViolations(
   if (/^[./#(]|^node:|^virtual:/.test(specifier)) return [];
   const name = packageOf(specifier);
   return declared.has(name) ? [] : [`${file.path}: imports ${name}, which its package.json does not declare`];
+}
+
+function isPureLayer(layer: Layer): boolean {
+  return layer === "core" || layer === "host";
 }
 
 function isAllowed(from: Workspace, to: Workspace): boolean {

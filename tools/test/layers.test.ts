@@ -111,6 +111,13 @@ test.each([
     "imports * from node:zlib",
   ],
   ["core reads the clock", "core", "export const t = Date.now();", [], "core uses Date.now"],
+  [
+    "core takes the system's clock",
+    "core",
+    `import "@mon/base/node";`,
+    ["@mon/base"],
+    "core may not import runtime",
+  ],
   ["host opens sockets", "host", `import net from "node:net";`, [], "host imports default from node:net"],
   ["host imports io", "host", `import "@mon/disk";`, ["@mon/disk"], "host may not import io"],
   ["io imports another io", "io", `import "@mon/disk";`, ["@mon/disk"], "io may not import io"],

@@ -3,6 +3,7 @@
  *
  * @packageDocumentation
  */
+export { steadyClock, systemClock } from "@mon/base/node";
 export {
   addCounter,
   addCounters,
@@ -21,5 +22,4 @@ export { pause } from "./pause.ts";
 export { Recurring } from "./recurring.ts";
 export { RollingLatency } from "./rolling-latency.ts";
 export { RollingRate } from "./rolling-rate.ts";
-export { steadyClock, systemClock } from "./system-clock.ts";
 export { syncDirectoryOf, writeDurably } from "./write-durably.ts";

@@ -1,0 +1,12 @@
+/**
+ * Small building blocks that the other packages of mon share. Nothing here does I/O or reads a clock, so core packages may
+ * import it. `@mon/base/node` has the parts that do.
+ *
+ * @packageDocumentation
+ */
+export { Backoff, type BackoffOptions, backoffMs, fullJitter, type Random } from "./backoff.ts";
+export { BufferPool, type BufferPoolOptions } from "./buffer-pool.ts";
+export { type Clock, monotonicNow, type Timer } from "./clock.ts";
+export { type DurationOptions, durationUnits, parseDuration } from "./duration.ts";
+export { freeBuffer, freeIfWhole } from "./free-buffer.ts";
+export { sleep } from "./sleep.ts";

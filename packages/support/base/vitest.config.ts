@@ -1,0 +1,3 @@
+import { defineTests } from "../../../tools/build/define-tests.ts";
+
+export default defineTests({});
