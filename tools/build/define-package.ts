@@ -2,6 +2,7 @@ import { execFileSync } from "node:child_process";
 import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
+import { fileURLToPath } from "node:url";
 import { defineConfig, type Options } from "tsup";
 
 const shared = {
@@ -39,7 +40,8 @@ export function definePackage(entry: string[] = ["src/index.ts"]): ReturnType<ty
 function emitDeclarations(entry: readonly string[]): Record<string, string> {
   const outDir = fs.mkdtempSync(path.join(os.tmpdir(), "mon-declarations-"));
   process.once("exit", () => fs.rmSync(outDir, { recursive: true, force: true }));
-  const modules = path.resolve("../../node_modules");
+  // tsup bundles this file into a package's configuration, and keeps only `import.meta.url` pointing here.
+  const modules = fileURLToPath(new URL("../../node_modules", import.meta.url));
   const project = {
     extends: path.resolve("tsconfig.json"),
     compilerOptions: {
