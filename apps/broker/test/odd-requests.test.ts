@@ -67,36 +67,38 @@ function values(count: number, bytes: number): OutgoingHttpHeaders {
   return Object.fromEntries(Array.from({ length: count }, (_, i) => [`x-${i}`, "~".repeat(bytes)]));
 }
 
-describe.each(http2Ports)("port %s", { timeout }, (name, port, path) => {
-  const large: [string, OutgoingHttpHeaders, string][] = [
+describe.each(http2Ports)("port %s", { timeout }, (_, port, path, code) => {
+  it.each([
     ["a value of 60 KB", values(1, 60_000), "got 60"],
     ["a hundred values", values(100, 200), "got 2"],
-  ];
-  // Brokers send each other no such metadata.
-  if (name === "7400") {
-    large.push(
-      ["a value of 70 KB", values(1, 70_000), "got 70"],
-      ["a value of 1 MB", values(1, 1_000_000), "got 1000"],
-      ["values of 300 KB together", values(300, 1_000), "got 30"],
-    );
-  }
-  it.each(large)(
-    "refuses a call with %s in words, and lets the connection's others live",
-    async (_, headers, size) => {
-      await using connection = await RawConnection.open(`http://127.0.0.1:${port()}`);
-      // Its message has begun, and does not end.
-      const other = connection.call(path, "application/grpc").on("error", () => {});
-      other.write(Buffer.alloc(1));
-      const refused = await connection.post(path, "application/grpc", envelope(Buffer.alloc(0)), headers);
-      expect(refused).toMatchObject({
-        code: Code.ResourceExhausted,
-        message: expect.stringContaining("expected metadata of at most 16384 bytes, got "),
-      });
-      expect(refused.message).toContain(size);
-      await new Promise((resolve) => connection.session.ping(resolve));
-      expect([other.closed, connection.session.destroyed]).toEqual([false, false]);
-    },
-  );
+  ])("refuses a call with %s in words, and lets the connection's others live", async (_, headers, size) => {
+    await using connection = await RawConnection.open(`http://127.0.0.1:${port()}`);
+    // Its message has begun, and does not end.
+    const other = connection.call(path, "application/grpc").on("error", () => {});
+    other.write(Buffer.alloc(1));
+    const refused = await connection.post(path, "application/grpc", envelope(Buffer.alloc(0)), headers);
+    expect(refused).toMatchObject({
+      code: Code.ResourceExhausted,
+      message: expect.stringContaining("expected metadata of at most 16384 bytes, got "),
+    });
+    expect(refused.message).toContain(size);
+    await new Promise((resolve) => connection.session.ping(resolve));
+    expect([other.closed, connection.session.destroyed]).toEqual([false, false]);
+  });
+
+  it.each([
+    ["a value of 70 KB", values(1, 70_000)],
+    ["a value of 1 MB", values(1, 1_000_000)],
+    ["values of 300 KB together", values(300, 1_000)],
+  ])("ends a call with %s by an HTTP/2 error, and keeps serving other connections", async (_, headers) => {
+    await using other = await RawConnection.open(`http://127.0.0.1:${port()}`);
+    await using connection = await RawConnection.open(`http://127.0.0.1:${port()}`);
+    const ended = await connection.post(path, "application/grpc", envelope(Buffer.alloc(0)), headers);
+    expect(ended).toMatchObject({ status: 0, code: undefined });
+    expect(ended.resetCode).toBeGreaterThan(0);
+    const next = await other.post(path, "application/grpc", envelope(Buffer.alloc(0)));
+    expect(next.code).toBe(code);
+  });
 });
 
 describe("port 7480", { timeout }, () => {

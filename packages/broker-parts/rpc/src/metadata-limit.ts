@@ -2,15 +2,14 @@ import type { Http2ServerRequest, ServerOptions } from "node:http2";
 import { Code, ConnectError } from "@connectrpc/connect";
 
 /** Bytes of a call's metadata, as HTTP/2 counts them. */
-export const metadataBytesMax = 16_384;
-/** The field that is added to metadata that was shortened, with the size that it was sent in. */
-export const sentBytesField = "mon-metadata-bytes";
+const metadataBytesMax = 16_384;
 /** What HTTP/2 adds to the bytes of each name and value. */
 const pairBytes = 32;
 
 /**
  * Sets the header limit of a server above the limit of a call, so that a call with too much metadata gets an error: Node resets a
- * stream beyond its own limit without one.
+ * stream beyond its own limit without one. For a single value above 64 KiB or a block of more than nine frames, Node closes the whole
+ * connection. A client that respects the announced limit sends neither.
  */
 export function withHeaderLimits(options: ServerOptions): ServerOptions {
   const settings = { ...options.settings, maxHeaderListSize: 4 * metadataBytesMax };
@@ -18,14 +17,12 @@ export function withHeaderLimits(options: ServerOptions): ServerOptions {
 }
 
 /** Why a call with too much metadata is refused; undefined for any other. @see RFC 9113, §6.5.2 */
-export function metadataRefusal({ headers, rawHeaders }: Http2ServerRequest): ConnectError | undefined {
+export function metadataRefusal({ rawHeaders }: Http2ServerRequest): ConnectError | undefined {
   let bytes = (rawHeaders.length / 2) * pairBytes;
   for (const text of rawHeaders) bytes += text.length;
-  const sentBytes = headers[sentBytesField];
-  if (bytes <= metadataBytesMax && sentBytes === undefined) return undefined;
-  const got = sentBytes === undefined ? bytes : `${Number(sentBytes) || bytes} or more`;
+  if (bytes <= metadataBytesMax) return undefined;
   return new ConnectError(
-    `expected metadata of at most ${metadataBytesMax} bytes, got ${got}`,
+    `expected metadata of at most ${metadataBytesMax} bytes, got ${bytes}`,
     Code.ResourceExhausted,
   );
 }

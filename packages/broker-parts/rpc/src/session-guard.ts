@@ -7,7 +7,6 @@ import {
 } from "node:http2";
 import { Server, type Socket } from "node:net";
 import { AddressLimit } from "./address-limit.ts";
-import { socketOf } from "./filtered-socket.ts";
 
 /** Limits on connections and what they may do (R31). Times in milliseconds. */
 export interface SessionLimits {
@@ -115,7 +114,7 @@ export class SessionGuard {
     // Another listener may have closed it.
     if (session.destroyed) return;
     const { pingIntervalMs, ageMs, ageGraceMs, lingerMs } = this.#limits;
-    this.#sessions.set(session, remoteEnd(socketOf(session)!));
+    this.#sessions.set(session, remoteEnd(session.socket));
     this.#sweep ??= setInterval(() => this.#endLingering(), lingerMs).unref();
     const ping = setInterval(() => this.#ping(session), pingIntervalMs).unref();
     let age = setTimeout(

@@ -1,12 +1,5 @@
 import { createSecureServer, createServer, type Http2Server } from "node:http2";
-import {
-  filterHeaders,
-  guardRequests,
-  listen,
-  SessionGuard,
-  sessionLimits,
-  withHeaderLimits,
-} from "@mon/rpc";
+import { guardRequests, listen, SessionGuard, sessionLimits, withHeaderLimits } from "@mon/rpc";
 import type { RpcHandler } from "./rpc-handler.ts";
 import { renewCertificates, type TlsFiles, tlsServerOptions } from "./server-tls.ts";
 
@@ -45,7 +38,6 @@ export class GrpcServer {
             ...tlsServerOptions(tls),
             ALPNProtocols: ["h2"],
           });
-    filterHeaders(this.#server);
     this.#server.on(
       "request",
       guardRequests((request, response) => rpc.handle(request, response), rpc.logger),
