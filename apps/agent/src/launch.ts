@@ -1,10 +1,6 @@
 /** The installed command: runs the agent, in a process that is as small as Node can be made. */
 import { relaunchWith } from "@mon/runtime/relaunch";
-import { MetadataHeaders } from "./metadata-headers.ts";
 
 // Set by `footprint.ts`, these come too late: the compilers have run by then, and their code stays in memory.
 relaunchWith({ flags: ["--no-opt", "--no-maglev", "--no-sparkplug", "--max-semi-space-size=1"] });
-// An assignment alone would load Node's own class first.
-Reflect.deleteProperty(globalThis, "Headers");
-Object.assign(globalThis, { Headers: MetadataHeaders });
 await import("./main.ts");
