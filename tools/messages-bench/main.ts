@@ -57,7 +57,6 @@ async function main(): Promise<void> {
   for (const message of messages) await sendAll(httpUrl, message, 5);
   const settleSeconds = values.quick ? 10 : 45;
   const baseMiB = await settledMiB(broker.pid, 0, settleSeconds);
-  // A broker that is asked all the time is not idle, and returns no memory: the probe is there for the messages only.
   await using probe = new HealthProbe(httpUrl);
   await probe.take();
   const longestTurnMs = async (): Promise<number> =>

@@ -14,3 +14,23 @@ export function tuneGarbageCollection(): void {
   // The main thread has its young generation by now. The flag would override the smaller limit that worker threads ask for.
   setFlagsFromString("--max-semi-space-size=0");
 }
+
+/** More than V8 lets memory outside of its heap grow by before it begins a collection. */
+const nudgeBytes = 65 * 1024 * 1024;
+
+/**
+ * Has V8 begin a collection that also returns free pages, which it otherwise keeps for itself: up to six times the size of the young
+ * generation. Most of it happens in small steps.
+ */
+export function beginReturningCollection(): void {
+  // V8 has no call for it. A collection returns pages when this flag is set as it begins, and memory that grows begins one. Nothing
+  // is written to that memory, so that it takes none.
+  setFlagsFromString("--optimize-for-size");
+  try {
+    new ArrayBuffer(nudgeBytes).transfer(0);
+  } catch {
+    // The system gives no more memory, which begins a collection as well.
+  } finally {
+    setFlagsFromString("--no-optimize-for-size");
+  }
+}

@@ -26,7 +26,6 @@ import { checkFiles, checkFilesAndRules } from "./check-files.ts";
 import { loadBrokerConfig, readCommandLine } from "./command-line.ts";
 import { ExitCode } from "./exit-code.ts";
 import { tuneGarbageCollection } from "./garbage-collection.ts";
-import { returnMemoryWhenIdle } from "./idle-memory.ts";
 import { fitToMemory, fittedKeys } from "./memory.ts";
 import { returnMemoryUnderPressure } from "./memory-pressure.ts";
 import { createProvider } from "./scaling/create-provider.ts";
@@ -150,7 +149,6 @@ async function main(): Promise<void> {
   );
   notifySystemd();
   tuneGarbageCollection();
-  returnMemoryWhenIdle();
   returnMemoryUnderPressure();
 }
 

@@ -1,5 +1,5 @@
 import { memoryLimitBytes, privateMemoryBytes } from "@mon/runtime";
-import { beginReturningCollection } from "./idle-memory.ts";
+import { beginReturningCollection } from "./garbage-collection.ts";
 
 /** The share of its limit from which a process is under pressure. The rest is for peaks, and for the files that it reads. */
 const pressureShare = 2 / 3;
@@ -8,7 +8,7 @@ const growthShare = 1 / 16;
 const checkMs = 1_000;
 
 /**
- * Decides when a busy process returns memory. V8 knows only its own heap: it lets garbage pile up, and keeps the pages of its highest
+ * Decides when a process returns memory. V8 knows only its own heap: it lets garbage pile up, and keeps the pages of its highest
  * peak, while the threads and buffers beside it fill the container.
  */
 export class MemoryPressure {

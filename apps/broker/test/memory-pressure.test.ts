@@ -1,5 +1,7 @@
+import { getHeapSpaceStatistics } from "node:v8";
 import { privateMemoryBytes } from "@mon/runtime";
 import { expect, it } from "vitest";
+import { beginReturningCollection } from "../src/garbage-collection.ts";
 import { MemoryPressure } from "../src/memory-pressure.ts";
 
 const MiB = 2 ** 20;
@@ -20,6 +22,18 @@ it("collects each time that garbage has piled up again", () => {
 
 it("does not collect again and again when all of the memory is in use", () => {
   expect(collectionsAt([400, 401, 410, 432, 433, 434])).toEqual([400, 433]);
+});
+
+it("returns free pages to the system with its collection", async () => {
+  const newSpace = () => getHeapSpaceStatistics().find((space) => space.space_name === "new_space")!;
+  // Objects that live for a while make the young generation grow.
+  let kept: object[] = [];
+  while (newSpace().space_size < 8 * MiB) kept.push(Array.from({ length: 100 }, () => ({})));
+  kept = [];
+  beginReturningCollection();
+  // Left alone, V8 would do it after eight seconds without work.
+  await expect.poll(() => newSpace().space_size, { timeout: 5_000 }).toBeLessThan(4 * MiB);
+  expect(kept).toEqual([]);
 });
 
 it("counts memory that the process writes to", () => {
