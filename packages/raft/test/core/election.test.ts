@@ -96,7 +96,7 @@ describe("election", () => {
     expect(cluster.leader).toBeDefined();
   });
 
-  it("a voter grants one vote a term, and repeats it to the same candidate (scenario 3, §5.2)", () => {
+  it("a voter grants one vote a term, and repeats it to the same candidate (§5.2)", () => {
     const cluster = new Cluster(three);
     const { raw } = cluster.get("a");
     raw.step(requestVote("b", "a", 5, 1, 1));
@@ -121,7 +121,7 @@ describe("election", () => {
     [3, 3, 9, 2, false],
     [9, 2, 3, 3, true],
   ])(
-    "a voter at %i/%i answers a candidate at %i/%i with %s (scenario 3, §5.4.1)",
+    "a voter at %i/%i answers a candidate at %i/%i with %s (§5.4.1)",
     (index, term, lastIndex, lastTerm, granted) => {
       const disk = new LogImage();
       const [founding] = bootstrapBatch(three).entries;
@@ -137,7 +137,7 @@ describe("election", () => {
     },
   );
 
-  it("a vote survives a restart: another candidate of the term is refused (scenario 4, §5.2)", () => {
+  it("a vote survives a restart: another candidate of the term is refused (§5.2)", () => {
     const cluster = new Cluster(three);
     cluster.get("a").raw.step(requestVote("b", "a", 5, 1, 1));
     cluster.process();
@@ -149,7 +149,7 @@ describe("election", () => {
     ]);
   });
 
-  it("election timeouts spread over the whole range and do not run in lock-step (scenario 5, §9.3)", () => {
+  it("election timeouts spread over the whole range and do not run in lock-step (§9.3)", () => {
     const counts = new Array<number>(20).fill(0);
     let together = 0;
     for (let seed = 0; seed < 1000; seed++) {
@@ -235,7 +235,7 @@ describe("election", () => {
     expect(cluster.get("a").status).toMatchObject({ role: "leader", term: 2, committed: 2 });
   });
 
-  it("an own vote counts only when it is durable, and not in a later term (scenario 12)", () => {
+  it("an own vote counts only when it is durable, and not in a later term", () => {
     const cluster = new Cluster(["a"], { preVote: false });
     const a = cluster.get("a");
     a.slowDisk = true;
@@ -265,7 +265,7 @@ describe("election", () => {
 });
 
 describe("pre-vote", () => {
-  it("a node that was cut off comes back without raising the term, and the leader stays (scenario 6, thesis §9.6)", () => {
+  it("a node that was cut off comes back without raising the term, and the leader stays (thesis §9.6)", () => {
     const cluster = new Cluster(three);
     cluster.elect("a");
     cluster.partition(["a", "b"], ["c"]);
@@ -278,7 +278,7 @@ describe("pre-vote", () => {
     expect(cluster.get("c").status).toMatchObject({ role: "follower", leaderId: "a" });
   });
 
-  it("a node whose log is behind gets no pre-votes (scenario 6)", () => {
+  it("a node whose log is behind gets no pre-votes", () => {
     const cluster = new Cluster(three, { checkQuorum: false });
     cluster.elect("a");
     cluster.partition(["a", "b"]);
@@ -291,7 +291,7 @@ describe("pre-vote", () => {
     expect(cluster.get("b").status.term).toBe(2);
   });
 
-  it("a candidate that lags in terms learns them from the refusal, and then wins (scenario 7)", () => {
+  it("a candidate that lags in terms learns them from the refusal, and then wins", () => {
     const cluster = new Cluster(three, { checkQuorum: false });
     cluster.elect("a");
     cluster.partition(["b", "c"]);
@@ -304,7 +304,7 @@ describe("pre-vote", () => {
     expect(cluster.leader?.status.term).toBeGreaterThanOrEqual(10);
   });
 
-  it("a cluster in which only some use pre-votes still elects, whichever node is down (scenario 8)", () => {
+  it("a cluster in which only some use pre-votes still elects, whichever node is down", () => {
     for (const down of three) {
       const cluster = new Cluster(three);
       cluster.addNode("c", undefined, { preVote: false });
@@ -334,7 +334,7 @@ describe("pre-vote", () => {
 });
 
 describe("check-quorum", () => {
-  it("a leader that is cut off steps down within two election timeouts (scenario 9, thesis §6.2)", () => {
+  it("a leader that is cut off steps down within two election timeouts (thesis §6.2)", () => {
     const cluster = new Cluster(three, { electionTicks: 10 });
     cluster.elect("a");
     cluster.partition(["b", "c"]);
@@ -342,7 +342,7 @@ describe("check-quorum", () => {
     expect(cluster.get("a").status.role).not.toBe("leader");
   });
 
-  it("a candidate stuck in a later term is freed: the leader learns that term and a new election joins both (scenario 9)", () => {
+  it("a candidate stuck in a later term is freed: the leader learns that term and a new election joins both", () => {
     const cluster = new Cluster(three, { preVote: false });
     cluster.elect("a");
     cluster.partition(["a", "b"], ["c"]);
@@ -355,7 +355,7 @@ describe("check-quorum", () => {
     expect(new Set([...cluster.nodes.values()].map(({ status }) => status.leaderId)).size).toBe(1);
   });
 
-  it("a voter that hears from a leader ignores candidates, except one sent by that leader (scenario 10, §6)", () => {
+  it("a voter that hears from a leader ignores candidates, except one sent by that leader (§6)", () => {
     const cluster = new Cluster(three);
     cluster.elect("a");
     const { raw } = cluster.get("b");
@@ -368,7 +368,7 @@ describe("check-quorum", () => {
     expect(votesIn(cluster)).toEqual([["c", 9, true]]);
   });
 
-  it("a leader that can send but not receive is replaced (scenario 11)", () => {
+  it("a leader that can send but not receive is replaced", () => {
     const cluster = new Cluster(three, { electionTicks: 10 });
     cluster.elect("a");
     cluster.passes = ({ to }) => to !== "a";

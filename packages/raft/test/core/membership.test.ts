@@ -60,7 +60,7 @@ describe("a change of membership (§6)", () => {
     expect(() => cluster.change("b", ["addLearner", "m"])).toThrow(inProgress);
   });
 
-  it("by two leaders at once commits at most once: the later one commits in its term first (scenario 28)", () => {
+  it("by two leaders at once commits at most once: the later one commits in its term first", () => {
     const four = ["a", "b", "c", "d"];
     const cluster = new Cluster(four, { checkQuorum: false });
     cluster.elect("a");
@@ -81,7 +81,7 @@ describe("a change of membership (§6)", () => {
     }
   });
 
-  it("whose leader dies while it is joint is finished by the next (scenario 29)", () => {
+  it("whose leader dies while it is joint is finished by the next", () => {
     const cluster = new Cluster(three);
     cluster.elect("a");
     cluster.addNode("d");
@@ -99,7 +99,7 @@ describe("a change of membership (§6)", () => {
     }
   });
 
-  it("that reached a minority only is kept or lost with its entry, and never half (scenarios 29, 33)", () => {
+  it("that reached a minority only is kept or lost with its entry, and never half", () => {
     const cluster = new Cluster(three);
     cluster.elect("a");
     cluster.partition(["a"], ["b", "c"]);
@@ -116,7 +116,7 @@ describe("a change of membership (§6)", () => {
     expect(cluster.get("a").status.progress.map(({ id }) => id)).toEqual(["b", "c"]);
   });
 
-  it("that removes the leader: it leads until the end, does not count itself, names a successor and steps down (scenario 30, thesis §4.2.2)", () => {
+  it("that removes the leader: it leads until the end, does not count itself, names a successor and steps down (thesis §4.2.2)", () => {
     const cluster = new Cluster(three);
     cluster.elect("a");
     warm(cluster);
@@ -145,7 +145,7 @@ describe("a change of membership (§6)", () => {
     expect(cluster.get("a").commands).toEqual(["x"]);
   });
 
-  it("that removes the leader, which restarts with its end on its own disk only, is finished by it (scenario 30)", () => {
+  it("that removes the leader, which restarts with its end on its own disk only, is finished by it", () => {
     const cluster = new Cluster(["a", "b"], { checkQuorum: false });
     cluster.elect("a");
     // b has the joint membership, and a alone the end of it. b cannot win, as a's log is longer; a is no voter of
@@ -166,7 +166,7 @@ describe("a change of membership (§6)", () => {
     expect(cluster.get("b").status.committedConf).toEqual(conf(["b"]));
   });
 
-  it("a follower that is removed learns it, and does not disturb (scenario 31)", () => {
+  it("a follower that is removed learns it, and does not disturb", () => {
     const cluster = new Cluster(three);
     cluster.elect("a");
     cluster.change("a", ["remove", "c"]);
@@ -177,7 +177,7 @@ describe("a change of membership (§6)", () => {
     expect(cluster.leader?.status).toMatchObject({ id: "a", term: 2 });
   });
 
-  it("a follower that was removed while it was away asks in vain (scenario 31, thesis §4.2.3)", () => {
+  it("a follower that was removed while it was away asks in vain (thesis §4.2.3)", () => {
     const cluster = new Cluster(three);
     cluster.elect("a");
     cluster.partition(["a", "b"]);
@@ -189,7 +189,7 @@ describe("a change of membership (§6)", () => {
     expect(cluster.leader?.status).toMatchObject({ id: "a", term: 2 });
   });
 
-  it("a voter that takes itself for a learner votes all the same (scenario 32)", () => {
+  it("a voter that takes itself for a learner votes all the same", () => {
     const cluster = new Cluster(["a", "b"], { checkQuorum: false }, ["l"]);
     cluster.elect("a");
     // The promotion reaches b and not l.
@@ -203,7 +203,7 @@ describe("a change of membership (§6)", () => {
     expect(cluster.get("l").status.conf.voters).toEqual(["a", "b", "l"]);
   });
 
-  it("a voter that is demoted keeps its vote until the joint membership ends (scenario 32)", () => {
+  it("a voter that is demoted keeps its vote until the joint membership ends", () => {
     const cluster = new Cluster(three);
     cluster.elect("a");
     cluster.partition(["a", "c"]);
@@ -226,7 +226,7 @@ describe("a change of membership (§6)", () => {
     expect(cluster.get("l").status.last.index).toBe(3);
   });
 
-  it("a node that is removed and added again in one term gets a new session: answers to the old one do nothing (scenario 34)", () => {
+  it("a node that is removed and added again in one term gets a new session: answers to the old one do nothing", () => {
     const cluster = new Cluster(three);
     const a = cluster.elect("a");
     const late: Parameters<typeof a.raw.step>[0][] = [];

@@ -31,7 +31,7 @@ describe("ReadIndex (§8, thesis §6.4)", () => {
     expect(a.readStates).toEqual([{ requestId: 1, index: 2 }]);
   });
 
-  it("waits on a new leader until it has committed in its term, or it would miss what the last one committed (scenario 22)", () => {
+  it("waits on a new leader until it has committed in its term, or it would miss what the last one committed", () => {
     const cluster = new Cluster(three);
     cluster.elect("a");
     cluster.propose("a", "x");
@@ -46,7 +46,7 @@ describe("ReadIndex (§8, thesis §6.4)", () => {
     expect(b.readStates).toEqual([{ requestId: 1, index: 4 }]);
   });
 
-  it("is never answered by a leader that was replaced (scenario 23) (P4)", () => {
+  it("is never answered by a leader that was replaced (P4)", () => {
     const cluster = new Cluster(three, { checkQuorum: false });
     const a = cluster.elect("a");
     cluster.partition(["b", "c"]);
@@ -62,7 +62,7 @@ describe("ReadIndex (§8, thesis §6.4)", () => {
     expect(a.status.role).toBe("follower");
   });
 
-  it("late and doubled answers to earlier heartbeats confirm no later read (scenario 24) (R30)", () => {
+  it("late and doubled answers to earlier heartbeats confirm no later read (R30)", () => {
     const cluster = new Cluster(three);
     const a = cluster.elect("a");
     a.raw.readIndex(1);

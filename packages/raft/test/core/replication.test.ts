@@ -126,7 +126,7 @@ describe("replication", () => {
     ["d", [1, 1, 1, 4, 4, 5, 5, 6, 6, 6, 7, 7]],
     ["e", [1, 1, 1, 4, 4, 4, 4]],
     ["f", [1, 1, 1, 2, 2, 2, 3, 3, 3, 3, 3]],
-  ])("follower %s of Figure 7 takes on the leader's log (scenario 1, §5.3)", (_, terms) => {
+  ])("follower %s of Figure 7 takes on the leader's log (§5.3)", (_, terms) => {
     const cluster = new Cluster(["l", "m", "z"], { checkQuorum: false, preVote: false });
     const leaderTerms = [1, 1, 1, 4, 4, 5, 5, 6, 6, 6];
     // The figure's first entry is ours, at index 1.
@@ -138,7 +138,7 @@ describe("replication", () => {
     expect(cluster.get("z").disk.entries).toEqual(cluster.get("l").disk.entries);
   });
 
-  describe("Figure 8 (scenario 2, §5.4.2)", () => {
+  describe("entries of earlier terms commit only with one of the leader's own term (Figure 8, §5.4.2)", () => {
     /**
      * (c) of the figure before S1 replicates: S1 and S2 have an entry of term 2, S5 one of term 3; term 4 comes next.
      */
@@ -220,7 +220,7 @@ describe("replication", () => {
     expect(cluster.get("b").terms).toEqual([1, 2, 4, 4]);
   });
 
-  it("doubled, reordered, stale and overlapping appends never drop an entry that matches (scenario 13, §5.3)", () => {
+  it("doubled, reordered, stale and overlapping appends never drop an entry that matches (§5.3)", () => {
     const cluster = new Cluster(three);
     give(cluster, "b", []);
     const entries = [2, 3, 4, 5].map((index) => entry(index, 2));
@@ -266,7 +266,7 @@ describe("replication", () => {
     expect(b.status.committed).toBe(3);
   });
 
-  it("a conflict with a committed entry stops the node and overwrites nothing (scenario 14)", () => {
+  it("a conflict with a committed entry stops the node and overwrites nothing", () => {
     const cluster = new Cluster(three);
     const b = give(cluster, "b", [2, 2, 2], 3);
     expect(() => b.raw.step(append("b", 5, [3, 2], [entry(4, 4)]))).not.toThrow();
@@ -285,27 +285,24 @@ describe("replication", () => {
     ["many terms on the leader", [1, 1, 1, 1, 1, 1, 1], [1, 2, 3, 4, 5, 6, 7], 3],
     ["a follower far behind", [1], [1, 2, 2, 2, 3, 3, 3, 3, 3, 3], 2],
     ["terms that alternate", [1, 2, 2, 4, 4, 6, 6], [1, 3, 3, 5, 5, 7, 7], 3],
-  ])(
-    "finding where the logs part takes at most a probe a term: %s (scenario 15, §5.3)",
-    (_, follower, leader, probes) => {
-      const cluster = new Cluster(["l", "m", "z"], { preVote: false, checkQuorum: false });
-      lead(cluster, leader.slice(1));
-      give(cluster, "z", follower.slice(1));
-      let rejected = 0;
-      cluster.passes = (message) => {
-        rejected +=
-          message.type === "appendResponse" && message.from === "z" && message.hint !== undefined ? 1 : 0;
-        return true;
-      };
-      cluster.tick(5, ["l"]);
-      expect(cluster.get("z").disk.entries).toEqual(cluster.get("l").disk.entries);
-      expect(rejected).toBeLessThanOrEqual(probes);
-    },
-  );
+  ])("finding where the logs part takes at most a probe a term: %s (§5.3)", (_, follower, leader, probes) => {
+    const cluster = new Cluster(["l", "m", "z"], { preVote: false, checkQuorum: false });
+    lead(cluster, leader.slice(1));
+    give(cluster, "z", follower.slice(1));
+    let rejected = 0;
+    cluster.passes = (message) => {
+      rejected +=
+        message.type === "appendResponse" && message.from === "z" && message.hint !== undefined ? 1 : 0;
+      return true;
+    };
+    cluster.tick(5, ["l"]);
+    expect(cluster.get("z").disk.entries).toEqual(cluster.get("l").disk.entries);
+    expect(rejected).toBeLessThanOrEqual(probes);
+  });
 });
 
 describe("flow control", () => {
-  it("a window whose messages were all lost is recovered by heartbeats (scenario 16)", () => {
+  it("a window whose messages were all lost is recovered by heartbeats", () => {
     const cluster = new Cluster(three, { maxInflightMessages: 3, maxMessageBytes: 1 });
     cluster.elect("a");
     cluster.passes = ({ type, to }) => !(to === "b" && type === "append");
@@ -343,7 +340,7 @@ describe("flow control", () => {
     },
   );
 
-  it("the window is bounded in bytes as well (scenario 16, thesis §10.2.2)", () => {
+  it("the window is bounded in bytes as well (thesis §10.2.2)", () => {
     const cluster = new Cluster(three, { maxInflightBytes: 500, maxMessageBytes: 200 });
     cluster.elect("a");
     cluster.passes = ({ to }) => to !== "b";
@@ -357,7 +354,7 @@ describe("flow control", () => {
     expect(Math.max(...sizes)).toBe(200);
   });
 
-  it("a lagging follower goes from probe to replicate to snapshot to replicate (scenario 17)", () => {
+  it("a lagging follower goes from probe to replicate to snapshot to replicate", () => {
     const cluster = new Cluster(three, { trailingEntries: 1 });
     const a = cluster.elect("a");
     const stateOf = () => a.status.progress.find(({ id }) => id === "c")!.state;
@@ -392,7 +389,7 @@ describe("flow control", () => {
     expect(cluster.get("c").commands).toEqual(commands);
   });
 
-  it("proposals are refused while too much is not committed, and taken again afterwards (scenario 18)", () => {
+  it("proposals are refused while too much is not committed, and taken again afterwards", () => {
     const cluster = new Cluster(three, { maxUncommittedBytes: 100, checkQuorum: false });
     cluster.elect("a");
     cluster.partition(["a"]);
@@ -425,7 +422,7 @@ describe("flow control", () => {
 });
 
 describe("storage", () => {
-  it("a leader's entries leave while its own write runs, and it counts itself only when that is durable (scenario 21, thesis §10.2.1)", () => {
+  it("a leader's entries leave while its own write runs, and it counts itself only when that is durable (thesis §10.2.1)", () => {
     const cluster = new Cluster(three);
     const a = cluster.elect("a");
     a.slowDisk = true;
@@ -439,7 +436,7 @@ describe("storage", () => {
     expect(a.status).toMatchObject({ committed: 3, stable: 3 });
   });
 
-  it("commits by followers alone while the leader's disk hangs, and applies when it has the entry itself (scenario 21)", () => {
+  it("commits by followers alone while the leader's disk hangs, and applies when it has the entry itself", () => {
     const cluster = new Cluster(three);
     const a = cluster.elect("a");
     a.slowDisk = true;
@@ -483,7 +480,7 @@ describe("storage", () => {
     expect(sent(cluster, "appendResponse").map(({ index }) => index)).toEqual([2, 3, 4]);
   });
 
-  it("A-B-A: of entries that three leaders overwrote while one write ran, none counts for that write (scenario 20)", () => {
+  it("A-B-A: of entries that three leaders overwrote while one write ran, none counts for that write", () => {
     const cluster = new Cluster(five);
     const b = give(cluster, "b", []);
     b.slowDisk = true;
@@ -551,7 +548,7 @@ describe("storage", () => {
     expect(cluster.get("b").commands).toEqual(["x", "y"]);
   });
 
-  it("what was committed survives the loss of every write that was not durable (scenario 37)", {
+  it("what was committed survives the loss of every write that was not durable", {
     timeout: 300_000,
   }, () => {
     for (let seed = 0; seed < 20; seed++) {

@@ -28,7 +28,7 @@ describe("a snapshot (§7)", () => {
     expect(a.status.conf.voters).toEqual(["a"]);
   });
 
-  it("carries the membership of its index, not a newer one (scenario 35)", () => {
+  it("carries the membership of its index, not a newer one", () => {
     const cluster = new Cluster(three);
     const a = cluster.elect("a");
     cluster.propose("a", "x");
@@ -43,7 +43,7 @@ describe("a snapshot (§7)", () => {
     expect(a.takeSnapshot()).toMatchObject({ index: 4, conf: { learners: ["l"] }, confIndex: 4 });
   });
 
-  it("taken while the membership is joint is restored joint, and the joint membership still ends (scenario 35)", () => {
+  it("taken while the membership is joint is restored joint, and the joint membership still ends", () => {
     const cluster = new Cluster(three, { trailingEntries: 0 });
     const a = cluster.elect("a");
     cluster.addNode("d");
@@ -83,7 +83,7 @@ describe("a snapshot (§7)", () => {
     expect(cluster.get("b").status.conf.learners).toEqual(["b"]);
   });
 
-  it("drops a log that conflicts with it at its index or anywhere, entirely (scenario 39)", () => {
+  it("drops a log that conflicts with it at its index or anywhere, entirely", () => {
     const cluster = new Cluster(three);
     const b = cluster.get("b");
     b.raw.step({
@@ -112,7 +112,7 @@ describe("a snapshot (§7)", () => {
     expect(cluster.network).toMatchObject([{ type: "appendResponse", to: "c", index: 4 }]);
   });
 
-  it("that the log already holds only commits, and keeps what follows it (scenario 39)", () => {
+  it("that the log already holds only commits, and keeps what follows it", () => {
     const cluster = new Cluster(three);
     const b = cluster.get("b");
     const entries = [2, 3, 4].map((index) => entry(index, 2, `${index}`));
@@ -134,7 +134,7 @@ describe("a snapshot (§7)", () => {
     expect(b.commands).toEqual(["2", "3"]);
   });
 
-  it("that is old or comes twice changes nothing (scenario 39)", () => {
+  it("that is old or comes twice changes nothing", () => {
     const cluster = new Cluster(three, { trailingEntries: 0 });
     const a = cluster.elect("a");
     cluster.passes = ({ to }) => to !== "b";
@@ -173,7 +173,7 @@ describe("a snapshot (§7)", () => {
     expect(b.writing).toBeUndefined();
   });
 
-  it("waits for the entries that are being applied, and is restored after them (scenario 39)", () => {
+  it("waits for the entries that are being applied, and is restored after them", () => {
     const cluster = new Cluster(three);
     const b = cluster.get("b");
     b.slowFsm = true;
@@ -215,7 +215,7 @@ describe("a snapshot (§7)", () => {
     expect(next.apply?.index).toBe(9);
   });
 
-  it("that was stored before a crash, but not taken into the log, is taken at the start (scenario 39)", () => {
+  it("that was stored before a crash, but not taken into the log, is taken at the start", () => {
     const cluster = new Cluster(three);
     const log = cluster.get("b").disk.state();
     const raw = new RawNode({ id: "b", random: seeded(1) }, { log, snapshot: meta(9, 3), applied: 9 });

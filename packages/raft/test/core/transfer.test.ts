@@ -4,7 +4,7 @@ import { Cluster } from "./cluster.ts";
 const three = ["a", "b", "c"];
 
 describe("leadership transfer (thesis §3.10)", () => {
-  it("makes the target leader at once, though voters hear from the old one (scenario 27)", () => {
+  it("makes the target leader at once, though voters hear from the old one", () => {
     const cluster = new Cluster(three);
     cluster.elect("a");
     cluster.get("a").raw.transferLeadership("b");
@@ -13,7 +13,7 @@ describe("leadership transfer (thesis §3.10)", () => {
     expect(cluster.get("a").status).toMatchObject({ role: "follower", leaderId: "b", term: 3 });
   });
 
-  it("brings a target that lags up to date first (scenario 26)", () => {
+  it("brings a target that lags up to date first", () => {
     const cluster = new Cluster(three);
     cluster.elect("a");
     cluster.partition(["a", "c"]);
@@ -30,7 +30,7 @@ describe("leadership transfer (thesis §3.10)", () => {
     ["a learner", "l"],
     ["who is no member", "x"],
     ["the leader itself", "a"],
-  ])("to %s is refused (scenario 26)", (_, target) => {
+  ])("to %s is refused", (_, target) => {
     const cluster = new Cluster(three, {}, ["l"]);
     cluster.elect("a");
     expect(() => cluster.get("a").raw.transferLeadership(target)).toThrow(
@@ -38,7 +38,7 @@ describe("leadership transfer (thesis §3.10)", () => {
     );
   });
 
-  it("to a dead target ends after an election timeout; proposals are refused meanwhile and taken again (scenario 26)", () => {
+  it("to a dead target ends after an election timeout; proposals are refused meanwhile and taken again", () => {
     const cluster = new Cluster(three, { electionTicks: 10 });
     const a = cluster.elect("a");
     cluster.partition(["a", "c"]);
@@ -73,7 +73,7 @@ describe("leadership transfer (thesis §3.10)", () => {
     expect(cluster.leader?.id).toBe("c");
   });
 
-  it("to a voter that is about to be removed is refused (scenario 26)", () => {
+  it("to a voter that is about to be removed is refused", () => {
     const cluster = new Cluster(three);
     cluster.elect("a");
     cluster.passes = ({ type }) => type !== "append";

@@ -24,7 +24,7 @@ function brittle(log: LogStore, disk: { state: "fine" | "full" | "hung" }): LogS
   };
 }
 
-describe("a disk that fails (scenario 38)", () => {
+describe("a disk that fails", () => {
   it("stops the node at once, and the cluster goes on (D4)", async () => {
     await using trio = new Trio();
     const disks = new Map<string, { state: "fine" | "full" | "hung" }>();

@@ -95,7 +95,7 @@ async function electionsByNode(options: Omit<CutOptions, "ids">, nodes: number):
 describe("in a simulated cluster", () => {
   // One of the nodes leads, and cutting that one off has another elected: so it is seen that the cut does something.
   it.each([3, 5])(
-    "a node cut off and back does not depose the leader: %i voters (scenario 6, thesis §9.6)",
+    "a node cut off and back does not depose the leader: %i voters (thesis §9.6)",
     async (nodes) => {
       for (const seed of seeds) {
         const expected = [...new Array<number>(nodes - 1).fill(1), 2];
@@ -125,9 +125,9 @@ describe("in a simulated cluster", () => {
   });
 
   it.each([
-    ["can send and not receive (scenario 11)", "oneWayIn"],
+    ["can send and not receive", "oneWayIn"],
     ["hears everybody and is not heard", "oneWayOut"],
-    ["is cut off (scenario 9)", "isolate"],
+    ["is cut off", "isolate"],
   ] as const)(
     "a leader that %s gives way, once, to one that serves while the cut lasts",
     async (_, shape) => {
