@@ -335,8 +335,8 @@ function isInstalled() {
 }
 
 async function installDependencies() {
-  // Not `npm ci`: npm 11 refuses a lockfile that leaves out optional packages of other platforms, which a registry
-  // mirror may not carry. `--no-save` takes the same locked versions and integrity, and leaves the lockfile alone.
+  // `npm ci` would delete node_modules at every change of the lockfile. `--no-save` installs the same locked versions,
+  // fetches only what changed, and leaves the lockfile alone.
   const npm = process.env.npm_execpath?.endsWith(".js")
     ? [process.execPath, process.env.npm_execpath]
     : ["npm"];

@@ -119,7 +119,22 @@ test("a lockfile that names a download address, or leaves out an integrity: caug
   ]);
 });
 
-test("the repository's lockfile names no download address", () => {
+test("a lockfile that lacks an optional package, or has it only in another version: caught", () => {
+  const integrity = "sha512-";
+  const packages = {
+    "node_modules/a": { integrity, optionalDependencies: { "a-linux": "2.0.0", "a-darwin": "2.0.0" } },
+    "node_modules/a-linux": { integrity, version: "2.0.0" },
+    "node_modules/b": { integrity, optionalDependencies: { "a-linux": "^2.0.0" } },
+    "node_modules/b/node_modules/a": { integrity, optionalDependencies: { "a-linux": "1.0.0" } },
+  };
+  const remedy = "is missing: run npm install --package-lock-only";
+  expect(lockfileViolations({ lockfileVersion: 3, packages })).toEqual([
+    `node_modules/a: optional package a-darwin@2.0.0 ${remedy}`,
+    `node_modules/b/node_modules/a: optional package a-linux@1.0.0 ${remedy}`,
+  ]);
+});
+
+test("the repository's lockfile is complete, and names no download address", () => {
   const lockfile: Lockfile = JSON.parse(read("package-lock.json"));
   expect(Object.keys(lockfile.packages).length).toBeGreaterThan(100);
   expect(lockfileViolations(lockfile)).toEqual([]);

@@ -1,5 +1,5 @@
 import { execFile } from "node:child_process";
-import { copyFile, mkdir, mkdtemp, rm, writeFile } from "node:fs/promises";
+import { copyFile, mkdir, mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import path from "node:path";
 import { promisify } from "node:util";
@@ -43,8 +43,22 @@ describe("an installed command", () => {
 });
 
 it("the first commands of a clone say on a Node older than 20 which one they need", async () => {
-  const args = ["--require", path.join(tools, "require-node.cjs"), "--eval", `console.log("started")`];
-  expect(await runAs("20.0.0", ...args)).toMatchObject({ stdout: "started\n", stderr: "" });
+  const args = [path.join(tools, "require-node.cjs")];
+  expect(await runAs("20.0.0", ...args)).toEqual({ stdout: "", stderr: "" });
   const stderr = "install Node 20 or newer (https://nodejs.org): this is 18.20.8\n";
   expect(await runAs("18.20.8", ...args)).toMatchObject({ code: 1, stdout: "", stderr });
+});
+
+it("every npm script that needs a POSIX shell tells Windows users to use WSL", async () => {
+  const { scripts } = JSON.parse(await readFile(path.join(tools, "../package.json"), "utf8"));
+  const unguarded = Object.values<string>(scripts).filter(
+    (script) => script.includes("exec ") && !script.startsWith("node tools/require-node.cjs && "),
+  );
+  expect(unguarded).toEqual([]);
+  const guard = JSON.stringify(path.join(tools, "require-node.cjs"));
+  const onWindows = `Object.defineProperty(process, "platform", { value: "win32" }); require(${guard});`;
+  expect(await runAs("24.0.0", "--eval", onWindows)).toMatchObject({
+    code: 1,
+    stderr: expect.stringMatching(/^run this in WSL .*\n$/),
+  });
 });
