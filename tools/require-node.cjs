@@ -7,7 +7,9 @@
 const oldest = 20;
 
 if (process.platform === "win32") {
-  console.error("run this in WSL (https://learn.microsoft.com/windows/wsl): mon's scripts need Linux or macOS");
+  console.error(
+    "run this in WSL (https://learn.microsoft.com/windows/wsl): mon's scripts need Linux or macOS",
+  );
   process.exit(1);
 }
 if (Number.parseInt(process.versions.node, 10) < oldest) {

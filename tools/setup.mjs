@@ -233,13 +233,24 @@ export async function ensureProgram(name) {
   return found;
 }
 
-/** Installs programs that tests run beside mon. Where that is not possible they are skipped, and CI fails. */
-export async function ensureNeighbours() {
-  for (const name of ["helm", "haproxy", "nginx", "node-exporter", "vmagent", "alertmanager"]) {
+/**
+ * Installs the programs that tests need. Where one of the {@link unpackedPrograms} other than promtool cannot be installed,
+ * its tests are skipped, and CI fails.
+ *
+ * @param {readonly string[]} names keys of {@link systemPackages} or {@link unpackedPrograms}
+ */
+export async function ensureTestPrograms(names) {
+  const known = [...Object.keys(systemPackages), ...Object.keys(unpackedPrograms)];
+  const unknown = names.find((name) => !known.includes(name));
+  if (unknown !== undefined)
+    throw new SetupError(`expected testPrograms to be among ${known.join(", ")}, got ${unknown}`);
+  await ensureSystemPackages(names.filter((name) => name in systemPackages && name !== "valkey"));
+  if (names.includes("valkey")) await ensureValkey();
+  for (const name of names.filter((name) => name in unpackedPrograms)) {
     try {
       await ensureProgram(name);
     } catch (error) {
-      if (!(error instanceof SetupError) || process.env.CI === "true") throw error;
+      if (!(error instanceof SetupError) || name === "promtool" || process.env.CI === "true") throw error;
       console.log(`set-up: tests with ${name} are skipped: ${error.message}`);
     }
   }

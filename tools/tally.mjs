@@ -75,3 +75,16 @@ function passingFile(report) {
   const file = report?.files[0];
   return file?.ok && !report?.crashed ? file : undefined;
 }
+
+/**
+ * Lists the test files that took longest, one line each. Projects run side by side, so the times overlap.
+ *
+ * @param {readonly (undefined | TestReport)[]} reports
+ */
+export function slowestFiles(reports, count = 15) {
+  return reports
+    .flatMap((report) => report?.files ?? [])
+    .sort((a, b) => b.durationMs - a.durationMs)
+    .slice(0, count)
+    .map(({ durationMs, path }) => `${(durationMs / 1000).toFixed(0).padStart(5)} s  ${path}`);
+}

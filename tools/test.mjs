@@ -1,8 +1,10 @@
 /**
- * `npm test`: sets up what is missing and runs every check of the repository, or with names only those projects':
+ * Sets up what is missing and runs one suite of tests, of all projects or of those named:
  *
- *     npm test                 everything
- *     npm test -- hashring     one project
+ *     npm test                        types, lint, and the unit and integration tests
+ *     npm test -- hashring            the same for one project
+ *     npm run test:e2e                the files `*.e2e.test.ts`: clusters of processes, and other programs beside mon
+ *     npm run test:ci                 both in one run, and the builds
  *
  * A test file that fails runs once more when nothing else does. One that passes then was upset by the busy machine: it
  * counts as passed, and is named under `flaky:`, as what to fix next. So is a task that hangs once.
@@ -12,19 +14,10 @@
 import fs from "node:fs";
 import path from "node:path";
 import { onStopSignal, startChild } from "./children.mjs";
-import {
-  ensureDependencies,
-  ensureNeighbours,
-  ensureProgram,
-  ensureSystemPackages,
-  ensureValkey,
-  main,
-  root,
-  SetupError,
-  toolEnvironment,
-} from "./setup.mjs";
+import { ensureDependencies, main, root, SetupError, toolEnvironment } from "./setup.mjs";
 import { runStaticChecks } from "./static-checks.mjs";
-import { filesToRepeat, tally } from "./tally.mjs";
+import { hasEndToEndTests, setUpPrograms } from "./suites.mjs";
+import { filesToRepeat, slowestFiles, tally } from "./tally.mjs";
 import { readProgress, stoppedTasks, supervise } from "./watchdog.mjs";
 import { workspaceFolders } from "./workspaces.mjs";
 
@@ -37,24 +30,33 @@ const runFile = path.join(root, ".nx", "cache", "run.json");
 let runningTool;
 let isInterrupted = false;
 
+/** The npm scripts pass `unit`, `e2e` or `all`, and the user adds names of projects. */
+const [suite, ...names] = process.argv.slice(2);
+
 await main(async () => {
-  const names = process.argv.slice(2);
+  if (!["unit", "e2e", "all"].includes(suite))
+    throw new SetupError(`expected the suite unit, e2e or all, got ${suite}`);
   const unknownFlag = names.find((name) => name.startsWith("-"));
   if (unknownFlag !== undefined)
     throw new SetupError(`unknown option ${unknownFlag}: give names of projects`);
 
-  const projects = foldersByProject(names);
+  const projects = new Map(
+    [...foldersByProject(names)].filter(([, folder]) => suite !== "e2e" || hasEndToEndTests(folder)),
+  );
+  if (projects.size === 0)
+    throw new SetupError(`no end-to-end tests in ${names.join(", ")}: run npm test -- ${names.join(" ")}`);
+  const folders = [...projects.values()];
   await section("dependencies", ensureDependencies);
   // Beside the set-up, which mostly waits for the network; before the tests, which leave sources in the projects for a moment.
-  const [checks] = await section("types, lint, unused code, and set-up", () =>
+  const [checks] = await section(suite === "e2e" ? "set-up" : "types, lint, unused code, and set-up", () =>
     Promise.all([
-      runStaticChecks([...projects.values()], { isAll: names.length === 0, env: testEnvironment() }),
-      setUpPrograms(),
+      suite === "e2e" ? [] : runStaticChecks(folders, { isAll: names.length === 0, env: testEnvironment() }),
+      setUpPrograms(folders, suite),
     ]),
   );
   for (const { title, ok, output } of checks)
     console.log(ok ? `ok  ${title}` : `FAILED  ${title}\n${output}`);
-  const total = await section("test, build", () => runTasks(projects, names));
+  const total = await section(suite === "all" ? "test, build" : "test", () => runTasks(projects));
   const failedChecks = checks.filter(({ ok }) => !ok).map(({ title }) => title);
   total.passed += checks.length - failedChecks.length;
   total.failed += failedChecks.length;
@@ -67,13 +69,6 @@ await main(async () => {
   console.log(`${total.passed} passed, ${total.failed} failed`);
   return total.failed === 0 && total.passed > 0 ? 0 : 1;
 });
-
-async function setUpPrograms() {
-  await ensureSystemPackages(["chromium", "redis", "openssl", "nmap", "python"]);
-  await ensureValkey();
-  await ensureProgram("promtool");
-  await ensureNeighbours();
-}
 
 async function section(title, run) {
   console.log(`\n== ${title}`);
@@ -97,7 +92,7 @@ function foldersByProject(names) {
   );
 }
 
-async function runTasks(projects, names) {
+async function runTasks(projects) {
   onStopSignal((signal) => {
     isInterrupted = true;
     runningTool?.kill(signal);
@@ -108,15 +103,16 @@ async function runTasks(projects, names) {
     stallMs,
     deadlineMs: Date.now() + testsTimeoutMs,
   };
-  const first = await runNx(projects, names, limits);
+  const first = await runNx(projects, limits);
   // The tasks that have passed come from nx's cache the second time.
-  const last = first.stop?.reason === "stalled" ? await runNx(projects, names, limits) : first;
+  const last = first.stop?.reason === "stalled" ? await runNx(projects, limits) : first;
   if (last.run === undefined && last.stop === undefined)
     return { passed: 0, failed: 1, skipped: 0, failures: ["nx did not run"], flaky: [] };
 
   const tasks = (last.run?.tasks ?? []).filter(({ target }) => target !== "test-first");
   const reports = new Map([...projects.keys()].map((name) => [name, readReport(projects, name)]));
   const reportOf = (name) => reports.get(name);
+  if (names.length === 0) console.log(`slowest files:\n${slowestFiles([...reports.values()]).join("\n")}`);
   const files = last.stop === undefined ? filesToRepeat({ tasks }, reportOf) : [];
   const secondReports = await repeat(projects, files, limits);
   const total = tally({ tasks }, reportOf, (file) => secondReports.get(file));
@@ -128,16 +124,17 @@ async function runTasks(projects, names) {
 }
 
 /** Runs the tasks. @returns nx's record of them, and why they were stopped, if they were */
-async function runNx(projects, names, limits) {
+async function runNx(projects, limits) {
   // What an earlier run left must not be counted; nx puts back what it takes from its cache.
   for (const folder of projects.values())
     fs.rmSync(path.join(folder, ".reports"), { recursive: true, force: true });
   fs.rmSync(runFile, { force: true });
-  const chosen = names.length === 0 ? [] : ["-p", [...projects.keys()].join(",")];
+  const chosen = ["-p", [...projects.keys()].join(",")];
+  const targets = suite === "all" ? "test,build,test-first" : "test,test-first";
   // More than there are cores in CI: tests of brokers mostly wait. nx begins with what other tasks wait for, so the longest
   // suites, of broker, monctl and tools, have the empty task `test-first` that waits for them.
   const options = ["--parallel=4", "--outputStyle=static-failures-only", ...chosen];
-  const { stop } = await runTool("nx", ["run-many", "-t", "test,build,test-first", ...options], root, limits);
+  const { stop } = await runTool("nx", ["run-many", "-t", targets, ...options], root, limits);
   const run = fs.existsSync(runFile) ? readJson(runFile) : undefined;
   if (stop !== undefined) console.log(`\n== ${describeStop({ run, stop })}`);
   return { run, stop };
@@ -182,6 +179,8 @@ function testEnvironment() {
   env.npm_config_loglevel = "error";
   // One run is like another: a change is judged by what it changes. `npm run test:full` draws new seeds.
   env.SEED ??= "20261123";
+  // Selects the files in `defineTests`, and is part of nx's hash of each test task.
+  env.TEST_SUITE = suite;
   return env;
 }
 

@@ -67,8 +67,9 @@ jobs:
       - uses: actions/download-artifact@v8
         with:
           name: dist
-      # It installs the programs that the tests need, such as Redis and Chromium.
+      # Each installs the programs that its tests need, such as Redis and Chromium.
       - run: npm test
+      - run: npm run test:e2e
       - name: the packages built on 24 install, load and type-check
         run: node tools/run.mjs tools/pack-test.ts --no-build
 

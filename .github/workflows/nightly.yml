@@ -18,5 +18,5 @@ jobs:
         with:
           node-version: 24
           cache: npm
-      - run: npm test
+      - run: npm run test:ci
       - run: npm run test:full

@@ -1,11 +1,15 @@
 import path from "node:path";
 import { defaultServerConditions } from "vite";
-import { defineConfig, type ViteUserConfig } from "vitest/config";
+import { defaultExclude, defineConfig, type ViteUserConfig } from "vitest/config";
 import { progressTo } from "./test-progress.ts";
 import { reportsTo } from "./test-report.ts";
 
 /** Where each package's test run leaves its report, below the package's folder; `npm test` adds them up. */
 const reportFile = ".reports/tests.json";
+
+const endToEndFiles = "test/**/*.e2e.test.ts";
+/** `npm test` sets it to `unit`, and `npm run test:e2e` to `e2e`. Otherwise Vitest finds the files of both. */
+const suite = process.env.TEST_SUITE;
 
 /** The long property runs of `test:full` take up to an hour. */
 const testTimeout = process.env.MON_TEST === "full" ? 3_600_000 : 300_000;
@@ -32,7 +36,10 @@ export function defineTests(test: ViteUserConfig["test"] = {}): ViteUserConfig {
     // What a global set-up imports is resolved by this environment of Vitest's own.
     environments: { __vitest__: { resolve } },
     test: {
-      include: ["test/**/*.test.ts"],
+      include: [suite === "e2e" ? endToEndFiles : "test/**/*.test.ts"],
+      exclude: suite === "unit" ? [...defaultExclude, endToEndFiles] : defaultExclude,
+      // A test that runs Vitest itself names its files.
+      env: { TEST_SUITE: "" },
       environment: "node",
       setupFiles: [path.join(import.meta.dirname, "equal-bytes.ts")],
       // Files share what they import: loading it again for each took as long as the tests.

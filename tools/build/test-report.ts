@@ -19,6 +19,8 @@ export interface TestFileReport {
   readonly passed: number;
   readonly failed: number;
   readonly skipped: number;
+  /** The time of its tests and hooks. */
+  readonly durationMs: number;
 }
 
 /** A reporter of Vitest that writes a {@link TestReport} into `file`, below the project's folder. */
@@ -50,5 +52,6 @@ function fileReport(module: TestModule): TestFileReport {
     counts[state === "pending" ? "failed" : state] += 1;
   }
   const ok = module.state() === "passed" || module.state() === "skipped";
-  return { path: path.relative(repository, module.moduleId), ok, ...counts };
+  const durationMs = Math.round(module.diagnostic().duration);
+  return { path: path.relative(repository, module.moduleId), ok, ...counts, durationMs };
 }

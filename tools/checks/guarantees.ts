@@ -34,5 +34,5 @@ function shortName(file: string): string {
   return file
     .replace(/^(packages|apps)\/(broker-parts\/|support\/)?/, "")
     .replace(/\/(test|src)\//, "/")
-    .replace(/(\.test)?\.ts$/, "");
+    .replace(/(\.e2e)?(\.test)?\.ts$/, "");
 }

@@ -3,7 +3,7 @@ import type { TestFileReport, TestReport } from "../build/test-report.ts";
 import { filesToRepeat, tally } from "../tally.mjs";
 
 function file(path: string, counts: Partial<TestFileReport> = {}): TestFileReport {
-  return { path, ok: (counts.failed ?? 0) === 0, passed: 3, failed: 0, skipped: 1, ...counts };
+  return { path, ok: (counts.failed ?? 0) === 0, passed: 3, failed: 0, skipped: 1, durationMs: 0, ...counts };
 }
 
 function report(...files: TestFileReport[]): TestReport {

@@ -93,7 +93,7 @@ ${tableOf(head, rows)}
 Brokers have stores of their own, or share a Redis. The last two columns have the worst round: the time until every host had a new report
 acknowledged, and the share of reports that were sent more than once.
 
-\`tools/test/cluster-chaos.test.ts\` checks that the run finds one lost report in 100,000 (\`--plant\`).
+\`tools/test/cluster-chaos.e2e.test.ts\` checks that the run finds one lost report in 100,000 (\`--plant\`).
 
 ${failuresOf(runs)}`;
 }

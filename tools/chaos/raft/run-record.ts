@@ -45,6 +45,6 @@ ${tableOf(head, rows)}
 - **Failed**: a round with an illegal or unknown history, or with members that differ in the end. **Invalid**: too little load.
 - **Faults**: SIGKILL, SIGSTOP, partitions in one or both directions, full disks, transfers of leadership, changes of membership, snapshots.
 
-\`tools/test/chaos.test.ts\` checks that the run finds planted mistakes (\`--plant\`).
+\`tools/test/chaos.e2e.test.ts\` checks that the run finds planted mistakes (\`--plant\`).
 `;
 }

@@ -93,7 +93,7 @@ ${layoutTable(runs, "plain")}
 - **Invalid**: fewer than 50 reports a second were acknowledged.
 - **Longest stall**: the longest time in which no host had a report acknowledged. A primary counts as dead after a second.
 
-\`tools/test/redis-chaos.test.ts\` checks that the run finds one lost or doubled report in 200 (\`--plant\`).
+\`tools/test/redis-chaos.e2e.test.ts\` checks that the run finds one lost or doubled report in 200 (\`--plant\`).
 
 ${failuresOf(runs)}`;
 }

@@ -1,0 +1,27 @@
+import path from "node:path";
+import { expect, test } from "vitest";
+import { ensureTestPrograms, root } from "../setup.mjs";
+import { declaredPrograms, hasEndToEndTests } from "../suites.mjs";
+import { workspaceFolders } from "../workspaces.mjs";
+
+const hashring = path.join(root, "packages/hashring");
+const redisStore = path.join(root, "packages/redis-store");
+
+test("a suite needs only the programs that its projects declare for it", () => {
+  expect(declaredPrograms([hashring], "all")).toEqual([]);
+  expect(declaredPrograms([hashring, redisStore], "unit")).toEqual(["redis"]);
+  expect(declaredPrograms([hashring, redisStore], "all")).toEqual(["redis", "valkey"]);
+});
+
+test("a project that declares programs for end-to-end tests has such tests", () => {
+  const folders = workspaceFolders(root).map((folder) => path.join(root, folder));
+  const declaring = folders.filter((folder) => declaredPrograms([folder], "e2e").length > 0);
+  expect(declaring.filter(hasEndToEndTests)).toEqual(declaring);
+  expect(hasEndToEndTests(hashring)).toBe(false);
+});
+
+test("an unknown program is refused by its name", async () => {
+  await expect(ensureTestPrograms(["reddis"])).rejects.toThrow(
+    /^expected testPrograms to be .*, got reddis$/,
+  );
+});
