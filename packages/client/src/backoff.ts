@@ -1,4 +1,4 @@
-import type { Random } from "./clock.ts";
+import type { Random } from "@mon/base";
 
 /** Brokers that are kept of what one told. */
 const learnedMax = 100;

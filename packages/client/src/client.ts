@@ -1,8 +1,9 @@
 import { EventEmitter } from "node:events";
 import { createClient as createCalls } from "@connectrpc/connect";
+import { monotonicNow, type Random } from "@mon/base";
 import { MetadataService, MonitorService, type RegisterResponse, type Rejection } from "@mon/proto";
 import { BrokerRotation } from "./backoff.ts";
-import { type Clock, monotonicNow, type Random, systemClock, systemRandom, type Timer } from "./clock.ts";
+import { type Clock, systemClock, systemRandom, type Timer } from "./clock.ts";
 import { BrokerConnection } from "./connection.ts";
 import { Descriptions, type MetricDescription } from "./descriptions.ts";
 import { abortError, ClientError } from "./errors.ts";

@@ -1,4 +1,5 @@
-import { type Clock, monotonicNow } from "./clock.ts";
+import { monotonicNow } from "@mon/base";
+import type { Clock } from "./clock.ts";
 
 /** The description of a metric family, as `/api/v1/metadata` shows it. */
 export interface MetricDescription {

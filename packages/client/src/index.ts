@@ -8,6 +8,7 @@
  * @packageDocumentation
  */
 
+export type { Random } from "@mon/base";
 export {
   type ClientDeps,
   type ClientState,
@@ -15,7 +16,7 @@ export {
   MonClient,
   type MonClientEvents,
 } from "./client.ts";
-export type { Clock, Random, Timer } from "./clock.ts";
+export type { Clock, Timer } from "./clock.ts";
 export type { MetricDescription } from "./descriptions.ts";
 export { ClientError, type ClientErrorCode } from "./errors.ts";
 export type { Count, LedgerSnapshot, Tally } from "./ledger.ts";

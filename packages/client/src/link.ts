@@ -1,5 +1,6 @@
+import { monotonicNow } from "@mon/base";
 import type { ReportResponse } from "@mon/proto";
-import { type Clock, monotonicNow, type Timer } from "./clock.ts";
+import type { Clock, Timer } from "./clock.ts";
 import { BrokerConnection } from "./connection.ts";
 import { ClientError } from "./errors.ts";
 import type { ResolvedOptions } from "./options.ts";

@@ -1,4 +1,4 @@
-import type { Random } from "./clock.ts";
+import type { Random } from "@mon/base";
 import type { Settlement } from "./settlement.ts";
 
 /** How long a broker may refuse everything until another is tried: initially and at most, in milliseconds. */

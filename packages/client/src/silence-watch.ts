@@ -1,4 +1,5 @@
-import { type Clock, monotonicNow, type Timer } from "./clock.ts";
+import { monotonicNow } from "@mon/base";
+import type { Clock, Timer } from "./clock.ts";
 
 /** What a silence watch works with. */
 export interface SilenceWatchDeps {

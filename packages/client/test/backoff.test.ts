@@ -1,7 +1,7 @@
+import type { Random } from "@mon/base";
 import fc from "fast-check";
 import { expect, test } from "vitest";
 import { BrokerRotation } from "../src/backoff.ts";
-import type { Random } from "../src/clock.ts";
 
 const seed = Number(process.env.SEED ?? 20261123);
 /** Waits as long as may be, and leaves brokers in the order that they were given in. */

@@ -4,6 +4,7 @@
  * @packageDocumentation
  */
 
+export { systemClock } from "@mon/base/node";
 export { AddressChooser, type AddressPolicy, type Resolver, systemResolver } from "./checked-address.ts";
 export { HostIoError, type HostIoErrorCode } from "./errors.ts";
 export { HostFile, type HostFileOptions } from "./host-file.ts";
@@ -32,4 +33,3 @@ export type {
 export { WebhookProvider, type WebhookProviderOptions } from "./providers/webhook-provider.ts";
 export { createScanDialer } from "./scan-dialer.ts";
 export type { ScriptUser } from "./script-probe.ts";
-export { systemClock } from "./system-clock.ts";

@@ -4,6 +4,7 @@
  * @packageDocumentation
  */
 
+export type { Clock, Timer } from "@mon/base";
 export { CapturedOutput } from "./checks/captured-output.ts";
 export { type CheckOutcome, outcomeOf } from "./checks/check-outcome.ts";
 export {
@@ -57,7 +58,6 @@ export {
   type SecondOpinionOptions,
   SecondOpinions,
 } from "./checks/second-opinion.ts";
-export type { Clock, Timer } from "./clock.ts";
 export { AddressSpace, type AddressSpaceOptions, addressesMax } from "./discovery/address-space.ts";
 export {
   type AgentIdentity,

@@ -4,6 +4,7 @@
  * @packageDocumentation
  */
 
+export type { Clock, Timer } from "@mon/base";
 export { Autoscaler } from "./autoscaler/autoscaler.ts";
 export type { BrokerLoad, LoadSignal } from "./autoscaler/broker-load.ts";
 export {
@@ -60,4 +61,3 @@ export {
   type ScalingRunnerOptions,
 } from "./autoscaler/scaling-runner.ts";
 export { type Candidate, victimOf } from "./autoscaler/victim.ts";
-export type { Clock, Timer } from "./clock.ts";

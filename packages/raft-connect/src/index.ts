@@ -8,6 +8,7 @@
  * @packageDocumentation
  */
 
+export { systemClock } from "@mon/base/node";
 export {
   ConnectTransport,
   type ConnectTransportDeps,
@@ -17,4 +18,3 @@ export { type ConnectTransportOptions, defaults, resolveOptions } from "./option
 export { type PeerVerifier, peerContext } from "./peer-certificate.ts";
 export { keepPinging, type PingTimes } from "./ping.ts";
 export { serverOptions } from "./server-sessions.ts";
-export { systemClock } from "./system-clock.ts";

@@ -1,9 +1,9 @@
 import { setTimeout as delay, setImmediate as nextTurn } from "node:timers/promises";
 import { isDeepStrictEqual } from "node:util";
 import type { ConnectRouter, HandlerContext, ServiceImpl } from "@connectrpc/connect";
+import type { Clock, Timer } from "@mon/base";
 import { defaultFailureDetectorOptions } from "@mon/cluster";
 import type { AlertsConfig, BrokerConfig } from "@mon/config";
-import type { Clock, Timer } from "@mon/intake";
 import { AlertPeerService, type AlertService } from "@mon/proto";
 import type { Route, Routes } from "@mon/rpc";
 import type { Logger } from "@mon/runtime";

@@ -1,5 +1,5 @@
 import type { GroupEvaluator } from "@mon/alerts";
-import type { Clock, Timer } from "@mon/intake";
+import type { Clock, Timer } from "@mon/base";
 import type { Logger } from "@mon/runtime";
 
 /** A group of rules, or anything else that goes on from what is stored. */

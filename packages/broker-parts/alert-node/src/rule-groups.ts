@@ -7,8 +7,8 @@ import {
   type RuleGroup,
   type RuleStore,
 } from "@mon/alerts";
+import type { Clock } from "@mon/base";
 import type { AlertsConfig } from "@mon/config";
-import type { Clock } from "@mon/intake";
 import { Labels } from "@mon/promql";
 import type { Logger } from "@mon/runtime";
 import type { Registry } from "prom-client";

@@ -1,7 +1,7 @@
 import { randomBytes } from "node:crypto";
+import { type Clock, monotonicNow } from "@mon/base";
 import { type Beacon, BeaconReader, BeaconSender, beaconKeyOf, type HostSighting } from "@mon/hostmgr/hosts";
 import { MulticastSocket } from "@mon/hostmgr-node";
-import { type Clock, monotonicNow } from "@mon/intake";
 import type { Logger } from "@mon/runtime";
 import { Counter, type Registry } from "prom-client";
 import type { AgentVerifier } from "./agent-verifier.ts";

@@ -1,8 +1,8 @@
 import type { ConnectRouter } from "@connectrpc/connect";
+import type { Clock } from "@mon/base";
 import type { BrokerConfig } from "@mon/config";
 import type { Beacon } from "@mon/hostmgr/hosts";
 import { type AddressChooser, createScanDialer } from "@mon/hostmgr-node";
-import type { Clock } from "@mon/intake";
 import { ScanPeerService } from "@mon/proto";
 import type { Logger } from "@mon/runtime";
 import type { Registry } from "prom-client";

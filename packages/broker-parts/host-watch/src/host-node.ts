@@ -1,9 +1,10 @@
 import { dirname, join } from "node:path";
 import { isDeepStrictEqual } from "node:util";
 import type { ServiceImpl } from "@connectrpc/connect";
+import type { Clock } from "@mon/base";
 import type { BrokerConfig } from "@mon/config";
 import { createScanDialer } from "@mon/hostmgr-node";
-import type { Clock, Intake } from "@mon/intake";
+import type { Intake } from "@mon/intake";
 import type { HostService } from "@mon/proto";
 import type { QuerySource } from "@mon/query";
 import type { Routes } from "@mon/rpc";

@@ -1,7 +1,7 @@
+import type { Clock } from "@mon/base";
 import { parseHostAndPort } from "@mon/config/address";
 import type { HostSighting, HostSource, Maintenance } from "@mon/hostmgr/hosts";
 import { type AddressChooser, HostIoError } from "@mon/hostmgr-node";
-import type { Clock } from "@mon/intake";
 import type { Caller } from "@mon/rpc";
 import type { AgentVerifier } from "./agent-verifier.ts";
 import { checked, hostChangeSchema, registrationSchema } from "./host-request.ts";

@@ -1,5 +1,6 @@
 import { hostname } from "node:os";
 import type { ConnectRouter } from "@connectrpc/connect";
+import { type Clock, monotonicNow } from "@mon/base";
 import type { ClusterState } from "@mon/cluster";
 import type { BrokerConfig } from "@mon/config";
 import {
@@ -18,7 +19,6 @@ import {
   type WatchOptions,
 } from "@mon/hostmgr/hosts";
 import { type LoopLag, watchLoopLag } from "@mon/hostmgr-node";
-import { type Clock, monotonicNow } from "@mon/intake";
 import { HostPeerService } from "@mon/proto";
 import { peerMessageBytesMax } from "@mon/rpc";
 import { type Logger, pause } from "@mon/runtime";

@@ -1,6 +1,6 @@
+import type { Clock } from "@mon/base";
 import { HostList, type HostSighting, type ListedHost } from "@mon/hostmgr/hosts";
 import { type AddressChooser, HostFile, type HostFileReading, hostFileProblemText } from "@mon/hostmgr-node";
-import type { Clock } from "@mon/intake";
 import type { Logger } from "@mon/runtime";
 import type { AgentVerifier } from "./agent-verifier.ts";
 import { ListedAgents } from "./listed-agents.ts";

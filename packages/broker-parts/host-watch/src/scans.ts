@@ -1,4 +1,5 @@
 import { randomUUID } from "node:crypto";
+import type { Clock } from "@mon/base";
 import {
   type HostSighting,
   type IpRange,
@@ -10,7 +11,6 @@ import {
   type ScanFinding,
   type ScanProgress,
 } from "@mon/hostmgr/hosts";
-import type { Clock } from "@mon/intake";
 import type { Logger } from "@mon/runtime";
 import { HostRequestError } from "./host-request-error.ts";
 import { targetOf } from "./scan-target.ts";

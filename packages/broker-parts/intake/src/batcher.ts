@@ -1,5 +1,5 @@
+import { type Clock, monotonicNow, type Timer } from "@mon/base";
 import type { Fragment, WriteFate } from "@mon/store";
-import { type Clock, monotonicNow, type Timer } from "./clock.ts";
 import { assertIntegers } from "./integer-bounds.ts";
 import { type PendingWrite, WriteQueue } from "./write-queue.ts";
 

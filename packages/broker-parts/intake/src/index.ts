@@ -3,6 +3,8 @@
  *
  * @packageDocumentation
  */
+
+export { type Clock, monotonicNow, type Timer } from "@mon/base";
 export { BatchReader, type ReadBatch } from "./batch.ts";
 export {
   Batcher,
@@ -12,7 +14,6 @@ export {
 } from "./batcher.ts";
 export { ByteBudget } from "./byte-budget.ts";
 export type { Fault, FoundFaults } from "./clean.ts";
-export { type Clock, monotonicNow, type Timer } from "./clock.ts";
 export { type Collision, Collisions } from "./collisions.ts";
 export { createCounters, type IntakeCounters } from "./counters.ts";
 export { HostNames } from "./host-names.ts";

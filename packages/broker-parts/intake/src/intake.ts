@@ -1,8 +1,8 @@
+import { type Clock, monotonicNow } from "@mon/base";
 import type { Fragment, Kind, MetricStore, WriteFate } from "@mon/store";
 import { keepHosts } from "./allowed-hosts.ts";
 import { BatchReader, type ReadBatch } from "./batch.ts";
 import { Batcher, type BatcherOptions, defaultBatcherOptions } from "./batcher.ts";
-import { type Clock, monotonicNow } from "./clock.ts";
 import type { Collisions } from "./collisions.ts";
 import { countOutcome, createCounters, type IntakeCounters } from "./counters.ts";
 import { Deduplicator, hashOf } from "./deduplicator.ts";

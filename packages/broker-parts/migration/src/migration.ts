@@ -1,5 +1,6 @@
 import { blockMs, type Fragment, type MetricStore, type Partition, StoreError } from "@mon/store";
-import { type Clock, monotonicNow, unlessAborted, wait } from "./clock.ts";
+import { type Clock, monotonicNow, sleep } from "@mon/base";
+import { unlessAborted } from "./promise-races.ts";
 import { compare } from "./compare.ts";
 import { MigrationError } from "./errors.ts";
 import { copyMetadata } from "./metadata.ts";
@@ -139,7 +140,7 @@ export class Migration {
         const commit = (): Promise<void> => this.#commit(switchedAtMs);
         const isReady = await this.#retried(async () => (await this.#deps.isReady?.()) ?? true);
         if (isReady && (await store.switchTo(target, commit))) return;
-        await wait(clock, retryDelayMsMin, signal);
+        await sleep(clock, retryDelayMsMin, signal);
       }
     } catch (error) {
       if (this.#record.phase !== "switched") store.unmirror();
@@ -321,7 +322,7 @@ export class Migration {
         if (!(error instanceof StoreError && error.code === "STORE_UNAVAILABLE")) throw error;
         this.#meter.waitsFor(error.message);
       }
-      await wait(clock, delayMs, signal);
+      await sleep(clock, delayMs, signal);
     }
   }
 

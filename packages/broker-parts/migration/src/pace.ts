@@ -1,4 +1,4 @@
-import { type Clock, monotonicNow, wait } from "./clock.ts";
+import { type Clock, monotonicNow, sleep } from "@mon/base";
 
 /** Keeps a rate of bytes: who has taken more than there was waits until it is paid for. */
 export class Pace {
@@ -20,6 +20,6 @@ export class Pace {
     this.#paidAtMs = Math.max(this.#paidAtMs, nowMs) + (bytes / this.#bytesPerSecond) * 1_000;
     const waitMs = this.#paidAtMs - nowMs;
     // Timers are no finer than that.
-    if (waitMs >= 4) await wait(this.#clock, waitMs, signal);
+    if (waitMs >= 4) await sleep(this.#clock, waitMs, signal);
   }
 }

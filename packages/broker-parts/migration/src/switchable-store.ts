@@ -1,3 +1,4 @@
+import type { Clock } from "@mon/base";
 import {
   type ChangeLog,
   type ColumnSlice,
@@ -25,10 +26,10 @@ import {
   type VerifyResult,
   type WriteFate,
 } from "@mon/store";
-import { type Clock, isDoneWithin } from "./clock.ts";
 import { MigrationError } from "./errors.ts";
 import { HeldStore } from "./held-store.ts";
 import { Mirror, type MirrorOptions } from "./mirror.ts";
+import { isDoneWithin } from "./promise-races.ts";
 
 /** How a store that can be switched is set up. */
 export interface SwitchableStoreOptions {

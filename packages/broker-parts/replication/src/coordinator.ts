@@ -1,6 +1,6 @@
+import { type Clock, sleep } from "@mon/base";
 import type { Fragment, WriteFate } from "@mon/store";
 import { callWithin } from "./call.ts";
-import { type Clock, pause } from "./clock.ts";
 import { ReplicationError } from "./errors.ts";
 import type { PeersById } from "./peer.ts";
 import { PeerBudgets } from "./peer-budget.ts";
@@ -84,7 +84,7 @@ export class Coordinator {
     await this.#gather(fragments);
     for (let round = 0; round < this.#roundsMax && open.length > 0; round++) {
       if (round > 0 && open.some((index) => this.#targetsOf(fragments[index]!, absent) === undefined))
-        await pause(this.#deps.clock, this.#gatherMs);
+        await sleep(this.#deps.clock, this.#gatherMs);
       const tallies = await this.#round(
         open.map((index) => fragments[index]!),
         absent,
@@ -107,7 +107,7 @@ export class Coordinator {
     }
     this.#shortSinceMs ??= clock.now();
     const leftMs = this.#shortSinceMs + this.#gatherMs - clock.now();
-    if (leftMs > 0) await pause(clock, leftMs);
+    if (leftMs > 0) await sleep(clock, leftMs);
   }
 
   /** Sends fragments once, to no `absent` member. Resolves when all fates are decided, even if some members have not answered. */

@@ -1,7 +1,7 @@
+import { type Clock, sleep } from "@mon/base";
 import type { Partition } from "@mon/store";
 import { isIntact, type Piece } from "@mon/store/driver";
 import { callWithin, valueIn } from "./call.ts";
-import { type Clock, pause } from "./clock.ts";
 import { type ContentId, contentIdOf, contentKey, Sum64, sumOf } from "./content.ts";
 import { ReplicationError } from "./errors.ts";
 import { OwnPart } from "./own-part.ts";
@@ -163,7 +163,7 @@ export class Copier {
     const { throttle, clock } = this.#deps;
     signal?.throwIfAborted();
     const delayMs = throttle.take(0, clock.now());
-    if (delayMs > 0) await pause(clock, delayMs, signal);
+    if (delayMs > 0) await sleep(clock, delayMs, signal);
   }
 
   /** Counts what is copied towards the rate. @returns its bytes */

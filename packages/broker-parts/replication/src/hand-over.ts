@@ -1,8 +1,8 @@
+import type { Clock } from "@mon/base";
 import type { ClusterCommand, RingChange } from "@mon/cluster";
 import { bucketStart, movementAt, plan } from "@mon/hashring";
 import type { Partition } from "@mon/store";
 import { atOnce } from "./at-once.ts";
-import type { Clock } from "./clock.ts";
 import type { Copier } from "./copier.ts";
 import { ReplicationError } from "./errors.ts";
 import { groupPartitions, inCopyOrder } from "./partition-groups.ts";

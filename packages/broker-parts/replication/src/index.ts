@@ -6,6 +6,8 @@
  *
  * @packageDocumentation
  */
+
+export type { Clock, Timer } from "@mon/base";
 export type {
   CataloguePeer,
   CataloguePeersById,
@@ -16,7 +18,6 @@ export type {
 } from "./catalogue-peer.ts";
 export { CatalogueServer, type CatalogueServerDeps } from "./catalogue-server.ts";
 export { partitionChecksum } from "./checksum.ts";
-export type { Clock, Timer } from "./clock.ts";
 export { type ContentId, contentIdOf, contentKey, Sum64, sumOf } from "./content.ts";
 export { Coordinator, type CoordinatorDeps, type CoordinatorOptions } from "./coordinator.ts";
 export { type Copied, Copier, type CopierDeps, type CopierOptions, type CopyOptions } from "./copier.ts";

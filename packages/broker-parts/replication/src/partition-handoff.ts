@@ -1,6 +1,6 @@
+import { type Clock, sleep } from "@mon/base";
 import { blockMs, type Partition, StoreError } from "@mon/store";
 import { atOnce } from "./at-once.ts";
-import { type Clock, pause } from "./clock.ts";
 import type { Copier } from "./copier.ts";
 import { ReplicationError } from "./errors.ts";
 import type { Propose } from "./hand-over.ts";
@@ -177,7 +177,7 @@ export class PartitionHandoff {
       if (!(error instanceof StoreError)) throw error;
     });
     const { verified, kept } = await this.#verifyAll(partitions, topology, total, signal);
-    if (verified.length > 0) await pause(clock, this.#graceMs, signal);
+    if (verified.length > 0) await sleep(clock, this.#graceMs, signal);
     for (const { partition, ids } of verified) {
       // The receipts are of this ring's owners. Under another ring readers may ask members that lack it.
       if (book.epoch !== topology.epoch) return [...kept, ...verified.map((each) => each.partition)];

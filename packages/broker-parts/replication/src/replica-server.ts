@@ -1,3 +1,4 @@
+import type { Clock } from "@mon/base";
 import {
   blockMs,
   compileMatchers,
@@ -10,7 +11,6 @@ import {
 import type { Piece } from "@mon/store/driver";
 import { withDigests } from "./block-digests.ts";
 import { partitionChecksum } from "./checksum.ts";
-import type { Clock } from "./clock.ts";
 import { type ContentId, contentIdOf, contentKey, sumOf } from "./content.ts";
 import type {
   GiveRequest,

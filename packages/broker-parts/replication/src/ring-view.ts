@@ -1,4 +1,4 @@
-import type { Clock } from "./clock.ts";
+import type { Clock } from "@mon/base";
 import { epochOf, type Rings } from "./rings.ts";
 import { Topology } from "./topology.ts";
 

@@ -1,3 +1,4 @@
+import type { Clock } from "@mon/base";
 import {
   compareSamples,
   type HostEntry,
@@ -12,7 +13,6 @@ import {
 import { isSameSeries } from "@mon/store/driver";
 import { callWithin, valueIn } from "./call.ts";
 import type { CataloguePeer, CataloguePeersById, HostPage } from "./catalogue-peer.ts";
-import type { Clock } from "./clock.ts";
 import { ReplicationError } from "./errors.ts";
 import type { PeerReply } from "./peer.ts";
 import type { RingView } from "./ring-view.ts";

@@ -1,3 +1,4 @@
+import type { Clock } from "@mon/base";
 import { bucketStart } from "@mon/hashring";
 import {
   blockMs,
@@ -14,7 +15,6 @@ import {
 } from "@mon/store";
 import { readRuns, selectInBatches } from "@mon/store/driver";
 import { callWithin } from "./call.ts";
-import type { Clock } from "./clock.ts";
 import { ReplicationError } from "./errors.ts";
 import type { PeerColumns, PeerReply, ReadPeer } from "./peer.ts";
 import type { RingView } from "./ring-view.ts";

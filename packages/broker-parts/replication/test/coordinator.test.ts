@@ -1,5 +1,5 @@
+import { sleep } from "@mon/base";
 import { expect, it } from "vitest";
-import { pause } from "../src/clock.ts";
 import { Topology } from "../src/index.ts";
 import { atMs, Bench, changing, report, ringsOf, silence } from "./support.ts";
 
@@ -105,7 +105,7 @@ it("R21: a write waits for a stalled member when no other can replace it", async
   bench.overdue.add("b");
   bench.instead.set("b", {
     write: async (request) => {
-      await pause(bench.broker("a").clock, 1_500);
+      await sleep(bench.broker("a").clock, 1_500);
       return bench.broker("b").server.write(request);
     },
   });

@@ -1,6 +1,6 @@
 import { setTimeout as delay } from "node:timers/promises";
 import type { BrokerConfig } from "@mon/config";
-import type { Clock } from "@mon/intake";
+import type { Clock } from "@mon/base";
 import {
   Migration,
   MigrationError,

@@ -1,5 +1,5 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
-import { type Clock, monotonicNow, type Timer } from "@mon/intake";
+import { type Clock, monotonicNow, type Timer } from "@mon/base";
 import type { Logger } from "@mon/runtime";
 import type { MetricStore } from "@mon/store";
 import { createBackup } from "@mon/store/backup";

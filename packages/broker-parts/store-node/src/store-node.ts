@@ -1,7 +1,7 @@
 import { join } from "node:path";
 import type { ConnectRouter, ServiceImpl } from "@connectrpc/connect";
+import type { Clock } from "@mon/base";
 import type { BrokerConfig } from "@mon/config";
-import type { Clock } from "@mon/intake";
 import type { AdminService } from "@mon/proto";
 import type { BrokerIdentity } from "@mon/rpc";
 import type { Logger } from "@mon/runtime";

@@ -6,6 +6,8 @@ import {
   type V1Scale,
   Watch,
 } from "@kubernetes/client-node";
+import { sleep } from "@mon/base";
+import { systemClock } from "@mon/base/node";
 import {
   type BrokerProvider,
   type BrokerRequest,
@@ -14,7 +16,6 @@ import {
   type ProviderEdge,
   ProviderError,
 } from "@mon/hostmgr/scaling";
-import { pause, systemClock } from "../system-clock.ts";
 import { answerOf, type ClientAnswer, contentOf } from "./client-answer.ts";
 import { RetryingService, type RetryOptions } from "./retrying-service.ts";
 
@@ -116,7 +117,7 @@ export class KubernetesProvider implements BrokerProvider {
       } catch {
         // The caller polls, too: a lost watch only delays it.
       }
-      await pause(watchPauseMs, this.#options.clock ?? systemClock, signal).catch(() => {});
+      await sleep(this.#options.clock ?? systemClock, watchPauseMs, signal).catch(() => {});
     }
   }
 

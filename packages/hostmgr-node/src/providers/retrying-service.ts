@@ -1,6 +1,7 @@
 import { type Clock, ProviderError } from "@mon/hostmgr/scaling";
 import { HostIoError } from "../errors.ts";
-import { pause, systemClock } from "../system-clock.ts";
+import { sleep } from "@mon/base";
+import { systemClock } from "@mon/base/node";
 
 /** Timeouts and retries of requests to a service. */
 export interface RetryOptions {
@@ -88,7 +89,7 @@ export class RetryingService {
         "PROVIDER_UNAVAILABLE",
         `the service asked for a pause of another ${leftMs} ms`,
       );
-    await pause(leftMs, this.#clock, signal);
+    await sleep(this.#clock, leftMs, signal);
   }
 
   /** The header has seconds or a date. */

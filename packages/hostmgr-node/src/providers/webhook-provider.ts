@@ -1,4 +1,5 @@
 import { createHmac } from "node:crypto";
+import { systemClock } from "@mon/base/node";
 import { textOf } from "@mon/config/text";
 import {
   type BrokerProvider,
@@ -10,7 +11,6 @@ import {
 } from "@mon/hostmgr/scaling";
 import { AddressChooser, type AddressPolicy } from "../checked-address.ts";
 import { exchange, type HttpAnswer } from "../http-exchange.ts";
-import { systemClock } from "../system-clock.ts";
 import { RetryingService, type RetryOptions } from "./retrying-service.ts";
 
 /** Where requests go, and how they are signed. */

@@ -1,4 +1,4 @@
-import type { Clock } from "../clock.ts";
+import type { Clock } from "@mon/base";
 
 interface Bounds {
   readonly timeoutMs: number;

@@ -1,4 +1,4 @@
-import type { Clock, Timer } from "../clock.ts";
+import type { Clock, Timer } from "@mon/base";
 import { answerWithin } from "./answer-within.ts";
 import { Autoscaler } from "./autoscaler.ts";
 import type { BrokerLoad } from "./broker-load.ts";

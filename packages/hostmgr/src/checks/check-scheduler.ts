@@ -1,5 +1,5 @@
+import { type Clock, monotonicNow, type Timer } from "@mon/base";
 import { crc32, fmix32 } from "@mon/hashring";
-import { type Clock, monotonicNow, type Timer } from "../clock.ts";
 import type { CheckOutcome } from "./check-outcome.ts";
 import type { CheckResult } from "./check-state.ts";
 import { type Due, DueQueue } from "./due-queue.ts";

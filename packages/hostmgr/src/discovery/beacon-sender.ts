@@ -1,4 +1,4 @@
-import type { Clock, Timer } from "../clock.ts";
+import type { Clock, Timer } from "@mon/base";
 import { type Beacon, type BeaconKey, encodeBeacon } from "./beacon.ts";
 
 /** What a sender works with. */

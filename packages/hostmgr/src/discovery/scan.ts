@@ -1,5 +1,5 @@
+import { type Clock, monotonicNow, type Timer } from "@mon/base";
 import { formatHostAndPort } from "@mon/config/address";
-import { type Clock, monotonicNow, type Timer } from "../clock.ts";
 import { AddressSpace, type AddressSpaceOptions } from "./address-space.ts";
 import {
   type AgentIdentity,

@@ -1,3 +1,4 @@
+import { type Clock, monotonicNow, type Timer } from "@mon/base";
 import { outcomeOf } from "../checks/check-outcome.ts";
 import {
   CheckScheduler,
@@ -10,7 +11,6 @@ import { HostChecks } from "../checks/host-checks.ts";
 import { type Doubt, ProberDoubt, type ProberDoubtOptions } from "../checks/prober-doubt.ts";
 import type { Probes } from "../checks/probes.ts";
 import { type Confirmer, type SecondOpinionOptions, SecondOpinions } from "../checks/second-opinion.ts";
-import { type Clock, monotonicNow, type Timer } from "../clock.ts";
 import {
   defaultSilenceDetectorOptions,
   type FormerRhythm,

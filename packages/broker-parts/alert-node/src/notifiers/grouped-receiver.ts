@@ -5,8 +5,8 @@ import {
   NotificationGroups,
   notificationText,
 } from "@mon/alerts";
+import { type Clock, monotonicNow } from "@mon/base";
 import type { AlertsConfig } from "@mon/config";
-import { type Clock, monotonicNow } from "@mon/intake";
 import { type RateLimit, RateLimiter } from "./rate-limiter.ts";
 import { type AlertSnapshot, type Delivery, type Receiver, reasonOf } from "./receiver.ts";
 import { RefusalError, type SendMessage } from "./send-message.ts";

@@ -1,5 +1,6 @@
+import type { Clock } from "@mon/base";
 import { type BrokerConfig, brokerSchema, loadConfig } from "@mon/config";
-import type { Clock, Intake } from "@mon/intake";
+import type { Intake } from "@mon/intake";
 import { StoreSource } from "@mon/query";
 import { createLogger } from "@mon/runtime";
 import { MemoryStore } from "@mon/store";

@@ -1,5 +1,6 @@
 import { monitorEventLoopDelay } from "node:perf_hooks";
-import type { Clock, IntakeCounters } from "@mon/intake";
+import type { Clock } from "@mon/base";
+import type { IntakeCounters } from "@mon/intake";
 import { RollingLatency, RollingRate } from "@mon/runtime";
 import { DiskMetrics } from "./disk-metrics.ts";
 import { NetworkTraffic } from "./network-traffic.ts";

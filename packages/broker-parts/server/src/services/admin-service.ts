@@ -1,6 +1,7 @@
 import type { MessageInitShape } from "@bufbuild/protobuf";
 import type { ServiceImpl } from "@connectrpc/connect";
-import type { ByteBudget, Clock, Intake } from "@mon/intake";
+import type { Clock } from "@mon/base";
+import type { ByteBudget, Intake } from "@mon/intake";
 import { type AdminService, BrokerState, FindingSeverity, type StoreServerSchema } from "@mon/proto";
 import { type BrokerIdentity, durabilityMessage, reasonMessage } from "@mon/rpc";
 import { memoryLimitBytes } from "@mon/runtime";

@@ -2,7 +2,8 @@ import type { Http2ServerRequest, Http2ServerResponse } from "node:http2";
 import { setTimeout as delay, setImmediate as nextTurn } from "node:timers/promises";
 import { create, type MessageInitShape } from "@bufbuild/protobuf";
 import { Code, ConnectError, type HandlerContext, type ServiceImpl } from "@connectrpc/connect";
-import type { ByteBudget, Clock, Intake, ProtocolIntake, TimeJudge } from "@mon/intake";
+import type { Clock } from "@mon/base";
+import type { ByteBudget, Intake, ProtocolIntake, TimeJudge } from "@mon/intake";
 import {
   type HeartbeatRequest,
   HeartbeatResponseSchema,

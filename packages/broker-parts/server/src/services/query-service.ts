@@ -1,7 +1,7 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { create } from "@bufbuild/protobuf";
 import { Code, ConnectError, type HandlerContext, type ServiceImpl } from "@connectrpc/connect";
-import type { Clock } from "@mon/intake";
+import type { Clock } from "@mon/base";
 import {
   Aggregation as AggregationMessage,
   type Matcher as MatcherMessage,

@@ -1,6 +1,6 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { Code, ConnectError, type HandlerContext, type ServiceImpl } from "@connectrpc/connect";
-import type { Clock } from "@mon/intake";
+import type { Clock } from "@mon/base";
 import type { AdminService, RestoreRequest } from "@mon/proto";
 import { type BrokerIdentity, ConcurrencyLimiter, durabilityMessage, stopping } from "@mon/rpc";
 import type { Logger } from "@mon/runtime";
