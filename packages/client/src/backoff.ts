@@ -1,4 +1,4 @@
-import type { Random } from "@mon/base";
+import { backoffMs, fullJitter, type Random } from "@mon/base";
 
 /** Brokers that are kept of what one told. */
 const learnedMax = 100;
@@ -88,8 +88,7 @@ export class BrokerRotation {
   /** The current broker let go in good order, or failed; says how many milliseconds to wait before the next attempt. */
   retry(why: "released" | "failed"): number {
     const rounds = Math.floor(this.#failures / this.#brokers.length);
-    // 2 ** 31 is beyond any bound that a timer can hold; larger exponents could reach infinity.
-    const bound = Math.min(this.#msMax, this.#msMin * 2 ** Math.min(rounds, 31));
+    const boundMs = backoffMs(rounds, this.#msMin, this.#msMax);
     this.#failures += 1;
     if (why === "failed") {
       this.#index = (this.#index + 1) % this.#brokers.length;
@@ -97,7 +96,7 @@ export class BrokerRotation {
     } else {
       this.#index = this.#brokers.indexOf(this.#preferred ?? this.#drawn());
     }
-    return Math.floor(this.#random.next() * (bound + 1));
+    return fullJitter(boundMs, this.#random);
   }
 
   /** One of the brokers that were told of: one that was given may be the same by another name, which would count it twice. */

@@ -1,4 +1,4 @@
-import type { Random } from "@mon/base";
+import { Backoff, type Random } from "@mon/base";
 import type { Settlement } from "./settlement.ts";
 
 /** How long a broker may refuse everything until another is tried: initially and at most, in milliseconds. */
@@ -13,7 +13,7 @@ const patienceMsMax = 30_000;
  */
 export class RefusalPatience {
   readonly #random: Random;
-  #boundMs = patienceMsMin;
+  readonly #patience = new Backoff({ msMin: patienceMsMin, msMax: patienceMsMax });
   #untilMs: number | undefined;
 
   constructor(random: Random) {
@@ -23,15 +23,14 @@ export class RefusalPatience {
   /** Records the outcome of a batch. @returns whether to try another broker now */
   isOver({ acked, rejected, refused }: Settlement, nowMs: number): boolean {
     if (acked.reports + rejected.reports > 0) {
-      this.#boundMs = patienceMsMin;
+      this.#patience.reset();
       this.#untilMs = undefined;
       return false;
     }
     if (refused.length === 0) return false;
-    this.#untilMs ??= nowMs + this.#boundMs * (1 + this.#random.next());
+    this.#untilMs ??= nowMs + this.#patience.next() * (1 + this.#random.next());
     if (nowMs < this.#untilMs) return false;
     this.#untilMs = undefined;
-    this.#boundMs = Math.min(patienceMsMax, 2 * this.#boundMs);
     return true;
   }
 }

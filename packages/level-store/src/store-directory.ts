@@ -1,4 +1,5 @@
 import { statfs } from "node:fs/promises";
+import { Backoff } from "@mon/base";
 import { StoreError, type StoreLimits } from "@mon/store";
 import { Contents } from "./contents.ts";
 import { describeLoss } from "./database/damage.ts";
@@ -193,7 +194,8 @@ export class StoreDirectory {
   /** Tries to reopen the directory until it works or the store is closed. Never rejects. */
   async #recover(): Promise<void> {
     const { wait, options, closed } = this.#deps;
-    let delayMs = options.reopenDelayMsMin;
+    const backoff = new Backoff({ msMin: options.reopenDelayMsMin, msMax: options.reopenDelayMsMax });
+    let delayMs = backoff.next();
     while (!closed.aborted) {
       try {
         await wait(delayMs, closed);
@@ -201,7 +203,7 @@ export class StoreDirectory {
         // The store is being closed.
         return;
       }
-      delayMs = Math.min(delayMs * 2, options.reopenDelayMsMax);
+      delayMs = backoff.next();
       if (this.#outage !== undefined) this.#outage.retryDelayMs = delayMs;
       if (await this.#reopen()) return;
     }

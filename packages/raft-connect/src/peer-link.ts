@@ -1,5 +1,5 @@
+import { Backoff } from "@mon/base";
 import { type Message, RaftError, type Random, type Timer } from "@mon/raft";
-import { Backoff } from "./backoff.ts";
 import { messageBytesMax } from "./batch.ts";
 import { Outbox } from "./outbox.ts";
 import { OutgoingExchange, type PeerDeps } from "./outgoing-exchange.ts";
@@ -40,7 +40,7 @@ export class PeerLink {
     this.#deps = deps;
     this.#observer = observer;
     this.#outbox = new Outbox(options);
-    this.#backoff = new Backoff(options.backoffMinMs, options.backoffMaxMs, random);
+    this.#backoff = new Backoff({ msMin: options.backoffMinMs, msMax: options.backoffMaxMs, random });
   }
 
   /** The peer's address. */

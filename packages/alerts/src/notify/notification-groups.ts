@@ -1,3 +1,4 @@
+import { backoffMs } from "@mon/base";
 import { Labels } from "@mon/promql";
 import type { Alert } from "../evaluate/alert.ts";
 
@@ -49,7 +50,8 @@ interface Group {
   takenAtMs: number | undefined;
   /** When a message that was not taken is tried again. */
   retryAtMs: number | undefined;
-  retryMs: number;
+  /** Consecutive messages that the receiver refused. */
+  refusals: number;
 }
 
 /**
@@ -121,7 +123,7 @@ export class NotificationGroups {
       group.known.delete(labels.key);
       if (group.alerts.get(labels.key)?.state === "resolved") group.alerts.delete(labels.key);
     }
-    Object.assign(group, { toldAtMs: nowMs, takenAtMs: nowMs, retryAtMs: undefined, retryMs: retryMsMin });
+    Object.assign(group, { toldAtMs: nowMs, takenAtMs: nowMs, retryAtMs: undefined, refusals: 0 });
   }
 
   /** Whether the last message that was taken said that an alert fires; of a resolved one, whether no message is owed. */
@@ -135,8 +137,7 @@ export class NotificationGroups {
   refused({ groupLabels }: Notification, nowMs: number): void {
     const group = this.#groups.get(groupLabels.key);
     if (group === undefined) return;
-    group.retryAtMs = nowMs + group.retryMs;
-    group.retryMs = Math.min(2 * group.retryMs, retryMsMax);
+    group.retryAtMs = nowMs + backoffMs(group.refusals++, retryMsMin, retryMsMax);
   }
 
   #take(alerts: readonly Alert[], nowMs: number): void {
@@ -196,7 +197,7 @@ export class NotificationGroups {
         toldAtMs: undefined,
         takenAtMs: undefined,
         retryAtMs: undefined,
-        retryMs: retryMsMin,
+        refusals: 0,
       };
       this.#groups.set(groupLabels.key, group);
     }

@@ -1,3 +1,5 @@
+import { backoffMs } from "@mon/base";
+
 /** Options of a {@link FailureDetector}. All times in milliseconds. */
 export interface FailureDetectorOptions {
   /** How often peers are pinged, 500. */
@@ -213,7 +215,7 @@ export class FailureDetector {
   #steadyMsOf(peer: Peer, nowMs: number): number {
     const { steadyMs, steadyMsMax, flapMemoryMs } = this.#options;
     while (peer.fallsMs.length > 1 && nowMs - peer.fallsMs[0]! > flapMemoryMs) peer.fallsMs.shift();
-    return Math.min(steadyMsMax, steadyMs * 2 ** Math.min(30, peer.fallsMs.length - 1));
+    return backoffMs(peer.fallsMs.length - 1, steadyMs, steadyMsMax);
   }
 
   #mayFall(): boolean {

@@ -1,5 +1,5 @@
 import { blockMs, type Fragment, type MetricStore, type Partition, StoreError } from "@mon/store";
-import { type Clock, monotonicNow, sleep } from "@mon/base";
+import { type Clock, monotonicNow, sleep, Backoff } from "@mon/base";
 import { unlessAborted } from "./promise-races.ts";
 import { compare } from "./compare.ts";
 import { MigrationError } from "./errors.ts";
@@ -311,7 +311,8 @@ export class Migration {
   async #retried<T>(work: () => Promise<T>): Promise<T> {
     const { clock } = this.#deps;
     const { signal } = this.#end;
-    for (let delayMs = retryDelayMsMin; ; delayMs = Math.min(delayMs * 2, retryDelayMsMax)) {
+    const backoff = new Backoff({ msMin: retryDelayMsMin, msMax: retryDelayMsMax });
+    for (;;) {
       signal.throwIfAborted();
       try {
         const result = await work();
@@ -322,7 +323,7 @@ export class Migration {
         if (!(error instanceof StoreError && error.code === "STORE_UNAVAILABLE")) throw error;
         this.#meter.waitsFor(error.message);
       }
-      await sleep(clock, delayMs, signal);
+      await sleep(clock, backoff.next(), signal);
     }
   }
 

@@ -1,6 +1,6 @@
 import { setTimeout as delay } from "node:timers/promises";
+import { Backoff, type Clock } from "@mon/base";
 import type { BrokerConfig } from "@mon/config";
-import type { Clock } from "@mon/base";
 import {
   Migration,
   MigrationError,
@@ -295,7 +295,8 @@ export class Migrations {
   /** Never rejects: what keeps the target from being used is shown, and may go by. */
   async #resume(noted: NotedMigration): Promise<void> {
     const { signal } = this.#leftOff;
-    for (let delayMs = retryDelayMsMin; !signal.aborted; delayMs = Math.min(delayMs * 2, retryDelayMsMax)) {
+    const backoff = new Backoff({ msMin: retryDelayMsMin, msMax: retryDelayMsMax });
+    while (!signal.aborted) {
       try {
         const ready = await this.#prepare(noted);
         if (!signal.aborted) return await this.#follow(ready);
@@ -306,7 +307,7 @@ export class Migrations {
         if (problem !== this.#problem)
           this.#deps.logger.warn({ err: error }, "migration is waiting: the target store cannot be used");
         this.#problem = problem;
-        await delay(delayMs, undefined, { signal }).catch(() => {});
+        await delay(backoff.next(), undefined, { signal }).catch(() => {});
       }
     }
   }

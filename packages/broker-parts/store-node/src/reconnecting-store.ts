@@ -1,3 +1,4 @@
+import { backoffMs } from "@mon/base";
 import type { Logger } from "@mon/runtime";
 import {
   type ColumnSlice,
@@ -130,7 +131,7 @@ export class ReconnectingStore<S extends MetricStore> implements MetricStore {
   async #goOn(): Promise<void> {
     const { signal } = this.#closed;
     for (let attempt = 0; !signal.aborted; attempt++) {
-      const fullMs = Math.min(retryDelayMsMax, retryDelayMsMin * 2 ** Math.min(attempt, 30));
+      const fullMs = backoffMs(attempt, retryDelayMsMin, retryDelayMsMax);
       const delayMs = fullMs * (0.5 + this.#deps.random() / 2);
       try {
         await this.#deps.sleep(delayMs, signal);

@@ -1,7 +1,7 @@
+import { backoffMs, sleep } from "@mon/base";
+import { systemClock } from "@mon/base/node";
 import { type Clock, ProviderError } from "@mon/hostmgr/scaling";
 import { HostIoError } from "../errors.ts";
-import { sleep } from "@mon/base";
-import { systemClock } from "@mon/base/node";
 
 /** Timeouts and retries of requests to a service. */
 export interface RetryOptions {
@@ -52,7 +52,7 @@ export class RetryingService {
     send: (signal: AbortSignal) => Promise<Answer>,
     signal: AbortSignal,
   ): Promise<Answer> {
-    for (let attempt = 1, pauseMs = firstPauseMs; ; attempt++, pauseMs *= 2) {
+    for (let attempt = 1; ; attempt++) {
       await this.#awaitPause(signal);
       let failure: ProviderError;
       let retryAfterMs: number | undefined;
@@ -72,7 +72,8 @@ export class RetryingService {
         failure = ProviderError.from(late.aborted ? late.reason : error);
         if (failure.code === "PROVIDER_REFUSED") throw failure;
       }
-      this.#pause = { sinceMs: this.#clock.now(), forMs: retryAfterMs ?? pauseMs };
+      const forMs = retryAfterMs ?? backoffMs(attempt - 1, firstPauseMs, retryAfterMsMax);
+      this.#pause = { sinceMs: this.#clock.now(), forMs };
       if (attempt >= this.#attemptsMax) throw failure;
     }
   }

@@ -1,3 +1,4 @@
+import { backoffMs } from "@mon/base";
 import type { InstanceState } from "./broker-provider.ts";
 
 /** The progress of creating a broker. */
@@ -128,7 +129,8 @@ function stepOut(
   const waitedMs = nowMs - action.sinceMs;
   switch (action.state) {
     case "planned": {
-      const delayMs = action.attempts === 0 ? 0 : retryDelayMs * 2 ** (action.attempts - 1);
+      const delayMs =
+        action.attempts === 0 ? 0 : backoffMs(action.attempts - 1, retryDelayMs, Number.POSITIVE_INFINITY);
       return waitedMs < delayMs ? { do: "wait" } : to("creating", { attempts: action.attempts + 1 });
     }
     case "creating":

@@ -1,4 +1,5 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
+import { Backoff } from "@mon/base";
 import { StoreError } from "@mon/store";
 import { memoryOf, recordsOf } from "../chunks/joined-records.ts";
 import type { FormatUpgrade } from "../database/format-upgrade.ts";
@@ -93,14 +94,14 @@ export class Flusher {
   async #run(): Promise<void> {
     const { journal, batches, exclusively, wait, retryDelayMsMin, retryDelayMsMax, onRetry } = this.#deps;
     const { signal } = this.#stop;
-    let delayMs = retryDelayMsMin;
+    const backoff = new Backoff({ msMin: retryDelayMsMin, msMax: retryDelayMsMax });
     while (!signal.aborted && journal.head.closed !== undefined) {
       const generation = journal.head.closed;
       try {
         await this.#deps.merger.relief();
         await exclusively(() => this.#flush(generation));
         this.#failure = undefined;
-        delayMs = retryDelayMsMin;
+        backoff.reset();
         this.#tell();
       } catch (error) {
         this.#failure = error;
@@ -108,8 +109,7 @@ export class Flusher {
         // The failure of the disk was reported already; the directory will be reopened.
         if (signal.aborted || journal.failure !== undefined || batches.failure !== undefined) break;
         onRetry(error);
-        await wait(delayMs, signal).catch(() => {});
-        delayMs = Math.min(2 * delayMs, retryDelayMsMax);
+        await wait(backoff.next(), signal).catch(() => {});
       }
     }
     this.#running = undefined;

@@ -1,4 +1,5 @@
 import { type Alert, AlertFeed } from "@mon/alerts";
+import { Backoff } from "@mon/base";
 import type { AlertsConfig } from "@mon/config";
 import { callAlertmanager } from "./alertmanager-api.ts";
 import { type AlertSnapshot, type Delivery, type Receiver, reasonOf } from "./receiver.ts";
@@ -19,7 +20,7 @@ export class Alertmanager implements Receiver {
   #externalUrl = "";
   readonly #feed = new AlertFeed(repeatMs);
   #retryAtMs = 0;
-  #retryMs = retryMsMin;
+  readonly #backoff = new Backoff({ msMin: retryMsMin, msMax: retryMsMax });
 
   /** @param url - without the path of the API */
   constructor(url: string, config: AlertsConfig) {
@@ -44,12 +45,11 @@ export class Alertmanager implements Receiver {
       const delivery = await this.#attempt(part, nowMs, signal);
       deliveries.push(delivery);
       if (!delivery.delivered) {
-        this.#retryAtMs = nowMs + this.#retryMs;
-        this.#retryMs = Math.min(2 * this.#retryMs, retryMsMax);
+        this.#retryAtMs = nowMs + this.#backoff.next();
         break;
       }
       this.#feed.sent(part, nowMs);
-      this.#retryMs = retryMsMin;
+      this.#backoff.reset();
     }
     return deliveries;
   }

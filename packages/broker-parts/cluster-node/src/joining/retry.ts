@@ -1,4 +1,5 @@
 import { setTimeout as delay } from "node:timers/promises";
+import { Backoff } from "@mon/base";
 import type { Logger } from "@mon/runtime";
 
 const backoffMsMin = 250;
@@ -35,7 +36,8 @@ export async function retry<Result>(
   let logged = "";
   let quiet = quietFirst;
   let quietNext = quietMin;
-  for (let backoffMs = backoffMsMin; ; backoffMs = Math.min(backoffMsMax, backoffMs * 2)) {
+  const backoff = new Backoff({ msMin: backoffMsMin, msMax: backoffMsMax });
+  for (;;) {
     const outcome = await attempt();
     if ("result" in outcome) return outcome.result;
     const { reason } = outcome;
@@ -49,6 +51,6 @@ export async function retry<Result>(
     } else {
       quiet--;
     }
-    await delay(backoffMs, undefined, { signal });
+    await delay(backoff.next(), undefined, { signal });
   }
 }

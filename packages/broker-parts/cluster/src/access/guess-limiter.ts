@@ -1,3 +1,5 @@
+import { backoffMs } from "@mon/base";
+
 /** Options of a {@link GuessLimiter}. */
 export interface GuessLimiterOptions {
   /** Failures within {@link windowMs} before it has to wait, 5. */
@@ -68,7 +70,7 @@ export class GuessLimiter {
     const isFresh = known === undefined || nowMs - Math.max(known.lastMs, known.openAtMs) > windowMs;
     const failures = isFresh ? 1 : known.failures + 1;
     const excess = failures - failuresMax;
-    const openAtMs = excess < 0 ? 0 : nowMs + Math.min(delayMsMax, delayMs * 2 ** Math.min(excess, 30));
+    const openAtMs = excess < 0 ? 0 : nowMs + backoffMs(excess, delayMs, delayMsMax);
     if (this.#guessers.size >= addressesMax) this.#guessers.delete(this.#guessers.keys().next().value!);
     this.#guessers.set(address, { failures, lastMs: nowMs, openAtMs });
   }

@@ -1,4 +1,5 @@
 import { setTimeout as delay } from "node:timers/promises";
+import { Backoff } from "@mon/base";
 import type { Logger } from "@mon/runtime";
 import { type MetricStore, StoreError } from "@mon/store";
 
@@ -36,7 +37,7 @@ export class MetadataWriter {
   readonly #stopped = new AbortController();
   /** Hosts with a write under way. There is one at a time, or an older one could overwrite a newer. */
   readonly #underWay = new Set<string>();
-  #retryMs = retryMsMin;
+  readonly #backoff = new Backoff({ msMin: retryMsMin, msMax: retryMsMax });
   #isPausing = false;
   #idle: (() => void)[] = [];
 
@@ -92,7 +93,7 @@ export class MetadataWriter {
     const { store, logger } = this.#deps;
     try {
       await store.setMetadata(hostId, waiting.metadata);
-      this.#retryMs = retryMsMin;
+      this.#backoff.reset();
       waiting.written.resolve();
     } catch (error) {
       if (error instanceof StoreError && error.code === "STORE_UNAVAILABLE") this.#putBack(hostId, waiting);
@@ -118,8 +119,7 @@ export class MetadataWriter {
   async #pause(): Promise<void> {
     this.#isPausing = true;
     const { signal } = this.#stopped;
-    await delay(this.#retryMs, undefined, { signal, ref: false }).catch(() => {});
-    this.#retryMs = Math.min(this.#retryMs * 2, retryMsMax);
+    await delay(this.#backoff.next(), undefined, { signal, ref: false }).catch(() => {});
     // A stopping broker does not try again.
     if (signal.aborted) return;
     this.#isPausing = false;

@@ -1,3 +1,4 @@
+import { Backoff } from "@mon/base";
 import type { QueuedReports, ReportQueue } from "@mon/redis-store";
 import { type Logger, pause } from "@mon/runtime";
 import { type Fragment, StoreError, type WriteFate } from "@mon/store";
@@ -62,27 +63,25 @@ export class PartitionDrain {
 
   /** Ends, once the signal aborts, when what is under way is stored or cannot be now. Never rejects. */
   async run(signal: AbortSignal): Promise<void> {
-    let idleMs = idleMsMin;
-    let retryMs = retryMsMin;
+    const idleBackoff = new Backoff({ msMin: idleMsMin, msMax: idleMsMax });
+    const retryBackoff = new Backoff({ msMin: retryMsMin, msMax: retryMsMax });
     while (!signal.aborted) {
       const queue = this.#deps.isRefusing() ? undefined : this.#deps.queue();
       try {
         if (queue !== undefined) await this.#reclaim(queue);
         const taken = await queue?.take(this.#partition);
-        retryMs = retryMsMin;
+        retryBackoff.reset();
         if (taken !== undefined && queue !== undefined) {
           await this.#store(queue, taken);
-          idleMs = idleMsMin;
+          idleBackoff.reset();
           continue;
         }
-        await this.#idle(idleMs, signal);
-        idleMs = Math.min(idleMs * 2, idleMsMax);
+        await this.#idle(idleBackoff.next(), signal);
       } catch (error) {
         // It goes on when the partition can be asked again; those who report hear of it from the queue itself.
         if (!(error instanceof StoreError))
           this.#deps.logger.error({ err: error }, "could not drain the queue");
-        await pause(retryMs, signal);
-        retryMs = Math.min(retryMs * 2, retryMsMax);
+        await pause(retryBackoff.next(), signal);
       }
     }
   }
