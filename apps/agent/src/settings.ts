@@ -1,10 +1,10 @@
 import { isIP } from "node:net";
 import { hostname } from "node:os";
+import { parseDuration } from "@mon/base";
 import { type AckDurability, resolveOptions } from "@mon/client";
 import { Command, CommanderError, InvalidArgumentError, Option } from "commander";
 import type { BeaconGroup } from "./beacon.ts";
 import { type CollectorName, collectorNames } from "./collector.ts";
-import { durationMs } from "./duration.ts";
 import { hostIdFromName, isHostId } from "./host-id.ts";
 import type { ListenAddress } from "./identity-server.ts";
 
@@ -280,7 +280,7 @@ function parseGroup(value: string): BeaconGroup {
 }
 
 function parseInterval(value: string): number {
-  const ms = durationMs(value);
+  const ms = parseDuration(value);
   if (ms !== undefined && ms >= intervalMsMin && ms <= intervalMsMax) return ms;
   throw new InvalidArgumentError("Expected a duration from 100ms to 24h, such as 500ms, 15s or 1m.");
 }

@@ -1,6 +1,6 @@
+import { parseDuration } from "@mon/base";
 import { instantFromRfc3339 } from "@mon/proto/check";
 import { MonctlError } from "./errors.ts";
-import { durationFrom } from "./time.ts";
 
 /** Gets a note on how an ambiguous instant was read. */
 export type Note = (message: string) => void;
@@ -54,7 +54,7 @@ export function isDay(text: string): boolean {
 function fromDistance(text: string, nowMs: number): number | undefined {
   if (text.toLowerCase() === "now") return nowMs;
   const [, sign, distance, ago] = /^([+-]?)(\S+)( ago)?$/.exec(text) ?? [];
-  const distanceMs = durationFrom(distance ?? "");
+  const distanceMs = parseDuration(distance ?? "");
   if (distanceMs === undefined || (sign !== "" && ago !== undefined)) return undefined;
   return sign === "+" ? nowMs + distanceMs : nowMs - distanceMs;
 }

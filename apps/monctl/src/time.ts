@@ -1,15 +1,5 @@
+import { parseDuration as durationFrom } from "@mon/base";
 import { MonctlError } from "./errors.ts";
-
-const unitMs: Readonly<Record<string, number>> = Object.freeze({
-  ms: 1,
-  s: 1_000,
-  m: 60_000,
-  h: 3_600_000,
-  d: 86_400_000,
-  w: 604_800_000,
-});
-const durationPattern = /^(?:\d+(?:\.\d+)?(?:ms|[smhdw]))+$/;
-const durationPart = /(\d+(?:\.\d+)?)(ms|[smhdw])/g;
 
 /**
  * Reads a length of time such as `500ms`, `10s`, `1h30m` or `7d`, in milliseconds, rounded to a whole one.
@@ -19,15 +9,10 @@ const durationPart = /(\d+(?:\.\d+)?)(ms|[smhdw])/g;
  */
 export function parseDuration(text: string, field: string): number {
   const durationMs = durationFrom(text) ?? 0;
-  if (durationMs > 0 && Number.isSafeInteger(durationMs)) return durationMs;
+  if (durationMs > 0) return durationMs;
   throw new MonctlError("MONCTL_USAGE", `expected ${field} to be a duration above 0, got "${text}"`, {
     hint: "write it with a unit: 500ms, 10s, 5m, 1h30m, 7d",
   });
-}
-
-/** Reads a length of time, in milliseconds, rounded to a whole one; undefined for any other text. */
-export function durationFrom(text: string): number | undefined {
-  return durationPattern.test(text) ? Math.round(sumParts(text)) : undefined;
 }
 
 /** Writes a length of time with its two largest units: `45ms`, `3.2s`, `4m 5s`, `2d 3h`. */
@@ -62,12 +47,6 @@ const niceStepsMs = [
 export function autoStep(rangeMs: number): number {
   const least = rangeMs / 240;
   return niceStepsMs.find((stepMs) => stepMs >= least) ?? Math.ceil(least / 86_400_000) * 86_400_000;
-}
-
-function sumParts(text: string): number {
-  let totalMs = 0;
-  for (const [, count, unit] of text.matchAll(durationPart)) totalMs += Number(count) * unitMs[unit!]!;
-  return totalMs;
 }
 
 function pair(seconds: number, large: number, largeUnit: string, small: number, smallUnit: string): string {

@@ -13,12 +13,14 @@ describe("a duration", () => {
     ["1.5m", 90_000],
     ["1h30m", 5_400_000],
     ["7d", 604_800_000],
+    ["1y", 31_536_000_000],
+    ["1 s", 1_000],
     ["2w", 1_209_600_000],
   ])("%s is %i ms", (text, durationMs) => {
     expect(parseDuration(text, "--step")).toBe(durationMs);
   });
 
-  it.each(["", "5", "0s", "-1s", "1 s", "s", "1y", "1e3s", "99999999999999w"])(
+  it.each(["", "5", "0s", "-1s", "1  s", "s", "1M", "1e3s", "99999999999999w"])(
     "%j is refused by name",
     (text) => {
       expect(() => parseDuration(text, "--step")).toThrow(usage);

@@ -1,7 +1,7 @@
+import { parseDuration } from "@mon/base";
 import { oddityOf } from "@mon/config/text";
 import { parseYaml } from "@mon/config/yaml";
 import { LineCounter, visit } from "yaml";
-import { durationMs } from "../duration.ts";
 
 /** Limits how far aliases can expand a file. Each job may refer to the same few anchors. */
 const aliasCountMax = 100_000;
@@ -96,7 +96,7 @@ export class ConfigSection {
   /** Reads a duration; undefined if the field is missing or 0, which Prometheus treats alike. */
   durationMs(name: string): number | undefined {
     const text = this.string(name);
-    const ms = text === "" || text === "0" ? 0 : durationMs(text);
+    const ms = text === "" || text === "0" ? 0 : parseDuration(text);
     if (ms === undefined) throw this.error(name, `expected a duration such as 15s or 1m30s, got ${text}`);
     return ms || undefined;
   }

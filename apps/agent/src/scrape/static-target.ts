@@ -1,4 +1,4 @@
-import { durationMs } from "../duration.ts";
+import { parseDuration } from "@mon/base";
 import { type LabelSet, type RelabelRule, relabel } from "./relabel.ts";
 import { type JobSettings, type Target, targetOf } from "./target.ts";
 
@@ -44,7 +44,7 @@ export function staticTarget(address: string, groupLabels: LabelSet, job: Job): 
 }
 
 function durationOf(labels: LabelSet, name: string): number {
-  const ms = durationMs(labels.get(name) ?? "");
+  const ms = parseDuration(labels.get(name) ?? "");
   if (ms) return ms;
   throw new RangeError(`expected ${name} to be a duration such as 15s, got ${labels.get(name) ?? "nothing"}`);
 }

@@ -27,7 +27,7 @@ const otherUnits: Units = [
  * parseBytes("4MiB") === 4_194_304
  */
 export function parseBytes(text: string): number | undefined {
-  return parseQuantity(text, [...units, ...otherUnits], 1);
+  return parseQuantity(text, [...units, ...otherUnits]);
 }
 
 /** Writes whole bytes in the largest unit that divides them: `4_194_304` is `4MiB`, `1_500` is `1500B`. */

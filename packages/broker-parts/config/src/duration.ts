@@ -1,15 +1,8 @@
-import { formatQuantity, parseQuantity, type Units } from "./quantity.ts";
+import { durationUnits, parseDuration as parseWithUnits } from "@mon/base";
+import { formatQuantity, parseWholeNumber } from "./quantity.ts";
 
-const units: Units = [
-  ["d", 86_400_000],
-  ["h", 3_600_000],
-  ["m", 60_000],
-  ["s", 1_000],
-  ["ms", 1],
-];
-
-/** Weeks and years, as Prometheus has them, are read and never written. */
-const readUnits: Units = [["y", 365 * 86_400_000], ["w", 7 * 86_400_000], ...units];
+/** Weeks and years are read, but never written. */
+const writtenUnits = durationUnits.filter(([name]) => name !== "y" && name !== "w");
 
 /**
  * Reads a duration: numbers with `y`, `w`, `d`, `h`, `m`, `s` or `ms`, the largest unit first (`36h30m`, `1.5h`), or a
@@ -20,10 +13,10 @@ const readUnits: Units = [["y", 365 * 86_400_000], ["w", 7 * 86_400_000], ...uni
  * parseDuration("7d") === 604_800_000
  */
 export function parseDuration(text: string): number | undefined {
-  return parseQuantity(text, readUnits, readUnits.length);
+  return parseWholeNumber(text) ?? parseWithUnits(text, { isStrict: true });
 }
 
 /** Writes whole milliseconds in the largest unit that divides them: `604_800_000` is `7d`, `1_500` is `1500ms`. */
 export function formatDuration(ms: number): string {
-  return formatQuantity(ms, units);
+  return formatQuantity(ms, writtenUnits);
 }
