@@ -2,6 +2,7 @@ import { randomUUID } from "node:crypto";
 import { createReadStream } from "node:fs";
 import { type FileHandle, open, readFile, rename, rm, stat } from "node:fs/promises";
 import { dirname } from "node:path";
+import { syncDirectory } from "@mon/base/node";
 import { BackupError } from "@mon/store/backup";
 import { MonctlError } from "./errors.ts";
 
@@ -77,16 +78,6 @@ async function writeAndSync<T>(
     );
     await guarded(handle.sync());
     return result;
-  } finally {
-    await handle.close();
-  }
-}
-
-/** A file's new name outlives a power cut once its directory is synced. */
-async function syncDirectory(directory: string): Promise<void> {
-  const handle = await open(directory, "r");
-  try {
-    await handle.sync();
   } finally {
     await handle.close();
   }

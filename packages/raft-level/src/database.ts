@@ -1,6 +1,7 @@
 import { channel } from "node:diagnostics_channel";
 import { mkdir, readdir } from "node:fs/promises";
 import { join } from "node:path";
+import { syncDirectory } from "@mon/base/node";
 import { DirectoryLock, levelFiles } from "@mon/level-directory";
 import { type Examination, examine } from "@mon/leveldb-check";
 import type { RaftError } from "@mon/raft/storage";
@@ -9,8 +10,8 @@ import { corrupt, failureOf, isMissing, lockFailure } from "./failure.ts";
 import { decodeHead, encodeHead, type Head, initialHead } from "./head.ts";
 import { HighWaterFile } from "./high-water.ts";
 import { headKey } from "./key.ts";
+import { makeDirectories } from "./make-directories.ts";
 import type { LevelStorageOptions } from "./options.ts";
-import { makeDirectories, syncDirectory } from "./sync-directory.ts";
 
 /** A LevelDB with binary keys. In Node, `level` is classic-level, whose further methods its own types leave out. */
 type BinaryLevel = Level<Uint8Array, Uint8Array> & {

@@ -1,10 +1,10 @@
 import { type FileHandle, open, rename, rm } from "node:fs/promises";
 import { dirname } from "node:path";
 import { crc32 } from "node:zlib";
+import { syncDirectory } from "@mon/base/node";
 import type { RaftError, SnapshotMeta, SnapshotPoint, SnapshotSink } from "@mon/raft/storage";
 import { failureOf, stopped } from "./failure.ts";
 import { encodeSnapshotHead, encodeSnapshotTail, pieceBytes } from "./snapshot-file.ts";
-import { syncDirectory } from "./sync-directory.ts";
 
 /** Dependencies of a sink. */
 export interface SinkDeps {

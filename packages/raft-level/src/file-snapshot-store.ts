@@ -1,5 +1,6 @@
 import { readdir, rename, rm } from "node:fs/promises";
 import { join } from "node:path";
+import { syncDirectory } from "@mon/base/node";
 import {
   type LogPosition,
   RaftError,
@@ -12,8 +13,8 @@ import type { Database } from "./database.ts";
 import { failureOf, isMissing, stopped } from "./failure.ts";
 import { FileSnapshotSink } from "./file-snapshot-sink.ts";
 import type { Lease } from "./lease.ts";
+import { makeDirectories } from "./make-directories.ts";
 import { positionOfName, SnapshotFile, snapshotName } from "./snapshot-file.ts";
-import { makeDirectories, syncDirectory } from "./sync-directory.ts";
 
 /** Dependencies of a snapshot store. */
 export interface FileSnapshotStoreDeps {

@@ -2,10 +2,10 @@ import { randomBytes } from "node:crypto";
 import { type FileHandle, open, readFile, rename, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { crc32 } from "node:zlib";
+import { syncDirectory } from "@mon/base/node";
 import { RaftError } from "@mon/raft/storage";
 import { getInteger, putInteger, viewOf } from "./bytes.ts";
 import { corrupt, isMissing } from "./failure.ts";
-import { syncDirectory } from "./sync-directory.ts";
 
 const fileName = "HIGHWATER";
 const magic = 0x4d52_4857; // MRHW

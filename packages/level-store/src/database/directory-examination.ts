@@ -1,6 +1,7 @@
 import { constants } from "node:fs";
 import { copyFile, mkdir, open } from "node:fs/promises";
 import { join } from "node:path";
+import { syncDirectory } from "@mon/base/node";
 import { levelFiles } from "@mon/level-directory";
 import {
   currentManifest,
@@ -16,7 +17,7 @@ import {
 } from "@mon/leveldb-check";
 import { StoreError } from "@mon/store";
 import { Level } from "level";
-import { syncDirectory, writeDurably } from "./durable-file.ts";
+import { writeDurably } from "./durable-file.ts";
 import { examineTable, isOfChunks, type TableReport } from "./table-examination.ts";
 import type { TableLosses } from "./table-losses.ts";
 

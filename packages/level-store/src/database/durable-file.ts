@@ -1,6 +1,6 @@
-import { constants } from "node:fs";
 import { open, rename } from "node:fs/promises";
 import { dirname } from "node:path";
+import { syncDirectory } from "@mon/base/node";
 
 /** Writes a file and syncs it, all of it or nothing; another of the same name is replaced. */
 export async function writeDurably(path: string, bytes: Uint8Array): Promise<void> {
@@ -14,16 +14,4 @@ export async function writeDurably(path: string, bytes: Uint8Array): Promise<voi
   }
   await rename(draft, path);
   await syncDirectory(dirname(path));
-}
-
-/** Makes the entries of a directory durable, where the system has that. */
-export async function syncDirectory(path: string): Promise<void> {
-  // Windows has no such thing.
-  if (process.platform === "win32") return;
-  const handle = await open(path, constants.O_RDONLY);
-  try {
-    await handle.sync();
-  } finally {
-    await handle.close();
-  }
 }

@@ -1,7 +1,6 @@
 import { randomBytes } from "node:crypto";
 import { channel } from "node:diagnostics_channel";
 import { close, constants, fdatasync, ftruncate, open as openDescriptor, write } from "node:fs";
-import { open } from "node:fs/promises";
 import { promisify } from "node:util";
 import { crc32 } from "node:zlib";
 import { StoreError } from "@mon/store";
@@ -146,17 +145,5 @@ export class JournalFile {
 
   async close(): Promise<void> {
     await promisify(close)(this.#fd);
-  }
-}
-
-/** Makes the entries of a directory durable, where the system has that. */
-export async function syncDirectory(path: string): Promise<void> {
-  // Windows has no such thing.
-  if (process.platform === "win32") return;
-  const handle = await open(path, constants.O_RDONLY);
-  try {
-    await handle.sync();
-  } finally {
-    await handle.close();
   }
 }

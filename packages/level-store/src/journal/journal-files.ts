@@ -1,6 +1,7 @@
 import { mkdir, readdir } from "node:fs/promises";
 import { join } from "node:path";
-import { JournalFile, syncDirectory } from "./journal-file.ts";
+import { syncDirectory } from "@mon/base/node";
+import { JournalFile } from "./journal-file.ts";
 
 const folder = "journal";
 

@@ -1,8 +1,9 @@
 /** The jobs that write segments. They run in a worker thread. */
+
+import { syncDirectory } from "@mon/base/node";
 import { mergeColumns, type Partition, type SeriesColumn, StoreError, seriesKey } from "@mon/store";
 import { type JoinedRecords, recordsOf } from "../chunks/joined-records.ts";
 import { storedChunk } from "../chunks/stored-chunk.ts";
-import { syncDirectory } from "../database/durable-file.ts";
 import { GenerationIndex, HostIndex } from "../head/generation-index.ts";
 import type { SegmentInfo } from "../segments/format.ts";
 import { SegmentBuilder, type SegmentOutput } from "../segments/segment-builder.ts";

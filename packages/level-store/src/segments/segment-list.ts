@@ -1,9 +1,9 @@
 import { mkdir, readdir, rm } from "node:fs/promises";
 import { join } from "node:path";
+import { syncDirectory } from "@mon/base/node";
 import { blockMs, type Partition, StoreError, type TimeRange } from "@mon/store";
 import type { Batch } from "../database/batch.ts";
 import type { Database } from "../database/database.ts";
-import { syncDirectory } from "../database/durable-file.ts";
 import { endOfSpace, hostKey, maxInstantMs, singleKey, space } from "../database/key.ts";
 import { jsonOfPayload, jsonPayload, unseal } from "../database/record.ts";
 import { hourOf, rangeOfWindow, type SegmentInfo, segmentDamage } from "./format.ts";

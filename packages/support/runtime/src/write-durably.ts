@@ -1,5 +1,6 @@
-import { closeSync, fsyncSync, openSync, renameSync, writeFileSync } from "node:fs";
+import { renameSync, writeFileSync } from "node:fs";
 import { dirname } from "node:path";
+import { syncDirectorySync } from "@mon/base/node";
 
 /** Writes a small file, all of it or nothing; it outlives a power cut when this returns. Replaces one of the same name. */
 export function writeDurably(path: string, text: string): void {
@@ -11,7 +12,5 @@ export function writeDurably(path: string, text: string): void {
 
 /** Makes what has become of a file's name outlive a power cut. */
 export function syncDirectoryOf(path: string): void {
-  const handle = openSync(dirname(path), "r");
-  fsyncSync(handle);
-  closeSync(handle);
+  syncDirectorySync(dirname(path));
 }
