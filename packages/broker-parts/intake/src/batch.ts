@@ -1,6 +1,6 @@
 import type { Fragment } from "@mon/store";
 import { beginsWithInstance, type Layout, murmur3Of, tag, WordBuffer } from "@mon/store/driver";
-import { BufferPool } from "./buffer-pool.ts";
+import { BatchBuffers } from "./batch-buffers.ts";
 import { quotable } from "./check-sample.ts";
 import { type CleanedReport, checkedSamplesOf, ReportCleaner } from "./clean.ts";
 import { EncodeBuffer } from "./encode-buffer.ts";
@@ -77,7 +77,7 @@ export class BatchReader {
   readonly #layouts: KnownLayouts;
   readonly #hosts: KnownHosts;
   readonly #words = new WordBuffer();
-  readonly #pool = new BufferPool();
+  readonly #pool = new BatchBuffers();
   readonly #plainWriter = new PlainSampleWriter();
   readonly #hostText = new EncodeBuffer();
   /** These three belong to the current batch. */

@@ -1,6 +1,6 @@
 import { SampleFlag } from "@mon/store";
 import { compareSeries, fieldEnd, tag, varintEnd } from "@mon/store/driver";
-import type { BufferPool } from "./buffer-pool.ts";
+import type { BatchBuffers } from "./batch-buffers.ts";
 import { isHostId, isSameText, utf8Text } from "./characters.ts";
 import { checkTexts, checkValue, quotable, type SampleFault, sampleValue } from "./check-sample.ts";
 import { EncodeBuffer } from "./encode-buffer.ts";
@@ -62,7 +62,7 @@ export class ReportCleaner {
   readonly #ranges: RangeRules;
   readonly #scanner: RunScanner;
   readonly #reader = new WireReader();
-  readonly #pool: BufferPool;
+  readonly #pool: BatchBuffers;
   readonly #translator: Translator;
   readonly #buffer = new EncodeBuffer();
   readonly #sample = new SentSample();
@@ -75,7 +75,7 @@ export class ReportCleaner {
   #order: readonly number[] = [];
 
   /** @param pool - for the canonical bytes */
-  constructor(rules: IntakeRules, ranges: RangeRules, pool: BufferPool) {
+  constructor(rules: IntakeRules, ranges: RangeRules, pool: BatchBuffers) {
     this.#pool = pool;
     this.#rules = rules;
     this.#ranges = ranges;

@@ -1,5 +1,5 @@
 import { copyWords, fieldEnd, isSameBytes, tag, varintEnd } from "@mon/store/driver";
-import type { BufferPool } from "./buffer-pool.ts";
+import type { BatchBuffers } from "./batch-buffers.ts";
 import { isKeptValueAt } from "./check-sample.ts";
 import type { CheckedSamples } from "./known-layouts.ts";
 import type { IntakeRules } from "./rules.ts";
@@ -63,7 +63,7 @@ export class RepeatedSeries {
   }
 
   /** The canonical bytes of samples; undefined unless they have these series in the same order, and valid values. O(bytes). */
-  canonicalOf(sent: Uint8Array, pool: BufferPool): Uint8Array | undefined {
+  canonicalOf(sent: Uint8Array, pool: BatchBuffers): Uint8Array | undefined {
     if (!this.#matches(sent)) return undefined;
     return this.places === undefined ? sent : this.#sorted(sent, this.places, pool.take(sent.length));
   }

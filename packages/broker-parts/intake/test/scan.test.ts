@@ -5,7 +5,7 @@ import { decodeSamples, encodeSamples, type Sample, seriesKey } from "@mon/store
 import { compareSeries } from "@mon/store/driver";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { BufferPool } from "../src/buffer-pool.ts";
+import { BatchBuffers } from "../src/batch-buffers.ts";
 import { quotable } from "../src/check-sample.ts";
 import { type CleanedReport, ReportCleaner } from "../src/clean.ts";
 import { RangeRules, resolveRules } from "../src/rules.ts";
@@ -35,7 +35,7 @@ const allRules = [
 ].map((partial) => {
   const rules = resolveRules(partial);
   const ranges = new RangeRules(rules.ranges);
-  return { rules, ranges, cleaner: new ReportCleaner(rules, ranges, new BufferPool()) };
+  return { rules, ranges, cleaner: new ReportCleaner(rules, ranges, new BatchBuffers()) };
 });
 
 /** What is made of a report, or that it is none. */

@@ -1,4 +1,5 @@
 import { getHeapStatistics } from "node:v8";
+import { BufferPool } from "@mon/base";
 
 /** The smallest buffer. */
 const leastBytes = 64 * 1024;
@@ -11,26 +12,22 @@ const largestKeptBytes = 4 * 1024 * 1024;
  * collection also visits everything else.
  */
 export class MessageBuffers {
-  readonly #keptBytesMax: number;
-  #keptBytes = 0;
-  /** By size, a power of two. */
-  readonly #kept = new Map<number, ArrayBuffer[]>();
+  readonly #pool: BufferPool;
   /** Buffers in use. */
   readonly #lent = new WeakSet<ArrayBufferLike>();
 
   /** @param keptBytesMax - free buffers that are kept, in bytes: 16 MiB, and less with a heap below 1 GiB */
   constructor(keptBytesMax: number = Math.min(16 * 1024 * 1024, getHeapStatistics().heap_size_limit / 64)) {
-    this.#keptBytesMax = keptBytesMax;
+    const allocate = (size: number): ArrayBuffer => Buffer.allocUnsafeSlow(size).buffer;
+    this.#pool = new BufferPool({ keptBytesMax, largestKeptBytes, allocate });
   }
 
-  /** A buffer of at least so many bytes, with any content. */
+  /** Returns a buffer of at least so many bytes, with any content. Sizes that are kept are powers of two. */
   take(bytes: number): Buffer {
     let size = leastBytes;
     while (size < bytes) size *= 2;
     if (size > largestKeptBytes) size = bytes;
-    const memory = this.#kept.get(size)?.pop();
-    if (memory !== undefined) this.#keptBytes -= size;
-    const lent = memory ?? Buffer.allocUnsafeSlow(size).buffer;
+    const lent = this.#pool.take(size);
     this.#lent.add(lent);
     return Buffer.from(lent);
   }
@@ -38,13 +35,6 @@ export class MessageBuffers {
   /** Returns a buffer to the pool, given any view of it. Do not use it afterwards. Ignores views of other memory. */
   give({ buffer }: Uint8Array): void {
     // Returned twice, it would be given to two messages.
-    if (!this.#lent.delete(buffer)) return;
-    const size = buffer.byteLength;
-    if (size > largestKeptBytes || this.#keptBytes + size > this.#keptBytesMax) return;
-    const kept = this.#kept.get(size);
-    // The pool has array buffers only.
-    if (kept === undefined) this.#kept.set(size, [buffer as ArrayBuffer]);
-    else kept.push(buffer as ArrayBuffer);
-    this.#keptBytes += size;
+    if (buffer instanceof ArrayBuffer && this.#lent.delete(buffer)) this.#pool.give(buffer);
   }
 }

@@ -1,3 +1,5 @@
+import { BufferPool, freeBuffer } from "@mon/base";
+
 /** Bytes that are allocated at a time for small buffers. */
 const blockBytes = 65_536;
 const partBytesMax = blockBytes / 8;
@@ -10,13 +12,11 @@ const largestKeptBytes = 1024 * 1024;
  * its parts is in use any more. Large buffers are used again: left to the collector, every 64 MB of them would begin a collection
  * of the whole heap.
  */
-export class BufferPool {
+export class BatchBuffers {
   #block = new Uint8Array(0);
   #position = 0;
   #lent: ArrayBuffer[] = [];
-  /** By size. */
-  readonly #kept = new Map<number, ArrayBuffer[]>();
-  #keptBytes = 0;
+  readonly #pool = new BufferPool({ keptBytesMax, largestKeptBytes });
 
   /** Allocates a buffer, with any content. */
   take(length: number): Uint8Array {
@@ -41,30 +41,15 @@ export class BufferPool {
   /** Returns the buffers of {@link takeLent} to the pool. Call it once, and do not use them afterwards. */
   give(lent: readonly ArrayBuffer[]): void {
     for (const memory of lent) {
-      const size = memory.byteLength;
-      if (size > largestKeptBytes) {
-        memory.transfer(0);
-        continue;
-      }
-      // Sizes that are no longer asked for must not keep others out.
-      if (this.#keptBytes + size > keptBytesMax) {
-        this.#kept.clear();
-        this.#keptBytes = 0;
-      }
-      const others = this.#kept.get(size) ?? [];
-      others.push(memory);
-      this.#kept.set(size, others);
-      this.#keptBytes += size;
+      if (memory.byteLength > largestKeptBytes) freeBuffer(memory);
+      else this.#pool.give(memory);
     }
   }
 
   /** There are four sizes from one power of two to the next. */
   #lend(length: number): ArrayBuffer {
     const step = 2 ** (29 - Math.clz32(length));
-    const size = Math.ceil(length / step) * step;
-    const kept = this.#kept.get(size)?.pop();
-    if (kept !== undefined) this.#keptBytes -= size;
-    const memory = kept ?? new ArrayBuffer(size);
+    const memory = this.#pool.take(Math.ceil(length / step) * step);
     this.#lent.push(memory);
     return memory;
   }

@@ -1,8 +1,8 @@
 import { expect, it } from "vitest";
-import { BufferPool } from "../src/buffer-pool.ts";
+import { BatchBuffers } from "../src/batch-buffers.ts";
 
 it("uses a large buffer again once it was given back, and not before", () => {
-  const pool = new BufferPool();
+  const pool = new BatchBuffers();
   const first = pool.take(100_000);
   const lent = pool.takeLent()!;
   expect(pool.take(100_000).buffer).not.toBe(first.buffer);
@@ -13,7 +13,7 @@ it("uses a large buffer again once it was given back, and not before", () => {
 });
 
 it("keeps no more than 8 MiB, and frees a very large buffer at once", () => {
-  const pool = new BufferPool();
+  const pool = new BatchBuffers();
   const takeMany = () => Array.from({ length: 20 }, () => pool.take(2 ** 20).buffer);
   const huge = pool.take(2 ** 21);
   const first = new Set(takeMany());
