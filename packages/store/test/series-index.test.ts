@@ -1,6 +1,6 @@
 import fc from "fast-check";
 import { describe, expect, it, vi } from "vitest";
-import { atOnce, Pace } from "../src/catalogue/turns.ts";
+import { atOnce, StepBudget } from "../src/catalogue/turns.ts";
 import { Catalogue, listMetrics, selectSeries } from "../src/driver.ts";
 import {
   type Fragment,
@@ -330,7 +330,7 @@ describe("the index of series", () => {
       lastCost: 1,
       test,
     };
-    expect(atOnce(catalogue.table.select([condition], new Pace()))).toHaveLength(20);
+    expect(atOnce(catalogue.table.select([condition], new StepBudget()))).toHaveLength(20);
     // Each of the three values, and the empty one for series without the label.
     expect(test.mock.calls.length).toBeLessThanOrEqual(6);
   });

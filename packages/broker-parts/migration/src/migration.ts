@@ -1,12 +1,12 @@
+import { Backoff, type Clock, monotonicNow, sleep } from "@mon/base";
 import { blockMs, type Fragment, type MetricStore, type Partition, StoreError } from "@mon/store";
-import { type Clock, monotonicNow, sleep, Backoff } from "@mon/base";
-import { unlessAborted } from "./promise-races.ts";
 import { compare } from "./compare.ts";
 import { MigrationError } from "./errors.ts";
 import { copyMetadata } from "./metadata.ts";
 import type { Mirror } from "./mirror.ts";
-import { Pace } from "./pace.ts";
 import { type MigrationProgress, ProgressMeter } from "./progress.ts";
+import { unlessAborted } from "./promise-races.ts";
+import { RateLimiter } from "./rate-limiter.ts";
 import type { MigrationJournal, MigrationRecord } from "./record.ts";
 import type { SwitchableStore } from "./switchable-store.ts";
 import { Windows } from "./windows.ts";
@@ -59,7 +59,7 @@ export class Migration {
   readonly #meter: ProgressMeter;
   readonly #end = new AbortController();
   #record: MigrationRecord;
-  #pace: Pace;
+  #limiter: RateLimiter;
   #running: Promise<void> | undefined;
 
   /** @param record - of a migration that begins, or of one that goes on */
@@ -70,7 +70,7 @@ export class Migration {
     this.#concurrency = concurrency;
     this.#windowMs = windowMs;
     this.#closedAfterMs = closedAfterMs;
-    this.#pace = new Pace(deps.clock, record.bytesPerSecondMax ?? Number.POSITIVE_INFINITY);
+    this.#limiter = new RateLimiter(deps.clock, record.bytesPerSecondMax ?? Number.POSITIVE_INFINITY);
     this.#meter = new ProgressMeter(monotonicNow(deps.clock));
   }
 
@@ -85,7 +85,7 @@ export class Migration {
 
   /** Changes how fast it copies, from now on. Undefined for as fast as it goes. */
   async setRate(bytesPerSecondMax: number | undefined): Promise<void> {
-    this.#pace = new Pace(this.#deps.clock, bytesPerSecondMax ?? Number.POSITIVE_INFINITY);
+    this.#limiter = new RateLimiter(this.#deps.clock, bytesPerSecondMax ?? Number.POSITIVE_INFINITY);
     await this.#save({ bytesPerSecondMax });
   }
 
@@ -249,7 +249,7 @@ export class Migration {
     try {
       for await (const fragment of store.exportPartition(partition)) {
         const { length } = fragment.bytes;
-        await this.#pace.take(length, signal);
+        await this.#limiter.take(length, signal);
         signal.throwIfAborted();
         this.#record = {
           ...this.#record,

@@ -23,7 +23,6 @@ export {
   type MetricSource,
   metricsMax,
 } from "./metric-list.ts";
-export type { QueryControl } from "./pace.ts";
 export { type HostsPage, type QuerySource, type QueryView, StoreSource } from "./query-view.ts";
 export type { RangeRequest } from "./range-plan.ts";
 export { type QuerySummary, queryRange, type RangeQueryOptions } from "./range-query.ts";
@@ -32,3 +31,4 @@ export type { SeriesSlice } from "./series-buffer.ts";
 export { isStaleMarker, withoutStaleMarkers } from "./stale-marker.ts";
 export { type Aggregation, aggregations } from "./window/functions.ts";
 export { lookBackMs } from "./window/window.ts";
+export type { QueryControl } from "./yield-budget.ts";

@@ -1,7 +1,7 @@
 import type { HostLatest, LatestSample, MetricStore } from "@mon/store";
 import { invalidField } from "./errors.ts";
-import { Pace, type QueryControl } from "./pace.ts";
 import { conditionsOf, type Selection } from "./selection.ts";
+import { type QueryControl, YieldBudget } from "./yield-budget.ts";
 
 /** Where last values come from: what a latest query needs of a store. */
 export type LatestSource = Pick<MetricStore, "hosts" | "latest">;
@@ -62,8 +62,8 @@ export async function queryLatest(
     throw new RangeError(`expected samplesPerPage to be a whole number of at least 1, got ${samplesPerPage}`);
   }
   const { compiled } = conditionsOf(request);
-  const pace = new Pace(options);
-  pace.assertNotCancelled();
+  const budget = new YieldBudget(options);
+  budget.assertNotCancelled();
   const { hostIds, next } = await hostsOfPage(store, request);
   const hosts: HostLatest[] = [];
   let samples = 0;
@@ -73,13 +73,13 @@ export async function queryLatest(
     const chosen: string[] = [];
     for (const hostId of looked) {
       if (compiled.matchesHost(hostId)) chosen.push(hostId);
-      if (pace.isSpent(1 + compiled.lastCost / costPerSample)) await pace.breathe();
+      if (budget.isSpent(1 + compiled.lastCost / costPerSample)) await budget.breathe();
     }
     for (const host of await store.latest(chosen, compiled)) {
       const matching: LatestSample[] = [];
       for (const sample of host.samples) {
         if (compiled.matchesSeries(sample)) matching.push(sample);
-        if (pace.isSpent(1 + compiled.lastCost / costPerSample)) await pace.breathe();
+        if (budget.isSpent(1 + compiled.lastCost / costPerSample)) await budget.breathe();
       }
       given += host.samples.length;
       samples += matching.length;
@@ -89,7 +89,7 @@ export async function queryLatest(
     const last = looked.at(-1)!;
     if (samples >= samplesPerPage && (next !== undefined || last !== hostIds.at(-1)))
       return { hosts, next: last };
-    pace.assertNotCancelled();
+    budget.assertNotCancelled();
     start += count;
     // Hosts that were not asked for say nothing about the size of others.
     const fitting =

@@ -1,7 +1,7 @@
 import type { MetricEntry, MetricStore } from "@mon/store";
 import { invalidField } from "./errors.ts";
-import { Pace, type QueryControl } from "./pace.ts";
 import { conditionsOf, type Selection } from "./selection.ts";
+import { type QueryControl, YieldBudget } from "./yield-budget.ts";
 
 /** Where metrics come from: what listing them needs of a store. */
 export type MetricSource = Pick<MetricStore, "metrics">;
@@ -37,9 +37,9 @@ export async function listMetrics(
     throw invalidField("limit", `to be from 1 to ${metricsMax}`, limit);
   }
   const { matchers } = conditionsOf(request);
-  const pace = new Pace(control);
-  const { signal } = pace;
-  pace.assertNotCancelled();
+  const budget = new YieldBudget(control);
+  const { signal } = budget;
+  budget.assertNotCancelled();
   try {
     const metrics = await store.metrics({
       matchers,
@@ -48,6 +48,6 @@ export async function listMetrics(
     });
     return { metrics: metrics.slice(0, limit), truncated: metrics.length > limit };
   } catch (error) {
-    throw pace.errorFrom(error);
+    throw budget.errorFrom(error);
   }
 }

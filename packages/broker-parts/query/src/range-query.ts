@@ -3,10 +3,10 @@ import { QueryError } from "./errors.ts";
 import { type HostSamples, hostSamples, type SampleSlice, type SampleSource } from "./host-samples.ts";
 import { type QueryLimits, resolveQueryLimits } from "./limits.ts";
 import { free } from "./memory.ts";
-import { Pace, type QueryControl } from "./pace.ts";
 import { planRange, type RangePlan, type RangeRequest } from "./range-plan.ts";
 import type { SeriesSlice } from "./series-buffer.ts";
 import { SeriesPass } from "./series-pass.ts";
+import { type QueryControl, YieldBudget } from "./yield-budget.ts";
 
 /** Control and limits of a range query. */
 export interface RangeQueryOptions extends QueryControl, Partial<QueryLimits> {
@@ -63,36 +63,38 @@ export function queryRange(
   options: RangeQueryOptions = {},
 ): AsyncGenerator<SeriesSlice[], QuerySummary, void> {
   const limits = resolveQueryLimits(options);
-  return new RangeQuery(store, planRange(request, limits), limits, new Pace(options)).run(options.selects);
+  return new RangeQuery(store, planRange(request, limits), limits, new YieldBudget(options)).run(
+    options.selects,
+  );
 }
 
 class RangeQuery {
   readonly #store: SampleSource;
   readonly #plan: RangePlan;
   readonly #limits: QueryLimits;
-  readonly #pace: Pace;
+  readonly #budget: YieldBudget;
   #series = 0;
   #samplesRead = 0;
   #conflicts = 0;
   #ageMs = 0;
   readonly #missing = new Set<string>();
 
-  constructor(store: SampleSource, plan: RangePlan, limits: QueryLimits, pace: Pace) {
+  constructor(store: SampleSource, plan: RangePlan, limits: QueryLimits, budget: YieldBudget) {
     this.#store = store;
     this.#plan = plan;
     this.#limits = limits;
-    this.#pace = pace;
+    this.#budget = budget;
   }
 
   async *run(selects = false): AsyncGenerator<SeriesSlice[], QuerySummary, void> {
     try {
-      this.#pace.assertNotCancelled();
+      this.#budget.assertNotCancelled();
       const seriesMax = selects ? this.#limits.seriesPerPass : 0;
-      for await (const host of hostSamples(this.#store, this.#plan, seriesMax, this.#pace.signal))
+      for await (const host of hostSamples(this.#store, this.#plan, seriesMax, this.#budget.signal))
         yield* this.#runHost(host);
-      this.#pace.assertNotCancelled();
+      this.#budget.assertNotCancelled();
     } catch (error) {
-      throw this.#pace.errorFrom(error);
+      throw this.#budget.errorFrom(error);
     }
     return this.#summary();
   }
@@ -102,7 +104,7 @@ class RangeQuery {
     const { seriesPerPass } = this.#limits;
     for (let start = 0; start < series.length; start += seriesPerPass) {
       yield* this.#runPass(host, series.slice(start, start + seriesPerPass));
-      if (this.#pace.isSpent(workPerRead)) await this.#pace.breathe();
+      if (this.#budget.isSpent(workPerRead)) await this.#budget.breathe();
     }
   }
 
@@ -113,23 +115,23 @@ class RangeQuery {
     const pass = new SeriesPass(hostId, this.#plan.createEvaluator);
     for (const one of series) {
       pass.include(one);
-      if (this.#pace.isSpent(workPerSeries)) await this.#pace.breathe();
+      if (this.#budget.isSpent(workPerSeries)) await this.#budget.breathe();
     }
     const { bufferedValuesMax } = this.#limits;
     for await (const slice of read((candidate) => pass.has(candidate))) {
-      this.#pace.assertNotCancelled();
+      this.#budget.assertNotCancelled();
       this.#note(slice);
       for (const column of slice.columns) {
         this.#count(column);
         pass.add(column);
         if (pass.buffered >= bufferedValuesMax) yield* this.#handOut(pass);
-        if (this.#pace.isSpent(column.values.length + workPerSeries)) await this.#pace.breathe();
+        if (this.#budget.isSpent(column.values.length + workPerSeries)) await this.#budget.breathe();
       }
       freeAll(slice);
     }
     for (const finished of pass.finish()) {
       if (pass.buffered >= bufferedValuesMax) yield* this.#handOut(pass);
-      if (this.#pace.isSpent(finished + 1)) await this.#pace.breathe();
+      if (this.#budget.isSpent(finished + 1)) await this.#budget.breathe();
     }
     yield* this.#handOut(pass);
     this.#series += pass.answered;
@@ -140,7 +142,7 @@ class RangeQuery {
       yield batch;
       let values = 0;
       for (const slice of batch) values += slice.values.length;
-      if (this.#pace.isSpent(workPerValue * values)) await this.#pace.breathe();
+      if (this.#budget.isSpent(workPerValue * values)) await this.#budget.breathe();
     }
   }
 

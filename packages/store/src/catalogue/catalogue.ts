@@ -17,7 +17,7 @@ import {
   SeriesRoom,
 } from "./series-limits.ts";
 import { SeriesTable } from "./series-table.ts";
-import { keySteps, lookSteps, Pace, turnSteps } from "./turns.ts";
+import { keySteps, lookSteps, StepBudget, turnSteps } from "./turns.ts";
 
 /** Series lists remembered for each host. A host that sends more of them costs a decode for each report. */
 const seriesListsPerHost = 8;
@@ -427,10 +427,10 @@ export class Catalogue {
    * @param hostIds - looks at these hosts alone; absent for all in memory
    */
   *trimInParts(beforeMs: number, hostIds?: Iterable<string>): Generator<Trimmed, Trimmed> {
-    const pace = new Pace();
+    const budget = new StepBudget();
     let removal = new Removal();
     for (const host of hostIds === undefined ? this.#hosts.values() : this.hostsOf(hostIds)) {
-      if (pace.isOver(lookSteps)) {
+      if (budget.isOver(lookSteps)) {
         yield this.#remove(removal);
         removal = new Removal();
       }
@@ -447,7 +447,7 @@ export class Catalogue {
         isLast = dropped.length < droppedPerPart;
         removal.add(host, dropped, this.table);
         if (isLast && host.series.size === 0) removal.hosts.push(host.hostId);
-        if (!pace.isOver(steps + dropSteps * dropped.length)) continue;
+        if (!budget.isOver(steps + dropSteps * dropped.length)) continue;
         if (!isLast) removal.unfinished = host.hostId;
         yield this.#remove(removal);
         removal = new Removal();

@@ -4,7 +4,7 @@ import type { HostLatest } from "../store.ts";
 import type { Catalogue } from "./catalogue.ts";
 import type { HostState } from "./host-state.ts";
 import { SeriesFilter } from "./series-filter.ts";
-import { inTurns, keySteps, Pace } from "./turns.ts";
+import { inTurns, keySteps, StepBudget } from "./turns.ts";
 
 /** The series of a host that is stored, in no order; of kinds that may have changed since. */
 export interface StoredSeries {
@@ -50,13 +50,13 @@ export async function hostsThatMatch(
   breathe: () => Promise<void>,
 ): Promise<readonly string[]> {
   if (matchers.onSeries.length === 0) return hostIds;
-  const pace = new Pace();
+  const budget = new StepBudget();
   const matching = new Set<string>();
   for (const { hostId, series } of await archive.seriesOf(hostIds, textsOf(matchers))) {
-    if (pace.isOver(keySteps * series.length)) await breathe();
+    if (budget.isOver(keySteps * series.length)) await breathe();
     for (const one of series) {
       const isMeant = matchers.matchesSeries(one);
-      if (pace.isOver(matchers.lastCost)) await breathe();
+      if (budget.isOver(matchers.lastCost)) await breathe();
       if (!isMeant) continue;
       matching.add(hostId);
       break;
@@ -86,7 +86,7 @@ export async function latestOfHosts(
   archive: HostArchive,
   matchers?: CompiledMatchers,
 ): Promise<HostLatest[]> {
-  const pace = new Pace();
+  const budget = new StepBudget();
   const filter = SeriesFilter.of(matchers);
   const latest: HostLatest[] = [];
   let readBack: Catalogue | undefined;
@@ -111,8 +111,10 @@ export async function latestOfHosts(
       const steps = host.latestSteps(filter);
       // For most hosts, waiting for a turn would cost more than the work.
       found =
-        steps === undefined ? await inTurns(host.latestInTurns(pace, filter), breathe) : host.latest(filter);
-      if (steps !== undefined && pace.isOver(steps)) await breathe();
+        steps === undefined
+          ? await inTurns(host.latestInTurns(budget, filter), breathe)
+          : host.latest(filter);
+      if (steps !== undefined && budget.isOver(steps)) await breathe();
     }
     // It may have been evicted while others ran: then it is looked up once more.
     if (host?.isForgotten === true && catalogue.evicted.has(hostId)) continue;

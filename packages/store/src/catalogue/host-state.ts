@@ -9,7 +9,7 @@ import type { LastValueVisitor, SeriesDictionary } from "./series-dictionary.ts"
 import type { SeriesFilter } from "./series-filter.ts";
 import { SeriesSet } from "./series-set.ts";
 import type { SeriesTable } from "./series-table.ts";
-import { type InTurns, keySteps, lookSteps, type Pace, turnSteps } from "./turns.ts";
+import { type InTurns, keySteps, lookSteps, type StepBudget, turnSteps } from "./turns.ts";
 
 /** Last values of so many series are gathered at once. */
 const seriesAtOnce = 1_024;
@@ -92,24 +92,27 @@ export class HostState {
   }
 
   /** As {@link HostState.latest}, in turns: a host may have tens of thousands of series. */
-  *latestInTurns(pace: Pace, filter?: SeriesFilter): InTurns<HostLatest> {
+  *latestInTurns(budget: StepBudget, filter?: SeriesFilter): InTurns<HostLatest> {
     const steps = this.latestSteps(filter);
     for (let attempt = 0; steps === undefined && attempt < attemptsMax; attempt++) {
-      const samples = yield* this.#samplesInTurns(pace, filter);
+      const samples = yield* this.#samplesInTurns(budget, filter);
       if (samples !== undefined) return { hostId: this.hostId, lastSeenMs: this.lastSeenMs, samples };
     }
-    if (pace.isOver(steps ?? turnSteps)) yield;
+    if (budget.isOver(steps ?? turnSteps)) yield;
     return this.latest(filter);
   }
 
   /** Undefined when a series list was dropped, or numbers were assigned again meanwhile. */
-  *#samplesInTurns(pace: Pace, filter: SeriesFilter | undefined): InTurns<LatestSample[] | undefined> {
+  *#samplesInTurns(
+    budget: StepBudget,
+    filter: SeriesFilter | undefined,
+  ): InTurns<LatestSample[] | undefined> {
     const { generation } = this.#table;
     const newest = new Map<number, LatestSample>();
     const hasChanged = (): boolean => this.#table.generation !== generation;
     for (const sample of [...this.unlistedLatest.values()]) {
       this.#addUnlisted(newest, sample, filter);
-      if (!pace.isOver(sampleSteps)) continue;
+      if (!budget.isOver(sampleSteps)) continue;
       yield;
       if (hasChanged()) return undefined;
     }
@@ -117,20 +120,20 @@ export class HostState {
       // Its memory may be used again.
       if (!this.seriesLists.includes(seriesList)) return undefined;
       this.#addSeriesList(newest, seriesList, filter);
-      if (!pace.isOver(seriesList.numbers.length * sampleSteps)) continue;
+      if (!budget.isOver(seriesList.numbers.length * sampleSteps)) continue;
       yield;
       if (hasChanged()) return undefined;
     }
     const { dictionary } = this;
     for (let from = 0; dictionary !== undefined && from < dictionary.size; from += seriesAtOnce) {
       this.#addDictionary(newest, dictionary, filter, from, Math.min(from + seriesAtOnce, dictionary.size));
-      if (!pace.isOver(seriesAtOnce * sampleSteps)) continue;
+      if (!budget.isOver(seriesAtOnce * sampleSteps)) continue;
       yield;
       if (hasChanged() || this.dictionary !== dictionary) return undefined;
     }
     const few = this.#fewInOrder(newest);
     if (few !== undefined) return few;
-    const numbers = yield* this.series.numbersInTurns(pace);
+    const numbers = yield* this.series.numbersInTurns(budget);
     if (numbers === undefined || hasChanged()) return undefined;
     return inOrderOf(numbers, newest);
   }

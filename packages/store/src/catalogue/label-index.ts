@@ -2,7 +2,7 @@ import { type Condition, textOf } from "../matcher/matcher.ts";
 import type { Label, Series } from "../sample/sample.ts";
 import { BitSet } from "./bit-set.ts";
 import { itemsOf, type Postings, withoutPostings, withPosting } from "./postings.ts";
-import { type InTurns, lookSteps, type Pace } from "./turns.ts";
+import { type InTurns, lookSteps, type StepBudget } from "./turns.ts";
 
 /** A value that a label has in some series, and those series. */
 export class LabelValue {
@@ -107,32 +107,34 @@ export class LabelIndex {
   *select(
     conditions: readonly Condition[],
     source: SeriesSource,
-    pace: Pace,
+    budget: StepBudget,
   ): InTurns<Int32Array | undefined> {
     let numbers: Int32Array | undefined;
     for (const condition of conditions.toSorted((a, b) => costOf(a) - costOf(b))) {
       numbers = yield* numbers === undefined
-        ? this.#listed(condition, source, pace)
-        : this.#narrowed(numbers, condition, source, pace);
+        ? this.#listed(condition, source, budget)
+        : this.#narrowed(numbers, condition, source, budget);
       if (numbers.length === 0) break;
     }
     return numbers;
   }
 
-  *#listed(condition: Condition, source: SeriesSource, pace: Pace): InTurns<Int32Array> {
+  *#listed(condition: Condition, source: SeriesSource, budget: StepBudget): InTurns<Int32Array> {
     const matchesAbsent = condition.test("");
-    const values = yield* this.#valuesWhere(condition, !matchesAbsent, pace);
+    const values = yield* this.#valuesWhere(condition, !matchesAbsent, budget);
     if (matchesAbsent) {
       const all = source.all();
-      if (pace.isOver(all.length)) yield;
-      return values.length === 0 ? all : yield* split(all, yield* unionOf(values, source, pace), false, pace);
+      if (budget.isOver(all.length)) yield;
+      return values.length === 0
+        ? all
+        : yield* split(all, yield* unionOf(values, source, budget), false, budget);
     }
     // No series has two values of one label: the union is as long as the lists.
     if (values.length === 1)
       return values[0]!.series === undefined ? none : itemsOf(values[0]!.series).slice();
-    const union = yield* unionOf(values, source, pace);
+    const union = yield* unionOf(values, source, budget);
     const items = union.items();
-    if (pace.isOver(items.length + source.bound / 32)) yield;
+    if (budget.isOver(items.length + source.bound / 32)) yield;
     return items;
   }
 
@@ -140,7 +142,7 @@ export class LabelIndex {
     numbers: Int32Array,
     condition: Condition,
     source: SeriesSource,
-    pace: Pace,
+    budget: StepBudget,
   ): InTurns<Int32Array> {
     const distinct = this.#valuesOf(condition.label)?.size ?? 0;
     if (numbers.length <= (condition.size > 0 ? distinct : fewSeries)) {
@@ -149,17 +151,17 @@ export class LabelIndex {
         // It may be removed meanwhile.
         if (source.has(number) && condition.test(textOf(source.at(number), condition.label)))
           kept.push(number);
-        if (pace.isOver(condition.lastCost)) yield;
+        if (budget.isOver(condition.lastCost)) yield;
       }
       return Int32Array.from(kept);
     }
     const matchesAbsent = condition.test("");
-    const values = yield* this.#valuesWhere(condition, !matchesAbsent, pace);
-    return yield* split(numbers, yield* unionOf(values, source, pace), !matchesAbsent, pace);
+    const values = yield* this.#valuesWhere(condition, !matchesAbsent, budget);
+    return yield* split(numbers, yield* unionOf(values, source, budget), !matchesAbsent, budget);
   }
 
   /** The values of a condition's label that match it, or those that do not. */
-  *#valuesWhere(condition: Condition, matching: boolean, pace: Pace): InTurns<LabelValue[]> {
+  *#valuesWhere(condition: Condition, matching: boolean, budget: StepBudget): InTurns<LabelValue[]> {
     const { label, literals, isNegated } = condition;
     const values = this.#valuesOf(label);
     if (values === undefined) return [];
@@ -168,7 +170,7 @@ export class LabelIndex {
     const found: LabelValue[] = [];
     for (const value of values.values()) {
       if (condition.test(value.label.value) === matching) found.push(value);
-      if (pace.isOver(condition.lastCost)) yield;
+      if (budget.isOver(condition.lastCost)) yield;
     }
     return found;
   }
@@ -187,31 +189,40 @@ function costOf(condition: Condition): number {
   return 4 * Number(condition.test("")) + 2 * Number(condition.size > 0) + lists;
 }
 
-function* unionOf(values: readonly LabelValue[], { bound }: SeriesSource, pace: Pace): InTurns<BitSet> {
+function* unionOf(
+  values: readonly LabelValue[],
+  { bound }: SeriesSource,
+  budget: StepBudget,
+): InTurns<BitSet> {
   const union = new BitSet(bound);
   for (const { series } of values) {
     // The last series that had it may have gone meanwhile.
     if (series === undefined) continue;
     const items = itemsOf(series);
     union.addAll(items);
-    if (pace.isOver(lookSteps + items.length)) yield;
+    if (budget.isOver(lookSteps + items.length)) yield;
   }
   return union;
 }
 
 /** The numbers that are in a set, or those that are not. */
-function* split(numbers: Int32Array, set: BitSet, isWithin: boolean, pace: Pace): InTurns<Int32Array> {
+function* split(
+  numbers: Int32Array,
+  set: BitSet,
+  isWithin: boolean,
+  budget: StepBudget,
+): InTurns<Int32Array> {
   const kept = new Int32Array(numbers.length);
   let count = 0;
   for (let begin = 0; begin < numbers.length; begin += splitLength) {
     const end = Math.min(begin + splitLength, numbers.length);
     for (let i = begin; i < end; i++) if (set.has(numbers[i]!) === isWithin) kept[count++] = numbers[i]!;
-    if (pace.isOver(end - begin)) yield;
+    if (budget.isOver(end - begin)) yield;
   }
   return kept.subarray(0, count);
 }
 
-/** Numbers that are looked at between two looks at the pace. */
+/** Numbers that are looked at between two checks of the budget. */
 const splitLength = 8_192;
 
 const none = new Int32Array(0);

@@ -4,7 +4,7 @@ import type { Catalogue } from "./catalogue.ts";
 import type { HostArchive } from "./host-archive.ts";
 import { MetricTally } from "./metric-tally.ts";
 import { compiled, type EvictedRun, pause, type Question, selection, seriesReadBack } from "./selection.ts";
-import { lookSteps, Pace } from "./turns.ts";
+import { lookSteps, StepBudget } from "./turns.ts";
 
 /**
  * The metrics that the series of a selector belong to, by name. O(distinct series found) when no host, range or matcher
@@ -63,7 +63,7 @@ function* sharedSeries(
   const { table } = catalogue;
   const { selector, matchers } = question;
   const { onSeries } = matchers;
-  const pace = new Pace();
+  const budget = new StepBudget();
   if (selector.hostIds !== undefined || selector.range !== undefined || matchers.onHost.length > 0) {
     for (const found of selection(catalogue, question)) {
       if (found === undefined || "evicted" in found) {
@@ -72,7 +72,7 @@ function* sharedSeries(
       }
       for (const one of found.series) {
         yield { series: one, count: 1 };
-        if (pace.isOver(lookSteps)) yield;
+        if (budget.isOver(lookSteps)) yield;
       }
     }
     return;
@@ -80,7 +80,7 @@ function* sharedSeries(
   for (let isDone = false; !isDone; ) {
     const { evictions } = catalogue;
     const evicted = catalogue.evicted.ids();
-    const numbers = (yield* table.select(onSeries, pace)) ?? table.all();
+    const numbers = (yield* table.select(onSeries, budget)) ?? table.all();
     const { generation } = table;
     const isChanged = (): boolean => table.generation !== generation || catalogue.evictions !== evictions;
     for (const number of numbers) {
@@ -88,7 +88,7 @@ function* sharedSeries(
         const series = { ...table.at(number), kind: table.smallestKind(number) };
         yield { series, count: table.hostCount(number) };
       }
-      if (pace.isOver(2 * lookSteps)) yield;
+      if (budget.isOver(2 * lookSteps)) yield;
       if (isChanged()) break;
     }
     isDone = !isChanged();
@@ -96,7 +96,7 @@ function* sharedSeries(
     else if (onSeries.every(({ label }) => label === "__name__")) {
       for (const { series, count } of catalogue.evicted.metrics.variants())
         if (matchers.matchesSeries(series)) yield { series, count };
-    } else if (evicted.length > 0 && (yield* catalogue.evicted.metrics.mayMatch(matchers, pace)))
+    } else if (evicted.length > 0 && (yield* catalogue.evicted.metrics.mayMatch(matchers, budget)))
       yield { evicted };
   }
 }

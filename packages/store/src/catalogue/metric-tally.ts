@@ -1,7 +1,7 @@
 import { type CompiledMatchers, textOf } from "../matcher/matcher.ts";
 import type { Kind, Label, Series } from "../sample/sample.ts";
 import type { MetricEntry } from "../store.ts";
-import type { InTurns, Pace } from "./turns.ts";
+import type { InTurns, StepBudget } from "./turns.ts";
 
 /** Series of one metric that have kind and label names in common. */
 interface Variant {
@@ -77,14 +77,14 @@ export class MetricTally {
   }
 
   /** Whether any series may match, by its name and the names of its labels: their values are not looked at. */
-  *mayMatch({ onSeries }: CompiledMatchers, pace: Pace): InTurns<boolean> {
+  *mayMatch({ onSeries }: CompiledMatchers, budget: StepBudget): InTurns<boolean> {
     if (onSeries.length === 0) return true;
     for (const { series } of this.variants()) {
       let mayMatch = true;
       for (const condition of onSeries) {
         if (series.labels.some(({ name }) => name === condition.label)) continue;
         mayMatch = condition.test(textOf(series, condition.label));
-        if (pace.isOver(condition.lastCost)) yield;
+        if (budget.isOver(condition.lastCost)) yield;
         if (!mayMatch) break;
       }
       if (mayMatch) return true;

@@ -7,7 +7,7 @@ import { type HostArchive, hostsThatMatch, readEnd } from "./host-archive.ts";
 import type { HostState } from "./host-state.ts";
 import { firstAfter, firstFrom, includes } from "./ordered-ids.ts";
 import type { SeriesTable } from "./series-table.ts";
-import { type InTurns, keySteps, lookSteps, Pace, sorted } from "./turns.ts";
+import { type InTurns, keySteps, lookSteps, StepBudget, sorted } from "./turns.ts";
 
 /** A hit costs so many times what a look at one series of a host does: lists are joined, and what is found is put in order. */
 const hitCost = 64;
@@ -114,30 +114,30 @@ export function* selection(
   const { table } = catalogue;
   const { selector, matchers, hostIds } = question;
   const isEligible = eligibility(selector, matchers);
-  const pace = new Pace();
+  const budget = new StepBudget();
   let answered = "";
   for (let isDone = false; !isDone; ) {
     const { evictions } = catalogue;
-    const absent = yield* evictedWithin(catalogue, question, pace);
-    const numbers = yield* table.select(matchers.onSeries, pace);
+    const absent = yield* evictedWithin(catalogue, question, budget);
+    const numbers = yield* table.select(matchers.onSeries, budget);
     const { generation } = table;
     const isChanged = (): boolean => table.generation !== generation || catalogue.evictions !== evictions;
-    const evicted = new EvictedQueue(yield* eligibleIds(absent, matchers, pace), answered);
+    const evicted = new EvictedQueue(yield* eligibleIds(absent, matchers, budget), answered);
     const ids = numbers?.length === 0 ? [] : (hostIds ?? catalogue.hostIds());
     const isFew =
-      numbers !== undefined && hitCost * (yield* hitsOf(numbers, table, pace)) < sizeOf(catalogue, ids);
+      numbers !== undefined && hitCost * (yield* hitsOf(numbers, table, budget)) < sizeOf(catalogue, ids);
     const included = isFew ? undefined : setOf(numbers, table);
-    const candidates = isFew ? yield* candidatesOf(catalogue, numbers, ids, pace) : hostsOf(catalogue, ids);
+    const candidates = isFew ? yield* candidatesOf(catalogue, numbers, ids, budget) : hostsOf(catalogue, ids);
     for (const { host, hits } of candidates) {
       if (isChanged()) break;
       if (host.hostId <= answered) continue;
       const isMeant = isEligible(host);
-      if (pace.isOver(lookSteps + matchers.lastCost)) yield;
+      if (budget.isOver(lookSteps + matchers.lastCost)) yield;
       if (!isMeant) continue;
-      const own = hits ?? (yield* host.series.numbersInTurns(pace));
+      const own = hits ?? (yield* host.series.numbersInTurns(budget));
       const series = own && seriesOf(host, own, included, selector.range);
-      if (pace.isOver((own?.length ?? 0) * lookSteps)) yield;
-      const ordered = series && hits !== undefined ? yield* inOrderOfKeys(series, pace) : series;
+      if (budget.isOver((own?.length ?? 0) * lookSteps)) yield;
+      const ordered = series && hits !== undefined ? yield* inOrderOfKeys(series, budget) : series;
       if (ordered === undefined || isChanged()) break;
       if (ordered.length > 0) {
         yield* evicted.before(host.hostId);
@@ -181,9 +181,9 @@ class EvictedQueue {
 function* evictedWithin(
   { evicted }: Catalogue,
   { selector: { range }, matchers, hostIds }: Question,
-  pace: Pace,
+  budget: StepBudget,
 ): InTurns<readonly string[]> {
-  if (evicted.size === 0 || !(yield* evicted.metrics.mayMatch(matchers, pace))) return [];
+  if (evicted.size === 0 || !(yield* evicted.metrics.mayMatch(matchers, budget))) return [];
   if (hostIds === undefined) return range === undefined ? evicted.ids() : evicted.within(range);
   return hostIds.filter((hostId) => evicted.isWithin(hostId, range));
 }
@@ -192,14 +192,14 @@ function* evictedWithin(
 function* eligibleIds(
   hostIds: readonly string[],
   { onHost, matchesHost, lastCost }: CompiledMatchers,
-  pace: Pace,
+  budget: StepBudget,
 ): InTurns<readonly string[]> {
   const eligible: string[] = [];
   for (const hostId of hostIds) {
     if (onHost.length === 0 || matchesHost(hostId)) eligible.push(hostId);
-    if (pace.isOver(1 + lastCost)) yield;
+    if (budget.isOver(1 + lastCost)) yield;
   }
-  return yield* sorted(eligible, (a, b) => a < b, pace);
+  return yield* sorted(eligible, (a, b) => a < b, budget);
 }
 
 /** Ids of the hosts that a selector lists, in order, or undefined when it lists none. */
@@ -222,11 +222,11 @@ function eligibility(
     matchesHost(hostId);
 }
 
-function* hitsOf(numbers: Int32Array, table: SeriesTable, pace: Pace): InTurns<number> {
+function* hitsOf(numbers: Int32Array, table: SeriesTable, budget: StepBudget): InTurns<number> {
   let hits = 0;
   for (const number of numbers) {
     if (table.has(number)) hits += table.hostCount(number);
-    if (pace.isOver(1)) yield;
+    if (budget.isOver(1)) yield;
   }
   return hits;
 }
@@ -274,7 +274,7 @@ function* candidatesOf(
   catalogue: Catalogue,
   numbers: Int32Array,
   ids: readonly string[],
-  pace: Pace,
+  budget: StepBudget,
 ): InTurns<readonly Candidate[]> {
   const { table } = catalogue;
   const { generation } = table;
@@ -289,20 +289,20 @@ function* candidatesOf(
       if (own === undefined) found.set(host, [number]);
       else own.push(number);
     }
-    if (pace.isOver(lookSteps * (1 + hosts.length))) yield;
+    if (budget.isOver(lookSteps * (1 + hosts.length))) yield;
   }
   const candidates = [...found]
     .map(([host, hits]) => ({ host, hits }))
     .filter(({ host }) => includes(ids, host.hostId));
-  return yield* sorted(candidates, (a, b) => a.host.hostId < b.host.hostId, pace);
+  return yield* sorted(candidates, (a, b) => a.host.hostId < b.host.hostId, budget);
 }
 
-function* inOrderOfKeys(series: readonly Series[], pace: Pace): InTurns<readonly Series[]> {
+function* inOrderOfKeys(series: readonly Series[], budget: StepBudget): InTurns<readonly Series[]> {
   if (series.length < 2) return series;
   const keyed: { one: Series; key: string }[] = [];
   for (const one of series) {
     keyed.push({ one, key: seriesKey(one) });
-    if (pace.isOver(keySteps)) yield;
+    if (budget.isOver(keySteps)) yield;
   }
-  return (yield* sorted(keyed, (a, b) => a.key < b.key, pace)).map(({ one }) => one);
+  return (yield* sorted(keyed, (a, b) => a.key < b.key, budget)).map(({ one }) => one);
 }

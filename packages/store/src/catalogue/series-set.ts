@@ -1,7 +1,7 @@
 import { type Kind, type Series, seriesKey } from "../sample/sample.ts";
 import { hasInstance } from "./series-limits.ts";
 import type { SeriesTable } from "./series-table.ts";
-import { type InTurns, keySteps, type Pace, sorted } from "./turns.ts";
+import { type InTurns, keySteps, type StepBudget, sorted } from "./turns.ts";
 
 /** Lists of so many are put in order at once. */
 const fewNumbers = 1_024;
@@ -129,9 +129,9 @@ export class SeriesSet implements Iterable<Series> {
    * As {@link SeriesSet.numbers}, in turns, for one host whose list is long. What is added meanwhile is left out; what is
    * removed may be in it. Undefined when numbers may be those of others since.
    */
-  *numbersInTurns(pace: Pace): InTurns<Int32Array | undefined> {
+  *numbersInTurns(budget: StepBudget): InTurns<Int32Array | undefined> {
     if (this.#isOrdered || this.#size <= fewNumbers) {
-      if (pace.isOver(this.#isOrdered ? 1 : this.#size * keySteps)) yield;
+      if (budget.isOver(this.#isOrdered ? 1 : this.#size * keySteps)) yield;
       return this.numbers();
     }
     const table = this.#table;
@@ -145,11 +145,11 @@ export class SeriesSet implements Iterable<Series> {
     for (const number of numbers) {
       // It may be removed meanwhile.
       if (table.has(number)) keyed.push({ number, key: seriesKey(table.at(number)) });
-      if (!pace.isOver(keySteps)) continue;
+      if (!budget.isOver(keySteps)) continue;
       yield;
       if (table.generation !== generation) return undefined;
     }
-    const ordered = yield* sorted(keyed, (a, b) => a.key < b.key, pace);
+    const ordered = yield* sorted(keyed, (a, b) => a.key < b.key, budget);
     if (table.generation !== generation) return undefined;
     const list = Int32Array.from(ordered, ({ number }) => number);
     if (this.#isOrdered || this.#numbers !== own || this.#size !== size) return list;

@@ -3,7 +3,7 @@ import type { Kind, Label, Series } from "../sample/sample.ts";
 import { LabelIndex, type LabelValue } from "./label-index.ts";
 import { countOf, hasPosting, itemsOf, type Postings, withoutPostings, withPosting } from "./postings.ts";
 import { SharedLists } from "./shared-lists.ts";
-import type { InTurns, Pace } from "./turns.ts";
+import type { InTurns, StepBudget } from "./turns.ts";
 
 /**
  * The series of all hosts, each described once, however many hosts have it: name and labels to a number. Of each the
@@ -69,10 +69,10 @@ export class SeriesTable {
   }
 
   /** Numbers of the series that meet all conditions, ascending; undefined without conditions: all series do. */
-  *select(conditions: readonly Condition[], pace: Pace): InTurns<Int32Array | undefined> {
+  *select(conditions: readonly Condition[], budget: StepBudget): InTurns<Int32Array | undefined> {
     for (;;) {
       const generation = this.#generation;
-      const numbers = yield* this.index.select(conditions, this, pace);
+      const numbers = yield* this.index.select(conditions, this, budget);
       // Numbers may be those of others since, as a trim may do; there are minutes between two.
       if (this.#generation === generation) return numbers;
     }

@@ -16,7 +16,7 @@ export const lookSteps = 4;
 export const keySteps = 32;
 
 /** Counts steps, and says when it is time to let others run. */
-export class Pace {
+export class StepBudget {
   #left = turnSteps;
 
   /** @returns whether a part ends here; the next has begun then */
@@ -46,12 +46,16 @@ export async function inTurns<T>(work: InTurns<T>, breathe: () => Promise<void>)
 }
 
 /** Items in an order, as `sort` would have them; the list given is left as it is. */
-export function* sorted<T>(items: readonly T[], isBefore: (a: T, b: T) => boolean, pace: Pace): InTurns<T[]> {
+export function* sorted<T>(
+  items: readonly T[],
+  isBefore: (a: T, b: T) => boolean,
+  budget: StepBudget,
+): InTurns<T[]> {
   let from: T[] = [];
   for (let begin = 0; begin < items.length; begin += runLength) {
     const run = items.slice(begin, begin + runLength).sort((a, b) => (isBefore(a, b) ? -1 : 1));
     for (const item of run) from.push(item);
-    if (pace.isOver(runLength * keySteps)) yield;
+    if (budget.isOver(runLength * keySteps)) yield;
   }
   for (let length = runLength; length < from.length; length *= 2) {
     const to: T[] = [];
@@ -61,7 +65,7 @@ export function* sorted<T>(items: readonly T[], isBefore: (a: T, b: T) => boolea
       for (let left = begin, right = middle; left < middle || right < end; ) {
         const takesRight = left === middle || (right < end && isBefore(from[right]!, from[left]!));
         to.push(takesRight ? from[right++]! : from[left++]!);
-        if (pace.isOver(keySteps)) yield;
+        if (budget.isOver(keySteps)) yield;
       }
     }
     from = to;

@@ -1,7 +1,7 @@
 import { type Clock, monotonicNow, sleep } from "@mon/base";
 
-/** Keeps a rate of bytes: who has taken more than there was waits until it is paid for. */
-export class Pace {
+/** Limits a rate of bytes: a caller that takes more than the rate allows waits for the difference. */
+export class RateLimiter {
   readonly #clock: Clock;
   readonly #bytesPerSecond: number;
   /** When all that was taken is paid for. */

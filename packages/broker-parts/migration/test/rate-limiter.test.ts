@@ -1,6 +1,6 @@
 import { expect, it } from "vitest";
 import type { Clock } from "../src/index.ts";
-import { Pace } from "../src/pace.ts";
+import { RateLimiter } from "../src/rate-limiter.ts";
 
 it("copying goes on at its rate when the clock is set back", async () => {
   let nowMs = 1_767_225_600_000;
@@ -16,10 +16,10 @@ it("copying goes on at its rate when the clock is set back", async () => {
       return { cancel() {} };
     },
   };
-  const pace = new Pace(clock, 1_000);
+  const limiter = new RateLimiter(clock, 1_000);
   const { signal } = new AbortController();
-  await pace.take(500, signal);
+  await limiter.take(500, signal);
   nowMs -= 3_600_000;
-  await pace.take(500, signal);
+  await limiter.take(500, signal);
   expect(waits).toEqual([500, 500]);
 });

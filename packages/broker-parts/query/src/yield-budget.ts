@@ -15,7 +15,7 @@ export interface QueryControl {
 const workPerBreath = 16_384;
 
 /** Counts work, takes breaths, and ends a query that was cancelled. */
-export class Pace {
+export class YieldBudget {
   readonly #control: QueryControl;
   #work = 0;
 
