@@ -2,11 +2,11 @@
  * Sets up what is missing, then runs one command of the repository on the repository's Node:
  *
  *     node tools/run.mjs monctl status        an app, from its sources
- *     node tools/run.mjs tools/pack.ts        a script
+ *     node tools/run.mjs tools/release/pack.ts        a script
  *     node tools/run.mjs nx run-many -t build a tool out of node_modules/.bin
  */
 import path from "node:path";
-import { onStopSignal, startApp, startChild } from "./children.mjs";
+import { onStopSignal, startApp, startChild } from "./harness/children.mjs";
 import { ensureDependencies, main, resolveNode, root, SetupError, toolEnvironment } from "./setup.mjs";
 
 const apps = ["broker", "agent", "monctl"];

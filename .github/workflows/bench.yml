@@ -26,7 +26,7 @@ jobs:
       - name: compare with ${{ github.base_ref }}
         run: |
           set -o pipefail
-          node tools/run.mjs tools/bench-compare.ts --base "origin/$GITHUB_BASE_REF" --rounds 7 | tee comparison.md
+          node tools/run.mjs tools/bench/compare.ts --base "origin/$GITHUB_BASE_REF" --rounds 7 | tee comparison.md
       - name: show the table
         if: always()
         run: grep '^|' comparison.md >> "$GITHUB_STEP_SUMMARY" || true

@@ -1,4 +1,4 @@
-import { defineTests } from "../../tools/build/define-tests.ts";
+import { defineTests } from "../../tools/harness/define-tests.ts";
 
 // Most of the time goes by in other processes, or in waiting for them.
 export default defineTests({ maxWorkers: 3, globalSetup: "test/support/global-setup.ts" });

@@ -10,7 +10,7 @@ await buildProgramPackage(import.meta.dirname, {
   },
   // `npx` runs the command that is called as the package.
   aliases: { broker: "mon" },
-  helpers: { "follow-parent": "tools/follow-parent.mjs" },
+  helpers: { "follow-parent": "tools/harness/follow-parent.mjs" },
   workers: ["packages/level-store/src/chunk-worker.ts", "packages/redis-store/src/encoder-worker.ts"],
   pages: ["apps/dashboard"],
   folders: {

@@ -1,10 +1,10 @@
 import type { ChildProcess } from "node:child_process";
 import path from "node:path";
-import { startChild } from "../children.mjs";
+import { startChild } from "../harness/children.mjs";
 import { resolveNode, root, toolEnvironment } from "../setup.mjs";
 
 /** Sends a SIGTERM to a child whose parent is gone. */
-const preload = path.join(root, "tools", "follow-parent.mjs");
+const preload = path.join(root, "tools/harness/follow-parent.mjs");
 /** A broker that drains takes up to ten seconds. */
 const stopTimeoutMs = 15_000;
 

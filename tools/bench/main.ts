@@ -2,7 +2,7 @@
 import fs from "node:fs";
 import path from "node:path";
 import process from "node:process";
-import { onStopSignal } from "../children.mjs";
+import { onStopSignal } from "../harness/children.mjs";
 import { ensureSystemPackages, root, SetupError } from "../setup.mjs";
 import { stopChildren } from "./child.ts";
 import { createReportTemplate } from "./corpus.ts";

@@ -4,7 +4,7 @@ import path from "node:path";
 import { promisify } from "node:util";
 import { readManifest } from "../checks/workspace.ts";
 import { root } from "../setup.mjs";
-import { packageFolders } from "../workspaces.mjs";
+import { packageFolders } from "./workspaces.mjs";
 
 /** A package as `npm pack` leaves it. */
 export interface Tarball {

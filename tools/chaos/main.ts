@@ -8,7 +8,7 @@
  *     npm run chaos -- level                a broker on its own disk, killed under load
  */
 
-import { onStopSignal, startChild } from "../children.mjs";
+import { onStopSignal, startChild } from "../harness/children.mjs";
 import { main, root, SetupError, toolEnvironment } from "../setup.mjs";
 import { runClusterChaos } from "./cluster/main.ts";
 import { runRaftChaos } from "./raft/main.ts";

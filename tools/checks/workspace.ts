@@ -1,6 +1,6 @@
 import fs from "node:fs";
 import path from "node:path";
-import { workspaceFolders } from "../workspaces.mjs";
+import { workspaceFolders } from "../build/workspaces.mjs";
 import { parseSource, type SourceFile } from "./source-file.ts";
 
 /** The fields of a package.json that the checks look at. */

@@ -2,7 +2,7 @@
  * `npm run redis -- standalone|sentinel|cluster`: a local Redis of real processes until Ctrl-C; nothing is kept.
  */
 import { parseArgs } from "node:util";
-import { onStopSignal } from "../children.mjs";
+import { onStopSignal } from "../harness/children.mjs";
 import { ensureSystemPackages, main, SetupError } from "../setup.mjs";
 import { type DeploymentKind, deploymentKinds, startDeployment } from "./deployment.ts";
 import { redisSettings } from "./settings.ts";

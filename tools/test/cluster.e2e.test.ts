@@ -5,7 +5,7 @@ import { createServer } from "node:net";
 import path from "node:path";
 import { promisify } from "node:util";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
-import { freePort } from "../chaos/free-port.ts";
+import { freePort } from "../harness/free-port.ts";
 import { root } from "../setup.mjs";
 
 const waiting = { timeout: 120_000, interval: 200 };

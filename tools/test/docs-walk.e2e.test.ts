@@ -5,13 +5,13 @@ import path from "node:path";
 import { promisify } from "node:util";
 import { beforeAll, describe, expect, it } from "vitest";
 import { packFolders } from "../build/tarballs.ts";
-import { type Block, blocksOf, scriptOf } from "../docs-walk/blocks.ts";
+import { type Block, blocksOf, scriptOf } from "../harness/docs-walk/blocks.ts";
 import { resolveNode, root } from "../setup.mjs";
 
 const pages = ["api", "backup", "clusters", "hosts", "install", "operations", "redis", "scaling", "upgrade"]
   .map((name) => `docs/${name}.md`)
   .concat("README.zh-CN.md");
-const sandbox = path.join(root, "tools", "docs-walk", "sandbox.sh");
+const sandbox = path.join(root, "tools/harness/docs-walk/sandbox.sh");
 
 /** Has the product's tarball, and what it holds. */
 let unpacked: string;

@@ -3,9 +3,9 @@ import { tmpdir } from "node:os";
 import path from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { readManifest } from "../checks/workspace.ts";
-import { BrokerPods } from "../kubernetes/broker-pods.ts";
-import { chartFolder, helm, objectOf, renderChart } from "../kubernetes/chart.ts";
-import { makeSecrets, type Secrets } from "../kubernetes/secrets.ts";
+import { BrokerPods } from "../harness/kubernetes/broker-pods.ts";
+import { chartFolder, helm, objectOf, renderChart } from "../harness/kubernetes/chart.ts";
+import { makeSecrets, type Secrets } from "../harness/kubernetes/secrets.ts";
 import { findProgram, root } from "../setup.mjs";
 
 /** Set for the nightly run. */

@@ -8,8 +8,8 @@ import { promisify } from "node:util";
 import { afterAll, beforeAll, expect, test, vi } from "vitest";
 import { assembleStandalone, packStandalone } from "../build/standalone.ts";
 import type { Tarball } from "../build/tarballs.ts";
+import { waiting } from "../harness/waiting.ts";
 import { root } from "../setup.mjs";
-import { waiting } from "../testing/waiting.ts";
 
 const run = promisify(execFile);
 const hasSystemd = spawnSync("systemd-analyze", ["--version"]).status === 0;

@@ -4,11 +4,11 @@ import { tmpdir } from "node:os";
 import path from "node:path";
 import { promisify } from "node:util";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { blocksOf } from "../docs-walk/blocks.ts";
-import { ApiServer } from "../kubernetes/api-server.ts";
-import { BrokerPods } from "../kubernetes/broker-pods.ts";
-import { chartFolder, renderChart } from "../kubernetes/chart.ts";
-import { makeSecrets } from "../kubernetes/secrets.ts";
+import { blocksOf } from "../harness/docs-walk/blocks.ts";
+import { ApiServer } from "../harness/kubernetes/api-server.ts";
+import { BrokerPods } from "../harness/kubernetes/broker-pods.ts";
+import { chartFolder, renderChart } from "../harness/kubernetes/chart.ts";
+import { makeSecrets } from "../harness/kubernetes/secrets.ts";
 import { ensureProgram, root } from "../setup.mjs";
 
 /** What is waited for takes several steps of several brokers. */

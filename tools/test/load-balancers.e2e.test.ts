@@ -3,10 +3,10 @@ import { tmpdir } from "node:os";
 import path from "node:path";
 import { createClient, type MonClient } from "@mon/client";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { BrokerPods } from "../kubernetes/broker-pods.ts";
-import { renderChart } from "../kubernetes/chart.ts";
-import { type BalancerName, LoadBalancer } from "../kubernetes/load-balancer.ts";
-import { makeSecrets, type Secrets } from "../kubernetes/secrets.ts";
+import { BrokerPods } from "../harness/kubernetes/broker-pods.ts";
+import { renderChart } from "../harness/kubernetes/chart.ts";
+import { type BalancerName, LoadBalancer } from "../harness/kubernetes/load-balancer.ts";
+import { makeSecrets, type Secrets } from "../harness/kubernetes/secrets.ts";
 import { findProgram } from "../setup.mjs";
 
 const isFull = process.env.MON_TEST === "full";

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { LoopClock } from "../build/loop-clock.ts";
+import { LoopClock } from "../harness/loop-clock.ts";
 
 /** Keeps this thread from doing anything else, as a busy machine does. */
 function stall(ms: number): void {

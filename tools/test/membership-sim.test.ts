@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { simulateMembership } from "../membership-sim/simulation.ts";
+import { simulateMembership } from "../chaos/membership-sim/simulation.ts";
 
 const { SEED, MON_TEST } = process.env;
 const seedCount = MON_TEST === "full" ? 1_500 : 20;

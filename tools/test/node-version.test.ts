@@ -43,7 +43,7 @@ describe("an installed command", () => {
 });
 
 it("the first commands of a clone say on a Node older than 20 which one they need", async () => {
-  const args = [path.join(tools, "require-node.cjs")];
+  const args = [path.join(tools, "dev/require-node.cjs")];
   expect(await runAs("20.0.0", ...args)).toEqual({ stdout: "", stderr: "" });
   const stderr = "install Node 20 or newer (https://nodejs.org): this is 18.20.8\n";
   expect(await runAs("18.20.8", ...args)).toMatchObject({ code: 1, stdout: "", stderr });
@@ -52,10 +52,10 @@ it("the first commands of a clone say on a Node older than 20 which one they nee
 it("every npm script that needs a POSIX shell tells Windows users to use WSL", async () => {
   const { scripts } = JSON.parse(await readFile(path.join(tools, "../package.json"), "utf8"));
   const unguarded = Object.values<string>(scripts).filter(
-    (script) => script.includes("exec ") && !script.startsWith("node tools/require-node.cjs && "),
+    (script) => script.includes("exec ") && !script.startsWith("node tools/dev/require-node.cjs && "),
   );
   expect(unguarded).toEqual([]);
-  const guard = JSON.stringify(path.join(tools, "require-node.cjs"));
+  const guard = JSON.stringify(path.join(tools, "dev/require-node.cjs"));
   const onWindows = `Object.defineProperty(process, "platform", { value: "win32" }); require(${guard});`;
   expect(await runAs("24.0.0", "--eval", onWindows)).toMatchObject({
     code: 1,

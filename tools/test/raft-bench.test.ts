@@ -2,11 +2,11 @@ import { createServer, type ServerHttp2Stream } from "node:http2";
 import type { AddressInfo } from "node:net";
 import { FrameReader, grpcFrame } from "@mon/proto/frames";
 import { afterEach, describe, expect, it } from "vitest";
-import { Http2Link, requestHead } from "../raft-bench/http2-link.ts";
-import { putRequest, runLoad, valueBytes } from "../raft-bench/load.ts";
-import { openStreamConnection, openUnaryConnection } from "../raft-bench/put-connection.ts";
-import { FieldWriter } from "../raft-service/protobuf.ts";
-import { decodeRequests, encodeAnswer } from "../raft-service/wire.ts";
+import { Http2Link, requestHead } from "../bench/raft/http2-link.ts";
+import { putRequest, runLoad, valueBytes } from "../bench/raft/load.ts";
+import { openStreamConnection, openUnaryConnection } from "../bench/raft/put-connection.ts";
+import { FieldWriter } from "../harness/raft-service/protobuf.ts";
+import { decodeRequests, encodeAnswer } from "../harness/raft-service/wire.ts";
 
 const cleanUps: (() => void)[] = [];
 afterEach(() => {

@@ -6,8 +6,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { afterEach, expect, it, vi } from "vitest";
-import { TestAuthority, type TestCertificate } from "../build/certificate.ts";
-import { waiting } from "../testing/waiting.ts";
+import { TestAuthority, type TestCertificate } from "../harness/certificate.ts";
+import { waiting } from "../harness/waiting.ts";
 import type { MemberReport, MemberSetup } from "./raft-member-process.ts";
 
 const program = fileURLToPath(new URL("raft-member-process.ts", import.meta.url));

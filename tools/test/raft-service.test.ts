@@ -7,12 +7,12 @@ import path from "node:path";
 import { FrameReader, grpcFrame } from "@mon/proto/frames";
 import fc from "fast-check";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { KeyValueClient, operate } from "../raft-service/client.ts";
-import { createGrpcServer } from "../raft-service/grpc-server.ts";
-import { KeyValueMachine } from "../raft-service/key-value-machine.ts";
-import { Member, type MemberStatus } from "../raft-service/member.ts";
-import { parseMemberOptions } from "../raft-service/member-options.ts";
-import { Service } from "../raft-service/service.ts";
+import { KeyValueClient, operate } from "../harness/raft-service/client.ts";
+import { createGrpcServer } from "../harness/raft-service/grpc-server.ts";
+import { KeyValueMachine } from "../harness/raft-service/key-value-machine.ts";
+import { Member, type MemberStatus } from "../harness/raft-service/member.ts";
+import { parseMemberOptions } from "../harness/raft-service/member-options.ts";
+import { Service } from "../harness/raft-service/service.ts";
 import {
   type Answer,
   type Call,
@@ -22,7 +22,7 @@ import {
   encodeAnswer,
   encodeCall,
   encodeRequest,
-} from "../raft-service/wire.ts";
+} from "../harness/raft-service/wire.ts";
 
 const bytes = fc.uint8Array({ maxLength: 300 });
 const number = fc.integer({ min: 0, max: Number.MAX_SAFE_INTEGER });

@@ -1,8 +1,8 @@
 import { readdir, readFile } from "node:fs/promises";
 import path from "node:path";
 import { describe, expect, it } from "vitest";
-import { readmeSnippets, runSnippet, snippetsIn, snippetTypeErrors } from "../build/readme-snippets.ts";
-import { packageFolders } from "../workspaces.mjs";
+import { packageFolders } from "../build/workspaces.mjs";
+import { readmeSnippets, runSnippet, snippetsIn, snippetTypeErrors } from "../harness/readme-snippets.ts";
 
 const tools = path.join(import.meta.dirname, "..");
 const root = path.join(tools, "..");

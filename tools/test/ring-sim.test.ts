@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
-import { type DayOptions, simulateDay } from "../ring-sim/day.ts";
-import { drawDay } from "../ring-sim/picture.ts";
+import { type DayOptions, simulateDay } from "../chaos/ring-sim/day.ts";
+import { drawDay } from "../chaos/ring-sim/picture.ts";
 
 const options: DayOptions = {
   brokers: 20,

@@ -7,9 +7,9 @@ import { createInterface } from "node:readline";
 import type { Entry, FSM } from "@mon/raft";
 import { simulate } from "@mon/raft/testing";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { reportFailure } from "../chaos/raft-sim/failure.ts";
+import { appendRun, digestOf, type Ledger } from "../chaos/raft-sim/ledger.ts";
 import { root } from "../setup.mjs";
-import { reportFailure } from "../sim/failure.ts";
-import { appendRun, digestOf, type Ledger } from "../sim/ledger.ts";
 
 let folder = "";
 beforeAll(() => {
@@ -21,7 +21,7 @@ afterAll(() => {
 
 /** Starts the command; lines come as they are printed. */
 function start(...args: string[]) {
-  const script = path.join(root, "tools", "sim", "main.ts");
+  const script = path.join(root, "tools/chaos/raft-sim/main.ts");
   const child = spawn(process.execPath, ["--conditions=@mon/source", script, ...args], {
     stdio: ["ignore", "pipe", "inherit"],
   });

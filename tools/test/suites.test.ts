@@ -1,8 +1,8 @@
 import path from "node:path";
 import { expect, test } from "vitest";
+import { workspaceFolders } from "../build/workspaces.mjs";
+import { declaredPrograms, hasEndToEndTests } from "../checks/runner/suites.mjs";
 import { ensureTestPrograms, root } from "../setup.mjs";
-import { declaredPrograms, hasEndToEndTests } from "../suites.mjs";
-import { workspaceFolders } from "../workspaces.mjs";
 
 const hashring = path.join(root, "packages/hashring");
 const redisStore = path.join(root, "packages/redis-store");

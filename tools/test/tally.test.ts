@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import type { TestFileReport, TestReport } from "../build/test-report.ts";
-import { filesToRepeat, tally } from "../tally.mjs";
+import { filesToRepeat, tally } from "../checks/runner/tally.mjs";
+import type { TestFileReport, TestReport } from "../harness/test-report.ts";
 
 function file(path: string, counts: Partial<TestFileReport> = {}): TestFileReport {
   return { path, ok: (counts.failed ?? 0) === 0, passed: 3, failed: 0, skipped: 1, durationMs: 0, ...counts };

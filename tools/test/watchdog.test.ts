@@ -1,7 +1,7 @@
 import { once } from "node:events";
 import { expect, test } from "vitest";
-import { startChild } from "../children.mjs";
-import { stoppedTasks, supervise } from "../watchdog.mjs";
+import { stoppedTasks, supervise } from "../checks/runner/watchdog.mjs";
+import { startChild } from "../harness/children.mjs";
 
 const never = Number.POSITIVE_INFINITY;
 const limits = { progress: () => "a: 3 tests ended", stallMs: never, deadlineMs: never, checkMs: 5 };

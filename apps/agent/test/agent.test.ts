@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { toBinary } from "@bufbuild/protobuf";
 import { Durability, Kind, Reason, ReportSchema } from "@mon/proto";
 import { expect, test } from "vitest";
-import { TestAuthority } from "../../../tools/build/certificate.ts";
+import { TestAuthority } from "../../../tools/harness/certificate.ts";
 import manifest from "../package.json" with { type: "json" };
 import { AgentProcess } from "./agent-process.ts";
 import { TestBroker } from "./broker.ts";

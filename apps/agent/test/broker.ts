@@ -11,7 +11,7 @@ import {
   type Report,
   type ReportRequest,
 } from "@mon/proto";
-import type { TestCertificate } from "../../../tools/build/certificate.ts";
+import type { TestCertificate } from "../../../tools/harness/certificate.ts";
 
 /** The outcome of a batch; undefined never answers. */
 export type Judge = (request: ReportRequest) => MessageInitShape<typeof OutcomeSchema> | undefined;

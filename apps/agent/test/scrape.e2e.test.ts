@@ -10,8 +10,8 @@ import { createInterface } from "node:readline";
 import { gzipSync } from "node:zlib";
 import type { MetricDescription, ReportInput, SampleInput } from "@mon/client";
 import { describe, expect, it, onTestFinished, test } from "vitest";
-import { TestAuthority } from "../../../tools/build/certificate.ts";
-import { TempDirectory } from "../../../tools/testing/temp-directory.ts";
+import { TestAuthority } from "../../../tools/harness/certificate.ts";
+import { TempDirectory } from "../../../tools/harness/temp-directory.ts";
 import { targetsOfConfig } from "../src/scrape/scrape-config.ts";
 import { Scraper } from "../src/scrape/scraper.ts";
 

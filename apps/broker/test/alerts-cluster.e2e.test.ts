@@ -5,11 +5,11 @@ import { join } from "node:path";
 import { createClient } from "@connectrpc/connect";
 import { AlertService } from "@mon/proto";
 import { expect, it, vi } from "vitest";
-import { startAlertmanager } from "../../../tools/testing/alertmanager.ts";
-import { setUpProgram } from "../../../tools/testing/programs.ts";
-import { startSmtpSink } from "../../../tools/testing/smtp-sink.ts";
-import { TempDirectory } from "../../../tools/testing/temp-directory.ts";
-import { waiting } from "../../../tools/testing/waiting.ts";
+import { startAlertmanager } from "../../../tools/harness/alertmanager.ts";
+import { setUpProgram } from "../../../tools/harness/programs.ts";
+import { startSmtpSink } from "../../../tools/harness/smtp-sink.ts";
+import { TempDirectory } from "../../../tools/harness/temp-directory.ts";
+import { waiting } from "../../../tools/harness/waiting.ts";
 import { BrokerCluster } from "./support/broker-cluster.ts";
 import { reportOf } from "./support/reports.ts";
 

@@ -4,7 +4,7 @@ import { Code } from "@connectrpc/connect";
 import * as mon from "@mon/proto";
 import * as grpc from "@mon/proto/grpc";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { envelope, RawConnection } from "../../../tools/testing/raw-call.ts";
+import { envelope, RawConnection } from "../../../tools/harness/raw-call.ts";
 import { anyBytes, floodsOf, randomFrom } from "./support/any-message.ts";
 import { BrokerProcess } from "./support/broker-process.ts";
 

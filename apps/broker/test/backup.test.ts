@@ -7,8 +7,8 @@ import { fragmentFromSamples, MemoryStore, type MetricStore, type Sample } from 
 import { type BackupSummary, createBackup, restoreBackup, verifyBackup } from "@mon/store/backup";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { AsyncQueue } from "../../../tools/testing/async-queue.ts";
-import { TempDirectory } from "../../../tools/testing/temp-directory.ts";
+import { AsyncQueue } from "../../../tools/harness/async-queue.ts";
+import { TempDirectory } from "../../../tools/harness/temp-directory.ts";
 import { BrokerProcess } from "./support/broker-process.ts";
 import { Ledger } from "./support/ledger.ts";
 import { readLedger, reportOf } from "./support/reports.ts";

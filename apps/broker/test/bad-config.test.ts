@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { brokerSchema, ConfigError, describeSchema, type KeyDescription, loadConfig } from "@mon/config";
 import fc from "fast-check";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { TempDirectory } from "../../../tools/testing/temp-directory.ts";
+import { TempDirectory } from "../../../tools/harness/temp-directory.ts";
 import { runBroker } from "./support/broker-process.ts";
 
 const seed = Number(process.env.SEED ?? 78);

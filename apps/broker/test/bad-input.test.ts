@@ -18,9 +18,9 @@ import {
 } from "@mon/proto";
 import { HealthCheckResponse_ServingStatus as ServingStatus } from "@mon/proto/grpc";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { metricValue } from "../../../tools/testing/metrics-text.ts";
-import { envelope, RawConnection } from "../../../tools/testing/raw-call.ts";
-import { TempDirectory } from "../../../tools/testing/temp-directory.ts";
+import { metricValue } from "../../../tools/harness/metrics-text.ts";
+import { envelope, RawConnection } from "../../../tools/harness/raw-call.ts";
+import { TempDirectory } from "../../../tools/harness/temp-directory.ts";
 import { BrokerProcess, runBroker } from "./support/broker-process.ts";
 import { queryRange, reportOf } from "./support/reports.ts";
 

@@ -1,7 +1,7 @@
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { TempDirectory } from "../../../tools/testing/temp-directory.ts";
+import { TempDirectory } from "../../../tools/harness/temp-directory.ts";
 import { runBroker } from "./support/broker-process.ts";
 
 let temp: TempDirectory;

@@ -2,7 +2,7 @@ import { join } from "node:path";
 import { LevelStore } from "@mon/level-store";
 import { Aggregation } from "@mon/proto";
 import { expect, it, vi } from "vitest";
-import { waiting } from "../../../tools/testing/waiting.ts";
+import { waiting } from "../../../tools/harness/waiting.ts";
 import { BrokerCluster } from "./support/broker-cluster.ts";
 
 const ids = ["a", "b", "c"];

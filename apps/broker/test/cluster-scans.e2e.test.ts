@@ -1,7 +1,7 @@
 import { Code, createClient } from "@connectrpc/connect";
 import { HostService, ScanState } from "@mon/proto";
 import { afterAll, beforeAll, describe, expect, it, vi } from "vitest";
-import { waiting } from "../../../tools/testing/waiting.ts";
+import { waiting } from "../../../tools/harness/waiting.ts";
 import { BrokerCluster } from "./support/broker-cluster.ts";
 import { agentOf, LoopbackServer } from "./support/identity-server.ts";
 

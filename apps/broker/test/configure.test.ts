@@ -2,7 +2,7 @@ import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import type { Outcome } from "@mon/proto";
 import { expect, it } from "vitest";
-import { TempDirectory } from "../../../tools/testing/temp-directory.ts";
+import { TempDirectory } from "../../../tools/harness/temp-directory.ts";
 import { BrokerProcess } from "./support/broker-process.ts";
 import { reportOf, type TestSample } from "./support/reports.ts";
 

@@ -1,6 +1,6 @@
 import { MemberState } from "@mon/proto";
 import { expect, it, vi } from "vitest";
-import { waiting } from "../../../tools/testing/waiting.ts";
+import { waiting } from "../../../tools/harness/waiting.ts";
 import { BrokerCluster } from "./support/broker-cluster.ts";
 import { queryRange, reportOf } from "./support/reports.ts";
 

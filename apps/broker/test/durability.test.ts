@@ -1,6 +1,6 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { describe, expect, it } from "vitest";
-import { TempDirectory } from "../../../tools/testing/temp-directory.ts";
+import { TempDirectory } from "../../../tools/harness/temp-directory.ts";
 import { BrokerProcess, type BrokerProcessOptions } from "./support/broker-process.ts";
 import { Ledger } from "./support/ledger.ts";
 import { readLedger } from "./support/reports.ts";

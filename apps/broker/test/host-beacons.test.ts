@@ -1,8 +1,8 @@
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { expect, it } from "vitest";
-import { multicastPort } from "../../../tools/testing/multicast-port.ts";
-import { TempDirectory } from "../../../tools/testing/temp-directory.ts";
+import { multicastPort } from "../../../tools/harness/multicast-port.ts";
+import { TempDirectory } from "../../../tools/harness/temp-directory.ts";
 import { BrokerProcess, logUntil } from "./support/broker-process.ts";
 
 it("a broker finds the cluster that it is to join by multicast, with the group's secret alone", {

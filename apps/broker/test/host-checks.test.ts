@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { createClient } from "@connectrpc/connect";
 import { CheckStatus, HostService, HostState } from "@mon/proto";
 import { expect, it, vi } from "vitest";
-import { TempDirectory } from "../../../tools/testing/temp-directory.ts";
+import { TempDirectory } from "../../../tools/harness/temp-directory.ts";
 import { BrokerProcess, runBroker } from "./support/broker-process.ts";
 import { LoopbackServer } from "./support/identity-server.ts";
 import { queryRange } from "./support/reports.ts";

@@ -6,9 +6,9 @@ import { join } from "node:path";
 import { type Client, createClient } from "@connectrpc/connect";
 import { HostService, HostState, type WatchedHost } from "@mon/proto";
 import { afterAll, beforeAll, describe, expect, it, vi } from "vitest";
-import { metricValue } from "../../../tools/testing/metrics-text.ts";
-import { TempDirectory } from "../../../tools/testing/temp-directory.ts";
-import { waiting } from "../../../tools/testing/waiting.ts";
+import { metricValue } from "../../../tools/harness/metrics-text.ts";
+import { TempDirectory } from "../../../tools/harness/temp-directory.ts";
+import { waiting } from "../../../tools/harness/waiting.ts";
 import { BrokerCluster } from "./support/broker-cluster.ts";
 
 const ids = ["a", "b", "c"];

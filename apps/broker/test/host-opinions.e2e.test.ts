@@ -6,8 +6,8 @@ import { join } from "node:path";
 import { createClient } from "@connectrpc/connect";
 import { HostService, HostSource, HostState } from "@mon/proto";
 import { expect, it, vi } from "vitest";
-import { TempDirectory } from "../../../tools/testing/temp-directory.ts";
-import { waiting } from "../../../tools/testing/waiting.ts";
+import { TempDirectory } from "../../../tools/harness/temp-directory.ts";
+import { waiting } from "../../../tools/harness/waiting.ts";
 import { BrokerCluster } from "./support/broker-cluster.ts";
 import { agentOf, LoopbackServer } from "./support/identity-server.ts";
 

@@ -1,6 +1,6 @@
 import { createClient } from "@mon/client";
 import { expect, it, vi } from "vitest";
-import { waiting } from "../../../tools/testing/waiting.ts";
+import { waiting } from "../../../tools/harness/waiting.ts";
 import { BrokerProcess } from "./support/broker-process.ts";
 import { offsetClock } from "./support/offset-clock.ts";
 

@@ -9,8 +9,8 @@ import { createConnectTransport } from "@connectrpc/connect-node";
 import { type HostScan, HostService, HostSource, HostState, ScanState } from "@mon/proto";
 import { afterAll, beforeAll, describe, expect, it, vi } from "vitest";
 import { z } from "zod";
-import { metricValue } from "../../../tools/testing/metrics-text.ts";
-import { TempDirectory } from "../../../tools/testing/temp-directory.ts";
+import { metricValue } from "../../../tools/harness/metrics-text.ts";
+import { TempDirectory } from "../../../tools/harness/temp-directory.ts";
 import { BrokerProcess } from "./support/broker-process.ts";
 import { agentOf, LoopbackServer } from "./support/identity-server.ts";
 

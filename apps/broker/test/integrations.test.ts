@@ -3,7 +3,7 @@ import { OTLPMetricExporter as GrpcExporter } from "@opentelemetry/exporter-metr
 import { OTLPMetricExporter as ProtobufExporter } from "@opentelemetry/exporter-metrics-otlp-proto";
 import { MeterProvider, PeriodicExportingMetricReader } from "@opentelemetry/sdk-metrics";
 import { afterAll, beforeAll, expect, it, vi } from "vitest";
-import { writeBody } from "../../../tools/testing/write-body.ts";
+import { writeBody } from "../../../tools/harness/write-body.ts";
 import { BrokerProcess } from "./support/broker-process.ts";
 
 // Debian has neither Telegraf nor the OpenTelemetry Collector. So other senders use the settings that the manual gives for them.

@@ -7,8 +7,8 @@ import { join } from "node:path";
 import { Code, createClient } from "@connectrpc/connect";
 import { AlertService, HostService, Reason } from "@mon/proto";
 import { afterAll, afterEach, beforeAll, describe, expect, it } from "vitest";
-import { TempDirectory } from "../../../tools/testing/temp-directory.ts";
-import { waiting } from "../../../tools/testing/waiting.ts";
+import { TempDirectory } from "../../../tools/harness/temp-directory.ts";
+import { waiting } from "../../../tools/harness/waiting.ts";
 import { BrokerProcess } from "./support/broker-process.ts";
 import { reportOf, type TestSample } from "./support/reports.ts";
 

@@ -6,7 +6,7 @@ import { createGrpcTransport } from "@connectrpc/connect-node";
 import { AdminService } from "@mon/proto";
 import { MetricsService } from "@mon/proto/otlp";
 import { expect, it } from "vitest";
-import { TestAuthority } from "../../../tools/build/certificate.ts";
+import { TestAuthority } from "../../../tools/harness/certificate.ts";
 import { BrokerProcess } from "./support/broker-process.ts";
 
 it("the OTLP ports take metrics and nothing else, with the broker's certificate and tokens", {

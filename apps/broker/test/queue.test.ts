@@ -1,10 +1,10 @@
 import { Durability } from "@mon/proto";
 import { Redis } from "ioredis";
 import { describe, expect, it, vi } from "vitest";
+import { metricValue } from "../../../tools/harness/metrics-text.ts";
 import { type RedisDeployment, startDeployment } from "../../../tools/redis/deployment.ts";
 import type { RedisServer } from "../../../tools/redis/redis-server.ts";
 import { redisSettings } from "../../../tools/redis/settings.ts";
-import { metricValue } from "../../../tools/testing/metrics-text.ts";
 import { BrokerProcess } from "./support/broker-process.ts";
 import { Ledger } from "./support/ledger.ts";
 import { readLedger, reportOf } from "./support/reports.ts";

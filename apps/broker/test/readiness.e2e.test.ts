@@ -1,7 +1,7 @@
 import { MemberState, MonitorService } from "@mon/proto";
 import { HealthCheckResponse_ServingStatus as ServingStatus } from "@mon/proto/grpc";
 import { expect, it, vi } from "vitest";
-import { waiting } from "../../../tools/testing/waiting.ts";
+import { waiting } from "../../../tools/harness/waiting.ts";
 import { BrokerCluster } from "./support/broker-cluster.ts";
 import type { BrokerProcess } from "./support/broker-process.ts";
 import { reportOf } from "./support/reports.ts";

@@ -2,8 +2,8 @@ import { existsSync } from "node:fs";
 import { writeFile } from "node:fs/promises";
 import { join, resolve } from "node:path";
 import { expect, it, vi } from "vitest";
-import { TempDirectory } from "../../../tools/testing/temp-directory.ts";
-import { waiting } from "../../../tools/testing/waiting.ts";
+import { TempDirectory } from "../../../tools/harness/temp-directory.ts";
+import { waiting } from "../../../tools/harness/waiting.ts";
 import { BrokerProcess } from "./support/broker-process.ts";
 import { Program } from "./support/program.ts";
 

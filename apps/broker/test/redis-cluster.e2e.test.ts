@@ -1,6 +1,7 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { Code } from "@connectrpc/connect";
 import { afterAll, beforeAll, describe, expect, it, vi } from "vitest";
+import { metricValue } from "../../../tools/harness/metrics-text.ts";
 import {
   type DeploymentKind,
   type RedisDeployment,
@@ -8,7 +9,6 @@ import {
 } from "../../../tools/redis/deployment.ts";
 import { Relay } from "../../../tools/redis/relay.ts";
 import { redisSettings } from "../../../tools/redis/settings.ts";
-import { metricValue } from "../../../tools/testing/metrics-text.ts";
 import { BrokerProcess } from "./support/broker-process.ts";
 import { queryRange, reportOf } from "./support/reports.ts";
 

@@ -6,10 +6,10 @@ import { promisify } from "node:util";
 import { Durability } from "@mon/proto";
 import { Redis } from "ioredis";
 import { describe, expect, it, vi } from "vitest";
+import { metricValue } from "../../../tools/harness/metrics-text.ts";
+import { TempDirectory } from "../../../tools/harness/temp-directory.ts";
 import { type RedisDeployment, startDeployment } from "../../../tools/redis/deployment.ts";
 import { redisSettings } from "../../../tools/redis/settings.ts";
-import { metricValue } from "../../../tools/testing/metrics-text.ts";
-import { TempDirectory } from "../../../tools/testing/temp-directory.ts";
 import { BrokerProcess } from "./support/broker-process.ts";
 import { queryRange, reportOf } from "./support/reports.ts";
 

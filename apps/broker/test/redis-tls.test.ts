@@ -2,9 +2,9 @@ import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { Durability } from "@mon/proto";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { TestAuthority } from "../../../tools/build/certificate.ts";
+import { TestAuthority } from "../../../tools/harness/certificate.ts";
+import { TempDirectory } from "../../../tools/harness/temp-directory.ts";
 import { freePorts, RedisServer } from "../../../tools/redis/redis-server.ts";
-import { TempDirectory } from "../../../tools/testing/temp-directory.ts";
 import { BrokerProcess } from "./support/broker-process.ts";
 import { reportOf } from "./support/reports.ts";
 

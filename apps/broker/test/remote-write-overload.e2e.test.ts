@@ -1,6 +1,6 @@
 import { expect, it, vi } from "vitest";
 import { createRequests, intervalMs } from "../../../tools/bench/remote-write/requests.ts";
-import { waiting } from "../../../tools/testing/waiting.ts";
+import { waiting } from "../../../tools/harness/waiting.ts";
 import { BrokerProcess } from "./support/broker-process.ts";
 import { ask } from "./support/prometheus.ts";
 

@@ -1,7 +1,7 @@
 import { Code } from "@connectrpc/connect";
 import { Durability, PeerHealth } from "@mon/proto";
 import { afterAll, beforeAll, describe, expect, it, vi } from "vitest";
-import { waiting } from "../../../tools/testing/waiting.ts";
+import { waiting } from "../../../tools/harness/waiting.ts";
 import { BrokerCluster } from "./support/broker-cluster.ts";
 import { queryRange, reportOf } from "./support/reports.ts";
 

@@ -1,6 +1,6 @@
 import { expect, it, vi } from "vitest";
-import { TempDirectory } from "../../../tools/testing/temp-directory.ts";
-import { waiting } from "../../../tools/testing/waiting.ts";
+import { TempDirectory } from "../../../tools/harness/temp-directory.ts";
+import { waiting } from "../../../tools/harness/waiting.ts";
 import { BrokerCluster } from "./support/broker-cluster.ts";
 import { extractRelease, hasCommit } from "./support/release-sources.ts";
 import { queryRange, reportOf } from "./support/reports.ts";

@@ -3,7 +3,7 @@ import { writeFile } from "node:fs/promises";
 import { join, resolve } from "node:path";
 import { Reason } from "@mon/proto";
 import { expect, it, vi } from "vitest";
-import { TempDirectory } from "../../../tools/testing/temp-directory.ts";
+import { TempDirectory } from "../../../tools/harness/temp-directory.ts";
 import { BrokerProcess } from "./support/broker-process.ts";
 import { Program } from "./support/program.ts";
 import { ask } from "./support/prometheus.ts";

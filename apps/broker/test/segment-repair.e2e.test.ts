@@ -4,7 +4,7 @@ import { ringOf } from "@mon/cluster";
 import { LevelStore } from "@mon/level-store";
 import { fragmentFromSamples } from "@mon/store";
 import { expect, it, vi } from "vitest";
-import { waiting } from "../../../tools/testing/waiting.ts";
+import { waiting } from "../../../tools/harness/waiting.ts";
 import { BrokerCluster } from "./support/broker-cluster.ts";
 import type { BrokerProcess } from "./support/broker-process.ts";
 

@@ -3,10 +3,10 @@ import { resolve } from "node:path";
 import { promisify } from "node:util";
 import { AccessRole } from "@mon/proto";
 import { describe, expect, it, vi } from "vitest";
+import { encodeFamily, encodeWrite, snappyLiteral } from "../../../tools/harness/encode-write.ts";
+import { waiting } from "../../../tools/harness/waiting.ts";
 import { startDeployment } from "../../../tools/redis/deployment.ts";
 import { redisSettings } from "../../../tools/redis/settings.ts";
-import { encodeFamily, encodeWrite, snappyLiteral } from "../../../tools/testing/encode-write.ts";
-import { waiting } from "../../../tools/testing/waiting.ts";
 import { BrokerCluster } from "./support/broker-cluster.ts";
 import { reportOf } from "./support/reports.ts";
 

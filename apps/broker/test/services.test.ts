@@ -27,9 +27,9 @@ import {
 import { ConcurrencyLimiter, WatchHub } from "@mon/rpc";
 import { encodeSamples, type Fragment } from "@mon/store";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { AsyncQueue } from "../../../tools/testing/async-queue.ts";
-import { metricValue, parseMetrics } from "../../../tools/testing/metrics-text.ts";
-import { envelope, RawConnection } from "../../../tools/testing/raw-call.ts";
+import { AsyncQueue } from "../../../tools/harness/async-queue.ts";
+import { metricValue, parseMetrics } from "../../../tools/harness/metrics-text.ts";
+import { envelope, RawConnection } from "../../../tools/harness/raw-call.ts";
 import { BrokerProcess } from "./support/broker-process.ts";
 import { queryRange, reportOf } from "./support/reports.ts";
 

@@ -8,8 +8,8 @@ import {
   MetricsService,
 } from "@mon/proto/otlp";
 import { expect, it, vi } from "vitest";
-import { TempDirectory } from "../../../tools/testing/temp-directory.ts";
-import { waiting } from "../../../tools/testing/waiting.ts";
+import { TempDirectory } from "../../../tools/harness/temp-directory.ts";
+import { waiting } from "../../../tools/harness/waiting.ts";
 import { BrokerProcess } from "./support/broker-process.ts";
 import { Prometheus } from "./support/prometheus.ts";
 

@@ -13,7 +13,7 @@ import { Worker } from "node:worker_threads";
 import { Code } from "@connectrpc/connect";
 import { MessageProgress, SessionGuard, type SessionLimits } from "@mon/rpc";
 import { afterAll, afterEach, beforeAll, describe, expect, it } from "vitest";
-import { answerOf, envelope, RawConnection } from "../../../tools/testing/raw-call.ts";
+import { answerOf, envelope, RawConnection } from "../../../tools/harness/raw-call.ts";
 import { BrokerProcess } from "./support/broker-process.ts";
 
 const timeout = 300_000;

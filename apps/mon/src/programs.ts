@@ -17,7 +17,7 @@ const programs: Readonly<Record<"broker" | "agent", string>> = {
   broker: isCheckout ? "../../broker/src/main.ts" : "./mon-broker.js",
   agent: isCheckout ? "../../agent/src/main.ts" : "./mon-agent.js",
 };
-const followParent = isCheckout ? "../../../tools/follow-parent.mjs" : "./follow-parent.js";
+const followParent = isCheckout ? "../../../tools/harness/follow-parent.mjs" : "./follow-parent.js";
 
 /**
  * Starts a program whose output goes to the file descriptor `output`. It is in a process group of its own, so that Ctrl-C reaches

@@ -2,7 +2,7 @@ import { readFileSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { brokerSchema, loadConfig } from "@mon/config";
 import { expect, it } from "vitest";
-import { TempDirectory } from "../../../tools/testing/temp-directory.ts";
+import { TempDirectory } from "../../../tools/harness/temp-directory.ts";
 import { ensureConfigFile } from "../src/config-file.ts";
 
 const configOf = (text: string) =>

@@ -2,7 +2,7 @@ import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import os from "node:os";
 import path from "node:path";
 import { afterAll, beforeAll, describe, expect, it, vi } from "vitest";
-import { waiting } from "../../../tools/testing/waiting.ts";
+import { waiting } from "../../../tools/harness/waiting.ts";
 import { type BrokerProcess, deployments, startDeployment } from "./support/broker-process.ts";
 import type { Finished } from "./support/monctl.ts";
 import { runToEnd } from "./support/run.ts";

@@ -2,7 +2,7 @@ import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { noInstance } from "@mon/store";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { TestAuthority } from "../../../tools/build/certificate.ts";
+import { TestAuthority } from "../../../tools/harness/certificate.ts";
 import { startDeployment } from "../../../tools/redis/deployment.ts";
 import { redisSettings } from "../../../tools/redis/settings.ts";
 import { type BrokerProcess, startBrokerProcess } from "./support/broker-process.ts";

@@ -12,7 +12,7 @@ import {
   type RegisterResponseSchema,
   type ReportRequest,
 } from "@mon/proto";
-import type { TestCertificate } from "../../../tools/build/certificate.ts";
+import type { TestCertificate } from "../../../tools/harness/certificate.ts";
 
 /** What a broker of a test does with what it gets; by default it stores everything. */
 export interface BrokerBehaviour {

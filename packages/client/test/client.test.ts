@@ -4,7 +4,7 @@ import { createServer as createTcpServer } from "node:net";
 import { Code, ConnectError } from "@connectrpc/connect";
 import { Durability, Reason } from "@mon/proto";
 import { expect, test } from "vitest";
-import { TestAuthority } from "../../../tools/build/certificate.ts";
+import { TestAuthority } from "../../../tools/harness/certificate.ts";
 import {
   type ClientOptions,
   type Clock,

@@ -2,7 +2,7 @@ import { execFile, spawn } from "node:child_process";
 import path from "node:path";
 import { promisify } from "node:util";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import { KubernetesApi } from "../../../tools/build/kubernetes-api.ts";
+import { KubernetesApi } from "../../../tools/harness/kubernetes-api.ts";
 
 /** Checks the API server of the provider's tests with `kubectl`, which knows neither. */
 describe.runIf(process.env.MON_TEST === "full")("the API server of the tests", () => {

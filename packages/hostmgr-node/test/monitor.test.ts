@@ -1,6 +1,6 @@
 import { encodeHostsCommand, HostMonitor, HostsFsm, resolveCheck } from "@mon/hostmgr/hosts";
 import { expect, it } from "vitest";
-import { LoopClock } from "../../../tools/build/loop-clock.ts";
+import { LoopClock } from "../../../tools/harness/loop-clock.ts";
 import { createNodeProbes, watchLoopLag } from "../src/index.ts";
 import { rawServer, type TestServer } from "./support/servers.ts";
 

@@ -5,8 +5,8 @@ import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { Scan, type ScanFinding, type ScanOptions } from "@mon/hostmgr/hosts";
 import { describe, expect, it } from "vitest";
-import { LoopClock } from "../../../tools/build/loop-clock.ts";
-import { agentOf, agentsAt } from "../../../tools/build/test-agents.ts";
+import { LoopClock } from "../../../tools/harness/loop-clock.ts";
+import { agentOf, agentsAt } from "../../../tools/harness/test-agents.ts";
 import { createScanDialer } from "../src/index.ts";
 
 const isFull = process.env.MON_TEST === "full";

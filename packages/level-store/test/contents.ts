@@ -1,6 +1,6 @@
 import { type Fragment, fragmentFromSamples, type MetricStore, type Sample, seriesKey } from "@mon/store";
 import { Layout } from "@mon/store/driver";
-import { collect } from "../../../tools/testing/collect.ts";
+import { collect } from "../../../tools/harness/collect.ts";
 
 const layouts: Layout[] = [];
 

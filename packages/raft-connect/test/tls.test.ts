@@ -4,7 +4,7 @@ import { createSecureServer } from "node:http2";
 import { type ConnectRouter, createContextValues } from "@connectrpc/connect";
 import { connectNodeAdapter } from "@connectrpc/connect-node";
 import { describe, expect, it } from "vitest";
-import { TestAuthority, type TestCertificate } from "../../../tools/build/certificate.ts";
+import { TestAuthority, type TestCertificate } from "../../../tools/harness/certificate.ts";
 import { peerContext, serverOptions } from "../src/index.ts";
 import { type Addresses, openSite, portOf, readIndex, type SiteOptions, startSite } from "./support.ts";
 

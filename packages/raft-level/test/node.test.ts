@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { type Entry, type FSM, MemoryNetwork, RaftNode } from "@mon/raft";
 import { LevelStorage } from "@mon/raft-level";
 import { expect, it } from "vitest";
-import { LoopClock } from "../../../tools/build/loop-clock.ts";
+import { LoopClock } from "../../../tools/harness/loop-clock.ts";
 import { filesOf, flip, storageAt, temporaryDirectory } from "./directory.ts";
 
 const clock = new LoopClock();

@@ -3,7 +3,7 @@ import { tmpdir } from "node:os";
 import path from "node:path";
 import { createServer } from "node:tls";
 import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
-import { TestAuthority } from "../../../tools/build/certificate.ts";
+import { TestAuthority } from "../../../tools/harness/certificate.ts";
 import { type RedisDeployment, startDeployment } from "../../../tools/redis/deployment.ts";
 import {
   freePorts,

@@ -1,7 +1,7 @@
 import { blockMs, blockStart, type Fragment, fragmentFromSamples, Kind } from "@mon/store";
 import fc from "fast-check";
 import { expect, it, onTestFinished } from "vitest";
-import { collect } from "../../../tools/testing/collect.ts";
+import { collect } from "../../../tools/harness/collect.ts";
 import { RedisStore, type RedisStoreOptions } from "../src/index.ts";
 import { useStandalone } from "./support/standalone.ts";
 

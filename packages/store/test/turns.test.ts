@@ -1,5 +1,5 @@
 import { beforeAll, describe, expect, it, onTestFinished } from "vitest";
-import { collect } from "../../../tools/testing/collect.ts";
+import { collect } from "../../../tools/harness/collect.ts";
 import { SeriesTable } from "../src/catalogue/series-table.ts";
 import { turnSteps } from "../src/catalogue/turns.ts";
 import {

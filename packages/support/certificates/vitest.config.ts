@@ -1,3 +1,3 @@
-import { defineTests } from "../../../tools/build/define-tests.ts";
+import { defineTests } from "../../../tools/harness/define-tests.ts";
 
 export default defineTests({});

@@ -7,7 +7,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { LevelStore } from "@mon/level-store";
 import { RedisStore } from "@mon/redis-store";
 import { newestChunkVersion } from "@mon/store";
-import { startChild } from "../../children.mjs";
+import { startChild } from "../../harness/children.mjs";
 import { type RedisDeployment, serversOf, startDeployment } from "../../redis/deployment.ts";
 import { redisSettings } from "../../redis/settings.ts";
 import { ensureProgram } from "../../setup.mjs";

@@ -1,5 +1,5 @@
 import { compressed } from "../../../packages/broker-parts/prometheus/test/support/compress.ts";
-import { encodeWrite } from "../../testing/encode-write.ts";
+import { encodeWrite } from "../../harness/encode-write.ts";
 
 export const intervalMs = 15_000;
 /** vmagent sends whole scrapes. Prometheus spreads series over shards by a hash, and each shard sends when it has enough. */

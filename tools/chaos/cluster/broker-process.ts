@@ -5,7 +5,7 @@ import { createInterface } from "node:readline";
 import { type Client, createClient } from "@connectrpc/connect";
 import { createGrpcTransport } from "@connectrpc/connect-node";
 import { AdminService, MonitorService, QueryService } from "@mon/proto";
-import { startApp } from "../../children.mjs";
+import { startApp } from "../../harness/children.mjs";
 import type { Harm } from "./harmed-broker.ts";
 
 /** Where a broker listens. */

@@ -1,10 +1,10 @@
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { freePort } from "../free-port.ts";
+import { freePort } from "../../harness/free-port.ts";
+import { until } from "../../harness/until.ts";
 import { Disk } from "../raft/disk.ts";
 import { Proxies } from "../raft/proxies.ts";
-import { until } from "../redis/until.ts";
 import { BrokerProcess } from "./broker-process.ts";
 
 /** Those that may be in a cluster. */

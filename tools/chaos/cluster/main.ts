@@ -1,6 +1,6 @@
 /** `npm run chaos -- cluster`: brokers with stores of their own under faults, with what they acknowledged checked. */
 import { parseArgs } from "node:util";
-import { onStopSignal } from "../../children.mjs";
+import { onStopSignal } from "../../harness/children.mjs";
 import { ensureSystemPackages, SetupError } from "../../setup.mjs";
 import { integerOption } from "../integer-option.ts";
 import { Disk } from "../raft/disk.ts";

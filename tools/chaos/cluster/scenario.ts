@@ -1,7 +1,7 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { MemberState } from "@mon/proto";
+import { until } from "../../harness/until.ts";
 import { cutsOf, type PartitionShape } from "../raft/fault.ts";
-import { until } from "../redis/until.ts";
 import type { Brokers } from "./brokers.ts";
 import { TokenClients } from "./token-clients.ts";
 

@@ -1,8 +1,8 @@
 import { mkdir } from "node:fs/promises";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { ConfChangeStep, Status } from "@mon/raft";
-import { operate } from "../../raft-service/client.ts";
-import type { Plant } from "../../raft-service/service.ts";
+import { operate } from "../../harness/raft-service/client.ts";
+import type { Plant } from "../../harness/raft-service/service.ts";
 import { Disk } from "./disk.ts";
 import { MemberProcess } from "./member-process.ts";
 import { Namespaces } from "./namespaces.ts";

@@ -2,12 +2,12 @@ import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
 import path from "node:path";
 import { createInterface } from "node:readline";
-import { operate } from "../../raft-service/client.ts";
-import type { MemberStatus } from "../../raft-service/member.ts";
+import { operate } from "../../harness/raft-service/client.ts";
+import type { MemberStatus } from "../../harness/raft-service/member.ts";
 import { resolveNode, root } from "../../setup.mjs";
 
-const main = path.join(root, "tools", "raft-service", "main.ts");
-const preload = path.join(root, "tools", "follow-parent.mjs");
+const main = path.join(root, "tools/harness/raft-service/main.ts");
+const preload = path.join(root, "tools/harness/follow-parent.mjs");
 const startTimeoutMs = 60_000;
 const linesKept = 400;
 /** What no fault of this runner excuses. */

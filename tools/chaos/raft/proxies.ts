@@ -1,6 +1,6 @@
 import { once } from "node:events";
 import { type AddressInfo, connect, createServer, type Server, type Socket } from "node:net";
-import { freePort } from "../free-port.ts";
+import { freePort } from "../../harness/free-port.ts";
 import type { Address, Network } from "./network.ts";
 
 const host = "127.0.0.1";

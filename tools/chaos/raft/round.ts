@@ -1,8 +1,8 @@
 import { rm } from "node:fs/promises";
 import path from "node:path";
 import { SeededRandom } from "@mon/raft/testing";
-import { KeyValueClient } from "../../raft-service/client.ts";
-import type { Plant } from "../../raft-service/service.ts";
+import { KeyValueClient } from "../../harness/raft-service/client.ts";
+import type { Plant } from "../../harness/raft-service/service.ts";
 import { Cluster } from "./cluster.ts";
 import { drawSchedule, type Fault, type FaultKind } from "./fault.ts";
 import { History } from "./history.ts";

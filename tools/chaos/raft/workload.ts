@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import type { SeededRandom } from "@mon/raft/testing";
-import { KeyValueClient } from "../../raft-service/client.ts";
-import type { Answer } from "../../raft-service/wire.ts";
+import { KeyValueClient } from "../../harness/raft-service/client.ts";
+import type { Answer } from "../../harness/raft-service/wire.ts";
 import type { History, RegisterInput, RegisterOutput } from "./history.ts";
 import type { MemberProcess } from "./member-process.ts";
 

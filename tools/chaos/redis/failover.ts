@@ -1,7 +1,7 @@
 import { setTimeout as delay } from "node:timers/promises";
+import { until } from "../../harness/until.ts";
 import type { RedisServer } from "../../redis/redis-server.ts";
 import { admin, type FaultContext, pick, primariesOf, replicasInSync } from "./fault-context.ts";
-import { until } from "./until.ts";
 
 /** SIGKILL of a primary; it comes back, empty, when another has taken its place. */
 export async function killPrimary(context: FaultContext): Promise<void> {

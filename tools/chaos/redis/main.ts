@@ -1,7 +1,7 @@
 /** `npm run chaos -- redis`: real deployments of Redis under faults, with what the store acknowledged checked. */
 import { execFileSync } from "node:child_process";
 import { parseArgs } from "node:util";
-import { onStopSignal } from "../../children.mjs";
+import { onStopSignal } from "../../harness/children.mjs";
 import { ensureSystemPackages, SetupError } from "../../setup.mjs";
 import { integerOption } from "../integer-option.ts";
 import { reasonsOf } from "../recorded-runs.ts";

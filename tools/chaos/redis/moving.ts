@@ -1,11 +1,11 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { ConnectError } from "@connectrpc/connect";
 import { MigrationPhase } from "@mon/proto";
+import { until } from "../../harness/until.ts";
 import type { BrokerStore } from "./broker-store.ts";
 import type { Death } from "./dying-broker.ts";
 import type { FaultContext } from "./fault-context.ts";
 import type { SingleBroker } from "./single-broker.ts";
-import { until } from "./until.ts";
 
 /** Where a broker dies first: when it has noted that it writes to both, and has copied nothing. */
 export const firstDeath: Death = { moment: "after", phase: "copying", nth: 1 };

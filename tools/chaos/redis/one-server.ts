@@ -1,6 +1,6 @@
 import { setTimeout as delay } from "node:timers/promises";
+import { until } from "../../harness/until.ts";
 import { admin, type FaultContext, primariesOf } from "./fault-context.ts";
-import { until } from "./until.ts";
 
 /** Memory that is left before a server takes no more. */
 const roomBytes = 400_000;

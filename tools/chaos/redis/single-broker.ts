@@ -2,10 +2,10 @@ import type { ChildProcess } from "node:child_process";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import path from "node:path";
-import { startApp } from "../../children.mjs";
+import { startApp } from "../../harness/children.mjs";
+import { until } from "../../harness/until.ts";
 import { freePorts } from "../../redis/redis-server.ts";
 import type { Death } from "./dying-broker.ts";
-import { until } from "./until.ts";
 
 /** How long it may take to come to where it dies: it may have to compare all that is stored. */
 const dieWithinMs = 180_000;

@@ -1,8 +1,8 @@
 import { join } from "node:path";
 import type { ClusterMember } from "@mon/proto";
 import { expect, vi } from "vitest";
-import { TempDirectory } from "../../../../tools/testing/temp-directory.ts";
-import { waiting } from "../../../../tools/testing/waiting.ts";
+import { TempDirectory } from "../../../../tools/harness/temp-directory.ts";
+import { waiting } from "../../../../tools/harness/waiting.ts";
 import { BrokerProcess, type BrokerProcessOptions } from "./broker-process.ts";
 
 /** How the processes of a cluster are started. */

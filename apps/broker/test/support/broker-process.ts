@@ -8,8 +8,8 @@ import { createGrpcTransport } from "@connectrpc/connect-node";
 import { AdminService, MonitorService, QueryService } from "@mon/proto";
 import { Health } from "@mon/proto/grpc";
 import { expect, inject, vi } from "vitest";
-import type { TestAuthority, TestCertificate } from "../../../../tools/build/certificate.ts";
-import { TempDirectory } from "../../../../tools/testing/temp-directory.ts";
+import type { TestAuthority, TestCertificate } from "../../../../tools/harness/certificate.ts";
+import { TempDirectory } from "../../../../tools/harness/temp-directory.ts";
 
 const appDirectory = resolve(import.meta.dirname, "../..");
 

@@ -2,7 +2,7 @@ import { spawn } from "node:child_process";
 import { resolve } from "node:path";
 import { text } from "node:stream/consumers";
 
-const program = resolve(import.meta.dirname, "../../../../tools/promtool.mjs");
+const program = resolve(import.meta.dirname, "../../../../tools/harness/promtool.mjs");
 
 /** What promtool has to say against its input, a line each. */
 export async function promtoolWarnings(args: readonly string[], input: string): Promise<string[]> {

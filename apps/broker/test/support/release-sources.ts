@@ -2,7 +2,7 @@ import { execFile, spawnSync } from "node:child_process";
 import { mkdir, readdir, symlink } from "node:fs/promises";
 import { basename, join, resolve } from "node:path";
 import { promisify } from "node:util";
-import { workspaceFolders } from "../../../../tools/workspaces.mjs";
+import { workspaceFolders } from "../../../../tools/build/workspaces.mjs";
 
 const run = promisify(execFile);
 const root = resolve(import.meta.dirname, "../../../..");

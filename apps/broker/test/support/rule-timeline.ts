@@ -1,7 +1,7 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { GroupEvaluator, MemoryRuleStore, parseRuleFile, starterRules } from "@mon/alerts";
 import { Labels } from "@mon/promql";
-import type { ExposedValue } from "../../../../tools/testing/metrics-text.ts";
+import type { ExposedValue } from "../../../../tools/harness/metrics-text.ts";
 
 const stepMs = 15_000;
 const settings = { externalLabels: Labels.empty, externalUrl: "" };

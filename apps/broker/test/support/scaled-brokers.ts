@@ -4,8 +4,8 @@ import { type Client, createClient } from "@connectrpc/connect";
 import { ProcessProvider } from "@mon/hostmgr-node";
 import { ScalingService } from "@mon/proto";
 import { expect, vi } from "vitest";
-import type { TempDirectory } from "../../../../tools/testing/temp-directory.ts";
-import { waiting } from "../../../../tools/testing/waiting.ts";
+import type { TempDirectory } from "../../../../tools/harness/temp-directory.ts";
+import { waiting } from "../../../../tools/harness/waiting.ts";
 import type { BrokerProcess } from "./broker-process.ts";
 
 /** Settings of a cluster that scales at once, by connections of agents alone. */

@@ -5,8 +5,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { expect, inject, vi } from "vitest";
-import type { TestAuthority } from "../../../../tools/build/certificate.ts";
-import { waiting } from "../../../../tools/testing/waiting.ts";
+import type { TestAuthority } from "../../../../tools/harness/certificate.ts";
+import { waiting } from "../../../../tools/harness/waiting.ts";
 import { runToEnd } from "./run.ts";
 
 const program = inject("programs").broker!;

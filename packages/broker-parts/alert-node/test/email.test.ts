@@ -2,7 +2,7 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { Authority, createKeyPair } from "@mon/certificates";
 import { afterAll, describe, expect, it } from "vitest";
-import { TempDirectory } from "../../../../tools/testing/temp-directory.ts";
+import { TempDirectory } from "../../../../tools/harness/temp-directory.ts";
 import { type MailServer, startMailServer } from "./support/mail-server.ts";
 import type { Settings } from "./support/test-node.ts";
 import { firing, TestReceivers } from "./support/test-receivers.ts";

@@ -4,7 +4,7 @@ import {
   hasAlertmanager,
   type RunningAlertmanager,
   startAlertmanager,
-} from "../../../../tools/testing/alertmanager.ts";
+} from "../../../../tools/harness/alertmanager.ts";
 import { OwnAgreement } from "../src/agreement.ts";
 import { Silences } from "../src/silences.ts";
 import { TestNode } from "./support/test-node.ts";

@@ -6,8 +6,8 @@ import { type ReadPeer, ReplicaServer, RingView, UnionReader } from "@mon/replic
 import { steadyClock as clock } from "@mon/runtime";
 import { blockMs, blockStart, fragmentFromSamples, samplesIn } from "@mon/store";
 import { expect, it, onTestFinished } from "vitest";
-import { collect } from "../../../../tools/testing/collect.ts";
-import { TempDirectory } from "../../../../tools/testing/temp-directory.ts";
+import { collect } from "../../../../tools/harness/collect.ts";
+import { TempDirectory } from "../../../../tools/harness/temp-directory.ts";
 import { QueryReads } from "../src/copies/query-reads.ts";
 import { createReplicaService, type ReplicaServiceDeps } from "../src/copies/replica-service.ts";
 

@@ -6,8 +6,8 @@ import { WatchHub } from "@mon/rpc";
 import { systemClock } from "@mon/runtime";
 import { type Fragment, MemoryStore } from "@mon/store";
 import { expect, it, onTestFinished, vi } from "vitest";
-import { type Flooded, flood } from "../../../../tools/testing/flood.ts";
-import { TestCluster } from "../../../../tools/testing/test-cluster.ts";
+import { type Flooded, flood } from "../../../../tools/harness/flood.ts";
+import { TestCluster } from "../../../../tools/harness/test-cluster.ts";
 import type { ClusterNode } from "../src/cluster-node.ts";
 import { Replication } from "../src/copies/replication.ts";
 

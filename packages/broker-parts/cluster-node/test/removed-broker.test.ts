@@ -4,9 +4,9 @@ import { Code, createClient } from "@connectrpc/connect";
 import { createGrpcTransport } from "@connectrpc/connect-node";
 import { PeerService } from "@mon/proto";
 import { describe, expect, it, vi } from "vitest";
-import { TestAuthority } from "../../../../tools/build/certificate.ts";
-import { TestCluster } from "../../../../tools/testing/test-cluster.ts";
-import { waiting } from "../../../../tools/testing/waiting.ts";
+import { TestAuthority } from "../../../../tools/harness/certificate.ts";
+import { TestCluster } from "../../../../tools/harness/test-cluster.ts";
+import { waiting } from "../../../../tools/harness/waiting.ts";
 import { Agreement } from "../src/agreement/agreement.ts";
 
 const timeout = 300_000;

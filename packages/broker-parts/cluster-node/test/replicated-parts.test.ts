@@ -1,7 +1,7 @@
 import type { Entry, FSM, FsmSnapshot } from "@mon/raft";
 import { describe, expect, it, vi } from "vitest";
-import { TestCluster } from "../../../../tools/testing/test-cluster.ts";
-import { waiting } from "../../../../tools/testing/waiting.ts";
+import { TestCluster } from "../../../../tools/harness/test-cluster.ts";
+import { waiting } from "../../../../tools/harness/waiting.ts";
 import { Agreement } from "../src/agreement/agreement.ts";
 import { everyPart, type PartOutcome, type ReplicatedPart } from "../src/agreement/replicated-parts.ts";
 

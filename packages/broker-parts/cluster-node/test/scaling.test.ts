@@ -2,7 +2,7 @@ import { type BrokerConfig, brokerSchema, loadConfig } from "@mon/config";
 import { MemoryProvider } from "@mon/hostmgr/scaling";
 import { createLogger } from "@mon/runtime";
 import { expect, it, onTestFinished, vi } from "vitest";
-import { TestCluster } from "../../../../tools/testing/test-cluster.ts";
+import { TestCluster } from "../../../../tools/harness/test-cluster.ts";
 import { createScalingService } from "../src/index.ts";
 import { Scaling } from "../src/member.ts";
 

@@ -1,6 +1,6 @@
 import path from "node:path";
 import { expect, it } from "vitest";
-import { readmeSnippets, runSnippet, snippetTypeErrors } from "../../../../tools/build/readme-snippets.ts";
+import { readmeSnippets, runSnippet, snippetTypeErrors } from "../../../../tools/harness/readme-snippets.ts";
 
 const root = path.join(import.meta.dirname, "..");
 const snippets = await readmeSnippets(root);

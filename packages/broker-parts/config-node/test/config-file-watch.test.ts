@@ -1,7 +1,7 @@
 import { mkdirSync, renameSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, it } from "vitest";
-import { TempDirectory } from "../../../../tools/testing/temp-directory.ts";
+import { TempDirectory } from "../../../../tools/harness/temp-directory.ts";
 import { ConfigFileWatch } from "../src/config-file-watch.ts";
 
 const [old, next] = ["a: 1\nb: 1\n", "a: 2\nb: 2\n"];

@@ -5,7 +5,7 @@ import { brokerSchema, ConfigError, loadConfig } from "@mon/config";
 import { ConfigNode, LocalConfig } from "@mon/config-node";
 import { AdminService } from "@mon/proto";
 import { expect, it } from "vitest";
-import { TempDirectory } from "../../../../tools/testing/temp-directory.ts";
+import { TempDirectory } from "../../../../tools/harness/temp-directory.ts";
 
 const quiet = () => {};
 const logger = { debug: quiet, info: quiet, warn: quiet, error: quiet, fatal: quiet };

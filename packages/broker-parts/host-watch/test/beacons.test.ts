@@ -1,5 +1,5 @@
 import { expect, it, onTestFinished, vi } from "vitest";
-import { multicastPort } from "../../../../tools/testing/multicast-port.ts";
+import { multicastPort } from "../../../../tools/harness/multicast-port.ts";
 import { Beacons } from "../src/beacons.ts";
 
 const waiting = { timeout: 30_000, interval: 10 };

@@ -1,7 +1,7 @@
 import { join } from "node:path";
 import { type Fragment, fragmentFromSamples, Kind, noInstance } from "@mon/store";
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
-import { TempDirectory } from "../../../../tools/testing/temp-directory.ts";
+import { TempDirectory } from "../../../../tools/harness/temp-directory.ts";
 import type { HostNode } from "../src/index.ts";
 import { startedOn } from "./support/started-node.ts";
 

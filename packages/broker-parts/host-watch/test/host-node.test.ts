@@ -6,7 +6,7 @@ import { ConfigError } from "@mon/config";
 import { ScanState } from "@mon/proto";
 import { fragmentFromSamples, Kind } from "@mon/store";
 import { afterEach, beforeEach, expect, it, onTestFinished, vi } from "vitest";
-import { TempDirectory } from "../../../../tools/testing/temp-directory.ts";
+import { TempDirectory } from "../../../../tools/harness/temp-directory.ts";
 import type { HostNode } from "../src/index.ts";
 import { configOf, startedOn } from "./support/started-node.ts";
 

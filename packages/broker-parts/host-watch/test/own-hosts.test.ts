@@ -2,7 +2,7 @@ import { readFile, rm, stat, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import type { HostRecord } from "@mon/hostmgr/hosts";
 import { afterEach, beforeEach, expect, it } from "vitest";
-import { TempDirectory } from "../../../../tools/testing/temp-directory.ts";
+import { TempDirectory } from "../../../../tools/harness/temp-directory.ts";
 import { OwnHosts } from "../src/own-hosts.ts";
 
 let temp: TempDirectory;

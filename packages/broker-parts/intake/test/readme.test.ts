@@ -2,7 +2,7 @@ import { readFile } from "node:fs/promises";
 import path from "node:path";
 import { ReasonSchema } from "@mon/proto";
 import { describe, expect, it } from "vitest";
-import { readmeSnippets, runSnippet, snippetTypeErrors } from "../../../../tools/build/readme-snippets.ts";
+import { readmeSnippets, runSnippet, snippetTypeErrors } from "../../../../tools/harness/readme-snippets.ts";
 import { defaultBatcherOptions, defaultRules } from "../src/index.ts";
 
 const root = path.join(import.meta.dirname, "..");

@@ -1,7 +1,7 @@
 import { HostNames } from "@mon/intake";
 import fc from "fast-check";
 import { expect, it, onTestFinished, vi } from "vitest";
-import { encodeWrite } from "../../../../tools/testing/encode-write.ts";
+import { encodeWrite } from "../../../../tools/harness/encode-write.ts";
 import { MalformedRequest } from "../src/proto-reader.ts";
 import { SentSeries } from "../src/sent-series.ts";
 import { WriteRequest } from "../src/write-request.ts";

@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { collect } from "../../../../tools/testing/collect.ts";
+import { collect } from "../../../../tools/harness/collect.ts";
 import { PartScheduler } from "../src/part-scheduler.ts";
 
 it("submits a few parts of one request without waiting, and then those of the next", async () => {

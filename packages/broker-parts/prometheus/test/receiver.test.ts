@@ -5,7 +5,7 @@ import type { Route } from "@mon/rpc";
 import { MemoryStore } from "@mon/store";
 import snappy from "snappyjs";
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from "vitest";
-import { encodeWrite, encodeWrite2, type SentSeries } from "../../../../tools/testing/encode-write.ts";
+import { encodeWrite, encodeWrite2, type SentSeries } from "../../../../tools/harness/encode-write.ts";
 import { createRemoteWrite } from "../src/remote-write.ts";
 
 /**

@@ -5,7 +5,7 @@ import {
   encodeWrite,
   encodeWrite2,
   type SentSeries,
-} from "../../../../tools/testing/encode-write.ts";
+} from "../../../../tools/harness/encode-write.ts";
 import { RecentMetadata } from "../src/sent-metadata.ts";
 import { WriteRequest, type WriteVersion } from "../src/write-request.ts";
 

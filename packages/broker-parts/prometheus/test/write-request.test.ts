@@ -2,7 +2,7 @@ import { BatchReader, defaultRules, HostNames } from "@mon/intake";
 import { decodeSamples } from "@mon/store";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { encodeWrite, encodeWrite2, type SentSeries } from "../../../../tools/testing/encode-write.ts";
+import { encodeWrite, encodeWrite2, type SentSeries } from "../../../../tools/harness/encode-write.ts";
 import { WriteRequest } from "../src/write-request.ts";
 
 const atMs = 1_800_000_000_000;

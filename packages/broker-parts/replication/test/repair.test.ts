@@ -1,6 +1,6 @@
 import { blockMs, blockStart, fragmentFromSamples, Kind, MemoryStore } from "@mon/store";
 import { expect, it } from "vitest";
-import { collect } from "../../../../tools/testing/collect.ts";
+import { collect } from "../../../../tools/harness/collect.ts";
 import { partitionChecksum, Repair } from "../src/index.ts";
 import { partitionOf } from "./sim/sim-store.ts";
 import { atMs, Bench, report, ringsOf } from "./support.ts";

@@ -1,7 +1,7 @@
 import { fragmentFromSamples, Kind, MemoryStore } from "@mon/store";
 import { expect, it } from "vitest";
-import { LoopClock } from "../../../../tools/build/loop-clock.ts";
-import { collect } from "../../../../tools/testing/collect.ts";
+import { collect } from "../../../../tools/harness/collect.ts";
+import { LoopClock } from "../../../../tools/harness/loop-clock.ts";
 import {
   type CataloguePeer,
   CatalogueServer,

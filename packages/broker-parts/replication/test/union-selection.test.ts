@@ -9,7 +9,7 @@ import {
 } from "@mon/store";
 import { expect, it } from "vitest";
 import { createRandom } from "../../../../tools/bench/random.ts";
-import { collect } from "../../../../tools/testing/collect.ts";
+import { collect } from "../../../../tools/harness/collect.ts";
 import {
   type ReadPeer,
   ReplicaServer,

@@ -2,7 +2,7 @@ import { readFile, stat, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { TempDirectory } from "../../../../tools/testing/temp-directory.ts";
+import { TempDirectory } from "../../../../tools/harness/temp-directory.ts";
 import { Availability } from "../src/observe/availability.ts";
 import { AvailabilityRecord } from "../src/observe/availability-record.ts";
 

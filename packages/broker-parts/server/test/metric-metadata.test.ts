@@ -5,7 +5,7 @@ import type { MetricMetadata } from "@mon/intake";
 import type { Logger } from "@mon/runtime";
 import { Kind } from "@mon/store";
 import { describe, expect, it, vi } from "vitest";
-import { TempDirectory } from "../../../../tools/testing/temp-directory.ts";
+import { TempDirectory } from "../../../../tools/harness/temp-directory.ts";
 import { loadMetadata } from "../src/metric-metadata/metadata-file.ts";
 import type { MetadataCluster } from "../src/metric-metadata/metadata-peers.ts";
 import { MetadataTable } from "../src/metric-metadata/metadata-table.ts";

@@ -3,7 +3,7 @@ import { fragmentFromSamples } from "@mon/store";
 import fc from "fast-check";
 import { Registry } from "prom-client";
 import { describe, expect, it, test } from "vitest";
-import { metricValue } from "../../../../tools/testing/metrics-text.ts";
+import { metricValue } from "../../../../tools/harness/metrics-text.ts";
 import { ReportAges } from "../src/observe/report-ages.ts";
 
 const runs = { seed: Number(process.env.SEED ?? Date.now() % 1e9), numRuns: 200 };

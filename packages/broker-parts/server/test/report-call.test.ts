@@ -11,7 +11,7 @@ import { GrpcFrames } from "@mon/rpc/grpc";
 import { type Logger, systemClock } from "@mon/runtime";
 import { MemoryStore } from "@mon/store";
 import { afterEach, describe, expect, it, vi } from "vitest";
-import { answerOf, envelope, RawConnection } from "../../../../tools/testing/raw-call.ts";
+import { answerOf, envelope, RawConnection } from "../../../../tools/harness/raw-call.ts";
 import { Telemetry } from "../src/observe/telemetry.ts";
 import { GrpcServer } from "../src/ports/grpc-server.ts";
 import { ReportCall } from "../src/ports/report-call.ts";

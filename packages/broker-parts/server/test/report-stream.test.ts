@@ -5,7 +5,7 @@ import { ByteBudget, type Outcome } from "@mon/intake";
 import type { ReportResponse } from "@mon/proto";
 import { type ReportBatch, ReportBatchSchema } from "@mon/proto/wire";
 import { afterEach, describe, expect, it, vi } from "vitest";
-import { AsyncQueue } from "../../../../tools/testing/async-queue.ts";
+import { AsyncQueue } from "../../../../tools/harness/async-queue.ts";
 import { Admission } from "../src/services/admission.ts";
 import { answerReports } from "../src/services/report-answers.ts";
 

@@ -6,7 +6,7 @@ import { Health, HealthCheckResponse_ServingStatus as ServingStatus } from "@mon
 import { createLogger, systemClock } from "@mon/runtime";
 import { MemoryStore } from "@mon/store";
 import { afterEach, describe, expect, it, vi } from "vitest";
-import { envelope, RawConnection } from "../../../../tools/testing/raw-call.ts";
+import { envelope, RawConnection } from "../../../../tools/harness/raw-call.ts";
 import { Lifecycle } from "../src/lifecycle.ts";
 import { Telemetry } from "../src/observe/telemetry.ts";
 import { GrpcServer } from "../src/ports/grpc-server.ts";

@@ -9,11 +9,11 @@ import { fragmentFromSamples } from "@mon/store";
 import { createStore, Migrations, StoreNode } from "@mon/store-node";
 import { pino } from "pino";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { collect } from "../../../../tools/harness/collect.ts";
+import { TempDirectory } from "../../../../tools/harness/temp-directory.ts";
+import { waiting } from "../../../../tools/harness/waiting.ts";
 import { type RedisDeployment, startDeployment } from "../../../../tools/redis/deployment.ts";
 import { redisSettings } from "../../../../tools/redis/settings.ts";
-import { collect } from "../../../../tools/testing/collect.ts";
-import { TempDirectory } from "../../../../tools/testing/temp-directory.ts";
-import { waiting } from "../../../../tools/testing/waiting.ts";
 import type { GraceCluster } from "../src/grace/grace-peers.ts";
 
 const hour = 3_600_000;

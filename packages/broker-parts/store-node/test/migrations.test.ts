@@ -4,7 +4,7 @@ import { Intake } from "@mon/intake";
 import { createLogger, type Logger, systemClock } from "@mon/runtime";
 import { fragmentFromSamples, Kind, MemoryStore, StoreError } from "@mon/store";
 import { expect, it } from "vitest";
-import { TempDirectory } from "../../../../tools/testing/temp-directory.ts";
+import { TempDirectory } from "../../../../tools/harness/temp-directory.ts";
 import { type CreatedStore, createStore } from "../src/create-store.ts";
 import { Migrations, type MigrationsUse } from "../src/migrations.ts";
 import { Retention } from "../src/retention.ts";

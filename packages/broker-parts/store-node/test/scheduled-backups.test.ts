@@ -5,8 +5,8 @@ import { fragmentFromSamples, Kind, MemoryStore, StoreError } from "@mon/store";
 import { createBackup, verifyBackup } from "@mon/store/backup";
 import { Registry } from "prom-client";
 import { describe, expect, it, vi } from "vitest";
-import { metricValue } from "../../../../tools/testing/metrics-text.ts";
-import { TempDirectory } from "../../../../tools/testing/temp-directory.ts";
+import { metricValue } from "../../../../tools/harness/metrics-text.ts";
+import { TempDirectory } from "../../../../tools/harness/temp-directory.ts";
 import { BackupDirectory } from "../src/backup-directory.ts";
 import { ScheduledBackups } from "../src/scheduled-backups.ts";
 

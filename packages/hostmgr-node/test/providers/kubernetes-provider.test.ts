@@ -2,7 +2,7 @@ import { writeFile } from "node:fs/promises";
 import { KubeConfig } from "@kubernetes/client-node";
 import { providerConformance } from "@mon/hostmgr/conformance";
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
-import { KubernetesApi } from "../../../../tools/build/kubernetes-api.ts";
+import { KubernetesApi } from "../../../../tools/harness/kubernetes-api.ts";
 import type { PatienceOptions } from "../../src/index.ts";
 import { KubernetesProvider } from "../../src/kubernetes.ts";
 import { HastyClock } from "../support/hasty-clock.ts";

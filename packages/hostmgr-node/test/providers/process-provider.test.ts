@@ -3,7 +3,7 @@ import os from "node:os";
 import path from "node:path";
 import { providerConformance } from "@mon/hostmgr/conformance";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import { runSnippet } from "../../../../tools/build/readme-snippets.ts";
+import { runSnippet } from "../../../../tools/harness/readme-snippets.ts";
 import { ProcessProvider, type ProcessProviderOptions } from "../../src/index.ts";
 import { processesWith } from "../support/processes.ts";
 

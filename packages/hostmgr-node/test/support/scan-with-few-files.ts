@@ -1,6 +1,6 @@
 /** Scans with more probes at once than this process may have files, and prints what became of it. */
 import { Scan } from "@mon/hostmgr/hosts";
-import { LoopClock } from "../../../../tools/build/loop-clock.ts";
+import { LoopClock } from "../../../../tools/harness/loop-clock.ts";
 import { createScanDialer } from "../../src/index.ts";
 
 const port = Number(process.argv[2]);

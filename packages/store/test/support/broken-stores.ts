@@ -1,4 +1,4 @@
-import { collect } from "../../../../tools/testing/collect.ts";
+import { collect } from "../../../../tools/harness/collect.ts";
 import type { CatalogueOptions } from "../../src/driver.ts";
 import {
   blockMs,

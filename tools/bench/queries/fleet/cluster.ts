@@ -4,7 +4,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import { createClient } from "@connectrpc/connect";
 import { createGrpcTransport } from "@connectrpc/connect-node";
 import { AdminService } from "@mon/proto";
-import { freePort } from "../../../chaos/free-port.ts";
+import { freePort } from "../../../harness/free-port.ts";
 import { startBroker } from "../../server.ts";
 import type { QueryServer } from "../servers.ts";
 import type { Contender } from "./run.ts";

@@ -1,0 +1,118 @@
+import { setTimeout as sleep } from "node:timers/promises";
+import { cpuSeconds } from "../cpu-time.ts";
+import { HostValues, hostName, intervalMs } from "../queries/corpus.ts";
+import type { Running } from "./contenders.ts";
+import { ruleFileOf } from "./rules.ts";
+
+export interface Load {
+  readonly hosts: number;
+  readonly rules: number;
+}
+
+export interface Figures {
+  /** Shares of a core, while hosts report. */
+  readonly cpuWithoutRules: number;
+  readonly cpuWithRules: number;
+  /** How long evaluations of groups took, in seconds, the shortest first. */
+  readonly groupSeconds: readonly number[];
+  /** How often a rule was evaluated, as a share of how often it was due. */
+  readonly evaluatedShare: number;
+  /** Rules that had failed or had not run, at the worst look. */
+  readonly failed: number;
+  /** At the last look. */
+  readonly alerts: number;
+}
+
+interface ApiRule {
+  readonly name: string;
+  readonly health: string;
+  readonly lastEvaluation: string;
+  readonly evaluationTime: number;
+  readonly alerts?: readonly unknown[] | null;
+}
+
+/** The phases of a run, in intervals. */
+const phases = { warmUp: 1, withoutRules: 1, loadRules: 3, withRules: 3 } as const;
+const looksPerInterval = 3;
+const hostsPerPush = 250;
+
+/** Has hosts report, first without rules and then with them. Takes eight intervals. */
+export async function measure(running: Running, load: Load): Promise<Figures> {
+  const ended = new AbortController();
+  const reporting = report(running, load.hosts, ended.signal).catch((error) => ended.abort(error));
+  try {
+    return await watch(running, load, (intervals) => sleep(intervals * intervalMs, undefined, ended));
+  } finally {
+    ended.abort();
+    await reporting;
+  }
+}
+
+async function watch(
+  running: Running,
+  load: Load,
+  pass: (intervals: number) => Promise<void>,
+): Promise<Figures> {
+  const cpuDuring = async (work: () => Promise<void>): Promise<number> => {
+    const used = (): number => running.pids.reduce((sum, pid) => sum + cpuSeconds(pid), 0);
+    const [before, startMs] = [used(), performance.now()];
+    await work();
+    return (1_000 * (used() - before)) / (performance.now() - startMs);
+  };
+  await pass(phases.warmUp);
+  const cpuWithoutRules = await cpuDuring(() => pass(phases.withoutRules));
+  const url = await running.startRules(ruleFileOf(load.rules));
+  await pass(phases.loadRules);
+
+  const groupSeconds: number[] = [];
+  const seen = { failed: 0, alerts: 0 };
+  const evaluations = new Set<string>();
+  const look = async (): Promise<void> => {
+    const { data } = (await (await fetch(url)).json()) as { data: { groups: { rules: ApiRule[] }[] } };
+    const good = data.groups
+      .flatMap(({ rules }) => rules)
+      .filter(({ health, lastEvaluation }) => health === "ok" && Date.parse(lastEvaluation) > 0);
+    groupSeconds.push(
+      ...data.groups.map(({ rules }) => rules.reduce((sum, rule) => sum + rule.evaluationTime, 0)),
+    );
+    for (const { name, lastEvaluation } of good) evaluations.add(`${name} ${lastEvaluation}`);
+    seen.failed = Math.max(seen.failed, load.rules - good.length);
+    seen.alerts = good.reduce((sum, { alerts }) => sum + (alerts?.length ?? 0), 0);
+  };
+  await look();
+  const [evaluatedBefore, startMs] = [evaluations.size, performance.now()];
+  const cpuWithRules = await cpuDuring(async () => {
+    // Whole intervals, however long an answer takes.
+    for (let i = 0; i < phases.withRules * looksPerInterval; i++)
+      await Promise.all([look(), pass(1 / looksPerInterval)]);
+  });
+  await look();
+  const due = (load.rules * (performance.now() - startMs)) / intervalMs;
+  const evaluatedShare = (evaluations.size - evaluatedBefore) / due;
+  return {
+    cpuWithoutRules,
+    cpuWithRules,
+    evaluatedShare,
+    groupSeconds: groupSeconds.sort((a, b) => a - b),
+    ...seen,
+  };
+}
+
+/** Has each host report once an interval, evenly spread, until the signal ends it. */
+async function report({ push }: Running, hosts: number, signal: AbortSignal): Promise<never> {
+  const all = Array.from({ length: hosts }, (_, host) => ({
+    host: hostName(host),
+    values: new HostValues(host),
+  }));
+  const startMs = performance.now();
+  for (let round = 0; ; round++) {
+    for (let first = 0; first < hosts; first += hostsPerPush) {
+      const dueMs = startMs + (round + first / hosts) * intervalMs;
+      await sleep(Math.max(0, dueMs - performance.now()), undefined, { signal });
+      const reports = all
+        .slice(first, first + hostsPerPush)
+        .map(({ host, values }) => ({ host, values: values.next() }));
+      await push(reports, Date.now());
+    }
+  }
+}

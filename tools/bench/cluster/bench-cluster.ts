@@ -1,0 +1,115 @@
+import { setTimeout as sleep } from "node:timers/promises";
+import { type Client, createClient } from "@connectrpc/connect";
+import { createGrpcTransport } from "@connectrpc/connect-node";
+import { createRing, type HashRing } from "@mon/hashring";
+import { AdminService, type GetRingResponse } from "@mon/proto";
+import { hostDigits } from "../corpus.ts";
+import { cpuSeconds } from "../cpu-time.ts";
+import { type RunningBroker, startBroker } from "../server.ts";
+
+/** A broker of a cluster. */
+export interface Member extends RunningBroker {
+  readonly nodeId: string;
+  /** Resolves when it has packed what was closed, from now on. */
+  packed(): Promise<void>;
+  readonly admin: Client<typeof AdminService>;
+}
+
+const names = ["a", "b", "c", "d"] as const;
+const settleMs = 120_000;
+
+/** Brokers on this machine that are a cluster, each a process of its own with an event loop that is watched. */
+export class BenchCluster implements AsyncDisposable {
+  readonly members: Member[] = [];
+  readonly #args: readonly string[];
+  readonly #stack = new AsyncDisposableStack();
+  #seed = 0;
+
+  private constructor(args: readonly string[]) {
+    this.#args = args;
+  }
+
+  /** @param args - what each broker is told besides */
+  static async start(size: number, args: readonly string[]): Promise<BenchCluster> {
+    const cluster = new BenchCluster(args);
+    try {
+      for (let i = 0; i < size; i++) await cluster.add();
+      await cluster.settled();
+      return cluster;
+    } catch (error) {
+      await cluster[Symbol.asyncDispose]();
+      throw error;
+    }
+  }
+
+  /** Starts one more, which asks for its share. */
+  async add(): Promise<Member> {
+    const nodeId = names[this.members.length]!;
+    const begin = this.#seed === 0 ? ["--bootstrap"] : ["--join", `127.0.0.1:${this.#seed}`];
+    let peerPort = 0;
+    let packed = Promise.withResolvers<void>();
+    const broker = await startBroker({
+      args: ["--node-id", nodeId, "--peer-port", "0", ...begin, ...this.#args],
+      hasLoopDelay: true,
+      logged: (line) => {
+        if (line.msg === "serving") peerPort = Number(line.peerPort);
+        if (line.msg === "packed closed blocks") packed.resolve();
+      },
+    });
+    this.#stack.use(broker);
+    this.#seed ||= peerPort;
+    const transport = createGrpcTransport({ baseUrl: `http://127.0.0.1:${broker.port}` });
+    const member = {
+      ...broker,
+      nodeId,
+      admin: createClient(AdminService, transport),
+      packed: (): Promise<void> => {
+        packed = Promise.withResolvers();
+        return packed.promise;
+      },
+    };
+    this.members.push(member);
+    return member;
+  }
+
+  /** How the ring stands, as the first broker knows. */
+  async ring(): Promise<GetRingResponse> {
+    return await this.members[0]!.admin.getRing({}, { timeoutMs: 10_000 });
+  }
+
+  /** Resolves when all have their share and nothing is under way. @throws {Error} when that takes too long */
+  async settled(): Promise<void> {
+    for (const untilMs = performance.now() + settleMs; performance.now() < untilMs; await sleep(100)) {
+      const { ring, pending, uncleared } = await this.ring();
+      if (ring?.members.length === this.members.length && pending === undefined && uncleared.length === 0)
+        return;
+    }
+    throw new Error(`expected ${this.members.length} brokers with a share each, waited ${settleMs} ms`);
+  }
+
+  /** The brokers that reports of a host belong to at an instant, in order of preference: others from hour to hour. */
+  async placement(): Promise<(host: number, atMs: number) => readonly string[]> {
+    const { ring } = await this.ring();
+    const hashRing = ringOf(ring);
+    const copies = Math.min(this.members.length, hashRing.parameters.replicationFactor);
+    return (host, atMs) => hashRing.ownersOf(`web-${String(host).padStart(hostDigits, "0")}`, atMs, copies);
+  }
+
+  /** Processor time of all brokers so far, in seconds. */
+  get cpuSeconds(): number {
+    return this.members.reduce((sum, { pid }) => sum + cpuSeconds(pid), 0);
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.#stack.disposeAsync();
+  }
+}
+
+/** The ring of an answer, with which lookups can be made here. */
+export function ringOf(ring: GetRingResponse["ring"]): HashRing {
+  const { vnodes, hash, seed, shardBucketMs, replicationFactor } = ring!.parameters!;
+  return createRing({
+    members: ring!.members.map(({ nodeId: id, weight }) => ({ id, weight })),
+    parameters: { vnodes, hash, seed, shardBucketMs: Number(shardBucketMs), replicationFactor },
+  });
+}

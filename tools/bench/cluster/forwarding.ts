@@ -1,0 +1,80 @@
+import { setTimeout as sleep } from "node:timers/promises";
+import type { AckForm, LoadJob } from "../job.ts";
+import { LoadProcess } from "../load-process.ts";
+import { BenchCluster } from "./bench-cluster.ts";
+
+/** Whom agents report to. */
+export const habits = ["one broker", "three brokers, each host to its owner", "three brokers, any"] as const;
+export type Habit = (typeof habits)[number];
+
+/** Where brokers keep data, and how that is acknowledged. */
+export interface Scope {
+  readonly name: string;
+  readonly args: readonly string[];
+  readonly ack: AckForm;
+}
+
+/** What a load cost. */
+export interface ForwardingVisit {
+  readonly samplesPerSecond: number;
+  /** Of all brokers together. */
+  readonly cpuSecondsPerMillionSamples: number;
+  readonly failed: number;
+}
+
+const hosts = 1_200;
+const samplesPerReport = 20;
+const reportsPerBatch = 100;
+/** What is begun stays under way for a moment: chunks, compaction. It belongs to the load. */
+const settleMs = 1_000;
+
+/** Has a new cluster take a number of reports, and adds up what its brokers spent on them. */
+export async function visitHabit(habit: Habit, scope: Scope, batches: number): Promise<ForwardingVisit> {
+  const size = habit === "one broker" ? 1 : 3;
+  await using cluster = await BenchCluster.start(size, scope.args);
+  await using clients = new AsyncDisposableStack();
+  const ownersOf = await cluster.placement();
+  const nowMs = Date.now();
+  const everyHost = Array.from({ length: hosts }, (_, host) => host);
+  const jobs = cluster.members.map(({ port, pid, nodeId }, i): LoadJob => {
+    const isMine = (host: number): boolean =>
+      habit === "three brokers, each host to its owner"
+        ? ownersOf(host, nowMs)[0] === nodeId
+        : host % size === i;
+    const mine = everyHost.filter(isMine);
+    return {
+      port,
+      serverPid: pid,
+      ack: scope.ack,
+      corpus: "compact",
+      hosts: mine,
+      reports: reportsPerBatch,
+      shape: { connections: 2, streams: 2, window: 8 },
+      // In step with the hosts, so that all brokers have something to do until the end.
+      load: { kind: "fixed", batches: Math.ceil((batches * mine.length) / hosts) },
+    };
+  });
+  const processes = jobs.map(() => clients.use(new LoadProcess()));
+  const run = (part: number) =>
+    Promise.all(
+      jobs.map((job, i) => {
+        const load = {
+          kind: "fixed",
+          batches: Math.ceil((job.load as { batches: number }).batches * part),
+        } as const;
+        return processes[i]!.run({ ...job, load });
+      }),
+    );
+  await run(0.2);
+  const before = cluster.cpuSeconds;
+  const beganMs = performance.now();
+  const results = await run(1);
+  const seconds = (performance.now() - beganMs) / 1_000;
+  await sleep(settleMs);
+  const taken = results.reduce((sum, { reports }) => sum + reports, 0) * samplesPerReport;
+  return {
+    samplesPerSecond: taken / seconds,
+    cpuSecondsPerMillionSamples: (cluster.cpuSeconds - before) / (taken / 1e6),
+    failed: results.reduce((sum, { reportsFailed }) => sum + reportsFailed, 0),
+  };
+}

@@ -1,0 +1,121 @@
+/** `npm run bench:cluster`: what it costs that brokers are several. `--help` shows the options. */
+import { writeFileSync } from "node:fs";
+import path from "node:path";
+import process from "node:process";
+import { onStopSignal } from "../../harness/children.mjs";
+import { startDeployment } from "../../redis/deployment.ts";
+import { redisSettings } from "../../redis/settings.ts";
+import { ensureSystemPackages, root } from "../../setup.mjs";
+import { stopChildren } from "../child.ts";
+import { describeMachine, machineDoubts, machineLine } from "../machine.ts";
+import { readSections } from "../sections.ts";
+import { type ForwardingVisit, type Habit, habits, type Scope, visitHabit } from "./forwarding.ts";
+import { type MigrationVisit, watchMigration } from "./migration.ts";
+import { forwardingSection, migrationSection, slowPeerSection } from "./report.ts";
+import { type SlowPeerPair, watchSlowPeer } from "./slow-peer.ts";
+
+const sections = ["forwarding", "slow-peer", "migration"] as const;
+const resultFile = path.join(root, "docs", "benchmarks", "cluster.md");
+
+const help = `npm run bench:cluster -- [${sections.join("|")}]... [--quick] [--write]
+
+  forwarding  processor time of brokers, when agents report to owners, to any broker, and to a single one
+  slow-peer   latency of reports that have nothing to do with a broker that stands still
+  migration   a broker joins under load: bytes a second, and what reports and the event loop notice
+              (all of them, unless some are named)
+
+  --quick     a look at each, in about two minutes: worth nothing as a figure
+  --write     writes docs/benchmarks/cluster.md, too`;
+
+/** How much of everything. */
+const full = { rounds: 3, batches: 2_000, pairs: 5, reports: 96_000 };
+const quick: typeof full = { rounds: 1, batches: 200, pairs: 1, reports: 24_000 };
+
+/** Clusters that were given keys so far. */
+let clusters = 0;
+
+onStopSignal(stopChildren);
+await main();
+
+async function main(): Promise<void> {
+  const options = readSections(sections, help);
+  if (options === undefined) return;
+  await ensureSystemPackages(["redis"]);
+  const machine = describeMachine();
+  for (const doubt of machineDoubts(machine)) progress(doubt);
+  await using redis = await startDeployment("standalone");
+  const disks: Scope = { name: "disks of their own", args: [], ack: "outcome" };
+  const shared: Scope = {
+    name: "a Redis that they share",
+    args: redisSettings(redis).flatMap((setting) => ["--set", setting]),
+    ack: "outcome-process",
+  };
+  const effort = options.quick ? quick : full;
+  const parts = [
+    `# Clusters\n\nWritten by \`npm run bench:cluster -- --write\`; \`tools/bench/cluster\` is how.\n\n${machineLine(machine)}\nMedians, the range in brackets. All brokers and the client share these cores.\n`,
+  ];
+  for (const section of sections) {
+    if (!options.wanted.has(section)) continue;
+    const text = await measure(section, [disks, shared], effort);
+    console.log(text);
+    parts.push(text);
+  }
+  if (!options.write) return;
+  writeFileSync(resultFile, `${parts.join("\n").trimEnd()}\n`);
+  progress(`written to ${path.relative(root, resultFile)}`);
+}
+
+async function measure(
+  section: (typeof sections)[number],
+  scopes: readonly Scope[],
+  { rounds, batches, pairs, reports }: typeof full,
+): Promise<string> {
+  switch (section) {
+    case "forwarding": {
+      const seen = new Map<string, Map<Habit, ForwardingVisit[]>>();
+      for (const scope of scopes) {
+        const visits = new Map<Habit, ForwardingVisit[]>(habits.map((habit) => [habit, []]));
+        seen.set(scope.name, visits);
+        for (let round = 1; round <= rounds; round++) {
+          for (const habit of habits) {
+            const visit = await visitHabit(habit, withOwnKeys(scope), batches);
+            visits.get(habit)!.push(visit);
+            const cost = visit.cpuSecondsPerMillionSamples.toFixed(2);
+            progress(
+              `round ${round} of ${rounds}, ${scope.name}, ${habit}: ${cost} CPU s per million samples`,
+            );
+          }
+        }
+      }
+      return forwardingSection(seen);
+    }
+    case "slow-peer": {
+      const seen = new Map<string, readonly SlowPeerPair[]>();
+      for (const scope of scopes) {
+        seen.set(scope.name, await watchSlowPeer(withOwnKeys(scope), pairs));
+        progress(`slow peer, ${scope.name}: done`);
+      }
+      return slowPeerSection(seen);
+    }
+    case "migration": {
+      const visits: MigrationVisit[] = [];
+      for (let round = 1; round <= rounds; round++) {
+        visits.push(await watchMigration(scopes[0]!, reports));
+        progress(`round ${round} of ${rounds}, migration: done`);
+      }
+      return migrationSection(visits);
+    }
+    default:
+      return section satisfies never;
+  }
+}
+
+/** The scope with keys that no cluster before has used: a store belongs to the first that claims it. */
+function withOwnKeys(scope: Scope): Scope {
+  const prefix = ["--set", `store.redis.prefix=bench-${++clusters}`];
+  return scope.args.length === 0 ? scope : { ...scope, args: [...scope.args, ...prefix] };
+}
+
+function progress(text: string): void {
+  process.stderr.write(`bench: ${text}\n`);
+}

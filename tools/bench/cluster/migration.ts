@@ -1,0 +1,91 @@
+import { setTimeout as sleep } from "node:timers/promises";
+import type { LatencySummary, LoadJob } from "../job.ts";
+import { LoadProcess } from "../load-process.ts";
+import type { LoopDelayReading } from "../loop-delay.ts";
+import { BenchCluster } from "./bench-cluster.ts";
+import type { Scope } from "./forwarding.ts";
+
+/** What a broker that joins a cluster which is in use gets, and what the others notice. */
+export interface MigrationVisit {
+  /** That the others have, in two copies, when it joins; without those of reports that come meanwhile. */
+  readonly samples: number;
+  readonly bytes: number;
+  readonly seconds: number;
+  /** Of reports, over a stretch before and one while data was copied. */
+  readonly latency: readonly [before: LatencySummary, meanwhile: LatencySummary];
+  /** Of the main loop of the broker that takes the reports, over the same. */
+  readonly delay: readonly [before: LoopDelayReading, meanwhile: LoopDelayReading];
+  readonly failed: number;
+}
+
+const hour = 3_600_000;
+const hosts = 200;
+/** Of the corpus "wide". */
+const samplesPerReport = 100;
+const windowMs = 8_000;
+
+/** Fills three brokers with hours that are over and packed, and has a fourth join while reports come. */
+export async function watchMigration(scope: Scope, reports: number): Promise<MigrationVisit> {
+  // The journal is packed as well, as it is anyway half an hour later.
+  const args = [...scope.args, "--set", "store.level.generationAgeMs=1s"];
+  await using cluster = await BenchCluster.start(3, args);
+  await using client = new LoadProcess();
+  const [taker] = cluster.members;
+  const common = { port: taker!.port, serverPid: taker!.pid, ack: scope.ack, hosts } as const;
+  const passes = Math.ceil(reports / hosts);
+  await client.run({
+    ...common,
+    corpus: "wide",
+    reports: 40,
+    shape: { connections: 2, streams: 2, window: 8 },
+    load: { kind: "fixed", batches: Math.ceil((passes * hosts) / 40) },
+    history: { startMs: Date.now() - 6 * hour, stepMs: Math.floor((4 * hour) / passes) },
+  });
+  await Promise.all(cluster.members.map((member) => member.packed()));
+  const live: LoadJob = {
+    ...common,
+    corpus: "compact",
+    reports: 100,
+    shape: { connections: 2, streams: 4, window: 64 },
+    load: { kind: "open", batchesPerSecond: 50, warmMs: 0, measureMs: windowMs },
+  };
+  const watch = async () => {
+    await taker!.loopDelay!.next();
+    const { latency, reportsFailed } = await client.run(live);
+    return { latency: latency!, failed: reportsFailed, delay: await taker!.loopDelay!.next() };
+  };
+  await watch();
+  const before = await watch();
+  const joined = cluster.add();
+  const copied = copying(cluster);
+  const meanwhile = await watch();
+  await joined;
+  const { bytes, seconds } = await copied;
+  return {
+    samples: passes * hosts * samplesPerReport,
+    bytes,
+    seconds,
+    latency: [before.latency, meanwhile.latency],
+    delay: [before.delay, meanwhile.delay],
+    failed: before.failed + meanwhile.failed,
+  };
+}
+
+/** How much is copied, by all together, and how long that takes. */
+async function copying(cluster: BenchCluster): Promise<{ bytes: number; seconds: number }> {
+  let beganMs: number | undefined;
+  const bytes = new Map<string, number>();
+  for (;;) {
+    const { pending, copying, ring } = await cluster.ring();
+    const nowMs = performance.now();
+    for (const each of copying) if (each.bytes > 0n) bytes.set(each.nodeId, Number(each.bytes));
+    if (bytes.size > 0) beganMs ??= nowMs;
+    if (beganMs !== undefined && pending === undefined && ring?.members.length === 4) {
+      return {
+        bytes: [...bytes.values()].reduce((sum, each) => sum + each, 0),
+        seconds: (nowMs - beganMs) / 1_000,
+      };
+    }
+    await sleep(100);
+  }
+}

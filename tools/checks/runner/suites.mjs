@@ -1,0 +1,38 @@
+/** What each project has in the suites of tests, and which programs they need. Plain JavaScript, as setup.mjs. */
+import fs from "node:fs";
+import path from "node:path";
+import { ensureTestPrograms } from "../../setup.mjs";
+
+/** @typedef {"unit" | "e2e" | "all"} Suite */
+
+/** @param {string} folder of a project */
+export function hasEndToEndTests(folder) {
+  const tests = path.join(folder, "test");
+  return (
+    fs.existsSync(tests) &&
+    fs.readdirSync(tests, { encoding: "utf8", recursive: true }).some((file) => file.endsWith(".e2e.test.ts"))
+  );
+}
+
+/**
+ * Lists the programs that projects declare for a suite, under `testPrograms` in their package.json.
+ *
+ * @param {readonly string[]} folders of the projects
+ * @param {Suite} suite
+ * @returns {string[]}
+ */
+export function declaredPrograms(folders, suite) {
+  const programs = folders.flatMap((folder) => {
+    const { testPrograms = {} } = JSON.parse(fs.readFileSync(path.join(folder, "package.json"), "utf8"));
+    return suite === "all" ? Object.values(testPrograms).flat() : (testPrograms[suite] ?? []);
+  });
+  return [...new Set(programs)];
+}
+
+/**
+ * @param {readonly string[]} folders of the projects
+ * @param {Suite} suite
+ */
+export async function setUpPrograms(folders, suite) {
+  await ensureTestPrograms(declaredPrograms(folders, suite));
+}

@@ -1,0 +1,90 @@
+/** Adds up what a run of nx and of Vitest left behind. Plain JavaScript, as setup.mjs. */
+
+/** @import { TestReport } from "../../harness/test-report.ts" */
+/** @typedef {{ tasks: { taskId: string, target: string, projectName: string, status: number }[] }} Run nx's own record */
+
+/** When more files than this fail, something is broken, and a second run would only take time. */
+const flakyFilesMax = 5;
+
+/**
+ * Counts one for each test, and one for each other task.
+ *
+ * A failed task counts as at least one failure, whatever its report says; a test task without a report has failed. A file
+ * that failed first and passed alone counts as it did then, and is named in `flaky`.
+ *
+ * @param {Run} run
+ * @param {(projectName: string) => undefined | TestReport} reportOf what the tests of a project reported
+ * @param {(path: string) => undefined | TestReport} secondReportOf what a file reported that ran once more
+ */
+export function tally(run, reportOf, secondReportOf = () => undefined) {
+  /** @type {{ passed: number, failed: number, skipped: number, failures: string[], flaky: string[] }} */
+  const sum = { passed: 0, failed: 0, skipped: 0, failures: [], flaky: [] };
+  const fail = (count, reason) => {
+    sum.failed += count;
+    sum.failures.push(reason);
+  };
+  for (const { taskId, target, projectName, status } of run.tasks) {
+    if (target !== "test") {
+      if (status === 0) sum.passed += 1;
+      else fail(1, taskId);
+      continue;
+    }
+    const report = reportOf(projectName);
+    if (report === undefined) {
+      fail(1, `${taskId} left no report`);
+      continue;
+    }
+    const failedBefore = sum.failed;
+    let isExplained = status === 0;
+    for (const first of report.files) {
+      const second = first.ok ? undefined : passingFile(secondReportOf(first.path));
+      if (second !== undefined) sum.flaky.push(first.path);
+      const file = second ?? first;
+      sum.passed += file.passed;
+      sum.skipped += file.skipped;
+      // A file that could not be loaded has no failed test.
+      if (!file.ok) sum.failed += Math.max(file.failed, 1);
+      isExplained ||= !first.ok;
+    }
+    if (sum.failed > failedBefore) sum.failures.push(taskId);
+    else if (report.crashed || !isExplained) fail(1, `${taskId} failed outside of its tests`);
+  }
+  return sum;
+}
+
+/**
+ * The failed test files that may pass when nothing else runs.
+ *
+ * Those of a run that crashed are not among them: to run a file again says nothing about the crash.
+ *
+ * @param {Run} run
+ * @param {(projectName: string) => undefined | TestReport} reportOf what the tests of a project reported
+ * @returns {{ projectName: string, path: string }[]}
+ */
+export function filesToRepeat(run, reportOf) {
+  const failed = run.tasks.flatMap(({ target, projectName }) => {
+    const report = target === "test" ? reportOf(projectName) : undefined;
+    if (report === undefined || report.crashed) return [];
+    return report.files.filter((file) => !file.ok).map(({ path }) => ({ projectName, path }));
+  });
+  return failed.length > flakyFilesMax ? [] : failed;
+}
+
+/** @param {undefined | TestReport} report of a run of one file */
+function passingFile(report) {
+  const file = report?.files[0];
+  return file?.ok && !report?.crashed ? file : undefined;
+}
+
+/**
+ * Lists the test files that took longest, one line each. Projects run side by side, so the times overlap.
+ *
+ * @param {readonly (undefined | TestReport)[]} reports
+ */
+export function slowestFiles(reports, count = 15) {
+  return reports
+    .flatMap((report) => report?.files ?? [])
+    .sort((a, b) => b.durationMs - a.durationMs)
+    .slice(0, count)
+    .map(({ durationMs, path }) => `${(durationMs / 1000).toFixed(0).padStart(5)} s  ${path}`);
+}

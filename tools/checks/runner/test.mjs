@@ -1,0 +1,198 @@
+/**
+ * Sets up what is missing and runs one suite of tests, of all projects or of those named:
+ *
+ *     npm test                        types, lint, and the unit and integration tests
+ *     npm test -- hashring            the same for one project
+ *     npm run test:e2e                the files `*.e2e.test.ts`: clusters of processes, and other programs beside mon
+ *     npm run test:ci                 both in one run, and the builds
+ *
+ * A test file that fails runs once more when nothing else does. One that passes then was upset by the busy machine: it
+ * counts as passed, and is named under `flaky:`, as what to fix next. So is a task that hangs once.
+ *
+ * The last line is `N passed, M failed`. Unchanged projects come from nx's cache and count as they did.
+ */
+import fs from "node:fs";
+import path from "node:path";
+import { workspaceFolders } from "../../build/workspaces.mjs";
+import { onStopSignal, startChild } from "../../harness/children.mjs";
+import { ensureDependencies, main, root, SetupError, toolEnvironment } from "../../setup.mjs";
+import { runStaticChecks } from "./static-checks.mjs";
+import { hasEndToEndTests, setUpPrograms } from "./suites.mjs";
+import { filesToRepeat, slowestFiles, tally } from "./tally.mjs";
+import { readProgress, stoppedTasks, supervise } from "./watchdog.mjs";
+
+/** A run in which no test ends for this long hangs: a test that merely waits times out after 5 minutes. */
+const stallMs = 7 * 60_000;
+/** The limit of all tasks and repeats together. It leaves room for a machine that is several times slower than usual. */
+const testsTimeoutMs = 80 * 60_000;
+const runFile = path.join(root, ".nx", "cache", "run.json");
+/** The tool that is running. It has its own process group, so a Ctrl-C does not reach it. */
+let runningTool;
+let isInterrupted = false;
+
+/** The npm scripts pass `unit`, `e2e` or `all`, and the user adds names of projects. */
+const [suite, ...names] = process.argv.slice(2);
+
+await main(async () => {
+  if (!["unit", "e2e", "all"].includes(suite))
+    throw new SetupError(`expected the suite unit, e2e or all, got ${suite}`);
+  const unknownFlag = names.find((name) => name.startsWith("-"));
+  if (unknownFlag !== undefined)
+    throw new SetupError(`unknown option ${unknownFlag}: give names of projects`);
+
+  const projects = new Map(
+    [...foldersByProject(names)].filter(([, folder]) => suite !== "e2e" || hasEndToEndTests(folder)),
+  );
+  if (projects.size === 0)
+    throw new SetupError(`no end-to-end tests in ${names.join(", ")}: run npm test -- ${names.join(" ")}`);
+  const folders = [...projects.values()];
+  await section("dependencies", ensureDependencies);
+  // Beside the set-up, which mostly waits for the network; before the tests, which leave sources in the projects for a moment.
+  const [checks] = await section(suite === "e2e" ? "set-up" : "types, lint, unused code, and set-up", () =>
+    Promise.all([
+      suite === "e2e" ? [] : runStaticChecks(folders, { isAll: names.length === 0, env: testEnvironment() }),
+      setUpPrograms(folders, suite),
+    ]),
+  );
+  for (const { title, ok, output } of checks)
+    console.log(ok ? `ok  ${title}` : `FAILED  ${title}\n${output}`);
+  const total = await section(suite === "all" ? "test, build" : "test", () => runTasks(projects));
+  const failedChecks = checks.filter(({ ok }) => !ok).map(({ title }) => title);
+  total.passed += checks.length - failedChecks.length;
+  total.failed += failedChecks.length;
+  total.failures.push(...failedChecks);
+
+  console.log();
+  for (const failure of total.failures) console.log(`failed: ${failure}`);
+  if (total.flaky.length > 0) console.log(`flaky:\n${total.flaky.map((file) => `  ${file}`).join("\n")}`);
+  if (total.skipped > 0) console.log(`${total.skipped} skipped`);
+  console.log(`${total.passed} passed, ${total.failed} failed`);
+  return total.failed === 0 && total.passed > 0 ? 0 : 1;
+});
+
+async function section(title, run) {
+  console.log(`\n== ${title}`);
+  const started = performance.now();
+  const result = await run();
+  console.log(`== ${title}: ${((performance.now() - started) / 1000).toFixed(1)} s`);
+  return result;
+}
+
+/** @returns project name → folder, of all workspaces or of those named, with or without the scope */
+function foldersByProject(names) {
+  const folders = workspaceFolders(root).map((folder) => path.join(root, folder));
+  const all = new Map(folders.map((folder) => [readJson(path.join(folder, "package.json")).name, folder]));
+  if (names.length === 0) return all;
+  return new Map(
+    names.map((name) => {
+      const full = name.startsWith("@mon/") ? name : `@mon/${name}`;
+      if (!all.has(full)) throw new SetupError(`expected one of ${[...all.keys()].join(", ")}, got ${name}`);
+      return [full, all.get(full)];
+    }),
+  );
+}
+
+async function runTasks(projects) {
+  onStopSignal((signal) => {
+    isInterrupted = true;
+    runningTool?.kill(signal);
+  });
+  const progressFiles = [...projects.values()].map((folder) => path.join(folder, ".reports", "progress.txt"));
+  const limits = {
+    progress: () => readProgress(progressFiles),
+    stallMs,
+    deadlineMs: Date.now() + testsTimeoutMs,
+  };
+  const first = await runNx(projects, limits);
+  // The tasks that have passed come from nx's cache the second time.
+  const last = first.stop?.reason === "stalled" ? await runNx(projects, limits) : first;
+  if (last.run === undefined && last.stop === undefined)
+    return { passed: 0, failed: 1, skipped: 0, failures: ["nx did not run"], flaky: [] };
+
+  const tasks = (last.run?.tasks ?? []).filter(({ target }) => target !== "test-first");
+  const reports = new Map([...projects.keys()].map((name) => [name, readReport(projects, name)]));
+  const reportOf = (name) => reports.get(name);
+  if (names.length === 0) console.log(`slowest files:\n${slowestFiles([...reports.values()]).join("\n")}`);
+  const files = last.stop === undefined ? filesToRepeat({ tasks }, reportOf) : [];
+  const secondReports = await repeat(projects, files, limits);
+  const total = tally({ tasks }, reportOf, (file) => secondReports.get(file));
+  if (last.stop !== undefined) {
+    total.failed = Math.max(total.failed, 1);
+    total.failures.push(describeStop(last));
+  } else if (first.stop !== undefined) total.flaky.push(describeStop(first));
+  return total;
+}
+
+/** Runs the tasks. @returns nx's record of them, and why they were stopped, if they were */
+async function runNx(projects, limits) {
+  // What an earlier run left must not be counted; nx puts back what it takes from its cache.
+  for (const folder of projects.values())
+    fs.rmSync(path.join(folder, ".reports"), { recursive: true, force: true });
+  fs.rmSync(runFile, { force: true });
+  const chosen = ["-p", [...projects.keys()].join(",")];
+  const targets = suite === "all" ? "test,build,test-first" : "test,test-first";
+  // More than there are cores in CI: tests of brokers mostly wait. nx begins with what other tasks wait for, so the longest
+  // suites, of broker, monctl and tools, have the empty task `test-first` that waits for them.
+  const options = ["--parallel=4", "--outputStyle=static-failures-only", ...chosen];
+  const { stop } = await runTool("nx", ["run-many", "-t", targets, ...options], root, limits);
+  const run = fs.existsSync(runFile) ? readJson(runFile) : undefined;
+  if (stop !== undefined) console.log(`\n== ${describeStop({ run, stop })}`);
+  return { run, stop };
+}
+
+function describeStop({ run, stop }) {
+  const why =
+    stop.reason === "stalled"
+      ? `made no progress for ${stallMs / 60_000} minutes`
+      : `did not end within ${testsTimeoutMs / 60_000} minutes`;
+  const where = stop.progress === "" ? "" : ` (${stop.progress.replaceAll("\n", "; ")})`;
+  return `${stoppedTasks(run, stop).join(", ")} ${why}${where}`;
+}
+
+/** Runs each of the test files alone. @returns their reports by path */
+async function repeat(projects, files, limits) {
+  const reports = new Map();
+  for (const { projectName, path: file } of files) {
+    console.log(`\n== once more, alone: ${file}`);
+    fs.rmSync(reportFile(projects, projectName), { force: true });
+    const args = ["run", path.join(root, file)];
+    const { status, stop } = await runTool("vitest", args, projects.get(projectName), limits);
+    if (stop !== undefined) console.log(`== ${file} did not end (${stop.reason})`);
+    else if (status === 0) reports.set(file, readReport(projects, projectName));
+  }
+  return reports;
+}
+
+function reportFile(projects, name) {
+  return path.join(projects.get(name), ".reports", "tests.json");
+}
+
+function readReport(projects, name) {
+  const file = reportFile(projects, name);
+  return fs.existsSync(file) ? readJson(file) : undefined;
+}
+
+function testEnvironment() {
+  const env = toolEnvironment();
+  if (env.CI === "true") Object.assign(env, { NO_COLOR: "1", FORCE_COLOR: "0" });
+  // Warnings about the user's own npm configuration, once for each task, would bury what matters.
+  env.npm_config_loglevel = "error";
+  // One run is like another: a change is judged by what it changes. `npm run test:full` draws new seeds.
+  env.SEED ??= "20261123";
+  // Selects the files in `defineTests`, and is part of nx's hash of each test task.
+  env.TEST_SUITE = suite;
+  return env;
+}
+
+async function runTool(name, args, cwd, limits) {
+  const command = path.join(root, "node_modules", ".bin", name);
+  const started = startChild(command, args, { cwd, env: testEnvironment() });
+  runningTool = started.child;
+  const ended = await supervise(started, limits);
+  if (isInterrupted) throw new SetupError("the tests were interrupted");
+  return ended;
+}
+
+function readJson(file) {
+  return JSON.parse(fs.readFileSync(file, "utf8"));
+}

@@ -1,0 +1,33 @@
+#!/usr/bin/env bash
+# Runs a script as on a new machine: no files but the system's, no other processes, and no network but loopback, where the names of
+# the docs are. Nothing of the machine that it runs on can be changed, and nothing is left when the script ends.
+#   DOCS_NODE=/path/to/node DOCS_PACKAGE=/unpacked/product sandbox.sh ROOT SCRIPT    ROOT: a new directory
+set -euo pipefail
+here=$(cd "$(dirname "$0")" && pwd)
+if [[ ${3-} != inside ]]; then
+  run=(unshare --mount --net --pid --fork --kill-child)
+  if [[ $(id -u) != 0 ]]; then
+    # Some systems let only root make namespaces.
+    if unshare --map-root-user true 2> /dev/null; then run+=(--map-root-user); else run=(sudo -nE "${run[@]}"); fi
+  fi
+  exec "${run[@]}" bash "$0" "$1" "$2" inside
+fi
+root=$1
+mkdir -p "$root"
+ip link set lo up
+# Gone with these namespaces; ROOT stays empty outside of them.
+mount -t tmpfs tmpfs "$root"
+mkdir -p "$root"/{proc,tmp,etc/mon,var/lib/mon,backups,home,root,source,package}
+for path in /bin /sbin /lib* /usr /dev; do
+  if [[ -L $path ]]; then cp -a "$path" "$root"; else mkdir "$root$path" && mount --rbind "$path" "$root$path"; fi
+done
+mount -t proc proc "$root/proc"
+mount --rbind "$here/../../.." "$root/source"
+mount --bind "$DOCS_PACKAGE" "$root/package"
+touch "$root/node"
+mount --bind "$DOCS_NODE" "$root/node"
+cp -a /etc/{passwd,group,nsswitch.conf,ld.so.cache,alternatives} "$root/etc" 2> /dev/null || true
+echo "127.0.0.1 localhost mon-1 mon-1.example.org" > "$root/etc/hosts"
+cp "$2" "$root/page.sh"
+exec chroot "$root" /usr/bin/env -i HOME=/home NODE_COMPILE_CACHE=/tmp/compiled PATH=/source/tools/harness/docs-walk/bin:/usr/local/bin:/usr/bin:/bin:/usr/sbin:/sbin \
+  bash -c 'cd && exec bash /page.sh'

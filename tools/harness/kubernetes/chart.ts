@@ -1,0 +1,73 @@
+import { execFile } from "node:child_process";
+import path from "node:path";
+import { promisify } from "node:util";
+import { parseAllDocuments } from "yaml";
+import { findProgram, root } from "../../setup.mjs";
+
+/** The folder of the Helm chart. */
+export const chartFolder: string = path.join(root, "deploy", "helm", "mon");
+
+/** A container, as far as it can run as a process. */
+export interface Container {
+  readonly command: readonly string[];
+  readonly args: readonly string[];
+  readonly env?: readonly EnvironmentVariable[];
+  readonly volumeMounts: readonly { readonly name: string; readonly mountPath: string }[];
+  readonly readinessProbe?: { readonly httpGet: { readonly path: string; readonly port: string } };
+  readonly ports?: readonly { readonly name: string; readonly containerPort: number }[];
+}
+
+/** A variable with a value, or with one that the pod gives. */
+export interface EnvironmentVariable {
+  readonly name: string;
+  readonly value?: string;
+  readonly valueFrom?: { readonly fieldRef: { readonly fieldPath: string } };
+}
+
+/** A volume, with what it is filled from. */
+export interface Volume {
+  readonly name: string;
+  readonly configMap?: { readonly name: string };
+  readonly secret?: {
+    readonly secretName: "mon" | "mon-agent";
+    readonly items?: readonly { readonly key: string; readonly path: string }[];
+  };
+}
+
+/** What pods are made from. */
+export interface PodSpec {
+  readonly initContainers?: readonly Container[];
+  readonly containers: readonly [Container];
+  readonly volumes: readonly Volume[];
+}
+
+/** An object of Kubernetes, with the parts that tests read. */
+export interface Manifest {
+  readonly kind: string;
+  readonly metadata: { readonly name: string };
+  readonly data?: Readonly<Record<string, string>>;
+  readonly spec?: {
+    readonly replicas?: number;
+    readonly template?: { readonly spec: PodSpec };
+  };
+}
+
+/** Runs Helm. @returns what it prints */
+export async function helm(...args: readonly string[]): Promise<string> {
+  const { stdout } = await promisify(execFile)(findProgram("helm")!, args, { maxBuffer: 2 ** 24 });
+  return stdout;
+}
+
+/** The objects that the chart makes for a release named `mon` with these values, each as `key=value`. */
+export async function renderChart(...values: readonly string[]): Promise<Manifest[]> {
+  const settings = values.flatMap((value) => ["--set", value]);
+  const documents = parseAllDocuments(await helm("template", "mon", chartFolder, ...settings));
+  return documents.flatMap((document) => document.toJS() ?? []);
+}
+
+/** @throws {Error} where there is none */
+export function objectOf(manifests: readonly Manifest[], kind: string, name = "mon"): Manifest {
+  const found = manifests.find((each) => each.kind === kind && each.metadata.name === name);
+  if (found === undefined) throw new Error(`the chart has no ${kind} ${name}`);
+  return found;
+}

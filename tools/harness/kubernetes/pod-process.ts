@@ -1,0 +1,137 @@
+import { type ChildProcess, spawn } from "node:child_process";
+import { once } from "node:events";
+import { closeSync, cpSync, mkdirSync, openSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { get } from "node:https";
+import path from "node:path";
+import { root } from "../../setup.mjs";
+import { type Container, type Manifest, objectOf, type PodSpec, type Volume } from "./chart.ts";
+import type { PodNetwork } from "./pod-network.ts";
+import type { Secrets } from "./secrets.ts";
+
+const programs = path.join(root, "apps/mon/dist/bin");
+const followParent = path.join(root, "tools/harness/follow-parent.mjs");
+
+/** What a pod gets from the machine that it runs on. */
+export interface PodPlace {
+  readonly name: string;
+  readonly address: string;
+  readonly network: PodNetwork;
+  /** Its volumes are below this folder. Those that are no part of the pod itself outlive it. */
+  readonly folder: string;
+  readonly manifests: readonly Manifest[];
+  readonly secrets: Secrets;
+}
+
+interface RunningContainer {
+  readonly process: ChildProcess;
+  readonly exited: Promise<number>;
+}
+
+/** A pod whose containers are processes, with the command lines, variables and volumes of its manifest. */
+export class PodProcess {
+  readonly #spec: PodSpec;
+  readonly #place: PodPlace;
+  #container: RunningContainer | undefined;
+
+  constructor(spec: PodSpec, place: PodPlace) {
+    this.#spec = spec;
+    this.#place = place;
+  }
+
+  /** Makes its volumes, runs the init containers to their end, and starts the container. */
+  async start(): Promise<void> {
+    for (const volume of this.#spec.volumes) this.#fill(volume);
+    for (const container of this.#spec.initContainers ?? []) {
+      const { exited } = this.#run(container);
+      const code = await exited;
+      if (code !== 0) throw new Error(`${container.command[0]} ended with ${code}: ${this.#output()}`);
+    }
+    this.#container = this.#run(this.#spec.containers[0]);
+  }
+
+  /** Sends SIGTERM. @returns the exit code of its container; undefined when that was never started */
+  async stop(): Promise<number | undefined> {
+    this.#container?.process.kill("SIGTERM");
+    return await this.#container?.exited;
+  }
+
+  /** Asks as its readiness probe does. @throws {Error} when its container has ended */
+  isReady(): Promise<boolean> {
+    const { exitCode } = this.#container!.process;
+    if (exitCode !== null) throw new Error(`${this.#place.name} ended with ${exitCode}: ${this.#output()}`);
+    const { readinessProbe, ports } = this.#spec.containers[0];
+    const { httpGet } = readinessProbe!;
+    const port = ports!.find(({ name }) => name === httpGet.port)!.containerPort;
+    const { promise, resolve } = Promise.withResolvers<boolean>();
+    // The kubelet does not check certificates either.
+    const url = `https://${this.#place.address}:${port}${httpGet.path}`;
+    get(url, { rejectUnauthorized: false, agent: false }, (response) => {
+      response.resume();
+      resolve(response.statusCode === 200);
+    }).once("error", () => resolve(false));
+    return promise;
+  }
+
+  #run(container: Container): RunningContainer {
+    const env: Record<string, string> = {};
+    const expand = (text: string): string =>
+      this.#localise(
+        text.replace(/\$\((\w+)\)/g, (whole, name: string) => env[name] ?? whole),
+        container,
+      );
+    for (const { name, value, valueFrom } of container.env ?? [])
+      env[name] = valueFrom === undefined ? expand(value ?? "") : this.#place.name;
+    const [program, ...args] = [...container.command, ...container.args].map(expand);
+    for (const { name } of container.volumeMounts) mkdirSync(this.#folderOf(name), { recursive: true });
+    const file = path.join(programs, `${program}.cjs`);
+    const log = openSync(this.#log, "a");
+    const child = spawn(process.execPath, ["--import", followParent, file, ...args], {
+      stdio: ["ignore", log, log, "ipc"],
+      cwd: this.#place.folder,
+      env,
+    });
+    closeSync(log);
+    const exited = once(child, "exit").then(([code, signal]) => code ?? signal);
+    return { process: child, exited };
+  }
+
+  /** Puts what is on this machine in the place of addresses and of paths in the container. */
+  #localise(text: string, { volumeMounts }: Container): string {
+    const mounts = new Map(volumeMounts.map(({ name, mountPath }) => [mountPath, this.#folderOf(name)]));
+    const local = text.replace(
+      new RegExp([...mounts.keys()].join("|"), "g"),
+      (mountPath) => mounts.get(mountPath)!,
+    );
+    return this.#place.network.resolve(local).replaceAll("0.0.0.0", this.#place.address);
+  }
+
+  /** The output of its containers. */
+  get #log(): string {
+    return path.join(this.#place.folder, "log");
+  }
+
+  #folderOf(volume: string): string {
+    return path.join(this.#place.folder, volume);
+  }
+
+  /** Files of a volume are new at each start of the pod. */
+  #fill({ name, configMap, secret }: Volume): void {
+    const { manifests, secrets } = this.#place;
+    const folder = this.#folderOf(name);
+    rmSync(folder, { recursive: true, force: true });
+    mkdirSync(folder, { recursive: true });
+    if (secret !== undefined) {
+      const source = secrets[secret.secretName];
+      if (secret.items === undefined) cpSync(source, folder, { recursive: true });
+      for (const { key, path: file } of secret.items ?? [])
+        cpSync(path.join(source, key), path.join(folder, file));
+    }
+    const data = configMap === undefined ? {} : objectOf(manifests, "ConfigMap", configMap.name).data!;
+    for (const [file, text] of Object.entries(data))
+      writeFileSync(path.join(folder, file), this.#localise(text, this.#spec.containers[0]));
+  }
+
+  #output(): string {
+    return readFileSync(this.#log, "utf8").slice(-2000);
+  }
+}

@@ -1,0 +1,11 @@
+/** Runs promtool, which checks metrics and alert rules, and sets it up first: `node tools/harness/promtool.mjs check metrics < FILE`. */
+import { spawnSync } from "node:child_process";
+import { ensureProgram, main } from "../setup.mjs";
+
+await main(async () => {
+  const { status, error } = spawnSync(await ensureProgram("promtool"), process.argv.slice(2), {
+    stdio: "inherit",
+  });
+  if (error !== undefined) throw error;
+  return status ?? 1;
+});

@@ -1,0 +1,43 @@
+/**
+ * Keeps what the packages of a release declare, so that the type-check of tools holds later versions to it:
+ * `npm run build && node tools/run.mjs tools/release/keep-declarations.ts NAME` writes `tools/test/fixtures/declarations/NAME`.
+ *
+ * Beside the declarations of each subpath lies a program that uses every one of them on today's package. A declaration that
+ * was changed on purpose gets a `@ts-expect-error` with the reason there.
+ */
+import fs from "node:fs";
+import path from "node:path";
+import ts from "typescript";
+import { packageFolders } from "../build/workspaces.mjs";
+import { readManifest } from "../checks/workspace.ts";
+import { root } from "../setup.mjs";
+import { KeptDeclarations } from "./kept-declarations.ts";
+import { programThatUses } from "./program-that-uses.ts";
+
+const [name, source = root] = process.argv.slice(2);
+if (name === undefined)
+  throw new Error("missing name: give the version or commit whose declarations these are");
+const target = path.join(import.meta.dirname, "../test/fixtures/declarations", name);
+
+const packages = packageFolders(source).map((folder) => {
+  const dist = path.join(source, folder, "dist");
+  const { name, exports = {} } = readManifest(path.join(source, folder));
+  const files = fs.globSync("*.d.ts", { cwd: dist }).map((file) => {
+    const text = fs.readFileSync(path.join(dist, file), "utf8");
+    return ts.createSourceFile(file, text, ts.ScriptTarget.Latest, true);
+  });
+  return { name, subpaths: Object.keys(exports), files };
+});
+
+const declarations = new KeptDeclarations(packages);
+for (const { name, files } of packages) {
+  const folder = path.join(target, path.basename(name));
+  fs.mkdirSync(folder, { recursive: true });
+  for (const file of files) fs.writeFileSync(path.join(folder, file.fileName), declarations.of(name, file));
+}
+for (const { name, subpaths } of packages) {
+  for (const subpath of subpaths) {
+    const stem = path.join(target, path.basename(name), subpath === "." ? "index" : subpath);
+    fs.writeFileSync(`${stem}.program.ts`, programThatUses(path.posix.join(name, subpath), `${stem}.d.ts`));
+  }
+}
