@@ -3,7 +3,8 @@ import { createEnrollPeerService } from "@mon/cluster-node";
 import { EnrollPeerService } from "@mon/proto";
 import { rehearseQuery } from "@mon/server";
 import type { Fragment, WriteFate } from "@mon/store";
-import { type BrokerDeps, type BrokerParts, composeBroker } from "./compose.ts";
+import type { BrokerDeps } from "./compose/context.ts";
+import { type BrokerParts, composeBroker } from "./compose.ts";
 
 /** Where a broker listens. */
 export interface Addresses {
@@ -26,37 +27,37 @@ export class Broker {
   /** Opens the store, then the ports, then joins its cluster if it has one. @throws what any of them throws, with nothing left open */
   async start(): Promise<Addresses> {
     const { created, cluster } = this.#deps;
-    const { telemetry, clockWatch, store, ports, hosts, configuration } = this.#parts;
+    const { ports, configuration, alerts, administration, load } = this.#parts;
+    const { clockWatch } = this.#parts.time;
+    const { lifecycle, readiness, availability } = this.#parts.health;
+    const { storeNode: store, replication } = this.#parts.storage;
+    const { telemetry, descriptions } = this.#parts.ingestion;
+    const hosts = this.#parts.hosts.node;
     telemetry.start();
     await store.open();
     try {
       await clockWatch.start(created.ownStore);
-      await this.#parts.descriptions.start();
+      await descriptions.start();
       await this.#rehearse();
       const addresses = await this.#listen();
       // A broker that has just joined did not know its cluster when it opened the store.
       if (cluster !== undefined) await created.redis?.claim();
       await configuration.start();
-      this.#parts.load.start();
+      load.start();
       store.start();
-      this.#parts.replication?.start();
-      this.#parts.scaling?.start();
+      replication?.start();
+      administration.scaling?.start();
       await hosts.start();
-      this.#parts.lifecycle.serve();
-      this.#parts.readiness.start();
-      await this.#parts.availability.start();
-      await this.#parts.alerts.start();
+      lifecycle.serve();
+      readiness.start();
+      await availability.start();
+      await alerts.start();
       return addresses;
     } catch (error) {
       telemetry.stop();
       clockWatch.stop();
       configuration.stop();
-      await Promise.all([
-        ports.close(),
-        hosts.discovery.stop(),
-        this.#parts.descriptions.stop(),
-        cluster?.stop(),
-      ]);
+      await Promise.all([ports.close(), hosts.discovery.stop(), descriptions.stop(), cluster?.stop()]);
       await store.close();
       throw error;
     }
@@ -68,7 +69,12 @@ export class Broker {
    */
   async stop(): Promise<void> {
     const { cluster, logger } = this.#deps;
-    const { inForce, configuration, lifecycle, hosts, alerts, intake, ports, store } = this.#parts;
+    const { inForce, configuration, alerts, administration, ports, load } = this.#parts;
+    const { clockWatch } = this.#parts.time;
+    const { lifecycle, readiness, availability } = this.#parts.health;
+    const { storeNode: store, replication } = this.#parts.storage;
+    const { intake, telemetry, metadataWriter, descriptions } = this.#parts.ingestion;
+    const hosts = this.#parts.hosts.node;
     const { drainTimeoutMs } = inForce.config.shutdown;
     lifecycle.drain();
     configuration.stop();
@@ -85,12 +91,10 @@ export class Broker {
     await intake.drain();
     ports.endCalls();
 
-    const { telemetry, load, scaling, clockWatch, availability, readiness, metadataWriter } = this.#parts;
-    const { replication, descriptions } = this.#parts;
     const running = [
       telemetry,
       load,
-      scaling,
+      administration.scaling,
       hosts,
       clockWatch,
       availability,
@@ -120,7 +124,7 @@ export class Broker {
   /** Answers one query, so that the first caller need not wait for the code to be compiled. */
   async #rehearse(): Promise<void> {
     try {
-      await rehearseQuery(this.#parts.queries, this.#deps.created.ownStore);
+      await rehearseQuery(this.#parts.queries.deps, this.#deps.created.ownStore);
     } catch (error) {
       // The first query takes longer then, no more.
       this.#deps.logger.debug({ err: error }, "could not rehearse a query");
@@ -135,7 +139,7 @@ export class Broker {
     portNames.set(open.grpcPort, "grpc").set(open.httpPort, "http");
     if (open.otlpGrpcPort !== undefined) portNames.set(open.otlpGrpcPort, "otlp_grpc");
     if (open.otlpHttpPort !== undefined) portNames.set(open.otlpHttpPort, "otlp_http");
-    await hosts.discovery.listen();
+    await hosts.node.discovery.listen();
     if (cluster === undefined) return open;
     const peerPort = await this.#join(open.grpcPort);
     if (cluster.peerPort !== undefined) portNames.set(cluster.peerPort, "peer");
@@ -143,27 +147,27 @@ export class Broker {
   }
 
   #join(agentPort: number): Promise<number> {
-    const { replication, sharedWatches, hosts, alerts, configuration, enrolment, readiness, load, store } =
-      this.#parts;
+    const { health, storage, ingestion, queries, alerts, configuration, administration, load } = this.#parts;
+    const hosts = this.#parts.hosts.node;
     return this.#deps.cluster!.start({
       agentPort,
       take: (fragments, bytes) => this.#takeFromPeer(fragments, bytes),
-      replicas: replication,
+      replicas: storage.replication,
       hosts: hosts.watch,
-      watches: sharedWatches,
+      watches: queries.sharedWatches,
       alerts: { routes: (router, gate) => alerts.peerRoutes(router, gate) },
       config: {
         routes: (router, gate) => {
           configuration.routes(router, gate);
-          store.routes(router, gate);
-          this.#parts.descriptions.routes(router, gate);
+          storage.storeNode.routes(router, gate);
+          ingestion.descriptions.routes(router, gate);
         },
       },
       certificates: {
         routes: (router, gate) =>
-          void router.service(EnrollPeerService, createEnrollPeerService(enrolment, gate)),
+          void router.service(EnrollPeerService, createEnrollPeerService(administration.enrolment, gate)),
       },
-      takesReports: () => readiness.isReady,
+      takesReports: () => health.readiness.isReady,
       load: () => load.message,
       discovery: hosts.discovery,
     });
@@ -171,7 +175,8 @@ export class Broker {
 
   /** @returns undefined while too many bytes of other brokers are under way */
   #takeFromPeer(fragments: readonly Fragment[], bytes: number): Promise<readonly WriteFate[]> | undefined {
-    const { intake, peerBudget } = this.#parts;
+    const { intake } = this.#parts.ingestion;
+    const { peerBudget } = this.#parts.storage;
     if (!peerBudget.tryAcquire(bytes)) return undefined;
     return intake.take(fragments).finally(() => peerBudget.release(bytes));
   }

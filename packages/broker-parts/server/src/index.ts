@@ -18,7 +18,7 @@ export { createMetrics } from "./observe/metrics.ts";
 export { addProtocolMetrics, ProtocolActivity } from "./observe/protocol-metrics.ts";
 export { ReportAges } from "./observe/report-ages.ts";
 export { Telemetry } from "./observe/telemetry.ts";
-export { CallerPorts } from "./ports/caller-ports.ts";
+export { CallerPorts, type CallerServices } from "./ports/caller-ports.ts";
 export { Page } from "./ports/page.ts";
 export { RefusedNames } from "./ports/refused-names.ts";
 export type { TlsFiles } from "./ports/server-tls.ts";

@@ -1,0 +1,97 @@
+import type { AlertNode } from "@mon/alert-node";
+import {
+  createClusterService,
+  createEnrollService,
+  createScalingService,
+  createTokenService,
+  Enrolment,
+} from "@mon/cluster-node";
+import type { Scaling } from "@mon/cluster-node/member";
+import { type BrokerConfig, isLoopback } from "@mon/config";
+import type { ConfigNode } from "@mon/config-node";
+import { AccessControl, type CallerServices, createAdminService } from "@mon/server";
+import { memoryBoundsBytes } from "../memory.ts";
+import type { Context } from "./context.ts";
+import type { Core } from "./core.ts";
+
+/** What operators use: access control, status, and the calls that change the store, the cluster and the configuration. */
+export interface Administration {
+  readonly access: AccessControl;
+  readonly enrolment: Enrolment;
+  /** Undefined for a standalone broker. */
+  readonly scaling: Scaling | undefined;
+  readonly services: Pick<CallerServices, "admin" | "adminByGrpc" | "enroll" | "scaling">;
+}
+
+interface AdministrationDeps extends Core {
+  readonly alerts: AlertNode;
+  readonly configuration: ConfigNode;
+}
+
+export function composeAdministration(context: Context, deps: AdministrationDeps): Administration {
+  const { config, inForce, cluster, member, authority, scalingProvider, audit, clock, logger } = context;
+  const { storeNode } = deps.storage;
+  const now = (): number => clock.now();
+  const access = new AccessControl({
+    cluster,
+    audit,
+    now,
+    adminToken: config.access.adminToken,
+    isGuarded: isGuarded(config),
+  });
+  const enrolment = new Enrolment({ cluster, authority, audit, now });
+  const scaling =
+    cluster && member && new member.Scaling({ config, cluster, provider: scalingProvider, logger });
+  return {
+    access,
+    enrolment,
+    scaling,
+    services: {
+      admin: {
+        ...createBrokerAdmin(context, deps),
+        ...storeNode.migrationService,
+        ...storeNode.retentionService,
+        ...createClusterService(cluster),
+        ...createTokenService({
+          cluster,
+          enrolment,
+          lifetimes: () => inForce.config.access,
+          isOpen: () => access.isOpen,
+          now,
+        }),
+        ...deps.configuration.service,
+      },
+      adminByGrpc: storeNode.streamingService,
+      enroll: createEnrollService(enrolment),
+      scaling: createScalingService({ config, cluster, scaling }),
+    },
+  };
+}
+
+/** Creates the calls about this broker itself, such as its status. */
+function createBrokerAdmin(context: Context, deps: AdministrationDeps): CallerServices["admin"] {
+  const { config, identity, cluster, clock } = context;
+  const { lifecycle, availability, collisions } = deps.health;
+  const { storeNode, peerBudget } = deps.storage;
+  const { intake, budget, telemetry } = deps.ingestion;
+  return createAdminService({
+    identity,
+    lifecycle,
+    availability,
+    stored: storeNode,
+    intake,
+    budget,
+    telemetry,
+    clock,
+    collisions,
+    alerts: () => deps.alerts.firing(),
+    clusterId: () => cluster?.state.clusterId ?? "",
+    memoryBoundsBytes: memoryBoundsBytes(config, budget.max + peerBudget.max),
+  });
+}
+
+/** Whether callers have to authenticate even while there are no tokens. */
+function isGuarded({ listen, insecure, tls, access }: BrokerConfig): boolean {
+  const isExposed = !isLoopback(listen.address) && !insecure;
+  return isExposed || tls.clientCaFile !== undefined || access.adminToken !== undefined;
+}

@@ -1,0 +1,82 @@
+import type { AlertNode } from "@mon/alert-node";
+import type { Replication } from "@mon/cluster-node/member";
+import type { ConfigNode } from "@mon/config-node";
+import type { HostNode } from "@mon/host-watch";
+import { Collisions } from "@mon/intake";
+import {
+  BrokerAvailability,
+  certificateFactsOf,
+  clusterFactsOf,
+  collisionFactsOf,
+  Lifecycle,
+  Readiness,
+  RefusedNames,
+} from "@mon/server";
+import type { StoreNode } from "@mon/store-node";
+import type { Context } from "./context.ts";
+import type { Time } from "./time.ts";
+
+/** Whether the broker accepts reports, and the problems that an operator should know of. */
+export interface Health {
+  readonly lifecycle: Lifecycle;
+  readonly readiness: Readiness;
+  readonly availability: BrokerAvailability;
+  readonly refusedNames: RefusedNames;
+  readonly collisions: Collisions;
+  /** Says why no report may be acknowledged now, if that is so. */
+  readonly refusal: () => string | undefined;
+  readonly certificates: () => ReturnType<typeof certificateFactsOf>;
+}
+
+/** The parts whose problems the broker's health includes. */
+interface ObservedParts {
+  readonly storeNode: StoreNode;
+  readonly replication: Replication | undefined;
+  readonly hosts: HostNode;
+  readonly alerts: AlertNode;
+  readonly configuration: ConfigNode;
+}
+
+export function composeHealth(context: Context, time: Time, observed: () => ObservedParts): Health {
+  const { store, cluster, tls, peerTls, clock, logger, fileOf } = context;
+  const { clockCheck, clockProblem } = time;
+  const { now, monotonicNow } = time.knownClock;
+  const refusal = (): string | undefined => (cluster === undefined ? clockProblem() : cluster.refusal);
+  const accessProblem = (): string | undefined =>
+    cluster?.knowsTokens === false ? "this broker does not know yet who may call it" : undefined;
+  const certificates: Health["certificates"] = () => certificateFactsOf({ callers: tls, peers: peerTls });
+  const refusedNames = new RefusedNames(monotonicNow);
+  const collisions = new Collisions(monotonicNow);
+  const lifecycle = new Lifecycle(
+    store,
+    () => {
+      const { storeNode, replication, hosts, alerts, configuration } = observed();
+      return {
+        refusal: accessProblem() ?? refusal() ?? replication?.problem,
+        clock: { offset: clockProblem(), doubt: clockCheck.problem },
+        hostListProblems: hosts.watch.listProblems,
+        silence: hosts.watch.silence,
+        ruleProblems: alerts.problems,
+        deliveryProblems: alerts.deliveryProblems,
+        refusedNames: refusedNames.facts,
+        collisions: collisionFactsOf(collisions),
+        config: configuration.facts,
+        pendingRetentions: storeNode.pendingRetentions,
+        certificates: certificates(),
+        cluster: cluster && clusterFactsOf(cluster, replication, now()),
+        nowMs: clock.now(),
+      };
+    },
+    () => cluster?.waitsFor,
+  );
+  const readiness = new Readiness(lifecycle);
+  const availability = new BrokerAvailability({
+    fileOf,
+    isReady: () => readiness.isReady,
+    cluster,
+    now,
+    monotonicNow,
+    logger,
+  });
+  return { lifecycle, readiness, availability, refusedNames, collisions, refusal, certificates };
+}

@@ -1,0 +1,40 @@
+import { HostNode } from "@mon/host-watch";
+import { Liveness } from "@mon/server";
+import type { Context } from "./context.ts";
+import type { Health } from "./health.ts";
+import type { Ingestion } from "./ingestion.ts";
+import type { Storage } from "./storage.ts";
+import type { Time } from "./time.ts";
+
+/** What watches the hosts. */
+export interface Hosts {
+  readonly node: HostNode;
+  /** Receives the heartbeats of agents. */
+  readonly liveness: Liveness;
+}
+
+interface HostsDeps {
+  readonly time: Time;
+  readonly health: Health;
+  readonly storage: Storage;
+  readonly ingestion: Ingestion;
+}
+
+export function composeHosts(context: Context, { time, health, storage, ingestion }: HostsDeps): Hosts {
+  const { config, identity, cluster, store, logger, fileOf } = context;
+  const liveness = new Liveness((hostId, nowMs) => node.watch.heartbeat(hostId, nowMs));
+  const node: HostNode = new HostNode({
+    config,
+    version: identity.version,
+    cluster,
+    store,
+    source: storage.source,
+    liveness,
+    clock: time.knownClock,
+    draining: health.lifecycle.draining,
+    logger,
+    file: fileOf("hosts.jsonl"),
+    intake: () => ingestion.intake,
+  });
+  return { node, liveness };
+}

@@ -1,0 +1,77 @@
+import type { HostNode } from "@mon/host-watch";
+import { ByteBudget, Intake, type ProtocolIntake } from "@mon/intake";
+import { steadyClock } from "@mon/runtime";
+import { createHostLookup, MetadataWriter, MetricDescriptions, Telemetry } from "@mon/server";
+import { budgetsOf, intakeOptions } from "../intake-options.ts";
+import type { Context } from "./context.ts";
+import type { Health } from "./health.ts";
+import type { Storage } from "./storage.ts";
+import type { Time } from "./time.ts";
+
+/** What validates and batches the reports of all protocols, and records their metadata. */
+export interface Ingestion {
+  readonly intake: Intake;
+  /** The same intake with the rules of Prometheus and OpenTelemetry. */
+  readonly foreign: ProtocolIntake;
+  /** Limits the bytes in flight from callers. */
+  readonly budget: ByteBudget;
+  readonly telemetry: Telemetry;
+  readonly metadataWriter: MetadataWriter;
+  readonly descriptions: MetricDescriptions;
+  readonly samplesMax: () => number;
+  readonly keepsNames: () => boolean;
+}
+
+interface IngestionDeps {
+  readonly time: Time;
+  readonly health: Health;
+  readonly storage: Storage;
+  readonly hosts: () => HostNode;
+}
+
+export function composeIngestion(
+  context: Context,
+  { time, health, storage, hosts }: IngestionDeps,
+): Ingestion {
+  const { config, inForce, created, store, cluster, clock, logger, fileOf } = context;
+  const { refusal, collisions } = health;
+  const { storeNode, replication, router, source, stored } = storage;
+  const intake = new Intake(
+    {
+      store: created.store,
+      queue: storeNode.queue,
+      routes: replication ?? router,
+      refusal,
+      clock,
+      stored,
+      judge: time.clockCheck.judgeOf(undefined),
+      received: (fragments) => {
+        hosts().watch.received(fragments);
+        // Other members may store these, and the sender's operator may ask this one.
+        if (cluster !== undefined) collisions.inspect(fragments);
+      },
+      collisions,
+      hostExists: createHostLookup(source, (hostId) => hosts().watch.find(hostId)),
+    },
+    intakeOptions(config, storeNode.retention),
+  );
+  return {
+    intake,
+    // NaN and the infinities have a meaning there, and names and repeats are accepted as in Prometheus 3.
+    foreign: intake.forProtocol({ nan: "keep", infinite: "keep", utf8Names: true, exactRepeats: true }),
+    budget: new ByteBudget(budgetsOf(config).agents),
+    telemetry: new Telemetry(steadyClock, intake.counters),
+    metadataWriter: new MetadataWriter({ store: replication ?? store, logger }),
+    descriptions: new MetricDescriptions({
+      brokerId: config.nodeId,
+      cluster,
+      file: fileOf("metric-metadata.json"),
+      storedName: (name, kind) => intake.storedName(name, kind),
+      retentionMs: () => inForce.config.store.retentionMs,
+      now: () => Math.round(time.knownClock.now()),
+      logger,
+    }),
+    samplesMax: () => inForce.config.limits.samplesPerMessageMax,
+    keepsNames: () => inForce.config.intake.keepNames === true,
+  };
+}

@@ -1,0 +1,45 @@
+import { addCollisionMetrics, addProtocolMetrics, createMetrics } from "@mon/server";
+import type { Context } from "./context.ts";
+import type { Core } from "./core.ts";
+import type { Protocols } from "./protocols.ts";
+import type { Queries } from "./queries.ts";
+
+/** The registry of the broker's own metrics, which `/metrics` serves. */
+export type Metrics = ReturnType<typeof createMetrics>;
+
+interface MetricsDeps extends Core {
+  readonly protocols: Protocols;
+  readonly queries: Queries;
+  readonly portNames: ReadonlyMap<number, string>;
+}
+
+export function composeMetrics(context: Context, deps: MetricsDeps): Metrics {
+  const { config, store, cluster, member, clock } = context;
+  const { hosts, protocols, queries, portNames } = deps;
+  const { lifecycle, availability, refusedNames, collisions, certificates } = deps.health;
+  const { storeNode, replication, router, watchHub, ages } = deps.storage;
+  const { intake, budget, telemetry } = deps.ingestion;
+  const metrics = createMetrics({
+    intake,
+    budget,
+    store,
+    watchHub,
+    telemetry,
+    lifecycle,
+    certificates,
+    ports: portNames,
+    dataDir: config.dataDir,
+    now: () => clock.now(),
+  });
+  addProtocolMetrics(metrics, intake.counters, protocols.activity);
+  addCollisionMetrics(metrics, collisions);
+  ages.addTo(metrics);
+  refusedNames.addTo(metrics);
+  availability.addTo(metrics);
+  storeNode.addMetrics(metrics);
+  hosts.node.addMetrics(metrics);
+  queries.results.addMetrics(metrics);
+  if (cluster !== undefined && router !== undefined)
+    member?.addClusterMetrics(metrics, cluster, router, replication);
+  return metrics;
+}

@@ -1,0 +1,54 @@
+import type { AlertNode } from "@mon/alert-node";
+import { CallerPorts, httpRoutes } from "@mon/server";
+import type { Administration } from "./administration.ts";
+import type { Context } from "./context.ts";
+import type { Core } from "./core.ts";
+import type { Metrics } from "./metrics.ts";
+import type { Protocols } from "./protocols.ts";
+import type { Queries } from "./queries.ts";
+
+interface PortsDeps extends Core {
+  readonly protocols: Protocols;
+  readonly queries: Queries;
+  readonly metrics: Metrics;
+  readonly alerts: AlertNode;
+  readonly administration: Administration;
+}
+
+/** Creates the gRPC and HTTP ports, with the services and routes of all areas. */
+export function composePorts(context: Context, deps: PortsDeps): CallerPorts {
+  const { config, hostNames, page, tls, logger } = context;
+  const { ingestion, hosts, protocols, queries, metrics, alerts, administration } = deps;
+  const { lifecycle, refusedNames } = deps.health;
+  const ports = new CallerPorts({
+    services: {
+      ...protocols.services,
+      ...queries.services,
+      ...administration.services,
+      hosts: hosts.node.service,
+      alerts: alerts.service,
+    },
+    routes: {
+      ...httpRoutes({ lifecycle, metrics }),
+      ...queries.routes,
+      ...protocols.routes,
+      ...hosts.node.routes,
+      ...alerts.routes,
+    },
+    hostNames: [...hostNames, config.cluster.advertisedHost ?? []].flat(),
+    refusedName: (header, value, path) => {
+      refusedNames.add(header, value);
+      protocols.countRefusedName(path);
+    },
+    page,
+    access: administration.access,
+    limits: config.limits,
+    samplesMax: ingestion.samplesMax,
+    lifecycle,
+    tls,
+    telemetry: ingestion.telemetry,
+    logger,
+  });
+  ports.setHostNames(config.listen.hostNames);
+  return ports;
+}

@@ -1,0 +1,97 @@
+import { createMetricsRoute, createMetricsService, MetricsExport, metricsServiceLimits } from "@mon/otlp";
+import { createRemoteWrite } from "@mon/prometheus";
+import { MetricsService } from "@mon/proto/otlp";
+import type { Routes } from "@mon/rpc";
+import { type CallerServices, MonitorHandlers, ProtocolActivity, Senders } from "@mon/server";
+import type { Context } from "./context.ts";
+import type { Core } from "./core.ts";
+
+/** The protocols by which reports arrive: mon's own, Prometheus remote write, and OTLP. */
+export interface Protocols {
+  readonly services: Pick<CallerServices, "monitor" | "others" | "otherLimits">;
+  readonly routes: Routes;
+  readonly activity: Readonly<Record<"remote_write" | "otlp", ProtocolActivity>>;
+  /** Counts a request that the HTTP port rejected for its `Host` header, if its path belongs to one of the protocols. */
+  readonly countRefusedName: (path: string) => void;
+}
+
+/** The largest remote write or OTLP request after decompression. Senders such as vmagent retry a larger one for ever. */
+const writeBytesMax = 33_554_432;
+/** The most objects that such a request may be decoded into. */
+const writeElementsMax = 1_000_000;
+
+export function composeProtocols(context: Context, core: Core): Protocols {
+  const { health, ingestion, hosts } = core;
+  const { foreign, budget, descriptions, samplesMax, keepsNames } = ingestion;
+  const activity = { remote_write: new ProtocolActivity(), otlp: new ProtocolActivity() };
+  const writesBy = ({ counters, rejected }: ProtocolActivity) => ({
+    rejected,
+    draining: health.lifecycle.draining,
+    budget,
+    samplesMax,
+    bodyBytesMax: writeBytesMax,
+    describe: descriptions.describe,
+    keepsNames,
+    submit: (
+      reports: Parameters<typeof foreign.submit>[0],
+      mayReportFor: ((hostId: string) => boolean) | undefined,
+    ) => foreign.submit(reports, mayReportFor, counters),
+  });
+  const otlpWrites = { ...writesBy(activity.otlp), elementsMax: writeElementsMax };
+  const otlp = new MetricsExport({
+    ...otlpWrites,
+    settings: () => context.inForce.config.otlp ?? {},
+    collided: (collision) => health.collisions.add(collision),
+    sawInstance: (hostId) => hosts.node.watch.sawInstance(hostId),
+  });
+  return {
+    services: {
+      monitor: createMonitorHandlers(context, core),
+      others: (calls) => void calls.service(MetricsService, createMetricsService(otlp)),
+      otherLimits: { [MetricsService.typeName]: metricsServiceLimits(otlpWrites) },
+    },
+    routes: {
+      "POST /api/v1/write": createRemoteWrite(writesBy(activity.remote_write)),
+      "POST /v1/metrics": createMetricsRoute({ ...otlpWrites, metrics: otlp }),
+    },
+    activity,
+    countRefusedName: (path) => {
+      if (path === "/api/v1/write") activity.remote_write.rejected("name_refused", 1);
+      if (path === "/v1/metrics") activity.otlp.rejected("name_refused", 1);
+    },
+  };
+}
+
+function createMonitorHandlers(context: Context, { time, health, ingestion, hosts }: Core): MonitorHandlers {
+  const { inForce, identity, cluster } = context;
+  const { knownClock, clockCheck } = time;
+  const { intake, foreign, budget, metadataWriter, telemetry, samplesMax } = ingestion;
+  const senders = new Senders();
+  const judges = {
+    "same machine": clockCheck.judgeOf("same machine"),
+    elsewhere: clockCheck.judgeOf("elsewhere"),
+  };
+  return new MonitorHandlers({
+    scrapeProtocol: foreign,
+    identity,
+    intake,
+    budget,
+    metadataWriter,
+    liveness: hosts.liveness,
+    telemetry,
+    clock: knownClock,
+    draining: health.lifecycle.draining,
+    samplesMax,
+    judgeOf: (address, bootId) => judges[senders.of(address, bootId)],
+    get heartbeatIntervalMs() {
+      return inForce.config.agents.heartbeatIntervalMs;
+    },
+    brokerAddresses: cluster && (() => cluster.agentAddresses),
+    ring: cluster && (() => cluster.reportRing),
+    clusterId: cluster && (() => cluster.state.clusterId),
+    registered: (hostId, agentVersion) => hosts.node.watch.registered(hostId, agentVersion),
+    get messageBytesMax() {
+      return inForce.config.limits.messageBytesMax;
+    },
+  });
+}

@@ -1,0 +1,64 @@
+import type { SharedWatches } from "@mon/cluster-node/member";
+import type { BrokerConfig } from "@mon/config";
+import { createRemoteRead } from "@mon/prometheus";
+import { ConcurrencyLimiter, type Routes } from "@mon/rpc";
+import { type CallerServices, createQueryService, type QueryDeps } from "@mon/server";
+import { createPromqlService, prometheusRoutes, ResultCache, readAccess } from "@mon/server/prometheus-api";
+import type { Context } from "./context.ts";
+import type { Core } from "./core.ts";
+
+/** The ways to read: mon's own queries, PromQL, and Prometheus remote read. They share one concurrency limit. */
+export interface Queries {
+  readonly deps: QueryDeps;
+  readonly results: ResultCache;
+  /** Gathers the reports that other members store, for watches. It is undefined unless the members share a store. */
+  readonly sharedWatches: SharedWatches | undefined;
+  readonly services: Pick<CallerServices, "query" | "promql" | "metadata">;
+  readonly routes: Routes;
+  configure(config: BrokerConfig): void;
+}
+
+export function composeQueries(context: Context, { time, health, storage, ingestion, hosts }: Core): Queries {
+  const { config, identity, created, cluster, member } = context;
+  const { draining } = health.lifecycle;
+  const { source, replication, watchHub } = storage;
+  const { descriptions, telemetry, budget } = ingestion;
+  const sharedWatches =
+    cluster && member && created.redis && new member.SharedWatches({ cluster, watchHub, draining });
+  const results = new ResultCache(config.query.cacheBytesMax);
+  const deps = {
+    source,
+    liveness: hosts.liveness,
+    watch: hosts.node.watch,
+    clock: time.knownClock,
+    clockProblem: time.clockProblem,
+    draining,
+    version: identity.version,
+    results,
+    watchHub: replication?.watches ?? sharedWatches?.union ?? watchHub,
+    limiter: new ConcurrencyLimiter(config.query.concurrencyMax, "queries"),
+    descriptions,
+    samplesMax: config.query.samplesMax,
+    timeoutMs: config.query.timeoutMs,
+  };
+  return {
+    deps,
+    results,
+    sharedWatches,
+    services: {
+      query: telemetry.queries.measured(createQueryService(deps)),
+      promql: telemetry.queries.measuredPromql(createPromqlService(deps)),
+      metadata: descriptions.service,
+    },
+    routes: {
+      ...telemetry.queries.measuredRoutes(prometheusRoutes(deps)),
+      "POST /api/v1/read": createRemoteRead(Object.assign(readAccess(deps), { budget })),
+    },
+    configure({ query }) {
+      deps.limiter.max = query.concurrencyMax;
+      deps.samplesMax = query.samplesMax;
+      deps.timeoutMs = query.timeoutMs;
+      results.resize(query.cacheBytesMax);
+    },
+  };
+}

@@ -1,0 +1,114 @@
+import type { Replication, Router } from "@mon/cluster-node/member";
+import { ByteBudget, type Intake, storedOf } from "@mon/intake";
+import { type QuerySource, StoreSource } from "@mon/query";
+import { WatchHub } from "@mon/rpc";
+import { ReportAges } from "@mon/server";
+import type { Fragment } from "@mon/store";
+import { StoreNode } from "@mon/store-node";
+import { budgetsOf, intakeRules } from "../intake-options.ts";
+import type { Context } from "./context.ts";
+import type { Health } from "./health.ts";
+import type { Time } from "./time.ts";
+
+/** Where reports are stored: in this broker's store, or in those of the brokers that own them. */
+export interface Storage {
+  readonly storeNode: StoreNode;
+  /** Keeps copies on other brokers. It is undefined for a standalone broker, and with a shared store. */
+  readonly replication: Replication | undefined;
+  /** Sends a report to the one broker that writes it to a shared store. It is undefined for a standalone broker. */
+  readonly router: Router | undefined;
+  /** What queries read: the store, or the union of all copies. */
+  readonly source: QuerySource;
+  /** Limits the bytes in flight from other brokers. Agents have their own budget, so that no two brokers wait for each other. */
+  readonly peerBudget: ByteBudget;
+  readonly watchHub: WatchHub;
+  readonly ages: ReportAges;
+  /** Must be called with all fragments that this broker has stored. */
+  readonly stored: (fragments: readonly Fragment[]) => void;
+}
+
+interface StorageDeps {
+  readonly time: Time;
+  readonly health: Health;
+  readonly intake: () => Intake;
+  readonly isConfigSettled: () => boolean;
+}
+
+export function composeStorage(
+  context: Context,
+  { time, health, intake, isConfigSettled }: StorageDeps,
+): Storage {
+  const { config, inForce, identity, created, migrations, store, cluster, member, clock, logger } = context;
+  const { knownClock, clockCheck, clockProblem } = time;
+  const { collisions, refusal } = health;
+  const { draining } = health.lifecycle;
+  const peerBudget = new ByteBudget(budgetsOf(config).peers);
+  const watchHub = new WatchHub();
+  const ages = new ReportAges();
+  const stored = (fragments: readonly Fragment[]): void => {
+    watchHub.show(fragments);
+    ages.record(fragments, clock.now());
+    collisions.inspect(fragments);
+  };
+  const forgetRepeats = (): void => intake().forgetRepeats();
+
+  const replication =
+    cluster &&
+    member &&
+    created.ownStore &&
+    new member.Replication({
+      cluster,
+      store: created.ownStore,
+      watchHub,
+      stored,
+      budget: peerBudget,
+      knownNow: knownClock.now,
+      draining,
+      logger,
+      retentionMs: () => storeNode.copyRetentionMs,
+      copyBytesPerSecondMax: config.cluster.copyBytesPerSecondMax,
+      epochChanged: forgetRepeats,
+    });
+  const router =
+    cluster &&
+    member &&
+    new member.Router({
+      cluster,
+      store: {
+        write: async (fragments) => {
+          const fates = await store.write(fragments);
+          stored(storedOf(fragments, fates));
+          return fates;
+        },
+      },
+      ringChanged: forgetRepeats,
+    });
+
+  const followRetention = (): void => intake().configure(intakeRules(inForce.config, storeNode.retention));
+  const storeNode: StoreNode = new StoreNode({
+    config,
+    identity,
+    created,
+    migrations,
+    clock: knownClock,
+    clockProblem,
+    clockCheck,
+    draining,
+    logger,
+    restoreTarget: replication && member && new member.OwnersTarget(replication),
+    writeTo: (other) => intake().writeTo(other),
+    take: (fragments) => intake().take(fragments),
+    isRefusing: () => refusal() !== undefined,
+    isConfigSettled,
+    share: router,
+    contentChanged: forgetRepeats,
+    switched: () => {
+      forgetRepeats();
+      followRetention();
+    },
+    retentionChanged: followRetention,
+    cluster,
+  });
+  const source = replication ?? new StoreSource(store);
+  return { storeNode, replication, router, source, peerBudget, watchHub, ages, stored };
+}
