@@ -10,3 +10,4 @@ export {
   grpcFrame,
   writeFrameHead,
 } from "./frame-reader.ts";
+export { isPlainGrpc, type RequestHead } from "./plain-grpc.ts";

@@ -8,6 +8,7 @@ import {
 import { type ConnectRouter, createConnectRouter } from "@connectrpc/connect";
 import type { UniversalHandler } from "@connectrpc/connect/protocol";
 import { universalRequestFromNodeRequest, universalResponseToNodeResponse } from "@connectrpc/connect-node";
+import { isPlainGrpc } from "@mon/proto/frames";
 import {
   type Clock,
   type Message,
@@ -18,7 +19,6 @@ import {
   type Transport,
   type TransportHandler,
 } from "@mon/raft";
-import { isPlainGrpc } from "@mon/rpc/grpc";
 import { exchangePath } from "./exchange-frames.ts";
 import { type ConnectTransportOptions, resolveOptions } from "./options.ts";
 import type { PeerDeps } from "./outgoing-exchange.ts";

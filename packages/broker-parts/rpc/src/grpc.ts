@@ -3,6 +3,5 @@
  *
  * @packageDocumentation
  */
-export { grpcFrame } from "@mon/proto/frames";
+export { grpcFrame, isPlainGrpc } from "@mon/proto/frames";
 export { GrpcFrames } from "./grpc-frames.ts";
-export { isPlainGrpc } from "./plain-grpc.ts";

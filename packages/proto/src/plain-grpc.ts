@@ -1,7 +1,12 @@
-import type { Http2ServerRequest } from "node:http2";
+/** The parts of an HTTP/2 request that say which protocol it speaks. Node's `Http2ServerRequest` has them. */
+export interface RequestHead {
+  readonly method: string;
+  /** By lower-case name. */
+  readonly headers: Readonly<Record<string, string | string[] | undefined>>;
+}
 
 /** Whether a call is plain gRPC over HTTP/2: binary, uncompressed, without a deadline. Connect serves all others. */
-export function isPlainGrpc({ headers, method }: Http2ServerRequest): boolean {
+export function isPlainGrpc({ headers, method }: RequestHead): boolean {
   const type = headers["content-type"];
   const encoding = headers["grpc-encoding"];
   return (
