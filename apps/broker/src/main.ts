@@ -1,10 +1,10 @@
 #!/usr/bin/env node
 import { hostname } from "node:os";
 import { resolve } from "node:path";
+import { formatHostAndPort } from "@mon/base/address";
 import { originOf } from "@mon/cluster";
 import { ClusterStartError, configuredRing, IdentityFile, readPeerTls } from "@mon/cluster-node";
 import { type BrokerConfig, ConfigError, printConfig } from "@mon/config";
-import { formatHostAndPort } from "@mon/config/address";
 import { LocalConfig } from "@mon/config-node";
 import { RaftError } from "@mon/raft/storage";
 import { AuditLog } from "@mon/rpc";

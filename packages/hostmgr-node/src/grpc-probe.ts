@@ -1,5 +1,5 @@
 import http2 from "node:http2";
-import { formatHostAndPort } from "@mon/config/address";
+import { formatHostAndPort } from "@mon/base/address";
 import type { GrpcReading } from "@mon/hostmgr/hosts";
 import { FrameReader, grpcFrame } from "@mon/proto/frames";
 import { HostIoError } from "./errors.ts";

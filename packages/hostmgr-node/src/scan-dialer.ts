@@ -1,5 +1,5 @@
 import net from "node:net";
-import { formatHostAndPort } from "@mon/config/address";
+import { formatHostAndPort } from "@mon/base/address";
 import type { DialOptions, ProbeOutcome, ScanDialer } from "@mon/hostmgr/hosts";
 import { HostIoError } from "./errors.ts";
 import { getOnce } from "./http-probe.ts";

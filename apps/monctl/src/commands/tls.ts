@@ -1,9 +1,9 @@
 import { randomBytes } from "node:crypto";
 import { hostname } from "node:os";
 import { join, resolve } from "node:path";
+import { formatHostAndPort } from "@mon/base/address";
 import { Authority, createKeyPair, provePossession } from "@mon/certificates";
 import { certifiedNameOf, createToken, type Role, tokenIdBytes, tokenSecretBytes, uriOf } from "@mon/cluster";
-import { formatHostAndPort } from "@mon/config/address";
 import { Argument, type Command } from "commander";
 import { readPieces } from "../backup-file.ts";
 import { connectBroker } from "../broker.ts";

@@ -1,40 +1,12 @@
 /**
- * Addresses as people write them: `name:port`, `10.0.0.7:port`, `[2001:db8::7]:port`.
+ * Re-exports `@mon/base/address`, which new code should import.
  *
  * @packageDocumentation
  */
-
-/** A host and a port of it. */
-export interface HostAndPort {
-  /** A name or an address; IPv6 without brackets. */
-  readonly host: string;
-  readonly port: number;
-}
-
-// Underscores are in no name of the Internet, but in those that Docker Compose gives, and systems resolve them.
-const label = "\\w(?:[\\w-]{0,61}\\w)?";
-const name = `(?=[\\w.-]{1,253}(?::|$))${label}(?:\\.${label})*\\.?`;
-const port = "[1-9]\\d{0,3}|[1-5]\\d{4}|6[0-4]\\d{3}|65[0-4]\\d\\d|655[0-2]\\d|6553[0-5]";
-
-/** The form of a host and a port from 1 to 65535. */
-export const hostAndPortPattern: RegExp = new RegExp(`^(?:\\[([\\dA-Fa-f:.]{2,45})\\]|(${name})):(${port})$`);
-
-const namePattern = new RegExp(`^${name}$`);
-
-/** Whether a text can be the name of a host, or an IPv4 address. */
-export function isHostName(text: string): boolean {
-  return namePattern.test(text);
-}
-
-/** Reads a host and a port; undefined when `text` is none. */
-export function parseHostAndPort(text: string): HostAndPort | undefined {
-  const [, ipv6, named, digits] = hostAndPortPattern.exec(text) ?? [];
-  const host = ipv6 ?? named;
-  if (host === undefined || (ipv6 !== undefined && !URL.canParse(`http://[${ipv6}]`))) return undefined;
-  return { host, port: Number(digits) };
-}
-
-/** Writes a host and a port, with brackets around IPv6. */
-export function formatHostAndPort({ host, port }: HostAndPort): string {
-  return host.includes(":") ? `[${host}]:${port}` : `${host}:${port}`;
-}
+export {
+  formatHostAndPort,
+  type HostAndPort,
+  hostAndPortPattern,
+  isHostName,
+  parseHostAndPort,
+} from "@mon/base/address";

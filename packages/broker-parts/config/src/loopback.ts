@@ -1,5 +1,5 @@
+import { isHostName } from "@mon/base/address";
 import * as z from "zod";
-import { isHostName } from "./address.ts";
 
 const ipv4 = z.ipv4();
 const ipv6 = z.ipv6();

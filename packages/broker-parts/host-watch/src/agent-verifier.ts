@@ -1,4 +1,4 @@
-import { parseHostAndPort } from "@mon/config/address";
+import { parseHostAndPort } from "@mon/base/address";
 import {
   type AgentIdentity,
   type IdentityVerdict,

@@ -1,3 +1,4 @@
+import { parseHostAndPort } from "@mon/base/address";
 import {
   type BrokerConfig,
   ConfigError,
@@ -5,7 +6,6 @@ import {
   type Setting,
   withoutUrlSecrets,
 } from "@mon/config";
-import { parseHostAndPort } from "@mon/config/address";
 import { type CheckInput, type CheckSpec, type Host, resolveCheck } from "@mon/hostmgr/hosts";
 import { AddressChooser } from "@mon/hostmgr-node";
 import { matchesGlob } from "@mon/intake";

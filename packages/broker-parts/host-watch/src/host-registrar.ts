@@ -1,5 +1,5 @@
 import type { Clock } from "@mon/base";
-import { parseHostAndPort } from "@mon/config/address";
+import { parseHostAndPort } from "@mon/base/address";
 import type { HostSighting, HostSource, Maintenance } from "@mon/hostmgr/hosts";
 import { type AddressChooser, HostIoError } from "@mon/hostmgr-node";
 import type { Caller } from "@mon/rpc";

@@ -1,4 +1,4 @@
-import { parseHostAndPort } from "@mon/config/address";
+import { parseHostAndPort } from "@mon/base/address";
 import type { HostSighting } from "../registry/host.ts";
 import { hostIdPattern, hostLabelPattern, hostLabelsMax, hostLabelValueMax } from "./host-syntax.ts";
 

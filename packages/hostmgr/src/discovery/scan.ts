@@ -1,5 +1,5 @@
 import { type Clock, monotonicNow, type Timer } from "@mon/base";
-import { formatHostAndPort } from "@mon/config/address";
+import { formatHostAndPort } from "@mon/base/address";
 import { AddressSpace, type AddressSpaceOptions } from "./address-space.ts";
 import {
   type AgentIdentity,

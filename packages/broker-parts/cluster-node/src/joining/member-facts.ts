@@ -1,7 +1,7 @@
 import { hostname } from "node:os";
+import { formatHostAndPort } from "@mon/base/address";
 import { announcedVersion, type MemberFacts } from "@mon/cluster";
 import type { BrokerConfig } from "@mon/config";
-import { formatHostAndPort } from "@mon/config/address";
 
 /** Where what a broker says of itself is from. */
 export interface MemberFactsSource {

@@ -1,7 +1,7 @@
 import { isIP } from "node:net";
 import { Code, ConnectError } from "@connectrpc/connect";
+import { parseHostAndPort } from "@mon/base/address";
 import type { ListedPeer, PeerIdentity } from "@mon/cluster";
-import { parseHostAndPort } from "@mon/config/address";
 import type { PeerClients } from "../peers/peer-clients.ts";
 import { failureOf } from "./ask-to-join.ts";
 import type { ResolvedSeed } from "./seeds.ts";

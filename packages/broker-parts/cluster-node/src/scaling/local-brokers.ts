@@ -1,9 +1,9 @@
 import { mkdir, writeFile } from "node:fs/promises";
 import { join, resolve } from "node:path";
+import { parseHostAndPort } from "@mon/base/address";
 import { type Authority, createKeyPair } from "@mon/certificates";
 import { uriOf } from "@mon/cluster";
 import { assignmentsOf, type BrokerConfig, brokerSchema } from "@mon/config";
-import { parseHostAndPort } from "@mon/config/address";
 import {
   type BrokerProvider,
   type BrokerRequest,

@@ -1,5 +1,5 @@
+import { parseHostAndPort } from "@mon/base/address";
 import * as z from "zod";
-import { parseHostAndPort } from "../address.ts";
 import { isListenable } from "../loopback.ts";
 import { day, hour } from "../units.ts";
 import { duration, integer, oneOf, text, type ValueType } from "../value-type.ts";

@@ -1,5 +1,5 @@
-import { formatHostAndPort, isHostName, parseHostAndPort } from "@mon/config/address";
 import { expect, test } from "vitest";
+import { formatHostAndPort, isHostName, parseHostAndPort } from "../src/address.ts";
 
 test.each([
   ["web-1.example.org:7400", "web-1.example.org", 7_400],
