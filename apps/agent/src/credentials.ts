@@ -1,6 +1,6 @@
 import { readFileSync } from "node:fs";
 import type { ClientOptions } from "@mon/client";
-import { EncodingError, pemOf, textOf } from "@mon/config/text";
+import { EncodingError, pemOf, textOf } from "@mon/config-file/text";
 import type { Settings } from "./settings.ts";
 
 /** What lets the agent in, and by what it knows its brokers, as options of its client. */

@@ -1,5 +1,5 @@
-import { oddityOf, textOf } from "@mon/config/text";
-import { parseYaml } from "@mon/config/yaml";
+import { oddityOf, textOf } from "@mon/config-file/text";
+import { parseYaml } from "@mon/config-file/yaml";
 import { type AddressRefusal, type HostListProblem, type ListedHost, readHostList } from "@mon/hostmgr/hosts";
 import { type Document, isNode, isSeq, LineCounter, type SchemaOptions } from "yaml";
 

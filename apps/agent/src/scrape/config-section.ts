@@ -1,6 +1,6 @@
 import { parseDuration } from "@mon/base";
-import { oddityOf } from "@mon/config/text";
-import { parseYaml } from "@mon/config/yaml";
+import { oddityOf } from "@mon/config-file/text";
+import { parseYaml } from "@mon/config-file/yaml";
 import { LineCounter, visit } from "yaml";
 
 /** Limits how far aliases can expand a file. Each job may refer to the same few anchors. */

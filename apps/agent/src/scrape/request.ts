@@ -5,7 +5,7 @@ import { isIP } from "node:net";
 import { pipeline } from "node:stream";
 import { checkServerIdentity } from "node:tls";
 import { createGunzip } from "node:zlib";
-import { pemOf, textOf } from "@mon/config/text";
+import { pemOf, textOf } from "@mon/config-file/text";
 import { type Authorization, redactedUrl, type Secret, type Target, type TlsSettings } from "./target.ts";
 
 /** A target's response with status 200. */

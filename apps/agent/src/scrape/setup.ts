@@ -1,6 +1,6 @@
 /** Sets up scraping. Most agents scrape nothing, so the code that does is imported only when it is needed. */
 import { dirname } from "node:path";
-import { textOf } from "@mon/config/text";
+import { textOf } from "@mon/config-file/text";
 import type { Logger } from "pino";
 import { readNamed } from "../credentials.ts";
 import { LogLimiter } from "../log-limiter.ts";

@@ -1,5 +1,5 @@
-import { oddityOf } from "@mon/config/text";
-import { parseYaml } from "@mon/config/yaml";
+import { oddityOf } from "@mon/config-file/text";
+import { parseYaml } from "@mon/config-file/yaml";
 import { parseNumber } from "@mon/promql";
 import { type Document, isAlias, isMap, isScalar, isSeq, LineCounter, type ParsedNode, Scalar } from "yaml";
 import { parseStrictDuration } from "./duration.ts";

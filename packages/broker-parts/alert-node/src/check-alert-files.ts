@@ -1,7 +1,7 @@
 import { readFile } from "node:fs/promises";
 import { parseRuleFile, TemplateError, WebhookTemplate } from "@mon/alerts";
 import { type BrokerConfig, type ConfigProblem, fileProblem } from "@mon/config";
-import { textOf } from "@mon/config/text";
+import { textOf } from "@mon/config-file/text";
 import { filesOfPattern } from "./rule-files.ts";
 
 /** Parses the rule files, and renders each body template with sample alerts. */

@@ -1,5 +1,5 @@
-import type { ProblemList } from "./errors.ts";
 import { type Given, givenByText, type TextPlace } from "./given.ts";
+import type { ProblemList } from "./problem-list.ts";
 import type { Schema } from "./schema.ts";
 import { unknownPath } from "./unknown-key.ts";
 

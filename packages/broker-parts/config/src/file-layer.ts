@@ -1,7 +1,7 @@
-import type { ProblemList } from "./errors.ts";
+import { oneLine, shownKind } from "@mon/config-file";
 import type { Given } from "./given.ts";
+import type { ProblemList } from "./problem-list.ts";
 import { isEntry, type Schema, type SchemaEntry, type SchemaGroup } from "./schema.ts";
-import { oneLine, shownKind } from "./shown-value.ts";
 import { unknownPath } from "./unknown-key.ts";
 import { joined, nearestNode, plainValue, readYaml, writtenAt, type YamlNode } from "./yaml-document.ts";
 

@@ -1,7 +1,7 @@
-import type { ProblemList } from "./errors.ts";
+import { shownName, shownValue } from "@mon/config-file";
 import { type Given, givenByText } from "./given.ts";
+import type { ProblemList } from "./problem-list.ts";
 import type { Schema } from "./schema.ts";
-import { shownName, shownValue } from "./shown-value.ts";
 import { unknownPath } from "./unknown-key.ts";
 
 /** A flag of the command line that sets one key. */

@@ -1,5 +1,5 @@
-import type { ProblemList } from "./errors.ts";
-import type { Origin } from "./origin.ts";
+import type { Origin } from "@mon/config-file";
+import type { ProblemList } from "./problem-list.ts";
 import type { SchemaEntry } from "./schema.ts";
 import { plainValue, readYaml, writtenAt } from "./yaml-document.ts";
 

@@ -6,6 +6,14 @@
  *
  * @packageDocumentation
  */
+export {
+  ConfigError,
+  type ConfigErrorCode,
+  type ConfigProblem,
+  fileProblem,
+  type Origin,
+  withoutUrlSecrets,
+} from "@mon/config-file";
 export { type Assignments, assignmentsOf } from "./assignments.ts";
 export type { AlertsConfig } from "./broker/alerts.ts";
 export type {
@@ -23,14 +31,12 @@ export { type Changes, changesBetween } from "./changes.ts";
 export { describeSchema, type KeyDescription, renderMarkdown } from "./describe.ts";
 export { formatDuration, parseDuration } from "./duration.ts";
 export type { Environment } from "./environment-layer.ts";
-export { ConfigError, type ConfigErrorCode, type ConfigProblem, fileProblem } from "./errors.ts";
 export { exampleConfig } from "./example.ts";
 export type { ConfigFile } from "./file-layer.ts";
 export { type Flag, type FlagInput, listFlags } from "./flag-layer.ts";
 export { type Absence, Key, type KeyOptions, key } from "./key.ts";
 export { type ConfigInput, type LoadedConfig, loadConfig } from "./load.ts";
 export { isLoopback } from "./loopback.ts";
-export type { Origin, Setting } from "./origin.ts";
 export { type PrintOptions, printConfig } from "./print.ts";
 export {
   defineSchema,
@@ -42,7 +48,7 @@ export {
   type SchemaGroup,
   type SchemaKey,
 } from "./schema.ts";
-export { withoutUrlSecrets } from "./shown-value.ts";
+export type { Setting } from "./setting.ts";
 export {
   type Bounds,
   boolean,

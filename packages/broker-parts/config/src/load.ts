@@ -1,12 +1,12 @@
+import { fileProblem, redacted, shownKind, shownValue } from "@mon/config-file";
 import { givenByCluster } from "./cluster-layer.ts";
 import { type Environment, givenByEnvironment } from "./environment-layer.ts";
-import { fileProblem, ProblemList } from "./errors.ts";
 import { type ConfigFile, givenByFile } from "./file-layer.ts";
 import { type FlagInput, givenByFlags } from "./flag-layer.ts";
 import type { Given } from "./given.ts";
-import type { Setting } from "./origin.ts";
+import { ProblemList } from "./problem-list.ts";
 import type { Rule, Schema, SchemaKey } from "./schema.ts";
-import { redacted, shownKind, shownValue } from "./shown-value.ts";
+import type { Setting } from "./setting.ts";
 import { checked, type Settled } from "./validation.ts";
 
 /** The layers, read by the caller. Each may be left out. */

@@ -1,7 +1,7 @@
+import { redacted } from "@mon/config-file";
 import type { LoadedConfig } from "./load.ts";
-import type { Setting } from "./origin.ts";
 import { isEntry, type SchemaGroup } from "./schema.ts";
-import { redacted } from "./shown-value.ts";
+import type { Setting } from "./setting.ts";
 import type { ValueType } from "./value-type.ts";
 import { keyLines } from "./yaml-lines.ts";
 

@@ -1,6 +1,6 @@
+import { shownValue } from "@mon/config-file";
 import { Key } from "./key.ts";
 import { reservedNames } from "./reserved-names.ts";
-import { shownValue } from "./shown-value.ts";
 
 type Scalar = string | number | boolean | bigint | null | undefined;
 

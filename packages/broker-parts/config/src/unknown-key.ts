@@ -1,7 +1,7 @@
-import type { ConfigProblem } from "./errors.ts";
+import type { ConfigProblem } from "@mon/config-file";
+import { shownName } from "@mon/config-file";
 import type { TextPlace } from "./given.ts";
 import { isEntry, type Schema, type SchemaGroup } from "./schema.ts";
-import { shownName } from "./shown-value.ts";
 import { suggestions } from "./suggestion.ts";
 
 /** The problem of a path that is not in the schema. Its value is not shown: it may be a mistyped secret. */

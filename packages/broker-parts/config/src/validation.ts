@@ -1,7 +1,7 @@
-import type { ProblemList } from "./errors.ts";
+import { redacted, shownName, shownValue } from "@mon/config-file";
 import type { Given } from "./given.ts";
-import type { Setting } from "./origin.ts";
-import { redacted, shownName, shownValue } from "./shown-value.ts";
+import type { ProblemList } from "./problem-list.ts";
+import type { Setting } from "./setting.ts";
 import type { ValueType } from "./value-type.ts";
 
 /** A validated value and where it came from. */

@@ -1,8 +1,8 @@
+import { shownName } from "@mon/config-file";
+import { oddityOf } from "@mon/config-file/text";
+import { parseYaml } from "@mon/config-file/yaml";
 import { isAlias, isMap, isScalar, isSeq, LineCounter, type Pair, type ParsedNode } from "yaml";
 import { reservedNames } from "./reserved-names.ts";
-import { shownName } from "./shown-value.ts";
-import { oddityOf } from "./text.ts";
-import { parseYaml } from "./yaml.ts";
 
 /** A value in a YAML text and the line it stands on. */
 export interface YamlNode {

@@ -1,6 +1,6 @@
+import { parseYaml } from "@mon/config-file/yaml";
 import { expect, it } from "vitest";
 import { LineCounter } from "yaml";
-import { parseYaml } from "../src/yaml.ts";
 import { plainValue, readYaml } from "../src/yaml-document.ts";
 
 it.each([

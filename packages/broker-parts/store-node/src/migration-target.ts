@@ -1,6 +1,6 @@
 import { existsSync, readFileSync } from "node:fs";
 import { type BrokerConfig, brokerSchema, ConfigError, type LoadedConfig, loadConfig } from "@mon/config";
-import { textOf } from "@mon/config/text";
+import { textOf } from "@mon/config-file/text";
 import { readNamed } from "@mon/runtime";
 
 const anyUrl = /^[a-z]+:\/\//i;

@@ -1,6 +1,6 @@
 import { createHmac } from "node:crypto";
 import { systemClock } from "@mon/base/node";
-import { textOf } from "@mon/config/text";
+import { textOf } from "@mon/config-file/text";
 import {
   type BrokerProvider,
   type BrokerRequest,

@@ -1,5 +1,4 @@
-import type { BrokerConfig } from "@mon/config";
-import { destination, type Logger as PinoLogger, pino, stdSerializers } from "pino";
+import { destination, type LevelWithSilent, type Logger as PinoLogger, pino, stdSerializers } from "pino";
 
 /** JSON lines to standard output. */
 export type Logger = Pick<PinoLogger, "debug" | "info" | "warn" | "error" | "fatal">;
@@ -10,11 +9,7 @@ export function auditLogger(logger: PinoLogger): PinoLogger {
 }
 
 /** Changes the level of a logger, and of its {@link auditLogger}. */
-export function setLogLevel(
-  logger: PinoLogger,
-  audit: PinoLogger,
-  level: BrokerConfig["log"]["level"],
-): void {
+export function setLogLevel(logger: PinoLogger, audit: PinoLogger, level: LevelWithSilent): void {
   logger.level = level;
   audit.level = auditLevelOf(level);
 }
@@ -24,7 +19,7 @@ function auditLevelOf(level: string): string {
 }
 
 /** @param name - the broker's id, in every line */
-export function createLogger(name: string, level: BrokerConfig["log"]["level"]): PinoLogger {
+export function createLogger(name: string, level: LevelWithSilent): PinoLogger {
   // Our messages say why; the usual serializer would add those of the causes, and say it twice.
   const serializers = { err: stdSerializers.errWithCause };
   return pino({ name, level, base: { pid: process.pid }, serializers }, destination({ dest: 1, sync: true }));

@@ -1,6 +1,6 @@
 import { readFileSync } from "node:fs";
-import { ConfigError, type ConfigProblem, fileProblem } from "@mon/config";
-import { pemOf } from "@mon/config/text";
+import { ConfigError, type ConfigProblem, fileProblem } from "@mon/config-file";
+import { pemOf } from "@mon/config-file/text";
 
 /**
  * Reads a file that a key or a flag names.

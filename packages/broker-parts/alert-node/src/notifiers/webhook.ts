@@ -2,7 +2,7 @@ import { createHmac } from "node:crypto";
 import { readFile } from "node:fs/promises";
 import { WebhookTemplate, webhookMessage } from "@mon/alerts";
 import type { AlertsConfig } from "@mon/config";
-import { textOf } from "@mon/config/text";
+import { textOf } from "@mon/config-file/text";
 import { postJson, resultCodeOf } from "./http-post.ts";
 import { RefusalError, type SendMessage } from "./send-message.ts";
 

@@ -1,11 +1,11 @@
+import { ConfigError, redacted } from "@mon/config-file";
 import { valueAt } from "../changes.ts";
 import { clusterPlace } from "../cluster-layer.ts";
-import { ConfigError, ProblemList } from "../errors.ts";
 import { type ConfigFile, givenByFile } from "../file-layer.ts";
 import { givenByText } from "../given.ts";
 import type { LoadedConfig } from "../load.ts";
+import { ProblemList } from "../problem-list.ts";
 import type { Schema } from "../schema.ts";
-import { redacted } from "../shown-value.ts";
 import { unknownPath } from "../unknown-key.ts";
 import { checked } from "../validation.ts";
 import { valueText } from "../value-text.ts";

@@ -1,5 +1,5 @@
-import { EncodingError, pemOf, textOf } from "@mon/config/text";
 import { describe, expect, test } from "vitest";
+import { EncodingError, pemOf, textOf } from "../src/text.ts";
 
 const mark = "\ufeff";
 const utf16 = (text: string): Buffer => Buffer.from(text, "utf16le");

@@ -1,8 +1,4 @@
-/** Where a value can come from, the strongest first. */
-export const origins = ["cluster", "flag", "environment", "file", "default"] as const;
-
-/** The layer that a value came from. */
-export type Origin = (typeof origins)[number];
+import type { Origin } from "@mon/config-file";
 
 /** A key's effective value and where it came from. */
 export interface Setting {
