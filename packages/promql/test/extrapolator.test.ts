@@ -1,7 +1,7 @@
-import { extrapolated, Window } from "@mon/query/windows";
 import fc from "fast-check";
 import { expect, it } from "vitest";
 import { Labels, queryRange, type SeriesSamples } from "../src/index.ts";
+import { extrapolated, Window } from "../src/windows.ts";
 
 const change = fc.oneof(
   { weight: 40, arbitrary: fc.double({ min: 0, max: 100, noNaN: true }) },

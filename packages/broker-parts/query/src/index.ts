@@ -4,6 +4,14 @@
  *
  * @packageDocumentation
  */
+
+export {
+  type Aggregation,
+  aggregations,
+  isStaleMarker,
+  lookBackMs,
+  withoutStaleMarkers,
+} from "@mon/promql/windows";
 export { QueryError, type QueryErrorCode } from "./errors.ts";
 export type { SampleSource } from "./host-samples.ts";
 export {
@@ -28,7 +36,4 @@ export type { RangeRequest } from "./range-plan.ts";
 export { type QuerySummary, queryRange, type RangeQueryOptions } from "./range-query.ts";
 export type { Selection } from "./selection.ts";
 export type { SeriesSlice } from "./series-buffer.ts";
-export { isStaleMarker, withoutStaleMarkers } from "./stale-marker.ts";
-export { type Aggregation, aggregations } from "./window/functions.ts";
-export { lookBackMs } from "./window/window.ts";
 export type { QueryControl } from "./yield-budget.ts";

@@ -1,16 +1,16 @@
+import {
+  type Aggregation,
+  aggregationFunctions,
+  aggregations,
+  lookBackMs,
+  type WindowFunction,
+} from "@mon/promql/windows";
 import type { Reduction, SeriesSelector, TimeRange } from "@mon/store";
 import { invalidField } from "./errors.ts";
 import { Instants } from "./instants.ts";
 import type { QueryLimits } from "./limits.ts";
 import { conditionsOf, type Selection } from "./selection.ts";
 import { SeriesEvaluator } from "./series-evaluator.ts";
-import {
-  type Aggregation,
-  aggregationFunctions,
-  aggregations,
-  type WindowFunction,
-} from "./window/functions.ts";
-import { lookBackMs } from "./window/window.ts";
 
 /** Values of series over a range of time. Times are whole milliseconds since the Unix epoch. */
 export interface RangeRequest extends Selection {

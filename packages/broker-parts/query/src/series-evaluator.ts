@@ -1,9 +1,14 @@
+import {
+  lastValue,
+  lookBackMs,
+  type SampleRun,
+  Window,
+  type WindowFunction,
+  withoutStaleMarkers,
+} from "@mon/promql/windows";
 import type { Instants } from "./instants.ts";
 import { free } from "./memory.ts";
-import { withoutStaleMarkers } from "./stale-marker.ts";
-import { lastValue, type WindowFunction } from "./window/functions.ts";
-import { reduce, reducedEntriesMax } from "./window/reduce.ts";
-import { lookBackMs, type SampleRun, Window } from "./window/window.ts";
+import { reduce, reducedEntriesMax } from "./reduce.ts";
 
 /** Where the values of one series go, in order of time. */
 export interface ValueSink {

@@ -1,18 +1,20 @@
 /**
- * Windows over the samples of a series, and their functions. Range queries and `@mon/promql` both evaluate with these, so that
- * they give the same values.
+ * Re-exports a part of `@mon/promql/windows`, which new code should import.
  *
  * @packageDocumentation
  */
-export { pooledBytes, pooledFloats } from "./window/array-pool.ts";
-export { Cursor } from "./window/cursor.ts";
 export {
   aggregationFunctions,
+  Cursor,
   extrapolated,
   extrapolationFactor,
   indexOfMost,
   lastValue,
+  Means,
+  pooledBytes,
+  pooledFloats,
+  type SampleRun,
+  Sums,
+  Window,
   type WindowFunction,
-} from "./window/functions.ts";
-export { Means, Sums } from "./window/sums.ts";
-export { type SampleRun, Window } from "./window/window.ts";
+} from "@mon/promql/windows";

@@ -1,9 +1,9 @@
-import { Means, Sums } from "@mon/query/windows";
 import type { Budget } from "../budget.ts";
 import { PromqlError } from "../errors.ts";
 import { Labels } from "../labels.ts";
 import type { Aggregation, AggregationOperator, Grouping } from "../syntax/expression.ts";
 import { formatDecimal } from "../syntax/literals.ts";
+import { Means, Sums } from "../windows.ts";
 import { quantile } from "./quantile.ts";
 import { emptySeries, markPresent, put, type SteppedSeries } from "./series.ts";
 import { sorted } from "./sort.ts";

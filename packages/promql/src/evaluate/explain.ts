@@ -1,8 +1,8 @@
-import { lookBackMs as defaultLookBackMs } from "@mon/query";
 import type { SelectEstimate, SelectRequest, SeriesSource } from "../source.ts";
 import type { Expression } from "../syntax/expression.ts";
 import { format } from "../syntax/format.ts";
 import { parse } from "../syntax/parse.ts";
+import { lookBackMs as defaultLookBackMs } from "../windows.ts";
 import { type Grid, gridOf, type QueryRange, shiftedGrid, subqueryGrid, timesOf } from "./grid.ts";
 import { defaultSubqueryStepMs, type QueryOptions } from "./query.ts";
 import { requestFor } from "./read.ts";

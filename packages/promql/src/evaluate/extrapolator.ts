@@ -1,4 +1,4 @@
-import { extrapolationFactor, type SampleRun, Window } from "@mon/query/windows";
+import { extrapolationFactor, type SampleRun, Window } from "../windows.ts";
 import { type Grid, instantAt } from "./grid.ts";
 import { put, type SteppedSeries } from "./series.ts";
 

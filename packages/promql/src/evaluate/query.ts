@@ -1,4 +1,3 @@
-import { lookBackMs, withoutStaleMarkers } from "@mon/query";
 import { Budget, type BudgetOptions } from "../budget.ts";
 import { invalidAt } from "../errors.ts";
 import { Labels } from "../labels.ts";
@@ -7,6 +6,7 @@ import { typeOf } from "../syntax/check-types.ts";
 import type { Expression, MatrixSelector, Subquery } from "../syntax/expression.ts";
 import { unwrapped } from "../syntax/expression-kind.ts";
 import { parse } from "../syntax/parse.ts";
+import { lookBackMs, withoutStaleMarkers } from "../windows.ts";
 import { Annotations } from "./annotations.ts";
 import { Evaluator } from "./evaluator.ts";
 import { type Grid, gridOf, instantsOf, type QueryRange, timesOf } from "./grid.ts";

@@ -1,5 +1,5 @@
-import { lookBackMs as defaultLookBackMs } from "@mon/query";
 import type { Expression, TimeShift } from "../syntax/expression.ts";
+import { lookBackMs as defaultLookBackMs } from "../windows.ts";
 
 /** Functions whose values depend on the query's range, or that have something to say of it. */
 const functionsOfRange: ReadonlySet<string> = new Set([

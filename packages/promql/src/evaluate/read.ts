@@ -1,9 +1,8 @@
-import { isStaleMarker, withoutStaleMarkers } from "@mon/query";
-import { Cursor, Window } from "@mon/query/windows";
 import { type Reduction, samplesIn, usefulReduction } from "@mon/store";
 import type { Budget } from "../budget.ts";
 import type { SelectRequest, SeriesSamples, SeriesSource } from "../source.ts";
 import type { LabelMatcher } from "../syntax/expression.ts";
+import { Cursor, isStaleMarker, Window, withoutStaleMarkers } from "../windows.ts";
 import { Extrapolator } from "./extrapolator.ts";
 import { endOf, type Grid, instantAt } from "./grid.ts";
 import { emptySeries, put, type SteppedSeries } from "./series.ts";

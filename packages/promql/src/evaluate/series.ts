@@ -1,7 +1,7 @@
-import { pooledBytes, pooledFloats } from "@mon/query/windows";
 import type { Budget } from "../budget.ts";
 import { PromqlError } from "../errors.ts";
 import type { Labels } from "../labels.ts";
+import { pooledBytes, pooledFloats } from "../windows.ts";
 
 /** A series with a value at each instant of a grid, or none. It is its holder's, who may change it. */
 export interface SteppedSeries {

@@ -1,6 +1,6 @@
-import { aggregationFunctions, extrapolated, indexOfMost, Sums, type Window } from "@mon/query/windows";
 import type { Reduction } from "@mon/store";
 import { PromqlError } from "../errors.ts";
+import { aggregationFunctions, extrapolated, indexOfMost, Sums, type Window } from "../windows.ts";
 import type { Extrapolation } from "./extrapolator.ts";
 import { quantile } from "./quantile.ts";
 

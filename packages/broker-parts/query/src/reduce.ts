@@ -1,7 +1,6 @@
+import type { SampleRun, Window } from "@mon/promql/windows";
+import { aggregationFunctions, Sums, withResets } from "@mon/promql/windows";
 import type { Reduction } from "@mon/store";
-import { aggregationFunctions, withResets } from "./functions.ts";
-import { Sums } from "./sums.ts";
-import type { SampleRun, Window } from "./window.ts";
 
 /** Entries that a reduction leaves, at most. */
 export const reducedEntriesMax = 5;

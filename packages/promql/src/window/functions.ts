@@ -1,5 +1,5 @@
 import type { Reduction } from "@mon/store";
-import { isStaleMarker } from "../stale-marker.ts";
+import { isStaleMarker } from "./stale-marker.ts";
 import { Means, Sums } from "./sums.ts";
 import type { Window } from "./window.ts";
 

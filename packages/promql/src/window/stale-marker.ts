@@ -1,4 +1,4 @@
-import type { SampleRun } from "./window/window.ts";
+import type { SampleRun } from "./window.ts";
 
 /** The bits of Prometheus's stale marker: "this series has ended". */
 const staleMarkerBits = 0x7ff0_0000_0000_0002n;
