@@ -181,6 +181,25 @@ export function edgeViolations(workspaces: readonly Workspace[], edges: readonly
   return [...forbidden, ...missing];
 }
 
+/**
+ * Checks that no library and no support package installs a broker part. Direct dependencies are enough: a longer path to a broker
+ * part has a last package that is not one, and that package is reported.
+ */
+export function weightViolations(workspaces: readonly Workspace[]): string[] {
+  const isBrokerPart = ({ folder }: Workspace): boolean => folder.startsWith("packages/broker-parts/");
+  const brokerParts = new Set(workspaces.filter(isBrokerPart).map(({ manifest }) => manifest.name));
+  return workspaces
+    .filter((workspace) => workspace.folder.startsWith("packages/") && !isBrokerPart(workspace))
+    .flatMap(({ folder, manifest }) =>
+      [...declaredBy(manifest.dependencies, manifest.peerDependencies, manifest.optionalDependencies)]
+        .filter((name) => brokerParts.has(name))
+        .map(
+          (name) =>
+            `${folder}: depends on the broker part ${name}; move the code that it needs to a library or a support package`,
+        ),
+    );
+}
+
 function layerViolations(
   layer: Layer,
   workspace: Workspace,

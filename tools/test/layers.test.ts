@@ -2,7 +2,7 @@ import { execFileSync } from "node:child_process";
 import path from "node:path";
 import { expect, test } from "vitest";
 import { fileCycles, packageCycles } from "../checks/cycles.ts";
-import { type Edge, edgeViolations, importViolations } from "../checks/layers.ts";
+import { type Edge, edgeViolations, importViolations, weightViolations } from "../checks/layers.ts";
 import { parseSource } from "../checks/source-file.ts";
 import { readManifest, readWorkspaces, type Workspace } from "../checks/workspace.ts";
 import { root } from "../setup.mjs";
@@ -178,6 +178,22 @@ test("an edge between apps is for tests only", () => {
   const page = (group: object) => workspace("apps/page", "app", "", group);
   expect(edgeViolations([page({ devDependencies: ["@mon/node"] }), node], edges)).toEqual([]);
   expect(edgeViolations([page({ dependencies: ["@mon/node"] }), node], edges)).toHaveLength(1);
+});
+
+test("a library or a support package that installs a broker part: caught", () => {
+  const part = workspace("packages/broker-parts/part", "core", "");
+  const found = (folder: string, group: string) =>
+    weightViolations([workspace(folder, "core", "", { [group]: ["@mon/part"] }), part]);
+  const caught = [expect.stringContaining("depends on the broker part @mon/part")];
+  expect(found("packages/a", "dependencies")).toEqual(caught);
+  expect(found("packages/support/a", "peerDependencies")).toEqual(caught);
+  expect(found("packages/a", "devDependencies")).toEqual([]);
+  expect(found("packages/broker-parts/a", "dependencies")).toEqual([]);
+  expect(found("apps/a", "dependencies")).toEqual([]);
+});
+
+test("no library and no support package of the repository installs a broker part", () => {
+  expect(weightViolations(repository)).toEqual([]);
 });
 
 test("the repository keeps its layers (R30)", () => {
