@@ -5,6 +5,7 @@
  * @packageDocumentation
  */
 
+export { copyWords } from "@mon/base";
 export { ByteWriter } from "./bytes/byte-writer.ts";
 export { type Hash64, murmur3, murmur3Of } from "./bytes/murmur3.ts";
 export { WordBuffer } from "./bytes/word-buffer.ts";
@@ -64,5 +65,5 @@ export { SampleFrame } from "./sample/sample-frame.ts";
 export { SampleReader, type SampleVisitor } from "./sample/sample-reader.ts";
 export { compareRuns, compareSeries } from "./sample/series-order.ts";
 export { tag } from "./sample/tag.ts";
-export { commonPrefixLength, copyWords, fieldEnd, isSameBytes, varintEnd } from "./sample/wire-walk.ts";
+export { commonPrefixLength, fieldEnd, isSameBytes, varintEnd } from "./sample/wire-walk.ts";
 export { comparePartitions } from "./store.ts";

@@ -1,5 +1,5 @@
+import { copyWords } from "@mon/base";
 import type { ValueBits } from "@mon/store";
-import { copyWords } from "@mon/store/driver";
 
 const encoder = new TextEncoder();
 /** Runs up to this length are copied word by word, which is faster for them than a call. */

@@ -1,4 +1,5 @@
-import { copyWords, fieldEnd, isSameBytes, tag, varintEnd } from "@mon/store/driver";
+import { copyWords } from "@mon/base";
+import { fieldEnd, isSameBytes, tag, varintEnd } from "@mon/store/driver";
 import type { BatchBuffers } from "./batch-buffers.ts";
 import { isKeptValueAt } from "./check-sample.ts";
 import type { CheckedSamples } from "./known-layouts.ts";

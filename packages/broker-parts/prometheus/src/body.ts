@@ -1,9 +1,9 @@
 import type { IncomingMessage } from "node:http";
+import { decompress, decompressedSize } from "@mon/base/snappy";
 import type { ByteBudget } from "@mon/intake";
 import { isOutOfRoom, Reservation, readBody } from "@mon/rpc";
 import { buffers } from "./buffers.ts";
 import { Refusal } from "./refusal.ts";
-import { decompress, decompressedSize } from "./snappy.ts";
 
 /** A request's body, whose memory counts as under way until it is disposed, and is gone then. */
 export interface Body extends AsyncDisposable {

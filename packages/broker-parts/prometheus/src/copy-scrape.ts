@@ -1,5 +1,5 @@
-import { commonPrefixLength, copyWords, isSameBytes, tag } from "@mon/store/driver";
-import { Memory } from "./copy-bytes.ts";
+import { copyWords, Memory } from "@mon/base";
+import { commonPrefixLength, isSameBytes, tag } from "@mon/store/driver";
 import { instanceRank, isNameLabel, noRank, rankOf } from "./host-labels.ts";
 
 /** The places in a request of what the series of one scrape share: the text that names the host, and the field with the time. */

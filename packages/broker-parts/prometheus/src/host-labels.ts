@@ -1,5 +1,5 @@
+import { Memory } from "@mon/base";
 import { isSameBytes } from "@mon/store/driver";
-import { Memory } from "./copy-bytes.ts";
 
 /** Labels that name a host, the first that is there; Telegraf has `host` alone. */
 const hostLabels = ["host_name", "host_id", "instance", "host", "job"];

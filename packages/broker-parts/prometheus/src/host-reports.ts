@@ -1,6 +1,6 @@
+import { copyBytes, Memory } from "@mon/base";
 import { fieldEnd, tag, varintEnd } from "@mon/store/driver";
 import { buffers } from "./buffers.ts";
-import { copyBytes, Memory } from "./copy-bytes.ts";
 import { copyScrape, type Scrape } from "./copy-scrape.ts";
 import type { SentSeries } from "./sent-series.ts";
 

@@ -1,7 +1,7 @@
+import { copyBytes, Memory } from "@mon/base";
 import type { HostNames } from "@mon/intake";
 import { noInstance } from "@mon/store";
 import { isSameBytes, tag } from "@mon/store/driver";
-import { copyBytes, Memory } from "./copy-bytes.ts";
 import { instanceRank, isNameLabel, noRank, rankOf } from "./host-labels.ts";
 import { MalformedRequest } from "./proto-reader.ts";
 import type { Span } from "./sent-metadata.ts";

@@ -1,5 +1,5 @@
+import { Memory } from "@mon/base";
 import type { HostNames, MetricMetadata } from "@mon/intake";
-import { Memory } from "./copy-bytes.ts";
 import { HostReports, type WritePart } from "./host-reports.ts";
 import { MalformedRequest, ProtoReader } from "./proto-reader.ts";
 import { RecentMetadata, SentMetadata, type Span } from "./sent-metadata.ts";

@@ -1,7 +1,8 @@
+import { copyWords } from "@mon/base";
 import { compareBits } from "../sample/fold.ts";
 import { compareSeries } from "../sample/series-order.ts";
 import { tag } from "../sample/tag.ts";
-import { copyWords, fieldEnd, isSameBytes, varintEnd } from "../sample/wire-walk.ts";
+import { fieldEnd, isSameBytes, varintEnd } from "../sample/wire-walk.ts";
 import { SharedTexts, spareBytes } from "./shared-texts.ts";
 
 /** The samples of a fragment as slots of a dictionary. Good until the next fragment is looked up, in any dictionary. */

@@ -1,4 +1,5 @@
-import { copyWords, isSameBytes } from "../sample/wire-walk.ts";
+import { copyWords } from "@mon/base";
+import { isSameBytes } from "../sample/wire-walk.ts";
 
 /** Words are copied, so that reading and writing go on for some bytes behind a text. */
 export const spareBytes = 8;

@@ -67,8 +67,3 @@ export function commonPrefixLength(view: DataView, a: number, b: number, lengthM
   while (length < lengthMax && view.getUint8(a + length) === view.getUint8(b + length)) length++;
   return length;
 }
-
-/** Copies `length` bytes and up to seven more, for which both memories have room. */
-export function copyWords(read: DataView, from: number, written: DataView, to: number, length: number): void {
-  for (let i = 0; i < length; i += 8) written.setBigInt64(to + i, read.getBigInt64(from + i, true), true);
-}

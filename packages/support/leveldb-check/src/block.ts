@@ -1,7 +1,7 @@
 import { Buffer } from "node:buffer";
+import { decompress, decompressedSize } from "@mon/base/snappy";
 import { crc32c, masked } from "./crc32c.ts";
 import { type OpenFile, turnBytes } from "./files.ts";
-import { unsnappy } from "./snappy.ts";
 import { VarintReader, varint } from "./varint.ts";
 
 /** Kind of compression and checksum after each block. */
@@ -63,7 +63,7 @@ export function contentsOf(block: Buffer, bytes: number): Buffer {
     case 0:
       return contents;
     case 1:
-      return unsnappy(contents);
+      return decompressBlock(contents);
     default:
       throw new RangeError(`unknown compression ${block[bytes]} of a block: only Snappy is supported`);
   }
@@ -106,4 +106,13 @@ export function encodeBlock(entries: readonly (readonly [key: Uint8Array, value:
   const block = Buffer.concat([...parts, tail]);
   block.writeUInt32LE(masked(crc32c(block, 0, block.length - 4)), block.length - 4);
   return block;
+}
+
+/** More than LevelDB ever puts in a block. */
+const blockBytesMax = 1024 * 1024 * 1024;
+
+function decompressBlock(compressed: Buffer): Buffer {
+  const size = decompressedSize(compressed);
+  if (size > blockBytesMax) throw new RangeError(`expected at most ${blockBytesMax} bytes, got ${size}`);
+  return decompress(compressed);
 }

@@ -1,5 +1,3 @@
-import { copyWords } from "@mon/store/driver";
-
 /** Runs up to this length are copied word by word, which is faster for them than a call of `set`. */
 const shortBytesMax = 192;
 
@@ -25,4 +23,9 @@ export function copyBytes(source: Memory, from: number, target: Memory, to: numb
     return;
   }
   copyWords(source.view, from, target.view, to, length);
+}
+
+/** Copies `length` bytes and up to seven more, for which both memories have room. */
+export function copyWords(read: DataView, from: number, written: DataView, to: number, length: number): void {
+  for (let i = 0; i < length; i += 8) written.setBigInt64(to + i, read.getBigInt64(from + i, true), true);
 }

@@ -1,7 +1,6 @@
 import fc from "fast-check";
 import snappy from "snappyjs";
 import { expect, it } from "vitest";
-import { MalformedRequest } from "../src/proto-reader.ts";
 import { decompress, decompressedSize } from "../src/snappy.ts";
 
 /** Bytes with repeats at all distances. */
@@ -32,7 +31,7 @@ it("refuses damaged bytes, or reads them as another implementation does", () => 
       try {
         found = decompress(damaged);
       } catch (error) {
-        return error instanceof MalformedRequest;
+        return error instanceof RangeError;
       }
       return found.equals(snappy.uncompress(damaged));
     }),

@@ -1,6 +1,9 @@
-import { copyWords } from "@mon/store/driver";
-import { copyBytes, Memory } from "./copy-bytes.ts";
-import { MalformedRequest } from "./proto-reader.ts";
+/**
+ * A decoder of Snappy's block format, which Prometheus's remote protocols and LevelDB's tables use.
+ *
+ * @packageDocumentation
+ */
+import { copyBytes, copyWords, Memory } from "./copy-bytes.ts";
 
 /** The size after decompression, which stands first; infinite when it is no varint of 32 bits. */
 export function decompressedSize(compressed: Uint8Array): number {
@@ -17,7 +20,7 @@ export function decompressedSize(compressed: Uint8Array): number {
  * Decompresses a block of Snappy, copying words and not bytes. The caller checks {@link decompressedSize} first.
  *
  * @param output - of that size
- * @throws {MalformedRequest}
+ * @throws {RangeError} when the block is malformed
  * @see https://github.com/google/snappy/blob/main/format_description.txt
  */
 export function decompress(
@@ -83,6 +86,6 @@ export function decompress(
   return output;
 }
 
-function malformed(position: number, reason: string): MalformedRequest {
-  return new MalformedRequest(`byte ${position}: ${reason}`);
+function malformed(position: number, reason: string): RangeError {
+  return new RangeError(`byte ${position}: ${reason}`);
 }
