@@ -15,16 +15,17 @@ export {
   withoutUrlSecrets,
 } from "@mon/config-file";
 export { type Assignments, assignmentsOf } from "./assignments.ts";
-export type { AlertsConfig } from "./broker/alerts.ts";
 export type {
+  AlertsConfig,
   BrokerConfig,
   HistogramRangeRule,
   RangeRule,
   RetentionRule,
+  ScalingConfig,
   UnitRule,
 } from "./broker/config.ts";
 export type { HostCheckRule } from "./broker/host-check.ts";
-export { type ScalingConfig, scalingOptionsOf } from "./broker/scaling.ts";
+export { scalingOptionsOf } from "./broker/keys/scaling.ts";
 export { brokerSchema } from "./broker/schema.ts";
 export { formatBytes, parseBytes } from "./bytes.ts";
 export { type Changes, changesBetween } from "./changes.ts";

@@ -1,6 +1,4 @@
-import type { AlertsConfig } from "./alerts.ts";
 import type { HostCheckRule } from "./host-check.ts";
-import type { ScalingConfig } from "./scaling.ts";
 
 /** A range that the values of some metrics must be in. At least one of `min` and `max` is set, and min ≤ max. */
 export interface RangeRule {
@@ -236,4 +234,100 @@ export interface BrokerConfig {
   /** Only for a broker in a cluster. */
   readonly scaling: ScalingConfig;
   readonly alerts: AlertsConfig;
+}
+
+/** Which rules the broker evaluates, and whom it tells of alerts. */
+export interface AlertsConfig extends ReceiversConfig {
+  /** `*` in one stands for any characters. */
+  readonly ruleFiles: readonly string[];
+  readonly starterRules: boolean;
+  readonly everyMs: number;
+  /** Undefined: messages have no link. */
+  readonly externalUrl: string | undefined;
+  readonly log: boolean;
+  readonly alertmanagers: readonly string[];
+  /** These four hold for all but Alertmanagers, which group by themselves. */
+  readonly groupBy: readonly string[];
+  readonly groupWaitMs: number;
+  readonly groupIntervalMs: number;
+  readonly repeatIntervalMs: number;
+}
+
+/** The receivers that get grouped messages. A loaded configuration has all optional members. */
+export interface ReceiversConfig {
+  readonly webhook: {
+    readonly url: string | undefined;
+    readonly secret: string | undefined;
+    readonly bodyFile: string | undefined;
+  };
+  readonly dingtalk?: SignedBotConfig;
+  readonly wecom?: { readonly url: string | undefined };
+  readonly feishu?: SignedBotConfig;
+  readonly slack?: { readonly url: string | undefined };
+  /** `server`, `from` and `to`: all or none; `username` goes with `password`. */
+  readonly email: {
+    /** `smtp://host:port`, or `smtps://` for TLS from the beginning. */
+    readonly server: string | undefined;
+    readonly username: string | undefined;
+    readonly password: string | undefined;
+    readonly from: string | undefined;
+    /** Addresses, separated by commas. */
+    readonly to: string | undefined;
+    readonly allowCleartextPassword?: boolean;
+    readonly tls?: EmailTlsConfig;
+  };
+}
+
+/** How the cluster gets and loses brokers by itself. The leader's holds, so all brokers should have the same. */
+export interface ScalingConfig {
+  readonly provider: "process" | "webhook" | "kubernetes";
+  readonly everyMs: number;
+  readonly minBrokers: number;
+  /** At least `minBrokers`. */
+  readonly maxBrokers: number;
+  readonly targetCpuPercent: number;
+  readonly targetMemoryPercent: number;
+  readonly targetConnections: number;
+  readonly ackP95Ms: number;
+  readonly tolerancePercent: number;
+  readonly warmUpMs: number;
+  readonly outWindowMs: number;
+  readonly inWindowMs: number;
+  readonly outStepBrokers: number;
+  readonly outStepPercent: number;
+  readonly outPeriodMs: number;
+  readonly inPeriodMs: number;
+  readonly inAfterOutMs: number;
+  readonly provisionTimeoutMs: number;
+  readonly drainTimeoutMs: number;
+  readonly attemptsMax: number;
+  readonly retryDelayMs: number;
+  readonly pollMs: number;
+  /** Where `provider` is `process` and this is not there, people add and remove brokers. */
+  readonly process: { readonly directory: string | undefined };
+  /** There where `provider` is `webhook`. */
+  readonly webhook: { readonly url: string | undefined; readonly secret: string | undefined };
+  /** There where `provider` is `kubernetes`. */
+  readonly kubernetes: { readonly statefulSet: string | undefined };
+}
+
+/** A group bot of DingTalk or Feishu. */
+export interface SignedBotConfig {
+  readonly url: string | undefined;
+  /** Undefined: requests are not signed. */
+  readonly secret: string | undefined;
+  /** The word that every message starts with. */
+  readonly keyword: string | undefined;
+}
+
+/** How connections to the mail server are encrypted. */
+export interface EmailTlsConfig {
+  /** Applies to `smtp://` only. */
+  readonly startTls: "auto" | "required" | "off";
+  readonly caFile: string | undefined;
+  readonly serverName: string | undefined;
+  readonly insecureSkipVerify: boolean;
+  /** Both or none. */
+  readonly certFile: string | undefined;
+  readonly keyFile: string | undefined;
 }

@@ -2,8 +2,8 @@ import { isLoopback } from "../loopback.ts";
 import type { Rule } from "../schema.ts";
 import { hour, minute } from "../units.ts";
 import type { BrokerConfig } from "./config.ts";
-import { receiversRules } from "./receivers.ts";
-import { scalingRules } from "./scaling.ts";
+import { receiversRules } from "./keys/receivers.ts";
+import { scalingRules } from "./keys/scaling.ts";
 import { areAddresses, hasMulticast } from "./values.ts";
 
 const listenPorts = ["grpcPort", "httpPort", "otlpGrpcPort", "otlpHttpPort"] as const;

@@ -1,27 +1,11 @@
 import * as z from "zod";
-import { key } from "../key.ts";
-import type { Keys } from "../schema.ts";
-import { day, minute, second } from "../units.ts";
-import { boolean, duration, list, text } from "../value-type.ts";
-import { type ReceiversConfig, receiversKeys } from "./receivers.ts";
-import { folder, httpUrl, isPlainUrl } from "./values.ts";
-
-/** Which rules the broker evaluates, and whom it tells of alerts. */
-export interface AlertsConfig extends ReceiversConfig {
-  /** `*` in one stands for any characters. */
-  readonly ruleFiles: readonly string[];
-  readonly starterRules: boolean;
-  readonly everyMs: number;
-  /** Undefined: messages have no link. */
-  readonly externalUrl: string | undefined;
-  readonly log: boolean;
-  readonly alertmanagers: readonly string[];
-  /** These four hold for all but Alertmanagers, which group by themselves. */
-  readonly groupBy: readonly string[];
-  readonly groupWaitMs: number;
-  readonly groupIntervalMs: number;
-  readonly repeatIntervalMs: number;
-}
+import { key } from "../../key.ts";
+import type { Keys } from "../../schema.ts";
+import { day, minute, second } from "../../units.ts";
+import { boolean, duration, list, text } from "../../value-type.ts";
+import type { AlertsConfig } from "../config.ts";
+import { folder, httpUrl, isPlainUrl } from "../values.ts";
+import { receiversKeys } from "./receivers.ts";
 
 const httpUrlText = text({
   what: `${httpUrl},`,

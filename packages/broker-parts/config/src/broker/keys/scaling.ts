@@ -1,42 +1,9 @@
-import { key } from "../key.ts";
-import type { Keys, Rule } from "../schema.ts";
-import { day, minute, second } from "../units.ts";
-import { duration, integer, oneOf, text } from "../value-type.ts";
-import type { BrokerConfig } from "./config.ts";
-import { serverOfWebhook } from "./values.ts";
-
-/** How the cluster gets and loses brokers by itself. The leader's holds, so all brokers should have the same. */
-export interface ScalingConfig {
-  readonly provider: "process" | "webhook" | "kubernetes";
-  readonly everyMs: number;
-  readonly minBrokers: number;
-  /** At least `minBrokers`. */
-  readonly maxBrokers: number;
-  readonly targetCpuPercent: number;
-  readonly targetMemoryPercent: number;
-  readonly targetConnections: number;
-  readonly ackP95Ms: number;
-  readonly tolerancePercent: number;
-  readonly warmUpMs: number;
-  readonly outWindowMs: number;
-  readonly inWindowMs: number;
-  readonly outStepBrokers: number;
-  readonly outStepPercent: number;
-  readonly outPeriodMs: number;
-  readonly inPeriodMs: number;
-  readonly inAfterOutMs: number;
-  readonly provisionTimeoutMs: number;
-  readonly drainTimeoutMs: number;
-  readonly attemptsMax: number;
-  readonly retryDelayMs: number;
-  readonly pollMs: number;
-  /** Where `provider` is `process` and this is not there, people add and remove brokers. */
-  readonly process: { readonly directory: string | undefined };
-  /** There where `provider` is `webhook`. */
-  readonly webhook: { readonly url: string | undefined; readonly secret: string | undefined };
-  /** There where `provider` is `kubernetes`. */
-  readonly kubernetes: { readonly statefulSet: string | undefined };
-}
+import { key } from "../../key.ts";
+import type { Keys, Rule } from "../../schema.ts";
+import { day, minute, second } from "../../units.ts";
+import { duration, integer, oneOf, text } from "../../value-type.ts";
+import type { BrokerConfig, ScalingConfig } from "../config.ts";
+import { serverOfWebhook } from "../values.ts";
 
 /** What providers cannot do without, and cannot mean to. */
 const needs = [

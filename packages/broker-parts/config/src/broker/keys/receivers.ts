@@ -1,54 +1,8 @@
-import { type Key, key } from "../key.ts";
-import type { Keys, Rule } from "../schema.ts";
-import { boolean, oneOf, text } from "../value-type.ts";
-import type { BrokerConfig } from "./config.ts";
-import { httpUrl, isPlainUrl, path, serverOfWebhook } from "./values.ts";
-
-/** A group bot of DingTalk or Feishu. */
-interface SignedBotConfig {
-  readonly url: string | undefined;
-  /** Undefined: requests are not signed. */
-  readonly secret: string | undefined;
-  /** The word that every message starts with. */
-  readonly keyword: string | undefined;
-}
-
-/** How connections to the mail server are encrypted. */
-interface EmailTlsConfig {
-  /** Applies to `smtp://` only. */
-  readonly startTls: "auto" | "required" | "off";
-  readonly caFile: string | undefined;
-  readonly serverName: string | undefined;
-  readonly insecureSkipVerify: boolean;
-  /** Both or none. */
-  readonly certFile: string | undefined;
-  readonly keyFile: string | undefined;
-}
-
-/** The receivers that get grouped messages. A loaded configuration has all optional members. */
-export interface ReceiversConfig {
-  readonly webhook: {
-    readonly url: string | undefined;
-    readonly secret: string | undefined;
-    readonly bodyFile: string | undefined;
-  };
-  readonly dingtalk?: SignedBotConfig;
-  readonly wecom?: { readonly url: string | undefined };
-  readonly feishu?: SignedBotConfig;
-  readonly slack?: { readonly url: string | undefined };
-  /** `server`, `from` and `to`: all or none; `username` goes with `password`. */
-  readonly email: {
-    /** `smtp://host:port`, or `smtps://` for TLS from the beginning. */
-    readonly server: string | undefined;
-    readonly username: string | undefined;
-    readonly password: string | undefined;
-    readonly from: string | undefined;
-    /** Addresses, separated by commas. */
-    readonly to: string | undefined;
-    readonly allowCleartextPassword?: boolean;
-    readonly tls?: EmailTlsConfig;
-  };
-}
+import { type Key, key } from "../../key.ts";
+import type { Keys, Rule } from "../../schema.ts";
+import { boolean, oneOf, text } from "../../value-type.ts";
+import type { BrokerConfig, EmailTlsConfig, ReceiversConfig, SignedBotConfig } from "../config.ts";
+import { httpUrl, isPlainUrl, path, serverOfWebhook } from "../values.ts";
 
 export const receiversRules: readonly Rule<BrokerConfig>[] = [
   {

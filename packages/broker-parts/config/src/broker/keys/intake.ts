@@ -1,0 +1,101 @@
+import { key } from "../../key.ts";
+import type { Keys } from "../../schema.ts";
+import { day, GiB, KiB, MiB, minute, second } from "../../units.ts";
+import { boolean, bytes, duration, integer, list, oneOf } from "../../value-type.ts";
+import type { BrokerConfig } from "../config.ts";
+import { attributeName, histogramRangeRule, policy, rangeRule, unitRule } from "../values.ts";
+
+/** How reports are validated and batched. */
+export const intakeKeys: Keys<BrokerConfig["intake"]> = {
+  batchReportsMax: key(integer({ min: 1, max: 100_000 }), {
+    default: 500,
+    restart: false,
+    description: "Most reports in one write to the store.",
+  }),
+  batchBytesMax: key(bytes({ min: 4 * KiB, max: 64 * MiB }), {
+    default: MiB,
+    restart: false,
+    description: "Most bytes in one write. A larger report is written alone.",
+  }),
+  flushesInFlightMax: key(integer({ min: 1, max: 64 }), {
+    default: 2,
+    restart: false,
+    description: "Most writes at a time. What arrives meanwhile makes the next batch.",
+  }),
+  lingerMs: key(duration({ min: 0, max: minute }), {
+    default: 0,
+    restart: false,
+    description: "How long a batch waits for more reports, which delays each acknowledgement. 0: not at all.",
+  }),
+  flushTimeoutMs: key(duration({ min: 100, max: 5 * minute }), {
+    default: 5 * second,
+    restart: false,
+    description:
+      "How long a report may wait for its write, and a write take, before callers are asked to retry.",
+  }),
+  bytesInFlightMax: key(bytes({ min: 0, max: 1_024 * GiB }), {
+    default: 0,
+    restart: false,
+    description: "Most bytes received and not yet stored, over all connections; 0: a quarter of the heap.",
+  }),
+  aheadMs: key(duration({ min: 0, max: day }), {
+    default: 10 * minute,
+    restart: false,
+    description: "How far a report's time may be ahead of the broker's clock.",
+  }),
+  names: key(oneOf("translate", "reject"), {
+    default: "translate",
+    restart: false,
+    description:
+      "Whether OpenTelemetry's names are translated (`system.cpu.utilization` to `system_cpu_utilization_ratio`) or rejected.",
+  }),
+  keepNames: key(boolean(), {
+    default: false,
+    restart: false,
+    description:
+      "Whether every metric and label name is stored as it is sent, by every protocol. `intake.names` is then ignored.",
+  }),
+  units: key(list(unitRule, { of: "unit rules", itemsMax: 1_000 }), {
+    default: [],
+    restart: false,
+    description:
+      'Units that translated names end with: `{ metric, unit }`, where `metric` takes `*` and `?`, and `unit` is `By`, `s`, `"1"` or the like. Those of OpenTelemetry\'s system metrics are known.',
+  }),
+  nan: key(policy, {
+    default: "reject",
+    restart: false,
+    description: "What happens to samples that are NaN.",
+  }),
+  infinite: key(policy, {
+    default: "reject",
+    restart: false,
+    description: "What happens to infinite samples.",
+  }),
+  dedupBytesMax: key(bytes({ min: 64 * KiB, max: 16 * GiB }), {
+    default: 32 * MiB,
+    restart: true,
+    description: "Memory to recognise repeated reports. With less, more of them reach the store.",
+  }),
+  ranges: key(list(rangeRule, { of: "range rules", itemsMax: 1_000 }), {
+    default: [],
+    restart: false,
+    description:
+      "Valid values of metrics: `{ metric, min, max, action }`, where `metric` takes `*` and `?`. Other samples are dropped or marked as outliers, by `action`: `drop` or `mark`.",
+  }),
+};
+
+/** How OpenTelemetry's metrics are converted. */
+export const otlpKeys: Keys<NonNullable<BrokerConfig["otlp"]>> = {
+  promoteResourceAttributes: key(list(attributeName, { of: "attribute names", itemsMax: 64 }), {
+    default: [],
+    restart: false,
+    description:
+      "Resource attributes that become labels of every series of their resource, such as `service.version`. Without `service.instance.id`, those that identify a process, container or pod always do.",
+  }),
+  histogramRanges: key(list(histogramRangeRule, { of: "histogram ranges", itemsMax: 1_000 }), {
+    default: [],
+    restart: false,
+    description:
+      "The values between which exponential histograms have buckets: `{ metric, min, max }`, where `metric` is the name as sent and takes `*` and `?`. By default the range follows from the unit.",
+  }),
+};
