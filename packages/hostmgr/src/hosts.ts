@@ -137,12 +137,8 @@ export type {
   HostTransition,
   Maintenance,
 } from "./registry/host.ts";
-export {
-  HostMonitor,
-  type HostMonitorDeps,
-  type HostMonitorOptions,
-  type HostMonitorStats,
-} from "./registry/host-monitor.ts";
+export { HostMonitor, type HostMonitorStats } from "./registry/host-monitor.ts";
+export type { HostMonitorDeps, HostMonitorOptions } from "./registry/host-monitor-options.ts";
 export { type HostOrder, type HostPage, type HostQuery, pageOf } from "./registry/host-page.ts";
 export { strongerKind } from "./registry/host-profile.ts";
 export { type HostRecord, recordOf } from "./registry/host-record.ts";

@@ -1,74 +1,24 @@
-import { type Clock, monotonicNow, type Timer } from "@mon/base";
+import type { Timer } from "@mon/base";
 import { outcomeOf } from "../checks/check-outcome.ts";
-import {
-  CheckScheduler,
-  type CheckSchedulerOptions,
-  type CheckSchedulerStats,
-} from "../checks/check-scheduler.ts";
-import type { CheckSpec } from "../checks/check-spec.ts";
+import { CheckScheduler, type CheckSchedulerStats } from "../checks/check-scheduler.ts";
 import type { CheckResult } from "../checks/check-state.ts";
 import { HostChecks } from "../checks/host-checks.ts";
-import { type Doubt, ProberDoubt, type ProberDoubtOptions } from "../checks/prober-doubt.ts";
-import type { Probes } from "../checks/probes.ts";
-import { type Confirmer, type SecondOpinionOptions, SecondOpinions } from "../checks/second-opinion.ts";
-import {
-  defaultSilenceDetectorOptions,
-  type FormerRhythm,
-  type HeardReport,
-  type KeptRhythm,
-  SilenceDetector,
-  type SilenceDetectorOptions,
-} from "../silence/silence-detector.ts";
-import type { Host, HostSighting, HostSource, HostState, Maintenance } from "./host.ts";
+import type { Doubt } from "../checks/prober-doubt.ts";
+import type { HeardReport, KeptRhythm } from "../silence/silence-detector.ts";
+import { DownGate } from "./down-gate.ts";
+import { type Host, type HostSighting, type HostSource, isHealth, type Maintenance } from "./host.ts";
+import type { HostMonitorDeps, HostMonitorOptions } from "./host-monitor-options.ts";
 import { type HostPage, type HostQuery, pageOf } from "./host-page.ts";
-import { isHistoryOnly, mayEnd, profileAfter } from "./host-profile.ts";
-import type { HostRecord } from "./host-record.ts";
-import { HostRegistry, type HostRegistryOptions, type RegistryTransition } from "./host-registry.ts";
+import { isHistoryOnly, profileAfter } from "./host-profile.ts";
+import { HostRegistry, type RegistryTransition } from "./host-registry.ts";
 import { HostShare, type OwnerOf } from "./host-share.ts";
-import { HostWriter, type HostWriterOptions, type HostWriterStats } from "./host-writer.ts";
-import type { HostsCommand } from "./hosts-command.ts";
-import { type GuardAlarm, MassFailureGuard, type MassFailureGuardOptions } from "./mass-failure-guard.ts";
+import { HostWriter, type HostWriterStats } from "./host-writer.ts";
+import type { GuardAlarm } from "./mass-failure-guard.ts";
+import { MonitorClock } from "./monitor-clock.ts";
+import { ReportTracker } from "./report-tracker.ts";
 import { type MachineIdentity, SeriesEvidence } from "./series-evidence.ts";
 import type { HostHandover } from "./takeover.ts";
 import { type FeedItem, type FeedStats, TransitionFeed, type WatchOptions } from "./transition-feed.ts";
-import { reportReasons, verdictOn } from "./verdict.ts";
-
-/** What a monitor works with. */
-export interface HostMonitorDeps {
-  readonly clock: Clock;
-  readonly probes: Probes;
-  /** This broker's id on the ring. */
-  readonly self: string;
-  readonly ownerOf: OwnerOf;
-  /** The checks of a host. */
-  readonly checksOf: (host: Host) => readonly CheckSpec[];
-  /** The replicated records of hosts. */
-  readonly agreed: { record(key: string): HostRecord | undefined; records(): Iterable<HostRecord> };
-  /** Replicates a command. Resolves when it is applied on this broker, rejects when that is not certain. */
-  readonly propose: (command: HostsCommand) => Promise<void>;
-  /** Asks other brokers about a host. Without it, a monitor whose own network seems broken marks no host as down. */
-  readonly confirmer?: Confirmer | undefined;
-  /** The longest delay of the event loop since the last call, in milliseconds. */
-  readonly loopLagMs?: (() => number) | undefined;
-  /** Whether this broker reaches all others that hosts may report to. Without it, it does. */
-  readonly canHear?: (() => boolean) | undefined;
-  /** A host's rhythm from before this broker's restart, see {@link HostMonitor.rhythms}. */
-  readonly formerRhythm?: ((key: string) => FormerRhythm | undefined) | undefined;
-  /** Called with each result of a check. Must not throw. */
-  readonly checked?: ((key: string, result: CheckResult) => void) | undefined;
-  /** Sends what is known of a host to the broker that watches it from now on. Must not throw. */
-  readonly handOver?: ((to: string, key: string, handover: HostHandover) => void) | undefined;
-}
-
-export interface HostMonitorOptions {
-  readonly registry?: HostRegistryOptions;
-  readonly scheduler?: Partial<CheckSchedulerOptions>;
-  readonly guard?: Partial<MassFailureGuardOptions>;
-  readonly doubt?: Partial<ProberDoubtOptions>;
-  readonly opinions?: Partial<SecondOpinionOptions>;
-  readonly writer?: HostWriterOptions;
-  readonly silence?: Partial<SilenceDetectorOptions>;
-}
 
 export interface HostMonitorStats {
   /** Known hosts. */
@@ -87,12 +37,8 @@ const goneMs = 60_000;
 /** Hosts that have been silent for this long can be replaced by new ones at the limit; how often such hosts are searched. */
 const spareSilentMs = 600_000;
 const spareEveryMs = 10_000;
-/** How long a host that was unregistered may take to stop, in milliseconds. */
-const stoppingMs = 3_600_000;
 /** How long a host counts as mixed after several machines were found, in milliseconds. It is renewed after half of this time. */
 const mixedMs = 1_800_000;
-/** A larger difference to the monotonic clock means that the clock was set, in milliseconds. */
-const clockStepMsMin = 1_000;
 /** How often hosts with news are evaluated. */
 const tickMs = 1_000;
 /** Every so many ticks all hosts are evaluated, to find those that are silent. */
@@ -103,22 +49,22 @@ const ticksPerSweep = 5;
  * that all brokers need. When its own network may be the cause of failures, it marks no host as down. Of other brokers' hosts it
  * knows the replicated records.
  *
+ * The {@link HostRegistry} holds the hosts, the {@link ReportTracker} finds those that are silent, the {@link DownGate} decides which
+ * failing hosts may be marked as down, and the {@link HostWriter} replicates their records.
+ *
  * created → running → stopped.
  */
 export class HostMonitor {
   readonly #deps: HostMonitorDeps;
+  readonly #clock: MonitorClock;
   readonly #registry: HostRegistry;
   readonly #share: HostShare;
   readonly #scheduler: CheckScheduler;
   readonly #checks: HostChecks;
-  readonly #guard: MassFailureGuard;
-  readonly #doubt: ProberDoubt;
-  readonly #opinions: SecondOpinions | undefined;
+  readonly #gate: DownGate;
+  readonly #reports: ReportTracker;
   readonly #writer: HostWriter;
-  readonly #silence: SilenceDetector;
-  readonly #scanMs: number;
   readonly #evidence = new SeriesEvidence();
-  #shortLivedMs: number;
   readonly #feed = new TransitionFeed();
   /** Hosts with news since they were last evaluated. */
   readonly #updated = new Set<string>();
@@ -126,14 +72,6 @@ export class HostMonitor {
   readonly #gone = new Map<string, number>();
   /** Handovers from brokers that learned of a change of the ring before this one. */
   readonly #early = new Map<string, HostHandover>();
-  /** Hosts that are failing, and are not marked as down yet. */
-  readonly #failing = new Set<string>();
-  /** The same for hosts that were never up. They are no evidence of a problem of this broker. */
-  readonly #neverUp = new Set<string>();
-  /** The difference between the clock and the monotonic clock, which measures all durations here. */
-  #offsetMs: number;
-  /** Watched hosts that are not down. */
-  #standing = 0;
   /** When silent hosts are searched again, by the monotonic clock. */
   #nextSpareMs = Number.NEGATIVE_INFINITY;
   #ticks = 0;
@@ -142,36 +80,44 @@ export class HostMonitor {
   #state: "created" | "running" | "stopped" = "created";
 
   constructor(deps: HostMonitorDeps, options: HostMonitorOptions = {}) {
-    const { clock, self, ownerOf, confirmer, agreed, propose } = deps;
+    const { self, ownerOf, confirmer, agreed, propose, canHear, formerRhythm } = deps;
+    const clock = new MonitorClock(deps.clock);
+    const registry = new HostRegistry(options.registry);
     this.#deps = deps;
-    this.#registry = new HostRegistry(options.registry);
+    this.#clock = clock;
+    this.#registry = registry;
     this.#share = new HostShare(self, ownerOf);
-    this.#guard = new MassFailureGuard(options.guard);
-    const atMs = monotonicNow(clock);
-    this.#offsetMs = clock.now() - atMs;
-    this.#doubt = new ProberDoubt(atMs, options.doubt);
-    this.#shortLivedMs = options.silence?.shortLivedMs ?? defaultSilenceDetectorOptions.shortLivedMs;
-    this.#silence = new SilenceDetector(atMs, options.silence, (key, lastMs) => {
-      const host = this.#registry.host(key);
-      return host && mayEnd(host, this.#timeOf(lastMs), this.#shortLivedMs);
-    });
-    this.#scanMs = options.silence?.scanMs ?? defaultSilenceDetectorOptions.scanMs;
-    this.#opinions = confirmer && new SecondOpinions(confirmer, () => monotonicNow(clock), options.opinions);
-    const checked = (key: string, result: CheckResult): void => this.#checked(key, result);
+    this.#gate = new DownGate({ clock, registry, confirmer }, options);
     this.#scheduler = new CheckScheduler(
-      { clock, checked, stretch: () => this.#doubt.stretch },
+      {
+        clock: deps.clock,
+        checked: (key, result) => this.#checked(key, result),
+        stretch: () => this.#gate.stretch,
+      },
       options.scheduler,
     );
-    this.#checks = new HostChecks(this.#scheduler, deps.probes, clock);
+    this.#checks = new HostChecks(this.#scheduler, deps.probes, deps.clock);
     this.#writer = new HostWriter(
       {
         isOwn: (key) => this.#share.owns(key),
-        host: (key) => this.#registry.host(key),
+        host: (key) => registry.host(key),
         agreed: (key) => agreed.record(key),
         propose,
       },
-      atMs,
+      clock.monotonicNow(),
       options.writer,
+    );
+    this.#reports = new ReportTracker(
+      {
+        clock,
+        registry,
+        writer: this.#writer,
+        canHear,
+        formerRhythm,
+        updated: (key) => this.#updated.add(key),
+        ended: (key) => this.unsee(key, "report"),
+      },
+      options.silence,
     );
   }
 
@@ -200,7 +146,7 @@ export class HostMonitor {
     this.#scanTimer?.cancel();
     this.#scanTimer = undefined;
     this.#feed.close();
-    await Promise.all([this.#scheduler.stop(), this.#opinions?.stop()]);
+    await Promise.all([this.#scheduler.stop(), this.#gate.stop()]);
   }
 
   [Symbol.asyncDispose](): Promise<void> {
@@ -240,7 +186,7 @@ export class HostMonitor {
     const seen = this.#registry.see(sighting) ?? this.#seeAfterEviction(sighting);
     if (seen === undefined) return undefined;
     if (kind !== undefined)
-      this.#registry.setProfile(seen.key, profileAfter(seen, kind, atMs, this.#shortLivedMs));
+      this.#registry.setProfile(seen.key, profileAfter(seen, kind, atMs, this.#reports.shortLivedMs));
     const host = this.#registry.host(seen.key)!;
     // The sighting may have identified a host that was known only by its address.
     if (before !== undefined && before !== host.key && this.#registry.host(before) === undefined)
@@ -255,10 +201,9 @@ export class HostMonitor {
 
   /** Makes room for a new host by removing hosts that have been silent for long. */
   #seeAfterEviction(sighting: HostSighting): Host | undefined {
-    const { clock } = this.#deps;
-    const atMs = monotonicNow(clock);
+    const atMs = this.#clock.monotonicNow();
     if (atMs < this.#nextSpareMs) return undefined;
-    const silent = this.#registry.spare(clock.now() - spareSilentMs);
+    const silent = this.#registry.spare(this.#clock.now() - spareSilentMs);
     const gone = silent.filter((key) => this.unsee(key, "report"));
     if (gone.length > 0) return this.#registry.see(sighting);
     this.#nextSpareMs = atMs + spareEveryMs;
@@ -274,9 +219,7 @@ export class HostMonitor {
   unsee(key: string, source: HostSource): boolean {
     const sources = this.isMine(key) ? this.host(key)?.sources : undefined;
     const isStopping = source === "api" && sources?.has("report") === true;
-    // It may go on reporting for a while, until it is shut down.
-    if (isStopping)
-      this.#silence.heard(key, { atMs: monotonicNow(this.#deps.clock), delayMs: -stoppingMs, isLast: true });
+    if (isStopping) this.#reports.expectStop(key);
     if (sources?.has(source) !== true) return isStopping;
     if (this.#registry.unsee(key, source)) this.#drop(key);
     else this.#writer.touched(key);
@@ -300,16 +243,14 @@ export class HostMonitor {
    */
   reported(key: string, report: HeardReport): boolean {
     if (!this.isMine(key)) return false;
-    const { clock } = this.#deps;
-    const agoMs = Math.max(0, clock.now() - report.atMs);
-    if (this.#silence.heard(key, { ...report, atMs: monotonicNow(clock) - agoMs })) this.#followReports(key);
+    this.#reports.heard(key, report);
     return true;
   }
 
   /** Records the labels that all series of one report share. @returns whether this broker watches the host */
   sawLabels(key: string, labels: ReadonlyMap<string, string>): boolean {
     if (!this.isMine(key)) return false;
-    const shared = this.#evidence.addLabels(key, labels, monotonicNow(this.#deps.clock));
+    const shared = this.#evidence.addLabels(key, labels, this.#clock.monotonicNow());
     this.#registry.setSharedLabels(key, shared);
     this.#writer.touched(key);
     return true;
@@ -319,7 +260,7 @@ export class HostMonitor {
   sawIdentity(key: string, identity: MachineIdentity): boolean {
     const profile = this.isMine(key) ? this.host(key)?.profile : undefined;
     if (profile === undefined) return false;
-    const nowMs = this.#deps.clock.now();
+    const nowMs = this.#clock.now();
     if (this.#evidence.addIdentity(key, identity) && (profile.mixedUntilMs ?? 0) < nowMs + mixedMs / 2) {
       this.#registry.setProfile(key, { ...profile, mixedUntilMs: nowMs + mixedMs });
       this.#writer.touched(key);
@@ -343,7 +284,7 @@ export class HostMonitor {
     return true;
   }
 
-  /** Changes two options while it runs; see {@link HostRegistry.setHeartbeatMs} and {@link SilenceDetectorOptions.shortLivedMs}. */
+  /** Changes two options while it runs; see {@link HostRegistry.setHeartbeatMs} and `SilenceDetectorOptions.shortLivedMs`. */
   configure({
     heartbeatMs,
     shortLivedMs,
@@ -352,8 +293,7 @@ export class HostMonitor {
     readonly shortLivedMs: number;
   }): void {
     this.#registry.setHeartbeatMs(heartbeatMs);
-    this.#shortLivedMs = shortLivedMs;
-    this.#silence.setShortLivedMs(shortLivedMs);
+    this.#reports.setShortLivedMs(shortLivedMs);
   }
 
   /** Applies new checks to all hosts after `checksOf` changed. Unchanged checks keep running. */
@@ -429,11 +369,11 @@ export class HostMonitor {
    * @returns whether any check passes; undefined when this broker does not know the host, or most of its own checks fail
    */
   async look(key: string, signal: AbortSignal): Promise<boolean | undefined> {
-    const { probes, clock, checksOf } = this.#deps;
+    const { probes, checksOf } = this.#deps;
     const host = this.#registry.host(key);
     if (host === undefined) return undefined;
     const outcomes = await Promise.all(
-      checksOf(host).map((spec) => outcomeOf(spec, probes, signal, () => monotonicNow(clock))),
+      checksOf(host).map((spec) => outcomeOf(spec, probes, signal, () => this.#clock.monotonicNow())),
     );
     if (outcomes.some(({ status }) => status !== "critical")) return true;
     return this.doubt?.isCutOff === true ? undefined : false;
@@ -449,9 +389,8 @@ export class HostMonitor {
   }
 
   /** The rhythms of the hosts that this broker watches, to keep for its next start. Their times are those of the clock. */
-  *rhythms(): Generator<readonly [key: string, rhythm: KeptRhythm]> {
-    for (const [key, rhythm] of this.#silence.rhythms())
-      yield [key, { ...rhythm, lastMs: this.#timeOf(rhythm.lastMs) }];
+  rhythms(): Generator<readonly [key: string, rhythm: KeptRhythm]> {
+    return this.#reports.rhythms();
   }
 
   /** The key of the host that an address belongs to. */
@@ -471,28 +410,27 @@ export class HostMonitor {
 
   /** Set while the mass-failure guard keeps hosts from being marked as down. */
   get alarm(): GuardAlarm | undefined {
-    const { cutOff } = this.#silence;
-    const alarm =
-      this.#guard.alarm(monotonicNow(this.#deps.clock)) ?? (cutOff && { ...cutOff, endsAtMs: undefined });
+    const { cutOff } = this.#reports;
+    const alarm = this.#gate.alarm ?? (cutOff && { ...cutOff, endsAtMs: undefined });
     if (alarm === undefined) return undefined;
     const { sinceMs, endsAtMs } = alarm;
     return {
       ...alarm,
-      sinceMs: this.#timeOf(sinceMs),
-      endsAtMs: endsAtMs === undefined ? undefined : this.#timeOf(endsAtMs),
+      sinceMs: this.#clock.toWall(sinceMs),
+      endsAtMs: endsAtMs === undefined ? undefined : this.#clock.toWall(endsAtMs),
     };
   }
 
   /** Since when nearly no host has reported, and none is called silent because this broker may be cut off; else undefined. */
   get cutOffSinceMs(): number | undefined {
-    const { cutOff } = this.#silence;
-    return cutOff && this.#timeOf(cutOff.sinceMs);
+    const { cutOff } = this.#reports;
+    return cutOff && this.#clock.toWall(cutOff.sinceMs);
   }
 
   /** Set while this broker does not trust its own checks. */
   get doubt(): Doubt | undefined {
-    const doubt = this.#doubt.doubt(monotonicNow(this.#deps.clock));
-    return doubt && { ...doubt, sinceMs: this.#timeOf(doubt.sinceMs) };
+    const { doubt } = this.#gate;
+    return doubt && { ...doubt, sinceMs: this.#clock.toWall(doubt.sinceMs) };
   }
 
   /**
@@ -503,7 +441,7 @@ export class HostMonitor {
    */
   force(): number {
     if (this.#state !== "running") return 0;
-    this.#guard.force(monotonicNow(this.#deps.clock));
+    this.#gate.force();
     return this.#scan() + this.#judge([...this.#share.hostKeys], true);
   }
 
@@ -523,14 +461,14 @@ export class HostMonitor {
 
   #tick(): void {
     if (this.#state !== "running") return;
-    const atMs = monotonicNow(this.#deps.clock);
+    const atMs = this.#clock.monotonicNow();
     const lagMs = this.#deps.loopLagMs?.();
-    if (lagMs !== undefined) this.#doubt.looped(lagMs, atMs);
+    if (lagMs !== undefined) this.#gate.looped(lagMs);
     const isSweep = this.#ticks++ % ticksPerSweep === 0;
     this.#judge(isSweep ? [...this.#share.hostKeys] : [...this.#updated], isSweep);
     this.#updated.clear();
     // Never rejects, and does nothing while a write is running.
-    void this.#writer.write(atMs, this.#deps.clock.now());
+    void this.#writer.write(atMs, this.#clock.now());
     this.#arm();
   }
 
@@ -538,56 +476,21 @@ export class HostMonitor {
     this.#scanTimer = this.#deps.clock.setTimeout(() => {
       this.#scan();
       this.#armScan();
-    }, this.#scanMs);
+    }, this.#reports.scanMs);
   }
 
   /** Finds hosts that are silent. @returns how many went down */
   #scan(): number {
-    const { clock, canHear } = this.#deps;
-    const atMs = monotonicNow(clock);
-    const scan = this.#silence.scan(atMs, canHear?.() ?? true, this.#guard.isForced(atMs));
-    const { changed, ended, lapsed = [] } = scan;
-    for (const key of lapsed) this.#lapse(key);
-    for (const key of ended) {
-      this.unsee(key, "report");
-      this.#followReports(key);
-    }
-    for (const key of changed) this.#followReports(key);
+    const changed = this.#reports.scan(this.#gate.isForced);
     return changed.length === 0 ? 0 : this.#judge(changed, false);
-  }
-
-  /** Handles a host that stopped before its interval was known. An instance has ended; the age of a sender begins again. */
-  #lapse(key: string): void {
-    const profile = this.#registry.host(key)?.profile;
-    if (profile?.kind === "instance") this.unsee(key, "report");
-    if (profile?.kind !== "sender") return;
-    this.#registry.setProfile(key, { ...profile, firstReportMs: undefined });
-    this.#writer.touched(key);
-  }
-
-  #followReports(key: string): void {
-    const reporting = this.#silence.reporting(key);
-    this.#registry.report(key, reporting && { ...reporting, lastMs: this.#timeOf(reporting.lastMs) });
-    this.#updated.add(key);
   }
 
   /** Evaluates hosts. @returns how many went down */
   #judge(keys: readonly string[], isSweep: boolean): number {
     this.#followClock();
-    const nowMs = this.#deps.clock.now();
-    const atMs = monotonicNow(this.#deps.clock);
-    this.#findFailing(keys, isSweep, nowMs);
-    const isFree = this.#guard.round({
-      nowMs: atMs,
-      standing: this.#standing,
-      looking: this.#failing.size,
-    });
-    const isForced = this.#guard.isForced(atMs);
-    const isDoubtful = !isForced && this.#doubt.doubt(atMs) !== undefined;
-    const mayFall = ({ key }: Host): boolean => {
-      if (this.#neverUp.has(key)) return isForced || this.#mayFallUnseen(key, isDoubtful);
-      return (!isDoubtful && isFree) || (this.#failing.has(key) && this.#opinions?.confirms(key) === true);
-    };
+    const nowMs = this.#clock.now();
+    const atMs = this.#clock.monotonicNow();
+    const mayFall = this.#gate.beginRound(keys, isSweep, nowMs);
     const transitions = this.#registry.judge(nowMs, mayFall, keys);
     for (const { key, from, to } of transitions) {
       if (to === "forgotten") this.#drop(key);
@@ -595,11 +498,8 @@ export class HostMonitor {
       else if (from !== undefined && isHealth(from)) this.#writer.changed(key, atMs);
       else this.#writer.touched(key);
     }
-    const fallen = transitions.filter(({ to }) => to === "down");
-    const missed = fallen.filter(({ key }) => !this.#neverUp.delete(key) && !this.#isSilent(key));
-    for (const { key } of missed) this.#failing.delete(key);
-    this.#standing -= missed.length;
-    this.#guard.fell(missed.length, atMs);
+    const fallen = transitions.filter(({ to }) => to === "down").map(({ key }) => key);
+    this.#gate.endRound(fallen);
     for (const key of keys) if (this.isMine(key) && this.#registry.host(key) === undefined) this.#drop(key);
     for (const [key, goneAtMs] of isSweep ? this.#gone : [])
       if (atMs - goneAtMs > goneMs && this.#deps.agreed.record(key) === undefined) this.#gone.delete(key);
@@ -607,66 +507,17 @@ export class HostMonitor {
     return fallen.length;
   }
 
-  /**
-   * Whether a host that never answered may be marked as down. Neither the guard nor the doubt notices a broker that was cut off from its
-   * hosts from the start, so the other brokers are always asked. The host is down unless one of them reaches it.
-   */
-  #mayFallUnseen(key: string, isDoubtful: boolean): boolean {
-    const opinion = this.#opinions === undefined ? "unknown" : this.#opinions.opinionOf(key);
-    return opinion === "down" || (opinion === "unknown" && !isDoubtful);
-  }
-
   /** After the clock was set, shifts the times of all hosts, so that none seems late or early. */
   #followClock(): void {
-    const { clock } = this.#deps;
-    const offsetMs = clock.now() - monotonicNow(clock);
-    const byMs = offsetMs - this.#offsetMs;
-    if (Math.abs(byMs) < clockStepMsMin) return;
-    this.#offsetMs = offsetMs;
+    const byMs = this.#clock.takeStep();
+    if (byMs === undefined) return;
     for (const key of this.#share.hostKeys) this.#registry.clockSet(key, byMs);
-  }
-
-  /** The time at an instant of the monotonic clock, in milliseconds since the Unix epoch. */
-  #timeOf(atMs: number): number {
-    const { clock } = this.#deps;
-    // The monotonic clock has fractions of milliseconds, which times here do not.
-    return Math.round(clock.now() - (monotonicNow(clock) - atMs));
-  }
-
-  /** Finds the failing hosts, before any of them is marked as down. */
-  #findFailing(keys: readonly string[], isSweep: boolean, nowMs: number): void {
-    if (isSweep) {
-      this.#failing.clear();
-      this.#neverUp.clear();
-      this.#standing = 0;
-    }
-    for (const key of keys) {
-      const host = this.#registry.host(key);
-      if (host === undefined) continue;
-      const isDown = host.state === "down";
-      const isFailing = !isDown && !this.#isSilent(key) && this.#verdict(host, nowMs) === "down";
-      this.#failing.delete(key);
-      this.#neverUp.delete(key);
-      if (isFailing) (wasUp(host) ? this.#failing : this.#neverUp).add(key);
-      if (isSweep && !isDown && isWatched(host) && wasUp(host)) this.#standing++;
-    }
-  }
-
-  /** The silence of a host is judged by itself: the guard counts failed checks and missing heartbeats. */
-  #isSilent(key: string): boolean {
-    return this.#registry.host(key)?.reporting?.is === "silent";
-  }
-
-  #verdict(host: Host, nowMs: number): string {
-    return verdictOn(host, nowMs, true, this.#registry.verdictOptions).state;
   }
 
   #checked(key: string, result: CheckResult): void {
     const host = this.#registry.host(key);
     if (host === undefined) return;
-    const isFailing = result.status === "critical";
-    const isNoNews = host.state === "down" || !wasUp(host);
-    this.#doubt.checked(key, isFailing, isNoNews, monotonicNow(this.#deps.clock));
+    this.#gate.checked(host, result);
     this.#registry.checked(key, result);
     this.#deps.checked?.(key, result);
     this.#updated.add(key);
@@ -684,13 +535,7 @@ export class HostMonitor {
       checkIds,
       nowMs: clock.now(),
     });
-    const former = this.#deps.formerRhythm?.(key);
-    if (record !== undefined && (former !== undefined || isByReports(record))) {
-      const agoMs = Math.max(0, clock.now() - Math.max(record.sinceMs, former?.lastMs ?? 0));
-      const isSilent = record.state === "down" && isByReports(record);
-      this.#silence.expect(key, monotonicNow(clock) - agoMs, isSilent, former);
-      this.#followReports(key);
-    }
+    this.#reports.takeOver(key, record);
     this.#schedule(host);
     this.#writer.touched(key);
   }
@@ -703,41 +548,17 @@ export class HostMonitor {
 
   #unwatch(key: string): void {
     this.#checks.delete(key);
-    this.#doubt.unwatched(key);
-    this.#silence.forget(key);
+    this.#gate.forget(key);
+    this.#reports.forget(key);
     this.#evidence.forget(key);
     this.#updated.delete(key);
-    this.#failing.delete(key);
-    this.#neverUp.delete(key);
   }
 
   /** Cleans up after a watched host was deleted. */
   #drop(key: string): void {
     this.#unwatch(key);
     this.#share.delete(key);
-    this.#gone.set(key, monotonicNow(this.#deps.clock));
+    this.#gone.set(key, this.#clock.monotonicNow());
     this.#writer.touched(key);
   }
-}
-
-/** Whether the reports of a host decided its state. */
-function isByReports({ reason }: HostRecord): boolean {
-  return reason === reportReasons.regular || reason === reportReasons.late || reason === reportReasons.silent;
-}
-
-function isHealth(state: HostState): boolean {
-  return state === "healthy" || state === "degraded" || state === "suspect" || state === "down";
-}
-
-/** Whether a host was ever up, as this broker or a previous owner found. */
-function wasUp({ lastReportMs, lastHeartbeatMs, state, transitions }: Host): boolean {
-  if (lastReportMs !== undefined || lastHeartbeatMs !== undefined) return true;
-  // The host may be suspect only because this broker did not trust itself at the first evaluation.
-  const before = state === "suspect" ? transitions.at(-1)?.from : state;
-  return before === undefined || isHealth(before);
-}
-
-/** Whether a host's health matters: a host that a scan found, and nothing else, may disappear. */
-function isWatched({ state }: Host): boolean {
-  return state !== "discovered" && state !== "identified";
 }

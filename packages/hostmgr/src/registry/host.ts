@@ -120,3 +120,8 @@ export const stripMax = 60;
 export const transitionsMax = 100;
 export const evidenceMax = 500;
 export const addressesMax = 8;
+
+/** Whether a state describes the health of a host, and not a stage of its discovery or removal. */
+export function isHealth(state: HostState): boolean {
+  return state === "healthy" || state === "degraded" || state === "suspect" || state === "down";
+}
