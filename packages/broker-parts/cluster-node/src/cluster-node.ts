@@ -1,6 +1,5 @@
 import type { MessageInitShape } from "@bufbuild/protobuf";
 import { type Client, Code, ConnectError, type ConnectRouter } from "@connectrpc/connect";
-import type { AlertsChange, AlertsFsm } from "@mon/alerts/agreed";
 import {
   assertAgreed,
   type ClusterCommand,
@@ -14,7 +13,6 @@ import {
   type StoreScope,
 } from "@mon/cluster";
 import type { BrokerConfig } from "@mon/config";
-import type { VersionsCommand, VersionsState } from "@mon/config/versions";
 import type { HostsCommand, HostsFsm } from "@mon/hostmgr/hosts";
 import {
   AlertPeerService,
@@ -30,6 +28,12 @@ import type { AuditLog } from "@mon/rpc";
 import { type Logger, pause } from "@mon/runtime";
 import type { ChunkVersion, Fragment, WriteFate } from "@mon/store";
 import { AgreedLog, type AgreedPart } from "./agreement/agreed-log.ts";
+import {
+  type AgreedAlerts,
+  type AgreedVersions,
+  agreedAlerts,
+  agreedVersions,
+} from "./agreement/agreed-views.ts";
 import { agreedChunkVersion, agreedDirectoryFormat } from "./agreement/agreement.ts";
 import {
   type AnyPart,
@@ -38,15 +42,10 @@ import {
   type ReplicatedPart,
   replicatedParts,
 } from "./agreement/replicated-parts.ts";
-import { ClusterStartError } from "./joining/cluster-start-error.ts";
 import type { IdentityFile } from "./joining/identity-file.ts";
-import { memberFacts } from "./joining/member-facts.ts";
-import { Membership } from "./joining/membership.ts";
-import { PeerSearch } from "./joining/peer-search.ts";
-import { answered } from "./members/cluster-service.ts";
 import { reportedState } from "./members/departures.ts";
-import { Heartbeats } from "./members/heartbeats.ts";
-import { MembershipReconciler } from "./members/membership-reconciler.ts";
+import type { Heartbeats } from "./members/heartbeats.ts";
+import { Participation } from "./members/participation.ts";
 import { reportRingOf } from "./members/report-ring.ts";
 import type { SplitWatch } from "./members/split-watch.ts";
 import type { MemberServices } from "./peers/member-services.ts";
@@ -78,25 +77,6 @@ export interface ClusterNodeDeps {
   readonly fatal: (error: Error) => void;
 }
 
-/** What the members agree on about alerts. */
-export interface AgreedAlerts {
-  readonly machine: AlertsFsm;
-  /** @throws as `AgreedPart.propose` */
-  propose(change: AlertsChange): Promise<void>;
-  subscribe(listener: () => void): void;
-}
-
-/** The versions of the configuration that the members agree on. The methods throw `ConnectError`s. */
-export interface AgreedVersions {
-  readonly state: VersionsState;
-  catchUp(): Promise<void>;
-  propose(command: VersionsCommand): Promise<void>;
-  subscribe(listener: () => void): void;
-}
-
-const proposeTimeoutMs = 10_000;
-/** How often members are pinged, and the leader looks after them; milliseconds. */
-const heartbeatMs = 500;
 /**
  * How long a start waits until it is known who may call this broker, in milliseconds. A new member learns it from those that have just
  * admitted it; any other cannot while there is no majority.
@@ -105,7 +85,8 @@ const learnTokensMs = { newMember: 30_000, member: 3_000 } as const;
 
 /**
  * This broker as a member of its cluster: its identity, its copy of the cluster's state, kept by Raft, and its port for other
- * brokers.
+ * brokers. The rest of the broker uses the cluster through this class alone. The state is in the {@link AgreedLog}, and the
+ * {@link Participation} joins the cluster and pings its members.
  *
  *     created ─▶ listening ─▶ joining or forming, if it is new ─▶ member ─▶ stopped
  */
@@ -122,16 +103,10 @@ export class ClusterNode {
   #removed: ClusterState["removed"];
   /** Of which some keys can change. */
   #options: BrokerConfig["cluster"];
-  #hasFormed = false;
   #services: MemberServices | undefined;
   #peerPort: number | undefined;
   /** From when the peer port is open. */
-  #search: PeerSearch | undefined;
-  #membership: Membership | undefined;
-  #heartbeats: Heartbeats | undefined;
-  #reconciler: MembershipReconciler | undefined;
-  #timer: NodeJS.Timeout | undefined;
-  #staying: Promise<void> = Promise.resolve();
+  #participation: Participation | undefined;
 
   constructor(deps: ClusterNodeDeps) {
     const { tls, audit, logger, identity, config, parts = everyPart, fatal } = deps;
@@ -148,7 +123,7 @@ export class ClusterNode {
       parts,
       onGivenUp: fatal,
       identity: () => identity.identity,
-      addressOf: (nodeId) => this.#search?.addressOf(nodeId),
+      addressOf: (nodeId) => this.#participation?.search.addressOf(nodeId),
       serve: (transport) => {
         const withLog = (router: ConnectRouter): void => {
           routes(router);
@@ -176,7 +151,7 @@ export class ClusterNode {
 
   /** Why it is in no cluster yet, for people, while it looks for one. */
   get waitsFor(): string | undefined {
-    return this.#membership?.waitsFor;
+    return this.#participation?.waitsFor;
   }
 
   /**
@@ -190,21 +165,21 @@ export class ClusterNode {
     this.#services = services;
     const { hosts } = services;
     if (hosts !== undefined) this.part(replicatedParts.hosts).subscribe((keys) => hosts.agreedOn(keys));
-    const { config, identity } = this.#deps;
+    const { config } = this.#deps;
     const peerPort = await this.#server.listen(config.cluster.listenAddress, config.cluster.listenPort);
     this.#peerPort = peerPort;
-    const membership = this.#createMembership(services, peerPort);
-    if (identity.identity.clusterId === "") await membership.enter();
-    const heartbeats = this.#createHeartbeats();
-    await this.#log.start();
-    heartbeats.follow(this.state);
-    this.#hasFormed = identity.identity.stage === "forming";
-    if (this.#hasFormed) await membership.form();
-    const isNew = identity.identity.stage !== "member";
-    if (isNew) identity.update({ stage: "member" });
-    const reconciler = this.#createReconciler(heartbeats, services);
-    this.#timer = setInterval(() => this.#beat(heartbeats, reconciler), heartbeatMs);
-    this.#staying = this.#stay(membership, isNew);
+    this.#participation = new Participation({
+      ...this.#deps,
+      peerPort,
+      services,
+      options: () => this.#options,
+      log: this.#log,
+      clients: this.#clients,
+      propose: (command, options) => this.propose(command, options),
+      signal: this.#stopped.signal,
+      afterBeat: () => this.#endReplayIfCaughtUp(),
+    });
+    const isNew = await this.#participation.start();
     const timeout = pause(learnTokensMs[isNew ? "newMember" : "member"], this.#stopped.signal);
     await Promise.race([this.#tokensKnown.promise, timeout]);
     return peerPort;
@@ -217,7 +192,7 @@ export class ClusterNode {
 
   /** Whether this broker has formed the cluster since its start, or is its only member. */
   get isFounder(): boolean {
-    return this.#hasFormed || this.state.members.size === 1;
+    return this.#participation?.hasFormed === true || this.state.members.size === 1;
   }
 
   /** Uses the new content of the certificates from the next connection on, of either side. */
@@ -228,9 +203,7 @@ export class ClusterNode {
   /** Hands the leadership over first if it leads. It remains a member. */
   async stop(): Promise<void> {
     this.#stopped.abort();
-    clearInterval(this.#timer);
-    await this.#staying;
-    await this.#reconciler?.idle();
+    await this.#participation?.stop();
     await this.#log.stop();
     this.#clients.retain(new Set());
     await this.#server.close();
@@ -351,16 +324,7 @@ export class ClusterNode {
 
   /** The silences and rules that the members agree on, as {@link state}. */
   get alerts(): AgreedAlerts {
-    const part = this.part(replicatedParts.alerts);
-    return {
-      // The log creates a new state machine each time it is opened.
-      get machine() {
-        return part.machine;
-      },
-      propose: (change) =>
-        part.propose({ atMs: Date.now(), change }, { signal: AbortSignal.timeout(proposeTimeoutMs) }),
-      subscribe: (listener) => part.subscribe(listener),
-    };
+    return agreedAlerts(this.#log);
   }
 
   /** Where a member says which alerts it has. @throws {ConnectError} as {@link peer} */
@@ -370,16 +334,7 @@ export class ClusterNode {
 
   /** The versions of the configuration, as {@link state}. */
   get configVersions(): AgreedVersions {
-    const part = this.part(replicatedParts.config);
-    const { signal } = this.#stopped;
-    return {
-      get state() {
-        return part.machine.state;
-      },
-      catchUp: () => answered(async () => void (await this.read({ signal }))),
-      propose: (command) => answered(() => part.propose(command, { signal })),
-      subscribe: (listener) => part.subscribe(listener),
-    };
+    return agreedVersions(this.#log, this.#stopped.signal);
   }
 
   /** Where a member validates configurations. @throws {ConnectError} as {@link peer} */
@@ -467,79 +422,14 @@ export class ClusterNode {
     return this.#heartbeats?.skewMs;
   }
 
+  get #heartbeats(): Heartbeats | undefined {
+    return this.#participation?.heartbeats;
+  }
+
   #connectionTo(nodeId: string): PeerConnection {
     const address = this.state.members.get(nodeId)?.peerAddress;
     if (address === undefined) throw new ConnectError(`${nodeId} is no member`, Code.Unavailable);
     return this.#clients.of(nodeId, address);
-  }
-
-  #createMembership(services: MemberServices, peerPort: number): Membership {
-    const { config, identity, scope, version, logger } = this.#deps;
-    const { signal } = this.#stopped;
-    const { agentPort, discovery } = services;
-    const { knownVersion } = this.#log;
-    const facts = memberFacts({
-      config,
-      identity: identity.identity,
-      agentPort,
-      peerPort,
-      version,
-      knownVersion,
-    });
-    this.#search = new PeerSearch({
-      config,
-      identity,
-      facts,
-      isStoreShared: scope === "shared",
-      clients: this.#clients,
-      signal,
-      state: () => this.state,
-      discovered: () => discovery?.brokersOf(identity.identity.clusterId),
-    });
-    this.#membership = new Membership({
-      config,
-      identity,
-      scope,
-      facts,
-      search: this.#search,
-      log: this.#log,
-      logger,
-      signal,
-      propose: (command, options) => this.propose(command, options),
-    });
-    return this.#membership;
-  }
-
-  #createHeartbeats(): Heartbeats {
-    this.#heartbeats = new Heartbeats({
-      nodeId: this.nodeId,
-      clusterId: this.clusterId,
-      clients: this.#clients,
-      epoch: () => this.state.ring.epoch,
-      leader: () => this.raftStatus() ?? { leaderId: undefined, term: 0 },
-      decidesAlone: () => this.#log.decidesAlone,
-      monotonicNow: () => performance.now(),
-      wallNow: () => Date.now(),
-    });
-    return this.#heartbeats;
-  }
-
-  #createReconciler(heartbeats: Heartbeats, { replicas }: MemberServices): MembershipReconciler {
-    const { scope, logger } = this.#deps;
-    this.#reconciler = new MembershipReconciler({
-      nodeId: this.nodeId,
-      heartbeats,
-      logger,
-      options: () => this.#options,
-      raft: () => this.#log.node,
-      state: () => this.state,
-      // Without what hands data over a share would hide what others hold.
-      mayActivate: scope === "shared" || replicas !== undefined,
-      propose: (command, options) => this.propose(command, options),
-      monotonicNow: () => performance.now(),
-      wallNow: () => Date.now(),
-    });
-    return this.#reconciler;
   }
 
   #addRoutes(router: ConnectRouter): void {
@@ -549,19 +439,8 @@ export class ClusterNode {
       gate: this.#gate,
       services: this.#services,
       identity: () => identity.identity,
-      self: () => this.#search?.self,
+      self: () => this.#participation?.search.self,
     });
-  }
-
-  /** Keeps this broker a member that the others can find, until it stops. */
-  async #stay(membership: Membership, isNew: boolean): Promise<void> {
-    try {
-      if (!isNew) await membership.resume();
-      await membership.stay();
-    } catch (error) {
-      if (this.#stopped.signal.aborted) return;
-      this.#deps.fatal(error instanceof Error ? error : new ClusterStartError("data", String(error)));
-    }
   }
 
   #changed(state: ClusterState): void {
@@ -576,14 +455,9 @@ export class ClusterNode {
     if (this.knowsTokens) this.#tokensKnown.resolve();
   }
 
-  #beat(heartbeats: Heartbeats, reconciler: MembershipReconciler): void {
-    for (const change of heartbeats.beat()) this.#deps.logger.warn(change, "a member's health has changed");
-    reconciler.look();
-    if (this.#log.isReplaying && this.#log.isCaughtUp && this.state.clusterId !== "") this.#endReplay();
-  }
-
-  /** What the log had when it was opened is known: others can go by it from now on. */
-  #endReplay(): void {
+  /** Lets the other parts act on the state, once all that the log had when it was opened is applied. */
+  #endReplayIfCaughtUp(): void {
+    if (!this.#log.isReplaying || !this.#log.isCaughtUp || this.state.clusterId === "") return;
     for (const { key, configured, agreed, command } of this.idleSettings)
       this.#deps.logger.warn(
         `${key} is ${configured} here, which has no effect: the cluster has ${agreed || "none"}; to change it run ${command}`,

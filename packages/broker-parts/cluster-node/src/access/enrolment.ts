@@ -11,8 +11,9 @@ import {
 } from "@mon/cluster";
 import { EnrollPeerService, type EnrollRequest, type EnrollResponse } from "@mon/proto";
 import type { AuditLog } from "@mon/rpc";
+import { answered } from "../agreement/answered.ts";
 import type { ClusterNode } from "../cluster-node.ts";
-import { answered, memberOf } from "../members/cluster-service.ts";
+import { memberOf } from "../members/cluster-service.ts";
 
 /** What enrolment works with. */
 export interface EnrolmentDeps {

@@ -10,8 +10,9 @@ import {
 } from "@mon/cluster";
 import type { BrokerConfig } from "@mon/config";
 import { AccessRole, type AdminService } from "@mon/proto";
+import { answered } from "../agreement/answered.ts";
 import type { ClusterNode } from "../cluster-node.ts";
-import { answered, memberOf } from "../members/cluster-service.ts";
+import { memberOf } from "../members/cluster-service.ts";
 import type { Enrolment } from "./enrolment.ts";
 
 /** The methods of `mon.v1.AdminService` that are about tokens. */

@@ -15,9 +15,10 @@ import {
   type ScalingService,
 } from "@mon/proto";
 import type { AgreedPart } from "../agreement/agreed-log.ts";
+import { answered } from "../agreement/answered.ts";
 import { replicatedParts } from "../agreement/replicated-parts.ts";
 import type { ClusterNode } from "../cluster-node.ts";
-import { answered, memberOf } from "../members/cluster-service.ts";
+import { memberOf } from "../members/cluster-service.ts";
 import type { Scaling } from "./scaling.ts";
 
 /** What the service works with. */
