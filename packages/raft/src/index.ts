@@ -50,10 +50,11 @@ export {
   type RawNodeOptionsInput,
   rawNodeDefaults,
 } from "./core/options.ts";
-export type { ForwardedOutcome, ReadState } from "./core/raft.ts";
+export type { ForwardedOutcome } from "./core/raft.ts";
 export { RawNode, type RawNodeState } from "./core/raw-node.ts";
 export type { Application, Ready, SoftState } from "./core/ready.ts";
 export type { RoleName } from "./core/role.ts";
+export type { ReadState } from "./core/server-state.ts";
 export type { ProgressStatus, Status } from "./core/status.ts";
 export type { ProgressState } from "./core/tracker/progress.ts";
 export {
@@ -97,13 +98,8 @@ export { FsmParts } from "./node/fsm-parts.ts";
 export type { RaftMetrics } from "./node/metrics.ts";
 export { type RaftNodeOptions, raftNodeDefaults } from "./node/options.ts";
 export type { Applied } from "./node/pending-proposals.ts";
-export {
-  type CallOptions,
-  RaftNode,
-  type RaftNodeConfig,
-  type RaftNodeDeps,
-  type RaftNodeState,
-} from "./node/raft-node.ts";
+export { type CallOptions, RaftNode, type RaftNodeConfig, type RaftNodeState } from "./node/raft-node.ts";
+export type { RaftNodeDeps } from "./node/raft-node-deps.ts";
 export {
   ClientSession,
   type ResultCodec,

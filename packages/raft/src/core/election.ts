@@ -2,13 +2,13 @@ import { isJoint, membersOf } from "../conf-state.ts";
 import type { NodeId, Term } from "../entry.ts";
 import type { VoteMessage, VoteResponse } from "../message.ts";
 import { quorumVote } from "./quorum/joint.ts";
-import type { Raft } from "./raft.ts";
+import type { ServerState } from "./server-state.ts";
 
 /** The kind of an election: a test whether it would win, after a timeout, or on the leader's request. */
 export type CampaignKind = "preVote" | "vote" | "transfer";
 
 /** Requests the votes of the newest membership. The server is electable and not the leader. */
-export function campaign(raft: Raft, kind: CampaignKind): void {
+export function campaign(raft: ServerState, kind: CampaignKind): void {
   if (kind === "preVote") {
     raft.becomePreCandidate();
   } else {
@@ -49,7 +49,7 @@ export function campaign(raft: Raft, kind: CampaignKind): void {
  * membership decides without it. Otherwise it waits for a leader that was elected without it: that one has every committed entry,
  * since a majority without this server overlaps with any majority.
  */
-export function handleVote(raft: Raft, message: VoteMessage): void {
+export function handleVote(raft: ServerState, message: VoteMessage): void {
   const { type, from, term } = message;
   const able = !raft.joining || message.newcomer;
   const free =
@@ -71,7 +71,7 @@ export function handleVote(raft: Raft, message: VoteMessage): void {
 }
 
 /** Counts a response. */
-export function handleVoteResponse(raft: Raft, message: VoteResponse): void {
+export function handleVoteResponse(raft: ServerState, message: VoteResponse): void {
   const asked = raft.role.kind === "preCandidate" ? "preVoteResponse" : "voteResponse";
   if (message.type !== asked) {
     return;
@@ -83,7 +83,7 @@ export function handleVoteResponse(raft: Raft, message: VoteResponse): void {
   record(raft, message.from, message.granted);
 }
 
-function record(raft: Raft, id: NodeId, granted: boolean): void {
+function record(raft: ServerState, id: NodeId, granted: boolean): void {
   const { role } = raft;
   if (role.kind !== "candidate" && role.kind !== "preCandidate") {
     return;
@@ -107,7 +107,7 @@ function record(raft: Raft, id: NodeId, granted: boolean): void {
 }
 
 function response(
-  raft: Raft,
+  raft: ServerState,
   type: VoteResponse["type"],
   to: NodeId,
   term: Term,

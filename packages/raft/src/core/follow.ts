@@ -1,10 +1,10 @@
 import type { LogIndex } from "../entry.ts";
 import { invariant } from "../errors.ts";
 import type { AppendMessage, AppendResponse, HeartbeatMessage, SnapshotMessage } from "../message.ts";
-import type { Raft } from "./raft.ts";
+import type { ServerState } from "./server-state.ts";
 
 /** Handles entries of the leader (AppendEntries, §5.3). */
-export function handleAppend(raft: Raft, message: AppendMessage): void {
+export function handleAppend(raft: ServerState, message: AppendMessage): void {
   const { log } = raft;
   const { prevIndex, prevTerm, entries } = message;
   if (prevIndex < log.committed) {
@@ -27,7 +27,7 @@ export function handleAppend(raft: Raft, message: AppendMessage): void {
 }
 
 /** Handles a heartbeat, and applies its commit index. */
-export function handleHeartbeat(raft: Raft, message: HeartbeatMessage): void {
+export function handleHeartbeat(raft: ServerState, message: HeartbeatMessage): void {
   if (raft.log.has(message.commit)) {
     raft.log.commitTo(message.commit.index);
   }
@@ -45,7 +45,7 @@ export function handleHeartbeat(raft: Raft, message: HeartbeatMessage): void {
  * Replaces the log by a snapshot (InstallSnapshot, §7), unless the log has its position already. The membership of the snapshot
  * need not include this node, which may have been added after it.
  */
-export function handleSnapshot(raft: Raft, message: SnapshotMessage): void {
+export function handleSnapshot(raft: ServerState, message: SnapshotMessage): void {
   const { log } = raft;
   const { snapshot } = message;
   const rebuilds = raft.rebuildFrom !== undefined && snapshot.index >= raft.rebuildFrom;
@@ -71,13 +71,13 @@ export function handleSnapshot(raft: Raft, message: SnapshotMessage): void {
 
 /** Tells the leader of an earlier term about the current one. */
 export function refuseOldLeader(
-  raft: Raft,
+  raft: ServerState,
   message: AppendMessage | HeartbeatMessage | SnapshotMessage,
 ): void {
   raft.outbox.sendWhenDurable({ ...envelope(raft, message), index: 0 });
 }
 
-function accept(raft: Raft, message: AppendMessage | SnapshotMessage, index: LogIndex): void {
+function accept(raft: ServerState, message: AppendMessage | SnapshotMessage, index: LogIndex): void {
   // A server that is added again was removed by a committed entry first. After that no membership in the log depends on the
   // lost disk.
   if (message.type === "append" && index >= message.commit) {
@@ -87,7 +87,7 @@ function accept(raft: Raft, message: AppendMessage | SnapshotMessage, index: Log
 }
 
 function envelope(
-  raft: Raft,
+  raft: ServerState,
   message: AppendMessage | HeartbeatMessage | SnapshotMessage,
 ): Omit<AppendResponse, "index"> {
   return {

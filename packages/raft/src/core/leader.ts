@@ -5,9 +5,9 @@ import { RaftError } from "../errors.ts";
 import type { AppendResponse, HeartbeatResponse } from "../message.ts";
 import { applyChange, leaveJoint } from "./confchange/changer.ts";
 import { quorumIndex, quorumVote } from "./quorum/joint.ts";
-import type { Raft } from "./raft.ts";
 import { ReadQueue, type ReadRequest } from "./read-queue.ts";
 import { Replicator } from "./replicator.ts";
+import type { ServerState } from "./server-state.ts";
 import type { Progress } from "./tracker/progress.ts";
 import { Uncommitted } from "./uncommitted.ts";
 
@@ -23,14 +23,14 @@ export class Leader {
   readonly reads: ReadQueue;
   readonly uncommitted: Uncommitted;
   readonly replicator: Replicator;
-  readonly #raft: Raft;
+  readonly #raft: ServerState;
   /** The first entry of this leader's term; once it is committed, so is everything before it (§5.4.2). */
   #firstIndex: LogIndex = 0;
   #heartbeatElapsed = 0;
   #quorumElapsed = 0;
   #transfer: Transfer | undefined;
 
-  constructor(raft: Raft) {
+  constructor(raft: ServerState) {
     this.#raft = raft;
     this.reads = new ReadQueue(raft.options.maxPendingReads);
     this.uncommitted = new Uncommitted(raft.options.maxUncommittedBytes);

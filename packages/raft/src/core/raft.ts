@@ -12,13 +12,8 @@ import type { RaftLog } from "./log.ts";
 import { assertMessage } from "./message-check.ts";
 import type { RawNodeOptions } from "./options.ts";
 import { Outbox } from "./outbox.ts";
-import type { Role } from "./role.ts";
-
-/** A confirmed read of this node; it can be answered once `index` is applied. */
-export interface ReadState {
-  readonly requestId: number;
-  readonly index: LogIndex;
-}
+import type { Candidate, Follower } from "./role.ts";
+import type { ReadState, ServerState } from "./server-state.ts";
 
 /** The result of proposals that were forwarded to the leader. */
 export interface ForwardedOutcome {
@@ -30,7 +25,7 @@ export interface ForwardedOutcome {
  * A server of the paper (Figure 2): its state, the rules about terms for all roles, and the transitions between roles. The rules
  * of each role are in `election.ts`, `follow.ts` and `leader.ts`.
  */
-export class Raft {
+export class Raft implements ServerState {
   readonly id: NodeId;
   readonly options: RawNodeOptions;
   readonly log: RaftLog;
@@ -43,7 +38,7 @@ export class Raft {
   joining: boolean;
   /** The durable term and vote. */
   durable: HardState;
-  role: Role = { kind: "follower" };
+  role: Follower | Candidate | Leader = { kind: "follower" };
   /** The leader of this term, if known. */
   leaderId: NodeId | undefined;
   /** Ticks since the last message of a leader, granted vote or start of an election; only these reset it (§5.2). */

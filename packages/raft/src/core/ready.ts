@@ -3,8 +3,9 @@ import type { LogBatch } from "../log-store.ts";
 import type { Message } from "../message.ts";
 import type { SnapshotMeta } from "../snapshot.ts";
 import type { LogFetch } from "./fetches.ts";
-import type { ForwardedOutcome, ReadState } from "./raft.ts";
+import type { ForwardedOutcome } from "./raft.ts";
 import type { RoleName } from "./role.ts";
+import type { ReadState } from "./server-state.ts";
 
 /** The volatile state, for programs that wait for a leader. */
 export interface SoftState {

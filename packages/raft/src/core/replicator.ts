@@ -1,6 +1,6 @@
 import { type Entry, entrySize, type LogIndex, type NodeId, origin } from "../entry.ts";
 import { invariant } from "../errors.ts";
-import type { Raft } from "./raft.ts";
+import type { ServerState } from "./server-state.ts";
 import { Progress } from "./tracker/progress.ts";
 
 /**
@@ -10,12 +10,12 @@ import { Progress } from "./tracker/progress.ts";
  * elections for ever.
  */
 export class Replicator {
-  readonly #raft: Raft;
+  readonly #raft: ServerState;
   readonly #members = new Map<NodeId, Progress>();
   readonly #departing = new Map<NodeId, { readonly progress: Progress; ticksLeft: number }>();
   #sessions = 0;
 
-  constructor(raft: Raft) {
+  constructor(raft: ServerState) {
     this.#raft = raft;
   }
 

@@ -1,5 +1,4 @@
 import type { NodeId } from "../entry.ts";
-import type { Leader } from "./leader.ts";
 
 /** Waits for a leader, or follows one. */
 export interface Follower {
@@ -13,7 +12,7 @@ export interface Candidate {
 }
 
 /** The role of a server (Figure 4). A learner is a follower without a vote in the membership. */
-export type Role = Follower | Candidate | Leader;
+export type Role = Follower | Candidate | { readonly kind: "leader" };
 
 /** The names of the roles. */
 export type RoleName = Role["kind"];

@@ -8,7 +8,7 @@ import type { Emitter, RaftNodeEvents } from "./events.ts";
 import { KnownPeers } from "./known-peers.ts";
 import type { RaftMetrics } from "./metrics.ts";
 import { type RaftNodeOptions, ticksOf } from "./options.ts";
-import type { RaftNodeDeps } from "./raft-node.ts";
+import type { RaftNodeDeps } from "./raft-node-deps.ts";
 import type { StableRecord } from "./stable-record.ts";
 import { TaskSet } from "./task-set.ts";
 

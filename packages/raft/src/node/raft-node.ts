@@ -4,20 +4,17 @@ import { bootstrapBatch } from "../core/bootstrap.ts";
 import type { Status } from "../core/status.ts";
 import type { NodeId } from "../entry.ts";
 import { RaftError } from "../errors.ts";
-import type { FSM } from "../fsm.ts";
 import { initialHardState } from "../hard-state.ts";
-import type { LogBatch, LogState, LogStore } from "../log-store.ts";
+import type { LogBatch, LogState } from "../log-store.ts";
 import { LogImage } from "../memory/log-image.ts";
-import type { Random } from "../random.ts";
 import type { SnapshotMeta } from "../snapshot.ts";
-import type { SnapshotStore } from "../snapshot-store.ts";
-import type { StableState, StableStore } from "../stable-store.ts";
-import type { Transport } from "../transport.ts";
-import type { Clock, Timer } from "./clock.ts";
+import type { StableState } from "../stable-store.ts";
+import type { Timer } from "./clock.ts";
 import { Emitter, type RaftNodeEvents } from "./events.ts";
 import { createMetrics, type RaftMetrics } from "./metrics.ts";
 import { type RaftNodeOptions, resolveRaftNodeOptions } from "./options.ts";
 import type { Applied } from "./pending-proposals.ts";
+import type { RaftNodeDeps } from "./raft-node-deps.ts";
 import { RunningNode } from "./running-node.ts";
 import { StableRecord } from "./stable-record.ts";
 import { StateMachine } from "./state-machine.ts";
@@ -35,17 +32,6 @@ export interface RaftNodeConfig extends Partial<RaftNodeOptions> {
   readonly bootstrap?:
     | { readonly voters: readonly NodeId[]; readonly learners?: readonly NodeId[] }
     | undefined;
-}
-
-/** What a {@link RaftNode} works with. The node opens and closes the stores and the transport. */
-export interface RaftNodeDeps<Result> {
-  readonly fsm: FSM<Result>;
-  readonly log: LogStore;
-  readonly stable: StableStore;
-  readonly snapshots: SnapshotStore;
-  readonly transport: Transport;
-  readonly clock: Clock;
-  readonly random: Random;
 }
 
 export type RaftNodeState = "idle" | "starting" | "running" | "stopping" | "stopped" | "failed";
