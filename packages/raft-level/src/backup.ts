@@ -5,14 +5,15 @@ import {
   encodeConfState,
   type HardState,
   type Identity,
+  type LogStore,
   RaftError,
   type SnapshotMeta,
   type SnapshotStore,
+  type StableStore,
 } from "@mon/raft/storage";
 import type { Database, Snapshot } from "./database.ts";
 import { failureOf } from "./failure.ts";
 import type { Head } from "./head.ts";
-import type { LevelStorage } from "./level-storage.ts";
 import { scanLog } from "./log-scan.ts";
 
 /** The source of a copy. */
@@ -21,11 +22,20 @@ export interface CopySource {
   readonly snapshots: Pick<SnapshotStore, "latest" | "open">;
 }
 
+/** The storage that a copy is written to. */
+export interface CopyTarget {
+  readonly directory: string;
+  readonly log: LogStore;
+  readonly stable: StableStore;
+  readonly snapshots: SnapshotStore;
+  close(): Promise<void>;
+}
+
 /** How often a new snapshot and a compaction may interfere. */
 const maxAttempts = 10;
 
 /** Copies to empty storage, and closes that. */
-export async function copyStorage(source: CopySource, copy: LevelStorage): Promise<void> {
+export async function copyStorage(source: CopySource, copy: CopyTarget): Promise<void> {
   await assertEmpty(copy.directory);
   const { snapshot, head, meta } = await fittingView(source);
   try {
@@ -47,7 +57,7 @@ export async function copyStorage(source: CopySource, copy: LevelStorage): Promi
 
 /** Turns a copy into the storage of a new node that is the only member of its cluster, and closes it. */
 export async function foundCluster(
-  copy: LevelStorage,
+  copy: CopyTarget,
   { nodeId, clusterId }: Omit<Identity, "incarnation">,
 ): Promise<void> {
   try {
@@ -103,7 +113,7 @@ async function copyLog(
   database: Database,
   snapshot: Snapshot,
   head: Head,
-  { log }: LevelStorage,
+  { log }: CopyTarget,
 ): Promise<void> {
   await log.open();
   const { hardState } = head;
