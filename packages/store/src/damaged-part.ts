@@ -1,4 +1,4 @@
-import type { TimeRange } from "./store.ts";
+import type { TimeRange } from "./sample/time-range.ts";
 
 /** A damaged part of a store, such as a file, that other copies can replace. The steps are: salvage, copy what is missing, discard. */
 export interface DamagedPart {

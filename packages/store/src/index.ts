@@ -30,7 +30,7 @@ export {
   matcherLimits,
 } from "./matcher/matcher.ts";
 export { MemoryStore, type MemoryStoreOptions } from "./memory-store.ts";
-export type { SeriesColumn } from "./read/columns.ts";
+export type { SeriesColumn, SeriesRun } from "./read/columns.ts";
 export {
   type ReducedBlock,
   type Reduction,
@@ -42,7 +42,8 @@ export { selectByHost, selectSamples } from "./read/select-by-host.ts";
 export { baseRuleHostId, hostsWithoutRuleIds, hourlyRuleHostId, ruleHostPrefix } from "./rule-host-ids.ts";
 export { decodeSamples } from "./sample/decode-samples.ts";
 export { encodeSamples } from "./sample/encode-samples.ts";
-export { compareBits, compareSamples, type ValueBits, valueBits } from "./sample/fold.ts";
+export { compareBits, compareSamples, valueBits } from "./sample/fold.ts";
+export type { ValueBits } from "./sample/sample.ts";
 export {
   Kind,
   type Label,
@@ -52,6 +53,7 @@ export {
   type Series,
   seriesKey,
 } from "./sample/sample.ts";
+export type { TimeRange } from "./sample/time-range.ts";
 export type {
   ColumnSlice,
   Durability,
@@ -68,11 +70,9 @@ export type {
   Partition,
   ReadRequest,
   SampleSelector,
-  SeriesRun,
   SeriesSelector,
   StoreLimits,
   StoreStats,
-  TimeRange,
   TrimResult,
   VerifyOptions,
   VerifyResult,

@@ -1,9 +1,10 @@
 import type { ChangeLog } from "./change-log.ts";
 import type { Fragment } from "./fragment/fragment.ts";
 import type { CompiledMatchers, Matcher } from "./matcher/matcher.ts";
-import type { SeriesColumn } from "./read/columns.ts";
+import type { SeriesColumn, SeriesRun } from "./read/columns.ts";
 import type { ReducedBlock, Reduction } from "./read/reduction.ts";
 import type { Sample, Series } from "./sample/sample.ts";
+import type { TimeRange } from "./sample/time-range.ts";
 
 /**
  * How safe a copy is; each value includes the promises of those before it. `queued`: in a queue, on its way to a store, and
@@ -40,15 +41,6 @@ export type WriteFate =
       /** All samples, when each is of a series beyond the host's limit; absent when the bytes are no fragment. */
       readonly refusedSamples?: readonly number[];
     };
-
-/**
- * A range of time, both ends included, in whole milliseconds since the Unix epoch. One that ends before it starts, or whose
- * ends are no numbers, holds nothing.
- */
-export interface TimeRange {
-  readonly startMs: number;
-  readonly endMs: number;
-}
 
 /** Which series are meant. All conditions must hold. */
 export interface SeriesSelector {
@@ -104,12 +96,6 @@ export interface SampleSelector extends SeriesSelector {
   /** Selects blocks that are read from another copy. A store that could reduce such a block may name it in `reduced` only. */
   readonly omits?: ((block: Partition) => boolean) | undefined;
 }
-
-/** The samples of one series in a range. Nothing in it is to be changed: series may share their instants. */
-export type SeriesRun = Pick<SeriesColumn, "series" | "timestampsMs" | "values"> & {
-  /** After a {@link Reduction}: by entry, how many samples were left out before it. */
-  readonly skipped?: Float64Array | undefined;
-};
 
 /** What a host has of what was selected. */
 export interface HostRuns {

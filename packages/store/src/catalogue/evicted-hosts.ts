@@ -1,5 +1,5 @@
 import type { Series } from "../sample/sample.ts";
-import type { TimeRange } from "../store.ts";
+import type { TimeRange } from "../sample/time-range.ts";
 import { MetricTally } from "./metric-tally.ts";
 import { OrderedIds } from "./ordered-ids.ts";
 import { hasInstance, type SeriesCounts, type SeriesLimits, SeriesRoom } from "./series-limits.ts";

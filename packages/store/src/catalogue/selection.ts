@@ -1,6 +1,7 @@
 import { type CompiledMatchers, compileMatchers } from "../matcher/matcher.ts";
 import { type Series, seriesKey } from "../sample/sample.ts";
-import type { HostSeries, SeriesSelector, TimeRange } from "../store.ts";
+import type { TimeRange } from "../sample/time-range.ts";
+import type { HostSeries, SeriesSelector } from "../store.ts";
 import { BitSet } from "./bit-set.ts";
 import type { Catalogue } from "./catalogue.ts";
 import { type HostArchive, hostsThatMatch, readEnd } from "./host-archive.ts";

@@ -2,7 +2,7 @@ import { crc32, zstdDecompressSync } from "node:zlib";
 import { StoreError } from "../errors.ts";
 import type { SeriesColumn } from "../read/columns.ts";
 import type { Series } from "../sample/sample.ts";
-import type { TimeRange } from "../store.ts";
+import type { TimeRange } from "../sample/time-range.ts";
 import { ByteReader, chunkInvalid } from "./byte-reader.ts";
 import { headerBytesMax, headerFlag, inlineBytesMax, newestChunkVersion } from "./format.ts";
 import { readColumn, readValuesInto } from "./read-column.ts";

@@ -1,8 +1,8 @@
 import { expect, it } from "vitest";
 import { blockMs } from "../fragment/block.ts";
+import type { SeriesRun } from "../read/columns.ts";
 import { type Reduction, reductionKinds, samplesIn } from "../read/reduction.ts";
 import { selectSamples } from "../read/select-by-host.ts";
-import type { SeriesRun } from "../store.ts";
 import { collect, createRandom, gauge, report, type Subject, t0 } from "./subject.ts";
 
 const minuteMs = 60_000;

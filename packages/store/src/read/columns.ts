@@ -128,3 +128,9 @@ export class ColumnBuilder {
     return taken;
   }
 }
+
+/** The samples of one series in a range. Nothing in it is to be changed: series may share their instants. */
+export type SeriesRun = Pick<SeriesColumn, "series" | "timestampsMs" | "values"> & {
+  /** After a `Reduction`: by entry, how many samples were left out before it. */
+  readonly skipped?: Float64Array | undefined;
+};

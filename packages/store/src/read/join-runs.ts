@@ -1,7 +1,7 @@
 import { Buffer } from "node:buffer";
 import { mergeColumns } from "../chunk/merge-columns.ts";
 import type { Series } from "../sample/sample.ts";
-import type { SeriesRun } from "../store.ts";
+import type { SeriesRun } from "./columns.ts";
 
 type Numbers = "timestampsMs" | "values" | "skipped";
 

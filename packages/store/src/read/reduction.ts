@@ -1,6 +1,7 @@
 import type { Chunk } from "../chunk/chunk.ts";
 import { type Summary, summarize } from "../chunk/summary.ts";
-import type { SeriesRun, TimeRange } from "../store.ts";
+import type { TimeRange } from "../sample/time-range.ts";
+import type { SeriesRun } from "./columns.ts";
 
 /** What is needed of the samples between two edges of windows. `counter` is the first and the last, and all where one falls. */
 export const reductionKinds = ["ends", "counter", "sum", "min", "max"] as const;

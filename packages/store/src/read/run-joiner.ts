@@ -1,5 +1,5 @@
 import { seriesKey } from "../sample/sample.ts";
-import type { SeriesRun } from "../store.ts";
+import type { SeriesRun } from "./columns.ts";
 import { joinRuns } from "./join-runs.ts";
 
 /** What is sorted or joined in one turn of the event loop, in samples: a few milliseconds. */

@@ -1,5 +1,6 @@
 import { seriesKey } from "../sample/sample.ts";
-import type { HostRuns, HostSeries, MetricStore, SampleSelector, SeriesRun } from "../store.ts";
+import type { HostRuns, HostSeries, MetricStore, SampleSelector } from "../store.ts";
+import type { SeriesRun } from "./columns.ts";
 import { joinRuns } from "./join-runs.ts";
 
 /** Hosts that are read at the same time, so that the store is never idle. */

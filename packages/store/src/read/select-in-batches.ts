@@ -1,4 +1,5 @@
-import type { HostRuns, HostSeries, TimeRange } from "../store.ts";
+import type { TimeRange } from "../sample/time-range.ts";
+import type { HostRuns, HostSeries } from "../store.ts";
 import { samplesIn } from "./reduction.ts";
 import { RunJoiner } from "./run-joiner.ts";
 

@@ -1,6 +1,6 @@
 import { ByteWriter, varintSize } from "../bytes/byte-writer.ts";
-import { type ValueBits, valueBits } from "./fold.ts";
-import type { Sample, Series } from "./sample.ts";
+import { valueBits } from "./fold.ts";
+import type { Sample, Series, ValueBits } from "./sample.ts";
 import { tag } from "./tag.ts";
 
 const textEncoder = new TextEncoder();

@@ -1,4 +1,4 @@
-import type { Sample } from "./sample.ts";
+import type { Sample, ValueBits } from "./sample.ts";
 
 /**
  * The order in which values of one series and instant win over each other (R4): numbers over NaN, then IEEE 754
@@ -33,12 +33,6 @@ function isNaNBits(high: number, low: number): boolean {
 /** Maps the signed upper half of a double so that integer order is totalOrder. */
 function orderedHigh(high: number): number {
   return high < 0 ? -(high & 0x7fffffff) - 1 : high;
-}
-
-/** The bits of a double, in two unsigned 32-bit halves. */
-export interface ValueBits {
-  readonly high: number;
-  readonly low: number;
 }
 
 const scratch = new DataView(new ArrayBuffer(8));

@@ -1,5 +1,3 @@
-import type { ValueBits } from "./fold.ts";
-
 /** How a value behaves over time; the numbers are those of the wire (`mon.v1.Kind`). */
 export const Kind = { unspecified: 0, gauge: 1, counter: 2 } as const;
 export type Kind = (typeof Kind)[keyof typeof Kind];
@@ -63,4 +61,10 @@ const plain = /^[ !#-[\]-~]*$/;
 
 function quoted(text: string): string {
   return plain.test(text) ? `"${text}"` : JSON.stringify(text);
+}
+
+/** The bits of a double, in two unsigned 32-bit halves. */
+export interface ValueBits {
+  readonly high: number;
+  readonly low: number;
 }
