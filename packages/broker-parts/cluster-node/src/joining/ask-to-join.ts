@@ -2,7 +2,7 @@ import { Code, ConnectError } from "@connectrpc/connect";
 import type { MemberFacts } from "@mon/cluster";
 import type { JoinResponse } from "@mon/proto";
 import type { PeerClients } from "../peers/peer-clients.ts";
-import { refusalTrailer } from "../peers/peer-service.ts";
+import { refusalTrailer } from "../peers/refusal-trailer.ts";
 import { refusedStart } from "./cluster-start-error.ts";
 import type { Attempt } from "./retry.ts";
 

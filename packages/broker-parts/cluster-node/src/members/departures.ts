@@ -1,4 +1,5 @@
 import {
+  type ClusterCommand,
   ClusterRefusal,
   type ClusterState,
   type CommandOf,
@@ -8,11 +9,21 @@ import {
   type MemberState,
   removalCommands,
 } from "@mon/cluster";
+import type { Status } from "@mon/raft";
 import { type ConfState, isMember, isVoter } from "@mon/raft/storage";
-import type { ClusterNode } from "../cluster-node.ts";
 
 /** The broker that judges a departure. */
-type Observer = Pick<ClusterNode, "raftStatus" | "silentMsOf">;
+interface Observer {
+  raftStatus(): Status | undefined;
+  silentMsOf(nodeId: string): number | undefined;
+}
+
+/** The broker that admits another. */
+export interface Admitter extends Observer {
+  readonly state: ClusterState;
+  read(): Promise<ClusterState>;
+  propose(command: ClusterCommand): Promise<ClusterState>;
+}
 
 /** What this broker knows about a member that departs. */
 export function departureOf(node: Observer, state: ClusterState, nodeId: string): DepartureSituation {
@@ -36,10 +47,7 @@ export function reportedState(node: Observer, state: ClusterState, nodeId: strin
  *
  * @throws {ClusterRefusal} CLUSTER_NOT_YET until then; otherwise as `ClusterNode.propose`
  */
-export async function admit(
-  node: Observer & Pick<ClusterNode, "state" | "read" | "propose">,
-  join: CommandOf<"join">,
-): Promise<ClusterState> {
+export async function admit(node: Admitter, join: CommandOf<"join">): Promise<ClusterState> {
   const { nodeId, incarnation } = join.member;
   const isKnownDisk = node.state.members.get(nodeId)?.incarnation === incarnation;
   if (isKnownDisk || join.clusterId !== node.state.clusterId) return await node.propose(join);

@@ -2,7 +2,7 @@ import type { X509Certificate } from "node:crypto";
 import { Code, ConnectError, type HandlerContext } from "@connectrpc/connect";
 import { type ClusterState, certifiedNameOf } from "@mon/cluster";
 import type { AuditLog } from "@mon/rpc";
-import { addressKey, certificateKey } from "./peer-server.ts";
+import { addressKey, certificateKey } from "./call-context.ts";
 import { certificateRefusal, namesBroker } from "./peer-tls.ts";
 
 /** What a {@link PeerGate} works with. */

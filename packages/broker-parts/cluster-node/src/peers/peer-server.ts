@@ -9,14 +9,7 @@ import {
   type ServerHttp2Stream,
 } from "node:http2";
 import type { SecureContextOptions, Server, TLSSocket } from "node:tls";
-import {
-  Code,
-  ConnectError,
-  type ConnectRouter,
-  type ContextKey,
-  createConnectRouter,
-  createContextKey,
-} from "@connectrpc/connect";
+import { Code, ConnectError, type ConnectRouter, createConnectRouter } from "@connectrpc/connect";
 import type { UniversalHandler } from "@connectrpc/connect/protocol";
 import { compressionGzip } from "@connectrpc/connect-node";
 import { certifiedNameOf } from "@mon/cluster";
@@ -36,6 +29,7 @@ import {
   withHeaderLimits,
 } from "@mon/rpc";
 import type { Logger } from "@mon/runtime";
+import { addressKey, certificateKey } from "./call-context.ts";
 import type { PeerGate } from "./peer-gate.ts";
 import type { PeerTls } from "./peer-tls.ts";
 
@@ -68,16 +62,6 @@ export interface PeerServerDeps {
   readonly gate: Pick<PeerGate, "refusalOf" | "isRemoved">;
   readonly logger: Logger;
 }
-
-/** The certificate that a caller showed; undefined without TLS. */
-export const certificateKey: ContextKey<X509Certificate | undefined> = createContextKey<
-  X509Certificate | undefined
->(undefined, { description: "the certificate of the calling broker" });
-
-/** Where a caller is, without port. */
-export const addressKey: ContextKey<string> = createContextKey("", {
-  description: "the address of the calling broker",
-});
 
 /**
  * The peer port, 7401, for brokers only: in plain text, or with certificates on both sides. What it serves can be replaced while it is

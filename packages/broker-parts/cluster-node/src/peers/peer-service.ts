@@ -1,30 +1,25 @@
+import type { MessageInitShape } from "@bufbuild/protobuf";
 import { Code, ConnectError, type ServiceImpl } from "@connectrpc/connect";
 import { assertNotRemoved, ClusterRefusal, type ClusterState } from "@mon/cluster";
-import type { PeerService } from "@mon/proto";
+import type { BrokerLoadSchema, CopyProgressSchema, PeerService } from "@mon/proto";
 import { RaftError } from "@mon/raft";
-import type { ClusterNode } from "../cluster-node.ts";
 import type { ClusterIdentity } from "../joining/identity-file.ts";
 import type { FoundPeer } from "../joining/peer-survey.ts";
-import { admit, reportedState } from "../members/departures.ts";
+import { type Admitter, admit, reportedState } from "../members/departures.ts";
 import type { PeerGate } from "./peer-gate.ts";
+import { refusalTrailer } from "./refusal-trailer.ts";
 
-/** The trailer that carries the code of a refusal. */
-export const refusalTrailer = "mon-cluster-code";
+/** The member that answers; `ClusterNode` documents the methods. */
+interface AnsweringMember extends Admitter {
+  readonly nodeId: string;
+  takesReports(nodeId: string): boolean;
+  copyingOf(nodeId: string): MessageInitShape<typeof CopyProgressSchema> | undefined;
+  loadOf(nodeId: string): MessageInitShape<typeof BrokerLoadSchema> | undefined;
+}
 
 /** What the service works with. */
 export interface PeerServiceDeps {
-  readonly member: Pick<
-    ClusterNode,
-    | "nodeId"
-    | "state"
-    | "read"
-    | "propose"
-    | "raftStatus"
-    | "silentMsOf"
-    | "takesReports"
-    | "copyingOf"
-    | "loadOf"
-  >;
+  readonly member: AnsweringMember;
   readonly identity: () => ClusterIdentity;
   /** Who this broker is, for any that asks, also while it is in no cluster; undefined while it starts. */
   readonly self: () => FoundPeer | undefined;
