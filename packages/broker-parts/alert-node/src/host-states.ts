@@ -1,6 +1,6 @@
 import { MemoryRuleStore } from "@mon/alerts";
 import { Labels, type SelectRequest } from "@mon/promql";
-import type { StoredSeries } from "./stored-rule-store.ts";
+import type { StoredSeries } from "./shared-reads.ts";
 
 /** Whether each host is up whose health is known, by its id; with the name of its state, such as `suspect`. */
 export type HostStates = () => Iterable<readonly [instance: string, isUp: boolean, state: string]>;

@@ -1,6 +1,6 @@
 import { HostNames } from "@mon/intake";
 import type { Labels, SelectRequest, SeriesSamples } from "@mon/promql";
-import type { StoredSeries } from "./stored-rule-store.ts";
+import type { StoredSeries } from "./shared-reads.ts";
 
 const mutedName = "mon_target_muted";
 const names = new HostNames();

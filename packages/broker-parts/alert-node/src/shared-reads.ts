@@ -1,6 +1,5 @@
 import { getHeapStatistics } from "node:v8";
 import type { SelectRequest, SeriesSamples, SeriesSource } from "@mon/promql";
-import type { StoredSeries } from "./stored-rule-store.ts";
 
 /** What a series takes in memory with its labels, and what a sample adds. */
 const seriesBytes = 600;
@@ -115,4 +114,11 @@ export class SharedReads {
     }
     return { batches, missing: missing() };
   }
+}
+
+/** What is stored, for one reader. */
+export interface StoredSeries {
+  readonly source: SeriesSource;
+  /** What could not be read so far, for people. */
+  readonly missing: () => readonly string[];
 }

@@ -1,19 +1,12 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { alertSeriesNames, queryVector, type RuleAnswer, type RuleSample, type RuleStore } from "@mon/alerts";
 import type { Outcome, PlainReport, PlainSample } from "@mon/intake";
-import type { SelectRequest, SeriesSamples, SeriesSource } from "@mon/promql";
+import type { SelectRequest, SeriesSamples } from "@mon/promql";
 import { hourlyRuleHostId, noInstance, ruleHostPrefix } from "@mon/store";
 import { murmur3 } from "@mon/store/driver";
 import { QueryQueue } from "./query-queue.ts";
-import { SharedReads } from "./shared-reads.ts";
+import { SharedReads, type StoredSeries } from "./shared-reads.ts";
 import { originalLabels, storedLabels } from "./stored-names.ts";
-
-/** What is stored, for one reader. */
-export interface StoredSeries {
-  readonly source: SeriesSource;
-  /** What could not be read so far, for people. */
-  readonly missing: () => readonly string[];
-}
 
 /** Where rules read and write the data of the cluster. */
 export interface StoredRuleStoreDeps {

@@ -1,7 +1,7 @@
 import { type ClusterState, unclearedMembers } from "./state/cluster-state.ts";
 import type { ClusterCommand } from "./state/command.ts";
+import { agreedCommandVersion } from "./state/command-version.ts";
 import { isBeingRemoved } from "./state/membership.ts";
-import { agreedCommandVersion } from "./state/version.ts";
 
 /** What is known about a broker that an operator takes out of the cluster. */
 export interface DepartureSituation {

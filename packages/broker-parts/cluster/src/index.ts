@@ -86,19 +86,14 @@ export {
   type StoreScope,
   unclearedMembers,
 } from "./state/cluster-state.ts";
-export {
-  type ClusterCommand,
-  type CommandOf,
-  commandVersion,
-  encodeCommand,
-  isCompatible,
-} from "./state/command.ts";
+export { type ClusterCommand, type CommandOf, encodeCommand, isCompatible } from "./state/command.ts";
+export { agreedCommandVersion, commandVersion } from "./state/command-version.ts";
 export type { Member, MemberFacts, MemberState } from "./state/member.ts";
 export { recoveredState, type Survivor } from "./state/recovery.ts";
 export { ClusterRefusal, type RefusalCode } from "./state/refusal.ts";
 export { assertNotRemoved, type BrokerCertificate, removalOf, removedCertificate } from "./state/removal.ts";
 export { decodeStateBackup, encodeStateBackup, type StateBackup } from "./state/state-backup.ts";
-export { agreedCommandVersion, announcedVersion, softwareVersion } from "./state/version.ts";
+export { announcedVersion, softwareVersion } from "./state/version.ts";
 export {
   defaultVoterOptions,
   planSuccessor,

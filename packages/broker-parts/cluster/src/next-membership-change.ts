@@ -1,9 +1,10 @@
 import { isLongSilence, type PeerHealth } from "./failure-detector.ts";
 import type { ClusterState } from "./state/cluster-state.ts";
 import type { ClusterCommand } from "./state/command.ts";
+import { agreedCommandVersion } from "./state/command-version.ts";
 import type { Member } from "./state/member.ts";
 import { isBeingRemoved } from "./state/membership.ts";
-import { agreedCommandVersion, commonCommandVersion } from "./state/version.ts";
+import { commonCommandVersion } from "./state/version.ts";
 
 /** What a leader knows about the members. */
 export interface MembershipSituation {

@@ -1,5 +1,5 @@
 import type { ClusterState } from "./state/cluster-state.ts";
-import { agreedCommandVersion } from "./state/version.ts";
+import { agreedCommandVersion } from "./state/command-version.ts";
 
 /** What a broker's configuration sets of the ring. What it does not set is absent. */
 export interface ConfiguredRing {

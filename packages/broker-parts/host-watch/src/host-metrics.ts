@@ -2,7 +2,7 @@ import type { Host } from "@mon/hostmgr/hosts";
 import { Gauge, type Registry } from "prom-client";
 import type { HostGuards } from "./host-guards.ts";
 import { hostStates } from "./host-message.ts";
-import type { HostSilence } from "./host-watch.ts";
+import type { HostSilence } from "./host-silence.ts";
 
 /** With more hosts `mon_host_up` is left out: each is a line of every scrape. */
 const upHostsMax = 10_000;

@@ -35,7 +35,7 @@ import {
 } from "./host-message.ts";
 import type { HostRegistrar } from "./host-registrar.ts";
 import { withConnectErrors } from "./host-request-error.ts";
-import type { ScanRequest } from "./scans.ts";
+import type { ScanRequest } from "./scan-target.ts";
 
 /** What the service works with. */
 export interface HostServiceDeps {

@@ -14,7 +14,6 @@ import {
   type HostSighting,
   type HostSource,
   type Maintenance,
-  type Outage,
   outagesOf,
   type WatchOptions,
 } from "@mon/hostmgr/hosts";
@@ -36,6 +35,7 @@ import { isHostUp } from "./host-metrics.ts";
 import { HostOwners } from "./host-owners.ts";
 import { createHostPeerService } from "./host-peer-service.ts";
 import { HostPeers } from "./host-peers.ts";
+import type { HostSilence } from "./host-silence.ts";
 import { ListedHosts } from "./listed-hosts.ts";
 import type { OwnHosts } from "./own-hosts.ts";
 import { ReportListener } from "./report-listener.ts";
@@ -68,16 +68,6 @@ export interface HostWatchDeps {
   readonly lastHeartbeatMs: (hostId: string) => number;
   readonly clock: Clock;
   readonly logger: Logger;
-}
-
-/** The hosts whose reports have stopped. */
-export interface HostSilence {
-  /** Hosts that fell silent together, the most first. */
-  readonly outages: readonly Outage[];
-  /** Since when nearly none of this broker's hosts has reported; then none is called silent, as the broker may be cut off. */
-  readonly unheardSinceMs: number | undefined;
-  /** The ids under which several machines report. The silence of one of them goes unnoticed. */
-  readonly mixed?: readonly string[];
 }
 
 /** How long {@link HostWatch.silence} is kept, in milliseconds. */

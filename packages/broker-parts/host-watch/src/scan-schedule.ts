@@ -2,7 +2,7 @@ import { isDeepStrictEqual } from "node:util";
 import { type Clock, monotonicNow, type Timer } from "@mon/base";
 import type { Logger } from "@mon/runtime";
 import { HostRequestError } from "./host-request-error.ts";
-import type { ScanRequest } from "./scans.ts";
+import type { ScanRequest } from "./scan-target.ts";
 import type { SharedScans } from "./shared-scans.ts";
 
 /** What to scan, and how often. */

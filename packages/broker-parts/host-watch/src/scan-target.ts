@@ -1,7 +1,6 @@
 import { formatRange, type IpRange, overlaps, parseRange } from "@mon/hostmgr/hosts";
 import type { HostScan } from "@mon/proto";
 import { HostRequestError } from "./host-request-error.ts";
-import type { ScanRequest } from "./scans.ts";
 
 /** The addresses and the port that a scan connects to. */
 export interface ScanTarget {
@@ -44,4 +43,17 @@ export function scanOf(target: ScanTarget, running: readonly HostScan[]): HostSc
 
 function nameOf({ ranges }: ScanTarget): string {
   return [...new Set(ranges.map(formatRange))].sort().join();
+}
+
+/** What to scan for agents, and how. */
+export interface ScanRequest {
+  /** Ranges such as `10.0.0.0/16`, or addresses; 1 to 256. */
+  readonly ranges: readonly string[];
+  readonly excludes: readonly string[];
+  /** Where agents listen; 0 for 7410. */
+  readonly port: number;
+  /** Probes a second at most; 0 for the broker's setting. */
+  readonly probesPerSecond: number;
+  /** Allows more than 65,536 addresses. */
+  readonly allowLarge: boolean;
 }

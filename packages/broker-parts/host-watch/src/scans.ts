@@ -13,20 +13,7 @@ import {
 } from "@mon/hostmgr/hosts";
 import type { Logger } from "@mon/runtime";
 import { HostRequestError } from "./host-request-error.ts";
-import { targetOf } from "./scan-target.ts";
-
-/** What to scan for agents, and how. */
-export interface ScanRequest {
-  /** Ranges such as `10.0.0.0/16`, or addresses; 1 to 256. */
-  readonly ranges: readonly string[];
-  readonly excludes: readonly string[];
-  /** Where agents listen; 0 for 7410. */
-  readonly port: number;
-  /** Probes a second at most; 0 for the broker's setting. */
-  readonly probesPerSecond: number;
-  /** Allows more than 65,536 addresses. */
-  readonly allowLarge: boolean;
-}
+import { type ScanRequest, targetOf } from "./scan-target.ts";
 
 /** A scan and its progress. */
 export interface ScanReport {

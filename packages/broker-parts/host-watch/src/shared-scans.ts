@@ -1,8 +1,8 @@
 import type { CallOptions, Client } from "@connectrpc/connect";
 import { type HostScan, type ScanPeerService, ScanState } from "@mon/proto";
 import { scanMessage } from "./scan-message.ts";
-import { scanOf, targetOf } from "./scan-target.ts";
-import type { ScanRequest, Scans } from "./scans.ts";
+import { type ScanRequest, scanOf, targetOf } from "./scan-target.ts";
+import type { Scans } from "./scans.ts";
 
 /** What it works with. */
 export interface SharedScansDeps {

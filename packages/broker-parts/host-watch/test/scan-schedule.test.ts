@@ -2,7 +2,7 @@ import { systemClock } from "@mon/runtime";
 import { afterEach, beforeEach, expect, it, vi } from "vitest";
 import { HostRequestError } from "../src/host-request-error.ts";
 import { ScanSchedule } from "../src/scan-schedule.ts";
-import type { ScanRequest } from "../src/scans.ts";
+import type { ScanRequest } from "../src/scan-target.ts";
 
 beforeEach(() => void vi.useFakeTimers());
 afterEach(() => void vi.useRealTimers());

@@ -1,18 +1,10 @@
 import { Kind } from "@mon/store";
 import { isSameText, isUtf8, utf8Text } from "./characters.ts";
 import { doubleAt, isFiniteAt, isStaleMarkerAt, isZeroAt } from "./double.ts";
+import type { SampleFault } from "./fault.ts";
 import { acceptsUtf8, labelNameAction, metricNameAction } from "./name-rules.ts";
-import type { Reason } from "./reason.ts";
 import { type IntakeRules, isInRange, type RangeRule } from "./rules.ts";
 import type { SentLabel, SentSample } from "./sent-sample.ts";
-
-/** What is wrong with a sample. */
-export interface SampleFault {
-  readonly reason: Reason;
-  /** The field, as a path from the sample. */
-  readonly field: string;
-  readonly message: string;
-}
 
 /** Text for a reply, cut to 128 characters; what is not UTF-8 becomes U+FFFD. */
 export function quotable(bytes: Uint8Array, start: number, end: number): string {

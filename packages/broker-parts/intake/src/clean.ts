@@ -2,8 +2,9 @@ import { SampleFlag } from "@mon/store";
 import { compareSeries, fieldEnd, tag, varintEnd } from "@mon/store/driver";
 import type { BatchBuffers } from "./batch-buffers.ts";
 import { isHostId, isSameText, utf8Text } from "./characters.ts";
-import { checkTexts, checkValue, quotable, type SampleFault, sampleValue } from "./check-sample.ts";
+import { checkTexts, checkValue, quotable, sampleValue } from "./check-sample.ts";
 import { EncodeBuffer } from "./encode-buffer.ts";
+import type { Fault, FoundFaults, SampleFault } from "./fault.ts";
 import type { CheckedSamples } from "./known-layouts.ts";
 import { mergeRuns } from "./merge-runs.ts";
 import { reportTypeFault, sampleTypeFault } from "./mistyped-field.ts";
@@ -16,20 +17,6 @@ import { SentSample } from "./sent-sample.ts";
 import { Translator } from "./translate.ts";
 import { WireReader } from "./wire-reader.ts";
 import { writeSample } from "./write-sample.ts";
-
-/** Why a report or one of its samples is rejected. */
-export interface Fault {
-  /** The sample's place in its report; absent when the whole report is rejected. */
-  readonly sampleIndex?: number;
-  readonly name: string;
-  readonly reason: Reason;
-  /** The field, as a path from the report. */
-  readonly field: string;
-  readonly message: string;
-}
-
-/** Faults found while a report was converted from another format, by the place of the sample, which is then ignored; −1 is the whole report. */
-export type FoundFaults = ReadonlyMap<number, Fault>;
 
 /** The good samples of a report, and the faults of the rest. */
 export interface CleanedReport {

@@ -13,9 +13,9 @@ export {
   type Write,
 } from "./batcher.ts";
 export { ByteBudget } from "./byte-budget.ts";
-export type { Fault, FoundFaults } from "./clean.ts";
 export { type Collision, Collisions } from "./collisions.ts";
 export { createCounters, type IntakeCounters } from "./counters.ts";
+export type { Fault, FoundFaults } from "./fault.ts";
 export { HostNames } from "./host-names.ts";
 export type { HostLookup } from "./instance-guard.ts";
 export {

@@ -1,4 +1,4 @@
-import type { SampleFault } from "./check-sample.ts";
+import type { SampleFault } from "./fault.ts";
 import type { Reason } from "./reason.ts";
 
 /**

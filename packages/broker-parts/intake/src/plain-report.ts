@@ -1,5 +1,5 @@
 import type { Kind, ValueBits } from "@mon/store";
-import type { FoundFaults } from "./clean.ts";
+import type { FoundFaults } from "./fault.ts";
 import type { SentHeader, SentTime } from "./sent-header.ts";
 
 /** A report as plain values, for callers that have no encoded `mon.v1.Report`: other protocols, and the broker's own metrics. */

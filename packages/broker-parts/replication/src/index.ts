@@ -88,9 +88,5 @@ export {
   type UnionCatalogueDeps,
   type UnionCatalogueOptions,
 } from "./union-catalogue.ts";
-export {
-  UnionReader,
-  type UnionReaderDeps,
-  type UnionReaderOptions,
-  type UnionReadRequest,
-} from "./union-reader.ts";
+export { UnionReader, type UnionReaderOptions, type UnionReadRequest } from "./union-reader.ts";
+export type { UnionReaderDeps } from "./union-reader-deps.ts";

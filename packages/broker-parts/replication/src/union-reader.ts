@@ -1,4 +1,3 @@
-import type { Clock } from "@mon/base";
 import { bucketStart } from "@mon/hashring";
 import {
   blockMs,
@@ -16,18 +15,12 @@ import {
 import { readRuns, selectInBatches } from "@mon/store/driver";
 import { callWithin } from "./call.ts";
 import { ReplicationError } from "./errors.ts";
-import type { PeerColumns, PeerReply, ReadPeer } from "./peer.ts";
-import type { RingView } from "./ring-view.ts";
+import type { PeerColumns, PeerReply } from "./peer.ts";
 import type { Holders } from "./topology.ts";
 import type { Complain } from "./union-catalogue.ts";
+import type { UnionReaderDeps } from "./union-reader-deps.ts";
 import { type UnionScanOptions, unionScan } from "./union-scan.ts";
 import { UnionSelection } from "./union-selection.ts";
-
-export interface UnionReaderDeps {
-  readonly book: RingView;
-  readonly peers: (nodeId: string) => ReadPeer;
-  readonly clock: Clock;
-}
 
 export interface UnionReaderOptions {
   /** How long to wait for a member, in milliseconds. Default 5,000. */

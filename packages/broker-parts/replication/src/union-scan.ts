@@ -5,7 +5,7 @@ import { CopyJoiner } from "./copy-joiner.ts";
 import { ReplicationError } from "./errors.ts";
 import type { DigestRequest, PeerRuns, PeerScanRequest } from "./peer.ts";
 import type { Complain } from "./union-catalogue.ts";
-import type { UnionReaderDeps } from "./union-reader.ts";
+import type { UnionReaderDeps } from "./union-reader-deps.ts";
 
 /** How one scan is read. */
 export interface UnionScanOptions {

@@ -3,7 +3,7 @@ import { type BatchReader, RunJoiner } from "@mon/store/driver";
 import { callWithin, valueIn } from "./call.ts";
 import type { PeerRuns, PeerSelectRequest } from "./peer.ts";
 import { haveEqualCopies } from "./reduced-copies.ts";
-import type { UnionReaderDeps } from "./union-reader.ts";
+import type { UnionReaderDeps } from "./union-reader-deps.ts";
 
 /** How one selection is read. */
 export interface UnionSelectionOptions extends Omit<SampleSelector, "range" | "hostIds"> {

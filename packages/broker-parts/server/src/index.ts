@@ -28,5 +28,6 @@ export { createHostLookup } from "./services/host-lookup.ts";
 export { Liveness } from "./services/liveness.ts";
 export { MetadataWriter } from "./services/metadata-writer.ts";
 export { MonitorHandlers } from "./services/monitor-service.ts";
+export type { QueryDeps } from "./services/query-deps.ts";
 export { rehearseQuery } from "./services/query-rehearsal.ts";
-export { createQueryService, type QueryDeps } from "./services/query-service.ts";
+export { createQueryService } from "./services/query-service.ts";

@@ -4,7 +4,8 @@
  * @packageDocumentation
  */
 
-export { type PrometheusRoutesDeps, prometheusRoutes } from "./prometheus-api/prometheus-routes.ts";
+export type { PrometheusRoutesDeps } from "./prometheus-api/endpoint.ts";
+export { prometheusRoutes } from "./prometheus-api/prometheus-routes.ts";
 export { createPromqlService } from "./prometheus-api/promql-service.ts";
 export { readAccess } from "./prometheus-api/read-access.ts";
 export { type KnownResult, ResultCache } from "./prometheus-api/result-cache.ts";

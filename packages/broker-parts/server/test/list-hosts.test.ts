@@ -3,7 +3,8 @@ import { QueryService } from "@mon/proto";
 import { StoreSource } from "@mon/query";
 import { hourlyRuleHostId, MemoryStore, ruleHostPrefix } from "@mon/store";
 import { expect, it } from "vitest";
-import { createQueryService, type QueryDeps } from "../src/services/query-service.ts";
+import type { QueryDeps } from "../src/services/query-deps.ts";
+import { createQueryService } from "../src/services/query-service.ts";
 
 it("fills pages with hosts, however many ids of rules lie between them", async () => {
   const store = new MemoryStore();

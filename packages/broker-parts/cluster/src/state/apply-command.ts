@@ -1,11 +1,12 @@
 import type { ClusterState } from "./cluster-state.ts";
 import { type ClusterCommand, type CommandOf, versionOf } from "./command.ts";
+import { agreedCommandVersion } from "./command-version.ts";
 import * as membership from "./membership.ts";
 import { ClusterRefusal } from "./refusal.ts";
 import * as removal from "./removal.ts";
 import * as ringChange from "./ring-change.ts";
 import * as tokens from "./tokens.ts";
-import { agreedCommandVersion, membersWithout, softwareVersion } from "./version.ts";
+import { membersWithout, softwareVersion } from "./version.ts";
 
 /** The state after a command. Pure. @throws {ClusterRefusal} when it is refused, and then nothing has changed */
 export function applyCommand(state: ClusterState, command: ClusterCommand): ClusterState {

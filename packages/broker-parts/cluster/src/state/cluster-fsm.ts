@@ -2,9 +2,9 @@ import { hash } from "node:crypto";
 import type { Entry, FSM, FsmSnapshot } from "@mon/raft";
 import { applyCommand } from "./apply-command.ts";
 import { type ClusterState, decodeState, emptyClusterState, encodeState } from "./cluster-state.ts";
-import { commandVersion, decodeCommand } from "./command.ts";
+import { decodeCommand } from "./command.ts";
+import { agreedCommandVersion, commandVersion } from "./command-version.ts";
 import { ClusterRefusal, type RefusalCode } from "./refusal.ts";
-import { agreedCommandVersion } from "./version.ts";
 
 /** The result of a command. */
 export type ClusterOutcome =

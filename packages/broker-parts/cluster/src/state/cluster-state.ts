@@ -1,7 +1,6 @@
 import type { RingParameters } from "@mon/hashring";
-import { commandVersion } from "./command.ts";
+import { agreedCommandVersion, commandVersion } from "./command-version.ts";
 import type { Member } from "./member.ts";
-import { agreedCommandVersion } from "./version.ts";
 
 /** Whether brokers share one store, or each has its own. */
 export type StoreScope = "shared" | "local";

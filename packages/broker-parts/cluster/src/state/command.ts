@@ -1,15 +1,8 @@
 import type { RingParameters } from "@mon/hashring";
 import * as z from "zod";
 import type { AccessToken, CopyProgress, JoinToken, RingSettings, StoreScope } from "./cluster-state.ts";
+import { commandVersion } from "./command-version.ts";
 import type { MemberFacts } from "./member.ts";
-
-/**
- * The newest version of commands that this code reads. Each kind of command is written as the version that brought it. What is newer
- * than the first is proposed only once the cluster has agreed on its version, by `raiseCommandVersion`; the leader proposes that as
- * soon as all members know it. What a command does may depend on the agreed version too, and on nothing else that members could see
- * differently. Other state machines on the same log may count further, see {@link ClusterFsm}.
- */
-export const commandVersion = 2;
 
 interface Commands {
   readonly form: {

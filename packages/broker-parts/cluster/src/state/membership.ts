@@ -1,10 +1,11 @@
 import { type ClusterState, membersMax, originOf } from "./cluster-state.ts";
 import { type CommandOf, isCompatible } from "./command.ts";
+import { agreedCommandVersion } from "./command-version.ts";
 import type { Member, MemberFacts, MemberState } from "./member.ts";
 import { ClusterRefusal } from "./refusal.ts";
 import { assertNotRemoved, keepOut } from "./removal.ts";
 import { forget, wish } from "./ring-change.ts";
-import { agreedCommandVersion, knownCommandVersion, softwareVersion } from "./version.ts";
+import { knownCommandVersion, softwareVersion } from "./version.ts";
 
 /** Makes a cluster of one. */
 export function form(state: ClusterState, command: CommandOf<"form">): ClusterState {

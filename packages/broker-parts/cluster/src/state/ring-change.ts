@@ -8,9 +8,9 @@ import {
   wishesMax,
 } from "./cluster-state.ts";
 import type { CommandOf } from "./command.ts";
+import { agreedCommandVersion } from "./command-version.ts";
 import type { Member } from "./member.ts";
 import { ClusterRefusal } from "./refusal.ts";
-import { agreedCommandVersion } from "./version.ts";
 
 /** By the first version of commands, in local scope: with fewer members there is one copy of the data. */
 const replicatedFrom = 3;

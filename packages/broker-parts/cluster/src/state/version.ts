@@ -1,5 +1,5 @@
 import type { ClusterState } from "./cluster-state.ts";
-import { commandVersion } from "./command.ts";
+import { commandVersion } from "./command-version.ts";
 import type { Member } from "./member.ts";
 
 /**
@@ -26,13 +26,6 @@ export function softwareVersion(announced: string): string {
 /** The newest version of commands that a broker knows which announces this. The first release does not announce it, and knows 1. */
 export function knownCommandVersion(announced: string): number {
   return Number(mark.exec(announced)?.[1] ?? 1);
-}
-
-/** The version of commands that the cluster has agreed on: what is newer may not be proposed yet. */
-export function agreedCommandVersion({
-  commandVersion: agreed = 1,
-}: Pick<ClusterState, "commandVersion">): number {
-  return agreed;
 }
 
 /** Members that apply the log and do not know commands of a version. */

@@ -1,9 +1,9 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { ApiError } from "./api-error.ts";
+import type { Endpoint, EndpointDeps } from "./endpoint.ts";
 import { type Answer, endpoints } from "./endpoints.ts";
 import { Parameters } from "./parameters.ts";
-import type { Endpoint, EndpointDeps } from "./prometheus-routes.ts";
 
 /** A request to one of the endpoints. */
 export interface ApiRequest {

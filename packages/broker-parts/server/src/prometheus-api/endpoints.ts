@@ -12,12 +12,12 @@ import {
 } from "@mon/promql";
 import type { HostSeries, Matcher, MetricEntry } from "@mon/store";
 import { ApiError } from "./api-error.ts";
+import type { Endpoint, EndpointDeps } from "./endpoint.ts";
 import { HostSeriesSource } from "./host-series-source.ts";
 import { queryKnownRange } from "./known-range.ts";
 import { metadataText } from "./metadata-answer.ts";
 import type { Parameters } from "./parameters.ts";
 import { parseTree } from "./parse-tree.ts";
-import type { Endpoint, EndpointDeps } from "./prometheus-routes.ts";
 import { resultText } from "./result-text.ts";
 
 /** What an endpoint found. */

@@ -15,7 +15,7 @@ import {
 import type { EvaluatedSeriesSchema, EvaluateRequest, EvaluateResponseSchema } from "@mon/proto";
 import { samplesIn } from "@mon/store";
 import { completeness } from "../services/completeness.ts";
-import type { QueryDeps } from "../services/query-service.ts";
+import type { QueryDeps } from "../services/query-deps.ts";
 import { ApiError, type ApiErrorType } from "./api-error.ts";
 import { assertRange } from "./endpoints.ts";
 import { HostSeriesSource } from "./host-series-source.ts";

@@ -1,6 +1,6 @@
 import type { ServiceImpl } from "@connectrpc/connect";
 import type { PromqlService } from "@mon/proto";
-import type { QueryDeps } from "../services/query-service.ts";
+import type { QueryDeps } from "../services/query-deps.ts";
 
 /** `mon.v1.PromqlService`. */
 export function createPromqlService(deps: QueryDeps): ServiceImpl<typeof PromqlService> {

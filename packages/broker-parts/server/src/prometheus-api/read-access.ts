@@ -1,4 +1,4 @@
-import type { QueryDeps } from "../services/query-service.ts";
+import type { QueryDeps } from "../services/query-deps.ts";
 import { ApiError } from "./api-error.ts";
 import { openSeries, type StoredSeries } from "./stored-series.ts";
 

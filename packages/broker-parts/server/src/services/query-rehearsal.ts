@@ -2,7 +2,8 @@ import { createClient, createRouterTransport } from "@connectrpc/connect";
 import { Aggregation, type QueryRangeResponse, QueryService } from "@mon/proto";
 import { StoreSource } from "@mon/query";
 import { fragmentFromSamples, Kind, MemoryStore, type MetricStore } from "@mon/store";
-import { createQueryService, type QueryDeps } from "./query-service.ts";
+import type { QueryDeps } from "./query-deps.ts";
+import { createQueryService } from "./query-service.ts";
 
 const hostId = "rehearsal";
 

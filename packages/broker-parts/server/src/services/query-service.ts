@@ -1,7 +1,6 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { create } from "@bufbuild/protobuf";
 import { Code, ConnectError, type HandlerContext, type ServiceImpl } from "@connectrpc/connect";
-import type { Clock } from "@mon/base";
 import {
   Aggregation as AggregationMessage,
   type Matcher as MatcherMessage,
@@ -14,39 +13,16 @@ import {
   type Aggregation,
   listMetrics,
   QueryError,
-  type QuerySource,
   queryLatest,
   queryRange,
   type SeriesSlice,
 } from "@mon/query";
-import { ConcurrencyLimiter, matchersOf, stopping, type WatchHub } from "@mon/rpc";
+import { ConcurrencyLimiter, matchersOf, stopping } from "@mon/rpc";
 import { hostsWithoutRuleIds, type Matcher, StoreError } from "@mon/store";
 import { completeness } from "./completeness.ts";
 import { latestAnswer } from "./latest-answer.ts";
-import type { Liveness } from "./liveness.ts";
 import { ownIdsRequest } from "./own-ids.ts";
-
-/** What the service works with. */
-export interface QueryDeps {
-  readonly source: QuerySource;
-  readonly liveness: Liveness;
-  /** Includes heartbeats that other brokers received. */
-  readonly watch: {
-    activityOf(
-      hostIds: readonly string[],
-    ): Promise<ReadonlyMap<string, { readonly lastHeartbeatMs?: number | undefined }>>;
-  };
-  readonly watchHub: Pick<WatchHub, "watch">;
-  readonly clock: Clock;
-  /** What is wrong with the clock, if anything: the newest data may then be missing in answers. */
-  readonly clockProblem: () => string | undefined;
-  /** Limits concurrent queries. */
-  readonly limiter: ConcurrencyLimiter;
-  readonly samplesMax: number;
-  readonly timeoutMs: number;
-  /** Aborted when the broker stops. */
-  readonly draining: AbortSignal;
-}
+import type { QueryDeps } from "./query-deps.ts";
 
 /** Bytes that are encoded at a time: about 2,000 values, which takes a millisecond. */
 const batchBytesMax = 32 * 1024;

@@ -1,0 +1,26 @@
+import type { Clock } from "@mon/base";
+import type { QuerySource } from "@mon/query";
+import type { ConcurrencyLimiter, WatchHub } from "@mon/rpc";
+import type { Liveness } from "./liveness.ts";
+
+/** What queries of all kinds are answered from. */
+export interface QueryDeps {
+  readonly source: QuerySource;
+  readonly liveness: Liveness;
+  /** Includes heartbeats that other brokers received. */
+  readonly watch: {
+    activityOf(
+      hostIds: readonly string[],
+    ): Promise<ReadonlyMap<string, { readonly lastHeartbeatMs?: number | undefined }>>;
+  };
+  readonly watchHub: Pick<WatchHub, "watch">;
+  readonly clock: Clock;
+  /** What is wrong with the clock, if anything: the newest data may then be missing in answers. */
+  readonly clockProblem: () => string | undefined;
+  /** Limits concurrent queries. */
+  readonly limiter: ConcurrencyLimiter;
+  readonly samplesMax: number;
+  readonly timeoutMs: number;
+  /** Aborted when the broker stops. */
+  readonly draining: AbortSignal;
+}
