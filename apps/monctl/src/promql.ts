@@ -1,10 +1,10 @@
 import { type Labels, PromqlError, parse, typeOf } from "@mon/promql";
 import { Kind, type Label } from "@mon/proto";
-import type { QueryOptions } from "./commands/query.ts";
 import { type Context, showOnce } from "./context.ts";
 import { MonctlError } from "./errors.ts";
 import { type Evaluation, evaluate, type Times } from "./evaluation.ts";
 import { latestView } from "./latest.ts";
+import type { QueryOptions } from "./query-options.ts";
 import { type Range, resolveRange } from "./range.ts";
 import { rangeView, summaryDocument, summaryNotes } from "./range-view.ts";
 import { type SampleRow, sampleCsv, sampleCsvHeader, sampleDocument } from "./sample.ts";

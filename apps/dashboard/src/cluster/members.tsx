@@ -1,8 +1,8 @@
 import type { VNode } from "preact";
 import { Ago } from "../common/ago.tsx";
+import type { HealthLevel } from "../common/health-level.ts";
 import { Icon, type IconName } from "../common/icon.tsx";
 import { formatCount, formatValue } from "../common/unit.ts";
-import type { HealthLevel } from "../page/health.ts";
 import { usePageTools } from "../page/page-context.ts";
 import type { MemberRow } from "./member-row.ts";
 import { formatShare } from "./ring-picture.tsx";

@@ -18,7 +18,7 @@ import { formatDuration, formatValue } from "../common/unit.ts";
 import { usePageTools } from "../page/page-context.ts";
 import type { PageState } from "../page/page-state.ts";
 import { CheckStrip, checksText, faceOfCheck } from "./check-strip.tsx";
-import { HOST_SOURCES } from "./host-query.ts";
+import { HOST_SOURCES } from "./host-source.ts";
 import { faceOfState } from "./host-state.ts";
 
 interface HostCardProps {

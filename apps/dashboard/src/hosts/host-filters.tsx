@@ -2,7 +2,8 @@ import type { VNode } from "preact";
 import { Icon } from "../common/icon.tsx";
 import { formatCount } from "../common/unit.ts";
 import type { Fleet } from "./fleet.ts";
-import { HOST_SOURCES, type HostFilter } from "./host-query.ts";
+import type { HostFilter } from "./host-query.ts";
+import { HOST_SOURCES } from "./host-source.ts";
 import { HOST_STATES } from "./host-state.ts";
 
 interface HostFiltersProps {

@@ -1,20 +1,11 @@
 import type { MessageInitShape } from "@bufbuild/protobuf";
-import { type FindHostsRequestSchema, HostOrder, HostSource } from "@mon/proto";
+import { type FindHostsRequestSchema, HostOrder } from "@mon/proto";
 import type { PageState, SortColumn } from "../page/page-state.ts";
+import { HOST_SOURCES } from "./host-source.ts";
 import { HOST_STATES } from "./host-state.ts";
 
 /** The part of the page's state that selects the hosts of the table. */
 export type HostFilter = Pick<PageState, "search" | "states" | "source" | "maintained" | "sort" | "after">;
-
-/** Ways in which brokers come to know of hosts, as in URLs and as labels. */
-export const HOST_SOURCES: ReadonlyMap<string, { readonly source: HostSource; readonly text: string }> =
-  new Map([
-    ["report", { source: HostSource.REPORT, text: "their reports" }],
-    ["file", { source: HostSource.FILE, text: "the list of hosts" }],
-    ["api", { source: HostSource.API, text: "registration" }],
-    ["scan", { source: HostSource.SCAN, text: "a scan" }],
-    ["multicast", { source: HostSource.MULTICAST, text: "their beacons" }],
-  ]);
 
 /** Hosts a page. */
 const PAGE_HOSTS = 50;

@@ -1,12 +1,10 @@
 import { BrokerState, type Finding, FindingSeverity, HostState, type StatusResponse } from "@mon/proto";
 import type { Alerts } from "../alerts/alerts.ts";
+import type { HealthLevel } from "../common/health-level.ts";
 import { formatCount, formatDuration, formatValue } from "../common/unit.ts";
 import type { Fleet } from "../hosts/fleet.ts";
 import { type IntakePoint, recentRejections } from "../intake/intake-history.ts";
 import { adviceFor } from "../intake/rejection.ts";
-
-/** How things stand, best first. */
-export type HealthLevel = "good" | "waiting" | "warning" | "bad";
 
 /** How things stand, in a sentence: `All well` and the figures, or what is wrong, what it means and what to do. */
 export interface Health {

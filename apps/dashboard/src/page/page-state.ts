@@ -1,6 +1,6 @@
 import { RANGES, type RangeId } from "../charts/step.ts";
 import { isHostId } from "../hosts/host-id.ts";
-import { HOST_SOURCES } from "../hosts/host-query.ts";
+import { HOST_SOURCES } from "../hosts/host-source.ts";
 import { HOST_STATES } from "../hosts/host-state.ts";
 
 /** Columns by which the broker sorts hosts. */

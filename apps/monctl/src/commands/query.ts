@@ -6,19 +6,13 @@ import { MonctlError } from "../errors.ts";
 import { examples, gather, instantHelp } from "../help.ts";
 import { fetchLatest } from "../latest.ts";
 import { matchersFromSelector, type SeriesChoice } from "../matchers.ts";
-import { aggregationNames, type Range, type RangeFlags, resolveRange } from "../range.ts";
+import type { QueryOptions } from "../query-options.ts";
+import { aggregationNames, type Range, resolveRange } from "../range.ts";
 import { rangeView, summaryDocument, summaryNotes } from "../range-view.ts";
 import { sampleCsv, sampleCsvHeader, sampleDocument } from "../sample.ts";
 import { parseSelector } from "../selector.ts";
 import { eachPoint, SeriesCollector } from "../series-collector.ts";
 import type { View } from "../view.ts";
-
-/** The options of `query`, as they were typed. */
-export interface QueryOptions extends RangeFlags {
-  host?: string[];
-  points?: boolean;
-  latest?: boolean;
-}
 
 /** Adds `query`: values over a range of time, or the last ones. */
 export function addQuery(program: Command, choose: Choose): void {

@@ -1,0 +1,2 @@
+/** How things stand, best first. */
+export type HealthLevel = "good" | "waiting" | "warning" | "bad";
