@@ -1,6 +1,6 @@
 import { type SeriesEntry, seriesEntry } from "../keys/series-entry.ts";
 import type { StoredHosts } from "../read/stored-hosts.ts";
-import type { WriterHost } from "./writer-host.ts";
+import type { KnownSeries } from "./known-series.ts";
 
 /** The ended series of a host are read again when the timestamps of its fragments have moved by this much. */
 const rereadMs = 60_000;
@@ -43,7 +43,7 @@ export class EndedSeriesIds {
  */
 export async function readEndedSeries(
   storedHosts: Pick<StoredHosts, "read">,
-  { hostId, series }: Pick<WriterHost, "hostId" | "series">,
+  { hostId, series }: { readonly hostId: string; readonly series: KnownSeries },
   atMs: number,
 ): Promise<EndedSeriesIds> {
   const host = (await storedHosts.read([hostId])).host(hostId);

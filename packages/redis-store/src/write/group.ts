@@ -1,20 +1,15 @@
 import type { Fragment } from "@mon/store";
 import type { SeriesEntry } from "../keys/series-entry.ts";
 import type { KnownLayout } from "../series-lists/known-series-list.ts";
+import type { GroupFragments } from "./group-fragments.ts";
 import type { WriterHost } from "./writer-host.ts";
 
 /** Fragments that are written at once: Lua passes no more than some thousand arguments on. */
 const groupFragmentsMax = 1_000;
 
 /** Fragments of one bucket of one host, which are written together: all of them or none. */
-export interface Group {
+export interface Group extends GroupFragments {
   readonly writerHost: WriterHost;
-  readonly bucketStartMs: number;
-  /** Places of the fragments in the write. */
-  readonly places: number[];
-  readonly layouts: KnownLayout[];
-  /** The newest fragment of each series list, as positions in `places`. */
-  readonly newest: number[];
   /** To be made durable with it. */
   newSeries: SeriesEntry[];
   /** The group before it of the same host. */

@@ -10,7 +10,7 @@ import {
 import { pointerStartBytes } from "../keys/latest-pointer.ts";
 import type { KnownSeriesList } from "../series-lists/known-series-list.ts";
 import { CommandWriter } from "../wire/command-writer.ts";
-import type { Group } from "./group.ts";
+import type { GroupFragments } from "./group-fragments.ts";
 
 /** The latest pointer of one series list as it was sent last. */
 export interface SentPointer {
@@ -61,7 +61,7 @@ export class PointerWriter {
   }
 
   /** Whether it has a pointer for each series list of a group, which it can move or leave where it is. */
-  covers({ newest, layouts, places }: Group, admitted: readonly Fragment[]): boolean {
+  covers({ newest, layouts, places }: GroupFragments, admitted: readonly Fragment[]): boolean {
     for (const position of newest) {
       const pointer = this.#pointerOf(layouts[position]!.seriesList);
       if (pointer === undefined || isRival(pointer, admitted[places[position]!]!)) return false;
@@ -70,7 +70,7 @@ export class PointerWriter {
   }
 
   /** Whether a group has a different fragment of the same instant as a pointer: readers need both (R4), so they cannot share a field. */
-  hasRivalIn({ newest, layouts, places }: Group, admitted: readonly Fragment[]): boolean {
+  hasRivalIn({ newest, layouts, places }: GroupFragments, admitted: readonly Fragment[]): boolean {
     return newest.some((position) => {
       const pointer = this.#pointerOf(layouts[position]!.seriesList);
       return pointer !== undefined && isRival(pointer, admitted[places[position]!]!);

@@ -5,7 +5,7 @@ import { registryPartition } from "../keys/registry-partition.ts";
 import { slotOf } from "../servers/slot.ts";
 import { CommandWriter } from "../wire/command-writer.ts";
 import type { EndedSeriesIds } from "./ended-series-ids.ts";
-import type { Group } from "./group.ts";
+import type { GroupFragments } from "./group-fragments.ts";
 import type { KnownSeries } from "./known-series.ts";
 import { PointerWriter } from "./pointer-writer.ts";
 
@@ -121,7 +121,7 @@ export class WriterHost {
    * The writer of a group's pointers by a script (R19): a new one for each block and link, and when a different fragment has the
    * instant of a pointer.
    */
-  pointerWriterFor(incarnation: number, group: Group, admitted: readonly Fragment[]): PointerWriter {
+  pointerWriterFor(incarnation: number, group: GroupFragments, admitted: readonly Fragment[]): PointerWriter {
     const blockStartMs = this.buckets.blockOf(group.bucketStartMs);
     const known = this.pointerWriter;
     const fits =
