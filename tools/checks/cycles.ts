@@ -17,7 +17,7 @@ export function packageCycles(workspaces: readonly Workspace[]): string[] {
   );
 }
 
-/** Files that import each other at run time: which runs first depends on who imports them. @returns one line for each circle */
+/** Files that import each other, types included: neither can be read without the other. @returns one line for each circle */
 export function fileCycles(workspaces: readonly Workspace[]): string[] {
   return workspaces.flatMap(({ sources }) =>
     cyclesIn(
@@ -25,7 +25,7 @@ export function fileCycles(workspaces: readonly Workspace[]): string[] {
         sources.map((file) => [
           file.path,
           file.imports
-            .filter(({ specifier, isType }) => specifier.startsWith(".") && !isType)
+            .filter(({ specifier }) => specifier.startsWith("."))
             .map(({ specifier }) => path.posix.join(path.posix.dirname(file.path), specifier)),
         ]),
       ),

@@ -5,8 +5,6 @@ export interface ModuleImport {
   readonly specifier: string;
   /** Imported names; `*` stands for the whole module, nothing for an import of its side effects. */
   readonly names: readonly string[];
-  /** Whether it is of types alone, and gone at run time. */
-  readonly isType: boolean;
 }
 
 /** What the checks need to know of one TypeScript file. */
@@ -61,17 +59,16 @@ export function parseSource(path: string, text: string): SourceFile {
     names: entries.map(
       ({ importName }) => importName.name ?? (importName.kind === "Default" ? "default" : "*"),
     ),
-    isType: entries.length > 0 && entries.every((entry) => entry.isType),
   }));
   for (const { entries } of module.staticExports) {
-    for (const { moduleRequest, importName, isType } of entries) {
+    for (const { moduleRequest, importName } of entries) {
       if (moduleRequest !== null)
-        imports.push({ specifier: moduleRequest.value, names: [importName.name ?? "*"], isType });
+        imports.push({ specifier: moduleRequest.value, names: [importName.name ?? "*"] });
     }
   }
   for (const { moduleRequest } of module.dynamicImports) {
     const literal = /^["'`]([^"'`$]*)["'`]$/.exec(text.slice(moduleRequest.start, moduleRequest.end));
-    imports.push({ specifier: literal?.[1] ?? "(computed)", names: ["*"], isType: false });
+    imports.push({ specifier: literal?.[1] ?? "(computed)", names: ["*"] });
   }
 
   const declared = new Set<string>();

@@ -218,18 +218,20 @@ function readProjectGraph(): Edge[] {
   return Object.values(dependencies).flat();
 }
 
-test("packages do not import each other in a circle, nor do files at run time", () => {
+test("packages do not import each other in a circle, nor do files", () => {
   expect([...packageCycles(repository), ...fileCycles(repository)]).toEqual([]);
 });
 
-test("a circle is caught, one of types alone only between packages", () => {
+test("a circle is caught, also one of types alone", () => {
   const a = workspace("packages/a", "core", `import type { B } from "@mon/b"; import "./other.ts";`);
   const b = workspace("packages/b", "core", `import { a } from "@mon/a";`);
   const other = (source: string) => parseSource("packages/a/src/other.ts", source);
   const withOther = (source: string) => ({ ...a, sources: [...a.sources, other(source)] });
   expect(packageCycles([a, b])).toEqual(["@mon/a → @mon/b → @mon/a"]);
-  expect(fileCycles([withOther(`import { x } from "./index.ts";`)])).toEqual([
-    "packages/a/src/index.ts → packages/a/src/other.ts → packages/a/src/index.ts",
-  ]);
-  expect(fileCycles([withOther(`import type { X } from "./index.ts";`)])).toEqual([]);
+  for (const back of [`import { x } from "./index.ts";`, `import type { X } from "./index.ts";`]) {
+    expect(fileCycles([withOther(back)])).toEqual([
+      "packages/a/src/index.ts → packages/a/src/other.ts → packages/a/src/index.ts",
+    ]);
+  }
+  expect(fileCycles([withOther("export {};")])).toEqual([]);
 });

@@ -15,7 +15,7 @@ test("imports are found in every form, types included", () => {
     const h = await import(g.name);
     // import "not-this"; and "import('nor-this')"
   `;
-  const imports = parseSource("x.ts", text).imports.map(({ specifier, names }) => ({ specifier, names }));
+  const imports = parseSource("x.ts", text).imports;
   expect(imports).toEqual([
     { specifier: "one", names: ["default", "b", "D"] },
     { specifier: "two", names: ["E"] },
