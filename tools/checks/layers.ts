@@ -30,7 +30,9 @@ const purePackages: ReadonlySet<string> = new Set([
   "@lezer/highlight",
   "@lezer/lr",
   "@prometheus-io/lezer-promql",
+  "ipaddr.js",
   "re2js",
+  "semver",
   "yaml",
   "zod",
 ]);

@@ -37,6 +37,7 @@ describe("an address", () => {
 
   it("of IPv4 in IPv6 is the IPv4 address", () => {
     expect(parseAddress("::ffff:169.254.169.254")).toEqual(parseAddress("169.254.169.254"));
+    expect(parseAddress("::1.2.3.4")).toEqual({ family: 6, value: 0x01020304n });
     expect(parseAddress("::ffff:a9fe:a9fe")).toEqual(parseAddress("169.254.169.254"));
   });
 
@@ -51,6 +52,9 @@ describe("an address", () => {
     "fe80::1%eth0",
     ":::",
     "2130706433",
+    "1.2.3.4::",
+    "::ffff:01.2.3.4",
+    "00000::1",
   ])("is not %j", (text) => expect(parseAddress(text)).toBeUndefined());
 });
 
