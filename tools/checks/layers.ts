@@ -53,9 +53,9 @@ const drivers: Readonly<Record<string, readonly string[]>> = {
   "@mon/rpc": ["@connectrpc/connect", "@connectrpc/connect-node"],
   "@mon/runtime": ["pino", "prom-client"],
   "@mon/store-node": ["@connectrpc/connect", "prom-client"],
-  "@mon/host-watch": ["@connectrpc/connect", "prom-client"],
+  "@mon/host-watch": ["@connectrpc/connect", "lru-cache", "prom-client"],
   "@mon/cluster-node": ["@connectrpc/connect", "@connectrpc/connect-node", "prom-client"],
-  "@mon/server": ["@connectrpc/connect", "@connectrpc/connect-node", "prom-client"],
+  "@mon/server": ["@connectrpc/connect", "@connectrpc/connect-node", "lru-cache", "prom-client"],
 };
 
 /** Packages of the io layer that others of it share, and who these are: those with the same driver. */

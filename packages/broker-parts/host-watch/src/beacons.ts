@@ -3,6 +3,7 @@ import { type Clock, monotonicNow } from "@mon/base";
 import { type Beacon, BeaconReader, BeaconSender, beaconKeyOf, type HostSighting } from "@mon/hostmgr/hosts";
 import { MulticastSocket } from "@mon/hostmgr-node";
 import type { Logger } from "@mon/runtime";
+import { LRUCache } from "lru-cache";
 import { Counter, type Registry } from "prom-client";
 import type { AgentVerifier } from "./agent-verifier.ts";
 import { DiscoveredBrokers, type PeerAddresses } from "./discovered-brokers.ts";
@@ -49,7 +50,7 @@ export class Beacons {
   readonly #stopped = new AbortController();
   readonly #verifying = new Map<string, Promise<void>>();
   /** When each agent was verified last, by address. */
-  readonly #verified = new Map<string, number>();
+  readonly #verified = new LRUCache<string, number>({ max: verifiedMax });
   readonly #brokers = new DiscoveredBrokers();
   #received = 0;
   #sender: BeaconSender | undefined;
@@ -148,7 +149,7 @@ export class Beacons {
   }
 
   #receiveAgent(address: string, nowMs: number): void {
-    const verifiedMs = this.#verified.get(address) ?? Number.NEGATIVE_INFINITY;
+    const verifiedMs = this.#verified.peek(address) ?? Number.NEGATIVE_INFINITY;
     const isDue = nowMs - verifiedMs >= verifyEveryMs && !this.#verifying.has(address);
     if (!isDue || this.#verifying.size >= verifyingMax || this.#stopped.signal.aborted) return;
     const verifying = this.#verify(address).finally(() => this.#verifying.delete(address));
@@ -160,7 +161,7 @@ export class Beacons {
     try {
       const { verdict, reason, identity } = await agents.verify(address, this.#stopped.signal);
       const atMs = clock.now();
-      this.#remember(address, monotonicNow(clock));
+      this.#verified.set(address, monotonicNow(clock));
       if (verdict !== "accepted" || identity === undefined) {
         logger.info({ address, reason }, "rejected an agent that sends beacons");
         return;
@@ -172,11 +173,5 @@ export class Beacons {
       if (!this.#stopped.signal.aborted)
         logger.debug({ address, err: error }, "could not verify an agent that sends beacons");
     }
-  }
-
-  #remember(address: string, atMs: number): void {
-    this.#verified.delete(address);
-    if (this.#verified.size >= verifiedMax) this.#verified.delete(this.#verified.keys().next().value!);
-    this.#verified.set(address, atMs);
   }
 }

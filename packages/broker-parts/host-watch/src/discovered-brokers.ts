@@ -1,4 +1,5 @@
 import type { Beacon, BeaconFault } from "@mon/hostmgr/hosts";
+import { LRUCache } from "lru-cache";
 
 /** Peer addresses from beacons, for a broker that wants to join a cluster. */
 export interface PeerAddresses {
@@ -15,13 +16,12 @@ const brokersMax = 64;
 /** Brokers of clusters, as their beacons name them. A beacon is only a hint: joining needs a token, as with any other address. */
 export class DiscoveredBrokers {
   /** By host and port. */
-  readonly #brokers = new Map<string, { host: string; port: number; clusterId: string; atMs: number }>();
+  readonly #brokers = new LRUCache<string, { host: string; port: number; clusterId: string; atMs: number }>({
+    max: brokersMax,
+  });
 
   note(host: string, { port, clusterId }: Pick<Beacon, "port" | "clusterId">, atMs: number): void {
-    const name = `${host}:${port}`;
-    this.#brokers.delete(name);
-    if (this.#brokers.size >= brokersMax) this.#brokers.delete(this.#brokers.keys().next().value!);
-    this.#brokers.set(name, { host, port, clusterId, atMs });
+    this.#brokers.set(`${host}:${port}`, { host, port, clusterId, atMs });
   }
 
   /**
@@ -31,7 +31,7 @@ export class DiscoveredBrokers {
    * @param dropped - how many beacons were dropped, by reason
    */
   of(clusterId: string, nowMs: number, dropped: Readonly<Record<BeaconFault, number>>): PeerAddresses {
-    const there = [...this.#brokers.values()].filter(({ atMs }) => nowMs - atMs <= rememberedMs);
+    const there = [...this.#brokers.values()].reverse().filter(({ atMs }) => nowMs - atMs <= rememberedMs);
     const wanted = there.filter((broker) => clusterId === "" || broker.clusterId === clusterId);
     const clusters = new Set(wanted.map((broker) => broker.clusterId));
     if (clusters.size > 1) {

@@ -1,5 +1,6 @@
 import type { Host, HostTransition } from "@mon/hostmgr/hosts";
 import { type QuerySource, queryRange } from "@mon/query";
+import { LRUCache } from "lru-cache";
 import { extraIdPrefix, extraIdsMax, historyIdsOf, isHistoryIdOf } from "./history-ids.ts";
 import { hostStates } from "./host-message.ts";
 import { reasonOfCode } from "./host-reasons.ts";
@@ -33,7 +34,7 @@ interface CacheEntry {
  */
 export class HostHistoryReader {
   readonly #deps: HostHistoryReaderDeps;
-  readonly #cache = new Map<string, CacheEntry>();
+  readonly #cache = new LRUCache<string, CacheEntry>({ max: cachedMax });
 
   constructor(deps: HostHistoryReaderDeps) {
     this.#deps = deps;
@@ -51,8 +52,6 @@ export class HostHistoryReader {
     const readAt = performance.now();
     if (entry?.beforeMs !== beforeMs || readAt - entry.readAt > cachedMs) {
       entry = { readAt, beforeMs, transitions: this.#read(key, beforeMs).catch(() => []) };
-      this.#cache.delete(key);
-      if (this.#cache.size >= cachedMax) this.#cache.delete(this.#cache.keys().next().value!);
       this.#cache.set(key, entry);
     }
     const before = await entry.transitions;

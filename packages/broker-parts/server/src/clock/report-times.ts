@@ -1,3 +1,5 @@
+import { LRUCache } from "lru-cache";
+
 /** Where a report comes from: a program on the broker's machine has the same clock. */
 export type Sender = "same machine" | "elsewhere";
 
@@ -27,8 +29,8 @@ const delayMsMax = 3_600_000;
  * set, so reports from before can be compared with the clock of now.
  */
 export class ReportTimes {
-  /** By host, the latest report last. */
-  readonly #others = new Map<string, ReportTime>();
+  /** By host. */
+  readonly #others = new LRUCache<string, ReportTime>({ max: hostsMax });
   #own: ReportTime | undefined;
 
   add(sender: Sender, hostId: string, timestampMs: number, atMs: number): void {
@@ -37,9 +39,7 @@ export class ReportTimes {
       this.#own = time;
       return;
     }
-    this.#others.delete(hostId);
     this.#others.set(hostId, time);
-    if (this.#others.size > hostsMax) this.#others.delete(this.#others.keys().next().value!);
   }
 
   /** Compares a clock with other machines. @param toleranceMs - how far clocks may be apart */

@@ -1,4 +1,5 @@
 import { addCounters } from "@mon/runtime";
+import { LRUCache } from "lru-cache";
 import type { Registry } from "prom-client";
 import type { RefusedNameFacts } from "../health/facts.ts";
 
@@ -12,15 +13,15 @@ const nameLengthMax = 100;
 export class RefusedNames {
   readonly #now: () => number;
   readonly #counts = { Host: 0, Origin: 0 };
-  /** The most recent one is last. */
-  readonly #names = new Map<string, RefusedNameFacts & { readonly atMs: number }>();
+  /** The most recent one is first. */
+  readonly #names = new LRUCache<string, RefusedNameFacts & { readonly atMs: number }>({ max: namesMax });
 
   constructor(now: () => number) {
     this.#now = now;
   }
 
   get facts(): RefusedNameFacts[] {
-    return [...this.#names.values()].filter(({ atMs }) => this.#now() - atMs < listedMs).reverse();
+    return [...this.#names.values()].filter(({ atMs }) => this.#now() - atMs < listedMs);
   }
 
   add(header: RefusedNameFacts["header"], sent: string): void {
@@ -28,9 +29,7 @@ export class RefusedNames {
     const value = sent.slice(0, nameLengthMax).replace(/[^ -~]/g, "?");
     const key = `${header} ${value}`;
     const requests = (this.#names.get(key)?.requests ?? 0) + 1;
-    this.#names.delete(key);
     this.#names.set(key, { header, value, requests, atMs: this.#now() });
-    if (this.#names.size > namesMax) this.#names.delete(this.#names.keys().next().value!);
   }
 
   /** Forgets the names, which may be allowed from now on. The counts stay. */

@@ -1,5 +1,6 @@
 import type { SeriesValues } from "@mon/promql";
 import type { ChangeLog } from "@mon/store";
+import { LRUCache } from "lru-cache";
 import { Counter, Gauge, type Registry } from "prom-client";
 
 /** What a range query has given. */
@@ -17,14 +18,12 @@ export interface KnownResult {
 const seriesBytes = 512;
 
 /**
- * Results of range queries, so that the next one evaluates only the instants that it has besides, or whose samples have changed. Beyond
- * so many bytes those go that were used longest ago.
+ * Results of range queries, so that the next one evaluates only the instants that it has besides, or whose samples have changed. Evicts
+ * the least recently used results above the byte limit.
  */
 export class ResultCache {
   #bytesMax: number;
-  /** Used longest ago first. */
-  readonly #results = new Map<string, { readonly result: KnownResult; readonly bytes: number }>();
-  #bytes = 0;
+  #results: LRUCache<string, KnownResult>;
   /** Instants that queries had, and how many of these were known. */
   #instants = 0;
   #known = 0;
@@ -32,6 +31,7 @@ export class ResultCache {
   /** @param bytesMax - default 64 MiB; at 0 nothing is kept */
   constructor(bytesMax: number = 64 * 1024 * 1024) {
     this.#bytesMax = bytesMax;
+    this.#results = createResults(bytesMax);
   }
 
   get isEnabled(): boolean {
@@ -39,38 +39,20 @@ export class ResultCache {
   }
 
   get(key: string): KnownResult | undefined {
-    const found = this.#results.get(key);
-    if (found === undefined) return undefined;
-    this.#results.delete(key);
-    this.#results.set(key, found);
-    return found.result;
+    return this.#results.get(key);
   }
 
   set(key: string, result: KnownResult): void {
-    this.#drop(key);
-    const bytes = bytesOf(result);
-    if (bytes > this.#bytesMax / 4) return;
-    this.#results.set(key, { result, bytes });
-    this.#bytes += bytes;
-    this.#evict();
+    this.#results.set(key, result);
   }
 
   /** Sets another bound, and drops what is beyond it. */
   resize(bytesMax: number): void {
+    if (bytesMax === this.#bytesMax) return;
+    const entries = this.#results.dump();
     this.#bytesMax = bytesMax;
-    this.#evict();
-  }
-
-  #evict(): void {
-    for (const oldest of this.#results.keys()) {
-      if (this.#bytes <= this.#bytesMax) return;
-      this.#drop(oldest);
-    }
-  }
-
-  #drop(key: string): void {
-    this.#bytes -= this.#results.get(key)?.bytes ?? 0;
-    this.#results.delete(key);
+    this.#results = createResults(bytesMax);
+    this.#results.load(entries);
   }
 
   /** Counts what a query had. */
@@ -80,7 +62,11 @@ export class ResultCache {
   }
 
   addMetrics(registry: Registry): void {
-    const [instants, known, bytes] = [() => this.#instants, () => this.#known, () => this.#bytes];
+    const [instants, known, bytes] = [
+      () => this.#instants,
+      () => this.#known,
+      () => this.#results.calculatedSize,
+    ];
     new Counter({
       name: "mon_query_cache_instants_total",
       help: "Instants of range queries of the Prometheus API that could have been known.",
@@ -108,6 +94,12 @@ export class ResultCache {
       },
     });
   }
+}
+
+/** One result may take a quarter of the bytes. The library requires positive limits, and no result fits into one byte. */
+function createResults(bytesMax: number): LRUCache<string, KnownResult> {
+  const maxEntrySize = Math.max(1, Math.floor(bytesMax / 4));
+  return new LRUCache({ maxSize: Math.max(1, bytesMax), maxEntrySize, sizeCalculation: bytesOf });
 }
 
 function bytesOf({ series }: KnownResult): number {
