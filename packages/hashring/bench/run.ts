@@ -1,6 +1,8 @@
 import { writeFileSync } from "node:fs";
 import { cpus } from "node:os";
 import { parseArgs } from "node:util";
+import CRC32 from "crc-32";
+import { signedCrc32OfBucket } from "../src/bucket-crc32.ts";
 import { bucketStart, createRing, type HashRing, shardKey } from "../src/index.ts";
 import { type Case, measure, type Timing } from "./measure.ts";
 import { createConsistentHash, createKetama, createNodeHashring, type Subject } from "./peers.ts";
@@ -108,6 +110,31 @@ function lookupCases(nodes: readonly string[]): Case[] {
   ];
 }
 
+/** The loop of bucket-crc32.ts beside the package crc-32. Each case has its own loop, for the same reason. */
+function checksumCases(): Case[] {
+  const each = (name: string, sum: (from: number, to: number) => number): Case => ({
+    name: `crc32/${name}`,
+    batches: keyCount / LOOKUPS_A_BATCH,
+    operations: LOOKUPS_A_BATCH,
+    run: (batch) => sum(batch * LOOKUPS_A_BATCH, (batch + 1) * LOOKUPS_A_BATCH),
+  });
+  return [
+    each("mon-time", (from, to) => {
+      let sum = 0;
+      for (let i = from; i < to; i++) {
+        const high = (starts[i]! / 1e8) | 0;
+        sum ^= signedCrc32OfBucket(i, high, (starts[i]! - high * 1e8) | 0);
+      }
+      return sum >>> 0;
+    }),
+    each("crc-32-time", (from, to) => {
+      let sum = 0;
+      for (let i = from; i < to; i++) sum ^= CRC32.bstr(`:${starts[i]!}`, i);
+      return sum >>> 0;
+    }),
+  ];
+}
+
 /** Each change counts together with the lookup after it, because some rings put the work off until then. */
 function changeCases(nodes: readonly string[]): Case[] {
   const makers = [createSubject, createConsistentHash, createNodeHashring, createKetama];
@@ -176,6 +203,7 @@ const cases = counts
     const nodes = Array.from({ length: count }, (_, i) => `10.20.0.${i + 1}:7400`);
     return [...lookupCases(nodes), ...changeCases(nodes)];
   })
+  .concat(checksumCases())
   .filter(({ name }) => filter.test(name));
 const timings = measure(cases, rounds);
 
@@ -191,7 +219,13 @@ for (const [name, { n, median, p99 }] of timings) {
   );
 }
 console.log();
-for (const goal of counts.flatMap(goals)) printGoal(goal, timings);
+const checksumGoal = {
+  name: "crc-32 over our own loop",
+  of: "crc32/mon-time",
+  over: ["crc32/crc-32-time"],
+  atLeast: 1.5,
+};
+for (const goal of [...counts.flatMap(goals), checksumGoal]) printGoal(goal, timings);
 
 const results = Object.fromEntries(
   [...timings].map(([name, { n, median, p99 }]) => [

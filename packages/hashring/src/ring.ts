@@ -1,5 +1,6 @@
 import { assertBucketStart, bucketStartOfHash } from "./bucket.ts";
-import { signedCrc32, signedCrc32OfBucket } from "./crc32.ts";
+import { signedCrc32OfBucket } from "./bucket-crc32.ts";
+import { signedCrc32 } from "./crc32.ts";
 import { RingError } from "./errors.ts";
 import { fingerprintOf } from "./fingerprint.ts";
 import { compareUtf8, type Member, type MemberOptions, pointCount, resolveMember } from "./member.ts";

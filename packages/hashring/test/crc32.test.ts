@@ -1,7 +1,7 @@
 import CRC32 from "crc-32";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { signedCrc32OfBucket } from "../src/crc32.ts";
+import { signedCrc32OfBucket } from "../src/bucket-crc32.ts";
 import { crc32, fmix32 } from "../src/index.ts";
 import { check } from "./arbitraries.ts";
 import { oracleFmix32 } from "./oracle.ts";
