@@ -3,6 +3,7 @@
  * in an empty project, imports every subpath, type-checks a file that imports them all, and compares the values that the
  * declarations promise with those that the modules have. Programs that use all that a release declared are
  * type-checked against them, too. Ends with `N passed, M failed`.
+ * It also checks that every range on a sibling starts at the version that was installed, and prints what each library installs.
  * With `--no-build` it takes the builds that are there.
  */
 import { spawnSync } from "node:child_process";
@@ -14,6 +15,8 @@ import { publint } from "publint";
 import { formatMessage } from "publint/utils";
 import { buildPackages, libraryFolders, packPackages } from "./build/tarballs.ts";
 import { declaredValues } from "./checks/declared-values.ts";
+import { installedWith } from "./checks/installed.ts";
+import { siblingRange } from "./checks/manifests.ts";
 import { type Manifest, readManifest } from "./checks/workspace.ts";
 import { root } from "./setup.mjs";
 
@@ -67,6 +70,8 @@ async function checkPackages(cwd: string): Promise<void> {
   // A new project has no npm configuration of ours; scripts stay off, as a careful user has them.
   const install = ["npm", "install", "--ignore-scripts", "--no-audit", "--no-fund", "--loglevel=error"];
   if (!check("install the tarballs in an empty project", install, cwd)) return;
+  count("every range on a sibling starts at the version that is tested here", rangeFlaws(packages, cwd));
+  printInstalls(packages, cwd);
 
   const subpaths = [...packages.values()].flatMap(({ name, exports = {} }) =>
     Object.keys(exports).map((subpath) => path.posix.join(name, subpath)),
@@ -92,6 +97,29 @@ async function checkPackages(cwd: string): Promise<void> {
       if (missing.length > 0) throw new Error("declared as values, and not there: " + missing);
       if (Object.keys(module).length === 0) throw new Error("exports nothing");`;
     check(`import ${subpath}`, [process.execPath, "--input-type=module", "-e", script], cwd);
+  }
+}
+
+/** Reads the installed manifests. A range that starts lower would admit versions that this test has not seen. */
+function rangeFlaws(packages: ReadonlyMap<string, Manifest>, cwd: string): string[] {
+  const installed = [...packages.values()].map(({ name }) =>
+    readManifest(path.join(cwd, "node_modules", name)),
+  );
+  const ranges = new Map(installed.map(({ name, version }) => [name, siblingRange(version)]));
+  return installed.flatMap(({ name, dependencies = {} }) =>
+    Object.entries(dependencies)
+      .filter(([sibling, range]) => sibling.startsWith("@mon/") && range !== ranges.get(sibling))
+      .map(([sibling, range]) => `${name}: expected ${sibling} ${ranges.get(sibling)}, got ${range}`),
+  );
+}
+
+function printInstalls(packages: ReadonlyMap<string, Manifest>, cwd: string): void {
+  for (const [folder, { name }] of packages) {
+    if (path.posix.dirname(folder) !== "packages") continue;
+    const others = installedWith(cwd, name);
+    console.log(
+      `    ${name} installs ${others.length}${others.length > 0 ? ":" : ""} ${others.join(", ")}`.trimEnd(),
+    );
   }
 }
 

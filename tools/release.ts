@@ -8,6 +8,9 @@
  *
  * Changelogs begin at a package's last tag, or at `--from <commit>`.
  *
+ * Every range on a sibling is raised to that sibling's new version. A package may use what a sibling has not released yet: the
+ * commit that added it gives the sibling a new version in the same release.
+ *
  * Apps get versions, changelogs and tags as well; being private, they are not published.
  */
 import { execFileSync } from "node:child_process";
@@ -15,6 +18,8 @@ import { globSync, readFileSync, writeFileSync } from "node:fs";
 import path from "node:path";
 import { parseArgs } from "node:util";
 import { releaseChangelog, releasePublish, releaseVersion } from "nx/release/index.js";
+import { workspaceFolders } from "./build/workspaces.mjs";
+import { withSiblingRanges } from "./checks/manifests.ts";
 import { readManifest, readWorkspaces } from "./checks/workspace.ts";
 import { root } from "./setup.mjs";
 
@@ -67,8 +72,8 @@ if (values.prepare !== undefined) {
 }
 
 /**
- * Copies the manifests' versions into the Helm chart, the manual and the lockfile. npm would also add packages of other
- * platforms to the lockfile, without their checksums where a mirror lacks them.
+ * Copies the manifests' versions into the ranges on siblings, the Helm chart, the manual and the lockfile. npm would
+ * also add packages of other platforms to the lockfile, without their checksums where a mirror lacks them.
  *
  * @returns the files
  */
@@ -79,18 +84,30 @@ function writeVersions(): string[] {
   const page = path.join("docs", "install.md");
   rewrite(chart, (text) => text.replace(/^(version|appVersion): .*$/gm, `$1: ${version}`));
   rewrite(page, (text) => text.replace(/\b(mon-(?:broker-)?)\d+\.\d+\.\d+/g, `$1${version}`));
-  rewrite("package-lock.json", (text) => {
-    const lock = JSON.parse(text);
-    for (const { folder, manifest } of workspaces) lock.packages[folder].version = manifest.version;
-    return `${JSON.stringify(lock, null, 2)}\n`;
+  const versions = new Map(workspaces.map(({ manifest }) => [manifest.name, manifest.version]));
+  const lock = JSON.parse(readFileSync("package-lock.json", "utf8"));
+  const manifests = workspaceFolders(root).map((folder) => {
+    const manifest = withSiblingRanges(readManifest(folder), versions);
+    lock.packages[folder] = {
+      ...withSiblingRanges(lock.packages[folder], versions),
+      version: manifest.version,
+    };
+    const file = path.join(folder, "package.json");
+    writeJson(file, manifest);
+    return file;
   });
-  return [chart, page, "package-lock.json"];
+  writeJson("package-lock.json", lock);
+  return [chart, page, "package-lock.json", ...manifests];
 }
 
 /** nx puts a new entry above the title. */
 function tidyChangelogs(): void {
   for (const file of globSync("{packages,packages/broker-parts,packages/support,apps}/*/CHANGELOG.md"))
     rewrite(file, (text) => `# Changelog\n\n${text.replace(/^# Changelog\n+/m, "").trim()}\n`);
+}
+
+function writeJson(file: string, value: unknown): void {
+  writeFileSync(file, `${JSON.stringify(value, null, 2)}\n`);
 }
 
 function rewrite(file: string, change: (text: string) => string): void {

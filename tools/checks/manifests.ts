@@ -2,8 +2,31 @@ import path from "node:path";
 import type { Manifest, Workspace } from "./workspace.ts";
 
 const scripts = ["test", "typecheck"];
-/** Of siblings, so that a project can have the newest of each: what one release exports, later ones do, too. */
-const siblingRange = /^>=0\.\d+\.\d+ <1\.0\.0$/;
+const dependencyGroups = ["dependencies", "optionalDependencies", "devDependencies"] as const;
+type DependencyGroup = (typeof dependencyGroups)[number];
+
+/**
+ * Returns the range by which other workspaces depend on one of this version. It starts at that version, the lowest that they are
+ * tested with, and admits later ones, because what one release exports, later ones export too.
+ */
+export function siblingRange(version: string): string {
+  return `>=${version} <${Number.parseInt(version, 10) + 1}.0.0`;
+}
+
+/** Returns a copy of a manifest, or of its entry in the lockfile, with the {@link siblingRange} of these versions, by name. */
+export function withSiblingRanges<T extends Pick<Manifest, DependencyGroup>>(
+  manifest: T,
+  versions: ReadonlyMap<string, string>,
+): T {
+  const groups = dependencyGroups.flatMap((group) => {
+    const ranges = Object.entries(manifest[group] ?? {}).map(([name, range]) => {
+      const version = versions.get(name);
+      return [name, version === undefined ? range : siblingRange(version)];
+    });
+    return ranges.length === 0 ? [] : [[group, Object.fromEntries(ranges)]];
+  });
+  return { ...manifest, ...Object.fromEntries(groups) };
+}
 
 /**
  * Checks that the manifests say the same things in the same way.
@@ -11,7 +34,7 @@ const siblingRange = /^>=0\.\d+\.\d+ <1\.0\.0$/;
  * @returns one line for each violation, empty when all is well
  */
 export function manifestViolations(workspaces: readonly Workspace[]): string[] {
-  const siblings = new Set(workspaces.map(({ manifest }) => manifest.name));
+  const siblings = new Map(workspaces.map(({ manifest }) => [manifest.name, manifest.version]));
   const seen = new Map<string, string>();
   return workspaces.flatMap(({ folder, manifest }) => {
     const complain = (what: string): string => `${folder}/package.json: ${what}`;
@@ -35,14 +58,16 @@ export function manifestViolations(workspaces: readonly Workspace[]): string[] {
 
 function dependencyViolations(
   manifest: Manifest,
-  siblings: ReadonlySet<string>,
+  siblings: ReadonlyMap<string, string>,
   seen: Map<string, string>,
 ): string[] {
-  const groups = [manifest.dependencies, manifest.optionalDependencies, manifest.devDependencies];
-  return groups.flatMap((group) =>
-    Object.entries(group ?? {}).flatMap(([name, version]) => {
-      if (siblings.has(name))
-        return siblingRange.test(version) ? [] : [`expected ${name} >=0.1.0 <1.0.0 or later, got ${version}`];
+  return dependencyGroups.flatMap((group) =>
+    Object.entries(manifest[group] ?? {}).flatMap(([name, version]) => {
+      const siblingVersion = siblings.get(name);
+      if (siblingVersion !== undefined) {
+        const range = siblingRange(siblingVersion);
+        return version === range ? [] : [`expected ${name} ${range}, got ${version}`];
+      }
       if (!/^\d+\.\d+\.\d+(-.+)?$/.test(version))
         return [`expected an exact version of ${name}, got ${version}`];
       const other = seen.get(name) ?? version;

@@ -3,7 +3,7 @@ import fs from "node:fs";
 import path from "node:path";
 import { expect, test } from "vitest";
 import { type Lockfile, lockfileViolations } from "../checks/lockfile.ts";
-import { manifestViolations } from "../checks/manifests.ts";
+import { manifestViolations, withSiblingRanges } from "../checks/manifests.ts";
 import { type Manifest, readWorkspaces } from "../checks/workspace.ts";
 import { root } from "../setup.mjs";
 
@@ -79,8 +79,22 @@ test("siblings that disagree about a version: caught", () => {
   ]);
   expect(found).toEqual([
     expect.stringContaining("has yaml 2.0.1 where another has 2.0.0"),
-    expect.stringContaining("expected @mon/b >=0.1.0 <1.0.0 or later, got 1.0.0"),
+    expect.stringContaining("expected @mon/b >=1.2.3 <2.0.0, got 1.0.0"),
   ]);
+});
+
+test("a range that admits an older sibling is caught, and a release raises it", () => {
+  const sibling = { ...good, name: "@mon/b", version: "0.3.0", repository: { directory: "packages/b" } };
+  const found = (manifest: Manifest) =>
+    manifestViolations([
+      { folder: "packages/b", manifest: sibling, sources: [], others: [] },
+      { folder: "packages/ring", manifest, sources: [], others: [] },
+    ]);
+  const outdated = { ...good, dependencies: { "@mon/b": ">=0.2.0 <1.0.0", yaml: "2.0.0" } };
+  expect(found(outdated)).toEqual([expect.stringContaining("expected @mon/b >=0.3.0 <1.0.0")]);
+  const raised = withSiblingRanges(outdated, new Map([["@mon/b", "0.3.0"]]));
+  expect(raised).toEqual({ ...good, dependencies: { "@mon/b": ">=0.3.0 <1.0.0", yaml: "2.0.0" } });
+  expect(found(raised)).toEqual([]);
 });
 
 test("an app that could be published by accident: caught", () => {
