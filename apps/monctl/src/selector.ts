@@ -28,6 +28,9 @@ interface LabelPair {
  * in double quotes, single quotes (both with `\n`, `\t`, `\r`, `\\`, quotes, `\uXXXX`, `\UXXXXXXXX`) or backticks
  * (nothing escaped). Other names than the classic ones are quoted: `{"http.requests","http.method"="GET"}`. O(length).
  *
+ * This is not the parser of `@mon/promql`, because it also accepts what PromQL refuses, such as `{}`, and `push` reads a value
+ * after the selector.
+ *
  * @throws {MonctlError} MONCTL_USAGE, naming the column (from 1) and what was expected there
  */
 export function parseSelector(text: string): Selector {

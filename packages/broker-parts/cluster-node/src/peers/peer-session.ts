@@ -23,6 +23,9 @@ type SessionManager = NonNullable<GrpcTransportOptions["sessionManager"]>;
  * The one HTTP/2 connection to another broker, opened at the first request and again after it was lost. It is pinged as the
  * log's connections are, so that a broker that was cut off is reached again as soon as it is back. Connect's own manager lets
  * go of a connection's errors before the connection is gone, and one that comes then ends the process.
+ *
+ * Raft's `PeerConnection` does not fit here: it is never reopened, and it reports failures as Raft errors. Requests need the
+ * socket's own error.
  */
 export class PeerSession implements SessionManager {
   /** As Connect compares it: `http://host:port` in the form of URLs. */
