@@ -38,6 +38,7 @@ jobs:
           node-version: 24
           cache: npm
       - run: npm run build
+      - run: npm run docs:api
       - uses: actions/upload-artifact@v7
         with:
           name: dist

@@ -1,2 +1,3 @@
 export function workspaceFolders(root: string): string[];
 export function packageFolders(root: string): string[];
+export function publicLibraryFolders(root: string): string[];

@@ -26,3 +26,11 @@ export function workspaceFolders(root) {
 export function packageFolders(root) {
   return workspaceFolders(root).filter((folder) => folder.startsWith("packages/"));
 }
+
+/**
+ * @param {string} root - the folder of the checkout
+ * @returns {string[]} the folders of the libraries for other programs: those directly in `packages/`
+ */
+export function publicLibraryFolders(root) {
+  return packageFolders(root).filter((folder) => path.posix.dirname(folder) === "packages");
+}
