@@ -18,6 +18,7 @@ import { declaredValues } from "./checks/declared-values.ts";
 import { installedWith } from "./checks/installed.ts";
 import { siblingRange } from "./checks/manifests.ts";
 import { type Manifest, readManifest } from "./checks/workspace.ts";
+import { checkExamples } from "./release/examples.ts";
 import { root } from "./setup.mjs";
 
 const bin = path.join(root, "node_modules", ".bin");
@@ -98,6 +99,7 @@ async function checkPackages(cwd: string): Promise<void> {
       if (Object.keys(module).length === 0) throw new Error("exports nothing");`;
     check(`import ${subpath}`, [process.execPath, "--input-type=module", "-e", script], cwd);
   }
+  await checkExamples(cwd, count);
 }
 
 /** Reads the installed manifests. A range that starts lower would admit versions that this test has not seen. */

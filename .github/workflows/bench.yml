@@ -10,11 +10,12 @@ concurrency:
   cancel-in-progress: true
 
 jobs:
-  # Base and head take turns on one runner. A case fails when it is slower by more than its noise bound: three standard
+  # Base and head take turns on one runner, for the packages that the pull request affects.
+  # A case fails when it is slower by more than its noise bound: three standard
   # deviations of the paired ratios, and at least a tenth (tools/bench/verdict.ts).
   compare:
     runs-on: ubuntu-latest
-    timeout-minutes: 60
+    timeout-minutes: 180
     steps:
       - uses: actions/checkout@v7
         with:

@@ -4,7 +4,8 @@
  *     node tools/run.mjs tools/bench/compare.ts --base origin/main [--rounds 7] [--project @mon/hashring]…
  *
  * Each round runs base and head, swapping which goes first. Exits with 1 when a case is slower beyond its noise bound.
- * A project takes part when it has a `bench` script on both sides, unless that is none to be compared by.
+ * Without `--project`, it compares the projects that the changes since the base affect. A project takes part when it has a
+ * `bench` script on both sides.
  */
 import { execFileSync } from "node:child_process";
 import fs from "node:fs";
@@ -13,17 +14,11 @@ import path from "node:path";
 import { parseArgs } from "node:util";
 import { workspaceFolders } from "../build/workspaces.mjs";
 import { readManifest } from "../checks/workspace.ts";
-import { root } from "../setup.mjs";
+import { ensureSystemPackages, root } from "../setup.mjs";
 import { compareRates, median } from "./verdict.ts";
 
 /** Of `bench/results.json`: `area/case` → its rate and more. */
 type Results = Readonly<Record<string, { readonly opsPerSecond?: number }>>;
-
-/**
- * Projects whose `bench` script writes no results: it takes many minutes and has what it compares with in the same run, another
- * system or the same one idle.
- */
-const uncompared = new Set(["@mon/hostmgr-node", "@mon/raft", "@mon/redis-store"]);
 
 const { values } = parseArgs({
   options: {
@@ -35,8 +30,8 @@ const { values } = parseArgs({
 const rounds = Number(values.rounds);
 if (!Number.isInteger(rounds) || rounds < 3)
   throw new RangeError(`expected --rounds of at least 3, got ${values.rounds}`);
-const unfit = values.project?.find((name) => uncompared.has(name));
-if (unfit !== undefined) throw new RangeError(`the benchmarks of ${unfit} are not compared`);
+const chosen = values.project ?? affectedProjects();
+if (chosen.includes("@mon/redis-store")) await ensureSystemPackages(["redis"]);
 
 const base = fs.realpathSync(fs.mkdtempSync(path.join(os.tmpdir(), "mon-bench-base-")));
 try {
@@ -71,12 +66,17 @@ function compareTrees(): boolean {
   return printTable(rates);
 }
 
-/** Folders of the projects that have a `bench` script, of all or of those asked for. */
+/** The projects that have changed since the base, and those that depend on them. */
+function affectedProjects(): string[] {
+  const args = ["show", "projects", "--affected", "--base", values.base, "--json"];
+  return JSON.parse(execFileSync("nx", args, { cwd: root, encoding: "utf8" }));
+}
+
+/** Folders of the chosen projects that have a `bench` script. */
 function benchFolders(tree: string): string[] {
   return workspaceFolders(tree).filter((folder) => {
     const { name, scripts } = readManifest(path.join(tree, folder));
-    if (scripts?.bench === undefined || uncompared.has(name)) return false;
-    return values.project?.includes(name) ?? true;
+    return scripts?.bench !== undefined && chosen.includes(name);
   });
 }
 

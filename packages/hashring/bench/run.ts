@@ -8,14 +8,14 @@ import { type Case, measure, type Timing } from "./measure.ts";
 import { createConsistentHash, createKetama, createNodeHashring, type Subject } from "./peers.ts";
 
 // Lookups and changes of this ring and its peers, all in one run. Prints a table and what the goals come to, and writes
-// results.json: `npm run bench -- [--keys n] [--rounds n] [pattern]`.
+// results.json: `npm run bench -- [--quick] [--keys n] [--rounds n] [pattern]`.
 
 const { values, positionals } = parseArgs({
-  options: { keys: { type: "string", default: "1000000" }, rounds: { type: "string", default: "7" } },
+  options: { quick: { type: "boolean" }, keys: { type: "string" }, rounds: { type: "string" } },
   allowPositionals: true,
 });
-const keyCount = Number(values.keys);
-const rounds = Number(values.rounds);
+const keyCount = Number(values.keys ?? (values.quick ? 10_000 : 1_000_000));
+const rounds = Number(values.rounds ?? (values.quick ? 1 : 7));
 const filter = new RegExp(positionals[0] ?? "");
 
 const LOOKUPS_A_BATCH = 10_000;
@@ -197,7 +197,7 @@ function printGoal({ name, of, over, atMost, atLeast }: Goal, timings: ReadonlyM
   );
 }
 
-const counts = [10, 100];
+const counts = values.quick ? [10] : [10, 100];
 const cases = counts
   .flatMap((count) => {
     const nodes = Array.from({ length: count }, (_, i) => `10.20.0.${i + 1}:7400`);

@@ -12,17 +12,19 @@ import { rawPuts, rawValues, storeWrites, type WriteCase } from "./writes.ts";
 
 const { values, positionals } = parseArgs({
   options: {
-    reports: { type: "string", default: "200000" },
-    rounds: { type: "string", default: "5" },
+    // Only a few writes, to see that the benchmark runs.
+    quick: { type: "boolean" },
+    reports: { type: "string" },
+    rounds: { type: "string" },
     hosts: { type: "string", default: "1000" },
     stored: { type: "string", default: "1000000" },
     directory: { type: "string", default: tmpdir() },
   },
   allowPositionals: true,
 });
-const reports = Number(values.reports);
-const rounds = Number(values.rounds);
-const filter = new RegExp(positionals[0] ?? "");
+const reports = Number(values.reports ?? (values.quick ? 2_000 : 200_000));
+const rounds = Number(values.rounds ?? (values.quick ? 1 : 5));
+const filter = new RegExp(positionals[0] ?? (values.quick ? "write-100/" : ""));
 const corpus = new Corpus(Number(values.hosts));
 const results: Record<string, { readonly opsPerSecond: number; readonly unit: string }> = {};
 

@@ -3,7 +3,7 @@ import { measureFloor } from "./floor.ts";
 import { measureGrowth } from "./growth.ts";
 import { measureThroughput } from "./throughput.ts";
 
-// What the core and the driver cost, three members in this process: `npm run bench -- [throughput|floor|growth]`.
+// What the core and the driver cost, three members in this process: `npm run bench:figures -- [throughput|floor|growth]`.
 // Prints one line of JSON for each figure; `npm run bench:raft` at the root makes tables of them, beside other systems.
 
 const { values, positionals } = parseArgs({

@@ -1,6 +1,6 @@
 /**
  * Writes, reads, newest values and memory of the store on a server of its own, against the same commands without a store and
- * against plain pipelines of ioredis: `npm run bench -w packages/redis-store`.
+ * against plain pipelines of ioredis: `npm run bench:goals -w packages/redis-store`.
  *
  *     -- --only writes   what contains that: writes, reads, latest, flat, memory
  *     -- --rounds 5      so often, in turns with what it is compared with
@@ -71,7 +71,7 @@ if (values.write) {
   const date = new Date().toISOString().slice(0, 10);
   const text = `# Redis ${redis}
 
-${date}, commit ${commit}, \`npm run bench -w packages/redis-store -- --write\`: ${machine}, client and server on the same machine.
+${date}, commit ${commit}, \`npm run bench:goals -w packages/redis-store -- --write\`: ${machine}, client and server on the same machine.
 Medians of ${extent.rounds} rounds in which what is compared takes turns. The command prints all figures.
 
 \`\`\`text

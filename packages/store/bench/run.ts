@@ -7,10 +7,10 @@ import { Catalogue, ColumnBuilder, haveSameSeries, murmur3, SampleReader } from 
 import { decodeSamples, encodeSamples } from "../src/index.ts";
 import { createMessage, createSamples, encodeMessage } from "./report.ts";
 
-const { positionals } = parseArgs({ allowPositionals: true });
+const { values, positionals } = parseArgs({ options: { quick: { type: "boolean" } }, allowPositionals: true });
 const filter = new RegExp(positionals[0] ?? "");
 const fragmentCount = 100;
-const rounds = 15;
+const rounds = values.quick ? 1 : 15;
 
 /** A case: what it does once for each fragment. */
 interface Case {

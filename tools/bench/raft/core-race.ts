@@ -82,7 +82,7 @@ export async function measureMemoryGrowth(entries: number): Promise<GrowthStage[
 }
 
 async function runOwn(what: string, args: readonly string[]): Promise<unknown[]> {
-  return await Program.startScript("packages/raft/bench/run.ts", [what, ...args]).lines();
+  return await Program.startScript("packages/raft/bench/figures.ts", [what, ...args]).lines();
 }
 
 function buildHashicorp(directory: string): string {

@@ -1,5 +1,5 @@
 // Three hashicorp/raft servers in one process, whose logs, snapshots and network are memory, with default options.
-// Prints one line of JSON, as packages/raft/bench/run.ts does.
+// Prints one line of JSON, as packages/raft/bench/figures.ts does.
 package main
 
 import (
