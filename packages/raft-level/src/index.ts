@@ -1,6 +1,6 @@
 /**
  * Storage for `@mon/raft` on a disk: log, hard state and identity in LevelDB, snapshots in files. What cannot be trusted is
- * refused with a {@link RaftError}, never repaired in silence.
+ * refused with a `RaftError`, never repaired in silence.
  *
  * @packageDocumentation
  */

@@ -1,5 +1,5 @@
 /**
- * Backups of a store: bytes that any {@link MetricStore} can be written to and restored from, checked as they are read.
+ * Backups of a store: bytes that any `MetricStore` can be written to and restored from, checked as they are read.
  * Nothing here knows of files: bytes go in and come out as async iterables.
  *
  * The bytes are a preamble ("MONBAK" and a version, 8 bytes) and frames: type (1 byte), length of the payload (4 bytes,

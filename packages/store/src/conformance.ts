@@ -1,5 +1,5 @@
 /**
- * What every {@link MetricStore} must do, as a Vitest suite. Call {@link storeConformance} in a test file of the store.
+ * What every `MetricStore` must do, as a Vitest suite. Call {@link storeConformance} in a test file of the store.
  *
  * @packageDocumentation
  */
@@ -16,7 +16,7 @@ export type { SetupOptions, StoreFixture };
 
 /**
  * Defines the suite for one store: a test for each claim, and one that compares random histories with
- * {@link MemoryStore}.
+ * `MemoryStore`.
  */
 export function storeConformance(name: string, fixture: StoreFixture): void {
   describe(`${name} keeps the contract of MetricStore`, () => {

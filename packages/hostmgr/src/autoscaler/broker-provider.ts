@@ -41,7 +41,7 @@ export interface BrokerProvider {
   delete(request: BrokerRequest, options: ProviderCallOptions): Promise<void>;
   /** The state of a broker. While it is shutting down it is `present`. */
   look(nodeId: string, options: ProviderCallOptions): Promise<InstanceState>;
-  /** The ids of all brokers that are not absent, in any order, without duplicates; {@link orphansOf} uses it. */
+  /** The ids of all brokers that are not absent, in any order, without duplicates; `orphansOf` uses it. */
   list(options: ProviderCallOptions): Promise<readonly string[]>;
   /** Only for providers that create and delete in a fixed order. */
   edge?(options: ProviderCallOptions): Promise<ProviderEdge>;

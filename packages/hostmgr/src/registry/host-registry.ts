@@ -187,7 +187,7 @@ export class HostRegistry {
     return host;
   }
 
-  /** Begins the watch of a host that another broker watched; see {@link takenOver}. */
+  /** Begins the watch of a host that another broker watched; see `takenOver`. */
   takeOver(key: string, takeover: Takeover): void {
     this.#change(key, (host) => takenOver(host, takeover, this.#verdictOptions));
   }

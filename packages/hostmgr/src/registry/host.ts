@@ -82,7 +82,7 @@ export interface HostTransition {
   readonly to: HostState;
   /** A fixed text for each cause. */
   readonly reason: string;
-  /** Details, such as a check's output; at most {@link evidenceMax} characters. */
+  /** Details, such as a check's output; at most `evidenceMax` characters. */
   readonly evidence: string;
   readonly atMs: number;
 }
@@ -110,9 +110,9 @@ export interface Host {
   /** Undefined until a broker of this version has received a report of the host. */
   readonly profile?: HostProfile | undefined;
   readonly checks: ReadonlyMap<string, CheckState>;
-  /** The last results of its checks, the newest at the end; at most {@link stripMax}. */
+  /** The last results of its checks, the newest at the end; at most `stripMax`. */
   readonly strip: readonly { readonly atMs: number; readonly status: CheckStatus }[];
-  /** The newest at the end; at most {@link transitionsMax}. */
+  /** The newest at the end; at most `transitionsMax`. */
   readonly transitions: readonly HostTransition[];
 }
 

@@ -50,7 +50,7 @@ export interface SilenceDetectorOptions extends CutOffOptions {
   readonly newsDelayMs: number;
   /**
    * A host that reported for less than this may be short-lived, as jobs and replaced instances are, 600,000 ms. Where
-   * {@link MayEnd} does not know a host, its name decides: see {@link ShortLivedKinds}.
+   * {@link MayEnd} does not know a host, its name decides: see `ShortLivedKinds`.
    */
   readonly shortLivedMs: number;
 }
@@ -95,8 +95,8 @@ const listenedShareMin = 0.75;
 /**
  * Finds hosts that have stopped reporting, each by its own interval. Pure: it is given all times, by a monotonic clock.
  *
- * Only time in which this broker can hear hosts counts as silence, see {@link ListeningTime}. When nearly all hosts fall silent at
- * once, the network of this broker is the likelier cause, and none is called silent; see {@link cutOffOf}.
+ * Only time in which this broker can hear hosts counts as silence, see `ListeningTime`. When nearly all hosts fall silent at
+ * once, the network of this broker is the likelier cause, and none is called silent; see `cutOffOf`.
  */
 export class SilenceDetector {
   #options: SilenceDetectorOptions;

@@ -119,7 +119,7 @@ export class SimDisk {
   /**
    * Repairs it. Writes under way take no longer from here than others do.
    *
-   * @param latencyMsMean - see {@link latencyMsMean}
+   * @param latencyMsMean - see `latencyMsMean`
    */
   heal(latencyMsMean: number): void {
     this.state = "fine";

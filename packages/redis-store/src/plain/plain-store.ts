@@ -61,7 +61,7 @@ export interface PlainRedisStoreDeps extends ServerWatchDeps {
 const countMsMax = 1_000;
 
 /**
- * A {@link MetricStore} that keeps each report as JSON in a key of its own, where any Redis client can read it. {@link PlainKeys}
+ * A {@link MetricStore} that keeps each report as JSON in a key of its own, where any Redis client can read it. `PlainKeys`
  * lists the keys. Every query is answered from Redis, so brokers that share the store see each other's writes at once.
  */
 export class PlainRedisStore implements MetricStore {
@@ -229,7 +229,7 @@ export class PlainRedisStore implements MetricStore {
       .finally(() => this.#forgetSeries());
   }
 
-  /** Runs {@link PlainCleaner}. @throws {StoreError} STORE_UNAVAILABLE when it is running already, or a server fails */
+  /** Runs `PlainCleaner`. @throws {StoreError} STORE_UNAVAILABLE when it is running already, or a server fails */
   async clean(options: CleanOptions = {}): Promise<CleanResult> {
     this.#assertOpen();
     if (this.#isCleaning) throw new StoreError("STORE_UNAVAILABLE", "another cleaning is under way");

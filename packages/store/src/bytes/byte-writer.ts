@@ -57,7 +57,7 @@ export class ByteWriter {
     this.length = position;
   }
 
-  /** A whole number from -2^52 to 2^52: see {@link zigzag}. */
+  /** A whole number from -2^52 to 2^52: see `zigzag`. */
   signed(value: number): void {
     this.varint(zigzag(value));
   }

@@ -86,7 +86,7 @@ const noSamples: readonly number[] = [];
  * Most fragments repeat the series list of an earlier one and differ in values only. The catalogue sees that from their
  * layout, or by comparing bytes, and leaves the index alone; it decodes a fragment only when its series list is new. Memory:
  * each series once, however many hosts have it; some bytes for each host that has it; and the values of the newest fragment
- * of each of the last {@link seriesListsPerHost} series lists of a host.
+ * of each of the last `seriesListsPerHost` series lists of a host.
  */
 export class Catalogue {
   /** The series of all hosts in memory. */
@@ -257,7 +257,7 @@ export class Catalogue {
    * time may take it beyond its limit, which is counted (R28).
    *
    * @param last - the host's state as an admission before gave it, which saves looking it up
-   * @param kept - see {@link NewestFragment.update}
+   * @param kept - see `NewestFragment.update`
    * @throws {StoreError} STORE_FRAGMENT_INVALID, and then nothing has changed
    */
   admit(fragment: Fragment, last?: HostState, kept?: ValueLocation): Admission {

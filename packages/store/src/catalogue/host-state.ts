@@ -284,7 +284,7 @@ export class HostState {
     return this.seriesLists.length + this.unlistedLatest.size < known || this.dictionary !== dictionary;
   }
 
-  /** Drops series without a last value, at most so many; see {@link SeriesSet.drop}. */
+  /** Drops series without a last value, at most so many; see `SeriesSet.drop`. */
   dropUnseen(max: number): number[] {
     this.#ended = undefined;
     const seen = this.#withValueSince(Number.NEGATIVE_INFINITY);

@@ -64,7 +64,7 @@ export class SeriesDictionary {
   readonly #texts = new SharedTexts();
   #slots = new Int32Array(0);
   #lastMs = new Float64Array(0);
-  /** By slot, see {@link nameHashOf}. */
+  /** By slot, see `nameHashOf`. */
   #nameHashes = new Int32Array(0);
   /** An open-addressed hash table of slots, one added; 0 for none. Never more than half full. */
   #table = new Int32Array(2);
@@ -291,7 +291,7 @@ export class SeriesDictionary {
   /**
    * Visits the last values of slots, from one to before another.
    *
-   * @param nameHash - leaves out nearly all series that have another name, see {@link nameHashOf}
+   * @param nameHash - leaves out nearly all series that have another name, see `nameHashOf`
    */
   visit(visitor: LastValueVisitor, nameHash?: number, from = 0, to: number = this.#size): void {
     const own = this.#slots;
@@ -368,7 +368,7 @@ export function nameHashOf(name: string): number {
   return hashOf(new DataView(buffer), 0, length, 0);
 }
 
-/** {@link nameHashOf} the field that holds a name. */
+/** `nameHashOf` the field that holds a name. */
 function nameFieldHash(view: DataView, start: number, end: number): number {
   let text = start + 2;
   while (text < end && view.getUint8(text - 1) >= 0x80) text++;

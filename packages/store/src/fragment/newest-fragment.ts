@@ -120,7 +120,7 @@ export class NewestFragment {
     return true;
   }
 
-  /** @deprecated Use {@link NewestFragment.update}. */
+  /** @deprecated Use `NewestFragment.update`. */
   take(fragment: FragmentContent, kept?: ValueLocation): boolean {
     return this.update(fragment, kept);
   }

@@ -107,7 +107,7 @@ function tooSlow({ size }: Automaton, { length }: string): RangeError {
 /**
  * Whether an expression of RE2 matches any part of a text; a dot stands for any character but a line break.
  *
- * @throws {RangeError} for an expression that costs more than {@link expressionLimits}
+ * @throws {RangeError} for an expression that costs more than `expressionLimits`
  * @throws whatever RE2 does not take is an error of `re2js`
  */
 export function findsExpression(expression: string, text: string): boolean {

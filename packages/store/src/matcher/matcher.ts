@@ -62,7 +62,7 @@ export interface CompiledMatchers {
 
 /**
  * Compiles matchers. All of them must hold. Matching is linear in the value's length whatever the expression, because
- * RE2 does not backtrack, and bounded ({@link expressionLimits}); an expression that is a text, alternatives of texts, or the
+ * RE2 does not backtrack, and bounded (`expressionLimits`); an expression that is a text, alternatives of texts, or the
  * beginning of one is not run at all.
  *
  * @throws {StoreError} STORE_MATCHER_INVALID
