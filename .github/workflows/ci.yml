@@ -72,7 +72,7 @@ jobs:
       - run: npm test
       - run: npm run test:e2e
       - name: the packages built on 24 install, load and type-check
-        run: node tools/run.mjs tools/pack-test.ts --no-build
+        run: node tools/run.mjs tools/release/pack-test.ts --no-build
 
   protocol:
     runs-on: ubuntu-latest

@@ -36,7 +36,7 @@ jobs:
           git config user.name "github-actions[bot]"
           git config user.email "41898282+github-actions[bot]@users.noreply.github.com"
       - run: >-
-          node tools/run.mjs tools/release.ts
+          node tools/run.mjs tools/release/release.ts
           ${{ inputs.publish && '--publish' || '' }}
           ${{ inputs.first-release && '--first-release' || '' }}
       - if: inputs.publish

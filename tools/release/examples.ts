@@ -3,7 +3,7 @@ import { execFile } from "node:child_process";
 import fs from "node:fs";
 import path from "node:path";
 import { promisify } from "node:util";
-import { startDeployment } from "../redis/deployment.ts";
+import { startDeployment } from "../harness/redis/deployment.ts";
 import { ensureSystemPackages, root } from "../setup.mjs";
 
 const demoTimeoutMs = 120_000;

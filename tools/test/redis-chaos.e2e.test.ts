@@ -3,7 +3,7 @@ import { afterAll, expect, it } from "vitest";
 import { failureOf, type RoundResult, runRound } from "../chaos/redis/round.ts";
 import { type ScenarioName, scenarios, scenariosOf } from "../chaos/redis/scenario.ts";
 import type { Plant } from "../chaos/redis/workload.ts";
-import { type DeploymentKind, type RedisDeployment, startDeployment } from "../redis/deployment.ts";
+import { type DeploymentKind, type RedisDeployment, startDeployment } from "../harness/redis/deployment.ts";
 
 const isFull = process.env.MON_TEST === "full";
 /** Each scenario once; `npm run chaos -- redis` repeats them. */

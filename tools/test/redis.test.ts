@@ -3,11 +3,11 @@ import path from "node:path";
 import { promisify } from "node:util";
 import { Cluster, Redis } from "ioredis";
 import { expect, test } from "vitest";
-import { startDeployment } from "../redis/deployment.ts";
+import { startDeployment } from "../harness/redis/deployment.ts";
 import { root } from "../setup.mjs";
 
 test("an option that there is not is one line, without a stack", async () => {
-  const script = path.join(root, "tools", "redis", "main.ts");
+  const script = path.join(root, "tools/dev/redis.ts");
   const args = ["--conditions=@mon/source", script, "standalone", "--aoff"];
   await expect(promisify(execFile)(process.execPath, args)).rejects.toMatchObject({
     code: 1,

@@ -5,7 +5,7 @@ import { blockMs, FoldedSum, type Fragment, fragmentFromSamples, Kind, type Metr
 import { createBackup, restoreBackup, verifyBackup } from "@mon/store/backup";
 import { expect, it } from "vitest";
 import { TempDirectory } from "../../../tools/harness/temp-directory.ts";
-import { startDeployment } from "../../../tools/redis/deployment.ts";
+import { startDeployment } from "../../../tools/harness/redis/deployment.ts";
 
 const logger = createLogger("b1", "silent");
 const nowMs = Date.now();

@@ -10,7 +10,7 @@ import { TestAuthority } from "../../../tools/harness/certificate.ts";
 import { metricValue, parseMetrics } from "../../../tools/harness/metrics-text.ts";
 import { TempDirectory } from "../../../tools/harness/temp-directory.ts";
 import { waiting } from "../../../tools/harness/waiting.ts";
-import { freePorts, RedisServer } from "../../../tools/redis/redis-server.ts";
+import { freePorts, RedisServer } from "../../../tools/harness/redis/redis-server.ts";
 import secondRelease from "./fixtures/released/92889b4/metrics.json" with { type: "json" };
 import firstRelease from "./fixtures/released/ae59091/metrics.json" with { type: "json" };
 import { BrokerCluster } from "./support/broker-cluster.ts";

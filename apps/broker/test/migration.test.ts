@@ -11,7 +11,7 @@ import { MigrationPhase } from "@mon/proto";
 import { describe, expect, it, vi } from "vitest";
 import { metricValue } from "../../../tools/harness/metrics-text.ts";
 import { TempDirectory } from "../../../tools/harness/temp-directory.ts";
-import { startDeployment } from "../../../tools/redis/deployment.ts";
+import { startDeployment } from "../../../tools/harness/redis/deployment.ts";
 import { BrokerProcess, runBroker } from "./support/broker-process.ts";
 import { Ledger } from "./support/ledger.ts";
 import { queryRange, readLedger, reportOf } from "./support/reports.ts";

@@ -6,9 +6,9 @@ import {
   type DeploymentKind,
   type RedisDeployment,
   startDeployment,
-} from "../../../tools/redis/deployment.ts";
-import { Relay } from "../../../tools/redis/relay.ts";
-import { redisSettings } from "../../../tools/redis/settings.ts";
+} from "../../../tools/harness/redis/deployment.ts";
+import { Relay } from "../../../tools/harness/redis/relay.ts";
+import { redisSettings } from "../../../tools/harness/redis/settings.ts";
 import { BrokerProcess } from "./support/broker-process.ts";
 import { queryRange, reportOf } from "./support/reports.ts";
 

@@ -4,7 +4,7 @@ import { Durability } from "@mon/proto";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { TestAuthority } from "../../../tools/harness/certificate.ts";
 import { TempDirectory } from "../../../tools/harness/temp-directory.ts";
-import { freePorts, RedisServer } from "../../../tools/redis/redis-server.ts";
+import { freePorts, RedisServer } from "../../../tools/harness/redis/redis-server.ts";
 import { BrokerProcess } from "./support/broker-process.ts";
 import { reportOf } from "./support/reports.ts";
 

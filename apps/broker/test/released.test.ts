@@ -7,7 +7,7 @@ import { Code, createClient } from "@connectrpc/connect";
 import { AccessRole, AlertService } from "@mon/proto";
 import { describe, expect, it, vi } from "vitest";
 import { TempDirectory } from "../../../tools/harness/temp-directory.ts";
-import { freePorts, RedisServer } from "../../../tools/redis/redis-server.ts";
+import { freePorts, RedisServer } from "../../../tools/harness/redis/redis-server.ts";
 import { BrokerProcess } from "./support/broker-process.ts";
 import { reportOf } from "./support/reports.ts";
 

@@ -12,8 +12,8 @@ import { type Kubelet, KubernetesApi } from "../../../tools/harness/kubernetes-a
 import { metricValue } from "../../../tools/harness/metrics-text.ts";
 import { TempDirectory } from "../../../tools/harness/temp-directory.ts";
 import { waiting } from "../../../tools/harness/waiting.ts";
-import { startDeployment } from "../../../tools/redis/deployment.ts";
-import { redisSettings } from "../../../tools/redis/settings.ts";
+import { startDeployment } from "../../../tools/harness/redis/deployment.ts";
+import { redisSettings } from "../../../tools/harness/redis/settings.ts";
 import { BrokerCluster } from "./support/broker-cluster.ts";
 import type { BrokerProcess, Exit } from "./support/broker-process.ts";
 import { LoopbackServer } from "./support/identity-server.ts";

@@ -3,8 +3,8 @@ import { join } from "node:path";
 import { noInstance } from "@mon/store";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { TestAuthority } from "../../../tools/harness/certificate.ts";
-import { startDeployment } from "../../../tools/redis/deployment.ts";
-import { redisSettings } from "../../../tools/redis/settings.ts";
+import { startDeployment } from "../../../tools/harness/redis/deployment.ts";
+import { redisSettings } from "../../../tools/harness/redis/settings.ts";
 import { type BrokerProcess, startBrokerProcess } from "./support/broker-process.ts";
 import { monctl } from "./support/monctl.ts";
 

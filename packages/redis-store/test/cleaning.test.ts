@@ -4,7 +4,7 @@ import {
   type DeploymentKind,
   type RedisDeployment,
   startDeployment,
-} from "../../../tools/redis/deployment.ts";
+} from "../../../tools/harness/redis/deployment.ts";
 import { type CleanResult, RedisStore, type RedisStoreOptions } from "../src/index.ts";
 import { admin, optionsOf, textOf } from "./support/servers.ts";
 

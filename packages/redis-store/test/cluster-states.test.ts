@@ -1,7 +1,7 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { blockMs, blockStart, fragmentFromSamples, Kind, type WriteFate } from "@mon/store";
 import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
-import { type RedisDeployment, startDeployment } from "../../../tools/redis/deployment.ts";
+import { type RedisDeployment, startDeployment } from "../../../tools/harness/redis/deployment.ts";
 import { RedisStore } from "../src/index.ts";
 import { Script } from "../src/servers/script.ts";
 import { commandsOf } from "../src/servers/server-commands.ts";

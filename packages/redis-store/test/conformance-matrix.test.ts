@@ -1,6 +1,6 @@
 import { spawnSync } from "node:child_process";
 import { describe } from "vitest";
-import { deploymentKinds } from "../../../tools/redis/deployment.ts";
+import { deploymentKinds } from "../../../tools/harness/redis/deployment.ts";
 import { describeConformance } from "./support/conformance.ts";
 
 const valkey = "valkey-server";

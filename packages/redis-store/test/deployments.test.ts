@@ -4,13 +4,13 @@ import path from "node:path";
 import { createServer } from "node:tls";
 import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
 import { TestAuthority } from "../../../tools/harness/certificate.ts";
-import { type RedisDeployment, startDeployment } from "../../../tools/redis/deployment.ts";
+import { type RedisDeployment, startDeployment } from "../../../tools/harness/redis/deployment.ts";
 import {
   freePorts,
   type RedisDirectives,
   RedisServer,
   type RedisServerOptions,
-} from "../../../tools/redis/redis-server.ts";
+} from "../../../tools/harness/redis/redis-server.ts";
 import type { ServersOptions } from "../src/options.ts";
 import { warningsOf } from "../src/servers/facts.ts";
 import { assertMode, infoFrom } from "../src/servers/inspection.ts";

@@ -1,7 +1,7 @@
 import dns from "node:dns";
 import { createServer } from "node:net";
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from "vitest";
-import { type RedisDeployment, startDeployment } from "../../../tools/redis/deployment.ts";
+import { type RedisDeployment, startDeployment } from "../../../tools/harness/redis/deployment.ts";
 import { openServers } from "../src/servers/redis-servers.ts";
 import { CommandWriter } from "../src/wire/command-writer.ts";
 import { Link, type LinkOptions } from "../src/wire/link.ts";

@@ -8,7 +8,7 @@ import {
   seriesKey,
 } from "@mon/store";
 import { expect, it, onTestFinished } from "vitest";
-import { startDeployment } from "../../../tools/redis/deployment.ts";
+import { startDeployment } from "../../../tools/harness/redis/deployment.ts";
 import { RedisStore, type RedisStoreOptions } from "../src/index.ts";
 import { createRandom } from "./support/random.ts";
 import { admin, optionsOf, textOf } from "./support/servers.ts";

@@ -1,6 +1,6 @@
 import { blockStart, fragmentFromSamples, Kind } from "@mon/store";
 import { expect, test } from "vitest";
-import { startDeployment } from "../../../tools/redis/deployment.ts";
+import { startDeployment } from "../../../tools/harness/redis/deployment.ts";
 import { slotOf } from "../src/servers/slot.ts";
 import { admin, openStore, until } from "./support/servers.ts";
 

@@ -1,7 +1,7 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { blockMs, blockStart, type Fragment, fragmentFromSamples, Kind } from "@mon/store";
 import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
-import { type RedisDeployment, startDeployment } from "../../../tools/redis/deployment.ts";
+import { type RedisDeployment, startDeployment } from "../../../tools/harness/redis/deployment.ts";
 import { RedisStore } from "../src/index.ts";
 import { KeySpace, queuePartitions } from "../src/keys/key-space.ts";
 import * as queueScripts from "../src/queue/queue-scripts.ts";

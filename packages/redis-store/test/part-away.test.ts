@@ -1,6 +1,6 @@
 import { blockMs, blockStart, type Fragment, fragmentFromSamples, Kind } from "@mon/store";
 import { expect, test } from "vitest";
-import { startDeployment } from "../../../tools/redis/deployment.ts";
+import { startDeployment } from "../../../tools/harness/redis/deployment.ts";
 import { slotOf } from "../src/servers/slot.ts";
 import { admin, openStore, serverAt, textOf, until } from "./support/servers.ts";
 

@@ -6,7 +6,7 @@ import {
   type SampleInput,
 } from "@mon/store";
 import { beforeEach, describe, expect, it, onTestFinished } from "vitest";
-import { startDeployment } from "../../../tools/redis/deployment.ts";
+import { startDeployment } from "../../../tools/harness/redis/deployment.ts";
 import { PlainRedisStore, type PlainRedisStoreDeps, RedisStore } from "../src/index.ts";
 import { admin, optionsOf, textOf, until } from "./support/servers.ts";
 import { useStandalone } from "./support/standalone.ts";

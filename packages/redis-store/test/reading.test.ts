@@ -9,7 +9,7 @@ import {
   selectByHost,
 } from "@mon/store";
 import { afterAll, beforeAll, expect, it, onTestFinished, vi } from "vitest";
-import { type RedisDeployment, startDeployment } from "../../../tools/redis/deployment.ts";
+import { type RedisDeployment, startDeployment } from "../../../tools/harness/redis/deployment.ts";
 import { RedisStore, type RedisStoreOptions } from "../src/index.ts";
 import { ChunkCache } from "../src/read/chunk-cache.ts";
 import { ReplicaView } from "../src/read/replica-view.ts";

@@ -10,7 +10,7 @@ import {
 } from "@mon/store";
 import { createBackup, verifyBackup } from "@mon/store/backup";
 import { expect, it, onTestFinished } from "vitest";
-import { startDeployment } from "../../../tools/redis/deployment.ts";
+import { startDeployment } from "../../../tools/harness/redis/deployment.ts";
 import { RedisStore, type RedisStoreOptions } from "../src/index.ts";
 import { HostBuckets } from "../src/keys/host-buckets.ts";
 import { optionsOf } from "./support/servers.ts";

@@ -1,6 +1,6 @@
 import { fragmentFromSamples, Kind } from "@mon/store";
 import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
-import { type RedisDeployment, startDeployment } from "../../../tools/redis/deployment.ts";
+import { type RedisDeployment, startDeployment } from "../../../tools/harness/redis/deployment.ts";
 import { RedisStore } from "../src/index.ts";
 import { registerScript } from "../src/write/scripts.ts";
 import { admin, batch, open, optionsOf, send, serverAt, textOf, until } from "./support/servers.ts";

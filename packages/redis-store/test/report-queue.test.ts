@@ -3,7 +3,7 @@ import { once } from "node:events";
 import { createInterface } from "node:readline";
 import { type Fragment, fragmentFromSamples, fragmentId, Kind } from "@mon/store";
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from "vitest";
-import { type RedisDeployment, startDeployment } from "../../../tools/redis/deployment.ts";
+import { type RedisDeployment, startDeployment } from "../../../tools/harness/redis/deployment.ts";
 import { KeySpace, queuePartitions } from "../src/keys/key-space.ts";
 import * as scripts from "../src/queue/queue-scripts.ts";
 import { type QueuedReports, ReportQueue, type ReportQueueOptions } from "../src/queue/report-queue.ts";

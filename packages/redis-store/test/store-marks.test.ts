@@ -1,6 +1,6 @@
 import { fragmentFromSamples, Kind } from "@mon/store";
 import { afterAll, beforeAll, beforeEach, expect, onTestFinished, test } from "vitest";
-import { type RedisDeployment, startDeployment } from "../../../tools/redis/deployment.ts";
+import { type RedisDeployment, startDeployment } from "../../../tools/harness/redis/deployment.ts";
 import { RedisStore } from "../src/index.ts";
 import { commandsOf } from "../src/servers/server-commands.ts";
 import type { Servers } from "../src/servers/servers.ts";

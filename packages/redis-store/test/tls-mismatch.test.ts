@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { startDeployment } from "../../../tools/redis/deployment.ts";
+import { startDeployment } from "../../../tools/harness/redis/deployment.ts";
 import { PlainRedisStore, RedisStore } from "../src/index.ts";
 
 it.each([

@@ -2,7 +2,7 @@ import { mkdtempSync } from "node:fs";
 import { tmpdir } from "node:os";
 import path from "node:path";
 import { expect, onTestFinished, test } from "vitest";
-import { freePorts, RedisServer, removeFolder } from "../../../tools/redis/redis-server.ts";
+import { freePorts, RedisServer, removeFolder } from "../../../tools/harness/redis/redis-server.ts";
 import { resolveServersOptions } from "../src/options.ts";
 import { SentinelWatch } from "../src/servers/administration.ts";
 import { openServers } from "../src/servers/redis-servers.ts";

@@ -6,7 +6,7 @@ import {
   deploymentKinds,
   type RedisDeployment,
   startDeployment,
-} from "../../../tools/redis/deployment.ts";
+} from "../../../tools/harness/redis/deployment.ts";
 import type { RedisStore } from "../src/index.ts";
 import { openStore, serverAt, until } from "./support/servers.ts";
 

@@ -1,6 +1,6 @@
 import { fragmentFromSamples, Kind } from "@mon/store";
 import { expect, it, onTestFinished } from "vitest";
-import { type RedisDeployment, startDeployment } from "../../../tools/redis/deployment.ts";
+import { type RedisDeployment, startDeployment } from "../../../tools/harness/redis/deployment.ts";
 import { type LastWrites, RedisStore } from "../src/index.ts";
 import { admin, optionsOf } from "./support/servers.ts";
 

@@ -1,5 +1,5 @@
-import type { DeploymentKind } from "../../redis/deployment.ts";
-import { redisSettings } from "../../redis/settings.ts";
+import type { DeploymentKind } from "../../harness/redis/deployment.ts";
+import { redisSettings } from "../../harness/redis/settings.ts";
 import type { Deployments } from "../redis/deployments.ts";
 
 /** What brokers keep their data in. */

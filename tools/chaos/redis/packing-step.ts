@@ -1,4 +1,4 @@
-import type { DeploymentServers } from "../../redis/deployment.ts";
+import type { DeploymentServers } from "../../harness/redis/deployment.ts";
 
 /**
  * Where a packer can die: before a request leaves, with the request on its way and its answer unheard, and after the

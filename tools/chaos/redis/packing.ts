@@ -3,7 +3,7 @@ import { once } from "node:events";
 import path from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
-import { serversOf } from "../../redis/deployment.ts";
+import { serversOf } from "../../harness/redis/deployment.ts";
 import { resolveNode, root } from "../../setup.mjs";
 import type { FaultContext } from "./fault-context.ts";
 import { type PackingTask, packingSteps } from "./packing-step.ts";

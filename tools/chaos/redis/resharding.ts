@@ -2,7 +2,7 @@ import { execFile } from "node:child_process";
 import { setTimeout as delay } from "node:timers/promises";
 import { promisify } from "node:util";
 import { until } from "../../harness/until.ts";
-import type { RedisServer } from "../../redis/redis-server.ts";
+import type { RedisServer } from "../../harness/redis/redis-server.ts";
 import { admin, type FaultContext, pick, primariesOf, replicasInSync } from "./fault-context.ts";
 
 /** Slots that a round moves by hand. */

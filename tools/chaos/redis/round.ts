@@ -1,7 +1,7 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { SeededRandom } from "@mon/raft/testing";
 import { PlainRedisStore, type RedisLayout, RedisStore } from "@mon/redis-store";
-import { type RedisDeployment, serversOf } from "../../redis/deployment.ts";
+import { type RedisDeployment, serversOf } from "../../harness/redis/deployment.ts";
 import { BrokerStore } from "./broker-store.ts";
 import { admin, type FaultContext } from "./fault-context.ts";
 import { firstDeath } from "./moving.ts";

@@ -1,5 +1,5 @@
 import type { RedisLayout } from "@mon/redis-store";
-import type { DeploymentKind } from "../../redis/deployment.ts";
+import type { DeploymentKind } from "../../harness/redis/deployment.ts";
 import type { BrokerStore } from "./broker-store.ts";
 import { blinkPrimary, killPrimary, pausePrimary } from "./failover.ts";
 import type { FaultContext } from "./fault-context.ts";

@@ -8,8 +8,8 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { parseArgs } from "node:util";
 import { buildPage } from "../../build/page.mjs";
 import { onStopSignal, startApp } from "../../harness/children.mjs";
-import { type DeploymentKind, startDeployment } from "../../redis/deployment.ts";
-import { redisSettings } from "../../redis/settings.ts";
+import { type DeploymentKind, startDeployment } from "../../harness/redis/deployment.ts";
+import { redisSettings } from "../../harness/redis/settings.ts";
 import { ensureSystemPackages, main, root, SetupError } from "../../setup.mjs";
 import { SecuredFiles } from "./secured.ts";
 

@@ -5,9 +5,9 @@ import {
   type DeploymentKind,
   type RedisDeployment,
   startDeployment,
-} from "../../../../tools/redis/deployment.ts";
-import { addLeastUsers, deniedBy, leastUsers } from "../../../../tools/redis/least-acl.ts";
-import type { ServerProgram } from "../../../../tools/redis/redis-server.ts";
+} from "../../../../tools/harness/redis/deployment.ts";
+import { addLeastUsers, deniedBy, leastUsers } from "../../../../tools/harness/redis/least-acl.ts";
+import type { ServerProgram } from "../../../../tools/harness/redis/redis-server.ts";
 import { PlainRedisStore, type RedisLayout, RedisStore, type RedisStoreOptions } from "../../src/index.ts";
 import { optionsOf } from "./servers.ts";
 

@@ -1,7 +1,7 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { onTestFinished } from "vitest";
-import { type RedisDeployment, serversOf } from "../../../../tools/redis/deployment.ts";
-import type { RedisServer } from "../../../../tools/redis/redis-server.ts";
+import { type RedisDeployment, serversOf } from "../../../../tools/harness/redis/deployment.ts";
+import type { RedisServer } from "../../../../tools/harness/redis/redis-server.ts";
 import { RedisStore, type RedisStoreOptions } from "../../src/index.ts";
 import type { ServersOptions } from "../../src/options.ts";
 import { openServers, type ServersDeps } from "../../src/servers/redis-servers.ts";

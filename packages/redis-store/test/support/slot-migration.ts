@@ -1,5 +1,5 @@
-import type { RedisDeployment } from "../../../../tools/redis/deployment.ts";
-import type { RedisServer } from "../../../../tools/redis/redis-server.ts";
+import type { RedisDeployment } from "../../../../tools/harness/redis/deployment.ts";
+import type { RedisServer } from "../../../../tools/harness/redis/redis-server.ts";
 import type { Servers } from "../../src/servers/servers.ts";
 import { slotOf } from "../../src/servers/slot.ts";
 import { admin, serverAt, textOf } from "./servers.ts";

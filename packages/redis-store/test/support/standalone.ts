@@ -1,6 +1,6 @@
 import { Redis } from "ioredis";
 import { afterAll, beforeAll } from "vitest";
-import { type RedisDeployment, startDeployment } from "../../../../tools/redis/deployment.ts";
+import { type RedisDeployment, startDeployment } from "../../../../tools/harness/redis/deployment.ts";
 import type { ServersOptions } from "../../src/options.ts";
 import { optionsOf } from "./servers.ts";
 

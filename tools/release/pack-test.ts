@@ -13,13 +13,13 @@ import path from "node:path";
 import { checkPackage, createPackageFromTarballData } from "@arethetypeswrong/core";
 import { publint } from "publint";
 import { formatMessage } from "publint/utils";
-import { buildPackages, libraryFolders, packPackages } from "./build/tarballs.ts";
-import { declaredValues } from "./checks/declared-values.ts";
-import { installedWith } from "./checks/installed.ts";
-import { siblingRange } from "./checks/manifests.ts";
-import { type Manifest, readManifest } from "./checks/workspace.ts";
-import { checkExamples } from "./release/examples.ts";
-import { root } from "./setup.mjs";
+import { buildPackages, libraryFolders, packPackages } from "../build/tarballs.ts";
+import { declaredValues } from "../checks/declared-values.ts";
+import { installedWith } from "../checks/installed.ts";
+import { siblingRange } from "../checks/manifests.ts";
+import { type Manifest, readManifest } from "../checks/workspace.ts";
+import { checkExamples } from "./examples.ts";
+import { root } from "../setup.mjs";
 
 const bin = path.join(root, "node_modules", ".bin");
 const consumerTsconfig = {

@@ -18,10 +18,10 @@ import { globSync, readFileSync, writeFileSync } from "node:fs";
 import path from "node:path";
 import { parseArgs } from "node:util";
 import { releaseChangelog, releasePublish, releaseVersion } from "nx/release/index.js";
-import { workspaceFolders } from "./build/workspaces.mjs";
-import { withSiblingRanges } from "./checks/manifests.ts";
-import { readManifest, readWorkspaces } from "./checks/workspace.ts";
-import { root } from "./setup.mjs";
+import { workspaceFolders } from "../build/workspaces.mjs";
+import { withSiblingRanges } from "../checks/manifests.ts";
+import { readManifest, readWorkspaces } from "../checks/workspace.ts";
+import { root } from "../setup.mjs";
 
 const { values } = parseArgs({
   options: {
