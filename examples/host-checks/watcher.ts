@@ -1,6 +1,13 @@
 import { EventEmitter } from "node:events";
-import { type CheckInput, CheckScheduler, HostRegistry, type HostState, outcomeOf, resolveCheck } from "@mon/hostmgr/hosts";
-import { createNodeProbes, systemClock as clock } from "@mon/hostmgr-node";
+import {
+  type CheckInput,
+  CheckScheduler,
+  HostRegistry,
+  type HostState,
+  outcomeOf,
+  resolveCheck,
+} from "@mon/hostmgr/hosts";
+import { systemClock as clock, createNodeProbes } from "@mon/hostmgr-node";
 
 /** Runs the checks of some hosts, and emits an event when the state of a host changes. */
 export class Watcher extends EventEmitter<{ changed: [hostId: string, state: HostState] }> {

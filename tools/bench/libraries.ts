@@ -14,7 +14,8 @@ await main(async () => {
   await ensureSystemPackages(["redis"]);
   const folders = publicLibraryFolders(root);
   const failed = folders.filter((folder) => !benchmark(folder, values.quick ? ["--quick"] : []));
-  for (const folder of failed) console.log(`FAILED  ${folder}: expected its bench script to write bench/results.json`);
+  for (const folder of failed)
+    console.log(`FAILED  ${folder}: expected its bench script to write bench/results.json`);
   console.log(`${folders.length - failed.length} passed, ${failed.length} failed`);
   return failed.length === 0 ? 0 : 1;
 });

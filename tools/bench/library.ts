@@ -21,7 +21,10 @@ export interface BenchCase {
  * @param script - `import.meta.url` of the benchmark, beside which the results go
  */
 export async function runBenchmark(script: string, all: readonly BenchCase[]): Promise<void> {
-  const { values, positionals } = parseArgs({ options: { quick: { type: "boolean" } }, allowPositionals: true });
+  const { values, positionals } = parseArgs({
+    options: { quick: { type: "boolean" } },
+    allowPositionals: true,
+  });
   const [rounds, roundMs] = values.quick ? [1, 50] : [5, 200];
   const pattern = new RegExp(positionals[0] ?? "");
   const rates = new Map(all.filter(({ name }) => pattern.test(name)).map((one) => [one, [] as number[]]));
@@ -32,7 +35,9 @@ export async function runBenchmark(script: string, all: readonly BenchCase[]): P
     for (const [one, series] of rates) series.push(await rateOf(one, roundMs));
   }
 
-  console.log(`${cpus()[0]?.model ?? "unknown processor"}, Node ${process.version}, ${rounds} × ${roundMs} ms`);
+  console.log(
+    `${cpus()[0]?.model ?? "unknown processor"}, Node ${process.version}, ${rounds} × ${roundMs} ms`,
+  );
   const results: Record<string, { opsPerSecond: number; unit: string }> = {};
   for (const [{ name, unit }, series] of rates) {
     const opsPerSecond = Math.ceil(median(series));

@@ -5,7 +5,10 @@ const benchmarks: Readonly<Record<string, { readonly script: string; readonly ab
   alerts: { script: "./alerts/main.ts", about: "the same rules in mon and in vmalert" },
   cluster: { script: "./cluster/main.ts", about: "forwarding, migration and slow peers in a cluster" },
   compare: { script: "./compare.ts", about: "the packages' benchmarks beside those of another commit" },
-  healing: { script: "./healing/main.ts", about: "how long a cluster takes to replace a dead broker's copies" },
+  healing: {
+    script: "./healing/main.ts",
+    about: "how long a cluster takes to replace a dead broker's copies",
+  },
   hosts: { script: "./hosts/main.ts", about: "finding and watching hosts" },
   install: { script: "./install/main.ts", about: "size, start and memory of the packed product" },
   libraries: { script: "./libraries.ts", about: "the short benchmark of each library" },

@@ -3,9 +3,9 @@
  */
 import { parseArgs } from "node:util";
 import { onStopSignal } from "../harness/children.mjs";
-import { ensureSystemPackages, main, SetupError } from "../setup.mjs";
 import { type DeploymentKind, deploymentKinds, startDeployment } from "../harness/redis/deployment.ts";
 import { redisSettings } from "../harness/redis/settings.ts";
+import { ensureSystemPackages, main, SetupError } from "../setup.mjs";
 
 const help = `Starts a local Redis and removes it when it is stopped.
 

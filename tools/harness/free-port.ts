@@ -19,3 +19,10 @@ export async function freePort(): Promise<number> {
     return port;
   }
 }
+
+/** Different ports of 127.0.0.1 that are free now. */
+export async function freePorts(count: number): Promise<number[]> {
+  const found = new Set<number>();
+  while (found.size < count) found.add(await freePort());
+  return [...found];
+}

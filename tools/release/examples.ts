@@ -36,7 +36,10 @@ export async function checkExamples(
       const cwd = path.join(examples, entry.name);
       const readme = fs.readFileSync(path.join(cwd, "README.md"), "utf8");
       const expected = /^```text\n(.*?)^```$/ms.exec(readme)?.[1] ?? "(a text block in the README)";
-      count(`run examples/${entry.name}`, await complaintsOf(process.execPath, ["demo.ts"], { cwd, env }, expected));
+      count(
+        `run examples/${entry.name}`,
+        await complaintsOf(process.execPath, ["demo.ts"], { cwd, env }, expected),
+      );
     }
   } finally {
     await redis.stop();

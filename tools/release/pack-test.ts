@@ -18,8 +18,8 @@ import { declaredValues } from "../checks/declared-values.ts";
 import { installedWith } from "../checks/installed.ts";
 import { siblingRange } from "../checks/manifests.ts";
 import { type Manifest, readManifest } from "../checks/workspace.ts";
-import { checkExamples } from "./examples.ts";
 import { root } from "../setup.mjs";
+import { checkExamples } from "./examples.ts";
 
 const bin = path.join(root, "node_modules", ".bin");
 const consumerTsconfig = {

@@ -4,8 +4,8 @@ import { createLogger } from "@mon/runtime";
 import { blockMs, FoldedSum, type Fragment, fragmentFromSamples, Kind, type MetricStore } from "@mon/store";
 import { createBackup, restoreBackup, verifyBackup } from "@mon/store/backup";
 import { expect, it } from "vitest";
-import { TempDirectory } from "../../../tools/harness/temp-directory.ts";
 import { startDeployment } from "../../../tools/harness/redis/deployment.ts";
+import { TempDirectory } from "../../../tools/harness/temp-directory.ts";
 
 const logger = createLogger("b1", "silent");
 const nowMs = Date.now();

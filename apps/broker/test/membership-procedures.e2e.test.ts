@@ -4,9 +4,9 @@ import { resolve } from "node:path";
 import { promisify } from "node:util";
 import { MemberState } from "@mon/proto";
 import { describe, expect, it, vi } from "vitest";
-import { waiting } from "../../../tools/harness/waiting.ts";
 import { startDeployment } from "../../../tools/harness/redis/deployment.ts";
 import { redisSettings } from "../../../tools/harness/redis/settings.ts";
+import { waiting } from "../../../tools/harness/waiting.ts";
 import { BrokerCluster } from "./support/broker-cluster.ts";
 import { queryRange, reportOf } from "./support/reports.ts";
 

@@ -3,8 +3,9 @@ import { join } from "node:path";
 import { Durability } from "@mon/proto";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { TestAuthority } from "../../../tools/harness/certificate.ts";
+import { freePorts } from "../../../tools/harness/free-port.ts";
+import { RedisServer } from "../../../tools/harness/redis/redis-server.ts";
 import { TempDirectory } from "../../../tools/harness/temp-directory.ts";
-import { freePorts, RedisServer } from "../../../tools/harness/redis/redis-server.ts";
 import { BrokerProcess } from "./support/broker-process.ts";
 import { reportOf } from "./support/reports.ts";
 

@@ -5,9 +5,9 @@ import { Durability, HostService, Reason } from "@mon/proto";
 import { Redis } from "ioredis";
 import { describe, expect, it, vi } from "vitest";
 import { metricValue } from "../../../tools/harness/metrics-text.ts";
-import { TempDirectory } from "../../../tools/harness/temp-directory.ts";
 import { type RedisDeployment, startDeployment } from "../../../tools/harness/redis/deployment.ts";
 import { redisSettings } from "../../../tools/harness/redis/settings.ts";
+import { TempDirectory } from "../../../tools/harness/temp-directory.ts";
 import { BrokerProcess } from "./support/broker-process.ts";
 import { queryRange, reportOf } from "./support/reports.ts";
 

@@ -6,8 +6,9 @@ import { gunzipSync } from "node:zlib";
 import { Code, createClient } from "@connectrpc/connect";
 import { AccessRole, AlertService } from "@mon/proto";
 import { describe, expect, it, vi } from "vitest";
+import { freePorts } from "../../../tools/harness/free-port.ts";
+import { RedisServer } from "../../../tools/harness/redis/redis-server.ts";
 import { TempDirectory } from "../../../tools/harness/temp-directory.ts";
-import { freePorts, RedisServer } from "../../../tools/harness/redis/redis-server.ts";
 import { BrokerProcess } from "./support/broker-process.ts";
 import { reportOf } from "./support/reports.ts";
 

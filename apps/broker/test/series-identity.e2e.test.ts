@@ -4,9 +4,9 @@ import { promisify } from "node:util";
 import { AccessRole } from "@mon/proto";
 import { describe, expect, it, vi } from "vitest";
 import { encodeFamily, encodeWrite, snappyLiteral } from "../../../tools/harness/encode-write.ts";
-import { waiting } from "../../../tools/harness/waiting.ts";
 import { startDeployment } from "../../../tools/harness/redis/deployment.ts";
 import { redisSettings } from "../../../tools/harness/redis/settings.ts";
+import { waiting } from "../../../tools/harness/waiting.ts";
 import { BrokerCluster } from "./support/broker-cluster.ts";
 import { reportOf } from "./support/reports.ts";
 

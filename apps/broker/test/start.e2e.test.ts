@@ -1,9 +1,9 @@
 import { rename, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it, vi } from "vitest";
+import { freePorts } from "../../../tools/harness/free-port.ts";
 import { TempDirectory } from "../../../tools/harness/temp-directory.ts";
 import { waiting } from "../../../tools/harness/waiting.ts";
-import { freePorts } from "../../../tools/harness/redis/redis-server.ts";
 import { BrokerCluster } from "./support/broker-cluster.ts";
 import { type BrokerProcess, runBroker } from "./support/broker-process.ts";
 import { queryRange, reportOf } from "./support/reports.ts";

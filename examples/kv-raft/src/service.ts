@@ -30,7 +30,10 @@ export function createService(
     async addMember(request) {
       const { id, url } = request;
       if (id === "" || !url.startsWith("http://") || !URL.canParse(url))
-        throw new ConnectError(`expected an id and an http:// URL, got "${id}" and "${url}"`, Code.InvalidArgument);
+        throw new ConnectError(
+          `expected an id and an http:// URL, got "${id}" and "${url}"`,
+          Code.InvalidArgument,
+        );
       // The URL comes first, so that the leader can reach the new member.
       await propose({ change: { case: "setUrl", value: request } });
       if (!(await isMember(id))) await node.addVoter(id);

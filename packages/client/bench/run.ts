@@ -5,7 +5,11 @@ import { TestBroker } from "../test/broker.ts";
 
 await using broker = await TestBroker.start();
 const client = createClient({ brokers: [broker.url] });
-const samples = Array.from({ length: 20 }, (_, i) => ({ name: "queue_length", labels: { queue: `q${i}` }, value: i }));
+const samples = Array.from({ length: 20 }, (_, i) => ({
+  name: "queue_length",
+  labels: { queue: `q${i}` },
+  value: i,
+}));
 let timestampMs = Date.now();
 
 async function send(): Promise<number> {

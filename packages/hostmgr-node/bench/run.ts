@@ -17,5 +17,9 @@ const atOnce = (probe: (options: { signal: AbortSignal }) => Promise<unknown>) =
 
 await runBenchmark(import.meta.url, [
   { name: "probe/tcp", unit: "probes", run: atOnce((options) => probes.connect({ host, port }, options)) },
-  { name: "probe/http", unit: "probes", run: atOnce((options) => probes.get(`http://${host}:${port}/`, options)) },
+  {
+    name: "probe/http",
+    unit: "probes",
+    run: atOnce((options) => probes.get(`http://${host}:${port}/`, options)),
+  },
 ]);

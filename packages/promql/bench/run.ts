@@ -27,7 +27,11 @@ const evaluate = (query: string) => async (): Promise<number> => {
 };
 
 await runBenchmark(import.meta.url, [
-  { name: "parse/sum-of-rates", unit: "queries", run: () => Array.from({ length: 100 }, () => parse(sumOfRates)).length },
+  {
+    name: "parse/sum-of-rates",
+    unit: "queries",
+    run: () => Array.from({ length: 100 }, () => parse(sumOfRates)).length,
+  },
   { name: "range/selector", unit: "samples", run: evaluate("requests_total") },
   { name: "range/sum-of-rates", unit: "samples", run: evaluate(sumOfRates) },
   { name: "range/topk", unit: "samples", run: evaluate("topk(5, requests_total)") },

@@ -15,7 +15,9 @@ const samples = Array.from({ length: 20 }, (_, i) => ({
   flags: 0,
 }));
 const startMs = Date.now() - 3_600_000;
-const history = Array.from({ length: 240 }, (_, i) => fragmentFromSamples("db-1", startMs + i * 15_000, samples));
+const history = Array.from({ length: 240 }, (_, i) =>
+  fragmentFromSamples("db-1", startMs + i * 15_000, samples),
+);
 assertStored(await store.write(history));
 let timestampMs = startMs;
 

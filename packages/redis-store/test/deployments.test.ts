@@ -4,9 +4,9 @@ import path from "node:path";
 import { createServer } from "node:tls";
 import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
 import { TestAuthority } from "../../../tools/harness/certificate.ts";
+import { freePorts } from "../../../tools/harness/free-port.ts";
 import { type RedisDeployment, startDeployment } from "../../../tools/harness/redis/deployment.ts";
 import {
-  freePorts,
   type RedisDirectives,
   RedisServer,
   type RedisServerOptions,

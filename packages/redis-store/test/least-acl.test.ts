@@ -1,6 +1,10 @@
 import { fragmentFromSamples, selectSamples } from "@mon/store";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { deploymentKinds, type RedisDeployment, startDeployment } from "../../../tools/harness/redis/deployment.ts";
+import {
+  deploymentKinds,
+  type RedisDeployment,
+  startDeployment,
+} from "../../../tools/harness/redis/deployment.ts";
 import { addLeastUsers, deniedBy, leastUsers } from "../../../tools/harness/redis/least-acl.ts";
 import { PlainRedisStore, queuePartitions, RedisStore } from "../src/index.ts";
 import { admin, optionsOf, serverAt, textOf, until } from "./support/servers.ts";

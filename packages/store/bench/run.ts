@@ -7,7 +7,10 @@ import { Catalogue, ColumnBuilder, haveSameSeries, murmur3, SampleReader } from 
 import { decodeSamples, encodeSamples } from "../src/index.ts";
 import { createMessage, createSamples, encodeMessage } from "./report.ts";
 
-const { values, positionals } = parseArgs({ options: { quick: { type: "boolean" } }, allowPositionals: true });
+const { values, positionals } = parseArgs({
+  options: { quick: { type: "boolean" } },
+  allowPositionals: true,
+});
 const filter = new RegExp(positionals[0] ?? "");
 const fragmentCount = 100;
 const rounds = values.quick ? 1 : 15;

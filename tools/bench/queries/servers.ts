@@ -1,6 +1,5 @@
 import { execFileSync } from "node:child_process";
 import fs from "node:fs";
-import { type AddressInfo, createServer } from "node:net";
 import path from "node:path";
 import process from "node:process";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -8,6 +7,7 @@ import { LevelStore } from "@mon/level-store";
 import { RedisStore } from "@mon/redis-store";
 import { newestChunkVersion } from "@mon/store";
 import { startChild } from "../../harness/children.mjs";
+import { freePort } from "../../harness/free-port.ts";
 import { type RedisDeployment, serversOf, startDeployment } from "../../harness/redis/deployment.ts";
 import { redisSettings } from "../../harness/redis/settings.ts";
 import { ensureProgram } from "../../setup.mjs";
@@ -141,14 +141,4 @@ async function startServer(
   }
   await stop();
   throw new Error(`expected ${command} to be ready within ${startTimeoutMs} ms`);
-}
-
-/** Neither says which port it got if it is told to take any. */
-async function freePort(): Promise<number> {
-  const probe = createServer();
-  await new Promise<void>((resolve) => probe.listen(0, "127.0.0.1", resolve));
-  // A TCP server's address is never a pipe's.
-  const { port } = probe.address() as AddressInfo;
-  await new Promise<void>((resolve) => probe.close(() => resolve()));
-  return port;
 }

@@ -1,8 +1,8 @@
 import { execFileSync } from "node:child_process";
 import path from "node:path";
+import { freePorts } from "../../harness/free-port.ts";
 import { SetupError } from "../../setup.mjs";
 import { type Cluster, eventually } from "./cluster.ts";
-import { freePorts } from "./free-ports.ts";
 import { Program } from "./program.ts";
 
 /** @throws {SetupError} when there is none */

@@ -1,8 +1,8 @@
 import path from "node:path";
+import { freePorts } from "../../harness/free-port.ts";
 import { operate } from "../../harness/raft-service/client.ts";
 import type { MemberStatus } from "../../harness/raft-service/member.ts";
 import { type Cluster, eventually } from "./cluster.ts";
-import { freePorts } from "./free-ports.ts";
 import { Program } from "./program.ts";
 
 /** One member of a {@link ServiceCluster}: an id and its ports stay, processes come and go. */

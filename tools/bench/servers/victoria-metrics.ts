@@ -2,10 +2,11 @@
  * Runs VictoriaMetrics on a free port, as it comes but for one flag, and tells the parent its port and process. Its data
  * is thrown away, so it is killed with this process and flushes nothing.
  */
+
 import { spawn } from "node:child_process";
-import { type AddressInfo, createServer } from "node:net";
 import process from "node:process";
 import { setTimeout as sleep } from "node:timers/promises";
+import { freePort } from "../../harness/free-port.ts";
 
 const startTimeoutMs = 15_000;
 const checkMs = 50;
@@ -34,16 +35,6 @@ server.once("error", (error) => {
 server.once("exit", (code) => process.exit(code ?? 0));
 await healthy();
 process.send?.({ port, pid: server.pid });
-
-/** It says nowhere which port it got if it is told to take any. */
-async function freePort(): Promise<number> {
-  const probe = createServer();
-  await new Promise<void>((resolve) => probe.listen(0, "127.0.0.1", resolve));
-  // A TCP server's address is never a pipe's.
-  const free = (probe.address() as AddressInfo).port;
-  await new Promise<void>((resolve) => probe.close(() => resolve()));
-  return free;
-}
 
 async function healthy(): Promise<void> {
   const untilMs = performance.now() + startTimeoutMs;

@@ -1,6 +1,6 @@
 import { setTimeout as delay } from "node:timers/promises";
-import { until } from "../../harness/until.ts";
 import type { RedisServer } from "../../harness/redis/redis-server.ts";
+import { until } from "../../harness/until.ts";
 import { admin, type FaultContext, pick, primariesOf, replicasInSync } from "./fault-context.ts";
 
 /** SIGKILL of a primary; it comes back, empty, when another has taken its place. */

@@ -1,8 +1,8 @@
 import type { PlainRedisStore, RedisLayout, RedisStore } from "@mon/redis-store";
 import { Redis } from "ioredis";
-import { until } from "../../harness/until.ts";
 import type { RedisDeployment } from "../../harness/redis/deployment.ts";
 import type { RedisServer } from "../../harness/redis/redis-server.ts";
+import { until } from "../../harness/until.ts";
 import { SetupError } from "../../setup.mjs";
 import type { ReportLedger } from "./report-ledger.ts";
 import type { ReportedStore } from "./reported-store.ts";

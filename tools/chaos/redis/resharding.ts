@@ -1,8 +1,8 @@
 import { execFile } from "node:child_process";
 import { setTimeout as delay } from "node:timers/promises";
 import { promisify } from "node:util";
-import { until } from "../../harness/until.ts";
 import type { RedisServer } from "../../harness/redis/redis-server.ts";
+import { until } from "../../harness/until.ts";
 import { admin, type FaultContext, pick, primariesOf, replicasInSync } from "./fault-context.ts";
 
 /** Slots that a round moves by hand. */

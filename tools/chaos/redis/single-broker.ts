@@ -3,8 +3,8 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import path from "node:path";
 import { startApp } from "../../harness/children.mjs";
+import { freePorts } from "../../harness/free-port.ts";
 import { until } from "../../harness/until.ts";
-import { freePorts } from "../../harness/redis/redis-server.ts";
 import type { Death } from "./dying-broker.ts";
 
 /** How long it may take to come to where it dies: it may have to compare all that is stored. */

@@ -5,13 +5,8 @@ import path from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { promisify } from "node:util";
 import { Redis } from "ioredis";
-import {
-  freePorts,
-  type RedisDirectives,
-  RedisServer,
-  removeFolder,
-  type ServerProgram,
-} from "./redis-server.ts";
+import { freePorts } from "../free-port.ts";
+import { type RedisDirectives, RedisServer, removeFolder, type ServerProgram } from "./redis-server.ts";
 
 /** The ways to run Redis that mon knows. */
 export const deploymentKinds = ["standalone", "sentinel", "cluster"] as const;

@@ -33,7 +33,10 @@ export async function deniedBy({ servers, sentinels }: RedisDeployment): Promise
 
 /** Returns the user and the rules of the command that follows a comment. */
 function documentedRules(comment: string): string[] {
-  const page = readFileSync(new URL("../../../docs/redis.md", import.meta.url), "utf8").replaceAll("\\\n", " ");
+  const page = readFileSync(new URL("../../../docs/redis.md", import.meta.url), "utf8").replaceAll(
+    "\\\n",
+    " ",
+  );
   const rules = new RegExp(`^# ${comment}.*\\nredis-cli .*ACL SETUSER '?(.*)$`, "m").exec(page)?.[1];
   if (rules === undefined) throw new Error(`docs/redis.md has no ACL SETUSER after "# ${comment}"`);
   return rules.replaceAll("'", "").split(/ +/);

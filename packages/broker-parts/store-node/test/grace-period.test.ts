@@ -10,10 +10,10 @@ import { createStore, Migrations, StoreNode } from "@mon/store-node";
 import { pino } from "pino";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { collect } from "../../../../tools/harness/collect.ts";
-import { TempDirectory } from "../../../../tools/harness/temp-directory.ts";
-import { waiting } from "../../../../tools/harness/waiting.ts";
 import { type RedisDeployment, startDeployment } from "../../../../tools/harness/redis/deployment.ts";
 import { redisSettings } from "../../../../tools/harness/redis/settings.ts";
+import { TempDirectory } from "../../../../tools/harness/temp-directory.ts";
+import { waiting } from "../../../../tools/harness/waiting.ts";
 import type { GraceCluster } from "../src/grace/grace-peers.ts";
 
 const hour = 3_600_000;
