@@ -2,6 +2,7 @@
 import { once } from "node:events";
 import { createServer } from "node:http2";
 import type { AddressInfo } from "node:net";
+import { buffer } from "node:stream/consumers";
 import { type FSM, MemoryLogStore, MemorySnapshotStore, MemoryStableStore, RaftNode } from "@mon/raft";
 import { runBenchmark } from "../../../tools/bench/library.ts";
 import { ConnectTransport, systemClock as clock, serverOptions } from "../src/index.ts";
@@ -9,7 +10,7 @@ import { ConnectTransport, systemClock as clock, serverOptions } from "../src/in
 const stateless: FSM<number> = {
   apply: (entries) => entries.map(() => 0),
   snapshot: () => ({ chunks: () => [] }),
-  restore: async (chunks) => void (await Array.fromAsync(chunks)),
+  restore: async (chunks) => void (await buffer(chunks)),
 };
 const voters = ["a", "b"];
 const random = { next: Math.random };
