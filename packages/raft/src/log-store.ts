@@ -70,7 +70,7 @@ export interface LogStore {
   append(batch: LogBatch): Promise<void>;
 
   /**
-   * Reads entries `from` (inclusive) to `to` (exclusive), in order, as many as fit into `maxBytes` (by {@link entrySize}) but at
+   * Reads entries `from` (inclusive) to `to` (exclusive), in order, as many as fit into `maxBytes` (by `entrySize`) but at
    * least one. The caller requests only durable entries that no append in progress drops, and must not change them.
    *
    * @throws {RaftError} RAFT_LOG_COMPACTED when `from` is at or before the base (it may have moved during the call);

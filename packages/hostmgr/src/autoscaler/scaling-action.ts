@@ -34,8 +34,8 @@ export type ScaleInState =
 
 /**
  * The creation or removal of a broker, as part of the replicated state. Each state is committed before its work starts. So a new
- * leader knows what the last one may have started, and repeats it; requests to the provider are idempotent by {@link
- * ScalingAction.key}.
+ * leader knows what the last one may have started, and repeats it; requests to the provider are idempotent by
+ * `key`.
  */
 export type ScalingAction = {
   /** Identifies the action to the provider; never reused. */

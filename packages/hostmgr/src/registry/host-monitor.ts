@@ -49,7 +49,7 @@ const ticksPerSweep = 5;
  * that all brokers need. When its own network may be the cause of failures, it marks no host as down. Of other brokers' hosts it
  * knows the replicated records.
  *
- * The {@link HostRegistry} holds the hosts, the {@link ReportTracker} finds those that are silent, the {@link DownGate} decides which
+ * The {@link HostRegistry} holds the hosts, the `ReportTracker` finds those that are silent, the `DownGate` decides which
  * failing hosts may be marked as down, and the {@link HostWriter} replicates their records.
  *
  * created → running → stopped.

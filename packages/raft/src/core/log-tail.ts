@@ -23,7 +23,7 @@ export class LogTail {
     return this.#first;
   }
 
-  /** Bytes in memory, by {@link entrySize}. */
+  /** Bytes in memory, by `entrySize`. */
   get bytes(): number {
     return this.#bytes;
   }

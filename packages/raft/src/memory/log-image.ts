@@ -4,7 +4,7 @@ import type { HardState } from "../hard-state.ts";
 import type { LogBatch, LogState, TermRun } from "../log-store.ts";
 
 /**
- * The content of a log store as plain data, with the operations of a store. {@link MemoryLogStore} uses it, and tests compare
+ * The content of a log store as plain data, with the operations of a store. `MemoryLogStore` uses it, and tests compare
  * other stores with it.
  */
 export class LogImage {
