@@ -1,3 +1,4 @@
+import { backoffMs } from "@mon/base";
 import { Cluster, type Redis } from "ioredis";
 import type { ResolvedServersOptions } from "../options.ts";
 import { demotedReason, infoFrom, isReplica, replicaProblem } from "../servers/inspection.ts";
@@ -262,7 +263,7 @@ export class Connection {
   /** The delay doubles, and varies by half so that brokers do not all reconnect at once. */
   #nextRetryDelayMs(): number {
     const { reconnectDelayMsMin, reconnectDelayMsMax } = this.#options;
-    const fullMs = Math.min(reconnectDelayMsMax, reconnectDelayMsMin * 2 ** Math.min(this.#failures++, 30));
+    const fullMs = backoffMs(this.#failures++, reconnectDelayMsMin, reconnectDelayMsMax);
     return Math.ceil(fullMs * (0.5 + Math.random() / 2));
   }
 }

@@ -1,3 +1,4 @@
+import { backoffMs } from "@mon/base";
 import { Redis, type RedisOptions } from "ioredis";
 import type { ResolvedServersOptions } from "../options.ts";
 import { defaultUser, type ServerAddress } from "../wire/link.ts";
@@ -81,8 +82,7 @@ export class SentinelWatch {
         ...redisOptions(address, "sentinel", connection),
         // It would do so but once, and a failure of that would end the process.
         autoResubscribe: false,
-        retryStrategy: (times: number) =>
-          Math.min(reconnectDelayMsMax, reconnectDelayMsMin * 2 ** Math.min(times, 30)),
+        retryStrategy: (times: number) => backoffMs(times, reconnectDelayMsMin, reconnectDelayMsMax),
       });
       // A sentinel that is gone is no error as long as another answers, and that is found out by asking.
       redis.on("error", () => {});

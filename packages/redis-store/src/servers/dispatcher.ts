@@ -1,4 +1,5 @@
 import { setTimeout as delay } from "node:timers/promises";
+import { backoffMs } from "@mon/base";
 import { type CommandUnit, commandUnits } from "../wire/command-units.ts";
 import { CommandWriter } from "../wire/command-writer.ts";
 import type { ServerAddress } from "../wire/link.ts";
@@ -197,7 +198,7 @@ export class Dispatcher {
       if (next.length === 0)
         return this.#answer(batch, replies, fewest([...reached.values()]), 0, sent[0]!.server);
       if (round >= this.#options.redirectionsMax) return { error: refusal(sent[0]!.server, last, true) };
-      if (mustWait) await delay(Math.min(tryAgainDelayMsMax, tryAgainDelayMsMin * 2 ** round));
+      if (mustWait) await delay(backoffMs(round, tryAgainDelayMsMin, tryAgainDelayMsMax));
       for (const group of byServer(next)) {
         const error = await this.#resend(group, batch, replies, reached);
         if (error !== undefined) return { error };

@@ -1,3 +1,4 @@
+import { backoffMs } from "@mon/base";
 import type { Link, LinkError } from "../wire/link.ts";
 
 /** How a lane gets its links. */
@@ -112,7 +113,7 @@ export class Lane {
 
   #again(error: LinkError): void {
     const { reconnectDelayMsMin, reconnectDelayMsMax } = this.#options;
-    const fullMs = Math.min(reconnectDelayMsMax, reconnectDelayMsMin * 2 ** Math.min(this.#failures, 30));
+    const fullMs = backoffMs(this.#failures, reconnectDelayMsMin, reconnectDelayMsMax);
     this.#failures++;
     this.#failure = error;
     const delayMs = fullMs * (0.5 + this.#deps.random() / 2);
