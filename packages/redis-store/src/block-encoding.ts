@@ -1,67 +1,53 @@
-import {
-  type ChunkVersion,
-  type EncodedChunk,
-  encodeChunk,
-  type Fragment,
-  type SeriesColumn,
-  StoreError,
-} from "@mon/store";
+import { type ChunkVersion, type EncodedChunk, encodeChunk, type SeriesColumn, StoreError } from "@mon/store";
 import { ColumnBuilder } from "@mon/store/driver";
-import { type BlockContents, foldColumns } from "./read/block-contents.ts";
-import { chunkFrom } from "./read/chunk-reader.ts";
+import { foldColumns } from "./read/block-contents.ts";
+import { chunkFrom, type FoundChunk } from "./read/chunk-reader.ts";
+import type { Segment } from "./segments/sections.ts";
+import { SegmentBuilder } from "./segments/segment-builder.ts";
+import type { ValueRow } from "./segments/value-rows.ts";
 
-/** What a block holds, copied so that it can go to another thread. */
-export interface BlockToEncode {
-  readonly timestampsMs: Float64Array<ArrayBuffer>;
-  /** Where each fragment ends in `bytes`. */
-  readonly ends: Uint32Array<ArrayBuffer>;
-  readonly bytes: Uint8Array<ArrayBuffer>;
-  readonly chunks: readonly ChunkParts[];
-  /** Of the chunk to be made; default 1. */
-  readonly version?: ChunkVersion;
+/** Whole fragments and chunks of one block. */
+export interface BlockParts {
+  /** Sorted by timestamp. */
+  readonly fragments: readonly { readonly timestampMs: number; readonly bytes: Uint8Array }[];
+  readonly chunks: readonly Pick<FoundChunk, "header" | "columns">[];
 }
 
-interface ChunkParts {
-  readonly header: Uint8Array<ArrayBuffer>;
-  readonly columns: ReadonlyMap<number, Uint8Array<ArrayBuffer>>;
+/** Asks for one chunk with all samples of a block. */
+export interface ChunkJob extends BlockParts {
+  readonly format: "chunk";
+  readonly version: ChunkVersion;
 }
 
-/** What became of a block. */
-export type BlockEncoding =
+/** Asks for one segment with some hours of other segments, and with the unpacked samples of at most one block. */
+export interface SegmentJob {
+  readonly format: "segment";
+  readonly id: string;
+  readonly originMs: number;
+  readonly isPartial: boolean;
+  readonly segments: readonly Segment[];
+  readonly hours: number;
+  readonly block?: BlockParts & {
+    readonly startMs: number;
+    /** Fragments that are stored by their values alone. */
+    readonly lists: readonly { readonly seriesList: Uint8Array; readonly rows: readonly ValueRow[] }[];
+  };
+}
+
+/** Plain data, which can be sent to another thread. */
+export type EncodingJob = ChunkJob | SegmentJob;
+
+export type Encoding =
   | { readonly kind: "chunk"; readonly chunk: EncodedChunk }
-  /** It is better left as it is: there is nothing in it, or its names and labels are too long for one chunk. */
+  | { readonly kind: "segment"; readonly segment: Segment }
+  /** The input is better left as it is: it has no samples, or its names and labels are too long. */
   | { readonly kind: "left" }
   /** What could not be read must not be deleted. */
   | { readonly kind: "damaged"; readonly reason: string };
 
-/** Copies what was read of a block: it is part of replies that are much larger. */
-export function blockToEncode({ fragments, chunks }: BlockContents): BlockToEncode {
-  const bytes = new Uint8Array(fragments.reduce((sum, fragment) => sum + fragment.bytes.length, 0));
-  const ends = new Uint32Array(fragments.length);
-  let end = 0;
-  for (const [i, fragment] of fragments.entries()) {
-    bytes.set(fragment.bytes, end);
-    end += fragment.bytes.length;
-    ends[i] = end;
-  }
-  return {
-    timestampsMs: Float64Array.from(fragments, ({ timestampMs }: Fragment) => timestampMs),
-    ends,
-    bytes,
-    chunks: chunks.map(({ header, columns }) => ({
-      header: new Uint8Array(header),
-      columns: new Map([...columns].map(([index, column]) => [index, new Uint8Array(column)])),
-    })),
-  };
-}
-
-/** Makes one chunk of all that a block holds. */
-export function encodeBlock(block: BlockToEncode): BlockEncoding {
+export function encode(job: EncodingJob): Encoding {
   try {
-    const columns = foldColumns(columnsOf(block));
-    return columns.length === 0
-      ? { kind: "left" }
-      : { kind: "chunk", chunk: encodeChunk(columns, { effort: "small", version: block.version ?? 1 }) };
+    return job.format === "chunk" ? makeChunk(job) : makeSegment(job);
   } catch (error) {
     if (error instanceof RangeError) return { kind: "left" };
     if (error instanceof StoreError) return { kind: "damaged", reason: error.message };
@@ -69,15 +55,49 @@ export function encodeBlock(block: BlockToEncode): BlockEncoding {
   }
 }
 
-function* columnsOf({ timestampsMs, ends, bytes, chunks }: BlockToEncode): Generator<SeriesColumn> {
+/** Returns the size of a job's input. */
+export function bytesOfJob(job: EncodingJob): number {
+  if (job.format === "chunk") return bytesOfParts(job);
+  let bytes = job.block === undefined ? 0 : bytesOfParts(job.block);
+  for (const { name } of job.segments) bytes += name.bytes;
+  for (const { seriesList, rows } of job.block?.lists ?? []) {
+    bytes += seriesList.length;
+    for (const row of rows) bytes += 30 + row.bytes.length;
+  }
+  return bytes;
+}
+
+function bytesOfParts({ fragments, chunks }: BlockParts): number {
+  let bytes = 0;
+  for (const fragment of fragments) bytes += 16 + fragment.bytes.length;
   for (const { header, columns } of chunks) {
-    yield* chunkFrom(header, columns).columns();
+    bytes += 16 + header.length;
+    for (const column of columns.values()) bytes += 20 + column.length;
   }
+  return bytes;
+}
+
+function makeChunk(job: ChunkJob): Encoding {
+  const columns = foldColumns(columnsOf(job));
+  if (columns.length === 0) return { kind: "left" };
+  return { kind: "chunk", chunk: encodeChunk(columns, { effort: "small", version: job.version }) };
+}
+
+function makeSegment(job: SegmentJob): Encoding {
+  const { block } = job;
+  const builder = new SegmentBuilder(job.originMs, block?.startMs);
+  for (const segment of job.segments) builder.addSegment(segment, job.hours);
+  if (block !== undefined) {
+    for (const { seriesList, rows } of block.lists) builder.addRows(seriesList, rows);
+    for (const column of columnsOf(block)) builder.addColumn(column);
+  }
+  const segment = builder.build(job);
+  return segment === undefined ? { kind: "left" } : { kind: "segment", segment };
+}
+
+function* columnsOf({ fragments, chunks }: BlockParts): Generator<SeriesColumn> {
+  for (const { header, columns } of chunks) yield* chunkFrom(header, columns).columns();
   const builder = new ColumnBuilder(() => true);
-  let begin = 0;
-  for (const [i, end] of ends.entries()) {
-    builder.add(timestampsMs[i]!, bytes.subarray(begin, end));
-    begin = end;
-  }
+  for (const { timestampMs, bytes } of fragments) builder.add(timestampMs, bytes);
   yield* builder.take();
 }

@@ -1,48 +1,45 @@
 import { Worker } from "node:worker_threads";
 import { StoreError } from "@mon/store";
-import { type BlockEncoding, type BlockToEncode, encodeBlock } from "./block-encoding.ts";
+import { bytesOfJob, type Encoding, type EncodingJob, encode } from "./block-encoding.ts";
 
 /** What the thread is asked. */
 export interface EncoderRequest {
   readonly id: number;
-  readonly block: BlockToEncode;
+  readonly job: EncodingJob;
 }
 
 /** What it answers. */
 export interface EncoderAnswer {
   readonly id: number;
-  readonly encoding: BlockEncoding;
+  readonly encoding: Encoding;
 }
 
 /** What has fewer bytes than this is encoded on the spot: it takes a few milliseconds. */
 const threadBytesMin = 32 * 1024;
 
 /**
- * Makes chunks in a thread. It is started with the first block that is worth it, ends with {@link close}, and does not keep
+ * Makes segments and chunks in a thread. It is started with the first block that is worth it, ends with {@link close}, and does not keep
  * the process alive otherwise; when it dies, pending calls fail, and the next block starts another.
  */
 export class EncoderThread {
-  readonly #pending = new Map<number, PromiseWithResolvers<BlockEncoding>>();
+  readonly #pending = new Map<number, PromiseWithResolvers<Encoding>>();
   #worker: Worker | undefined;
   #ids = 0;
   #isClosed = false;
 
   /**
-   * Makes one chunk of a block, whose memory may go with it; nothing after {@link close}.
+   * Encodes a copy of a job; nothing after {@link close}.
    *
    * @throws {StoreError} STORE_UNAVAILABLE when the thread cannot start, or dies
    */
-  async encode(block: BlockToEncode): Promise<BlockEncoding> {
-    if (bytesOf(block) < threadBytesMin) return encodeBlock(block);
+  async encode(job: EncodingJob): Promise<Encoding> {
+    if (bytesOfJob(job) < threadBytesMin) return encode(job);
     if (this.#isClosed) return { kind: "left" };
-    const pending = Promise.withResolvers<BlockEncoding>();
+    const pending = Promise.withResolvers<Encoding>();
     const id = this.#ids++;
     this.#pending.set(id, pending);
     this.#worker ??= this.#start();
-    const { timestampsMs, ends, bytes, chunks } = block;
-    const parts = chunks.flatMap(({ header, columns }) => [header, ...columns.values()]);
-    const memory = [timestampsMs, ends, bytes, ...parts].map(({ buffer }) => buffer);
-    this.#worker.postMessage({ id, block } satisfies EncoderRequest, memory);
+    this.#worker.postMessage({ id, job } satisfies EncoderRequest);
     return pending.promise;
   }
 
@@ -78,15 +75,6 @@ export class EncoderThread {
     this.#isClosed = true;
     await this.#worker?.terminate();
   }
-}
-
-function bytesOf({ bytes, chunks }: BlockToEncode): number {
-  let sum = bytes.length;
-  for (const { header, columns } of chunks) {
-    sum += header.length;
-    for (const column of columns.values()) sum += column.length;
-  }
-  return sum;
 }
 
 function threadError(reason: string): StoreError {

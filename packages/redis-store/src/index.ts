@@ -18,10 +18,9 @@ export {
   ReportQueue,
   type ReportQueueOptions,
 } from "./queue/report-queue.ts";
-export type { CacheUse } from "./read/reduced-cache.ts";
+export type { CacheUse } from "./read/lru-cache.ts";
 export {
   RedisStore,
-  type RedisStoreDeps,
   type RedisStoreStats,
 } from "./redis-store.ts";
 export { type ServerFacts, warningsOf } from "./servers/facts.ts";
@@ -38,6 +37,7 @@ export type {
 export type { RedisLayout, StoreMarksReport } from "./servers/store-marks.ts";
 export type { LastWrites } from "./servers/write-marks.ts";
 export { type RedisStoreOptions, storeDefaults } from "./store-options.ts";
+export type { RedisStoreDeps } from "./store-parts.ts";
 export type { ServerHealth } from "./upkeep/server-health.ts";
 export type { ServerAddress } from "./wire/link.ts";
 export type { Reply } from "./wire/reply.ts";

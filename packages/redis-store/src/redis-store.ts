@@ -1,7 +1,5 @@
-import { randomBytes } from "node:crypto";
 import { setTimeout as delay, setImmediate as nextTurn } from "node:timers/promises";
 import {
-  type ChunkVersion,
   type ColumnSlice,
   type CompiledMatchers,
   type Fragment,
@@ -31,58 +29,26 @@ import {
   type SeriesLimits,
   selectSeriesInTurns,
 } from "@mon/store/driver";
-import { Cleaner, type CleanOptions, type CleanResult } from "./clean/cleaner.ts";
-import { LostKeysCheck } from "./clean/lost-keys-check.ts";
-import { EncoderThread } from "./encoder-thread.ts";
-import { HostBuckets } from "./keys/host-buckets.ts";
+import type { CleanOptions, CleanResult } from "./clean/cleaner.ts";
 import { isHostId, KeySpace } from "./keys/key-space.ts";
-import type { ServersOptions } from "./options.ts";
 import * as queueScripts from "./queue/queue-scripts.ts";
-import { ReportQueue, type ReportQueueOptions } from "./queue/report-queue.ts";
-import { ask, bytesOf, textOf } from "./read/ask.ts";
-import { ChunkCache } from "./read/chunk-cache.ts";
-import type { DecodeTurns } from "./read/decode-turns.ts";
-import { selectHostBatches } from "./read/host-batches.ts";
-import { type HostRequest, readHost } from "./read/host-reader.ts";
-import { Mirror } from "./read/mirror.ts";
+import type { ReportQueue } from "./queue/report-queue.ts";
+import type { CacheUse } from "./read/lru-cache.ts";
+import { newestScript } from "./read/newest-probe.ts";
 import { exportPartition } from "./read/partition-export.ts";
-import { type CacheUse, ReducedCache } from "./read/reduced-cache.ts";
-import { type ReadServers, ReplicaView } from "./read/replica-view.ts";
-import { KnownSeriesLists } from "./series-lists/known-series-lists.ts";
+import { listPartitions } from "./read/partitions.ts";
+import { pickScript } from "./read/pick-script.ts";
 import { warningsOf } from "./servers/facts.ts";
 import { openServers } from "./servers/redis-servers.ts";
 import { commandsOf } from "./servers/server-commands.ts";
-import { ServerWatch, type ServerWatchDeps } from "./servers/server-watch.ts";
 import type { Servers } from "./servers/servers.ts";
-import { slotOf } from "./servers/slot.ts";
-import { type RedisStoreOptions, type ResolvedStoreOptions, resolveStoreOptions } from "./store-options.ts";
-import { Pace } from "./upkeep/pace.ts";
-import { Packer } from "./upkeep/packer.ts";
+import { type ResolvedStoreOptions, resolveStoreOptions } from "./store-options.ts";
+import { createParts, type RedisStoreDeps, type StoreParts } from "./store-parts.ts";
 import { RetentionRecords } from "./upkeep/retention-records.ts";
 import type { ServerHealth } from "./upkeep/server-health.ts";
-import { Trimmer } from "./upkeep/trimmer.ts";
 import { describeHost } from "./write/describe-host.ts";
 import { importPartition } from "./write/partition-import.ts";
-import { Registry } from "./write/registry.ts";
 import * as scripts from "./write/scripts.ts";
-import { Writer } from "./write/writer.ts";
-import { WriterHosts } from "./write/writer-hosts.ts";
-
-/** Collaborators and options of a Redis store. */
-export interface RedisStoreDeps extends ServerWatchDeps {
-  /** Which servers, and how to talk to them. */
-  readonly servers: ServersOptions;
-  /**
-   * Whether a block is this broker's to pack; by default all are. Brokers that share a Redis share the work by the ring; two
-   * that pack the same block do no harm.
-   */
-  readonly owns?: (partition: Partition) => boolean;
-  /** The version in which blocks are packed now: the newest that all read who share the servers. Default 1. */
-  readonly chunkVersion?: () => ChunkVersion;
-  readonly options?: RedisStoreOptions;
-  /** Bounds of the queue of reports beside the store. */
-  readonly queue?: ReportQueueOptions;
-}
 
 /** Statistics of a Redis store. */
 export interface RedisStoreStats extends StoreStats {
@@ -92,27 +58,10 @@ export interface RedisStoreStats extends StoreStats {
 
 type State = "new" | "opening" | "open" | "closing" | "closed";
 
-/** What an open store works with. */
-interface Parts {
-  readonly servers: Servers;
-  readonly writerHosts: WriterHosts;
-  readonly registry: Registry;
-  readonly writer: Writer;
-  readonly mirror: Mirror;
-  readonly trimmer: Trimmer;
-  readonly packer: Packer;
-  readonly watch: ServerWatch;
-  readonly queue: ReportQueue;
-  readonly cleaner: Cleaner;
-  readonly lostKeys: LostKeysCheck;
-}
-
 /** Hosts asked about in one round trip. */
 const hostsPerPage = 512;
 /** Such round trips under way at once: a server answers the next while what it said is taken in. */
 const pagesAtOnce = 4;
-/** Packing takes a quarter of the time while there is something to write. */
-const packingPace = { restsPerWork: 3, restMsMax: 1_000 };
 /** How long to wait for a count of hosts and series; after that the last count is returned. */
 const countMsMax = 1_000;
 
@@ -126,26 +75,19 @@ export class RedisStore implements MetricStore {
   readonly #deps: RedisStoreDeps;
   readonly #options: ResolvedStoreOptions;
   readonly #keys: KeySpace;
-  readonly #seriesLists = new KnownSeriesLists();
   #limits: SeriesLimits;
   #state: State = "new";
   #opening: Promise<void> | undefined;
   #closing: Promise<void> | undefined;
-  #parts: Parts | undefined;
+  #parts: StoreParts | undefined;
   readonly #closed = new AbortController();
-  readonly #encoder = new EncoderThread();
-  readonly #chunkCache: ChunkCache;
-  readonly #reducedCache: ReducedCache;
   readonly #writes = new Set<Promise<unknown>>();
-  #conflicts = 0;
 
   /** @throws {RangeError} when an option is out of range */
   constructor(deps: RedisStoreDeps) {
     this.#deps = deps;
     this.#options = resolveStoreOptions(deps.options);
     this.#keys = new KeySpace(this.#options.prefix);
-    this.#chunkCache = new ChunkCache(this.#options.chunkCacheBytesMax);
-    this.#reducedCache = new ReducedCache(this.#options.chunkCacheBytesMax);
     this.#limits = limitsOf(this.#options);
   }
 
@@ -185,10 +127,16 @@ export class RedisStore implements MetricStore {
     let servers: Servers | undefined;
     try {
       servers = await openServers(this.#deps.servers, {
-        scripts: [...Object.values(scripts), ...Object.values(queueScripts)],
+        scripts: [...Object.values(scripts), ...Object.values(queueScripts), pickScript, newestScript],
         now: this.#deps.now,
       });
-      const parts = this.#partsOn(servers);
+      const parts = createParts(servers, this.#deps, {
+        keys: this.#keys,
+        options: this.#options,
+        limits: this.#limits,
+        write: (fragments) => this.#write(fragments, false),
+        isWriting: () => this.#writes.size > 0,
+      });
       await parts.watch.start();
       this.#parts = parts;
       this.#state = "open";
@@ -209,85 +157,6 @@ export class RedisStore implements MetricStore {
     await this.#usable().watch.claim();
   }
 
-  #partsOn(servers: Servers): Parts {
-    const keys = this.#keys;
-    const seriesLists = this.#seriesLists;
-    const { now } = this.#deps;
-    const { bucketMs, rememberedHosts, hostIdleMs, hostBytesMax } = this.#options;
-    const { copies } = this.#options;
-    const watch = new ServerWatch(
-      { servers: commandsOf(servers), keys, layout: "packed", copies },
-      this.#deps,
-    );
-    const writerHosts = new WriterHosts({
-      servers,
-      keys,
-      seriesLists,
-      bucketMs,
-      now,
-      hostsMax: rememberedHosts,
-    });
-    const registry = new Registry(servers, keys, this.#options.copies);
-    const mirror = new Mirror(
-      {
-        servers,
-        keys,
-        seriesLists,
-        written: () => writerHosts.registered(),
-        register: (hostIds) => registry.registerHosts(hostIds),
-        now,
-      },
-      { ...this.#limits, hostIdleMs, hostBytesMax },
-    );
-    const writer = new Writer(
-      {
-        servers,
-        seriesLists,
-        writerHosts,
-        storedHosts: mirror.stored,
-        registry,
-        now,
-        options: this.#options,
-      },
-      this.#limits,
-    );
-    const trimmer = new Trimmer({ servers, keys, seriesLists, mirror, registry, writerHosts, now });
-    const { retentionMs, hostRetentionMs } = this.#options;
-    const write = (fragments: readonly Fragment[]) => this.#write(fragments, false);
-    const restoring = { servers, keys, seriesLists, registry, writerHosts, hostRetentionMs, write };
-    const cleaner = new Cleaner({ ...restoring, retentionMs, mirror, trimmer, now });
-    const lostKeys = new LostKeysCheck(restoring);
-    const packer = new Packer({
-      servers,
-      keys,
-      seriesLists,
-      mirror,
-      now,
-      retentionMs,
-      owns: this.#deps.owns ?? (() => true),
-      encoder: this.#encoder,
-      chunkVersion: this.#deps.chunkVersion,
-      pace: new Pace({ ...packingPace, isBusy: () => this.#writes.size > 0 }),
-    });
-    const queue = new ReportQueue(
-      { servers, keys, consumer: randomBytes(8).toString("hex") },
-      { copies: this.#options.copies, ...this.#deps.queue },
-    );
-    return {
-      servers,
-      watch,
-      writerHosts,
-      registry,
-      mirror,
-      writer,
-      trimmer,
-      packer,
-      queue,
-      cleaner,
-      lostKeys,
-    };
-  }
-
   close(): Promise<void> {
     this.#closing ??= this.#close();
     return this.#closing;
@@ -304,10 +173,11 @@ export class RedisStore implements MetricStore {
     this.#closed.abort();
     const parts = this.#parts;
     await parts?.lostKeys.close();
+    await parts?.backlog.close();
     await Promise.allSettled(this.#writes);
     this.#parts = undefined;
     await parts?.watch.close();
-    await this.#encoder.close();
+    await parts?.encoder.close();
     await parts?.writerHosts.close();
     await parts?.servers.close();
     this.#state = "closed";
@@ -347,46 +217,29 @@ export class RedisStore implements MetricStore {
   }
 
   async *read(request: ReadRequest): AsyncGenerator<ColumnSlice> {
-    const { servers } = this.#usable();
-    const { ageMsMax = 0 } = request;
-    const view = ageMsMax > 0 ? new ReplicaView(servers, ageMsMax) : undefined;
-    for await (const slice of this.#read(request, view ?? servers)) {
-      const { ageMs } = view ?? newest;
-      yield ageMs > 0 ? { ...slice, ageMs } : slice;
-    }
+    yield* this.#usable().reader.read(request);
   }
 
-  /** Up to 128 hosts at a time, in as many round trips as one takes. */
+  /** Up to 128 hosts at a time, in as many round trips as one takes. It fetches only what it needs of the selected series. */
   async *select(selector: SampleSelector): AsyncGenerator<HostRuns> {
-    const { servers, mirror } = this.#usable();
-    const { catalogue } = mirror;
-    const seriesOf = (hostId: string): number =>
-      catalogue.host(hostId)?.series.size ?? catalogue.evicted.get(hostId)?.series ?? 0;
-    const deps = { servers, seriesOf, cache: this.#reducedCache, read: this.#read.bind(this) };
-    yield* selectHostBatches(deps, this.series(selector), selector);
+    const { mirror, reader } = this.#usable();
+    const hosts = selectSeriesInTurns(
+      mirror.catalogue,
+      await mirror.refreshForSamples(selector),
+      nextTurn,
+      mirror.stored,
+    );
+    yield* reader.select(hosts, selector);
   }
 
-  /** How often selections found closed blocks reduced already. */
+  /** How often reads found series lists and chunks in the caches. */
+  get cacheUse(): CacheUse {
+    return this.#parts?.caches.use ?? { lookups: 0, hits: 0, bytes: 0 };
+  }
+
+  /** @deprecated Use {@link RedisStore.cacheUse}. */
   get reducedCacheUse(): CacheUse {
-    return this.#reducedCache.use;
-  }
-
-  async *#read(request: HostRequest, servers: ReadServers, turns?: DecodeTurns): AsyncGenerator<ColumnSlice> {
-    const { watch } = this.#usable();
-    const { hostId, signal } = request;
-    signal?.throwIfAborted();
-    if (!isHostId(hostId)) return;
-    const deps = { servers, keys: this.#keys, seriesLists: this.#seriesLists, cache: this.#chunkCache };
-    const keptFromMs = this.#deps.now() - this.#options.retentionMs(hostId);
-    let lost = watch.lossesIn(request, keptFromMs);
-    for await (const slice of readHost(deps, request, turns)) {
-      this.#conflicts += slice.conflicts;
-      const whole = lost.length === 0 ? slice : { ...slice, missing: [...slice.missing, ...lost] };
-      lost = [];
-      yield whole;
-    }
-    const { startMs, endMs } = request;
-    if (lost.length > 0) yield { startMs, endMs, columns: [], conflicts: 0, missing: lost };
+    return this.cacheUse;
   }
 
   /** In three round trips to each server for some hundred hosts, and as many for those whose series have changed. */
@@ -471,33 +324,17 @@ export class RedisStore implements MetricStore {
   }
 
   async *partitions(): AsyncGenerator<Partition> {
-    const { mirror, servers } = this.#usable();
-    await mirror.refresh();
-    const hostIds = Array.from(mirror.registered(), ({ hostId }) => hostId);
-    for (let begin = 0; begin < hostIds.length; begin += hostsPerPage) {
-      const page = hostIds.slice(begin, begin + hostsPerPage);
-      const replies = await ask(
-        servers,
-        page.map((hostId) => ({
-          slot: slotOf(hostId),
-          encode: (commands) =>
-            commands.begin(4).text("ZRANGE").text(this.#keys.index(hostId)).text("0").text("-1"),
-        })),
-      );
-      for (const [i, hostId] of page.entries()) {
-        const buckets = new HostBuckets(hostId, 1);
-        const blocks = new Set(
-          bytesOf(replies[i]![0]).map((member) => buckets.blockOf(Number(textOf(member)))),
-        );
-        for (const blockStartMs of blocks) yield { hostId, blockStartMs };
-      }
-    }
+    const parts = this.#usable();
+    await parts.mirror.refresh();
+    yield* listPartitions(
+      parts,
+      Array.from(parts.mirror.registered(), ({ hostId }) => hostId),
+    );
   }
 
   async *exportPartition(partition: Partition): AsyncGenerator<Fragment> {
-    const { servers } = this.#usable();
-    if (!isHostId(partition.hostId)) return;
-    yield* exportPartition({ servers, keys: this.#keys, seriesLists: this.#seriesLists }, partition);
+    const parts = this.#usable();
+    if (isHostId(partition.hostId)) yield* exportPartition(parts, partition);
   }
 
   async importPartition(partition: Partition, fragments: AsyncIterable<Fragment>): Promise<ImportReceipt> {
@@ -508,7 +345,7 @@ export class RedisStore implements MetricStore {
 
   /** Answers within a second or so, whatever the servers do: what they do not say now is as they said it last. */
   async stats(): Promise<RedisStoreStats> {
-    const { mirror, servers, watch } = this.#usable();
+    const { mirror, servers, watch, reader } = this.#usable();
     // `unavailable` says why the count is old.
     const counted = mirror.refresh().catch(() => {});
     const [ofServers] = await Promise.all([
@@ -521,7 +358,7 @@ export class RedisStore implements MetricStore {
       hostsInMemory,
       series,
       seriesOverLimit,
-      conflicts: this.#conflicts,
+      conflicts: reader.conflicts,
       warnings: servers.facts().flatMap(warningsOf),
       ...ofServers,
     };
@@ -532,14 +369,11 @@ export class RedisStore implements MetricStore {
     return (await this.#parts?.watch.health()) ?? [];
   }
 
-  #usable(): Parts {
+  #usable(): StoreParts {
     if (this.#parts === undefined || this.#state !== "open") throw notOpen(this.#state);
     return this.#parts;
   }
 }
-
-/** The age of answers from primaries. */
-const newest = { ageMs: 0 };
 
 function notOpen(state: State): StoreError {
   return new StoreError(

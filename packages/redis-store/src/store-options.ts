@@ -42,7 +42,7 @@ export interface RedisStoreOptions {
    * them leaves, those first that reported longest ago, and is read from Redis for each answer that needs it.
    */
   readonly hostBytesMax?: number;
-  /** Bytes of packed blocks that are cached for later reads, 32 MiB; 0 for none. */
+  /** Bytes of each of the three caches of reads, 32 MiB; 0 for none. They hold the indexes and names of series lists, and chunks. */
   readonly chunkCacheBytesMax?: number;
 }
 

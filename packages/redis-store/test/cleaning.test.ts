@@ -81,7 +81,7 @@ describe.each(["standalone", "cluster"] as const)("cleaning, %s", (kind: Deploym
     const nowMs = Date.now();
     const old = nowMs - 10 * day;
     await store.write(
-      // As many as are worth a chunk, in one block whatever the host's offset.
+      // As many as are worth a segment, in one block whatever the host's offset.
       ["a", "b", "long"].flatMap((hostId) => [
         ...Array.from({ length: 30 }, (_, i) => fragment(hostId, blockStart(hostId, old) + i * 10_000)),
         fragment(hostId, nowMs),
@@ -92,8 +92,8 @@ describe.each(["standalone", "cluster"] as const)("cleaning, %s", (kind: Deploym
     expect(await store.clean()).toEqual(nothing);
 
     keptMs = 7 * day;
-    // Of a and b a chunk, and of a the late fragment. What is left has other expiries now.
-    const removed = { ...nothing, keysRemoved: 3, blocksRemoved: 2, expiriesSet: 2 };
+    // Of a and b the two keys of a segment, and of a the late fragment. What is left has other expiries now.
+    const removed = { ...nothing, keysRemoved: 5, blocksRemoved: 2, expiriesSet: 2 };
     expect(await store.clean({ isDry: true })).toEqual(removed);
     expect(await store.clean()).toEqual(removed);
     expect(await store.clean()).toEqual(nothing);
@@ -104,7 +104,7 @@ describe.each(["standalone", "cluster"] as const)("cleaning, %s", (kind: Deploym
       return blocks.length;
     };
     expect([await timesOf("a"), await timesOf("b"), await timesOf("long")]).toEqual([1, 1, 2]);
-    expect((await keysOf(prefix)).filter((key) => /(chunks|columns):/.test(key))).toHaveLength(1);
+    expect((await keysOf(prefix)).filter((key) => /(chunks|columns):/.test(key))).toHaveLength(2);
   });
 
   test("what is known of a silent host is kept as long as its data when retention is raised", async () => {

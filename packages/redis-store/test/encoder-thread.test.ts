@@ -1,8 +1,7 @@
 import { type Fragment, fragmentFromSamples, Kind } from "@mon/store";
 import { expect, it, onTestFinished } from "vitest";
-import { blockToEncode, encodeBlock } from "../src/block-encoding.ts";
+import { type EncodingJob, encode } from "../src/block-encoding.ts";
 import { EncoderThread } from "../src/encoder-thread.ts";
-import type { FoundChunk } from "../src/read/chunk-reader.ts";
 
 function fragments(count: number, metrics: number): Fragment[] {
   return Array.from({ length: count }, (_, i) => {
@@ -17,8 +16,9 @@ function fragments(count: number, metrics: number): Fragment[] {
   });
 }
 
-function blockOf(all: Fragment[], chunks: readonly FoundChunk[] = []): ReturnType<typeof blockToEncode> {
-  return blockToEncode({ buckets: [], places: [], fragments: all, chunks, damage: [] });
+function blockOf(all: Fragment[]): EncodingJob {
+  const block = { startMs: 0, fragments: all, lists: [], chunks: [] };
+  return { format: "segment", id: "12345678", originMs: 0, isPartial: false, segments: [], hours: 1, block };
 }
 
 function encoder(): EncoderThread {
@@ -27,21 +27,17 @@ function encoder(): EncoderThread {
   return thread;
 }
 
-it("makes the same chunk in its thread as on the spot", async () => {
+it("makes the same segment in its thread as on the spot", async () => {
   const all = fragments(400, 20);
-  const block = blockOf(all);
-  expect(block.bytes.length).toBeGreaterThan(100_000);
-  expect(await encoder().encode(block)).toEqual(encodeBlock(blockOf(all)));
-  // Its memory has gone to the thread.
-  expect(block.bytes.length).toBe(0);
+  expect(await encoder().encode(blockOf(all))).toEqual(encode(blockOf(all)));
 });
 
-it("answers each of those who ask at once with a chunk of their own", async () => {
+it("answers each of those who ask at once with a segment of their own", async () => {
   const thread = encoder();
   const counts = [300, 301, 302, 303];
   const encodings = await Promise.all(counts.map((count) => thread.encode(blockOf(fragments(count, 20)))));
   for (const [i, count] of counts.entries())
-    expect(encodings[i]).toEqual(encodeBlock(blockOf(fragments(count, 20))));
+    expect(encodings[i]).toEqual(encode(blockOf(fragments(count, 20))));
 });
 
 it("leaves blocks as they are once it is closed, those under way as well", async () => {

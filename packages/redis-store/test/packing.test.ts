@@ -116,6 +116,7 @@ it.each([3_600_000, 1])(
           now: Date.now,
           retentionMs: () => Number.POSITIVE_INFINITY,
           owns: () => true,
+          writesSegments: async () => run % 4 !== actor,
           encoder,
           pace,
         };
@@ -230,6 +231,7 @@ it("deletes nothing on a server that does not have the chunk (R13)", async () =>
     now: Date.now,
     retentionMs,
     owns,
+    writesSegments: async () => true,
     encoder,
     pace,
   });
@@ -310,7 +312,7 @@ it("reads a block once that is better left as it is, until more comes", async ()
   };
   await store.write(Array.from({ length: 100 }, (_, i) => wide(i)));
   const key = `${prefix}:metrics:{${hostId}}:${start}`;
-  const [field] = (await server.redis.hkeysBuffer(key)).filter(({ length }) => length === 16);
+  const [field] = (await server.redis.hkeysBuffer(key)).filter(({ length }) => length === 30);
   await server.redis.hset(key, field!, "damaged");
   const first = await bytesRead();
   expect(await bytesRead()).toBeLessThan(first / 10);

@@ -11,7 +11,7 @@ import {
 import { afterAll, beforeAll, expect, it, onTestFinished, vi } from "vitest";
 import { type RedisDeployment, startDeployment } from "../../../tools/harness/redis/deployment.ts";
 import { RedisStore, type RedisStoreOptions } from "../src/index.ts";
-import { ChunkCache } from "../src/read/chunk-cache.ts";
+import { LruCache } from "../src/read/lru-cache.ts";
 import { ReplicaView } from "../src/read/replica-view.ts";
 import { slotOf } from "../src/servers/slot.ts";
 import type { Reply } from "../src/wire/reply.ts";
@@ -29,8 +29,13 @@ afterAll(async () => {
   await Promise.all([standalone?.stop(), sentinel?.stop()]);
 });
 
-async function open(deployment: RedisDeployment, options: RedisStoreOptions = {}): Promise<RedisStore> {
+async function open(
+  deployment: RedisDeployment,
+  options: RedisStoreOptions = {},
+  allowsSegments = true,
+): Promise<RedisStore> {
   const store = new RedisStore({
+    allowsSegments: () => allowsSegments,
     servers: optionsOf(deployment),
     now: Date.now,
     options: { prefix: `r${prefixes++}`, retentionMs: Number.POSITIVE_INFINITY, ...options },
@@ -105,7 +110,7 @@ it("reads a month of reports a megabyte or so at a time, packed or not", async (
   for (let begin = 0; begin < count; begin += 5_000) await writer.write(all.slice(begin, begin + 5_000));
   const meter = metered(store);
   expect(samplesOf(await slicesOf(store))).toBe(10 * count);
-  expect(meter.total).toBeGreaterThan(8_000_000);
+  expect(meter.total).toBeGreaterThan(4_000_000);
   expect(meter.most).toBeLessThan(1_000_000);
   expect(meter.underWayMost).toBe(1);
   await store.pack(start + 31 * 24 * blockMs);
@@ -154,8 +159,8 @@ it("selects many hosts in as many round trips as one takes, and gives what reads
   expect(reads.mock.calls.length).toBeLessThan(20);
 });
 
-it("fetches a packed block once, and again when it was packed again (R20)", async () => {
-  const store = await open(standalone);
+it("fetches a chunk once, and again when its block was packed again (R20)", async () => {
+  const store = await open(standalone, {}, false);
   const uncached = await open(standalone, { prefix: `r${prefixes - 1}`, chunkCacheBytesMax: 0 });
   await store.write(reports(360, 10_000));
   await store.pack(start + 2 * blockMs);
@@ -175,18 +180,13 @@ it("fetches a packed block once, and again when it was packed again (R20)", asyn
 });
 
 it("keeps no more of packed blocks than it may, those that were asked for last", () => {
-  const cache = new ChunkCache(10_000);
-  const field = (i: number): Uint8Array => Uint8Array.of(i);
-  const chunk = (bytes: number) =>
-    ({ chunk: undefined as never, header: new Uint8Array(bytes), columns: new Map() }) as const;
-  for (let i = 0; i < 4; i++) cache.set("h", field(i), chunk(100));
-  cache.get("h", field(0));
-  cache.set("h", field(4), chunk(100));
-  cache.set("h", field(5), chunk(20_000));
-  const kept = [0, 1, 2, 3, 4, 5].filter((i) => cache.get("h", field(i)) !== undefined);
-  expect(kept).toEqual([0, 2, 3, 4]);
-  expect(cache.get("other", field(0))).toBeUndefined();
-  expect(cache.bytes).toBeLessThanOrEqual(10_000);
+  const cache = new LruCache<number>(10_000);
+  for (let i = 0; i < 4; i++) cache.set(`${i}`, i, 2_100);
+  cache.get("0");
+  cache.set("4", 4, 2_100);
+  cache.set("5", 5, 20_000);
+  expect([0, 1, 2, 3, 4, 5].filter((i) => cache.get(`${i}`) !== undefined)).toEqual([0, 2, 3, 4]);
+  expect(cache.use.bytes).toBeLessThanOrEqual(10_000);
 });
 
 it("knows the latest values of 10,000 hosts in one call, in the order asked", async () => {

@@ -19,8 +19,17 @@ import { useStandalone } from "./support/standalone.ts";
 const server = useStandalone();
 let prefixes = 0;
 
-async function open(options: RedisStoreOptions, now: () => number = Date.now): Promise<RedisStore> {
-  const store = new RedisStore({ servers: server.options, now, options });
+async function open(
+  options: RedisStoreOptions,
+  now: () => number = Date.now,
+  allowsSegments = true,
+): Promise<RedisStore> {
+  const store = new RedisStore({
+    servers: server.options,
+    now,
+    options,
+    allowsSegments: () => allowsSegments,
+  });
   await store.open();
   onTestFinished(() => store.close());
   return store;
@@ -347,9 +356,9 @@ it("answers a damaged chunk with what is missing, and the rest (P5)", async () =
   expect(slices.flatMap(({ columns }) => columns.map(({ values }) => [...values]))).toContainEqual([1]);
 });
 
-it("exports what can be read of a damaged block, then names what is missing; a backup has all of that", async () => {
+it("exports what can be read of a damaged chunk, then names what is missing; a backup has all of that", async () => {
   const prefix = nextPrefix();
-  const store = await open({ prefix, retentionMs: Number.POSITIVE_INFINITY });
+  const store = await open({ prefix, retentionMs: Number.POSITIVE_INFINITY }, Date.now, false);
   const oldMs = Date.now() - 10 * blockMs;
   const startOf = (hostId: string): number => blockStart(hostId, oldMs);
   const hundred = (hostId: string, offset: number): Fragment[] =>
@@ -365,7 +374,8 @@ it("exports what can be read of a damaged block, then names what is missing; a b
   /** Has the first field of a host's hash hold something else. */
   const alter = async (hash: string, change: (value: Buffer) => Buffer): Promise<void> => {
     const [key] = await server.redis.keys(`${prefix}:${hash}:*`);
-    const [field] = await server.redis.hkeysBuffer(key!);
+    // The field of a series list has 9 bytes.
+    const field = (await server.redis.hkeysBuffer(key!)).find(({ length }) => length !== 9);
     await server.redis.hset(key!, field!, change((await server.redis.hgetBuffer(key!, field!))!));
   };
   await alter("chunks:{damaged}", (header) => header.subarray(0, -1));
@@ -373,7 +383,7 @@ it("exports what can be read of a damaged block, then names what is missing; a b
     header.writeUInt32LE(crc32(header.subarray(5), 99), 1);
     return Buffer.from([99, ...header.subarray(1)]);
   });
-  await alter("metrics:{late}", (bytes) => bytes.fill(0, 3));
+  await alter("metrics:{late}", (bytes) => bytes.subarray(0, 3));
   const [columns] = await server.redis.keys(`${prefix}:columns:{lost}:*`);
   const first = (await server.redis.hkeysBuffer(columns!)).find((field) => field.readUInt32BE(16) === 0);
   await server.redis.hdel(columns!, first!);

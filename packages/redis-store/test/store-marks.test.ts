@@ -121,7 +121,7 @@ test("a newer version, another cluster's store and what is no mark are refused",
   const { tag } = servers.primaries()[0]!;
   const key = `monitor:meta:{${tag}}`;
   for (const [value, code, message] of [
-    ['{"version":2,"cluster":"","store":"x"}', "STORE_VERSION_UNKNOWN", "got 2"],
+    ['{"version":4,"cluster":"","store":"x"}', "STORE_VERSION_UNKNOWN", "got 4"],
     ['{"version":1,"cluster":"theirs","store":"x"}', "STORE_UNUSABLE", "cluster ours, got theirs"],
     ["nonsense", "STORE_CORRUPT", 'got "nonsense"'],
   ] as const) {

@@ -46,7 +46,8 @@ export function createStore(config: BrokerConfig, deps: StoreDeps): CreatedStore
       return { ...kept, store, location: "memory", storeId: () => "" };
     }
     case "redis": {
-      const redis = new RedisPart(config, deps);
+      // The same version of the cluster's commands allows segments in directories and in Redis.
+      const redis = new RedisPart(config, { allowsSegments: () => directoryFormat() >= 3, ...deps });
       const { store, retention, grace, location } = redis;
       return { store, redis, retention, grace, location, storeId: () => redis.storeId };
     }

@@ -18,20 +18,13 @@ export function addRedisMetrics(registry: Registry, redis: InUse): void {
 function addCacheMetrics(registry: Registry, redis: InUse): void {
   const use = (): CacheUse => {
     const store = redis()?.store.current;
-    return store !== undefined && "reducedCacheUse" in store
-      ? store.reducedCacheUse
-      : { lookups: 0, hits: 0, bytes: 0 };
+    return store !== undefined && "cacheUse" in store ? store.cacheUse : { lookups: 0, hits: 0, bytes: 0 };
   };
-  const lookups = "Columns of closed blocks that queries needed for their windows.";
+  const lookups = "Series lists and chunks that queries looked up in the caches.";
   addCounter(registry, "mon_redis_cache_lookups_total", lookups, () => use().lookups);
-  const hits = "Those of them whose result was known from an earlier query.";
+  const hits = "Lookups that found an entry.";
   addCounter(registry, "mon_redis_cache_hits_total", hits, () => use().hits);
-  addGauge(
-    registry,
-    "mon_redis_cache_bytes",
-    "Memory that these results take, estimated.",
-    () => use().bytes,
-  );
+  addGauge(registry, "mon_redis_cache_bytes", "Memory that the caches take, estimated.", () => use().bytes);
 }
 
 function addServerMetrics(registry: Registry, redis: InUse): void {

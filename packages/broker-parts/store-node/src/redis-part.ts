@@ -25,6 +25,8 @@ export interface RedisPartDeps {
   readonly cluster: () => string;
   /** The newest version of chunks that all brokers read that may get them; default 1. */
   readonly chunkVersion?: () => ChunkVersion;
+  /** Whether all members of the cluster read segments; by default they do. */
+  readonly allowsSegments?: () => boolean;
 }
 
 /** What a Redis store learns from the broker that uses it. */
@@ -51,7 +53,8 @@ export class RedisPart {
   #use: RedisStoreUse | undefined;
 
   /** @throws {ConfigError} that names the key whose file cannot be used */
-  constructor(config: BrokerConfig, { now, logger, cluster, chunkVersion = () => 1 }: RedisPartDeps) {
+  constructor(config: BrokerConfig, deps: RedisPartDeps) {
+    const { now, logger, cluster, chunkVersion = () => 1, allowsSegments = () => true } = deps;
     const { redis } = config.store;
     const servers = redisServersOptions(redis);
     const { prefix, bucketMs, copies } = redis;
@@ -92,6 +95,7 @@ export class RedisPart {
           chunkVersion,
           owns,
           options,
+          allowsSegments,
           queue: { ttlMs: () => this.retention.queueMs },
           onEmptied: changed,
           lastStoreId: last.storeId,

@@ -10,8 +10,9 @@ import {
 import { ColumnBuilder } from "@mon/store/driver";
 import { HostBuckets } from "../keys/host-buckets.ts";
 import type { KeySpace } from "../keys/key-space.ts";
-import { type BlockContents, columnsOf, foldColumns, readBlock } from "../read/block-contents.ts";
-import { FragmentReader } from "../read/fragment-reader.ts";
+import { type BlockContents, foldColumns, packedColumnsOf, readBlock } from "../read/block-contents.ts";
+import { listBuckets } from "../read/fragment-reader.ts";
+import { HostLink } from "../read/host-link.ts";
 import type { KnownSeriesLists } from "../series-lists/known-series-lists.ts";
 import type { Servers } from "../servers/servers.ts";
 import { Pace } from "../upkeep/pace.ts";
@@ -43,7 +44,7 @@ export function createCleaningPace(): Pace {
  */
 export async function* restoreSeries(deps: RestoreSeriesDeps, hostId: string): AsyncGenerator<void> {
   const buckets = new HostBuckets(hostId, 1);
-  const starts = await new FragmentReader(deps, hostId).buckets(-timeMsMax, timeMsMax);
+  const starts = await listBuckets(new HostLink(deps, hostId), -timeMsMax, timeMsMax);
   const known = new Set<string>();
   // Writers assume that what is lost is still there.
   deps.writerHosts.drop(hostId);
@@ -81,9 +82,9 @@ function newestSamples(hostId: string, contents: BlockContents, known: Set<strin
 }
 
 /** All of a block that can be read, one column for each series. */
-function seriesOf({ chunks, fragments }: BlockContents): readonly SeriesColumn[] {
+function seriesOf(contents: BlockContents): readonly SeriesColumn[] {
   const ofFragments = new ColumnBuilder(() => true);
-  for (const { timestampMs, bytes } of fragments) {
+  for (const { timestampMs, bytes } of contents.fragments) {
     try {
       ofFragments.add(timestampMs, bytes);
     } catch (error) {
@@ -91,5 +92,5 @@ function seriesOf({ chunks, fragments }: BlockContents): readonly SeriesColumn[]
       if (!(error instanceof StoreError)) throw error;
     }
   }
-  return foldColumns([...columnsOf(chunks, () => {}), ...ofFragments.take()]);
+  return foldColumns([...packedColumnsOf(contents, []), ...ofFragments.take()]);
 }

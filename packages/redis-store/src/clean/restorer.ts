@@ -4,6 +4,7 @@ import { HostBuckets } from "../keys/host-buckets.ts";
 import type { HostKey } from "../keys/host-key.ts";
 import type { KeySpace } from "../keys/key-space.ts";
 import { registryPartition } from "../keys/registry-partition.ts";
+import { blocksOf, readSegmentField } from "../keys/segment-field.ts";
 import { ask, bytesOf } from "../read/ask.ts";
 import type { Servers } from "../servers/servers.ts";
 import { slotOf } from "../servers/slot.ts";
@@ -132,8 +133,11 @@ export class Restorer {
       })),
     );
     for (const [i, { hostId }] of chunks.entries()) {
-      const names = bytesOf(replies[i]![0]).flatMap((field) => readChunkField(field) ?? []);
-      add(keys.index(hostId), hostId, true, [...new Set(names.map(({ blockStartMs }) => blockStartMs))]);
+      const blocks = bytesOf(replies[i]![0]).flatMap((field) => {
+        const segment = readSegmentField(field);
+        return segment === undefined ? (readChunkField(field)?.blockStartMs ?? []) : blocksOf(segment);
+      });
+      add(keys.index(hostId), hostId, true, [...new Set(blocks)]);
     }
     return expected;
   }

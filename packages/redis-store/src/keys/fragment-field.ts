@@ -4,7 +4,6 @@ import type { Fragment } from "@mon/store";
 export const fragmentFieldBytes = 16;
 /** Where the id of the series list begins in the field of a fragment stored by its values alone; the pointer writer's id follows. */
 export const seriesListStart = 16;
-const pointerWriterStart = 24;
 /** Its bytes. */
 export const valuesFieldBytes = 30;
 
@@ -78,6 +77,19 @@ export function hasValuesAlone(field: Uint8Array): boolean {
 
 /** The series list of a fragment stored by its values alone, in Latin-1. */
 export function seriesListIdOf(field: Uint8Array): string {
-  const bytes = Buffer.from(field.buffer, field.byteOffset, field.length);
-  return bytes.toString("latin1", seriesListStart, pointerWriterStart);
+  return idAt(field, seriesListStart);
+}
+
+/** Returns eight bytes as Latin-1. It is several times as fast as a Buffer for them. */
+export function idAt(bytes: Uint8Array, at: number): string {
+  return String.fromCharCode(
+    bytes[at]!,
+    bytes[at + 1]!,
+    bytes[at + 2]!,
+    bytes[at + 3]!,
+    bytes[at + 4]!,
+    bytes[at + 5]!,
+    bytes[at + 6]!,
+    bytes[at + 7]!,
+  );
 }

@@ -22,3 +22,10 @@ export function readPointer(value: Uint8Array): LatestPointer | undefined {
   if (name === undefined) return undefined;
   return { timestampMs: name.timestampMs, field, bucketStartMs: instantAt(value, fieldBytes) };
 }
+
+const pointerLetter = Buffer.from("t");
+
+/** Returns the field of a pointer, from the field of the host's hash that leads to it: a letter, the series list, the name. */
+export function pointerFieldOf(hostField: Uint8Array): Buffer {
+  return Buffer.concat([pointerLetter, hostField.subarray(9)]);
+}

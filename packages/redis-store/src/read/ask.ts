@@ -115,3 +115,11 @@ export function numberOf(reply: Reply | undefined): number {
   if (typeof reply === "number") return reply;
   throw new StoreError("STORE_CORRUPT", `expected an integer, got ${String(reply)}`);
 }
+
+/** Parses a bulk string that is a decimal integer, such as a member of an index. */
+export function integerOf(digits: Uint8Array): number {
+  const isNegative = digits[0] === 0x2d;
+  let value = 0;
+  for (let i = isNegative ? 1 : 0; i < digits.length; i++) value = 10 * value + (digits[i]! - 0x30);
+  return isNegative ? -value : value;
+}

@@ -3,87 +3,107 @@ import {
   type Fragment,
   mergeColumns,
   type Partition,
-  type Series,
   type SeriesColumn,
   StoreError,
   seriesKey,
 } from "@mon/store";
-import { slotOf } from "../servers/slot.ts";
-import { ChunkReader, type FoundChunk } from "./chunk-reader.ts";
-import { type FragmentPlace, FragmentReader } from "./fragment-reader.ts";
+import { decodePage } from "../segments/part-joiner.ts";
+import { type FoundChunk, fetchChunks } from "./chunk-reader.ts";
+import { type FragmentPlace, listBuckets, listFragments } from "./fragment-reader.ts";
+import { HostLink } from "./host-link.ts";
 import type { HostReadDeps } from "./host-read-deps.ts";
+import { listPacked, type PackedList } from "./packed-list.ts";
+import { ReadCaches } from "./read-caches.ts";
+import { addPages, fetchExcerpts } from "./segment-reader.ts";
 import { stableRead } from "./stable-read.ts";
+import { fragmentsAt } from "./stored-fragments.ts";
+import { MatchingSeries } from "./wanted-series.ts";
 
 /** Fragments fetched in one round trip. */
 const fragmentsPerPage = 1_024;
 
-/** All that a block holds. */
-export interface BlockContents {
-  /** Starts of the buckets that the index has. */
+/** What a block consists of. */
+export interface BlockListing extends PackedList {
+  /** The starts of the buckets that the index has. */
   readonly buckets: readonly number[];
-  /** By instant and id. */
-  readonly fragments: readonly Fragment[];
-  /** Where they are; one may be there whole and by its values. */
+  /** Sorted by timestamp and id. One fragment may be there both whole and by its values. */
   readonly places: readonly FragmentPlace[];
+}
+
+/** The samples of a block. */
+export interface BlockContents extends Pick<BlockListing, "buckets" | "places"> {
+  /** Sorted by timestamp and id. */
+  readonly fragments: readonly Fragment[];
   /** Those that can be read. */
   readonly chunks: readonly FoundChunk[];
-  /** Why each of the others cannot: it is damaged, or of a newer version. */
-  readonly damage: readonly StoreError[];
+  /** What segments have of the block. A series may have several columns. */
+  readonly segmentColumns: readonly SeriesColumn[];
+  /** Describes the chunks and segments that are damaged, or of a newer version. */
+  readonly damage: readonly string[];
 }
 
-/** How much a block holds. */
-export interface BlockSize {
-  /** Names of fragments. */
-  readonly fragments: number;
-  readonly chunks: number;
-}
-
-/** Counts what a block holds, and fetches nothing of it. @throws {StoreError} STORE_UNAVAILABLE */
-export async function sizeOfBlock(
-  deps: HostReadDeps,
-  { hostId, blockStartMs }: Partition,
-): Promise<BlockSize> {
-  const reader = new FragmentReader(deps, hostId);
+/** Lists a block, and fetches none of its samples. @throws {StoreError} STORE_UNAVAILABLE */
+export async function listBlock(link: HostLink, blockStartMs: number): Promise<BlockListing> {
   const range = { startMs: blockStartMs, endMs: blockStartMs + blockMs - 1 };
-  const places = await reader.list(await reader.buckets(range.startMs, range.endMs), range);
-  const chunks = await new ChunkReader(deps, hostId).list([blockStartMs]);
-  return { fragments: places.length, chunks: chunks.length };
+  const buckets = await listBuckets(link, range.startMs, range.endMs);
+  const places = await listFragments(link, buckets, range);
+  return { buckets, places, ...(await listPacked(link, [blockStartMs])) };
 }
 
-/** Reads all of a block: the index, then fragments, then chunks (R15). @throws {StoreError} STORE_UNAVAILABLE */
+/** Reads all of a block: the index, then fragments, then segments and chunks (R15). @throws {StoreError} STORE_UNAVAILABLE */
 export async function readBlock(
   deps: HostReadDeps,
   { hostId, blockStartMs }: Partition,
 ): Promise<BlockContents> {
-  const reader = new FragmentReader(deps, hostId);
-  const chunkReader = new ChunkReader(deps, hostId);
+  const link = new HostLink(deps, hostId);
   const range = { startMs: blockStartMs, endMs: blockStartMs + blockMs - 1 };
-  return stableRead(deps.servers, slotOf(hostId), async () => {
-    const buckets = await reader.buckets(range.startMs, range.endMs);
-    if (buckets.length === 0) return { buckets, fragments: [], places: [], chunks: [], damage: [] };
-    const listed = await reader.list(buckets, range);
-    const fragments: Fragment[] = [];
-    const places: FragmentPlace[] = [];
-    for (let begin = 0; begin < listed.length; begin += fragmentsPerPage) {
-      const page = listed.slice(begin, begin + fragmentsPerPage);
-      for (const [i, bytes] of (await reader.fetch(page)).entries()) {
-        if (bytes === undefined) continue;
-        const { timestampMs, idHigh, idLow } = page[i]!;
-        places.push(page[i]!);
-        const last = fragments.at(-1);
-        const isAgain = last?.timestampMs === timestampMs && last.idHigh === idHigh && last.idLow === idLow;
-        if (!isAgain) fragments.push({ hostId, timestampMs, idHigh, idLow, bytes });
-      }
-    }
-    const damage: StoreError[] = [];
-    const chunks = await chunkReader.fetch(
-      await chunkReader.list([blockStartMs]),
+  return stableRead(deps.servers, link.slot, async () => {
+    const buckets = await listBuckets(link, range.startMs, range.endMs);
+    const unpacked = await fetchFragments(deps, hostId, await listFragments(link, buckets, range));
+    const packed = await listPacked(link, buckets.length === 0 ? [] : [blockStartMs]);
+    const damage: string[] = [];
+    const all = new MatchingSeries(() => true, deps.caches ?? new ReadCaches(0));
+    const excerpts = await fetchExcerpts(link, packed.segments, all, damage);
+    const chunks = await fetchChunks(link, packed.chunks, {
       range,
-      () => true,
-      (_place, error) => damage.push(error),
+      wants: () => true,
+      onDamage: (_place, { message }) => damage.push(`a chunk: ${message}`),
+    });
+    if (excerpts === undefined || chunks === undefined) return undefined;
+    for (const excerpt of excerpts) addPages(excerpt, [blockStartMs], damage);
+    const segmentColumns = all.slots.flatMap(({ series, pages }) =>
+      pages.map(decodePage).map(({ kind, timestampsMs, values, flags = new Uint32Array(values.length) }) => ({
+        series: { ...series, kind },
+        timestampsMs,
+        values,
+        flags,
+      })),
     );
-    return chunks && { buckets, fragments, places, chunks, damage };
+    return { buckets, ...unpacked, chunks, segmentColumns, damage };
   });
+}
+
+/** Fetches fragments whole, and leaves out those that are gone. */
+async function fetchFragments(
+  deps: HostReadDeps,
+  hostId: string,
+  listed: readonly FragmentPlace[],
+): Promise<Pick<BlockContents, "fragments" | "places">> {
+  const fragments: Fragment[] = [];
+  const places: FragmentPlace[] = [];
+  for (let begin = 0; begin < listed.length; begin += fragmentsPerPage) {
+    const page = listed.slice(begin, begin + fragmentsPerPage);
+    const fields = page.map(({ bucketStartMs, field }) => ({ hostId, bucketStartMs, field }));
+    for (const [i, bytes] of (await fragmentsAt(deps, fields)).entries()) {
+      if (bytes === undefined) continue;
+      const { timestampMs, idHigh, idLow } = page[i]!;
+      places.push(page[i]!);
+      const last = fragments.at(-1);
+      const isAgain = last?.timestampMs === timestampMs && last.idHigh === idHigh && last.idLow === idLow;
+      if (!isAgain) fragments.push({ hostId, timestampMs, idHigh, idLow, bytes });
+    }
+  }
+  return { fragments, places };
 }
 
 /** Columns of one series each, folded into one for each series (R4), by series key. */
@@ -100,18 +120,19 @@ export function foldColumns(columns: Iterable<SeriesColumn>): SeriesColumn[] {
     .map(([, same]) => (same.length === 1 ? same[0]! : mergeColumns(same).column));
 }
 
-/** All columns of some chunks that can be read. @param onDamage - called with each of the others */
-export function* columnsOf(
-  chunks: readonly FoundChunk[],
-  onDamage: (series: Series, error: StoreError) => void,
+/** Returns the columns that can be read of a block's segments and chunks. @param missing - gets the others */
+export function* packedColumnsOf(
+  { segmentColumns, chunks }: BlockContents,
+  missing: string[],
 ): Generator<SeriesColumn> {
+  yield* segmentColumns;
   for (const { chunk } of chunks) {
     for (const [index, series] of chunk.series.entries()) {
       try {
         yield chunk.column(index);
       } catch (error) {
         if (!(error instanceof StoreError)) throw error;
-        onDamage(series, error);
+        missing.push(`${seriesKey(series)}: ${error.message}`);
       }
     }
   }

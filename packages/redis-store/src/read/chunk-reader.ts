@@ -1,183 +1,114 @@
 import { Chunk, type Series, StoreError, type TimeRange } from "@mon/store";
-import { type ChunkName, columnField, readChunkField } from "../keys/chunk-field.ts";
-import { dayStart } from "../keys/key-space.ts";
-import { slotOf } from "../servers/slot.ts";
-import type { Reply } from "../wire/reply.ts";
-import { ask, bytesOf, type Question } from "./ask.ts";
-import type { HostReadDeps } from "./host-read-deps.ts";
+import { columnField } from "../keys/chunk-field.ts";
+import { textOf } from "./ask.ts";
+import { type HostLink, valuesOf } from "./host-link.ts";
+import type { LruCache } from "./lru-cache.ts";
+import { areStored, type ChunkPlace } from "./packed-list.ts";
+import type { CachedChunk } from "./read-caches.ts";
 
-/** Where a chunk is. */
-export interface ChunkPlace extends ChunkName {
-  readonly dayStartMs: number;
-  /** The field of its header. */
-  readonly field: Uint8Array;
-}
-
-/** A chunk and the columns of it that were asked for. */
-export interface FoundChunk {
+/** A chunk, and those of its columns outside the header that were asked for. */
+export interface FoundChunk extends CachedChunk {
   readonly place: ChunkPlace;
-  readonly chunk: Chunk;
-  readonly header: Uint8Array;
-  /** Columns that are not in the header, by number: those that were asked for. */
-  readonly columns: Map<number, Uint8Array>;
-  /** How many of these the cache had; absent when it did not have the chunk. */
-  readonly columnsCached?: number;
 }
 
-/** Reads the chunks of one host. */
-export class ChunkReader {
-  readonly #deps: HostReadDeps;
-  readonly #hostId: string;
-  readonly #slot: number;
-  readonly #signal: AbortSignal | undefined;
+/** Which columns of chunks to fetch. */
+export interface ChunkRequest {
+  readonly range: TimeRange;
+  readonly wants: (series: Series) => boolean;
+  /** Called with a chunk whose header is damaged, or of a newer version. That chunk is left out. */
+  readonly onDamage: (place: ChunkPlace, error: StoreError) => void;
+  readonly cache?: LruCache<CachedChunk> | undefined;
+}
 
-  constructor(deps: HostReadDeps, hostId: string, signal?: AbortSignal) {
-    this.#deps = deps;
-    this.#hostId = hostId;
-    this.#slot = slotOf(hostId);
-    this.#signal = signal;
+/** The estimated size of a cached chunk without its bytes. */
+const parsedHeaderBytes = 2_048;
+
+/**
+ * Fetches the headers of chunks, and then the wanted columns of those that overlap the range.
+ *
+ * @returns undefined if one of them has been replaced meanwhile
+ * @throws {StoreError} STORE_UNAVAILABLE
+ */
+export async function fetchChunks(
+  link: HostLink,
+  places: readonly ChunkPlace[],
+  request: ChunkRequest,
+): Promise<FoundChunk[] | undefined> {
+  const { range, wants, cache } = request;
+  const known = await fetchHeaders(link, places, request);
+  if (known === undefined) return undefined;
+  const found = known.filter(({ chunk }) => chunk.startMs <= range.endMs && chunk.endMs >= range.startMs);
+  if (!(await fetchColumns(link, found, wants))) return undefined;
+  for (const { place, chunk, header, columns } of found) {
+    let bytes = parsedHeaderBytes + header.length;
+    for (const column of columns.values()) bytes += column.length;
+    cache?.set(cacheKeyOf(link, place), { chunk, header, columns }, bytes);
   }
+  return found;
+}
 
-  /** The chunks of some blocks, by block. */
-  async list(blocks: readonly number[]): Promise<ChunkPlace[]> {
-    const { keys } = this.#deps;
-    const days = [...new Set(blocks.map(dayStart))];
-    const replies = await this.#ask(
-      days.map((day) => ({
-        slot: this.#slot,
-        encode: (commands) => commands.begin(2).text("HKEYS").text(keys.chunks(this.#hostId, day)),
-      })),
-    );
-    const asked = new Set(blocks);
-    const places: ChunkPlace[] = [];
-    for (const [i, [reply]] of replies.entries()) {
-      for (const field of bytesOf(reply)) {
-        const name = readChunkField(field);
-        if (name !== undefined && asked.has(name.blockStartMs))
-          places.push({ ...name, field, dayStartMs: days[i]! });
-      }
+async function fetchHeaders(
+  link: HostLink,
+  places: readonly ChunkPlace[],
+  { cache, onDamage }: ChunkRequest,
+): Promise<FoundChunk[] | undefined> {
+  const cached = places.map((place) => cache?.get(cacheKeyOf(link, place)));
+  const headers = await link.each(
+    places.filter((_, i) => cached[i] === undefined),
+    (commands, { dayStartMs, field }) =>
+      commands.begin(3).text("HGET").text(link.keys.chunks(link.hostId, dayStartMs)).bytes(field),
+  );
+  const found: FoundChunk[] = [];
+  let next = 0;
+  for (const [i, place] of places.entries()) {
+    if (cached[i] !== undefined) {
+      found.push({ ...cached[i], place });
+      continue;
     }
-    return places.sort((a, b) => a.blockStartMs - b.blockStartMs);
-  }
-
-  /**
-   * Fetches chunks: headers, then the columns that are wanted of those that overlap a range.
-   *
-   * @param onDamage - called with a chunk whose header is damaged, or of a newer version; that chunk is left out
-   * @param isSummarized - whether the header is enough of a column
-   * @returns undefined when one of them is gone by now
-   */
-  async fetch(
-    places: readonly ChunkPlace[],
-    range: TimeRange,
-    wants: (series: Series) => boolean,
-    onDamage: (place: ChunkPlace, error: StoreError) => void,
-    isSummarized: (found: FoundChunk, index: number) => boolean = () => false,
-  ): Promise<FoundChunk[] | undefined> {
-    const known = await this.#chunks(places, onDamage);
-    if (known === undefined) return undefined;
-    const found = known.filter(({ chunk }) => chunk.startMs <= range.endMs && chunk.endMs >= range.startMs);
-    const isWhole = await this.#fetchColumns(found, (one) =>
-      wantedApart(one.chunk, wants).filter((index) => !isSummarized(one, index)),
-    );
-    if (!isWhole) return undefined;
-    for (const { place, chunk, header, columns, columnsCached } of found)
-      if (columnsCached !== columns.size)
-        this.#deps.cache?.set(this.#hostId, place.field, { chunk, header, columns });
-    return found;
-  }
-
-  /** Chunks with the columns that are known of them by now. @returns undefined when one of them is gone */
-  async #chunks(
-    places: readonly ChunkPlace[],
-    onDamage: (place: ChunkPlace, error: StoreError) => void,
-  ): Promise<FoundChunk[] | undefined> {
-    const { cache, keys } = this.#deps;
-    const known = places.map((place) => cache?.get(this.#hostId, place.field));
-    const unknown = places.filter((_, i) => known[i] === undefined);
-    const headers = await this.#ask(
-      unknown.map(({ dayStartMs, field }) => ({
-        slot: this.#slot,
-        encode: (commands) =>
-          commands.begin(3).text("HGET").text(keys.chunks(this.#hostId, dayStartMs)).bytes(field),
-      })),
-    );
-    const found: FoundChunk[] = [];
-    let next = 0;
-    for (const [i, place] of places.entries()) {
-      const cached = known[i];
-      if (cached !== undefined) {
-        const { chunk, header, columns } = cached;
-        found.push({ place, chunk, header, columns, columnsCached: columns.size });
-        continue;
-      }
-      const [reply] = headers[next++]!;
-      if (!(reply instanceof Uint8Array)) return undefined;
-      const header = this.#kept(reply);
-      const columns = new Map<number, Uint8Array>();
-      try {
-        found.push({ place, chunk: chunkFrom(header, columns), header, columns });
-      } catch (error) {
-        if (!(error instanceof StoreError)) throw error;
-        onDamage(place, error);
-      }
+    const header = headers[next++];
+    if (!(header instanceof Uint8Array)) return undefined;
+    const columns = new Map<number, Uint8Array>();
+    try {
+      found.push({ place, chunk: chunkFrom(header, columns), header, columns });
+    } catch (error) {
+      if (!(error instanceof StoreError)) throw error;
+      onDamage(place, error);
     }
-    return found;
   }
+  return found;
+}
 
-  /** Fetches what is wanted of chunks and not known yet. @returns whether those chunks are there still */
-  async #fetchColumns(found: readonly FoundChunk[], wanted: (one: FoundChunk) => number[]): Promise<boolean> {
-    const { keys } = this.#deps;
-    const asked = found
-      .map((one) => ({ ...one, indices: wanted(one).filter((index) => !one.columns.has(index)) }))
-      .filter(({ indices }) => indices.length > 0);
-    const bodies = await this.#ask(
-      asked.map(({ place, indices }) => ({
-        slot: this.#slot,
-        encode: (commands) => {
-          commands
-            .begin(2 + indices.length)
-            .text("HMGET")
-            .text(keys.columns(this.#hostId, place.dayStartMs));
-          for (const index of indices) commands.bytes(columnField(place.field, index));
-        },
-      })),
-    );
-    const incomplete: ChunkPlace[] = [];
-    for (const [i, { place, columns, indices }] of asked.entries()) {
-      const [values] = bodies[i]!;
-      if (!Array.isArray(values)) return false;
-      for (const [j, index] of indices.entries()) {
-        const value = values[j];
-        if (value instanceof Uint8Array) columns.set(index, this.#kept(value));
-      }
-      if (values.includes(null)) incomplete.push(place);
-    }
-    return this.#areThere(incomplete);
+/** Fetches the wanted columns that are not known yet. @returns whether the chunks still exist */
+async function fetchColumns(
+  link: HostLink,
+  found: readonly FoundChunk[],
+  wants: (series: Series) => boolean,
+): Promise<boolean> {
+  const asked = found
+    .map(({ place, chunk, columns }) => {
+      const isNeeded = (index: number): boolean =>
+        chunk.isApart(index) && !columns.has(index) && wants(chunk.series[index]!);
+      return { place, columns, indices: [...chunk.series.keys()].filter(isNeeded) };
+    })
+    .filter(({ indices }) => indices.length > 0);
+  const replies = await link.each(asked, (commands, { place, indices }) => {
+    commands
+      .begin(2 + indices.length)
+      .text("HMGET")
+      .text(link.keys.columns(link.hostId, place.dayStartMs));
+    for (const index of indices) commands.bytes(columnField(place.field, index));
+  });
+  const incomplete: ChunkPlace[] = [];
+  for (const [i, { place, columns, indices }] of asked.entries()) {
+    const values = valuesOf(replies[i]);
+    for (const [j, value] of values.entries()) if (value !== undefined) columns.set(indices[j]!, value);
+    if (values.includes(undefined)) incomplete.push(place);
   }
+  return await areStored(link, incomplete);
+}
 
-  /** A chunk goes with its columns: where it is there without one, that is lost and will not come back. */
-  async #areThere(places: readonly ChunkPlace[]): Promise<boolean> {
-    const { keys } = this.#deps;
-    const replies = await this.#ask(
-      places.map(({ dayStartMs, field }) => ({
-        slot: this.#slot,
-        encode: (commands) =>
-          commands.begin(3).text("HEXISTS").text(keys.chunks(this.#hostId, dayStartMs)).bytes(field),
-      })),
-    );
-    return replies.every(([isThere]) => isThere === 1);
-  }
-
-  /** What is cached must not keep the much larger reply that it is part of. */
-  #kept(bytes: Uint8Array): Uint8Array {
-    return this.#deps.cache === undefined ? bytes : new Uint8Array(bytes);
-  }
-
-  async #ask(questions: readonly Question[]): Promise<readonly (readonly Reply[])[]> {
-    if (questions.length === 0) return [];
-    return ask(this.#deps.servers, questions, { signal: this.#signal });
-  }
+function cacheKeyOf({ hostId }: HostLink, { field }: ChunkPlace): string {
+  return `${hostId} ${textOf(field)}`;
 }
 
 /** A chunk of what was read of it. A column that is not there reads as a damaged one. @throws {StoreError} as `Chunk.of` */
@@ -186,10 +117,3 @@ export function chunkFrom(header: Uint8Array, columns: ReadonlyMap<number, Uint8
 }
 
 const nothing = new Uint8Array(0);
-
-function wantedApart(chunk: Chunk, wants: (series: Series) => boolean): number[] {
-  const indices: number[] = [];
-  for (const [index, series] of chunk.series.entries())
-    if (chunk.isApart(index) && wants(series)) indices.push(index);
-  return indices;
-}

@@ -29,7 +29,7 @@ export function* cutColumns(
 }
 
 /** The index of the first of rising numbers that is not below another. */
-function firstFrom(rising: ArrayLike<number>, least: number): number {
+export function firstFrom(rising: ArrayLike<number>, least: number): number {
   let low = 0;
   let high = rising.length;
   while (low < high) {

@@ -1,7 +1,7 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
 
-/** Samples decoded in one turn of the event loop. */
-const samplesPerTurn = 8_192;
+/** Samples decoded in one turn of the event loop: a few milliseconds. */
+const samplesPerTurn = 262_144;
 
 /** Shares the event loop between others and reads that go on side by side: they decode one after another, from one allowance. */
 export class DecodeTurns {

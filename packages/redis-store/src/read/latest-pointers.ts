@@ -1,5 +1,5 @@
 import { StoreError } from "@mon/store";
-import { readPointer } from "../keys/latest-pointer.ts";
+import { pointerFieldOf, readPointer } from "../keys/latest-pointer.ts";
 import { slotOf } from "../servers/slot.ts";
 import { ask, bytesOf } from "./ask.ts";
 import { type HostRecord, type LatestFragment, type PointerPlace, readHostRecord } from "./host-record.ts";
@@ -24,11 +24,7 @@ export async function withPointers(deps: BucketDeps, hosts: readonly ReadHost[])
   const records = hosts.map(({ record }) => record);
   let open = hosts.flatMap((host, index) => (host.record.pointers.length > 0 ? [{ ...host, index }] : []));
   for (let attempt = 0; open.length > 0; attempt++) {
-    if (attempt === attemptsMax)
-      throw new StoreError(
-        "STORE_UNAVAILABLE",
-        `the newest values of ${open[0]!.hostId} changed at each of ${attemptsMax} reads: try again`,
-      );
+    if (attempt === attemptsMax) throw changedAtEachRead(open[0]!.hostId);
     const found = await latestFragmentsAt(deps, open);
     const gone: typeof open = [];
     for (const [i, host] of open.entries()) {
@@ -71,26 +67,45 @@ export async function readHashes(
 
 /** The fragments that pointers lead to, without those that are gone. */
 async function latestFragmentsAt(deps: BucketDeps, hosts: readonly ReadHost[]): Promise<LatestFragment[][]> {
-  const places = hosts.flatMap(({ hostId, record }, host) =>
+  const latestFragments: LatestFragment[][] = hosts.map(() => []);
+  let places = hosts.flatMap(({ hostId, record }, host) =>
     record.pointers.map(({ field, blockStartMs }) => {
-      // The field's letter and the series list come before it.
-      const name = Buffer.concat([pointerLetter, field.subarray(9)]);
-      return { hostId, host, of: field, field: name, bucketStartMs: blockStartMs };
+      return {
+        hostId,
+        host,
+        of: field,
+        field: pointerFieldOf(field),
+        bucketStartMs: blockStartMs,
+        goneMs: Number.NaN,
+      };
     }),
   );
-  const pointers = (await valuesAt(deps, places)).flatMap((value, i) => {
-    const pointer = value === undefined ? undefined : readPointer(value);
-    return pointer === undefined ? [] : [{ ...places[i]!, ...pointer }];
-  });
-  const latestFragments: LatestFragment[][] = hosts.map(() => []);
-  for (const [i, bytes] of (await fragmentsAt(deps, pointers)).entries()) {
-    const { host, of: field, timestampMs } = pointers[i]!;
-    if (bytes !== undefined) latestFragments[host]!.push({ field, isPointer: true, timestampMs, bytes });
+  // A fragment may be packed once its pointer has moved on. The pointer is then read again.
+  for (let attempt = 0; places.length > 0; attempt++) {
+    const pointers = (await valuesAt(deps, places)).flatMap((value, i) => {
+      const pointer = value === undefined ? undefined : readPointer(value);
+      const place = places[i]!;
+      return pointer === undefined || pointer.timestampMs === place.goneMs
+        ? []
+        : [{ hostId: place.hostId, place, ...pointer }];
+    });
+    if (attempt === attemptsMax && pointers.length > 0) throw changedAtEachRead(pointers[0]!.hostId);
+    places = [];
+    for (const [i, bytes] of (await fragmentsAt(deps, pointers)).entries()) {
+      const { place, timestampMs } = pointers[i]!;
+      if (bytes === undefined) places.push({ ...place, goneMs: timestampMs });
+      else latestFragments[place.host]!.push({ field: place.of, isPointer: true, timestampMs, bytes });
+    }
   }
   return latestFragments;
 }
 
-const pointerLetter = Buffer.from("t");
+function changedAtEachRead(hostId: string): StoreError {
+  return new StoreError(
+    "STORE_UNAVAILABLE",
+    `the newest values of ${hostId} changed at each of ${attemptsMax} reads: try again`,
+  );
+}
 
 function areSame(a: readonly PointerPlace[], b: readonly PointerPlace[]): boolean {
   const isSame = ({ field, blockStartMs }: PointerPlace, i: number): boolean =>

@@ -1,13 +1,14 @@
-import { type SeriesSelector, StoreError } from "@mon/store";
+import { blockMs, type SampleSelector, type SeriesSelector, StoreError, type TimeRange } from "@mon/store";
 import { Catalogue, type CatalogueOptions } from "@mon/store/driver";
 import { type KeySpace, registryPartitions } from "../keys/key-space.ts";
 import type { KnownSeriesLists } from "../series-lists/known-series-lists.ts";
 import { infoFrom } from "../servers/inspection.ts";
 import type { Servers } from "../servers/servers.ts";
 import { slotOf } from "../servers/slot.ts";
-import { ask, bytesOf, numberOf, textOf } from "./ask.ts";
+import { ask, bytesOf, integerOf, numberOf, textOf } from "./ask.ts";
 import { type HostRecord, lastSeenOf } from "./host-record.ts";
 import { readHashes, withPointers } from "./latest-pointers.ts";
+import { NewestProbe } from "./newest-probe.ts";
 import {
   addSeries,
   readStoredHosts,
@@ -21,6 +22,8 @@ import {
 const hostsPerPage = 512;
 /** How often a partition of the registry that changes while it is read is read again. */
 const attemptsMax = 4;
+/** The series of silent hosts that queries may bring back into memory. A host counts as at least so many. */
+const recalledSeries = { max: 131_072, perHostMin: 64 } as const;
 
 /** What a mirror is updated from. */
 export interface MirrorDeps {
@@ -71,6 +74,10 @@ export class Mirror {
   /** Of hosts in memory. */
   readonly #versions = new Map<string, string>();
   readonly #partitions: readonly Partition[];
+  /** Silent hosts that a query has brought back into memory, where they stay for `hostIdleMs`. */
+  readonly #recalled = new Map<string, { readonly atMs: number; readonly series: number }>();
+  #recalledSeries = 0;
+  readonly #probe: NewestProbe;
   #running: Promise<void> | undefined;
   #next: Promise<void> | undefined;
 
@@ -78,6 +85,7 @@ export class Mirror {
     this.#deps = deps;
     this.#options = options;
     this.stored = new StoredHosts(deps);
+    this.#probe = new NewestProbe(deps);
     this.catalogue = new Catalogue(options);
     this.#partitions = Array.from({ length: registryPartitions }, (_, number) => ({
       number,
@@ -93,6 +101,11 @@ export class Mirror {
   /** Hosts in the registry, with the last change of each; some of them may have data and no series any more. */
   *registered(): Generator<{ readonly hostId: string; readonly change: number }> {
     for (const { hosts } of this.#partitions) for (const [hostId, change] of hosts) yield { hostId, change };
+  }
+
+  /** Returns the number of series that a host had at the last refresh. */
+  seriesOf(hostId: string): number {
+    return this.catalogue.host(hostId)?.series.size ?? this.catalogue.evicted.get(hostId)?.series ?? 0;
   }
 
   /**
@@ -263,6 +276,7 @@ export class Mirror {
       addSeries(catalogue, host, stored);
     }
     takeRecord(catalogue, host, record);
+    this.#probe.forget(host);
     this.#versions.set(hostId, record.version);
   }
 
@@ -277,7 +291,7 @@ export class Mirror {
 
   #isIdle(hostId: string): boolean {
     const host = this.catalogue.host(hostId);
-    return host !== undefined && this.#isLongAgo(host.lastSeenMs);
+    return host !== undefined && !this.#recalled.has(hostId) && this.#isLongAgo(host.lastSeenMs);
   }
 
   /** Whether an instant is far from now: a host's clock may be ahead, too. */
@@ -305,6 +319,11 @@ export class Mirror {
 
   /** Lets hosts leave memory that have been silent for long. @throws {StoreError} STORE_UNAVAILABLE */
   async evictIdle(): Promise<void> {
+    for (const [hostId, { atMs, series }] of this.#recalled) {
+      if (!this.#isLongAgo(atMs)) continue;
+      this.#recalled.delete(hostId);
+      this.#recalledSeries -= series;
+    }
     const idle = this.catalogue.hostIds().filter((hostId) => this.#isIdle(hostId));
     for (let begin = 0; begin < idle.length; begin += hostsPerPage) {
       const page = idle.slice(begin, begin + hostsPerPage);
@@ -317,8 +336,10 @@ export class Mirror {
   /**
    * Reads the newest values of hosts in memory, and more of those whose series have changed; of the others, when they were last
    * seen. Those that report again come back into memory.
+   *
+   * @param isProbed - whether later queries may skip these hosts until their newest fragments change
    */
-  async update(hostIds: readonly string[]): Promise<void> {
+  async update(hostIds: readonly string[], isProbed = false): Promise<void> {
     const { catalogue } = this;
     const records = await this.#records(hostIds);
     const stale: string[] = [];
@@ -328,9 +349,10 @@ export class Mirror {
       const lastSeenMs = lastSeenOf(record) ?? 0;
       if (record.version === "") {
         if (host !== undefined) this.#forget([hostId]);
-      } else if (host !== undefined && this.#versions.get(hostId) === record.version)
+      } else if (host !== undefined && this.#versions.get(hostId) === record.version) {
         updateLatest(catalogue, host, record);
-      else if (catalogue.evicted.has(hostId) && (this.#isFull || this.#isLongAgo(lastSeenMs)))
+        if (isProbed) this.#probe.remember(host, record);
+      } else if (catalogue.evicted.has(hostId) && (this.#isFull || this.#isLongAgo(lastSeenMs)))
         catalogue.evicted.see(hostId, lastSeenMs);
       else stale.push(hostId);
     }
@@ -355,15 +377,75 @@ export class Mirror {
     await this.refresh();
     if (range === undefined) return;
     const { catalogue } = this;
+    const doubtful = (hostIds ?? catalogue.hostIds())
+      .flatMap((hostId) => catalogue.host(hostId) ?? [])
+      .filter(
+        ({ lastSeenMs, seriesLists }) =>
+          lastSeenMs < range.startMs || seriesLists.some(({ timestampMs }) => timestampMs < range.startMs),
+      );
+    for (let begin = 0; begin < doubtful.length; begin += hostsPerPage) {
+      const changed = await this.#probe.changed(doubtful.slice(begin, begin + hostsPerPage), range.startMs);
+      await this.update(changed, true);
+    }
+    // This comes last, because it may evict other hosts, which have to be up to date by then.
+    await this.#refreshEvicted(hostIds, range);
+  }
+
+  /**
+   * Prepares a selection of samples, and returns the selector for its series. That one has no range: to look for a series that has
+   * ended costs less than to read the newest values of its host.
+   */
+  async refreshForSamples({ hostIds, matchers, range, signal }: SampleSelector): Promise<SeriesSelector> {
+    await this.refresh();
+    const { catalogue } = this;
     const { evicted } = catalogue;
-    const sinceStart = { startMs: range.startMs, endMs: Number.POSITIVE_INFINITY };
-    const isDoubtful = (hostId: string): boolean => {
-      const host = catalogue.host(hostId);
-      if (host === undefined) return evicted.has(hostId) && !evicted.isWithin(hostId, sinceStart);
-      return host.lastSeenMs < range.startMs || host.lastSeenBefore(range.startMs) !== undefined;
+    const selector = {
+      ...(hostIds && { hostIds }),
+      ...(matchers && { matchers }),
+      ...(signal && { signal }),
     };
-    const doubtful = (hostIds ?? [...catalogue.hostIds(), ...evicted.ids()]).filter(isDoubtful);
-    for (let begin = 0; begin < doubtful.length; begin += hostsPerPage)
-      await this.update(doubtful.slice(begin, begin + hostsPerPage));
+    if (evicted.size === 0) return selector;
+    // A host that is in memory now may be evicted meanwhile, and when it was last seen is not up to date.
+    const all = hostIds ?? [...catalogue.hostIds(), ...evicted.ids()];
+    const wereEvicted = all.map((hostId) => evicted.has(hostId));
+    await this.#refreshEvicted(hostIds, range);
+    return {
+      ...selector,
+      hostIds: all.filter((id, i) => !wereEvicted[i] || !evicted.has(id) || evicted.isWithin(id, range)),
+    };
+  }
+
+  /** Finds out which evicted hosts have samples in a range, and brings some of them back into memory. */
+  async #refreshEvicted(hostIds: readonly string[] | undefined, range: TimeRange): Promise<void> {
+    const { servers, keys, now } = this.#deps;
+    const { evicted } = this.catalogue;
+    if (evicted.size === 0) return;
+    const sinceStart = { startMs: range.startMs, endMs: Number.POSITIVE_INFINITY };
+    const silent = (hostIds ?? evicted.ids()).filter(
+      (id) => evicted.has(id) && !evicted.isWithin(id, sinceStart),
+    );
+    for (let begin = 0; begin < silent.length; begin += hostsPerPage) {
+      const page = silent.slice(begin, begin + hostsPerPage);
+      const replies = await ask(
+        servers,
+        page.map((hostId) => ({
+          slot: slotOf(hostId),
+          encode: (commands) =>
+            commands.begin(4).text("ZREVRANGE").text(keys.index(hostId)).text("0").text("0"),
+        })),
+      );
+      const reachesRange = (start: Uint8Array): boolean => integerOf(start) + blockMs > range.startMs;
+      await this.update(page.filter((_, i) => bytesOf(replies[i]![0]).some(reachesRange)));
+    }
+    if (this.catalogue.memoryBytes > this.#options.hostBytesMax / 2) return;
+    const recalled: string[] = [];
+    for (const hostId of hostIds?.filter((id) => evicted.isWithin(id, range)) ?? evicted.within(range)) {
+      const series = Math.max(this.seriesOf(hostId), recalledSeries.perHostMin);
+      if (this.#recalled.has(hostId) || this.#recalledSeries + series > recalledSeries.max) continue;
+      this.#recalled.set(hostId, { atMs: now(), series });
+      this.#recalledSeries += series;
+      recalled.push(hostId);
+    }
+    await this.load(recalled);
   }
 }

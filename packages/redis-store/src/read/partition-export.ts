@@ -1,6 +1,6 @@
-import { type Fragment, type Partition, StoreError, seriesKey } from "@mon/store";
+import { type Fragment, type Partition, StoreError } from "@mon/store";
 import { fragmentsOfColumns, murmur3 } from "@mon/store/driver";
-import { columnsOf, foldColumns, readBlock } from "./block-contents.ts";
+import { foldColumns, packedColumnsOf, readBlock } from "./block-contents.ts";
 import type { HostReadDeps } from "./host-read-deps.ts";
 
 /**
@@ -11,10 +11,8 @@ import type { HostReadDeps } from "./host-read-deps.ts";
  */
 export async function* exportPartition(deps: HostReadDeps, partition: Partition): AsyncGenerator<Fragment> {
   const contents = await readBlock(deps, partition);
-  const missing = contents.damage.map(({ message }) => `a chunk: ${message}`);
-  const columns = foldColumns(
-    columnsOf(contents.chunks, (series, { message }) => missing.push(`${seriesKey(series)}: ${message}`)),
-  );
+  const missing = [...contents.damage];
+  const columns = foldColumns(packedColumnsOf(contents, missing));
   const fragments = contents.fragments.filter((fragment) => {
     if (isWhole(fragment)) return true;
     missing.push(`a fragment at ${fragment.timestampMs}: it does not match its id`);

@@ -1,8 +1,8 @@
-import { hash } from "node:crypto";
 import { decodeSamples, encodeSamples, type Fragment, type Series } from "@mon/store";
 import { type Layout, Layouts } from "@mon/store/driver";
 import { seriesListIdOf } from "../keys/fragment-field.ts";
 import { KnownLayout, KnownSeriesList } from "./known-series-list.ts";
+import { seriesListIdFrom } from "./series-list-id.ts";
 
 /** Bytes of layouts that are recognised by their serial; all are forgotten beyond it. */
 const layoutsBytesMax = 32 * 1024 * 1024;
@@ -40,7 +40,7 @@ export class KnownSeriesLists {
   ofSeries(series: readonly Series[]): KnownSeriesList {
     const blank = series.map(({ name, labels, kind }) => ({ name, labels, kind, value: 0, flags: 0 }));
     const bytes = encodeSamples(blank);
-    const id = idOf(bytes);
+    const id = seriesListIdFrom(bytes);
     return this.withId(id) ?? this.#keep(new KnownSeriesList(id, bytes));
   }
 
@@ -61,7 +61,9 @@ export class KnownSeriesLists {
   learn(id: string, bytes: Uint8Array): KnownSeriesList | undefined {
     const known = this.withId(id);
     if (known !== undefined) return known;
-    return idOf(bytes) === id ? this.#keep(new KnownSeriesList(id, new Uint8Array(bytes))) : undefined;
+    return seriesListIdFrom(bytes) === id
+      ? this.#keep(new KnownSeriesList(id, new Uint8Array(bytes)))
+      : undefined;
   }
 
   #keep(seriesList: KnownSeriesList): KnownSeriesList {
@@ -84,9 +86,4 @@ function layoutSizeOf({ length, valueOffsets }: Layout): number {
 /** Estimated size of a series list. */
 function sizeOf({ frame }: KnownSeriesList): number {
   return 256 + frame.bytes.length + 12 * frame.length;
-}
-
-/** A cryptographic hash, so that no other bytes can be found for an id: hosts of all kinds share the lists. */
-function idOf(bytes: Uint8Array): string {
-  return hash("sha256", bytes, "buffer").toString("latin1", 0, 8);
 }

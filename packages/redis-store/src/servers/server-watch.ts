@@ -76,6 +76,7 @@ export class ServerWatch {
       gapsKey: (tag) => keys.gaps(tag),
       now: deps.now,
       last: deps.lastWrites,
+      readsSegments: layout === "packed",
       onMarked: deps.onLastWrites ?? (() => {}),
       onGap: (gap) => deps.logger?.warn({ server: gap.server }, describeGap(gap)),
     });
@@ -107,6 +108,21 @@ export class ServerWatch {
     // A check that was already running may not have known the cluster's name.
     await this.#marks.look();
     await this.#marks.look();
+  }
+
+  /** Whether the store may have segments. */
+  get isUpgraded(): boolean {
+    return this.#marks.isUpgraded;
+  }
+
+  /** Marks the store as one that may have segments. @throws {StoreError} as {@link StoreMarks.look} does */
+  upgrade(): Promise<void> {
+    return this.#marks.upgrade();
+  }
+
+  /** Whether a process that does not read segments has used the store lately. @throws {StoreError} STORE_UNAVAILABLE */
+  hasOlderProcesses(): Promise<boolean> {
+    return this.#writeMarks.hasOlderProcesses();
   }
 
   /** Records that a write was acknowledged. */

@@ -49,7 +49,10 @@ const formats = {
   plain: { version: 2, layout: "plain" },
 } as const satisfies Record<RedisLayout, Partial<StoreMark>>;
 
-/** Writes the cluster's name into a mark, unless it has changed meanwhile. */
+/** The version of the packed layout once it may have segments. Releases up to 0.2.0 refuse it. */
+const segmentsVersion = 3;
+
+/** Writes the cluster's name or a newer version into a mark, unless it has changed meanwhile. */
 const renameScript = "if redis.call('GET', KEYS[1]) == ARGV[1] then redis.call('SET', KEYS[1], ARGV[2]) end";
 
 /** How long after a change of links it is looked, and again when a look failed. */
@@ -77,6 +80,9 @@ export class StoreMarks {
   /** Found by the last look, and reported if the next one confirms it. */
   #doubted: StoreMarksReport | undefined;
   #store: string | undefined;
+  /** The version that all marks are to have, and the newest one that a mark has had. */
+  #wantedVersion: number;
+  #foundVersion = 0;
   #timer: NodeJS.Timeout | undefined;
   #look: Promise<StoreMarksReport> | undefined;
   #isClosed = false;
@@ -84,6 +90,7 @@ export class StoreMarks {
 
   constructor(deps: StoreMarksDeps) {
     this.#deps = deps;
+    this.#wantedVersion = formats[deps.layout ?? "packed"].version;
   }
 
   /**
@@ -106,6 +113,19 @@ export class StoreMarks {
   /** The name of the store; undefined before {@link start}. */
   get store(): string | undefined {
     return this.#store;
+  }
+
+  /** Whether a mark has said that the store may have segments. */
+  get isUpgraded(): boolean {
+    return this.#foundVersion >= segmentsVersion;
+  }
+
+  /** Has the marks of a packed store say that it may have segments. @throws as {@link start} */
+  async upgrade(): Promise<void> {
+    this.#wantedVersion = segmentsVersion;
+    // A check that was already running may not have known the version.
+    await this.look();
+    await this.look();
   }
 
   /** Looks now; one look at a time. @throws as {@link start} */
@@ -203,32 +223,42 @@ export class StoreMarks {
       const mark = this.#markFrom(key, text);
       marks.set(tags[i]!, mark);
       this.#store ??= mark.store;
+      this.#foundVersion = Math.max(this.#foundVersion, mark.version);
+      this.#wantedVersion = Math.max(this.#wantedVersion, mark.version);
     }
     if (failure !== undefined) throw failure;
     return marks;
   }
 
-  /** Claims a store without a cluster. @throws {StoreError} STORE_UNUSABLE when another cluster was first */
+  /** Claims a store without a cluster, and raises older versions. @throws {StoreError} STORE_UNUSABLE when another cluster was first */
   async #claim(present: ReadonlyMap<string, StoreMark>): Promise<void> {
     const { servers, keyOf } = this.#deps;
     const cluster = this.#deps.cluster();
-    const nameless = [...present].filter(([, mark]) => cluster !== "" && mark.cluster === "");
-    if (nameless.length === 0) return;
-    await Promise.all(
-      nameless.map(([tag, mark]) =>
-        servers.send(tag, [
-          ["EVAL", renameScript, 1, keyOf(tag), encoded(mark), encoded({ ...mark, cluster })],
-        ]),
-      ),
+    const version = this.#wantedVersion;
+    const outdated = [...present].filter(
+      ([, mark]) => (cluster !== "" && mark.cluster === "") || mark.version < version,
     );
-    await this.#read(nameless.map(([tag]) => tag));
+    if (outdated.length === 0) return;
+    await Promise.all(
+      outdated.map(([tag, mark]) => {
+        const updated = encoded({ ...mark, cluster: mark.cluster || cluster, version });
+        return servers.send(tag, [["EVAL", renameScript, 1, keyOf(tag), encoded(mark), updated]]);
+      }),
+    );
+    await this.#read(outdated.map(([tag]) => tag));
   }
 
   /** Marks primaries. @returns the store's name there: another broker may have been first, and then its marks hold */
   async #set(primaries: readonly PrimarySlots[], store: string): Promise<string> {
     if (primaries.length === 0) return store;
     const { servers, keyOf, cluster, newStoreId, layout = "packed" } = this.#deps;
-    const mark = encoded({ ...formats[layout], cluster: cluster(), store, mark: newStoreId() });
+    const mark = encoded({
+      ...formats[layout],
+      version: this.#wantedVersion,
+      cluster: cluster(),
+      store,
+      mark: newStoreId(),
+    });
     await Promise.all(primaries.map(({ tag }) => servers.send(tag, [["SET", keyOf(tag), mark, "NX"]])));
     const present = await this.#read(primaries.map(({ tag }) => tag));
     let name = store;
@@ -247,7 +277,7 @@ export class StoreMarks {
         `expected ${key} to be a mark, got ${JSON.stringify(text.slice(0, 80))}`,
       );
     const { layout = "packed" } = this.#deps;
-    const { version } = formats[layout];
+    const version = layout === "packed" ? segmentsVersion : formats[layout].version;
     const stored = mark.layout ?? "packed";
     if (stored !== layout && Object.hasOwn(formats, stored))
       throw new StoreError(

@@ -1,6 +1,6 @@
 import { randomBytes } from "node:crypto";
 import type { TimeRange } from "@mon/store";
-import type { ServerCommands } from "./server-commands.ts";
+import { pairsOf, type ServerCommands } from "./server-commands.ts";
 import { slotOf } from "./slot.ts";
 
 /** When a process last wrote to each server, as it noted there itself. Kept over restarts, it shows what was lost meanwhile. */
@@ -25,6 +25,8 @@ export interface WriteMarksDeps {
   readonly gapsKey: (tag: string) => string;
   readonly now: () => number;
   readonly last: LastWrites | undefined;
+  /** Whether each mark also says that this process reads segments. */
+  readonly readsSegments?: boolean;
   /** Called with the value that the next process has to be given. */
   readonly onMarked: (last: LastWrites) => void;
   /** Called with each gap that this process has found. */
@@ -36,6 +38,10 @@ const intervalMs = 1_000;
 const idleIntervalMs = 10_000;
 /** Gaps that a server keeps: one that crashes again and again needs no more. */
 const gapsMax = 100;
+/** A process that reads segments repeats its mark in a field with this prefix. */
+const segmentsPrefix = "segments:";
+/** A process whose mark is this old has ended. */
+const endedMs = 600_000;
 
 /**
  * Detects a server that fell back to an older copy of its data: a snapshot after a crash, or a replica that lagged. While reports
@@ -89,6 +95,23 @@ export class WriteMarks {
     this.#isDue = true;
   }
 
+  /** Whether a process that does not read segments has used a primary lately. @throws {ServerError} */
+  async hasOlderProcesses(): Promise<boolean> {
+    const { servers, marksKey, now } = this.#deps;
+    const replies = await Promise.all(
+      servers.primaries().map(({ tag }) => servers.read(tag, [["HGETALL", marksKey(tag)]])),
+    );
+    return replies.some(([reply]) => {
+      const marks = new Map(pairsOf(reply));
+      return [...marks].some(
+        ([writer, atMs]) =>
+          !writer.startsWith(segmentsPrefix) &&
+          marks.get(segmentsPrefix + writer) !== atMs &&
+          now() - Number(atMs) < endedMs,
+      );
+    });
+  }
+
   /** Compares marks, and sets new ones; one look at a time. Servers that are away are looked at when they are there. Never rejects. */
   look(): Promise<void> {
     this.#looking ??= this.#look().finally(() => {
@@ -104,6 +127,7 @@ export class WriteMarks {
     const tags = [...new Set([...this.#marks.keys(), ...servers.primaries().map(({ tag }) => tag)])];
     const endMs = this.#writtenAtMs;
     const marks = tags.map((tag) => Math.max(Math.floor(now()), (this.#marks.get(tag) ?? 0) + 1));
+    const fields = this.#deps.readsSegments ? [this.#writer, segmentsPrefix + this.#writer] : [this.#writer];
     const signal = AbortSignal.timeout(intervalMs);
     const outcomes = await Promise.allSettled(
       tags.map((tag, i) =>
@@ -111,7 +135,7 @@ export class WriteMarks {
           tag,
           [
             ["HGET", marksKey(tag), this.#writer],
-            ["HSET", marksKey(tag), this.#writer, marks[i]!],
+            ["HSET", marksKey(tag), ...fields.flatMap((field) => [field, marks[i]!])],
             ["SMEMBERS", gapsKey(tag)],
           ],
           { signal },

@@ -1,14 +1,16 @@
 import { blockMs } from "@mon/store";
 import { instantAt, putInstant } from "../keys/fragment-field.ts";
 import { HostBuckets } from "../keys/host-buckets.ts";
-import { dayStart, type KeySpace } from "../keys/key-space.ts";
+import { dayStart } from "../keys/key-space.ts";
+import { blocksOf, hoursOf } from "../keys/segment-field.ts";
 import { seriesEntry } from "../keys/series-entry.ts";
 import { ask, bytesOf, numberOf, textOf } from "../read/ask.ts";
+import { HostLink } from "../read/host-link.ts";
 import { type HostRecord, type LatestFragment, readHostRecord, samplesOf } from "../read/host-record.ts";
 import { withPointers } from "../read/latest-pointers.ts";
 import type { Mirror } from "../read/mirror.ts";
-import type { KnownSeriesLists } from "../series-lists/known-series-lists.ts";
-import type { Servers } from "../servers/servers.ts";
+import { listDays } from "../read/packed-list.ts";
+import { ServerError } from "../servers/server-error.ts";
 import { slotOf } from "../servers/slot.ts";
 import { CommandWriter } from "../wire/command-writer.ts";
 import type { Registry } from "../write/registry.ts";
@@ -16,12 +18,11 @@ import { callWithBuckets, resolvePointers } from "../write/resolve-pointers.ts";
 import { trimBucketsScript, trimHostScript } from "../write/scripts.ts";
 import type { WriterHosts } from "../write/writer-hosts.ts";
 import type { Pace } from "./pace.ts";
+import { deletePacked } from "./replacement.ts";
+import { mergeSegments, type PackingDeps } from "./segment-packing.ts";
 
 /** What trimming needs. */
-export interface TrimDeps {
-  readonly servers: Servers;
-  readonly keys: KeySpace;
-  readonly seriesLists: KnownSeriesLists;
+export interface TrimDeps extends PackingDeps {
   readonly mirror: Mirror;
   readonly registry: Registry;
   readonly writerHosts: WriterHosts;
@@ -134,9 +135,10 @@ export class Trimmer {
     return removed;
   }
 
-  /** Chunks first, then buckets with their places in the index: what is in the index is looked at again. */
+  /** Chunks and segments first, then buckets with their places in the index: what is in the index is looked at again. */
   async #removeBlocks(hostId: string, starts: readonly number[], blocks: ReadonlySet<number>): Promise<void> {
     await removeChunks(this.#deps, hostId, blocks);
+    await removeFromSegments(this.#deps, hostId, blocks);
     const { servers, keys } = this.#deps;
     for (let begin = 0; begin < starts.length; begin += bucketsPerCall) {
       const page = starts.slice(begin, begin + bucketsPerCall);
@@ -322,7 +324,7 @@ async function removeChunks(
   const commands = new CommandWriter();
   for (const [i, key] of hashes.entries()) {
     const fields = bytesOf(replies[i]![0]).filter(
-      (field) => field.length >= 16 && blocks.has(instantAt(field, 0)),
+      (field) => (field.length === 16 || field.length === 20) && blocks.has(instantAt(field, 0)),
     );
     if (fields.length === 0) continue;
     commands
@@ -335,4 +337,29 @@ async function removeChunks(
   if (count === 0) return;
   const [outcome] = await servers.send([{ slot, commands: commands.take(), count }]);
   if (outcome!.error !== undefined) throw outcome!.error;
+}
+
+/** Removes some blocks of a host, and all older ones of their days, from its segments. A segment with newer blocks is rewritten. */
+async function removeFromSegments(
+  deps: PackingDeps,
+  hostId: string,
+  blocks: ReadonlySet<number>,
+): Promise<void> {
+  const lastMs = Math.max(...blocks);
+  const { segments } = await listDays(new HostLink(deps, hostId), [...new Set([...blocks].map(dayStart))]);
+  for (const segment of segments) {
+    const { originMs, hours } = segment;
+    const kept = hoursOf(
+      originMs,
+      blocksOf(segment).filter((blockStartMs) => blockStartMs > lastMs),
+    );
+    if (kept === 0)
+      await deletePacked(deps, { hostId, blockStartMs: originMs }, nothing, { segments: [segment] });
+    else if (kept !== hours) {
+      await mergeSegments(deps, hostId, [segment], kept).catch((error: unknown) => {
+        // A full server must still be able to delete the rest. The blocks leave the index, and the next cleaning finds them again.
+        if (!(error instanceof ServerError && error.fault === "out-of-memory")) throw error;
+      });
+    }
+  }
 }

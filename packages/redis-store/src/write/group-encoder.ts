@@ -54,6 +54,10 @@ interface Encoding {
 const batchBytesMax = 1 << 20;
 /** Fragments that a transaction takes: it holds up the server. */
 const transactionFragmentsMax = 1_000;
+/** The script stores a single fragment by its values from this size on. */
+const valuesBytesMin = 1_024;
+/** Replaces the name of a pointer in a closed block, which has none. */
+const noPointer = "\0".repeat(8);
 
 /**
  * Encodes groups. One HSET stores a report and moves the latest pointer of its series list; reports of one host that do not fit
@@ -319,18 +323,32 @@ export class GroupEncoder {
       .integer(newSeries.length);
     for (const { id, value } of newSeries) commands.text(id).bytes(value);
     commands.integer(newest.length);
+    // Values need their series list in the same bucket, which costs more than it saves for one small fragment.
+    const mayStoreValues =
+      bucketStartMs === blockStartMs &&
+      (places.length > 1 || admitted[places[0]!]!.bytes.length >= valuesBytesMin);
     for (const position of newest) {
-      const { seriesList } = layouts[position]!;
-      const pointer = pointerWriter?.send(seriesList, admitted[places[position]!]!, bucketStartMs, false);
-      if (pointer === undefined) commands.text(seriesList.id);
-      else commands.joined(Buffer.from(seriesList.id + pointer.name, "latin1"), seriesList.frame.bytes);
+      const { seriesList, isPlain } = layouts[position]!;
+      const fragment = admitted[places[position]!]!;
+      const pointer = pointerWriter?.send(seriesList, fragment, bucketStartMs, mayStoreValues && isPlain);
+      if (pointer === undefined && !mayStoreValues) commands.text(seriesList.id);
+      else
+        commands.joined(
+          Buffer.from(seriesList.id + (pointer?.name ?? noPointer), "latin1"),
+          seriesList.frame.bytes,
+        );
     }
-    for (const position of newest) this.#encodeFragment(admitted[places[position]!]!);
-    if (newest.length < places.length) {
-      for (let position = 0; position < places.length; position++) {
-        if (!newest.includes(position)) this.#encodeFragment(admitted[places[position]!]!);
-      }
-    }
+    const encodeAt = (position: number): void => {
+      const fragment = admitted[places[position]!]!;
+      const layout = layouts[position]!;
+      if (mayStoreValues && layout.isPlain)
+        this.#encodeValues(fragment, layout, pointerWriter?.idsOf(layout.seriesList) ?? closedIdsOf(layout));
+      else this.#encodeFragment(fragment);
+    };
+    for (const position of newest) encodeAt(position);
+    if (newest.length < places.length)
+      for (let position = 0; position < places.length; position++)
+        if (!newest.includes(position)) encodeAt(position);
     this.#addUnit(batch, [group], "script", pointerWriter, 1);
   }
 
@@ -354,5 +372,12 @@ export class GroupEncoder {
   }
 }
 
+/** Returns the suffix of a field with values alone in a closed block: the id of the series list, and six zero bytes. */
+function closedIdsOf({ seriesList }: KnownLayout): Uint8Array {
+  closedIds.write(seriesList.id, "latin1");
+  return closedIds;
+}
+
+const closedIds = Buffer.alloc(valuesFieldBytes - fragmentFieldBytes);
 const fragmentField = Buffer.alloc(fragmentFieldBytes);
 const valuesField = Buffer.alloc(valuesFieldBytes);

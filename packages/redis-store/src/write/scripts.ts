@@ -147,7 +147,8 @@ end
  * new version or an empty text, the starts of the bucket and of its block, when the bucket expires, when the rest does, how long
  * ago, by the server's clock, buckets began that leave the index (each of the three may be empty), the pointer writer that was
  * replaced (or an empty text), whether the host has series (1) or may have none, how many new ones there are, id and value of
- * each, how many series lists, these, each with the name of its pointer and its bytes unless the block is closed, then field and
+ * each, how many series lists, these, each with the name of its pointer and its bytes (in a closed block: with eight zero
+ * bytes and its bytes if it has fragments that are stored by their values, else alone), then field and
  * bytes of each fragment, first of the newest one of each list.
  * Returns the host's version when it is another, and a status when what the writer knows of the host is gone, or when the bucket would
  * expire at once; it has done nothing then. Else how many fields the host's hash has.
@@ -171,12 +172,14 @@ local lists = tonumber(ARGV[at])
 local block = tonumber(ARGV[4])
 redis.call('HSET', bucket, unpack(ARGV, at + lists + 1))
 -- The writer's own pointers first: while a slot is on its way, a bucket that was empty for a moment could not be written again.
-local fragments, own = {}, {}
+local fragments, own, no_pointer = {}, {}, string.rep('\\0', 8)
 for i = 1, lists do
   local list, name = string.sub(ARGV[at + i], 1, 8), string.sub(ARGV[at + i], 9, 16)
   local fragment = ARGV[at + lists + 2 * i - 1]
-  fragments[list] = fragment
-  if name ~= '' then
+  fragments[list] = string.sub(fragment, 1, 16)
+  if name == no_pointer then
+    redis.call('HSET', first, 's' .. list, string.sub(ARGV[at + i], 17))
+  elseif name ~= '' then
     local pointer = redis.call('HGET', first, 't' .. name)
     if not pointer or instant_of(pointer) < instant_of(fragment) then
       pointer = fragment .. struct.pack('>i8', tonumber(ARGV[3]))
@@ -189,8 +192,10 @@ for i = 1, lists do
 end
 local newer = supersede(host, first, block, fragments, ARGV[8], own)
 for i = 1, lists do
-  local list = ARGV[at + i]
-  if #list == 8 and not newer[list] then state(host, list, fragments[list], ARGV[at + lists + 2 * i]) end
+  local list, name = string.sub(ARGV[at + i], 1, 8), string.sub(ARGV[at + i], 9, 16)
+  if (name == '' or name == no_pointer) and not newer[list] then
+    state(host, list, fragments[list], bytes_at(bucket, ARGV[at + lists + 2 * i - 1]))
+  end
 end
 redis.call('ZADD', index, ARGV[3], ARGV[3])
 redis.call('ZADD', unpacked, ARGV[4], ARGV[4])
@@ -331,7 +336,7 @@ return 1
 `);
 
 /**
- * Deletes what a chunk has taken the place of, if that chunk is there (R13); what is newest stays. KEYS: host, chunks, columns,
+ * Deletes what a chunk or segment has replaced in a closed block, if it is there (R13); what is newest stays. KEYS: host, chunks, columns,
  * unpacked, index, the first bucket of the block, buckets. ARGV: the field of the chunk, start and end of its block (the end is empty
  * when more is to be deleted after this), how many other chunks go, their fields, how many columns, their fields, then for each
  * bucket how many fragments go, and their fields. Returns whether the chunk was there, or the starts of buckets that it lacks, when it
@@ -370,6 +375,33 @@ local left = 0
 for i = 7, #KEYS do left = left + lengths[KEYS[i]] end
 if left == 0 and redis.call('ZCOUNT', KEYS[5], ARGV[2], ARGV[3]) == #KEYS - 6 then
   redis.call('ZREM', KEYS[4], ARGV[2])
+end
+return 1
+`);
+
+/**
+ * Deletes what a segment has replaced, if it is there (R13), and leaves latest pointers and their fragments alone. KEYS: chunks,
+ * columns, and if there are fragments the first bucket of their block, then their buckets. ARGV: the field of the segment (empty to
+ * delete in any case), then for each key but the first bucket how many fields go, and these. Returns whether the segment was there.
+ */
+export const deletePackedScript: Script = new Script(`${newest}
+if ARGV[1] ~= '' and redis.call('HEXISTS', KEYS[1], ARGV[1]) == 0 then return 0 end
+local is_newest = {}
+for _, field in ipairs(KEYS[3] and redis.call('HKEYS', KEYS[3]) or {}) do
+  if #field == 9 and string.sub(field, 1, 1) == 't' then
+    is_newest[string.sub(redis.call('HGET', KEYS[3], field), 1, -9)] = true
+  end
+end
+local at = 2
+for i, key in ipairs(KEYS) do
+  if i ~= 3 then
+    local last, fields = at + tonumber(ARGV[at]), {}
+    for j = at + 1, last do
+      if not is_newest[ARGV[j]] then fields[#fields + 1] = ARGV[j] end
+    end
+    delete(key, fields, 1, #fields)
+    at = last + 1
+  end
 end
 return 1
 `);

@@ -14,6 +14,7 @@ import type { KnownLayout, KnownSeriesList } from "../series-lists/known-series-
 import type { KnownSeriesLists } from "../series-lists/known-series-lists.ts";
 import { ServerError } from "../servers/server-error.ts";
 import type { Servers, SlotOutcome } from "../servers/servers.ts";
+import type { Backlog } from "../upkeep/backlog.ts";
 import { readEndedSeries } from "./ended-series-ids.ts";
 import { clocksDiffer, olderThanRetention } from "./fates.ts";
 import { addTo, emptyGroup, type Group, hasRoom } from "./group.ts";
@@ -30,6 +31,7 @@ export interface WriterDeps {
   readonly writerHosts: WriterHosts;
   readonly storedHosts: Pick<StoredHosts, "read">;
   readonly registry: Registry;
+  readonly backlog: Pick<Backlog, "add" | "roomFor">;
   readonly now: () => number;
   readonly options: WriterOptions;
 }
@@ -72,7 +74,9 @@ export class Writer {
    * @param isLimited - whether hosts may have only so many series
    */
   async write(fragments: readonly Fragment[], isLimited: boolean): Promise<readonly WriteFate[]> {
-    const { writerHosts } = this.#deps;
+    const { writerHosts, backlog } = this.#deps;
+    const room = backlog.roomFor(fragments);
+    if (room !== undefined) await room;
     const fates: WriteFate[] = new Array(fragments.length);
     const admitted: Fragment[] = fragments.slice();
     let places: number[] = [];
@@ -293,6 +297,8 @@ export class Writer {
       return false;
     }
     writerHost.storedVersion = unit.version;
+    // The script stores all fragments of closed blocks, and the first one of an open block.
+    if (unit.way === "script") this.#addToBacklog(groups[0]!, pointerWriter === undefined);
     // The script sets all that leads to a bucket of a closed block each time.
     if (pointerWriter !== undefined || !writerHosts.written.has(writerHost))
       writerHosts.written.set(writerHost, groups.at(-1)!.bucketStartMs);
@@ -309,6 +315,16 @@ export class Writer {
     if (outcome.copies > 1)
       for (const { places } of groups) for (const place of places) raiseCopies(fates, place, outcome.copies);
     return false;
+  }
+
+  #addToBacklog({ writerHost, bucketStartMs, layouts }: Group, isClosed: boolean): void {
+    this.#deps.backlog.add({
+      hostId: writerHost.hostId,
+      blockStartMs: writerHost.buckets.blockOf(bucketStartMs),
+      isClosed,
+      fragments: layouts.length,
+      samples: layouts.reduce((sum, { seriesList }) => sum + seriesList.frame.length, 0),
+    });
   }
 
   /** The server would have dropped fragments at once. That is final only if this clock, too, says that they are too old. */

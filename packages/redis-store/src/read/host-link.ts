@@ -1,0 +1,47 @@
+import type { KeySpace } from "../keys/key-space.ts";
+import { slotOf } from "../servers/slot.ts";
+import type { CommandWriter } from "../wire/command-writer.ts";
+import type { Reply } from "../wire/reply.ts";
+import { ask } from "./ask.ts";
+import type { BucketDeps } from "./stored-fragments.ts";
+
+/** Sends the read commands of one host. */
+export class HostLink {
+  readonly hostId: string;
+  readonly keys: KeySpace;
+  readonly slot: number;
+  readonly #deps: Pick<BucketDeps, "servers">;
+  readonly #signal: AbortSignal | undefined;
+
+  constructor(deps: Pick<BucketDeps, "servers" | "keys">, hostId: string, signal?: AbortSignal) {
+    this.hostId = hostId;
+    this.keys = deps.keys;
+    this.slot = slotOf(hostId);
+    this.#deps = deps;
+    this.#signal = signal;
+  }
+
+  /**
+   * Sends one command for each item, all in one round trip, and returns their replies.
+   *
+   * @throws {StoreError} STORE_UNAVAILABLE
+   */
+  async each<Item>(
+    items: readonly Item[],
+    encode: (commands: CommandWriter, item: Item) => void,
+  ): Promise<readonly Reply[]> {
+    if (items.length === 0) return [];
+    const encodeAll = (commands: CommandWriter): void => {
+      for (const item of items) encode(commands, item);
+    };
+    const question = { slot: this.slot, encode: encodeAll };
+    const [replies] = await ask(this.#deps.servers, [question], { signal: this.#signal });
+    return replies!;
+  }
+}
+
+/** Returns the values of a reply to HMGET. Those of fields that do not exist are undefined. */
+export function valuesOf(reply: Reply | undefined): (Uint8Array | undefined)[] {
+  if (!Array.isArray(reply)) return [];
+  return reply.map((value: Reply) => (value instanceof Uint8Array ? value : undefined));
+}

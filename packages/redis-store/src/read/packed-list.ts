@@ -1,0 +1,62 @@
+import { type ChunkName, readChunkField } from "../keys/chunk-field.ts";
+import { dayStart } from "../keys/key-space.ts";
+import { hoursOf, readSegmentField, type SegmentName } from "../keys/segment-field.ts";
+import { bytesOf } from "./ask.ts";
+import type { HostLink } from "./host-link.ts";
+
+/** A field of the hash that lists a day's chunks and segments. */
+export interface PackedPlace {
+  readonly dayStartMs: number;
+  readonly field: Uint8Array;
+}
+
+export interface ChunkPlace extends PackedPlace, ChunkName {}
+export interface SegmentPlace extends PackedPlace, SegmentName {}
+
+/** Chunks and segments, each sorted by time. */
+export interface PackedList {
+  readonly chunks: readonly ChunkPlace[];
+  readonly segments: readonly SegmentPlace[];
+}
+
+/** Lists all chunks and segments of some days. @throws {StoreError} STORE_UNAVAILABLE */
+export async function listDays(link: HostLink, days: readonly number[]): Promise<PackedList> {
+  const replies = await link.each(days, (commands, day) =>
+    commands.begin(2).text("HKEYS").text(link.keys.chunks(link.hostId, day)),
+  );
+  const chunks: ChunkPlace[] = [];
+  const segments: SegmentPlace[] = [];
+  for (const [i, dayStartMs] of days.entries()) {
+    for (const field of bytesOf(replies[i])) {
+      const segment = readSegmentField(field);
+      if (segment !== undefined) segments.push(Object.assign(segment, { dayStartMs, field }));
+      const chunk = readChunkField(field);
+      if (chunk !== undefined) chunks.push({ ...chunk, dayStartMs, field });
+    }
+  }
+  return {
+    chunks: chunks.sort((a, b) => a.blockStartMs - b.blockStartMs),
+    segments: segments.sort((a, b) => a.firstMs - b.firstMs),
+  };
+}
+
+/** Lists the chunks and segments that have samples of some blocks. @throws {StoreError} STORE_UNAVAILABLE */
+export async function listPacked(link: HostLink, blocks: readonly number[]): Promise<PackedList> {
+  const { chunks, segments } = await listDays(link, [...new Set(blocks.map(dayStart))]);
+  return {
+    chunks: chunks.filter(({ blockStartMs }) => blocks.includes(blockStartMs)),
+    segments: segments.filter(({ originMs, hours }) => (hours & hoursOf(originMs, blocks)) !== 0),
+  };
+}
+
+/**
+ * Whether chunks or segments still exist. They are deleted together with their values, so a value that one of them lacks is lost.
+ *
+ * @throws {StoreError} STORE_UNAVAILABLE
+ */
+export async function areStored(link: HostLink, places: readonly PackedPlace[]): Promise<boolean> {
+  const replies = await link.each(places, (commands, { dayStartMs, field }) =>
+    commands.begin(3).text("HEXISTS").text(link.keys.chunks(link.hostId, dayStartMs)).bytes(field),
+  );
+  return replies.every((exists) => exists === 1);
+}

@@ -1,0 +1,101 @@
+import { setImmediate as nextTurn } from "node:timers/promises";
+import type {
+  ColumnSlice,
+  HostRuns,
+  HostSeries,
+  ReadRequest,
+  SampleSelector,
+  SeriesRun,
+  TimeRange,
+} from "@mon/store";
+import { RunJoiner, selectInBatches } from "@mon/store/driver";
+import { isHostId } from "../keys/key-space.ts";
+import type { Servers } from "../servers/servers.ts";
+import { DecodeTurns } from "./decode-turns.ts";
+import { HostLink } from "./host-link.ts";
+import type { HostReadDeps } from "./host-read-deps.ts";
+import { readHost, readStretches } from "./host-reader.ts";
+import { JoinedReads } from "./joined-reads.ts";
+import type { ReadCaches } from "./read-caches.ts";
+import { ReplicaView } from "./replica-view.ts";
+import { StretchDecoder } from "./stretch-decoder.ts";
+import { SelectedSeries } from "./wanted-series.ts";
+
+export interface SampleReaderDeps extends HostReadDeps {
+  readonly servers: Servers;
+  readonly caches: ReadCaches;
+  /** Describes what servers may have lost of a host in a range. */
+  readonly lossesIn: (range: TimeRange & { readonly hostId: string }) => string[];
+  /** Returns the number of series that a host has, wanted or not. */
+  readonly seriesOf: (hostId: string) => number;
+}
+
+/** The hosts that are read side by side, and all their series: fragments with flags are fetched whole. */
+const hostsPerBatch = 128;
+const seriesPerBatch = 65_536;
+/** The approximate number of samples in a batch: 16 MiB. */
+const samplesPerRead = 1_048_576;
+
+/** Reads the samples of one host, or of many. */
+export class SampleReader {
+  readonly #deps: SampleReaderDeps;
+  #conflicts = 0;
+
+  constructor(deps: SampleReaderDeps) {
+    this.#deps = deps;
+  }
+
+  /** The timestamps at which reads have found samples that disagree. */
+  get conflicts(): number {
+    return this.#conflicts;
+  }
+
+  /** Implements `MetricStore.read`. */
+  async *read(request: ReadRequest): AsyncGenerator<ColumnSlice> {
+    const { hostId, startMs, endMs, ageMsMax = 0, signal } = request;
+    signal?.throwIfAborted();
+    if (!isHostId(hostId)) return;
+    const view = ageMsMax > 0 ? new ReplicaView(this.#deps.servers, ageMsMax) : undefined;
+    const withAge = (slice: ColumnSlice): ColumnSlice =>
+      view?.ageMs ? { ...slice, ageMs: view.ageMs } : slice;
+    const lost = this.#deps.lossesIn(request);
+    for await (const slice of readHost({ ...this.#deps, servers: view ?? this.#deps.servers }, request)) {
+      this.#conflicts += slice.conflicts;
+      yield withAge(lost.length === 0 ? slice : { ...slice, missing: [...slice.missing, ...lost.splice(0)] });
+    }
+    if (lost.length > 0) yield withAge({ startMs, endMs, columns: [], conflicts: 0, missing: lost });
+  }
+
+  /** Reads the listed series of hosts in batches, each in as many round trips as one host takes. */
+  select(hosts: AsyncIterable<HostSeries>, { range, signal }: SampleSelector): AsyncIterable<HostRuns> {
+    const deps = { ...this.#deps, servers: new JoinedReads(this.#deps.servers, signal) };
+    const decoder = new StretchDecoder(new DecodeTurns(), signal);
+    const runsOf = async ({ hostId, series }: HostSeries, stretch: TimeRange): Promise<HostRuns> => {
+      const link = new HostLink(deps, hostId, signal);
+      const wanted = new SelectedSeries(series, deps.caches);
+      const parts: (readonly SeriesRun[])[] = [];
+      const missing = deps.lossesIn({ hostId, startMs: stretch.startMs, endMs: stretch.endMs });
+      for await (const decoded of readStretches(deps, link, stretch, wanted, decoder)) {
+        parts.push(
+          decoded.runs.map(({ series, timestampsMs, values }) => ({ series, timestampsMs, values })),
+        );
+        missing.push(...decoded.missing);
+        this.#conflicts += decoded.conflicts;
+      }
+      const runs = parts.length > 1 ? await new RunJoiner(nextTurn).joinAny(parts.flat()) : (parts[0] ?? []);
+      return { hostId, runs, missing };
+    };
+    return selectInBatches(hosts, range, {
+      samplesPerRead,
+      breathe: nextTurn,
+      shareOf: ({ hostId }) =>
+        Math.min(1, Math.max(1 / hostsPerBatch, deps.seriesOf(hostId) / seriesPerBatch)),
+      async read(batch, stretch) {
+        const reads = batch.map((host) => runsOf(host, stretch));
+        // None goes on after a failure.
+        await Promise.allSettled(reads);
+        return await Promise.all(reads);
+      },
+    });
+  }
+}

@@ -1,0 +1,164 @@
+import { StoreError } from "@mon/store";
+import { hoursOf, sectionField, sectionFields } from "../keys/segment-field.ts";
+import {
+  openSection,
+  openSeriesList,
+  type Page,
+  readPages,
+  readTimeSets,
+  type Segment,
+  sectionOf,
+  type TimeSet,
+} from "../segments/sections.ts";
+import { compareIds } from "../segments/series-id.ts";
+import { type HostLink, valuesOf } from "./host-link.ts";
+import { areStored, type SegmentPlace } from "./packed-list.ts";
+import type { Slot, WantedSeries } from "./wanted-series.ts";
+
+/** The sections of a segment that hold some series. */
+export interface SegmentExcerpt {
+  readonly place: SegmentPlace;
+  /** Sorted by id. */
+  readonly slots: readonly Slot[];
+  /** Their numbers, ascending, beginning with that of the time sets. */
+  readonly sections: readonly number[];
+  /** Undefined for those that are lost. */
+  readonly values: readonly (Uint8Array | undefined)[];
+}
+
+const nothing = new Uint8Array(0);
+
+/**
+ * Fetches the groups of the wanted series. That takes one round trip, and one more if series lists have to be read.
+ *
+ * @param missing - gets what cannot be read
+ * @returns undefined if one of the segments has been replaced meanwhile
+ * @throws {StoreError} STORE_UNAVAILABLE
+ */
+export async function fetchExcerpts(
+  link: HostLink,
+  places: readonly SegmentPlace[],
+  wanted: WantedSeries,
+  missing: string[],
+): Promise<SegmentExcerpt[] | undefined> {
+  const { sorted } = wanted;
+  const slots = sorted ? places.map(() => sorted) : await chooseSlots(link, places, wanted, missing);
+  if (slots === undefined) return undefined;
+  const asked = places
+    .map((place, i) => ({ place, slots: slots[i]!, sections: sectionsOf(place, slots[i]!) }))
+    .filter(({ sections }) => sections.length > 1);
+  const replies = await link.each(asked, (commands, { place, sections }) => {
+    commands
+      .begin(2 + sections.length)
+      .text("HMGET")
+      .text(link.keys.columns(link.hostId, place.dayStartMs));
+    for (const section of sections) commands.text(sectionField(place, section));
+  });
+  const excerpts = asked.map(({ place, slots, sections }, i) => ({
+    place,
+    slots,
+    sections,
+    values: valuesOf(replies[i]),
+  }));
+  const incomplete = excerpts.filter(({ values }) => values.includes(undefined)).map(({ place }) => place);
+  return incomplete.length === 0 || (await areStored(link, incomplete)) ? excerpts : undefined;
+}
+
+function sectionsOf(place: SegmentPlace, slots: readonly Slot[]): number[] {
+  const sections = [0];
+  for (const slot of slots) {
+    const section = sectionOf(place, slot);
+    if (section !== sections[sections.length - 1]) sections.push(section);
+  }
+  return sections;
+}
+
+/** Chooses the wanted series of each segment from its series list. @returns undefined if a segment is gone */
+async function chooseSlots(
+  link: HostLink,
+  places: readonly SegmentPlace[],
+  wanted: WantedSeries,
+  missing: string[],
+): Promise<Slot[][] | undefined> {
+  const known = places.map(({ seriesListId }) => wanted.picksOf(seriesListId));
+  const unknown = places.filter((_, i) => known[i] === undefined);
+  const lists = await link.each(unknown, (commands, { dayStartMs, field }) =>
+    commands.begin(3).text("HGET").text(link.keys.chunks(link.hostId, dayStartMs)).bytes(field),
+  );
+  const slots: Slot[][] = [];
+  for (const [i, place] of places.entries()) {
+    // Segments often have the same list, which is then decoded once.
+    let found = known[i] ?? wanted.picksOf(place.seriesListId);
+    if (found === undefined) {
+      const list = lists[unknown.indexOf(place)];
+      if (!(list instanceof Uint8Array)) return undefined;
+      found = attempt(place, missing, () => wanted.learn(place.seriesListId, openSeriesList(place, list)));
+    }
+    slots.push(found?.picks.map(({ slot }) => slot).sort(compareIds) ?? []);
+  }
+  return slots;
+}
+
+/** Adds the pages that an excerpt has in some blocks to its slots. @param missing - gets what cannot be read */
+export function addPages(excerpt: SegmentExcerpt, blocks: readonly number[], missing: string[]): void {
+  const { place, slots, sections, values } = excerpt;
+  const open = (i: number) => openSection(place, sections[i]!, values[i] ?? nothing);
+  const timeSets: readonly (TimeSet | undefined)[] | undefined = attempt(place, missing, () =>
+    readTimeSets(place, open(0), hoursOf(place.originMs, blocks)),
+  );
+  if (timeSets === undefined) return;
+  // Both the slots and the entries of the groups are sorted by id.
+  let next = 0;
+  const pagesOf = (high: number, low: number): Page[] | undefined => {
+    for (; next < slots.length; next++) {
+      const slot = slots[next]!;
+      const order = slot.high - high || slot.low - low;
+      if (order >= 0) return order === 0 ? slot.pages : undefined;
+    }
+    return undefined;
+  };
+  for (let i = 1; i < sections.length; i++)
+    attempt(place, missing, () => readPages(open(i), timeSets, pagesOf));
+}
+
+/**
+ * Fetches whole segments. A section that is lost is empty, and so fails its checksum.
+ *
+ * @returns undefined if one of them has been replaced meanwhile
+ * @throws {StoreError} STORE_UNAVAILABLE
+ */
+export async function fetchSegments(
+  link: HostLink,
+  places: readonly SegmentPlace[],
+): Promise<Segment[] | undefined> {
+  const replies = await link.each(places, (commands, place) => {
+    const fields = sectionFields(place);
+    commands
+      .begin(2 + fields.length)
+      .text("HMGET")
+      .text(link.keys.columns(link.hostId, place.dayStartMs));
+    for (const field of fields) commands.text(field);
+  });
+  // A segment that still has its series list existed while its sections were read.
+  const lists = await link.each(places, (commands, { dayStartMs, field }) =>
+    commands.begin(3).text("HGET").text(link.keys.chunks(link.hostId, dayStartMs)).bytes(field),
+  );
+  const segments: Segment[] = [];
+  for (const [i, name] of places.entries()) {
+    const seriesList = lists[i];
+    if (!(seriesList instanceof Uint8Array)) return undefined;
+    segments.push({ name, seriesList, sections: valuesOf(replies[i]).map((value) => value ?? nothing) });
+  }
+  return segments;
+}
+
+/** Returns the result of `read`, or undefined if it finds damage, which is then added to `missing`. */
+function attempt<Result>(place: SegmentPlace, missing: string[], read: () => Result): Result | undefined {
+  try {
+    return read();
+  } catch (error) {
+    if (!(error instanceof StoreError)) throw error;
+    missing.push(`a segment from ${place.firstMs} to ${place.lastMs}: ${error.message}`);
+    return undefined;
+  }
+}

@@ -1,0 +1,46 @@
+import type { Kind, Series } from "@mon/store";
+import { compareIds, decodeSeries, listedSeries, type SeriesId } from "../segments/series-id.ts";
+
+/** A decoded series of a series list. */
+export interface NamedSeries extends SeriesId {
+  readonly series: Series;
+}
+
+/** Decodes a series list. @throws {StoreError} STORE_FRAGMENT_INVALID */
+export function namedSeries(list: Uint8Array): NamedSeries[] {
+  return listedSeries(list).map(({ high, low, bytes }) => ({ high, low, series: decodeSeries(bytes) }));
+}
+
+/** Finds series in a series list by their ids. It keeps no names, and takes 16 bytes for each series. */
+export class SeriesListIndex {
+  /** For each series, in the order of ids: the two halves of the id, the place in the list, and the kind. */
+  readonly #words: Uint32Array;
+
+  constructor(list: Uint8Array) {
+    const listed = listedSeries(list);
+    const places = [...listed.keys()].sort((a, b) => compareIds(listed[a]!, listed[b]!));
+    this.#words = new Uint32Array(4 * listed.length);
+    for (const [i, place] of places.entries()) {
+      const { high, low, kind } = listed[place]!;
+      this.#words.set([high, low, place, kind], 4 * i);
+    }
+  }
+
+  /** The number of series in the list. */
+  get length(): number {
+    return this.#words.length / 4;
+  }
+
+  find({ high, low }: SeriesId): { readonly place: number; readonly kind: Kind } | undefined {
+    const words = this.#words;
+    for (let from = 0, to = this.length; from < to; ) {
+      const middle = (from + to) >>> 1;
+      const order = words[4 * middle]! - high || words[4 * middle + 1]! - low;
+      // The constructor has stored a kind there.
+      if (order === 0) return { place: words[4 * middle + 2]!, kind: words[4 * middle + 3] as Kind };
+      if (order < 0) from = middle + 1;
+      else to = middle;
+    }
+    return undefined;
+  }
+}

@@ -1,0 +1,128 @@
+import { type Series, StoreError, seriesKey, type TimeRange } from "@mon/store";
+import { type JoinedSamples, PartJoiner, samplesOfColumn } from "../segments/part-joiner.ts";
+import type { FoundChunk } from "./chunk-reader.ts";
+import { firstFrom } from "./cut-columns.ts";
+import type { DecodeTurns } from "./decode-turns.ts";
+import { addPages, type SegmentExcerpt } from "./segment-reader.ts";
+import type { Stretch } from "./stretches.ts";
+import { addValues, type FetchedRun, WholeFragments } from "./unpacked-reader.ts";
+import type { WantedSeries } from "./wanted-series.ts";
+
+/** What Redis has sent for a stretch. */
+export interface FetchedStretch {
+  readonly unpacked: readonly FetchedRun[];
+  readonly excerpts: readonly SegmentExcerpt[];
+  readonly chunks: readonly FoundChunk[];
+  /** What could not be read. The decoder adds to it. */
+  readonly missing: string[];
+}
+
+/** The folded samples of a series. Series may share their timestamps. */
+export interface DecodedRun extends Omit<JoinedSamples, "kind" | "conflicts"> {
+  readonly series: Series;
+}
+
+export interface DecodedStretch extends TimeRange {
+  readonly runs: readonly DecodedRun[];
+  readonly conflicts: number;
+  readonly missing: readonly string[];
+}
+
+/** The work for a series, however few samples it has, and for a byte of a whole fragment. The unit is a decoded sample. */
+const work = { series: 200, fragmentByte: 0.5 } as const;
+
+/** Decodes the stretches of one selection. */
+export class StretchDecoder {
+  readonly #turns: DecodeTurns;
+  readonly #signal: AbortSignal | undefined;
+  readonly #joiner = new PartJoiner();
+  /** The timestamps that were cut last, so that series go on sharing them. */
+  #cut: { whole: Float64Array; from: number; to: number; timestampsMs: Float64Array } | undefined;
+
+  constructor(turns: DecodeTurns, signal: AbortSignal | undefined) {
+    this.#turns = turns;
+    this.#signal = signal;
+  }
+
+  /** Decodes a stretch after those that were passed before. @throws the signal's reason */
+  decode(stretch: Stretch, fetched: FetchedStretch, wanted: WantedSeries): Promise<DecodedStretch> {
+    return this.#turns.run(async () => {
+      for (const { pages, decoded } of wanted.slots) pages.length = decoded.length = 0;
+      const { unpacked, excerpts, chunks, missing } = fetched;
+      for (const excerpt of excerpts) addPages(excerpt, stretch.blocks, missing);
+      for (const run of unpacked) if (run.picks !== undefined) addValues(run, run.picks, missing);
+      if (chunks.length > 0) await this.#addChunks(stretch, fetched, wanted);
+      const hasWhole = unpacked.some(({ picks }) => picks === undefined);
+      let conflicts = hasWhole ? await this.#addWhole(fetched, wanted) : 0;
+      const runs: DecodedRun[] = [];
+      this.#cut = undefined;
+      for (const slot of wanted.slots) {
+        if (slot.pages.length + slot.decoded.length === 0) continue;
+        let samples = 0;
+        try {
+          const joined = this.#joiner.join(slot);
+          const run = this.#runOf(slot.series, joined, stretch);
+          if (run !== undefined) runs.push(run);
+          conflicts += joined.conflicts;
+          samples = joined.values.length;
+        } catch (error) {
+          if (!(error instanceof StoreError)) throw error;
+          missing.push(`${seriesKey(slot.series)} from ${stretch.startMs} on: ${error.message}`);
+        }
+        if (this.#turns.isSpent(work.series + samples)) await this.#turns.rest(this.#signal);
+      }
+      return { startMs: stretch.startMs, endMs: stretch.endMs, runs, conflicts, missing };
+    });
+  }
+
+  async #addChunks(
+    range: TimeRange,
+    { chunks, missing }: FetchedStretch,
+    wanted: WantedSeries,
+  ): Promise<void> {
+    for (const { chunk, place } of chunks) {
+      for (const [index, series] of chunk.series.entries()) {
+        const slot = wanted.slotOf(series);
+        if (slot === undefined) continue;
+        try {
+          const column = chunk.column(index, range);
+          if (column.values.length > 0) slot.decoded.push(samplesOfColumn(column));
+        } catch (error) {
+          if (!(error instanceof StoreError)) throw error;
+          missing.push(`${seriesKey(series)} in the block at ${place.blockStartMs}: ${error.message}`);
+        }
+        // The columns of chunks may be compressed with zstd, which takes longer than all else.
+        if (this.#turns.isSpent(20 * work.series)) await this.#turns.rest(this.#signal);
+      }
+    }
+  }
+
+  /** @returns the number of conflicts among the fragments */
+  async #addWhole({ unpacked, missing }: FetchedStretch, wanted: WantedSeries): Promise<number> {
+    const rows = unpacked.flatMap((run) => (run.picks === undefined ? run.rows : []));
+    const whole = new WholeFragments(wanted);
+    for (const row of rows.sort((a, b) => a.timestampMs - b.timestampMs)) {
+      whole.add(row, missing);
+      if (this.#turns.isSpent(work.fragmentByte * row.bytes.length)) await this.#turns.rest(this.#signal);
+    }
+    return whole.finish();
+  }
+
+  /** Cuts samples to a range. @returns undefined if none are left */
+  #runOf(series: Series, joined: JoinedSamples, { startMs, endMs }: TimeRange): DecodedRun | undefined {
+    const { kind, timestampsMs: whole, values, flags } = joined;
+    if (this.#cut?.whole !== whole) {
+      const from = firstFrom(whole, startMs);
+      const to = firstFrom(whole, endMs + 1);
+      this.#cut = { whole, from, to, timestampsMs: whole.subarray(from, to) };
+    }
+    const { from, to, timestampsMs } = this.#cut;
+    if (from >= to) return undefined;
+    return {
+      series: kind === series.kind ? series : { name: series.name, labels: series.labels, kind },
+      timestampsMs,
+      values: values.subarray(from, to),
+      flags: flags?.subarray(from, to),
+    };
+  }
+}

@@ -1,0 +1,73 @@
+import { blockMs, type TimeRange } from "@mon/store";
+import type { HostBuckets } from "../keys/host-buckets.ts";
+import { dayStart } from "../keys/key-space.ts";
+import type { FragmentPlace } from "./fragment-reader.ts";
+
+/** Blocks, in order, whose fragments are listed at once, and their buckets. */
+export interface Window {
+  readonly blocks: number[];
+  readonly buckets: number[];
+}
+
+/** A part of a window that is fetched and decoded at once. */
+export interface Stretch extends TimeRange {
+  /** The blocks that overlap it. */
+  readonly blocks: readonly number[];
+  readonly fragments: readonly FragmentPlace[];
+}
+
+/** A range of 24 hours overlaps 25 blocks. */
+const blocksPerWindow = 25;
+const bucketsPerWindow = 4_096;
+/** The fragments of a stretch, unless more have the same timestamp. */
+const fragmentsPerStretch = 1_024;
+
+/** Cuts the buckets of a read into windows. A long read is cut between days, so that no segment is fetched twice. */
+export function windowsOf(starts: readonly number[], host: HostBuckets): Window[] {
+  const isLong = host.blockOf(starts.at(-1) ?? 0) - host.blockOf(starts[0] ?? 0) >= blocksPerWindow * blockMs;
+  const windows: Window[] = [];
+  let window: Window | undefined;
+  for (const start of starts) {
+    const block = host.blockOf(start);
+    if (window?.blocks.at(-1) !== block) {
+      if (
+        window === undefined ||
+        window.buckets.length >= bucketsPerWindow ||
+        (isLong && dayStart(block) !== dayStart(window.blocks[0]!))
+      ) {
+        window = { blocks: [], buckets: [] };
+        windows.push(window);
+      }
+      window.blocks.push(block);
+    }
+    window.buckets.push(start);
+  }
+  return windows;
+}
+
+/** Cuts a range into stretches. Each ends one millisecond before the next starts. */
+export function* stretchesOf(
+  places: readonly FragmentPlace[],
+  blocks: readonly number[],
+  range: TimeRange,
+): Generator<Stretch> {
+  const within = (startMs: number, endMs: number): number[] =>
+    blocks.filter((block) => block <= endMs && block + blockMs > startMs);
+  let begin = 0;
+  let { startMs } = range;
+  while (places.length - begin > fragmentsPerStretch) {
+    let end = begin + fragmentsPerStretch;
+    while (end < places.length && places[end]!.timestampMs === places[end - 1]!.timestampMs) end++;
+    if (end === places.length) break;
+    const endMs = places[end]!.timestampMs - 1;
+    yield { startMs, endMs, blocks: within(startMs, endMs), fragments: places.slice(begin, end) };
+    startMs = endMs + 1;
+    begin = end;
+  }
+  yield {
+    startMs,
+    endMs: range.endMs,
+    blocks: within(startMs, range.endMs),
+    fragments: places.slice(begin),
+  };
+}

@@ -1,0 +1,195 @@
+import { StoreError } from "@mon/store";
+import { ColumnBuilder } from "@mon/store/driver";
+import { hasValuesAlone, seriesListField, seriesListIdOf } from "../keys/fragment-field.ts";
+import { samplesOfColumn } from "../segments/part-joiner.ts";
+import { columnsOfRows, isIntactRow, type ValueRow } from "../segments/value-rows.ts";
+import { seriesListIdFrom } from "../series-lists/series-list-id.ts";
+import type { CommandWriter } from "../wire/command-writer.ts";
+import type { FragmentPlace } from "./fragment-reader.ts";
+import { type HostLink, valuesOf } from "./host-link.ts";
+import { pickScript } from "./pick-script.ts";
+import type { Picks, WantedSeries } from "./wanted-series.ts";
+
+/** Fragments of one bucket, sorted by timestamp: either whole ones, or the values of one series list. */
+export interface FragmentRun {
+  readonly bucketStartMs: number;
+  /** Undefined for whole fragments. */
+  readonly seriesListId: string | undefined;
+  readonly places: readonly FragmentPlace[];
+}
+
+/** The fragments of a run that still existed. */
+export interface FetchedRun {
+  /** Undefined for whole fragments. */
+  readonly picks: Picks | undefined;
+  /** Whether Redis has removed the values that are not wanted. */
+  readonly isPicked: boolean;
+  readonly rows: readonly ValueRow[];
+}
+
+/** One command. */
+interface Request extends Omit<FetchedRun, "rows">, Omit<FragmentRun, "seriesListId"> {}
+
+/** Redis picks the values if that saves this many from being sent, and at most one in so many is wanted. */
+const picking = { unwantedValuesMin: 4_096, valuesPerWantedMin: 16 } as const;
+/** The values that one call of the script looks at. It takes about two milliseconds for them. */
+const valuesPerCall = 131_072;
+
+/** Groups fragments that are sorted by timestamp. */
+export function runsOf(places: readonly FragmentPlace[]): FragmentRun[] {
+  const runs = new Map<string, FragmentRun & { readonly places: FragmentPlace[] }>();
+  let run: (FragmentRun & { readonly places: FragmentPlace[] }) | undefined;
+  for (const place of places) {
+    const { bucketStartMs, field } = place;
+    const seriesListId = hasValuesAlone(field) ? seriesListIdOf(field) : undefined;
+    if (run?.bucketStartMs !== bucketStartMs || run.seriesListId !== seriesListId) {
+      const key = `${bucketStartMs} ${seriesListId ?? ""}`;
+      run = runs.get(key) ?? { bucketStartMs, seriesListId, places: [] };
+      runs.set(key, run);
+    }
+    run.places.push(place);
+  }
+  return [...runs.values()];
+}
+
+/**
+ * Fetches the series lists of runs that have one. A list is missing if its fragments have been packed meanwhile, or came from a
+ * link that was cut and were never acknowledged.
+ *
+ * @throws {StoreError} STORE_UNAVAILABLE
+ */
+export async function fetchSeriesLists(
+  link: HostLink,
+  runs: readonly FragmentRun[],
+): Promise<(Uint8Array | "missing" | "damaged")[]> {
+  const replies = await link.each(runs, (commands, { bucketStartMs, seriesListId }) =>
+    commands
+      .begin(3)
+      .text("HGET")
+      .text(link.keys.metrics(link.hostId, bucketStartMs))
+      .bytes(seriesListField(seriesListId!)),
+  );
+  return replies.map((list, i) => {
+    if (!(list instanceof Uint8Array)) return "missing";
+    return seriesListIdFrom(list) === runs[i]!.seriesListId ? list : "damaged";
+  });
+}
+
+/**
+ * Fetches what fragments have of the wanted series. That takes one round trip, and one more for series lists that are not cached.
+ *
+ * @param missing - gets what cannot be read
+ * @throws {StoreError} STORE_UNAVAILABLE
+ */
+export async function fetchUnpacked(
+  link: HostLink,
+  places: readonly FragmentPlace[],
+  wanted: WantedSeries,
+  missing: string[],
+): Promise<FetchedRun[]> {
+  const requests: Request[] = [];
+  const unknown: FragmentRun[] = [];
+  for (const run of runsOf(places)) {
+    const picks = run.seriesListId === undefined ? undefined : wanted.picksOf(run.seriesListId);
+    if (run.seriesListId !== undefined && picks === undefined) unknown.push(run);
+    else requests.push(...requestsFor(run, picks));
+  }
+  if (unknown.length > 0) {
+    for (const [i, list] of (await fetchSeriesLists(link, unknown)).entries()) {
+      const run = unknown[i]!;
+      if (list instanceof Uint8Array)
+        requests.push(...requestsFor(run, wanted.learn(run.seriesListId!, list)));
+      else if (list === "damaged")
+        missing.push(`a fragment at ${run.places[0]!.timestampMs}: its series list does not match its id`);
+    }
+  }
+  const replies = await link.each(requests, (commands, request) => encodeRequest(commands, link, request));
+  return requests.map(({ picks, isPicked, places }, i) => ({
+    picks,
+    isPicked,
+    rows: rowsOf(places, valuesOf(replies[i])),
+  }));
+}
+
+/** Pairs fragments with their values, and leaves out those that are gone. */
+export function rowsOf(
+  places: readonly FragmentPlace[],
+  values: readonly (Uint8Array | undefined)[],
+): ValueRow[] {
+  const rows: ValueRow[] = [];
+  for (const [i, bytes] of values.entries())
+    if (bytes !== undefined) rows.push({ timestampMs: places[i]!.timestampMs, bytes });
+  return rows;
+}
+
+function requestsFor({ bucketStartMs, places }: FragmentRun, picks: Picks | undefined): Request[] {
+  if (picks?.picks.length === 0) return [];
+  const isPicked =
+    picks !== undefined &&
+    picks.picks.length * picking.valuesPerWantedMin <= picks.length &&
+    places.length * (picks.length - picks.picks.length) >= picking.unwantedValuesMin;
+  if (!isPicked) return [{ bucketStartMs, places, picks, isPicked }];
+  const requests: Request[] = [];
+  const perCall = Math.ceil(valuesPerCall / picks.length);
+  for (let begin = 0; begin < places.length; begin += perCall)
+    requests.push({ bucketStartMs, places: places.slice(begin, begin + perCall), picks, isPicked });
+  return requests;
+}
+
+function encodeRequest(commands: CommandWriter, link: HostLink, request: Request): void {
+  const { bucketStartMs, places, picks, isPicked } = request;
+  const key = link.keys.metrics(link.hostId, bucketStartMs);
+  if (picks !== undefined && isPicked) {
+    const wanted = Buffer.allocUnsafe(4 * picks.picks.length);
+    for (const [i, { place }] of picks.picks.entries()) wanted.writeUInt32BE(place, 4 * i);
+    commands.begin(6 + places.length).text("EVALSHA");
+    commands.text(pickScript.sha).text("1").text(key).integer(picks.length).bytes(wanted);
+  } else {
+    commands.begin(2 + places.length).text("HMGET");
+    commands.text(key);
+  }
+  for (const { field } of places) commands.bytes(field);
+}
+
+/** Adds the wanted series of a run of values to their slots. @param missing - gets what cannot be read */
+export function addValues({ isPicked, rows }: FetchedRun, { length, picks }: Picks, missing: string[]): void {
+  const rowLength = isPicked ? picks.length : length;
+  const intact = rows.filter(({ timestampMs, bytes }) => {
+    if (isIntactRow(bytes, rowLength)) return true;
+    missing.push(`a fragment at ${timestampMs}: its values do not fit its series list`);
+    return false;
+  });
+  const places = picks.map(({ place }, i) => (isPicked ? i : place));
+  for (const { timestampsMs, columns } of columnsOfRows(intact, rowLength, places)) {
+    for (const [i, { slot, kind }] of picks.entries())
+      slot.decoded.push({ kind, timestampsMs, values: columns[i]!, flags: undefined });
+  }
+}
+
+/** Decodes whole fragments, and adds the wanted series to their slots. */
+export class WholeFragments {
+  readonly #wanted: WantedSeries;
+  readonly #builder: ColumnBuilder;
+
+  constructor(wanted: WantedSeries) {
+    this.#wanted = wanted;
+    this.#builder = new ColumnBuilder((series) => wanted.slotOf(series) !== undefined);
+  }
+
+  /** Adds a fragment that is not older than the one before. @param missing - gets what cannot be read */
+  add({ timestampMs, bytes }: ValueRow, missing: string[]): void {
+    try {
+      this.#builder.add(timestampMs, bytes);
+    } catch (error) {
+      if (!(error instanceof StoreError)) throw error;
+      missing.push(`a fragment at ${timestampMs}: ${error.message}`);
+    }
+  }
+
+  /** Hands the columns to the slots. @returns the number of conflicts among the fragments */
+  finish(): number {
+    for (const column of this.#builder.take())
+      this.#wanted.slotOf(column.series)!.decoded.push(samplesOfColumn(column));
+    return this.#builder.conflicts;
+  }
+}

@@ -1,0 +1,146 @@
+import { type Kind, mergeColumns, type SeriesColumn } from "@mon/store";
+import { decodeColumn } from "@mon/store/driver";
+import { decodeTimeSet, type Page } from "./sections.ts";
+
+/** Decoded samples of one series, at least one. Series may share their timestamps. */
+export interface Samples {
+  readonly kind: Kind;
+  readonly timestampsMs: Float64Array;
+  readonly values: Float64Array;
+  /** Undefined if all are 0. */
+  readonly flags: Uint32Array | undefined;
+}
+
+/** What has been found of one series. */
+export interface SeriesParts {
+  readonly pages: Page[];
+  readonly decoded: Samples[];
+}
+
+export interface JoinedSamples extends Samples {
+  /** The timestamps at which parts disagreed. */
+  readonly conflicts: number;
+}
+
+/** The joined timestamps of some parts; undefined if the parts overlap. */
+interface JoinedTimestamps {
+  readonly sources: readonly object[];
+  readonly timestampsMs: Float64Array | undefined;
+}
+
+/** The most combinations of time sets that are remembered. */
+const recentMax = 8;
+/** The largest slab, in samples. From 256 KiB on, glibc maps new pages for each allocation. */
+const slabSamplesMax = 16_000;
+
+/** Joins the parts of a series, and folds them where they overlap (R4). Series with the same time sets share their timestamps. */
+export class PartJoiner {
+  readonly #recent: JoinedTimestamps[] = [];
+  #slab = new Float64Array(0);
+  #used = 0;
+
+  /**
+   * @param parts - at least one; they may be reordered
+   * @throws {StoreError} STORE_CHUNK_INVALID
+   */
+  join(parts: SeriesParts): JoinedSamples {
+    const { pages, decoded } = parts;
+    if (decoded.length > 1) decoded.sort((a, b) => a.timestampsMs[0]! - b.timestampsMs[0]!);
+    if (pages.length === 0 && decoded.length === 1) return { ...decoded[0]!, conflicts: 0 };
+    const timestampsMs = this.#timestampsOf(parts);
+    if (timestampsMs === undefined) return fold([...pages.map(decodePage), ...decoded]);
+    const values = this.#allocate(timestampsMs.length);
+    let flags: Uint32Array | undefined;
+    let { kind } = pages[0] ?? decoded[0]!;
+    let at = 0;
+    for (const page of pages) {
+      const own = decodeColumn(page.memory, page.start, page.end, page.times.count, values, at);
+      if (own !== undefined) flags = withFlags(flags ?? new Uint32Array(values.length), own, at);
+      if (page.kind < kind) kind = page.kind;
+      at += page.times.count;
+    }
+    for (const part of decoded) {
+      values.set(part.values, at);
+      if (part.flags !== undefined)
+        flags = withFlags(flags ?? new Uint32Array(values.length), part.flags, at);
+      if (part.kind < kind) kind = part.kind;
+      at += part.values.length;
+    }
+    return { kind, timestampsMs, values, flags, conflicts: 0 };
+  }
+
+  #timestampsOf(parts: SeriesParts): Float64Array | undefined {
+    for (const known of this.#recent) if (haveSources(parts, known.sources)) return known.timestampsMs;
+    const { pages, decoded } = parts;
+    let length = 0;
+    for (const { times } of pages) length += times.count;
+    for (const { values } of decoded) length += values.length;
+    const all = this.#allocate(length);
+    const sources: object[] = [];
+    let isAscending = true;
+    let at = 0;
+    for (const { times } of pages) {
+      decodeTimeSet(times, all, at);
+      isAscending &&= at === 0 || all[at - 1]! < all[at]!;
+      at += times.count;
+      sources.push(times);
+    }
+    for (const { timestampsMs } of decoded) {
+      all.set(timestampsMs, at);
+      isAscending &&= at === 0 || all[at - 1]! < all[at]!;
+      at += timestampsMs.length;
+      sources.push(timestampsMs);
+    }
+    if (this.#recent.length === recentMax) this.#recent.pop();
+    this.#recent.unshift({ sources, timestampsMs: isAscending ? all : undefined });
+    return this.#recent[0]!.timestampsMs;
+  }
+
+  /** Cuts an array from a slab. An allocation for each series would cost more than decoding a short one. */
+  #allocate(length: number): Float64Array {
+    if (this.#used + length > this.#slab.length) {
+      const grown = Math.min(4 * Math.max(this.#slab.length, length), slabSamplesMax);
+      this.#slab = new Float64Array(Math.max(length, grown));
+      this.#used = 0;
+    }
+    this.#used += length;
+    return this.#slab.subarray(this.#used - length, this.#used);
+  }
+}
+
+function haveSources({ pages, decoded }: SeriesParts, sources: readonly object[]): boolean {
+  if (pages.length + decoded.length !== sources.length) return false;
+  let i = 0;
+  for (const { times } of pages) if (times !== sources[i++]) return false;
+  for (const { timestampsMs } of decoded) if (timestampsMs !== sources[i++]) return false;
+  return true;
+}
+
+function withFlags(all: Uint32Array, own: Uint32Array, at: number): Uint32Array {
+  all.set(own, at);
+  return all;
+}
+
+/** @throws {StoreError} STORE_CHUNK_INVALID */
+export function decodePage({ memory, start, end, times, kind }: Page): Samples {
+  const timestampsMs = new Float64Array(times.count);
+  const values = new Float64Array(times.count);
+  decodeTimeSet(times, timestampsMs, 0);
+  return { kind, timestampsMs, values, flags: decodeColumn(memory, start, end, times.count, values, 0) };
+}
+
+export function samplesOfColumn({ series, timestampsMs, values, flags }: SeriesColumn): Samples {
+  return { kind: series.kind, timestampsMs, values, flags };
+}
+
+function fold(parts: readonly Samples[]): JoinedSamples {
+  const { column, conflicts } = mergeColumns(
+    parts.map(({ kind, timestampsMs, values, flags = new Uint32Array(values.length) }) => ({
+      series: { name: "", labels: [], kind },
+      timestampsMs,
+      values,
+      flags,
+    })),
+  );
+  return { ...samplesOfColumn(column), conflicts };
+}

@@ -1,0 +1,86 @@
+/** Turns fragments that are stored by their values alone into columns, without restoring their bytes. */
+
+/** The values of one fragment: a bit for each series of its list, then the values whose bits are set. */
+export interface ValueRow {
+  readonly timestampMs: number;
+  readonly bytes: Uint8Array;
+}
+
+/** Columns with the same timestamps. */
+export interface ValueColumns {
+  readonly timestampsMs: Float64Array;
+  /** One for each of the places that were asked for. */
+  readonly columns: readonly Float64Array[];
+}
+
+/** The number of bits that are set, by byte. */
+const ones = new Uint8Array(256);
+for (let byte = 1; byte < 256; byte++) ones[byte] = ones[byte >>> 1]! + (byte & 1);
+
+/** Whether a row has as many values as it has bits set. @param length - the number of series in its list */
+export function isIntactRow(bytes: Uint8Array, length: number): boolean {
+  const bitBytes = (length + 7) >>> 3;
+  if (bytes.length < bitBytes) return false;
+  let values = 0;
+  for (let i = 0; i < length >>> 3; i++) values += ones[bytes[i]!]!;
+  if (length & 7) values += ones[bytes[bitBytes - 1]! >>> (8 - (length & 7))]!;
+  return bytes.length === bitBytes + 8 * values;
+}
+
+/**
+ * Returns the columns of some series. Rows with the same timestamp go into different results, which the caller folds.
+ *
+ * @param rows - intact, of one series list, and sorted by timestamp
+ * @param length - the number of series in the list
+ * @param places - of the wanted series in the list, ascending
+ */
+export function columnsOfRows(
+  rows: readonly ValueRow[],
+  length: number,
+  places: readonly number[],
+): ValueColumns[] {
+  const layers: ValueRow[][] = [];
+  let depth = 0;
+  for (const [i, row] of rows.entries()) {
+    depth = i > 0 && rows[i - 1]!.timestampMs === row.timestampMs ? depth + 1 : 0;
+    if (depth === layers.length) layers.push([]);
+    layers[depth]!.push(row);
+  }
+  return layers.map((layer) => transpose(layer, length, places));
+}
+
+function transpose(rows: readonly ValueRow[], length: number, places: readonly number[]): ValueColumns {
+  const count = rows.length;
+  const memory = new Float64Array((places.length + 1) * count);
+  // Values are copied as words, because a number may lose the payload of a NaN.
+  const words = new Int32Array(memory.buffer);
+  const timestampsMs = memory.subarray(places.length * count);
+  for (const [index, { timestampMs, bytes }] of rows.entries()) {
+    timestampsMs[index] = timestampMs;
+    copyRow(bytes, (length + 7) >>> 3, places, words, index, count);
+  }
+  return { timestampsMs, columns: places.map((_, i) => memory.subarray(i * count, (i + 1) * count)) };
+}
+
+function copyRow(
+  bytes: Uint8Array,
+  valuesStart: number,
+  places: readonly number[],
+  words: Int32Array,
+  row: number,
+  rows: number,
+): void {
+  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
+  let valuesBefore = 0;
+  let byte = 0;
+  for (let i = 0; i < places.length; i++) {
+    const place = places[i]!;
+    while (byte < place >>> 3) valuesBefore += ones[bytes[byte++]!]!;
+    const bits = bytes[byte]! >>> (7 - (place & 7));
+    if ((bits & 1) === 0) continue;
+    const from = valuesStart + 8 * (valuesBefore + ones[bits >>> 1]!);
+    const to = 2 * (i * rows + row);
+    words[to] = view.getInt32(from, true);
+    words[to + 1] = view.getInt32(from + 4, true);
+  }
+}

@@ -1,0 +1,144 @@
+import { randomBytes } from "node:crypto";
+import type { ChunkVersion, Fragment, Partition, WriteFate } from "@mon/store";
+import type { SeriesLimits } from "@mon/store/driver";
+import { Cleaner } from "./clean/cleaner.ts";
+import { LostKeysCheck } from "./clean/lost-keys-check.ts";
+import { EncoderThread } from "./encoder-thread.ts";
+import type { KeySpace } from "./keys/key-space.ts";
+import type { ServersOptions } from "./options.ts";
+import { ReportQueue, type ReportQueueOptions } from "./queue/report-queue.ts";
+import { Mirror } from "./read/mirror.ts";
+import { ReadCaches } from "./read/read-caches.ts";
+import { SampleReader } from "./read/sample-reader.ts";
+import { KnownSeriesLists } from "./series-lists/known-series-lists.ts";
+import { SegmentGate } from "./servers/segment-gate.ts";
+import { commandsOf } from "./servers/server-commands.ts";
+import { ServerWatch, type ServerWatchDeps } from "./servers/server-watch.ts";
+import type { Servers } from "./servers/servers.ts";
+import type { RedisStoreOptions, ResolvedStoreOptions } from "./store-options.ts";
+import { Backlog } from "./upkeep/backlog.ts";
+import { Pace } from "./upkeep/pace.ts";
+import { Packer } from "./upkeep/packer.ts";
+import { Trimmer } from "./upkeep/trimmer.ts";
+import { Registry } from "./write/registry.ts";
+import { Writer } from "./write/writer.ts";
+import { WriterHosts } from "./write/writer-hosts.ts";
+
+/** Collaborators and options of a Redis store. */
+export interface RedisStoreDeps extends ServerWatchDeps {
+  /** Which servers, and how to talk to them. */
+  readonly servers: ServersOptions;
+  /**
+   * Whether a block is this broker's to pack; by default all are. Brokers that share a Redis share the work by the ring; two
+   * that pack the same block do no harm.
+   */
+  readonly owns?: (partition: Partition) => boolean;
+  /**
+   * Whether the store may begin to write segments, after which releases up to 0.2.0 cannot open it. By default it may. In any
+   * case it waits until no process of release 0.2.0 has used the servers for ten minutes.
+   */
+  readonly allowsSegments?: () => boolean;
+  /** The version of the chunks that are written until then: the newest that all read who share the servers. Default 1. */
+  readonly chunkVersion?: () => ChunkVersion;
+  readonly options?: RedisStoreOptions;
+  /** Bounds of the queue of reports beside the store. */
+  readonly queue?: ReportQueueOptions;
+}
+
+/** What an open store works with. */
+export interface StoreParts {
+  readonly servers: Servers;
+  readonly keys: KeySpace;
+  readonly seriesLists: KnownSeriesLists;
+  readonly caches: ReadCaches;
+  readonly watch: ServerWatch;
+  readonly writerHosts: WriterHosts;
+  readonly registry: Registry;
+  readonly writer: Writer;
+  readonly mirror: Mirror;
+  readonly reader: SampleReader;
+  readonly encoder: EncoderThread;
+  readonly packer: Packer;
+  readonly backlog: Backlog;
+  readonly trimmer: Trimmer;
+  readonly cleaner: Cleaner;
+  readonly lostKeys: LostKeysCheck;
+  readonly queue: ReportQueue;
+}
+
+/** What the parts need of their store. */
+export interface PartsOwner {
+  readonly keys: KeySpace;
+  readonly options: ResolvedStoreOptions;
+  readonly limits: SeriesLimits;
+  /** Writes fragments, whatever their hosts' limits of series. */
+  readonly write: (fragments: readonly Fragment[]) => Promise<readonly WriteFate[]>;
+  readonly isWriting: () => boolean;
+}
+
+/** Packing takes a quarter of the time while there is something to write. */
+const packingPace = { restsPerWork: 3, restMsMax: 1_000 };
+
+/** Connects the parts of a store with each other. It starts none of them. */
+export function createParts(servers: Servers, deps: RedisStoreDeps, owner: PartsOwner): StoreParts {
+  const { now } = deps;
+  const { keys, options, limits, write } = owner;
+  const { bucketMs, copies, hostIdleMs, hostBytesMax, retentionMs, hostRetentionMs } = options;
+  const base = { servers, keys, seriesLists: new KnownSeriesLists(), now };
+  const watch = new ServerWatch({ servers: commandsOf(servers), keys, layout: "packed", copies }, deps);
+  const writerHosts = new WriterHosts({ ...base, bucketMs, hostsMax: options.rememberedHosts });
+  const registry = new Registry(servers, keys, copies);
+  const mirror = new Mirror(
+    {
+      ...base,
+      written: () => writerHosts.registered(),
+      register: (hostIds) => registry.registerHosts(hostIds),
+    },
+    { ...limits, hostIdleMs, hostBytesMax },
+  );
+  const caches = new ReadCaches(options.chunkCacheBytesMax);
+  const reader = new SampleReader({
+    ...base,
+    caches,
+    lossesIn: (range) => watch.lossesIn(range, now() - retentionMs(range.hostId)),
+    seriesOf: (hostId) => mirror.seriesOf(hostId),
+  });
+
+  const packing = { ...base, mirror, retentionMs, encoder: new EncoderThread() };
+  const gate = new SegmentGate(watch, deps.allowsSegments ?? (() => true));
+  const packer = new Packer({
+    ...packing,
+    owns: deps.owns ?? (() => true),
+    writesSegments: () => gate.isOpen(),
+    chunkVersion: deps.chunkVersion,
+    pace: new Pace({ ...packingPace, isBusy: owner.isWriting }),
+  });
+  const backlog = new Backlog((partition) => packer.packNow(partition), now);
+  const writer = new Writer(
+    { ...base, writerHosts, storedHosts: mirror.stored, registry, backlog, options },
+    limits,
+  );
+  const trimmer = new Trimmer({ ...packing, registry, writerHosts });
+  const restoring = { ...base, registry, writerHosts, hostRetentionMs, write };
+  const cleaner = new Cleaner({ ...restoring, retentionMs, mirror, trimmer });
+  const lostKeys = new LostKeysCheck(restoring);
+  const queue = new ReportQueue(
+    { servers, keys, consumer: randomBytes(8).toString("hex") },
+    { copies, ...deps.queue },
+  );
+  return {
+    ...packing,
+    caches,
+    watch,
+    writerHosts,
+    registry,
+    writer,
+    reader,
+    packer,
+    backlog,
+    trimmer,
+    cleaner,
+    lostKeys,
+    queue,
+  };
+}

@@ -1,0 +1,48 @@
+import type { ChunkVersion, Partition } from "@mon/store";
+import { bytesOfJob, type ChunkJob } from "../block-encoding.ts";
+import { chunkField, columnField } from "../keys/chunk-field.ts";
+import { dayStart } from "../keys/key-space.ts";
+import { readBlock } from "../read/block-contents.ts";
+import { replaceInClosedBlock, writePacked } from "./replacement.ts";
+import type { PackingDeps, PackOutcome } from "./segment-packing.ts";
+
+/** A block of more than this stays as it is: packing it would take that much memory a few times over. */
+const packBytesMax = 64 * 1024 * 1024;
+
+/**
+ * Packs the fragments and chunks of a closed block into one chunk, which all releases read. It is used until all brokers read
+ * segments.
+ *
+ * @throws {StoreError} STORE_UNAVAILABLE
+ */
+export async function packChunk(
+  deps: PackingDeps,
+  partition: Partition,
+  version: ChunkVersion,
+): Promise<PackOutcome> {
+  const { hostId, blockStartMs } = partition;
+  const { buckets, places, fragments, chunks, damage } = await readBlock(deps, partition);
+  const parts = chunks.map(({ header, columns }) => ({ header, columns }));
+  const job: ChunkJob = { format: "chunk", version, fragments, chunks: parts };
+  const bytesBefore = bytesOfJob(job);
+  if (damage.length > 0 || bytesBefore > packBytesMax) return "left";
+  const encoding = await deps.encoder.encode(job);
+  if (encoding.kind !== "chunk") return "left";
+  const { chunk } = encoding;
+  const field = chunkField({ blockStartMs, ...chunk });
+  const columns = chunk.columns.flatMap((column, index) =>
+    column.length === 0 ? [] : [[columnField(field, index), column] as const],
+  );
+  const bytesAfter = field.length + chunk.joined.length + 20 * columns.length;
+  if (chunks.length < 2 && bytesAfter >= bytesBefore) return "left";
+  await writePacked(deps, hostId, dayStart(blockStartMs), { field, header: chunk.header, columns });
+  const others = chunks.filter(({ place }) => Buffer.compare(place.field, field) !== 0);
+  const isReplaced = await replaceInClosedBlock(
+    deps,
+    partition,
+    field,
+    { chunks: others, fragments: places },
+    buckets,
+  );
+  return isReplaced ? { bytesBefore, bytesAfter } : "changed";
+}

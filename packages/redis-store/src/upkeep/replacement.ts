@@ -1,0 +1,192 @@
+/** The two steps of packing (R13): write the result, then delete what it was made of. */
+import { blockMs, type Partition, StoreError } from "@mon/store";
+import { columnField } from "../keys/chunk-field.ts";
+import { dayMs, dayStart, type KeySpace } from "../keys/key-space.ts";
+import { sectionFields } from "../keys/segment-field.ts";
+import type { FoundChunk } from "../read/chunk-reader.ts";
+import type { FragmentPlace } from "../read/fragment-reader.ts";
+import type { SegmentPlace } from "../read/packed-list.ts";
+import type { Servers } from "../servers/servers.ts";
+import { slotOf } from "../servers/slot.ts";
+import { CommandWriter } from "../wire/command-writer.ts";
+import { type Reply, ReplyError } from "../wire/reply.ts";
+import { callWithBuckets } from "../write/resolve-pointers.ts";
+import { deletePackedScript, replaceScript } from "../write/scripts.ts";
+
+export interface ReplacementDeps {
+  readonly servers: Servers;
+  readonly keys: KeySpace;
+}
+
+/** A chunk or a segment as Redis stores it. */
+export interface PackedValues {
+  /** Its field and value in the day's `chunks` hash. */
+  readonly field: Uint8Array;
+  readonly header: Uint8Array;
+  /** Its fields and values in the day's `columns` hash. */
+  readonly columns: readonly (readonly [field: Uint8Array, value: Uint8Array])[];
+}
+
+/** What a chunk or a segment was made of. */
+export interface Replaced {
+  readonly chunks?: readonly FoundChunk[];
+  readonly segments?: readonly SegmentPlace[];
+  readonly fragments?: readonly FragmentPlace[];
+}
+
+/** Fragments deleted in one call of a script, which holds up the server. */
+const fragmentsPerCall = 2_000;
+
+/** Writes a chunk or a segment, all of it or nothing (R16). @throws {StoreError} STORE_UNAVAILABLE */
+export async function writePacked(
+  { servers, keys, retentionMs }: ReplacementDeps & { readonly retentionMs: (hostId: string) => number },
+  hostId: string,
+  day: number,
+  { field, header, columns }: PackedValues,
+): Promise<void> {
+  const commands = new CommandWriter();
+  commands.begin(1).text("MULTI");
+  if (columns.length > 0) {
+    commands
+      .begin(2 + 2 * columns.length)
+      .text("HSET")
+      .text(keys.columns(hostId, day));
+    for (const [name, value] of columns) commands.bytes(name).bytes(value);
+  }
+  commands.begin(4).text("HSET").text(keys.chunks(hostId, day)).bytes(field).bytes(header);
+  const expiresAtMs = day + dayMs + blockMs + retentionMs(hostId);
+  if (Number.isFinite(expiresAtMs)) {
+    for (const key of [keys.chunks(hostId, day), keys.columns(hostId, day)])
+      commands.begin(3).text("PEXPIREAT").text(key).integer(expiresAtMs);
+  }
+  commands.begin(1).text("EXEC");
+  await send(servers, hostId, commands);
+}
+
+/**
+ * Deletes what was packed of a closed block, and resolves its latest pointers.
+ *
+ * @param cover - the field of the chunk or segment that replaces it
+ * @param buckets - all buckets of the block
+ * @returns false if the server does not have `cover`, and has therefore deleted nothing more
+ */
+export async function replaceInClosedBlock(
+  { servers, keys }: ReplacementDeps,
+  { hostId, blockStartMs }: Partition,
+  cover: Uint8Array,
+  replaced: Replaced,
+  buckets: readonly number[],
+): Promise<boolean> {
+  const day = dayStart(blockStartMs);
+  const pages = pagesOf(replaced.fragments ?? []);
+  for (const page of pages) {
+    // Chunks and segments go with the last page. The block is packed when none of its buckets has anything left.
+    const isLast = page === pages.at(-1);
+    const reply = await callWithBuckets(servers, hostId, (commands, others) => {
+      const starts = [...new Set([...others, ...(isLast ? buckets : page.keys())])];
+      const lists = [
+        ...packedFieldsOf(isLast ? replaced : {}),
+        ...starts.map((start) => page.get(start) ?? []),
+      ];
+      commands
+        .begin(12 + starts.length + argumentsOf(lists))
+        .text("EVALSHA")
+        .text(replaceScript.sha)
+        .integer(6 + starts.length)
+        .text(keys.host(hostId))
+        .text(keys.chunks(hostId, day))
+        .text(keys.columns(hostId, day))
+        .text(keys.unpacked(hostId))
+        .text(keys.index(hostId));
+      for (const start of [blockStartMs, ...starts]) commands.text(keys.metrics(hostId, start));
+      commands
+        .bytes(cover)
+        .integer(blockStartMs)
+        .text(isLast ? String(blockStartMs + blockMs - 1) : "");
+      encodeLists(commands, lists);
+    });
+    if (reply !== 1) return false;
+  }
+  return true;
+}
+
+/**
+ * Deletes chunks, segments, and fragments that no latest pointer leads to. Writers of an open block are not disturbed.
+ *
+ * @param partition - a block of the day; that of the fragments, if there are any
+ * @param cover - the field of the segment that replaces them; empty to delete them in any case
+ * @returns false if the server does not have `cover`, and has therefore deleted nothing more
+ */
+export async function deletePacked(
+  { servers, keys }: ReplacementDeps,
+  { hostId, blockStartMs }: Partition,
+  cover: Uint8Array,
+  replaced: Replaced,
+): Promise<boolean> {
+  const day = dayStart(blockStartMs);
+  for (const [i, page] of pagesOf(replaced.fragments ?? []).entries()) {
+    const starts = page.size === 0 ? [] : [blockStartMs, ...page.keys()];
+    const lists = [...packedFieldsOf(i === 0 ? replaced : {}), ...page.values()];
+    const commands = new CommandWriter()
+      .begin(6 + starts.length + argumentsOf(lists))
+      .text("EVALSHA")
+      .text(deletePackedScript.sha)
+      .integer(2 + starts.length)
+      .text(keys.chunks(hostId, day))
+      .text(keys.columns(hostId, day));
+    for (const start of starts) commands.text(keys.metrics(hostId, start));
+    encodeLists(commands.bytes(cover), lists);
+    const [reply] = await send(servers, hostId, commands);
+    if (reply !== 1) return false;
+  }
+  return true;
+}
+
+type Fields = readonly Uint8Array[];
+
+/** Returns the fields in the `chunks` hash, and those in the `columns` hash. */
+function packedFieldsOf({ chunks = [], segments = [] }: Replaced): [Fields, Fields] {
+  return [
+    [...chunks.map(({ place }) => place.field), ...segments.map(({ field }) => field)],
+    [
+      ...chunks.flatMap(({ place, columns }) =>
+        [...columns.keys()].map((index) => columnField(place.field, index)),
+      ),
+      ...segments.flatMap(sectionFields).map((field) => Buffer.from(field, "latin1")),
+    ],
+  ];
+}
+
+function argumentsOf(lists: readonly Fields[]): number {
+  return lists.reduce((sum, { length }) => sum + 1 + length, 0);
+}
+
+function encodeLists(commands: CommandWriter, lists: readonly Fields[]): void {
+  for (const fields of lists) {
+    commands.integer(fields.length);
+    for (const field of fields) commands.bytes(field);
+  }
+}
+
+/** Returns the fields of fragments by bucket, in as many pages as calls are needed; at least one. */
+function pagesOf(places: readonly FragmentPlace[]): Map<number, Fields>[] {
+  const pages: Map<number, Fields>[] = [];
+  for (let begin = 0; begin < places.length || begin === 0; begin += fragmentsPerCall) {
+    const byBucket = Map.groupBy(
+      places.slice(begin, begin + fragmentsPerCall),
+      (place) => place.bucketStartMs,
+    );
+    pages.push(new Map(Array.from(byBucket, ([start, own]) => [start, own.map(({ field }) => field)])));
+  }
+  return pages;
+}
+
+async function send(servers: Servers, hostId: string, commands: CommandWriter): Promise<readonly Reply[]> {
+  const count = commands.commands;
+  const [outcome] = await servers.send([{ slot: slotOf(hostId), commands: commands.take(), count }]);
+  if (outcome!.error !== undefined) throw outcome!.error;
+  const refusal = outcome!.replies.find((reply) => reply instanceof ReplyError);
+  if (refusal !== undefined)
+    throw new StoreError("STORE_UNAVAILABLE", `a block of ${hostId} could not be packed: ${refusal.message}`);
+  return outcome!.replies;
+}
