@@ -4,12 +4,14 @@ import { mkdtemp, rm } from "node:fs/promises";
 import os from "node:os";
 import path from "node:path";
 import { parseArgs } from "node:util";
+import { startDeployment } from "../../harness/redis/deployment.ts";
 import { root } from "../../setup.mjs";
 import { describeMachine, machineDoubts, machineLine } from "../machine.ts";
 import { UsageError } from "../options.ts";
 import { describeVictoriaMetrics, findVictoriaMetrics } from "../victoria-metrics.ts";
 import { clusterContender } from "./fleet/cluster.ts";
 import { renderFleet } from "./fleet/page.ts";
+import { redisContender } from "./fleet/redis.ts";
 import { type Contender, runFleet } from "./fleet/run.ts";
 import { runNarrow } from "./narrow.ts";
 import { queryTargets, startMon, startVictoriaMetrics } from "./servers.ts";
@@ -23,9 +25,10 @@ usage: npm run bench -- queries [options]
   --hours <n>       how long they have been scraped, every 60 s (default 24)
   --unrelated <n>   copies of all series under names that no question selects (default 0)
   --brokers <n>     compares a cluster of so many brokers with a single one, instead of mon with VictoriaMetrics
+  --store <kind>    where mon keeps the data: level, or redis on a server of its own (default level)
   --rounds <n>      times that each question is asked, of which the median counts (default 5)
   --set <key=value> a setting of the broker; may be repeated
-  --write           also writes docs/benchmarks/fleet.md, or fleet-cluster.md with --brokers
+  --write           also writes docs/benchmarks/fleet.md, fleet-cluster.md with --brokers, or fleet-redis.md
   --help            shows this
 
 With --series or --only it runs the narrow case instead: few series a host, every 15 s, with and without the caches of results. It
@@ -41,6 +44,7 @@ const options = {
   hours: { type: "string", default: "24" },
   unrelated: { type: "string", default: "0" },
   brokers: { type: "string" },
+  store: { type: "string", default: "level" },
   rounds: { type: "string" },
   set: { type: "string", multiple: true },
   series: { type: "string" },
@@ -73,7 +77,9 @@ export async function runQueries(argv: readonly string[]): Promise<void> {
   if (!values.write) return;
   const fleetPage =
     values.brokers === undefined
-      ? ["Queries of a fleet", "fleet"]
+      ? values.store === "redis"
+        ? ["Queries of a fleet in Redis", "fleet-redis"]
+        : ["Queries of a fleet", "fleet"]
       : ["Queries of a fleet in a cluster", "fleet-cluster"];
   const [title, name] = isNarrow ? ["Queries", "queries"] : fleetPage;
   const file = path.join("docs", "benchmarks", `${name}.md`);
@@ -103,6 +109,10 @@ async function fleetCase(values: Values, parent: string): Promise<string> {
       start: () => startVictoriaMetrics(peerFolder, ["-search.disableCache", `-retentionPeriod=${days}d`]),
     },
   ];
+  if (values.store !== "level" && (values.store !== "redis" || values.brokers !== undefined))
+    throw new UsageError(`--store: expected level, or redis without --brokers, got ${values.store}`);
+  await using redis = values.store === "redis" ? await startDeployment("standalone") : undefined;
+  if (redis !== undefined) contenders[0] = redisContender(monFolder, redis, settings);
   if (values.brokers !== undefined) {
     const brokers = Number(values.brokers);
     if (!(Number.isInteger(brokers) && brokers >= 2))

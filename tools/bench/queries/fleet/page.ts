@@ -14,7 +14,7 @@ import { seriesPerHost } from "./workload.ts";
 const MiB = 1_048_576;
 
 /** The results as Markdown. The first contender is mon, and the second is the one that it is compared with. */
-export function renderFleet(run: FleetRun, { loads, phases }: FleetResults): string {
+export function renderFleet(run: FleetRun, { loads, redisMemory, phases }: FleetResults): string {
   const { fleet, unrelatedCopies, rounds, contenders } = run;
   const [mon, peer] = contenders.map(({ name }) => name) as [string, string];
   const series = seriesPerHost * (1 + unrelatedCopies);
@@ -69,6 +69,13 @@ export function renderFleet(run: FleetRun, { loads, phases }: FleetResults): str
       ],
     ),
     "",
+    ...(redisMemory === undefined
+      ? []
+      : [
+          `The costs of mon include those of Redis, which saves nothing to disk. Redis holds ${whole(redisMemory.usedBytes / MiB)} MiB in the end, and held`,
+          `${whole(redisMemory.peakBytes / MiB)} MiB at its peak: ${(redisMemory.peakBytes / redisMemory.usedBytes).toFixed(1)} times as much.`,
+          "",
+        ]),
     "The responses are compared with those of the PromQL engine on the generated samples, without a store. Relative to these,",
     `${agreement.join(", and ")}.`,
     peer === "VictoriaMetrics"

@@ -27,6 +27,14 @@ export interface Contender {
   readonly tolerance: number;
   /** Starts it without a cache of results. */
   start(): Promise<QueryServer>;
+  /** Absent unless it keeps its data in Redis. */
+  redisMemory?(): Promise<RedisMemory>;
+}
+
+/** The memory that Redis has allocated. */
+export interface RedisMemory {
+  readonly usedBytes: number;
+  readonly peakBytes: number;
 }
 
 /** What to run. */
@@ -59,6 +67,8 @@ export type Timings = readonly (readonly Timing[])[];
 export interface FleetResults {
   /** By contender. */
   readonly loads: readonly LoadCost[];
+  /** Of the first contender, once its background work has ended. */
+  readonly redisMemory?: RedisMemory | undefined;
   readonly phases: Readonly<Record<"loaded" | "restarted" | "receiving", Timings>>;
 }
 
@@ -91,6 +101,7 @@ export async function runFleet(run: FleetRun): Promise<FleetResults> {
   }
   progress("waiting until merging has ended");
   const loads = await Promise.all(servers.map((server, i) => loadCost(server, contenders[i]!.folder)));
+  const redisMemory = await contenders[0]!.redisMemory?.();
   const loaded = await ask("after loading", servers);
   await first.disposeAsync();
 
@@ -113,7 +124,7 @@ export async function runFleet(run: FleetRun): Promise<FleetResults> {
       .finally(() => ended.abort()),
     ...again.map((server) => scrapeLive(urlOf(server), live, ended.signal)),
   ]);
-  return { loads, phases: { loaded, restarted, receiving } };
+  return { loads, redisMemory, phases: { loaded, restarted, receiving } };
 }
 
 async function startAll(
