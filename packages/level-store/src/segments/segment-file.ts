@@ -161,9 +161,7 @@ export class SegmentFile {
     });
     // All spans of a missing file count as damaged.
     if (file === undefined) return;
-    const reads = coalesced(
-      spans.filter(({ at, size }) => at >= 0 && size >= checksumBytes && at + size <= this.info.bytes),
-    );
+    const reads = coalesced(spans.filter((span) => isWithin(span, this.info.bytes)));
     const work = async (): Promise<void> => {
       for (const together of reads) {
         const first = together[0]!.at;
@@ -200,6 +198,12 @@ export function extentIn(blocks: Blocks, layout: ExtentLayout, extent: number): 
   if (memory === undefined) return undefined;
   const start = layout.offsets[extent]!;
   return { memory, start, end: start + layout.lengths[extent]! };
+}
+
+/** Spans come from the file, so a malformed directory can give them any value. */
+function isWithin({ at, size }: Span, fileBytes: number): boolean {
+  const isWhole = Number.isInteger(at) && Number.isInteger(size);
+  return isWhole && at >= 0 && size >= checksumBytes && at + size <= fileBytes;
 }
 
 function* coalesced(spans: readonly Span[]): Generator<readonly Span[]> {
