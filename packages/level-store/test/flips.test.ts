@@ -103,5 +103,6 @@ it.each(kinds)(
     expect(Object.keys(outcomes).filter((outcome) => !expected.includes(outcome))).toEqual([]);
     expect(Object.keys(outcomes)).not.toEqual([]);
   },
-  isFull ? 3_600_000 : 120_000,
+  // The full mode opens the store once for each byte, which is 100,000 times for the journal.
+  isFull ? 3 * 3_600_000 : 120_000,
 );
