@@ -26,7 +26,7 @@ export interface LevelStoreOptions {
   /**
    * How long what is known of a host stays in memory after its last report, 3,600,000 ms; looked at by `pack`.
    * After that it takes some hundred bytes, and is read back when the host reports or is asked for. Low values make hosts
-   * that report seldom cost a read each time.
+   * that report seldom cost a read each time. It is at most six minutes while hosts take over a quarter of `hostBytesMax`.
    */
   readonly hostIdleMs?: number;
   /**

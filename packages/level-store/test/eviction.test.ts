@@ -129,6 +129,26 @@ it("has room for many times the hosts that fit into memory", async () => {
   expect(await store.stats()).toMatchObject({ hosts: 2, series: 2, hostsInMemory: 2 });
 });
 
+it.each([
+  { hostBytesMax: 40_000, inMemory: 1 },
+  { hostBytesMax: 400_000, inMemory: 6 },
+])(
+  "evicts silent hosts early only when they crowd $hostBytesMax bytes",
+  async ({ hostBytesMax, inMemory }) => {
+    let clockMs = t0;
+    const store = await openStore(await temporaryDirectory(), {
+      now: () => clockMs,
+      options: { hostBytesMax },
+    });
+    await store.write(Array.from({ length: 5 }, (_, i) => report(`gone-${i}`, t0, { m: 1 })));
+    clockMs += 60_000;
+    await store.write([report("recent", clockMs, { m: 2 })]);
+    clockMs += 300_000;
+    await store.pack(Number.NEGATIVE_INFINITY);
+    expect(await store.stats()).toMatchObject({ hosts: 6, hostsInMemory: inMemory });
+  },
+);
+
 it("lets hosts go when they take too much memory, though they have reported", async () => {
   const store = await openStore(await temporaryDirectory(), { options: { hostBytesMax: 40_000 } });
   const ids = Array.from({ length: 50 }, (_, i) => `host-${i}`);

@@ -19,6 +19,10 @@ export interface HostCacheDeps extends HostWriterDeps {
 
 /** Hosts that are read back, or written down, at once. */
 const hostsAtOnce = 256;
+/** From this share of their limit on, hosts leave memory early, so that hosts that are gone for good do not fill it. */
+const crowdedShare = 1 / 4;
+/** A little more than the five minutes for which instant queries still read a host's last values. */
+const crowdedIdleMs = 360_000;
 
 /**
  * Keeps the hosts in memory that are written to. Of those that are silent the catalogue has an outline, and all else is in LevelDB:
@@ -100,10 +104,12 @@ export class HostCache {
 
   /** Evicts hosts that have not been written to for a while. */
   evictIdle(): Promise<void> {
-    const { catalogue, now, hostIdleMs } = this.#deps;
+    const { catalogue, now, hostIdleMs, hostBytesMax } = this.#deps;
+    const isCrowded = catalogue.memoryBytes > crowdedShare * hostBytesMax;
+    const idleMs = isCrowded ? Math.min(hostIdleMs, crowdedIdleMs) : hostIdleMs;
     const nowMs = now();
     // Since before the clock was set to another time, too.
-    const isIdle = (hostId: string): boolean => Math.abs(nowMs - this.#usedMs(hostId)) >= hostIdleMs;
+    const isIdle = (hostId: string): boolean => Math.abs(nowMs - this.#usedMs(hostId)) >= idleMs;
     return this.#evict(catalogue.hostIds().filter(isIdle));
   }
 
