@@ -173,3 +173,25 @@ it("keeps alerts while queries fail", async () => {
   expect(evaluator.alerts.map(({ state }) => state)).toEqual(["firing"]);
   expect(evaluator.rules[0]).toMatchObject({ health: "err", lastError: "the store is closing" });
 });
+
+it("keeps a thousand resolved alerts for long, and beyond them those whose notice is owed", async () => {
+  const store = new MemoryRuleStore();
+  const evaluator = evaluatorOf(store, "for: 0s");
+  const startMs = 1_700_000_000_000;
+  const hosts = Array.from({ length: 1_010 }, (_, i) => host.with("host", `h${i}`));
+  for (const labels of hosts) store.add(labels, startMs, 1);
+  await evaluator.evaluate(startMs);
+  const owed = evaluator.alerts.find(({ labels }) => labels.get("host") === "h0")!;
+  evaluator.notified(owed, startMs);
+  // The first ten end before the others.
+  for (const step of [1, 2]) {
+    for (const labels of hosts.slice(0, step === 1 ? 10 : undefined))
+      store.add(labels, startMs + step * stepMs, 0);
+    await evaluator.evaluate(startMs + step * stepMs);
+  }
+  expect(evaluator.alerts.filter(({ state }) => state === "resolved")).toHaveLength(1_010);
+
+  await evaluator.evaluate(startMs + 180_000);
+  const kept = evaluator.alerts.map(({ labels }) => labels.get("host"));
+  expect(kept.toSorted()).toEqual(["h0", ...hosts.slice(10).map((labels) => labels.get("host"))].toSorted());
+});

@@ -6,6 +6,12 @@ export type Finding = Pick<Alert, "annotations" | "labels" | "value">;
 
 /** How long a resolved alert is kept, so that a notice of its end can be sent again. */
 const resolvedKeptMs = 900_000;
+/**
+ * Beyond this number, the oldest resolved alerts are kept for a shorter time, unless their notice is still owed. Otherwise a rule over
+ * hosts that come and go would keep every host of the last quarter of an hour.
+ */
+const resolvedMax = 1_000;
+const surplusKeptMs = 120_000;
 
 /**
  * The alerts of one rule and how their states follow from what its query gives: pending, firing after `for`, resolved once the series has
@@ -49,6 +55,7 @@ export class AlertStates {
       if (next === undefined) this.#alerts.delete(key);
       else this.#alerts.set(key, next);
     }
+    this.#evictResolved(atMs);
   }
 
   /** Notes that all receivers were told that an alert fires, or that it has ended. @param key - of its labels */
@@ -65,6 +72,14 @@ export class AlertStates {
 
   clear(): void {
     this.#alerts.clear();
+  }
+
+  #evictResolved(atMs: number): void {
+    const resolved = this.alerts.filter(({ state }) => state === "resolved");
+    if (resolved.length <= resolvedMax) return;
+    const surplus = resolved.sort((a, b) => b.resolvedAtMs! - a.resolvedAtMs!).slice(resolvedMax);
+    for (const { labels, resolvedAtMs, notifiedAtMs } of surplus)
+      if (notifiedAtMs === undefined && atMs - resolvedAtMs! > surplusKeptMs) this.#alerts.delete(labels.key);
   }
 
   #present(before: Alert | undefined, finding: Finding, atMs: number): Alert {
