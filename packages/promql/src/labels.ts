@@ -60,8 +60,14 @@ export class Labels {
   /** The same with a label set, or without it when the value is `""`. */
   with(name: string, value: string): Labels {
     if (this.get(name) === value) return this;
-    const others = [...this].filter(([other]) => other !== name);
-    return Labels.from([...others, [name, value]]);
+    const pairs = this.#pairs;
+    let at = 0;
+    while (at < pairs.length && pairs[at]! < name) at += 2;
+    const replaced = pairs[at] === name ? 2 : 0;
+    // The result has no spare capacity, which matters for the labels that alerts keep.
+    return new Labels(
+      value === "" ? pairs.toSpliced(at, replaced) : pairs.toSpliced(at, replaced, name, value),
+    );
   }
 
   /** Only the labels named. */
