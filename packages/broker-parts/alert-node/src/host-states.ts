@@ -1,5 +1,5 @@
-import { MemoryRuleStore } from "@mon/alerts";
-import { Labels, type SelectRequest } from "@mon/promql";
+import { Labels, type SelectRequest, type SeriesSamples } from "@mon/promql";
+import { compileMatchers } from "@mon/store";
 import type { StoredSeries } from "./shared-reads.ts";
 
 /** Whether each host is up whose health is known, by its id; with the name of its state, such as `suspect`. */
@@ -24,15 +24,24 @@ export function withHostStates(
       ({ label, type, value }) => label === "__name__" && type === "=" && value === hostUpName,
     );
     if (!isAsked || !lastOnly || untilMs < nowMs - presentMs) return source.select(request);
-    const present = new MemoryRuleStore();
-    for (const [instance, isUp] of states()) {
-      const labels = Labels.from([
-        ["__name__", hostUpName],
-        ["instance", instance],
-      ]);
-      present.add(labels, untilMs, isUp ? 1 : 0);
-    }
-    return present.select(request);
+    return selectPresent(states, request);
   };
   return { source: { select }, missing };
+}
+
+/** All series share their arrays, because a typed array takes more memory than the labels of a host. */
+async function* selectPresent(
+  states: HostStates,
+  { matchers, untilMs }: SelectRequest,
+): AsyncGenerator<readonly SeriesSamples[]> {
+  const compiled = compileMatchers(matchers);
+  const named = Labels.empty.with("__name__", hostUpName);
+  const timestampsMs = Float64Array.of(untilMs);
+  const [down, up] = [Float64Array.of(0), Float64Array.of(1)];
+  const found: SeriesSamples[] = [];
+  for (const [instance, isUp] of states()) {
+    if (compiled.matchesSeries({ name: hostUpName, labels: [{ name: "instance", value: instance }] }))
+      found.push({ labels: named.with("instance", instance), timestampsMs, values: isUp ? up : down });
+  }
+  if (found.length > 0) yield found;
 }
