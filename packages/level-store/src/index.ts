@@ -10,8 +10,8 @@ export { type DirectoryFormat, formatVersion } from "./database/version.ts";
 export {
   LevelStore,
   type LevelStoreDeps,
-  type LevelStoreStats,
 } from "./level-store.ts";
 export { defaults, type LevelStoreOptions, resolveOptions } from "./options.ts";
+export type { LevelStoreStats } from "./stats.ts";
 export type { LevelStoreLogger } from "./store-directory.ts";
 export { ChunkMaker } from "./threads/chunk-maker.ts";

@@ -21,7 +21,6 @@ import {
   type SeriesSelector,
   StoreError,
   type StoreLimits,
-  type StoreStats,
   type TimeRange,
   type TrimResult,
   type VerifyOptions,
@@ -35,12 +34,8 @@ import {
   listMetricsInTurns,
   type Piece,
   type PieceName,
-  selectSeriesInTurns,
 } from "@mon/store/driver";
 import type { BlockDecoder } from "./chunks/block-decoder.ts";
-import { allChunks } from "./chunks/chunk-key.ts";
-import { selectWithChunks } from "./chunks/chunk-select.ts";
-import { type ReadDeps, readColumns } from "./chunks/reader.ts";
 import type { Contents } from "./contents.ts";
 import { filesOf } from "./database/database.ts";
 import { DirectorySize } from "./database/directory-size.ts";
@@ -56,7 +51,8 @@ import {
   storedChecksum,
 } from "./partitions/partition-export.ts";
 import { listPartitions } from "./partitions/partition-list.ts";
-import { listSeries, type SelectDeps, selectSeries } from "./query/select.ts";
+import { Reads } from "./reads.ts";
+import { type LevelStoreStats, statsOf } from "./stats.ts";
 import { type LevelStoreLogger, StoreDirectory } from "./store-directory.ts";
 import { ChunkMaker } from "./threads/chunk-maker.ts";
 import { verifyContents } from "./verification.ts";
@@ -96,16 +92,6 @@ const importFragments = 500;
 
 /** What a verification reads in a second unless told otherwise: a tenth of what a slow disk gives. */
 const verifyBytesPerSecond = 8 * 1024 * 1024;
-
-/** Statistics of a level store. */
-export interface LevelStoreStats extends StoreStats {
-  /** Bytes of reports in memory, which are in the journal and not flushed yet. */
-  readonly headBytes: number;
-  /** Parts that they are in: 1, or more during a flush. */
-  readonly generations: number;
-  /** Hosts that all is known of in memory: those that reported lately. */
-  readonly hostsInMemory: number;
-}
 
 /**
  * A {@link MetricStore} in a directory, for one machine: what is written goes to a journal, in group-committed, synced
@@ -254,14 +240,9 @@ export class LevelStore implements MetricStore {
   }
 
   async *series(selector: SeriesSelector): AsyncGenerator<HostSeries> {
-    const contents = this.#readable();
-    const { range } = selector;
-    if (range === undefined || contents.merger.hasChunks) {
-      yield* selectSeriesInTurns(contents.catalogue, selector, nextTurn, contents.stored);
-      return;
-    }
+    const reads = this.#reads();
     try {
-      yield* listSeries(this.#searchDeps(contents, selector), { ...selector, range });
+      yield* reads.series(selector);
     } catch (error) {
       selector.signal?.throwIfAborted();
       throw this.#readFailure(error);
@@ -269,11 +250,11 @@ export class LevelStore implements MetricStore {
   }
 
   async *read(request: ReadRequest): AsyncGenerator<ColumnSlice> {
-    const contents = this.#readable();
+    const reads = this.#reads();
     request.signal?.throwIfAborted();
     if (!isHostId(request.hostId)) return;
     try {
-      for await (const slice of readColumns(this.#readDeps(contents), request)) {
+      for await (const slice of reads.columns(request)) {
         this.#assertOpen();
         this.#conflicts += slice.conflicts;
         yield slice;
@@ -286,9 +267,9 @@ export class LevelStore implements MetricStore {
 
   /** The samples of all series that match, host by host. */
   async *select(selector: SampleSelector): AsyncGenerator<HostRuns> {
-    const contents = this.#readable();
+    const reads = this.#reads();
     try {
-      for await (const host of this.#select(contents, selector)) {
+      for await (const host of reads.select(selector)) {
         this.#assertOpen();
         selector.signal?.throwIfAborted();
         yield host;
@@ -297,38 +278,6 @@ export class LevelStore implements MetricStore {
       selector.signal?.throwIfAborted();
       throw this.#readFailure(error);
     }
-  }
-
-  #select(contents: Contents, selector: SampleSelector): AsyncGenerator<HostRuns> {
-    const { catalogue, stored, merger } = contents;
-    if (!merger.hasChunks) return selectSeries(this.#searchDeps(contents, selector), selector);
-    return selectWithChunks(
-      {
-        ...this.#readDeps(contents),
-        listSeries: (listed) => selectSeriesInTurns(catalogue, listed, nextTurn, stored),
-      },
-      selector,
-    );
-  }
-
-  /** A search indexes all series of the head. Rules often ask for a metric that no host has, and that needs no index. */
-  #searchDeps(contents: Contents, { matchers = [] }: SeriesSelector): SelectDeps {
-    const isAbsent = matchers.some(
-      ({ label, type, value }) =>
-        label === "__name__" && type === "=" && !contents.catalogue.hasMetric(value),
-    );
-    return { ...this.#readDeps(contents), ...(isAbsent && { head: { generations: [] } }) };
-  }
-
-  #readDeps(contents: Contents): ReadDeps {
-    return {
-      database: contents.database,
-      head: contents.journal.head,
-      segments: contents.segments,
-      losses: contents.losses,
-      maxSliceSamples: this.#options.maxSliceSamples,
-      noteUnreadable: (reason: string): void => contents.noteUnreadable(reason),
-    };
   }
 
   async latest(hostIds: readonly string[], matchers?: CompiledMatchers): Promise<readonly HostLatest[]> {
@@ -535,20 +484,7 @@ export class LevelStore implements MetricStore {
 
   async stats(): Promise<LevelStoreStats> {
     this.#assertOpen();
-    const { contents, outage, damage } = this.#directory;
-    return {
-      hosts: contents?.catalogue.hosts ?? 0,
-      series: contents?.catalogue.series ?? 0,
-      seriesOverLimit: contents?.catalogue.seriesOverLimit ?? 0,
-      bytes: await this.#size.bytes(),
-      conflicts: this.#conflicts,
-      damage,
-      headBytes: contents?.journal.head.bytes ?? 0,
-      generations: contents?.journal.head.generations.length ?? 0,
-      hostsInMemory: contents?.catalogue.hostsInMemory ?? 0,
-      ...(contents && (await segmentStatsOf(contents))),
-      ...(outage === undefined ? {} : { unavailable: outage.reason }),
-    };
+    return await statsOf(this.#directory, this.#size, this.#conflicts);
   }
 
   configure(limits: StoreLimits): void {
@@ -612,29 +548,14 @@ export class LevelStore implements MetricStore {
     return this.#directory.readable();
   }
 
+  #reads(): Reads {
+    return new Reads(this.#readable(), this.#options.maxSliceSamples);
+  }
+
   #writable(): Contents {
     this.#assertOpen();
     return this.#directory.writable();
   }
-}
-
-async function segmentStatsOf(contents: Contents): Promise<Pick<LevelStoreStats, "segments" | "warnings">> {
-  const { database, merger, segments, upgrade } = contents;
-  // The statistics have to be there while the directory is reopened, too.
-  const chunkBytes = merger.hasChunks ? await database.sizeOf(allChunks).catch(() => 0) : 0;
-  const { backlog, convertedBytes, hasChunks, pause } = merger;
-  return {
-    segments: {
-      directoryFormat: upgrade.format,
-      count: segments.all.length,
-      bytes: segments.all.reduce((sum, { info }) => sum + info.bytes, 0),
-      backlog,
-      isConverting: hasChunks && upgrade.isDone,
-      chunkBytes,
-      convertedBytes,
-    },
-    ...(pause !== undefined && { warnings: [pause] }),
-  };
 }
 
 function notOpen(state: State): StoreError {

@@ -1,0 +1,67 @@
+import { setImmediate as nextTurn } from "node:timers/promises";
+import type {
+  ColumnSlice,
+  HostRuns,
+  HostSeries,
+  ReadRequest,
+  SampleSelector,
+  SeriesSelector,
+} from "@mon/store";
+import { selectSeriesInTurns } from "@mon/store/driver";
+import { selectWithChunks } from "./chunks/chunk-select.ts";
+import { type ReadDeps, readColumns } from "./chunks/reader.ts";
+import type { Contents } from "./contents.ts";
+import { listSeries, type SelectDeps, selectSeries } from "./query/select.ts";
+
+/**
+ * Chooses how a read is answered. The indexes of the segments and the head find series directly. While LevelDB still has chunks,
+ * which no index covers, the catalogue lists the series instead.
+ */
+export class Reads {
+  readonly #contents: Contents;
+  readonly #deps: ReadDeps;
+
+  constructor(contents: Contents, maxSliceSamples: number) {
+    this.#contents = contents;
+    this.#deps = {
+      database: contents.database,
+      head: contents.journal.head,
+      segments: contents.segments,
+      losses: contents.losses,
+      maxSliceSamples,
+      noteUnreadable: (reason) => contents.noteUnreadable(reason),
+    };
+  }
+
+  series(selector: SeriesSelector): AsyncIterable<HostSeries> {
+    const { range } = selector;
+    if (range === undefined || this.#contents.merger.hasChunks) return this.#catalogueSeries(selector);
+    return listSeries(this.#searchDeps(selector), { ...selector, range });
+  }
+
+  columns(request: ReadRequest): AsyncIterable<ColumnSlice> {
+    return readColumns(this.#deps, request);
+  }
+
+  select(selector: SampleSelector): AsyncIterable<HostRuns> {
+    if (!this.#contents.merger.hasChunks) return selectSeries(this.#searchDeps(selector), selector);
+    return selectWithChunks(
+      { ...this.#deps, listSeries: (listed) => this.#catalogueSeries(listed) },
+      selector,
+    );
+  }
+
+  #catalogueSeries(selector: SeriesSelector): AsyncGenerator<HostSeries> {
+    const { catalogue, stored } = this.#contents;
+    return selectSeriesInTurns(catalogue, selector, nextTurn, stored);
+  }
+
+  /** A search indexes all series of the head. Rules often ask for a metric that no host has, and that needs no index. */
+  #searchDeps({ matchers = [] }: SeriesSelector): SelectDeps {
+    const isAbsent = matchers.some(
+      ({ label, type, value }) =>
+        label === "__name__" && type === "=" && !this.#contents.catalogue.hasMetric(value),
+    );
+    return { ...this.#deps, ...(isAbsent && { head: { generations: [] } }) };
+  }
+}
