@@ -202,10 +202,8 @@ export class AlertNode {
     const { config, cluster, series, hostStates, submit, metrics, clock, draining, logger } = this.#deps;
     const { mutedHosts = () => [] } = this.#deps;
     const { nodeId, query } = config;
-    // Piece by piece, so that callers and other brokers are answered in between.
+    // The engine comes first, so that callers and other brokers are answered in between.
     await import("@mon/promql");
-    await nextTurn();
-    await import("@mon/alerts");
     await nextTurn();
     const { AlertEngine, Recorder, StoredRuleStore, withHostStates, withMutedTargets } = await import(
       "./loaded-later.ts"

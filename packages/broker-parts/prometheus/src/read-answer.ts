@@ -1,6 +1,6 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { crc32c } from "@mon/leveldb-check";
-import { Labels, type SeriesSamples, type SeriesSource } from "@mon/promql";
+import type { Labels, SeriesSamples, SeriesSource } from "@mon/promql";
 import snappy from "snappyjs";
 import { block, number, putVarint, varintSize } from "./proto-writer.ts";
 import type { ReadForm, ReadQuery, ReadRequest } from "./read-request.ts";
@@ -98,6 +98,8 @@ async function readQuery(
       signal.throwIfAborted();
     }
   }
+  // The engine is loaded when it is needed: a broker starts faster without it.
+  const { Labels } = await import("@mon/promql");
   return found.sort((a, b) => Labels.compare(a.labels, b.labels));
 }
 

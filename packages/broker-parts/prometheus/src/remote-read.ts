@@ -4,6 +4,7 @@ import type { SeriesSource } from "@mon/promql";
 import type { ConcurrencyLimiter, Route } from "@mon/rpc";
 import { readSnappy } from "./body.ts";
 import { MalformedRequest } from "./proto-reader.ts";
+import { readAnswer } from "./read-answer.ts";
 import { readRequestOf } from "./read-request.ts";
 import { Refusal } from "./refusal.ts";
 
@@ -50,11 +51,7 @@ export function createRemoteRead(deps: RemoteReadDeps): Route {
       await using body = await readSnappy(request, requestBytesMax, deps.budget);
       const wanted = readRequestOf(body.bytes);
       leave = (await deps.limiter.wait?.(signal)) ?? deps.limiter.enter();
-      // The engine that knows series is loaded when it is needed: a broker starts faster without it.
-      const [{ readAnswer }, { source, missing }] = await Promise.all([
-        import("./read-answer.ts"),
-        deps.open(),
-      ]);
+      const { source, missing } = await deps.open();
       const { samplesMax } = deps;
       const answer = await readAnswer(source, wanted, { samplesMax, bytesMax: answerBytesMax, signal });
       const [reason] = missing();
