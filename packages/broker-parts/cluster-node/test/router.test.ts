@@ -180,18 +180,20 @@ it.concurrent("what a broker on an old ring sends to former owners is stored onc
   timeout,
 }, async ({ expect }) => {
   await using brokers = await Brokers.start(["a", "b", "c"]);
+  // Owners change with the hour. Among so many hosts, each broker loses some to the new one at any hour.
+  const hosts = Array.from({ length: 300 }, (_, i) => `web-${i}`);
   const former = brokers.owners(hosts);
   brokers.staleRings.set("a", brokers.cluster.nodes.get("a")!.state.ring);
   await brokers.add("d");
   const owners = brokers.owners(hosts);
   const moved = hosts.filter((_, i) => former[i] !== owners[i]);
   expect(new Set(moved.map((host) => former[hosts.indexOf(host)]))).toEqual(new Set(["a", "b", "c"]));
-  expect(await brokers.report("a", hosts)).toMatchObject({ reportsStored: 60, refusals: [] });
+  expect(await brokers.report("a", hosts)).toMatchObject({ reportsStored: 300, refusals: [] });
   expect(hosts.map((host) => brokers.store.writers.get(host))).toEqual(former.map((id) => [id]));
   // An agent that did not hear of it sends all of it again, to one that knows better; and the first broker learns at last.
-  expect(await brokers.report("d", hosts)).toMatchObject({ reportsStored: 60, refusals: [] });
+  expect(await brokers.report("d", hosts)).toMatchObject({ reportsStored: 300, refusals: [] });
   brokers.staleRings.clear();
-  expect(await brokers.report("a", hosts)).toMatchObject({ reportsStored: 60, refusals: [] });
+  expect(await brokers.report("a", hosts)).toMatchObject({ reportsStored: 300, refusals: [] });
   for (const host of moved) {
     const i = hosts.indexOf(host);
     expect(brokers.store.writers.get(host)).toEqual([former[i], owners[i]]);
