@@ -19,7 +19,7 @@ export interface HostCacheDeps extends HostWriterDeps {
 
 /** Hosts that are read back, or written down, at once. */
 const hostsAtOnce = 256;
-/** From this share of their limit on, hosts leave memory early, so that hosts that are gone for good do not fill it. */
+/** Above this share of the limit, idle hosts are evicted early, so that replaced hosts do not fill the memory. */
 const crowdedShare = 1 / 4;
 /** A little more than the five minutes for which instant queries still read a host's last values. */
 const crowdedIdleMs = 360_000;

@@ -4,7 +4,7 @@ import type { SegmentName } from "../keys/segment-field.ts";
 /** The hours that a merged segment may span, the longest first. Windows of each length tile a day. */
 const windowHours = [24, 4, 1] as const;
 
-/** The most bytes that are merged into one segment. Redis serves nobody else while it stores them. */
+/** The maximum size of a merged segment, in bytes. Redis blocks other clients while it stores one. */
 export const mergeBytesMax: number = 16 * 1024 * 1024;
 
 /**
