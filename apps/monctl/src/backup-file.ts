@@ -50,7 +50,7 @@ async function assertNoConfiguration(file: string): Promise<void> {
     "MONCTL_CONFLICT",
     `${file} looks like a configuration file, which is never replaced`,
     {
-      hint: "choose another name for the backup",
+      hint: "choose another name",
     },
   );
 }

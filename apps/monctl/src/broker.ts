@@ -5,6 +5,7 @@ import {
   AdminService,
   AlertService,
   EnrollService,
+  ExportService,
   HostService,
   MonitorService,
   PromqlService,
@@ -22,6 +23,7 @@ export interface Broker {
   readonly admin: Client<typeof AdminService>;
   readonly query: Client<typeof QueryService>;
   readonly promql: Client<typeof PromqlService>;
+  readonly export: Client<typeof ExportService>;
   readonly monitor: Client<typeof MonitorService>;
   readonly enroll: Client<typeof EnrollService>;
   readonly hosts: Client<typeof HostService>;
@@ -81,6 +83,7 @@ export async function connectBroker(
     admin: createClient(AdminService, transport),
     query: createClient(QueryService, transport),
     promql: createClient(PromqlService, transport),
+    export: createClient(ExportService, transport),
     monitor: createClient(MonitorService, transport),
     enroll: createClient(EnrollService, transport),
     hosts: createClient(HostService, transport),

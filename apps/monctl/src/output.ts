@@ -32,8 +32,8 @@ export class Output {
   }
 
   /** Writes data; resolves when more may come, so that a slow reader slows the command and nothing piles up. */
-  async write(text: string): Promise<void> {
-    if (!this.#stdout.write(text)) await once(this.#stdout, "drain");
+  async write(data: string | Uint8Array): Promise<void> {
+    if (!this.#stdout.write(data)) await once(this.#stdout, "drain");
   }
 
   /** Writes a message for people, one line. */

@@ -4,6 +4,7 @@ import { addBackup } from "./commands/backup.ts";
 import { addCluster } from "./commands/cluster.ts";
 import { addCompletion } from "./commands/completion.ts";
 import { addConfig } from "./commands/config.ts";
+import { addExport } from "./commands/export.ts";
 import { addHosts } from "./commands/hosts.ts";
 import { addMetrics } from "./commands/metrics.ts";
 import { addMigrate } from "./commands/migrate.ts";
@@ -69,6 +70,7 @@ export function createProgram(version: string, choose: Choose, write: (text: str
     addHosts,
     addMetrics,
     addQuery,
+    addExport,
     addPush,
     addWatch,
     addAlert,

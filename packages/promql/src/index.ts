@@ -36,4 +36,4 @@ export {
   parseNumber,
   parseString,
 } from "./syntax/literals.ts";
-export { parse } from "./syntax/parse.ts";
+export { parse, parseSelector } from "./syntax/parse.ts";

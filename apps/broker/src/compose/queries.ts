@@ -3,7 +3,14 @@ import type { BrokerConfig } from "@mon/config";
 import { createRemoteRead } from "@mon/prometheus";
 import { ConcurrencyLimiter, type Routes } from "@mon/rpc";
 import { type CallerServices, createQueryService, type QueryDeps } from "@mon/server";
-import { createPromqlService, prometheusRoutes, ResultCache, readAccess } from "@mon/server/prometheus-api";
+import {
+  createExportService,
+  createPromqlService,
+  exportRoutes,
+  prometheusRoutes,
+  ResultCache,
+  readAccess,
+} from "@mon/server/prometheus-api";
 import type { Context } from "./context.ts";
 import type { Core } from "./core.ts";
 
@@ -13,10 +20,13 @@ export interface Queries {
   readonly results: ResultCache;
   /** Gathers the reports that other members store, for watches. It is undefined unless the members share a store. */
   readonly sharedWatches: SharedWatches | undefined;
-  readonly services: Pick<CallerServices, "query" | "promql" | "metadata">;
+  readonly services: Pick<CallerServices, "query" | "promql" | "metadata" | "export">;
   readonly routes: Routes;
   configure(config: BrokerConfig): void;
 }
+
+/** Exports that run at a time. Each holds some tens of megabytes. */
+const exportsMax = 4;
 
 export function composeQueries(context: Context, { time, health, storage, ingestion, hosts }: Core): Queries {
   const { config, identity, created, cluster, member } = context;
@@ -37,6 +47,8 @@ export function composeQueries(context: Context, { time, health, storage, ingest
     results,
     watchHub: replication?.watches ?? sharedWatches?.union ?? watchHub,
     limiter: new ConcurrencyLimiter(config.query.concurrencyMax, "queries"),
+    exportLimiter: new ConcurrencyLimiter(exportsMax, "exports"),
+    longestRetentionMs: () => storage.storeNode.retention.longestMs,
     descriptions,
     samplesMax: config.query.samplesMax,
     timeoutMs: config.query.timeoutMs,
@@ -49,9 +61,11 @@ export function composeQueries(context: Context, { time, health, storage, ingest
       query: telemetry.queries.measured(createQueryService(deps)),
       promql: telemetry.queries.measuredPromql(createPromqlService(deps)),
       metadata: descriptions.service,
+      export: createExportService(deps),
     },
     routes: {
       ...telemetry.queries.measuredRoutes(prometheusRoutes(deps)),
+      ...exportRoutes(deps),
       "POST /api/v1/read": createRemoteRead(Object.assign(readAccess(deps), { budget })),
     },
     configure({ query }) {

@@ -3,6 +3,9 @@ const idLengthMax = 127;
 /** Values of labels whose hosts are remembered. */
 const knownMax = 65_536;
 
+/** Labels that name a host, the first that is there; Telegraf has `host` alone. */
+export const hostLabelNames: readonly string[] = ["host_name", "host_id", "instance", "host", "job"];
+
 /** Finds the host that a series belongs to by the values of its labels. */
 export class HostNames {
   readonly #known = new Map<string, string>();

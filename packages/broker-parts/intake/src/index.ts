@@ -16,7 +16,7 @@ export { ByteBudget } from "./byte-budget.ts";
 export { type Collision, Collisions } from "./collisions.ts";
 export { createCounters, type IntakeCounters } from "./counters.ts";
 export type { Fault, FoundFaults } from "./fault.ts";
-export { HostNames } from "./host-names.ts";
+export { HostNames, hostLabelNames } from "./host-names.ts";
 export type { HostLookup } from "./instance-guard.ts";
 export {
   Intake,

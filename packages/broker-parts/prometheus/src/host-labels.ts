@@ -1,19 +1,18 @@
 import { Memory } from "@mon/base";
+import { hostLabelNames } from "@mon/intake";
 import { isSameBytes } from "@mon/store/driver";
 
-/** Labels that name a host, the first that is there; Telegraf has `host` alone. */
-const hostLabels = ["host_name", "host_id", "instance", "host", "job"];
-const views = hostLabels.map(viewOf);
+const views = hostLabelNames.map(viewOf);
 /** No two of them have the same length; −1 for other lengths. */
 const rankByLength = Int8Array.from({ length: 16 }, (_, bytes) =>
-  hostLabels.findIndex(({ length }) => length === bytes),
+  hostLabelNames.findIndex(({ length }) => length === bytes),
 );
 const nameLabel = viewOf("__name__");
 
 /** The rank of `instance`. */
-export const instanceRank: number = hostLabels.indexOf("instance");
+export const instanceRank: number = hostLabelNames.indexOf("instance");
 /** The rank of labels that name no host. */
-export const noRank: number = hostLabels.length;
+export const noRank: number = hostLabelNames.length;
 
 /** Of the labels of a series, that with the lowest rank names its host. @param start - of the label's name */
 export function rankOf(request: DataView, start: number, length: number): number {

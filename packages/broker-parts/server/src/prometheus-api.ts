@@ -4,6 +4,8 @@
  * @packageDocumentation
  */
 
+export { createExportService, exportRoutes } from "./export/export-api.ts";
+export type { ExportDeps } from "./export/export-deps.ts";
 export type { PrometheusRoutesDeps } from "./prometheus-api/endpoint.ts";
 export { prometheusRoutes } from "./prometheus-api/prometheus-routes.ts";
 export { createPromqlService } from "./prometheus-api/promql-service.ts";

@@ -63,6 +63,14 @@ export class Retention {
     return Math.max(...this.#policies.map(shortestOf));
   }
 
+  /** How long the data of any host is kept at most. */
+  get longestMs(): number {
+    return Math.max(
+      this.defaultMs,
+      ...this.#policies.flatMap(({ rules }) => rules.map((rule) => rule.retentionMs)),
+    );
+  }
+
   /** Whether the data of some hosts may be kept otherwise. */
   get hasRules(): boolean {
     return this.#policies.some(({ rules }) => rules.length > 0);

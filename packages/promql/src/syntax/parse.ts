@@ -33,6 +33,24 @@ const queryLengthMax = 65_536;
  * @throws {PromqlError} PROMQL_INVALID, with the position and, where there is one, a suggestion
  */
 export function parse(text: string, times?: QueryTimes): Expression {
+  const expression = read(text, times);
+  checkTypes(text, expression);
+  return expression;
+}
+
+/**
+ * Parses a series selector without modifiers. Unlike in a query, all of its matchers may match the empty string.
+ *
+ * @throws {PromqlError} PROMQL_INVALID
+ */
+export function parseSelector(text: string): readonly LabelMatcher[] {
+  const expression = read(text, undefined);
+  if (expression.kind === "vectorSelector" && expression.offsetMs === 0 && expression.at === undefined)
+    return expression.matchers;
+  throw invalidAt(text, 0, `expected a selector such as up{job="api"}, got ${text}`);
+}
+
+function read(text: string, times: QueryTimes | undefined): Expression {
   if (text.length > queryLengthMax) {
     throw invalidAt(
       text,
@@ -40,9 +58,7 @@ export function parse(text: string, times?: QueryTimes): Expression {
       `the query has ${text.length} characters, more than ${queryLengthMax}: shorten it`,
     );
   }
-  const expression = new Reader(text, times).expression(syntaxTree(text), 0);
-  checkTypes(text, expression);
-  return expression;
+  return new Reader(text, times).expression(syntaxTree(text), 0);
 }
 
 const noShift: TimeShift = { offsetMs: 0, at: undefined };

@@ -39,6 +39,10 @@ const routes: readonly (readonly [operation: string, Audience])[] = [
   ...["query", "query_range", "series", "labels", "format_query", "parse_query", "explain"].flatMap(
     (path) => [[`GET /api/v1/${path}`, readers] as const, [`POST /api/v1/${path}`, readers] as const],
   ),
+  ...["/api/v1/export", "/federate"].flatMap((path) => [
+    [`GET ${path}`, readers] as const,
+    [`POST ${path}`, readers] as const,
+  ]),
   ["GET /api/v1/label/{key}/values", readers],
   ["GET /api/v1/metadata", readers],
   ["GET /api/v1/status/buildinfo", readers],
@@ -62,6 +66,7 @@ export const audiences: ReadonlyMap<string, Audience> = new Map<string, Audience
   ["mon.v1.QueryService/QueryHostResources", readers],
   ["mon.v1.QueryService/Watch", readers],
   ["mon.v1.PromqlService/Evaluate", readers],
+  ["mon.v1.ExportService/Export", readers],
   ["mon.v1.AdminService/Status", readers],
   ["mon.v1.AdminService/Backup", admins],
   ["mon.v1.AdminService/Restore", admins],

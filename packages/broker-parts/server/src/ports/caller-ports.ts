@@ -5,6 +5,7 @@ import {
   AdminService,
   AlertService,
   EnrollService,
+  ExportService,
   HostService,
   MetadataService,
   MonitorService,
@@ -37,6 +38,8 @@ export interface CallerServices {
   readonly query: Handlers<typeof QueryService>;
   readonly promql?: Handlers<typeof PromqlService>;
   readonly metadata?: Handlers<typeof MetadataService>;
+  /** Only the gRPC port answers it. The HTTP port has `/api/v1/export`. */
+  readonly export?: Handlers<typeof ExportService>;
   readonly hosts: Handlers<typeof HostService>;
   readonly scaling: Handlers<typeof ScalingService>;
   readonly alerts: Handlers<typeof AlertService>;
@@ -283,10 +286,12 @@ function addGrpcServices(router: ConnectRouter, { services: given, lifecycle }: 
   addServices(router, given);
   router.service(AdminService, { ...given.admin, ...given.adminByGrpc }, uncompressed);
   router.service(EnrollService, given.enroll);
+  // Compressing would slow the broker down, and `monctl` compresses the file itself.
+  if (given.export !== undefined) router.service(ExportService, given.export, uncompressed);
   given.others(router);
   router.service(Health, createHealthService(lifecycle, new Set(services.map(({ typeName }) => typeName))));
   const protocols = [Health, ServerReflection, ServerReflectionAlpha];
-  const reflection = createReflectionServices([...services, EnrollService, ...protocols]);
+  const reflection = createReflectionServices([...services, EnrollService, ExportService, ...protocols]);
   router.service(ServerReflection, reflection.v1);
   router.service(ServerReflectionAlpha, reflection.v1alpha);
 }

@@ -1,5 +1,8 @@
 /** All that needs the PromQL engine. It is loaded with the first query, so that a broker starts faster. */
+export { answerExport } from "../export/export-answer.ts";
+export { exportCall } from "../export/export-call.ts";
 export { queryHostResources } from "../services/host-resources.ts";
 export { answer } from "./answer.ts";
 export { evaluate } from "./evaluate-call.ts";
+export { answerFederation } from "./federation.ts";
 export { HostSeriesSource } from "./host-series-source.ts";

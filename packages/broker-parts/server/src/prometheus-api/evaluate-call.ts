@@ -1,6 +1,5 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
 import type { MessageInitShape } from "@bufbuild/protobuf";
-import { Code, ConnectError } from "@connectrpc/connect";
 import {
   Labels,
   parse,
@@ -16,27 +15,17 @@ import type { EvaluatedSeriesSchema, EvaluateRequest, EvaluateResponseSchema } f
 import { samplesIn } from "@mon/store";
 import { completeness } from "../services/completeness.ts";
 import type { QueryDeps } from "../services/query-deps.ts";
-import { ApiError, type ApiErrorType } from "./api-error.ts";
+import { ApiError } from "./api-error.ts";
 import { assertRange } from "./endpoints.ts";
 import { HostSeriesSource } from "./host-series-source.ts";
+import { callError, progressMs, settlesWithin } from "./long-call.ts";
 
 type Response = MessageInitShape<typeof EvaluateResponseSchema>;
 type Result = QueryNotes & { readonly series: readonly SeriesValues[] };
 
-/** How often an empty message shows that the query is still running. */
-const progressMs = 500;
 /** Values after which a message is sent. A series counts as some more, for its labels. */
 const valuesPerMessage = 2_000;
 const valuesPerLabels = 10;
-
-const codes: Readonly<Record<ApiErrorType, Code>> = {
-  bad_data: Code.InvalidArgument,
-  execution: Code.Unknown,
-  canceled: Code.Canceled,
-  timeout: Code.DeadlineExceeded,
-  unavailable: Code.Unavailable,
-  internal: Code.Internal,
-};
 
 /** Answers `PromqlService.Evaluate`, within the limits that queries over HTTP have. */
 export async function* evaluate(
@@ -114,17 +103,6 @@ async function resultOf(
   return { ...result, series };
 }
 
-function settlesWithin(promise: Promise<unknown>, delayMs: number): Promise<boolean> {
-  return new Promise((resolve) => {
-    const timer = setTimeout(resolve, delayMs, false);
-    const settled = (): void => {
-      clearTimeout(timer);
-      resolve(true);
-    };
-    promise.then(settled, settled);
-  });
-}
-
 function* messagesOf(all: readonly SeriesValues[]): Generator<Response> {
   let series: MessageInitShape<typeof EvaluatedSeriesSchema>[] = [];
   let size = 0;
@@ -140,12 +118,4 @@ function* messagesOf(all: readonly SeriesValues[]): Generator<Response> {
     [series, size] = [[], 0];
   }
   if (series.length > 0) yield { series };
-}
-
-function callError(error: unknown, timeoutMs: number): unknown {
-  const refusal = error instanceof ConnectError ? undefined : ApiError.from(error, timeoutMs);
-  if (refusal === undefined) return error;
-  const isTooLarge = error instanceof Error && "code" in error && String(error.code).endsWith("_TOO_LARGE");
-  const code = isTooLarge ? Code.ResourceExhausted : codes[refusal.type];
-  return new ConnectError(refusal.message, code, undefined, undefined, error);
 }

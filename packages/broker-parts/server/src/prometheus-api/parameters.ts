@@ -7,7 +7,7 @@ import { ApiError } from "./api-error.ts";
 const bodyBytesMax = 262_144;
 
 /** Later and earlier times are clamped to the range of `Date`. No sample lies outside of it. */
-const timeMsMax = 8_640_000_000_000_000;
+export const timeMsMax = 8_640_000_000_000_000;
 /** Prometheus's `MinTime` and `MaxTime`, which its Go client and Thanos send for a range without bounds. */
 const boundaryTimes: ReadonlyMap<string, number> = new Map([
   ["-292273086-05-16T16:47:06Z", -timeMsMax],

@@ -28,9 +28,17 @@ export function prometheusRoutes(given: PrometheusRoutesDeps): Routes {
       // Limits are read for each request: they can change.
       await answer({ ...given, results }, { endpoint, request, response, key });
     };
-  return Object.fromEntries(
-    routes.flatMap(([path, endpoint, methods]) =>
-      methods.map((method) => [`${method} /api/v1/${path}`, answering(endpoint)]),
+  const federating: Route = async (request, response) => {
+    engine ??= import("./engine.ts");
+    await (await engine).answerFederation(given, request, response);
+  };
+  return {
+    ...Object.fromEntries(
+      routes.flatMap(([path, endpoint, methods]) =>
+        methods.map((method) => [`${method} /api/v1/${path}`, answering(endpoint)]),
+      ),
     ),
-  );
+    "GET /federate": federating,
+    "POST /federate": federating,
+  };
 }

@@ -1,0 +1,63 @@
+import type { IncomingMessage, ServerResponse } from "node:http";
+import { Code, ConnectError } from "@connectrpc/connect";
+import type { Caller } from "@mon/rpc";
+import { ApiError } from "../prometheus-api/api-error.ts";
+import { Parameters, timeMsMax } from "../prometheus-api/parameters.ts";
+import { refuseAsText, StreamedBody } from "../prometheus-api/streamed-body.ts";
+import type { ExportDeps } from "./export-deps.ts";
+import { type ExportOrder, streamExport } from "./export-stream.ts";
+import { JsonLinesFormat } from "./json-lines-format.ts";
+
+/**
+ * Answers `/api/v1/export`. A failure before the first chunk is an HTTP error. After it, the body ends with a line that is no JSON, and
+ * the connection is closed without the last HTTP chunk.
+ *
+ * @see https://docs.victoriametrics.com/#how-to-export-data-in-json-line-format
+ */
+export async function answerExport(
+  deps: ExportDeps,
+  request: IncomingMessage,
+  response: ServerResponse,
+  caller: Pick<Caller, "assertAllowed">,
+): Promise<void> {
+  const body = new StreamedBody(request, response, "application/stream+json; charset=utf-8");
+  try {
+    const order = orderOf(await Parameters.of(request), body.closed);
+    for await (const { bytes } of streamExport(deps, order)) {
+      caller.assertAllowed();
+      await body.write(bytes);
+    }
+    body.end();
+  } catch (error) {
+    const isLoss = error instanceof ConnectError && error.code === Code.DataLoss;
+    const refusal = isLoss
+      ? new ApiError("unavailable", error.rawMessage)
+      : ApiError.from(error, deps.timeoutMs);
+    if (response.headersSent) await body.abort(`error: ${refusal?.message ?? "internal error"}\n`);
+    else if (refusal !== undefined) refuseAsText(response, refusal);
+    if (refusal === undefined) throw error;
+  }
+}
+
+function orderOf(parameters: Parameters, signal: AbortSignal): ExportOrder {
+  const selectors = [...parameters.texts("match[]"), ...parameters.texts("match")];
+  if (selectors.length === 0)
+    throw new ApiError(
+      "bad_data",
+      `missing parameter "match[]": to export all series, write match[]={__name__!=""}`,
+    );
+  for (const name of ["format", "extra_label", "extra_filters", "extra_filters[]"]) {
+    if (parameters.text(name) !== "")
+      throw new ApiError(
+        "bad_data",
+        `the parameter "${name}" is not supported: put all conditions into match[], and use monctl export for other formats`,
+      );
+  }
+  const rows = parameters.integer("max_rows_per_line", 0);
+  return {
+    selectors,
+    range: { startMs: parameters.time("start", 0), endMs: parameters.time("end", timeMsMax) },
+    createFormat: (descriptions) => new JsonLinesFormat(descriptions, rows > 0 ? rows : undefined),
+    signal,
+  };
+}

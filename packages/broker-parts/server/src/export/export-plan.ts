@@ -1,0 +1,115 @@
+import { hostLabels, type Labels } from "@mon/promql";
+import type { QueryView } from "@mon/query";
+import type { SeriesSelector } from "@mon/store";
+import { InstancePlaces } from "../prometheus-api/instance-places.ts";
+import { partitionByLabels } from "../prometheus-api/label-partition.ts";
+import type { SeriesSelection } from "../prometheus-api/series-selection.ts";
+
+/** Some series of an export that are read together, one window of time after another. */
+export interface ExportPart {
+  readonly selection: SeriesSelection;
+  /** Undefined for all hosts. */
+  readonly hostIds: readonly string[] | undefined;
+  /** Metrics that other parts read. */
+  readonly skippedNames: ReadonlySet<string>;
+  /** Whether several hosts may have samples of one label set. A window is then held whole, and otherwise one host of it. */
+  readonly isMerged: boolean;
+  /** The most series that are held at a time. */
+  readonly seriesHeld: number;
+  /** Its share of the export, from 0 to 1. */
+  readonly share: number;
+}
+
+/** A host or a merged metric with more series is divided, so that its windows need not be short. */
+const seriesHeldMax = 2_000;
+/** The size of a part with several hosts. It bounds the index entries that a store holds for one read. */
+const partMax = { hosts: 1_000, series: 50_000 } as const;
+
+const noNames: ReadonlySet<string> = new Set();
+
+/**
+ * Divides an export into parts, from the index alone. It holds a number for each host, and the label sets of one host or metric.
+ *
+ * @param mergesHosts - whether series with equal labels have to be read together, whichever hosts they are stored under
+ */
+export async function* planExport(
+  view: Pick<QueryView, "series">,
+  selection: SeriesSelection,
+  { mergesHosts, signal }: { readonly mergesHosts: boolean; readonly signal: AbortSignal },
+): AsyncGenerator<ExportPart> {
+  const seriesOfHost = new Map<string, number>();
+  const seriesOfMergedName = new Map<string, number>();
+  const places = new InstancePlaces();
+  let total = 0;
+  for await (const { hostId, series } of selection.list(view, { signal })) {
+    seriesOfHost.set(hostId, (seriesOfHost.get(hostId) ?? 0) + series.length);
+    total += series.length;
+    for (const one of mergesHosts ? series : []) {
+      if (places.isAtHome(hostId, one)) continue;
+      seriesOfMergedName.set(one.name, (seriesOfMergedName.get(one.name) ?? 0) + 1);
+      total++;
+    }
+  }
+  const skippedNames = new Set(seriesOfMergedName.keys());
+  // Damage may be the reason why the index has nothing, and only a read reports it.
+  if (total === 0)
+    yield { selection, hostIds: undefined, skippedNames, isMerged: false, seriesHeld: 1, share: 1 };
+
+  for (const hostIds of groupsOf(seriesOfHost)) {
+    const counts = hostIds.map((hostId) => seriesOfHost.get(hostId)!);
+    const share = counts.reduce((sum, count) => sum + count) / total;
+    const part = {
+      selection,
+      hostIds,
+      skippedNames,
+      isMerged: false,
+      seriesHeld: Math.max(...counts),
+      share,
+    };
+    if (part.seriesHeld <= seriesHeldMax) yield part;
+    else yield* divided(view, part, { hostIds, signal });
+  }
+  for (const name of [...skippedNames].sort()) {
+    const named = selection.and([{ label: "__name__", type: "=", value: name }]);
+    const share = seriesOfMergedName.get(name)! / total;
+    const part = { selection: named, hostIds: undefined, skippedNames: noNames, isMerged: true, share };
+    yield* divided(view, part, { signal });
+  }
+}
+
+/** Groups hosts in order of id. A host that has to be divided is alone in its group. */
+function* groupsOf(seriesOfHost: ReadonlyMap<string, number>): Generator<string[]> {
+  let group: string[] = [];
+  let series = 0;
+  for (const hostId of [...seriesOfHost.keys()].sort()) {
+    const own = seriesOfHost.get(hostId)!;
+    if (own > seriesHeldMax) {
+      yield [hostId];
+      continue;
+    }
+    group.push(hostId);
+    series += own;
+    if (group.length < partMax.hosts && series < partMax.series) continue;
+    yield group;
+    [group, series] = [[], 0];
+  }
+  if (group.length > 0) yield group;
+}
+
+async function* divided(
+  view: Pick<QueryView, "series">,
+  whole: Omit<ExportPart, "seriesHeld">,
+  scope: Omit<SeriesSelector, "matchers">,
+): AsyncGenerator<ExportPart> {
+  const labelSets = new Map<string, Labels>();
+  for await (const { hostId, series } of whole.selection.list(view, scope)) {
+    for (const one of series) {
+      const labels = hostLabels(hostId, one);
+      labelSets.set(labels.key, labels);
+    }
+  }
+  for (const { matchers, series } of partitionByLabels([...labelSets.values()], seriesHeldMax)) {
+    const share = (whole.share * series) / Math.max(labelSets.size, 1);
+    yield { ...whole, selection: whole.selection.and(matchers), seriesHeld: Math.max(series, 1), share };
+  }
+}

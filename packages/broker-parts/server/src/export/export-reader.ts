@@ -1,0 +1,164 @@
+import { hostLabels, type Labels, mergeSeries } from "@mon/promql";
+import type { QueryView } from "@mon/query";
+import { type Series, selectSamples, seriesKey, type TimeRange } from "@mon/store";
+import type { SeriesSelection } from "../prometheus-api/series-selection.ts";
+import { type ExportPart, planExport } from "./export-plan.ts";
+
+/** Samples of one series. */
+export interface ExportedSeries {
+  readonly hostId: string;
+  /** The series as it is stored. */
+  readonly series: Series;
+  /** Its labels as PromQL shows them. */
+  readonly labels: Labels;
+  readonly timestampsMs: Float64Array;
+  readonly values: Float64Array;
+}
+
+/** What an {@link ExportReader} reads. */
+export interface ExportRead {
+  readonly selection: SeriesSelection;
+  readonly range: TimeRange;
+  /** The time in which nearly all samples are: from the end of the retention until now. What is outside is read in one piece. */
+  readonly kept: TimeRange;
+  /** Whether series with equal labels become one, whichever hosts they are stored under. */
+  readonly mergesHosts: boolean;
+  /** Called once with each reason why samples are missing. It may throw, which ends the read. */
+  readonly onMissing: (reason: string) => void;
+  readonly signal: AbortSignal;
+  /** The size at which a section ends. The default is 500,000. Twice as many samples are read at a time. */
+  readonly sectionSamples?: number | undefined;
+}
+
+/** Windows are sized for this interval between samples, and shortened when a part turns out to have more. */
+const assumedIntervalMs = 10_000;
+/** What a series costs however few samples it has, in samples. */
+const samplesPerSeries = 50;
+/** Further reasons are not reported. */
+const reasonsMax = 100;
+
+/**
+ * Reads any amount of history in bounded memory. It reads each part of the plan in windows of time, which are sized so that the largest
+ * host has about a million samples in one, and gathers the samples into sections.
+ */
+export class ExportReader {
+  /** The samples in the sections so far. */
+  samples = 0;
+  /** The estimated share that has been read, from 0 to 1. */
+  progress = 0;
+  readonly #view: QueryView;
+  readonly #read: ExportRead;
+  readonly #sectionSamples: number;
+  readonly #reported = new Set<string>();
+  /** The pieces of each series of the next section. */
+  #pieces = new Map<string, ExportedSeries[]>();
+  #size = 0;
+
+  constructor(view: QueryView, read: ExportRead) {
+    this.#view = view;
+    this.#read = read;
+    this.#sectionSamples = read.sectionSamples ?? 500_000;
+  }
+
+  /** Yields sections, in which each series occurs once. A series may continue in later sections, with later samples. */
+  async *sections(): AsyncGenerator<ExportedSeries[]> {
+    for await (const part of planExport(this.#view, this.#read.selection, this.#read))
+      yield* this.#readPart(part);
+    if (this.#pieces.size > 0) yield this.#takeSection();
+  }
+
+  async *#readPart(part: ExportPart): AsyncGenerator<ExportedSeries[]> {
+    const { range, kept } = this.#read;
+    const firstMs = Math.max(range.startMs, kept.startMs);
+    const lastMs = Math.min(range.endMs, kept.endMs);
+    const windowSamples = 2 * this.#sectionSamples;
+    const lengthMsMax = Math.ceil((windowSamples * assumedIntervalMs) / part.seriesHeld);
+    const progressBefore = this.progress;
+    let lengthMs = lengthMsMax;
+    let wasEmpty = false;
+    for (let startMs = range.startMs; startMs <= range.endMs; ) {
+      const fromMs = Math.max(startMs, firstMs);
+      const emptyMs = wasEmpty
+        ? await this.#emptyLengthMs(part, { startMs: fromMs, endMs: lastMs }, lengthMs)
+        : 0;
+      const nextMs = fromMs + emptyMs + lengthMs;
+      const endMs = nextMs > lastMs ? range.endMs : nextMs - 1;
+      const held: number = yield* this.#readWindow(part, { startMs, endMs });
+      wasEmpty = held === 0;
+      lengthMs = Math.min(Math.ceil(lengthMs * Math.min(2, windowSamples / held)), lengthMsMax);
+      startMs = endMs + 1;
+      this.progress =
+        progressBefore + part.share * (nextMs > lastMs ? 1 : (nextMs - firstMs) / (lastMs - firstMs));
+    }
+  }
+
+  /** Returns how long the start of a range is in which the index has no series. That time is still read, as it may be damaged. */
+  async #emptyLengthMs(
+    { selection, hostIds }: ExportPart,
+    range: TimeRange,
+    stepMs: number,
+  ): Promise<number> {
+    let startMs = range.startMs;
+    for (let lengthMs = stepMs; startMs <= range.endMs; lengthMs *= 2) {
+      const scope = { range: { startMs, endMs: startMs + lengthMs - 1 }, signal: this.#read.signal };
+      const hosts = selection.list(this.#view, { ...scope, ...(hostIds && { hostIds }) });
+      const { done } = await hosts.next();
+      await hosts.return(undefined);
+      if (!done) break;
+      startMs += lengthMs;
+    }
+    return startMs - range.startMs;
+  }
+
+  /** @returns the most samples that had to be held at a time */
+  async *#readWindow(part: ExportPart, range: TimeRange): AsyncGenerator<ExportedSeries[], number> {
+    const { selection, hostIds, skippedNames, isMerged } = part;
+    const { signal } = this.#read;
+    let held = 0;
+    for (const { matchers, isRepeat } of selection.branches) {
+      const selector = { matchers, range, signal, ...(hostIds && { hostIds }) };
+      for await (const { hostId, runs, missing } of selectSamples(this.#view, selector)) {
+        this.#report(missing);
+        let samples = 0;
+        for (const { series, timestampsMs, values } of runs) {
+          samples += values.length;
+          if (values.length === 0 || skippedNames.has(series.name) || isRepeat?.(hostId, series)) continue;
+          this.#add({ hostId, series, labels: hostLabels(hostId, series), timestampsMs, values });
+        }
+        held = isMerged ? held + samples : Math.max(held, samples);
+        if (!isMerged && this.#size >= this.#sectionSamples) yield this.#takeSection();
+      }
+      this.#report(this.#view.missing);
+    }
+    signal.throwIfAborted();
+    if (this.#size >= this.#sectionSamples) yield this.#takeSection();
+    return held;
+  }
+
+  #add(piece: ExportedSeries): void {
+    const key = this.#read.mergesHosts ? piece.labels.key : `${piece.hostId} ${seriesKey(piece.series)}`;
+    const pieces = this.#pieces.get(key);
+    if (pieces === undefined) this.#pieces.set(key, [piece]);
+    else pieces.push(piece);
+    this.#size += samplesPerSeries + piece.values.length;
+  }
+
+  #takeSection(): ExportedSeries[] {
+    const section = Array.from(this.#pieces.values(), (pieces) => {
+      const { timestampsMs, values } = mergeSeries(pieces);
+      this.samples += values.length;
+      return { ...pieces[0]!, timestampsMs, values };
+    });
+    this.#pieces = new Map();
+    this.#size = 0;
+    return section;
+  }
+
+  #report(reasons: Iterable<string>): void {
+    for (const reason of reasons) {
+      if (this.#reported.has(reason) || this.#reported.size === reasonsMax) continue;
+      this.#reported.add(reason);
+      this.#read.onMissing(reason);
+    }
+  }
+}

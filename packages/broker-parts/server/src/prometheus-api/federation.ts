@@ -1,0 +1,112 @@
+import type { IncomingMessage, ServerResponse } from "node:http";
+import { setImmediate as nextTurn } from "node:timers/promises";
+import { formatNumber, Labels } from "@mon/promql";
+import { bitsAt, staleBits } from "../export/format.ts";
+import { ApiError } from "./api-error.ts";
+import type { PrometheusRoutesDeps } from "./endpoint.ts";
+import { type Escaping, metricNameText, seriesText } from "./exposition.ts";
+import { HostSeriesSource } from "./host-series-source.ts";
+import { Parameters } from "./parameters.ts";
+import { parseSelectors } from "./series-selection.ts";
+import { refuseAsText, StreamedBody } from "./streamed-body.ts";
+
+interface LastValue {
+  readonly labels: Labels;
+  readonly timestampMs: number;
+  readonly value: number;
+}
+
+const lookBackMs = 300_000;
+const pieceLength = 131_072;
+
+/**
+ * Answers `/federate`: the last value of each selected series, in Prometheus's text format. The format cannot say that an answer is
+ * incomplete, so the scrape fails when something is missing.
+ *
+ * @see https://prometheus.io/docs/prometheus/latest/federation/
+ */
+export async function answerFederation(
+  deps: PrometheusRoutesDeps,
+  request: IncomingMessage,
+  response: ServerResponse,
+): Promise<void> {
+  const escaping = escapingOf(request.headers.accept ?? "");
+  const body = new StreamedBody(
+    request,
+    response,
+    `text/plain; version=0.0.4; charset=utf-8; escaping=${escaping}`,
+  );
+  const signal = AbortSignal.any([body.closed, deps.draining, AbortSignal.timeout(deps.timeoutMs)]);
+  let leave: (() => void) | undefined;
+  try {
+    const parameters = await Parameters.of(request);
+    leave = await deps.limiter.wait(signal);
+    for (const piece of textOf(await lastValues(deps, parameters, signal), escaping)) {
+      if (body.closed.aborted) return;
+      await body.write(piece);
+      await nextTurn();
+    }
+    body.end();
+  } catch (error) {
+    const refusal = signal.aborted
+      ? new ApiError("timeout", `the query took longer than ${deps.timeoutMs} ms, or this broker is stopping`)
+      : ApiError.from(error, deps.timeoutMs);
+    if (refusal === undefined || response.headersSent) throw error;
+    refuseAsText(response, refusal);
+  } finally {
+    leave?.();
+  }
+}
+
+/** Returns the last values by metric name. Series that a stale marker has ended are left out. */
+async function lastValues(
+  deps: PrometheusRoutesDeps,
+  parameters: Parameters,
+  signal: AbortSignal,
+): Promise<Map<string, LastValue[]>> {
+  const untilMs = deps.clock.now();
+  const afterMs = untilMs - parameters.duration("max_lookback", lookBackMs);
+  const view = deps.source.view();
+  const missing = new Set<string>();
+  const source = new HostSeriesSource(view, nextTurn, missing);
+  const found = new Map<string, LastValue>();
+  for (const matchers of parseSelectors(parameters.texts("match[]"))) {
+    for await (const batch of source.select({ matchers, afterMs, untilMs, lastOnly: true, signal })) {
+      for (const { labels, timestampsMs, values } of batch) {
+        const value = values.at(-1);
+        if (value === undefined || (Number.isNaN(value) && bitsAt(values, values.length - 1) === staleBits))
+          continue;
+        found.set(labels.key, { labels, timestampMs: timestampsMs.at(-1)!, value });
+      }
+      if (found.size > deps.samplesMax)
+        throw new ApiError("execution", `match[] selects more than ${deps.samplesMax} series: select fewer`);
+      await nextTurn();
+    }
+  }
+  const [reason] = [...missing, ...view.missing];
+  if (reason !== undefined) throw new ApiError("unavailable", `some data cannot be read now: ${reason}`);
+  return Map.groupBy(found.values(), ({ labels }) => labels.get("__name__"));
+}
+
+function* textOf(byName: ReadonlyMap<string, LastValue[]>, escaping: Escaping): Generator<string> {
+  let text = "";
+  for (const name of [...byName.keys()].sort()) {
+    text += `# TYPE ${metricNameText(name, escaping)} untyped\n`;
+    for (const { labels, timestampMs, value } of byName
+      .get(name)!
+      .sort((a, b) => Labels.compare(a.labels, b.labels))) {
+      // With `honor_labels`, the empty label keeps the scraper from adding this broker's address.
+      const all = labels.get("instance") === "" ? [...labels, ["instance", ""] as const] : labels;
+      text += `${seriesText(name, all, escaping)} ${formatNumber(value)} ${timestampMs}\n`;
+      if (text.length < pieceLength) continue;
+      yield text;
+      text = "";
+    }
+  }
+  yield text;
+}
+
+function escapingOf(accept: string): Escaping {
+  const [, scheme] = /\bescaping=([\w-]+)/.exec(accept) ?? [];
+  return scheme === "allow-utf-8" || scheme === "values" ? scheme : "underscores";
+}
