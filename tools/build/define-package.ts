@@ -12,7 +12,6 @@ const shared = {
   sourcemap: true,
   clean: true,
   splitting: true,
-  treeshake: true,
 } satisfies Options;
 
 /**
@@ -42,6 +41,8 @@ function emitDeclarations(entry: readonly string[]): Record<string, string> {
   process.once("exit", () => fs.rmSync(outDir, { recursive: true, force: true }));
   // tsup bundles this file into a package's configuration, and keeps only `import.meta.url` pointing here.
   const modules = fileURLToPath(new URL("../../node_modules", import.meta.url));
+  // With isolated declarations each file is enough for its own, and reading its imports would take most of the time.
+  const infersTypes = fs.readFileSync("tsconfig.json", "utf8").includes('"isolatedDeclarations": false');
   const project = {
     extends: path.resolve("tsconfig.json"),
     compilerOptions: {
@@ -50,13 +51,12 @@ function emitDeclarations(entry: readonly string[]): Record<string, string> {
       emitDeclarationOnly: true,
       outDir,
       rootDir: path.resolve("src"),
-      typeRoots: [path.join(modules, "@types")],
+      ...(infersTypes ? { typeRoots: [path.join(modules, "@types")] } : { noResolve: true, types: [] }),
     },
-    files: entry.map((file) => path.resolve(file)),
-    include: [path.resolve("src/**/*.d.ts")],
+    include: [path.resolve("src")],
   };
   fs.writeFileSync(path.join(outDir, "tsconfig.json"), JSON.stringify(project));
-  execFileSync(path.join(modules, ".bin", "tsc"), ["-p", outDir], { stdio: "inherit" });
+  execFileSync(path.join(modules, ".bin", "tsc"), ["-p", outDir, "--singleThreaded"], { stdio: "inherit" });
   const names = entry.map((file) => path.basename(file, ".ts"));
   return Object.fromEntries(names.map((name) => [name, path.join(outDir, `${name}.d.ts`)]));
 }
