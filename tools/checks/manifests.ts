@@ -2,6 +2,8 @@ import path from "node:path";
 import type { Manifest, Workspace } from "./workspace.ts";
 
 const scripts = ["test", "typecheck"];
+/** nx runs these scripts as commands. Through npm and an executor of nx each would cost two more processes, and almost a second. */
+const directScripts = ["build", "test"];
 const dependencyGroups = ["dependencies", "optionalDependencies", "devDependencies"] as const;
 type DependencyGroup = (typeof dependencyGroups)[number];
 
@@ -47,6 +49,9 @@ export function manifestViolations(workspaces: readonly Workspace[]): string[] {
       scripts
         .filter((name) => manifest.scripts?.[name] === undefined)
         .map((name) => `expected a script ${name}`),
+      directScripts
+        .filter((name) => manifest.nx?.targets?.[name]?.command !== manifest.scripts?.[name])
+        .map((name) => `expected nx.targets.${name}.command to equal the script ${name}`),
       dependencyViolations(manifest, siblings, seen),
     ].flat();
     const own = folder.startsWith("packages/")

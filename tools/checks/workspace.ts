@@ -21,7 +21,10 @@ export interface Manifest {
   readonly peerDependencies?: Readonly<Record<string, string>>;
   readonly optionalDependencies?: Readonly<Record<string, string>>;
   readonly devDependencies?: Readonly<Record<string, string>>;
-  readonly nx?: { readonly tags?: readonly string[] };
+  readonly nx?: {
+    readonly tags?: readonly string[];
+    readonly targets?: Readonly<Record<string, { readonly command?: string }>>;
+  };
 }
 
 /** One package or app of the repository. */

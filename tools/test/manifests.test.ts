@@ -28,6 +28,7 @@ const good: Manifest = {
     },
   },
   scripts: { build: "", test: "", typecheck: "", prepack: "node ../../tools/build/require-dist.mjs" },
+  nx: { targets: { build: { command: "" }, test: { command: "" } } },
 };
 const violations = (manifest: Manifest, folder = "packages/ring") =>
   manifestViolations([{ folder, manifest, sources: [], others: [] }]);
@@ -42,6 +43,7 @@ test.each<[string, Partial<Manifest>, string]>([
   ["no sources in the tarball", { files: ["dist"] }, "expected src in files"],
   ["no script", { scripts: {} }, "expected a script test"],
   ["a tarball without its build", { scripts: {} }, "expected the script prepack"],
+  ["a script that nx does not run", { nx: {} }, "expected nx.targets.test.command"],
   ["a private package", { private: true }, "expected no private"],
   [
     "types after default",
