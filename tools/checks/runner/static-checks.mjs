@@ -6,6 +6,9 @@ import { root } from "../../setup.mjs";
 
 /** @typedef {{ title: string, ok: boolean, output: string }} CheckResult */
 
+/** The compiler options by which a project may be less strict than the shared ones. */
+const relaxedOptions = { isolatedDeclarations: false, allowJs: true, resolveJsonModule: true };
+
 /**
  * Runs all checks of some projects at once.
  *
@@ -32,23 +35,43 @@ export function runStaticChecks(folders, { isAll, env }) {
 }
 
 /**
- * Projects with the shared compiler options become one project: alone, each would check the sources of all that it imports
- * again. One with options of its own stays apart.
+ * Merges projects, because each alone would check the sources of all that it imports again. Those that only relax the shared options
+ * are merged too, so the merged check has the relaxed options, and a quick second one looks for missing type annotations in the
+ * others. A project with other libraries, such as the DOM's, stays apart.
  *
  * @returns {{ name: string, file: string }[]}
  */
 function typeProjects(folders) {
-  const projects = [];
-  const include = [];
+  const apart = [];
+  const merged = [];
+  const annotated = [];
   for (const folder of folders) {
     const file = path.join(folder, "tsconfig.json");
-    const text = fs.readFileSync(file, "utf8");
-    if (text.includes('"compilerOptions"')) projects.push({ name: path.relative(root, folder), file });
-    else include.push(...JSON.parse(text).include.map((part) => path.join(folder, part)));
+    const text = fs.readFileSync(file, "utf8").replaceAll(/^\s*\/\/.*$/gm, "");
+    const { compilerOptions = {}, include } = JSON.parse(text);
+    if (Object.entries(compilerOptions).some(([name, value]) => relaxedOptions[name] !== value)) {
+      apart.push({ name: path.relative(root, folder), file });
+      continue;
+    }
+    const parts = include.map((part) => path.join(folder, part));
+    merged.push(...parts);
+    if (compilerOptions.isolatedDeclarations !== false) annotated.push(...parts);
   }
-  if (include.length === 0) return projects;
-  const file = path.join(root, ".nx", "types.json");
+  // Nothing is emitted, and the compiler could not rewrite an import of another project's file.
+  const imports = { rewriteRelativeImportExtensions: false, allowImportingTsExtensions: true };
+  return [
+    ...writeProject("the projects for Node", "types.json", { ...relaxedOptions, ...imports }, merged),
+    ...writeProject("exports", "annotations.json", { noCheck: true, noResolve: true, types: [] }, annotated),
+    ...apart,
+  ];
+}
+
+/** @returns {{ name: string, file: string }[]} the project, or none if it would be empty */
+function writeProject(name, fileName, compilerOptions, include) {
+  if (include.length === 0) return [];
+  const file = path.join(root, ".nx", fileName);
   fs.mkdirSync(path.dirname(file), { recursive: true });
-  fs.writeFileSync(file, JSON.stringify({ extends: path.join(root, "tsconfig.base.json"), include }));
-  return [{ name: "the projects with the shared options", file }, ...projects];
+  const base = path.join(root, "tsconfig.base.json");
+  fs.writeFileSync(file, JSON.stringify({ extends: base, compilerOptions, include }));
+  return [{ name, file }];
 }
