@@ -15,7 +15,9 @@ export const root = path.dirname(path.dirname(fileURLToPath(import.meta.url)));
 
 const modules = path.join(root, "node_modules");
 const stampFile = path.join(modules, ".mon-setup");
-const lockFile = path.join(root, ".mon", "setup.lock");
+/** Dependencies and programs have a lock each, so that they can be installed at the same time. */
+const dependenciesLock = path.join(root, ".mon", "dependencies.lock");
+const programsLock = path.join(root, ".mon", "programs.lock");
 /** Where Valkey lies when it comes from conda-forge. */
 const valkeyFolder = path.join(root, ".mon", "valkey");
 
@@ -116,7 +118,7 @@ export async function ensureDependencies() {
   // Where none is pinned this one has to do: said before an installation that would be of no use.
   if (usesOwnNode || pinnedNodes[platform] === undefined) resolveNode();
   if (!isStamped()) {
-    await withLock(async () => {
+    await withLock(dependenciesLock, async () => {
       if (isStamped()) return;
       if (!isInstalled()) await installDependencies();
       fs.writeFileSync(stampFile, stamp());
@@ -169,7 +171,7 @@ export async function ensureSystemPackages(names) {
       `install ${missing.join(", ")} first, for example: sudo apt-get install ${wanted.join(" ")}`,
     );
   }
-  await withLock(async () => {
+  await withLock(programsLock, async () => {
     const install = [...apt, "install", "-y", "-qq", "--no-install-recommends", ...wanted];
     const { code, output } = await runApt(apt, `installing ${wanted.join(", ")}`, install);
     if (code !== 0)
@@ -189,7 +191,7 @@ export async function ensureValkey() {
   if (hasValkey()) return;
   if (canInstallByApt("valkey-server")) return await ensureSystemPackages(["valkey"]);
   const conda = findConda();
-  if (conda !== undefined) await withLock(() => installValkey(conda));
+  if (conda !== undefined) await withLock(programsLock, () => installValkey(conda));
   if (hasValkey()) return;
   const remedy = "install valkey-server, or micromamba to have it installed";
   if (process.env.CI === "true") throw new SetupError(`Valkey is missing: ${remedy}`);
@@ -217,7 +219,7 @@ export async function ensureProgram(name) {
   const apt = packages.length > 0 ? aptCommand() : undefined;
   const conda = names.length > 0 ? findConda() : undefined;
   if (findProgram(name) === undefined) {
-    await withLock(async () => {
+    await withLock(programsLock, async () => {
       if (findProgram(name) === undefined && apt !== undefined) await unpackProgram(apt, name);
       // What only apt gives here comes with modules that the system's may lack.
       if (findProgram(name) === undefined && names.length > 0) linkProgram(name);
@@ -443,10 +445,10 @@ async function runQuietly(title, [command, ...args], cwd = root) {
   return { code, output };
 }
 
-/** One set-up at a time in a clone. The lock names its holder's process id; a dead holder's lock is taken over. */
-async function withLock(run) {
+/** Runs one set-up at a time in a clone. The lock names its holder's process id; a dead holder's lock is taken over. */
+async function withLock(lockFile, run) {
   fs.mkdirSync(path.dirname(lockFile), { recursive: true });
-  for (let waits = 0; !tryLock(); waits++) {
+  for (let waits = 0; !tryLock(lockFile); waits++) {
     if (waits === 0) console.log(`set-up: waiting for another one (${lockFile})`);
     await sleep(250);
   }
@@ -457,18 +459,18 @@ async function withLock(run) {
   }
 }
 
-function tryLock() {
+function tryLock(lockFile) {
   try {
     fs.writeFileSync(lockFile, String(process.pid), { flag: "wx" });
     return true;
   } catch (error) {
     if (error.code !== "EEXIST") throw error;
   }
-  if (!isHolderAlive()) fs.rmSync(lockFile, { force: true });
+  if (!isHolderAlive(lockFile)) fs.rmSync(lockFile, { force: true });
   return false;
 }
 
-function isHolderAlive() {
+function isHolderAlive(lockFile) {
   try {
     const holder = Number(fs.readFileSync(lockFile, "utf8"));
     // 0 is a lock that is just being written.

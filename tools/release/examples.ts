@@ -25,7 +25,10 @@ export async function checkExamples(
   const tsconfig = { extends: "../tsconfig.json", compilerOptions, files: [], include: ["**/*.ts"] };
   fs.writeFileSync(path.join(examples, "tsconfig.json"), JSON.stringify(tsconfig));
   const tsc = path.join(root, "node_modules", ".bin", "tsc");
-  count("type-check the examples", await complaintsOf(tsc, ["-p", "."], { cwd: examples }, ""));
+  count(
+    "type-check the examples",
+    await complaintsOf(tsc, ["-p", ".", "--singleThreaded"], { cwd: examples }, ""),
+  );
 
   await ensureSystemPackages(["redis"]);
   const redis = await startDeployment("standalone");

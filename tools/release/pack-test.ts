@@ -21,7 +21,8 @@ import { type Manifest, readManifest } from "../checks/workspace.ts";
 import { root } from "../setup.mjs";
 import { checkExamples } from "./examples.ts";
 
-const bin = path.join(root, "node_modules", ".bin");
+/** Each thread of the compiler would check the shared imports again. */
+const tsc = [path.join(root, "node_modules", ".bin", "tsc"), "--singleThreaded"];
 const consumerTsconfig = {
   compilerOptions: {
     target: "es2024",
@@ -83,14 +84,14 @@ async function checkPackages(cwd: string): Promise<void> {
   const file = path.join(cwd, "consumer.ts");
   fs.writeFileSync(file, `${lines.join("\n")}\n`);
   fs.writeFileSync(path.join(cwd, "tsconfig.json"), JSON.stringify(consumerTsconfig));
-  check("type-check a file that imports every subpath", [path.join(bin, "tsc"), "-p", cwd], cwd);
+  check("type-check a file that imports every subpath", [...tsc, "-p", cwd], cwd);
 
   fs.cpSync(path.join(root, "tools/test/fixtures/declarations"), path.join(cwd, "released"), {
     recursive: true,
   });
   const compilerOptions = { ...consumerTsconfig.compilerOptions, skipLibCheck: true };
   fs.writeFileSync(path.join(cwd, "released/tsconfig.json"), JSON.stringify({ compilerOptions }));
-  check("the tarballs have all that released ones declared", [path.join(bin, "tsc"), "-p", "released"], cwd);
+  check("the tarballs have all that released ones declared", [...tsc, "-p", "released"], cwd);
 
   for (const [subpath, values] of declaredValues(file)) {
     const script = `import * as module from ${JSON.stringify(subpath)};

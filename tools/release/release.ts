@@ -41,7 +41,7 @@ if (dryRun) console.log("dry run: nothing is written, tagged or published (--pub
 
 const nx = path.join(root, "node_modules", ".bin", "nx");
 if (values.prepare === undefined)
-  execFileSync(nx, ["run-many", "-t", "build,check", "--parallel=2"], { stdio: "inherit" });
+  execFileSync(nx, ["run-many", "-t", "build", "--parallel=2"], { stdio: "inherit" });
 
 if (values.prepare !== undefined) {
   const local = { gitCommit: false, gitTag: false, gitPush: false, stageChanges: false, firstRelease: true };

@@ -46,13 +46,10 @@ await main(async () => {
   if (projects.size === 0)
     throw new SetupError(`no end-to-end tests in ${names.join(", ")}: run npm test -- ${names.join(" ")}`);
   const folders = [...projects.values()];
-  await section("dependencies", ensureDependencies);
-  // Beside the set-up, which mostly waits for the network; before the tests, which leave sources in the projects for a moment.
-  const [checks] = await section(suite === "e2e" ? "set-up" : "types, lint, unused code, and set-up", () =>
-    Promise.all([
-      suite === "e2e" ? [] : runStaticChecks(folders, { isAll: names.length === 0, env: testEnvironment() }),
-      setUpPrograms(folders, suite),
-    ]),
+  // The set-up of programs mostly waits for the network. The checks come before the tests, which leave sources in the projects
+  // for a moment.
+  const [checks] = await section(suite === "e2e" ? "set-up" : "set-up, types, lint, and unused code", () =>
+    Promise.all([installAndCheck(folders), setUpPrograms(folders, suite)]),
   );
   for (const { title, ok, output } of checks)
     console.log(ok ? `ok  ${title}` : `FAILED  ${title}\n${output}`);
@@ -69,6 +66,12 @@ await main(async () => {
   console.log(`${total.passed} passed, ${total.failed} failed`);
   return total.failed === 0 && total.passed > 0 ? 0 : 1;
 });
+
+async function installAndCheck(folders) {
+  await ensureDependencies();
+  if (suite === "e2e") return [];
+  return await runStaticChecks(folders, { isAll: names.length === 0, env: testEnvironment() });
+}
 
 async function section(title, run) {
   console.log(`\n== ${title}`);
@@ -131,8 +134,8 @@ async function runNx(projects, limits) {
   fs.rmSync(runFile, { force: true });
   const chosen = ["-p", [...projects.keys()].join(",")];
   const targets = suite === "all" ? "test,build,test-first" : "test,test-first";
-  // More than there are cores in CI: tests of brokers mostly wait. nx begins with what other tasks wait for, so the longest
-  // suites, of broker, monctl and tools, have the empty task `test-first` that waits for them.
+  // More than there are cores in CI: tests of brokers mostly wait. nx begins with what other tasks wait for, so the suites
+  // that are long or wait much have the empty task `test-first` that waits for them. Builds and short suites fill the cores at the end.
   const options = ["--parallel=4", "--outputStyle=static-failures-only", ...chosen];
   const { stop } = await runTool("nx", ["run-many", "-t", targets, ...options], root, limits);
   const run = fs.existsSync(runFile) ? readJson(runFile) : undefined;
