@@ -51,7 +51,8 @@ interface Node {
  * @throws {Error} when the file has a syntax error
  */
 export function parseSource(path: string, text: string): SourceFile {
-  const { program, module, errors } = parseSync(path, text);
+  const parsed = parseSync(path, text);
+  const { module, errors } = parsed;
   if (errors[0] !== undefined) throw new Error(`${path}: ${errors[0].message}`);
 
   const imports: ModuleImport[] = module.staticImports.map(({ moduleRequest, entries }) => ({
@@ -71,12 +72,22 @@ export function parseSource(path: string, text: string): SourceFile {
     imports.push({ specifier: literal?.[1] ?? "(computed)", names: ["*"] });
   }
 
+  return {
+    path,
+    imports,
+    // Building the syntax tree takes several times as long as listing the imports, and only pure layers need it.
+    get ambient() {
+      // The parser's own node types are closed unions; a walk over all of them is easier on the open shape.
+      return ambientUses(parsed.program as unknown as Node);
+    },
+  };
+}
+
+function ambientUses(program: Node): string[] {
   const declared = new Set<string>();
-  const used: { readonly name: string; readonly use: string }[] = [];
-  // The parser's own node types are closed unions; a walk over all of them is easier on the open shape.
-  visit(program as unknown as Node, declared, used);
-  const ambient = used.filter(({ name }) => !declared.has(name)).map(({ use }) => use);
-  return { path, imports, ambient: [...new Set(ambient)].sort() };
+  const used: Use[] = [];
+  visit(program, declared, used);
+  return [...new Set(used.filter(({ name }) => !declared.has(name)).map(({ use }) => use))].sort();
 }
 
 type Use = { readonly name: string; readonly use: string };
