@@ -17,7 +17,7 @@ import { ServerWatch, type ServerWatchDeps } from "./servers/server-watch.ts";
 import type { Servers } from "./servers/servers.ts";
 import type { RedisStoreOptions, ResolvedStoreOptions } from "./store-options.ts";
 import { Backlog } from "./upkeep/backlog.ts";
-import { Pace } from "./upkeep/pace.ts";
+import { DutyCycle } from "./upkeep/duty-cycle.ts";
 import { Packer } from "./upkeep/packer.ts";
 import { Trimmer } from "./upkeep/trimmer.ts";
 import { Registry } from "./write/registry.ts";
@@ -77,7 +77,7 @@ export interface PartsOwner {
 }
 
 /** Packing takes a quarter of the time while there is something to write. */
-const packingPace = { restsPerWork: 3, restMsMax: 1_000 };
+const packingDutyCycle = { restsPerWork: 3, restMsMax: 1_000 };
 
 /** Connects the parts of a store with each other. It starts none of them. */
 export function createParts(servers: Servers, deps: RedisStoreDeps, owner: PartsOwner): StoreParts {
@@ -111,7 +111,7 @@ export function createParts(servers: Servers, deps: RedisStoreDeps, owner: Parts
     owns: deps.owns ?? (() => true),
     writesSegments: () => gate.isOpen(),
     chunkVersion: deps.chunkVersion,
-    pace: new Pace({ ...packingPace, isBusy: owner.isWriting }),
+    dutyCycle: new DutyCycle({ ...packingDutyCycle, isBusy: owner.isWriting }),
   });
   const backlog = new Backlog((partition) => packer.packNow(partition), now);
   const writer = new Writer(

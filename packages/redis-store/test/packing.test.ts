@@ -8,7 +8,7 @@ import { readHost } from "../src/read/host-reader.ts";
 import { Mirror } from "../src/read/mirror.ts";
 import { KnownSeriesLists } from "../src/series-lists/known-series-lists.ts";
 import type { Servers } from "../src/servers/servers.ts";
-import { Pace } from "../src/upkeep/pace.ts";
+import { DutyCycle } from "../src/upkeep/duty-cycle.ts";
 import { Packer } from "../src/upkeep/packer.ts";
 import { Gate } from "./support/gated-servers.ts";
 import { createRandom } from "./support/random.ts";
@@ -24,7 +24,7 @@ const runs = process.env.MON_TEST === "full" ? 5_000 : 20;
 const server = useStandalone();
 let prefixes = 0;
 const encoder = new EncoderThread();
-const pace = new Pace({ restsPerWork: 3, restMsMax: 1_000, isBusy: () => false });
+const dutyCycle = new DutyCycle({ restsPerWork: 3, restMsMax: 1_000, isBusy: () => false });
 
 afterAll(() => encoder.close());
 
@@ -118,7 +118,7 @@ it.each([3_600_000, 1])(
           owns: () => true,
           writesSegments: async () => run % 4 !== actor,
           encoder,
-          pace,
+          dutyCycle,
         };
         const mirror = mirrorOn(gated, keys(prefix));
         return new Packer({ ...deps, mirror })
@@ -233,7 +233,7 @@ it("deletes nothing on a server that does not have the chunk (R13)", async () =>
     owns,
     writesSegments: async () => true,
     encoder,
-    pace,
+    dutyCycle,
   });
   expect((await packer.pack(closedMs)).blocks).toBe(0);
   expect((await contents(store.read(everything))).size).toBe(100);

@@ -12,7 +12,7 @@ import type { Trimmer } from "../upkeep/trimmer.ts";
 import { CommandWriter } from "../wire/command-writer.ts";
 import { type Reply, ReplyError } from "../wire/reply.ts";
 import { keepScript, unlinkOrphanScript } from "../write/scripts.ts";
-import { createCleaningPace, finish, type RestoreSeriesDeps, restoreSeries } from "./restore-series.ts";
+import { createCleaningDutyCycle, finish, type RestoreSeriesDeps, restoreSeries } from "./restore-series.ts";
 import { Restorer, type RestorerDeps } from "./restorer.ts";
 
 /** How a cleaning goes about. */
@@ -95,7 +95,7 @@ export class Cleaner {
     signal,
   }: CleanOptions): Promise<CleanResult> {
     const { servers, mirror, trimmer, retentionMs, hostRetentionMs } = this.#deps;
-    const pace = createCleaningPace();
+    const dutyCycle = createCleaningDutyCycle();
     const counts: Counts = {
       keys: 0,
       keysTotal: 0,
@@ -117,21 +117,22 @@ export class Cleaner {
     for (const primary of servers.primaries()) {
       let cursor = "0";
       do {
-        cursor = await pace.step(() => this.#step(primary, cursor, restorer, counts, isDry), signal);
+        cursor = await dutyCycle.step(() => this.#step(primary, cursor, restorer, counts, isDry), signal);
         counts.hostsFound = restorer.hosts;
         counts.blocksFound = restorer.blocks;
         progress();
       } while (cursor !== "0");
     }
     if (!isDry)
-      for (const hostId of restorer.nameless) await finish(restoreSeries(this.#deps, hostId), pace, signal);
+      for (const hostId of restorer.nameless)
+        await finish(restoreSeries(this.#deps, hostId), dutyCycle, signal);
     const nowMs = await this.#agreedTime();
     await trimmer.trim({
       blocksBefore: (hostId) => nowMs - retentionMs(hostId) - blockMs,
       seriesBefore: (hostId) => nowMs - hostRetentionMs(hostId),
       hasData: (hostId) => restorer.hasData(hostId),
       isDry,
-      pace,
+      dutyCycle,
       signal,
       onPage: (page) => {
         counts.blocksRemoved += page.blocks;

@@ -3,7 +3,7 @@ import type { HostKey } from "../keys/host-key.ts";
 import { ask } from "../read/ask.ts";
 import type { WriterHost } from "../write/writer-host.ts";
 import type { WriterHosts } from "../write/writer-hosts.ts";
-import { createCleaningPace, finish, type RestoreSeriesDeps, restoreSeries } from "./restore-series.ts";
+import { createCleaningDutyCycle, finish, type RestoreSeriesDeps, restoreSeries } from "./restore-series.ts";
 import { Restorer, type RestorerDeps } from "./restorer.ts";
 
 export interface LostKeysCheckDeps extends RestorerDeps, RestoreSeriesDeps {
@@ -120,10 +120,10 @@ export class LostKeysCheck {
 
   /** Restores older series, one host after the other. */
   async #finish(): Promise<void> {
-    const pace = createCleaningPace();
+    const dutyCycle = createCleaningDutyCycle();
     for (const [hostId, steps] of this.#unfinished) {
       this.#unfinished.delete(hostId);
-      await this.#attempt(hostId, () => finish(steps, pace, this.#closed.signal));
+      await this.#attempt(hostId, () => finish(steps, dutyCycle, this.#closed.signal));
     }
     this.#finishing = undefined;
   }

@@ -15,7 +15,7 @@ import { listBuckets } from "../read/fragment-reader.ts";
 import { HostLink } from "../read/host-link.ts";
 import type { KnownSeriesLists } from "../series-lists/known-series-lists.ts";
 import type { Servers } from "../servers/servers.ts";
-import { Pace } from "../upkeep/pace.ts";
+import { DutyCycle } from "../upkeep/duty-cycle.ts";
 import type { WriterHosts } from "../write/writer-hosts.ts";
 
 /** What restoring series needs. */
@@ -32,8 +32,8 @@ export interface RestoreSeriesDeps {
 const timeMsMax = 8.64e15;
 
 /** Background work takes a fifth of a server's time at most. */
-export function createCleaningPace(): Pace {
-  return new Pace({ restsPerWork: 4, restMsMax: 2_000 });
+export function createCleaningDutyCycle(): DutyCycle {
+  return new DutyCycle({ restsPerWork: 4, restMsMax: 2_000 });
 }
 
 /**
@@ -59,11 +59,11 @@ export async function* restoreSeries(deps: RestoreSeriesDeps, hostId: string): A
 /** Goes through steps, resting after each. @throws what a step throws, or the signal's reason when it aborts */
 export async function finish(
   steps: AsyncGenerator<void>,
-  pace: Pace,
+  dutyCycle: DutyCycle,
   signal: AbortSignal | undefined,
 ): Promise<void> {
   let isDone: boolean | undefined = false;
-  while (!isDone) isDone = (await pace.step(() => steps.next(), signal)).done;
+  while (!isDone) isDone = (await dutyCycle.step(() => steps.next(), signal)).done;
 }
 
 /** @param known - series that newer blocks have; those of this one are added */

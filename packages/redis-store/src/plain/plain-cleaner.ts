@@ -1,6 +1,6 @@
 import { blockStart, StoreError, type TrimResult } from "@mon/store";
 import type { CleanOptions, CleanResult } from "../clean/cleaner.ts";
-import { createCleaningPace } from "../clean/restore-series.ts";
+import { createCleaningDutyCycle } from "../clean/restore-series.ts";
 import { clockSkewMsMax, describeSkew } from "../servers/clock-skew.ts";
 import { type Command, pairsOf } from "../servers/server-commands.ts";
 import type { PlainContext } from "./context.ts";
@@ -24,7 +24,7 @@ const expiryToleranceMs = 2 * clockSkewMsMax;
 export class PlainCleaner {
   readonly #context: PlainContext;
   readonly #options: CleanOptions;
-  readonly #pace = createCleaningPace();
+  readonly #dutyCycle = createCleaningDutyCycle();
   readonly #counts: Counts = {
     keys: 0,
     keysTotal: 0,
@@ -239,7 +239,7 @@ export class PlainCleaner {
   }
 
   async #step<T>(work: () => Promise<T>): Promise<T> {
-    const result = await this.#pace.step(work, this.#options.signal);
+    const result = await this.#dutyCycle.step(work, this.#options.signal);
     this.#options.onProgress?.({ ...this.#counts });
     return result;
   }

@@ -13,7 +13,7 @@ import { planMerges } from "../segments/merge-plan.ts";
 import { slotOf } from "../servers/slot.ts";
 import { resolvePointers } from "../write/resolve-pointers.ts";
 import { packChunk } from "./chunk-packing.ts";
-import type { Pace } from "./pace.ts";
+import type { DutyCycle } from "./duty-cycle.ts";
 import { isWorthASegment, RepackSchedule } from "./repack-schedule.ts";
 import { mergeSegments, type PackingDeps, type PackOutcome, packSegment } from "./segment-packing.ts";
 
@@ -26,7 +26,7 @@ export interface PackerDeps extends PackingDeps {
   /** Whether all brokers read segments. Until then, blocks are packed into chunks of `chunkVersion`. */
   readonly writesSegments: () => Promise<boolean>;
   readonly chunkVersion?: (() => ChunkVersion) | undefined;
-  readonly pace: Pace;
+  readonly dutyCycle: DutyCycle;
 }
 
 /** Hosts asked about in one round trip. */
@@ -59,7 +59,7 @@ export class Packer {
    * @throws {StoreError} STORE_UNAVAILABLE, at the end, when some could not be packed; the others stay packed
    */
   async pack(closedBeforeMs: number, signal?: AbortSignal): Promise<PackResult> {
-    const { mirror, owns, pace } = this.#deps;
+    const { mirror, owns, dutyCycle } = this.#deps;
     const result = { blocks: 0, bytesBefore: 0, bytesAfter: 0 };
     let failure: StoreError | undefined;
     const note = (error: unknown): undefined => {
@@ -67,7 +67,7 @@ export class Packer {
       failure ??= error;
     };
     const step = async <T>(work: () => Promise<T>): Promise<T | undefined> =>
-      signal?.aborted === true ? undefined : await pace.step(work, signal).catch(note);
+      signal?.aborted === true ? undefined : await dutyCycle.step(work, signal).catch(note);
     const writesSegments = await this.#deps.writesSegments();
     // Without it, the hosts are those that were known before.
     await mirror.refresh().catch(note);

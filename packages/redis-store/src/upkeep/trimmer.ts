@@ -17,7 +17,7 @@ import type { Registry } from "../write/registry.ts";
 import { callWithBuckets, resolvePointers } from "../write/resolve-pointers.ts";
 import { trimBucketsScript, trimHostScript } from "../write/scripts.ts";
 import type { WriterHosts } from "../write/writer-hosts.ts";
-import type { Pace } from "./pace.ts";
+import type { DutyCycle } from "./duty-cycle.ts";
 import { deletePacked } from "./replacement.ts";
 import { mergeSegments, type PackingDeps } from "./segment-packing.ts";
 
@@ -40,7 +40,7 @@ export interface TrimBounds {
   /** Counts what would be removed, and changes nothing. */
   readonly isDry?: boolean;
   /** Rests between pages of hosts. */
-  readonly pace?: Pace;
+  readonly dutyCycle?: DutyCycle;
   /** Ends it with its reason, between pages. */
   readonly signal?: AbortSignal | undefined;
   /** Called with what was removed of each page of hosts. */
@@ -91,7 +91,8 @@ export class Trimmer {
         const removed = await this.#trimSeries(page, blocks, bounds);
         return { blocks: [...blocks.values()].reduce((sum, count) => sum + count, 0), ...removed };
       };
-      const removed = bounds.pace === undefined ? await work() : await bounds.pace.step(work, bounds.signal);
+      const removed =
+        bounds.dutyCycle === undefined ? await work() : await bounds.dutyCycle.step(work, bounds.signal);
       all.blocks += removed.blocks;
       all.series += removed.series;
       all.hosts += removed.hosts;

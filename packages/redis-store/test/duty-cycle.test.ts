@@ -1,8 +1,8 @@
 import { expect, it } from "vitest";
-import { Pace, type PaceClock } from "../src/upkeep/pace.ts";
+import { DutyCycle, type DutyCycleClock } from "../src/upkeep/duty-cycle.ts";
 
 /** A clock that only work and rests move on; rests may take longer than they should. */
-class WorkClock implements PaceClock {
+class WorkClock implements DutyCycleClock {
   #nowMs = 0;
   readonly rests: number[] = [];
   lateMs = 0;
@@ -25,34 +25,34 @@ class WorkClock implements PaceClock {
 
 it("rests the longer the more a piece of work took, and not for ever", async () => {
   const clock = new WorkClock();
-  const pace = new Pace({ restsPerWork: 4, restMsMax: 2_000, clock });
-  for (const tookMs of [1, 100, 60_000]) await pace.step(clock.work(tookMs));
+  const dutyCycle = new DutyCycle({ restsPerWork: 4, restMsMax: 2_000, clock });
+  for (const tookMs of [1, 100, 60_000]) await dutyCycle.step(clock.work(tookMs));
   expect(clock.rests).toEqual([4, 400, 2_000]);
 });
 
 it("goes on at once while nothing else is to be done, unless others have the processor", async () => {
   const clock = new WorkClock();
   let isBusy = true;
-  const pace = new Pace({ restsPerWork: 3, restMsMax: 1_000, isBusy: () => isBusy, clock });
-  await pace.step(clock.work(10));
+  const dutyCycle = new DutyCycle({ restsPerWork: 3, restMsMax: 1_000, isBusy: () => isBusy, clock });
+  await dutyCycle.step(clock.work(10));
   isBusy = false;
-  await pace.step(clock.work(20));
+  await dutyCycle.step(clock.work(20));
   expect(clock.rests).toEqual([30]);
   isBusy = true;
   clock.lateMs = 50;
-  await pace.step(clock.work(30));
+  await dutyCycle.step(clock.work(30));
   isBusy = false;
   clock.lateMs = 0;
-  await pace.step(clock.work(40));
-  await pace.step(clock.work(50));
+  await dutyCycle.step(clock.work(40));
+  await dutyCycle.step(clock.work(50));
   expect(clock.rests).toEqual([30, 90, 120]);
 });
 
 it("begins nothing more once it is called off", async () => {
   const clock = new WorkClock();
-  const pace = new Pace({ restsPerWork: 3, restMsMax: 1_000, clock });
+  const dutyCycle = new DutyCycle({ restsPerWork: 3, restMsMax: 1_000, clock });
   const stop = new AbortController();
-  await pace.step(async () => stop.abort(new Error("enough")), stop.signal);
-  await expect(pace.step(clock.work(1), stop.signal)).rejects.toThrow("enough");
+  await dutyCycle.step(async () => stop.abort(new Error("enough")), stop.signal);
+  await expect(dutyCycle.step(clock.work(1), stop.signal)).rejects.toThrow("enough");
   expect(clock.now()).toBe(0);
 });

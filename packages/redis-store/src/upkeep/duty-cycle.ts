@@ -1,14 +1,14 @@
 import { setTimeout as delay, setImmediate as nextTurn } from "node:timers/promises";
 
-/** What time is to a pace. */
-export interface PaceClock {
+/** The clock of a duty cycle. */
+export interface DutyCycleClock {
   /** In milliseconds. */
   now(): number;
   /** Resolves after a while, or when the signal aborts. */
   wait(ms: number, signal: AbortSignal | undefined): Promise<void>;
 }
 
-export interface PaceOptions {
+export interface DutyCycleOptions {
   /** How many times as long as a piece of work took to rest after it, where others want the time. */
   readonly restsPerWork: number;
   /** The longest rest, so that work goes on however long a piece of it took; in milliseconds. */
@@ -16,13 +16,13 @@ export interface PaceOptions {
   /** Whether there is something to do now that people wait for; absent, it is taken that there is. */
   readonly isBusy?: () => boolean;
   /** The machine's, by default. */
-  readonly clock?: PaceClock;
+  readonly clock?: DutyCycleClock;
 }
 
 /** A timer that is late by so much shows that others have the processor. */
 const latenessMsMin = 10;
 
-const machineClock: PaceClock = {
+const machineClock: DutyCycleClock = {
   now: () => performance.now(),
   wait: (ms, signal) => delay(ms, undefined, { ...(signal && { signal }), ref: false }).catch(() => {}),
 };
@@ -31,12 +31,12 @@ const machineClock: PaceClock = {
  * Runs background work in steps, with a pause after each in proportion to its duration: a busy server answers late, and so gets
  * longer pauses. While there is no other work, there are none.
  */
-export class Pace {
-  readonly #options: PaceOptions;
-  readonly #clock: PaceClock;
+export class DutyCycle {
+  readonly #options: DutyCycleOptions;
+  readonly #clock: DutyCycleClock;
   #wasLate = false;
 
-  constructor(options: PaceOptions) {
+  constructor(options: DutyCycleOptions) {
     this.#options = options;
     this.#clock = options.clock ?? machineClock;
   }
