@@ -1,6 +1,6 @@
 import { setTimeout as delay } from "node:timers/promises";
 
-/** Asks until it holds: Redis sends no event for it. @throws {Error} it does not within the time */
+/** Polls until a condition holds, where no event reports it. @throws {Error} when it does not within the time */
 export async function until(
   what: string,
   holds: () => Promise<boolean> | boolean,
@@ -9,6 +9,6 @@ export async function until(
   const endMs = performance.now() + withinMs;
   while (!(await holds())) {
     if (performance.now() > endMs) throw new Error(`waited ${withinMs} ms for ${what}`);
-    await delay(20);
+    await delay(10);
   }
 }

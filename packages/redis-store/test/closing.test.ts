@@ -1,10 +1,11 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { expect, test } from "vitest";
+import { until } from "../../../tools/harness/until.ts";
 import { resolveServersOptions } from "../src/options.ts";
 import { openServers } from "../src/servers/redis-servers.ts";
 import { ServerLinks } from "../src/servers/server-links.ts";
 import { startScripted } from "./support/scripted-server.ts";
-import { admin, encoded, until } from "./support/servers.ts";
+import { admin, encoded } from "./support/servers.ts";
 import { useStandalone } from "./support/standalone.ts";
 
 const server = useStandalone();

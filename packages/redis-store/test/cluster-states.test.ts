@@ -2,6 +2,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import { blockMs, blockStart, fragmentFromSamples, Kind, type WriteFate } from "@mon/store";
 import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
 import { type RedisDeployment, startDeployment } from "../../../tools/harness/redis/deployment.ts";
+import { until } from "../../../tools/harness/until.ts";
 import { RedisStore } from "../src/index.ts";
 import { Script } from "../src/servers/script.ts";
 import { commandsOf } from "../src/servers/server-commands.ts";
@@ -18,7 +19,6 @@ import {
   send,
   serverAt,
   textOf,
-  until,
 } from "./support/servers.ts";
 import { Migration, migrationOf } from "./support/slot-migration.ts";
 

@@ -11,13 +11,14 @@ import {
   RedisServer,
   type RedisServerOptions,
 } from "../../../tools/harness/redis/redis-server.ts";
+import { until } from "../../../tools/harness/until.ts";
 import type { ServersOptions } from "../src/options.ts";
 import { warningsOf } from "../src/servers/facts.ts";
 import { assertMode, infoFrom } from "../src/servers/inspection.ts";
 import { openServers } from "../src/servers/redis-servers.ts";
 import type { Servers } from "../src/servers/servers.ts";
 import { Link } from "../src/wire/link.ts";
-import { admin, batch, open, persist, send, textOf, until } from "./support/servers.ts";
+import { admin, batch, open, persist, send, textOf } from "./support/servers.ts";
 
 let standalone: RedisDeployment;
 let sentinel: RedisDeployment;

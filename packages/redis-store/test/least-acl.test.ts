@@ -6,8 +6,9 @@ import {
   startDeployment,
 } from "../../../tools/harness/redis/deployment.ts";
 import { addLeastUsers, deniedBy, leastUsers } from "../../../tools/harness/redis/least-acl.ts";
+import { until } from "../../../tools/harness/until.ts";
 import { PlainRedisStore, queuePartitions, RedisStore } from "../src/index.ts";
-import { admin, optionsOf, serverAt, textOf, until } from "./support/servers.ts";
+import { admin, optionsOf, serverAt, textOf } from "./support/servers.ts";
 
 const hourMs = 3_600_000;
 const copies = { standalone: 1, sentinel: 3, cluster: 2 };

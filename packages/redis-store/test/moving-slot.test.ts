@@ -2,13 +2,14 @@ import { setTimeout as delay } from "node:timers/promises";
 import { blockMs, blockStart, type Fragment, fragmentFromSamples, Kind } from "@mon/store";
 import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
 import { type RedisDeployment, startDeployment } from "../../../tools/harness/redis/deployment.ts";
+import { until } from "../../../tools/harness/until.ts";
 import { RedisStore } from "../src/index.ts";
 import { KeySpace, queuePartitions } from "../src/keys/key-space.ts";
 import * as queueScripts from "../src/queue/queue-scripts.ts";
 import { ReportQueue } from "../src/queue/report-queue.ts";
 import { ServerError } from "../src/servers/server-error.ts";
 import { replaceScript } from "../src/write/scripts.ts";
-import { open, optionsOf, until } from "./support/servers.ts";
+import { open, optionsOf } from "./support/servers.ts";
 import { migrationOf } from "./support/slot-migration.ts";
 
 let deployment: RedisDeployment;

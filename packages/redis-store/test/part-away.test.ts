@@ -1,8 +1,9 @@
 import { blockMs, blockStart, type Fragment, fragmentFromSamples, Kind } from "@mon/store";
 import { expect, test } from "vitest";
 import { startDeployment } from "../../../tools/harness/redis/deployment.ts";
+import { until } from "../../../tools/harness/until.ts";
 import { slotOf } from "../src/servers/slot.ts";
-import { admin, openStore, serverAt, textOf, until } from "./support/servers.ts";
+import { admin, openStore, serverAt, textOf } from "./support/servers.ts";
 
 const hostIds = Array.from({ length: 30 }, (_, i) => `h${i}`);
 

@@ -7,8 +7,9 @@ import {
 } from "@mon/store";
 import { beforeEach, describe, expect, it, onTestFinished } from "vitest";
 import { startDeployment } from "../../../tools/harness/redis/deployment.ts";
+import { until } from "../../../tools/harness/until.ts";
 import { PlainRedisStore, type PlainRedisStoreDeps, RedisStore } from "../src/index.ts";
-import { admin, optionsOf, textOf, until } from "./support/servers.ts";
+import { admin, optionsOf, textOf } from "./support/servers.ts";
 import { useStandalone } from "./support/standalone.ts";
 
 const server = useStandalone();

@@ -10,13 +10,14 @@ import {
 } from "@mon/store";
 import { afterAll, beforeAll, expect, it, onTestFinished, vi } from "vitest";
 import { type RedisDeployment, startDeployment } from "../../../tools/harness/redis/deployment.ts";
+import { until } from "../../../tools/harness/until.ts";
 import { RedisStore, type RedisStoreOptions } from "../src/index.ts";
 import { LruCache } from "../src/read/lru-cache.ts";
 import { ReplicaView } from "../src/read/replica-view.ts";
 import { slotOf } from "../src/servers/slot.ts";
 import type { Reply } from "../src/wire/reply.ts";
 import { createRandom } from "./support/random.ts";
-import { batch, optionsOf, until } from "./support/servers.ts";
+import { batch, optionsOf } from "./support/servers.ts";
 
 let standalone: RedisDeployment;
 let sentinel: RedisDeployment;

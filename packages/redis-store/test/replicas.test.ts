@@ -1,9 +1,10 @@
 import { fragmentFromSamples, Kind } from "@mon/store";
 import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
 import { type RedisDeployment, startDeployment } from "../../../tools/harness/redis/deployment.ts";
+import { until } from "../../../tools/harness/until.ts";
 import { RedisStore } from "../src/index.ts";
 import { registerScript } from "../src/write/scripts.ts";
-import { admin, batch, open, optionsOf, send, serverAt, textOf, until } from "./support/servers.ts";
+import { admin, batch, open, optionsOf, send, serverAt, textOf } from "./support/servers.ts";
 
 let deployment: RedisDeployment;
 

@@ -4,11 +4,12 @@ import { createInterface } from "node:readline";
 import { type Fragment, fragmentFromSamples, fragmentId, Kind } from "@mon/store";
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from "vitest";
 import { type RedisDeployment, startDeployment } from "../../../tools/harness/redis/deployment.ts";
+import { until } from "../../../tools/harness/until.ts";
 import { KeySpace, queuePartitions } from "../src/keys/key-space.ts";
 import * as scripts from "../src/queue/queue-scripts.ts";
 import { type QueuedReports, ReportQueue, type ReportQueueOptions } from "../src/queue/report-queue.ts";
 import { slotOf } from "../src/servers/slot.ts";
-import { admin, open, textOf, until } from "./support/servers.ts";
+import { admin, open, textOf } from "./support/servers.ts";
 
 let deployment: RedisDeployment;
 let consumers = 0;

@@ -7,9 +7,10 @@ import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
 import { type RedisDeployment, startDeployment } from "../../../tools/harness/redis/deployment.ts";
 import { RedisServer, removeFolder } from "../../../tools/harness/redis/redis-server.ts";
 import { Relay } from "../../../tools/harness/redis/relay.ts";
+import { until } from "../../../tools/harness/until.ts";
 import { serversDefaults } from "../src/options.ts";
 import type { Servers } from "../src/servers/servers.ts";
-import { admin, batch, encoded, open, persist, send, serverAt, textOf, until } from "./support/servers.ts";
+import { admin, batch, encoded, open, persist, send, serverAt, textOf } from "./support/servers.ts";
 
 let deployment: RedisDeployment;
 

@@ -4,9 +4,10 @@ import path from "node:path";
 import { afterAll, beforeAll, beforeEach, expect, onTestFinished, test } from "vitest";
 import { type RedisDeployment, startDeployment } from "../../../tools/harness/redis/deployment.ts";
 import type { RedisServer } from "../../../tools/harness/redis/redis-server.ts";
+import { until } from "../../../tools/harness/until.ts";
 import { Script } from "../src/servers/script.ts";
 import { slotOf } from "../src/servers/slot.ts";
-import { admin, batch, encoded, open, persist, send, textOf, until } from "./support/servers.ts";
+import { admin, batch, encoded, open, persist, send, textOf } from "./support/servers.ts";
 
 let deployment: RedisDeployment;
 let other: RedisDeployment;

@@ -1,11 +1,12 @@
 import { fragmentFromSamples, Kind } from "@mon/store";
 import { afterAll, beforeAll, beforeEach, expect, onTestFinished, test } from "vitest";
 import { type RedisDeployment, startDeployment } from "../../../tools/harness/redis/deployment.ts";
+import { until } from "../../../tools/harness/until.ts";
 import { RedisStore } from "../src/index.ts";
 import { commandsOf } from "../src/servers/server-commands.ts";
 import type { Servers } from "../src/servers/servers.ts";
 import { StoreMarks, type StoreMarksDeps, type StoreMarksReport } from "../src/servers/store-marks.ts";
-import { admin, open, persist, textOf, until } from "./support/servers.ts";
+import { admin, open, persist, textOf } from "./support/servers.ts";
 
 let deployment: RedisDeployment;
 let ids = 0;

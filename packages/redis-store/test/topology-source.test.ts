@@ -4,13 +4,14 @@ import path from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 import { freePorts } from "../../../tools/harness/free-port.ts";
 import { RedisServer, removeFolder } from "../../../tools/harness/redis/redis-server.ts";
+import { until } from "../../../tools/harness/until.ts";
 import { resolveServersOptions } from "../src/options.ts";
 import { SentinelWatch } from "../src/servers/administration.ts";
 import { openServers } from "../src/servers/redis-servers.ts";
 import { createTopologySource, type TopologySource } from "../src/servers/topology-source.ts";
 import type { ServerAddress } from "../src/wire/link.ts";
 import { type Answer, bulk, startScripted } from "./support/scripted-server.ts";
-import { admin, persist, textOf, until } from "./support/servers.ts";
+import { admin, persist, textOf } from "./support/servers.ts";
 
 /** What a node of a cluster says of it. */
 interface View {

@@ -7,8 +7,9 @@ import {
   type RedisDeployment,
   startDeployment,
 } from "../../../tools/harness/redis/deployment.ts";
+import { until } from "../../../tools/harness/until.ts";
 import type { RedisStore } from "../src/index.ts";
-import { openStore, serverAt, until } from "./support/servers.ts";
+import { openStore, serverAt } from "./support/servers.ts";
 
 const program = "valkey-server";
 /** `Valkey server v=9.1.0 …`; not there where the set-up could not install it. */

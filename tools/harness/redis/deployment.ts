@@ -2,10 +2,10 @@ import { execFile } from "node:child_process";
 import { mkdtempSync } from "node:fs";
 import { tmpdir } from "node:os";
 import path from "node:path";
-import { setTimeout as delay } from "node:timers/promises";
 import { promisify } from "node:util";
 import { Redis } from "ioredis";
 import { freePorts } from "../free-port.ts";
+import { until } from "../until.ts";
 import { type RedisDirectives, RedisServer, removeFolder, type ServerProgram } from "./redis-server.ts";
 
 /** The ways to run Redis that mon knows. */
@@ -113,7 +113,7 @@ const starters: Record<
         await start(`server-${i}`, { kind: "server", port, directives: { ...directives, ...replication } }),
       );
     }
-    await until("two replicas in sync", servers[0]!, async (redis) =>
+    await untilServer("two replicas in sync", servers[0]!, async (redis) =>
       /connected_slaves:2[\s\S]*state=online[\s\S]*state=online/.test(await redis.info("replication")),
     );
     const sentinels: RedisServer[] = [];
@@ -131,7 +131,7 @@ const starters: Record<
       );
     }
     for (const sentinel of sentinels) {
-      await until("sentinels that know each other and both replicas", sentinel, async (redis) => {
+      await untilServer("sentinels that know each other and both replicas", sentinel, async (redis) => {
         const reply = (await redis.call("SENTINEL", "MASTER", masterName)) as string[];
         return fieldOf(reply, "num-slaves") === "2" && fieldOf(reply, "num-other-sentinels") === "2";
       });
@@ -165,7 +165,7 @@ const starters: Record<
       "--cluster-yes",
     ]);
     for (const server of servers) {
-      await until("a cluster with all slots covered", server, async (redis) => {
+      await untilServer("a cluster with all slots covered", server, async (redis) => {
         const state = (await redis.call("CLUSTER", "INFO")) as string;
         const nodes = (await redis.call("CLUSTER", "NODES")) as string;
         const replication = await redis.info("replication");
@@ -190,18 +190,15 @@ function fieldOf(reply: readonly string[], name: string): string | undefined {
 }
 
 /** Asks a server until it agrees: Redis sends no event when a deployment is ready. */
-async function until(
+async function untilServer(
   what: string,
   server: RedisServer,
   holds: (redis: Redis) => Promise<boolean>,
 ): Promise<void> {
   const redis = new Redis({ host: "127.0.0.1", port: server.port, maxRetriesPerRequest: 0 });
   try {
-    for (const endMs = performance.now() + settleTimeoutMs; performance.now() < endMs; await delay(50)) {
-      if (await holds(redis)) return;
-    }
+    await until(`${what} on port ${server.port}`, () => holds(redis), settleTimeoutMs);
   } finally {
     redis.disconnect();
   }
-  throw new Error(`waited ${settleTimeoutMs} ms for ${what} on port ${server.port}`);
 }

@@ -2,6 +2,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import { onTestFinished } from "vitest";
 import { type RedisDeployment, serversOf } from "../../../../tools/harness/redis/deployment.ts";
 import type { RedisServer } from "../../../../tools/harness/redis/redis-server.ts";
+import { until } from "../../../../tools/harness/until.ts";
 import { RedisStore, type RedisStoreOptions } from "../../src/index.ts";
 import type { ServersOptions } from "../../src/options.ts";
 import { openServers, type ServersDeps } from "../../src/servers/redis-servers.ts";
@@ -85,19 +86,6 @@ export async function admin(server: Pick<RedisServer, "port">, ...parts: string[
 export function textOf(reply: Reply): string {
   if (!(reply instanceof Uint8Array)) throw new TypeError(`expected a bulk string, got ${String(reply)}`);
   return Buffer.from(reply).toString();
-}
-
-/** Asks until it holds: Redis has no event for it. */
-export async function until(
-  what: string,
-  holds: () => Promise<boolean> | boolean,
-  withinMs = 15_000,
-): Promise<void> {
-  const end = performance.now() + withinMs;
-  while (!(await holds())) {
-    if (performance.now() > end) throw new Error(`expected ${what} within ${withinMs} ms`);
-    await delay(5);
-  }
 }
 
 /** Sends a batch again, as told, until it is done. */
