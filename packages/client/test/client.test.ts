@@ -5,6 +5,7 @@ import { Code, ConnectError } from "@connectrpc/connect";
 import { Durability, Reason } from "@mon/proto";
 import { expect, test } from "vitest";
 import { TestAuthority } from "../../../tools/harness/certificate.ts";
+import { VirtualClock } from "../../../tools/harness/virtual-clock.ts";
 import {
   type ClientOptions,
   type Clock,
@@ -14,7 +15,6 @@ import {
   type ReportInput,
 } from "../src/index.ts";
 import { TestBroker } from "./broker.ts";
-import { ManualClock } from "./manual-clock.ts";
 
 /** Reconnects at once, so that a test waits for events only. */
 const quick = { backoffMsMin: 1, backoffMsMax: 20, stopTimeoutMs: 2_000 } satisfies Partial<ClientOptions>;
@@ -291,11 +291,11 @@ test("a stream that never acks is replaced, and what was under way is sent again
 
 test("an idle stream is left alone by the ack timeout", async () => {
   await using broker = await TestBroker.start();
-  const clock = new ManualClock();
+  const clock = new VirtualClock();
   await using client = createClient({ brokers: [broker.url], ackTimeoutMs: 5_000 }, { clock });
   client.start();
   await nextEvent(client, "connected");
-  clock.advance(19_000);
+  clock.advanceSync(19_000);
   client.report(reportOf("a"));
   await client.flush();
   expect(broker.streams).toBe(1);
@@ -507,11 +507,11 @@ test("register tells who reports, again after a reconnect, and narrows the limit
 
 test("heartbeats follow at the interval that the broker names", async () => {
   await using broker = await TestBroker.start({ register: () => ({ heartbeatIntervalMs: 2_000 }) });
-  const clock = new ManualClock();
+  const clock = new VirtualClock();
   await using client = createClient({ brokers: [broker.url] }, { clock });
   client.start();
   await client.register({ hostId: "web-1", agentName: "test", agentVersion: "1.0.0" });
-  clock.advance(6_000);
+  clock.advanceSync(6_000);
   await broker.until(() => broker.heartbeats.length === 3);
   expect(broker.heartbeats[0]?.hostId).toBe("web-1");
 });

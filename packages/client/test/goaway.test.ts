@@ -2,10 +2,10 @@ import { constants } from "node:http2";
 import { createClient as createCalls } from "@connectrpc/connect";
 import { MonitorService } from "@mon/proto";
 import { describe, expect, it } from "vitest";
+import { VirtualClock } from "../../../tools/harness/virtual-clock.ts";
 import { BrokerConnection } from "../src/connection.ts";
 import { createClient, resolveOptions } from "../src/index.ts";
 import { TestBroker } from "./broker.ts";
-import { ManualClock } from "./manual-clock.ts";
 
 const codes: [string, number][] = [
   ["in good order", constants.NGHTTP2_NO_ERROR],
@@ -78,7 +78,7 @@ describe.each(codes)("a connection that is told to go %s", (_, code) => {
 it("fails a call that a timer makes after a GOAWAY, as heartbeats do, and the process lives on", async () => {
   await using broker = await TestBroker.start();
   const told = Promise.withResolvers<void>();
-  const deps = { clock: new ManualClock(), signal: new AbortController().signal, onGoAway: told.resolve };
+  const deps = { clock: new VirtualClock(), signal: new AbortController().signal, onGoAway: told.resolve };
   const connection = await BrokerConnection.open(broker.url, resolveOptions({ brokers: [broker.url] }), deps);
   broker.goAway(constants.NGHTTP2_NO_ERROR);
   await told.promise;

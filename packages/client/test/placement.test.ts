@@ -1,11 +1,11 @@
 import { once } from "node:events";
 import { bucketStart, createRing } from "@mon/hashring";
 import { expect, test } from "vitest";
+import { VirtualClock } from "../../../tools/harness/virtual-clock.ts";
 import { systemClock } from "../src/clock.ts";
 import { createClient, type MonClient } from "../src/index.ts";
 import { Placement } from "../src/placement.ts";
 import { TestBroker } from "./broker.ts";
-import { ManualClock } from "./manual-clock.ts";
 
 const hourMs = 3_600_000;
 const nodeIds = ["a", "b", "c"];
@@ -141,7 +141,7 @@ test.each([
 
 test("a client moves on when its host's reports come to belong to another, and loses nothing", async () => {
   const brokers = await startBrokers();
-  const clock = new ManualClock();
+  const clock = new VirtualClock();
   // A host that changes hands at the end of its bucket.
   const hostId = hostIds.find(
     (id) => ring.ownerOf(id, clock.now()) !== ring.ownerOf(id, clock.now() + hourMs),
@@ -153,7 +153,7 @@ test("a client moves on when its host's reports come to belong to another, and l
     { brokers: brokers.map(({ url }) => url), backoffMsMin: 1, ...patient },
     { clock },
   );
-  client.on("disconnected", ({ retryMs = 0 }) => clock.advance(retryMs));
+  client.on("disconnected", ({ retryMs = 0 }) => clock.advanceSync(retryMs));
   client.start();
   await client.register({ hostId, agentName: "test", agentVersion: "1.0.0" });
   await untilAt(client, ownerUrl());
@@ -161,7 +161,7 @@ test("a client moves on when its host's reports come to belong to another, and l
   // On this connection, too.
   await client.register({ hostId, agentName: "test", agentVersion: "1.0.0" });
   client.report({ hostId, timestampMs: clock.now(), samples: [{ name: "v", value: 1 }] });
-  clock.advance(bucketStart(hostId, clock.now(), hourMs) + hourMs - clock.now());
+  clock.advanceSync(bucketStart(hostId, clock.now(), hourMs) + hourMs - clock.now());
   await untilAt(client, ownerUrl());
   expect(client.broker).not.toBe(first);
   await client.flush();

@@ -1,8 +1,8 @@
 import { expect, test } from "vitest";
+import { VirtualClock } from "../../../tools/harness/virtual-clock.ts";
 import { createClient } from "../src/index.ts";
 import { RefusalPatience } from "../src/refusal-patience.ts";
 import { TestBroker } from "./broker.ts";
-import { ManualClock } from "./manual-clock.ts";
 
 const none = { reports: 0, samples: 0 };
 const refused = { acked: none, rejected: none, refused: [0], rejections: [] };
@@ -12,7 +12,7 @@ test("a broker that answers and stores nothing is left for one that stores", asy
   const refusals = [{ reportIndex: 0, message: "expected 2 live members, got fewer" }];
   await using cutOff = await TestBroker.start({ outcome: () => ({ refusals, retryDelayMs: 1_000 }) });
   await using sound = await TestBroker.start();
-  const clock = new ManualClock();
+  const clock = new VirtualClock();
   // Every other reason to leave it takes longer than the test lets pass.
   const hour = 3_600_000;
   const patient = {
@@ -30,7 +30,7 @@ test("a broker that answers and stores nothing is left for one that stores", asy
   client.start();
   client.report({ hostId: "a", samples: [{ name: "m", value: 1 }] });
   for (let turn = 0; turn < 100_000 && client.ledger.reports.acked === 0; turn++) {
-    clock.advance(10);
+    clock.advanceSync(10);
     await new Promise(setImmediate);
   }
   expect(codes).toEqual(["CLIENT_REFUSED"]);

@@ -1,9 +1,9 @@
 import { once } from "node:events";
 import { expect, test } from "vitest";
+import { VirtualClock } from "../../../tools/harness/virtual-clock.ts";
 import { type ClientOptions, createClient, type MonClient } from "../src/index.ts";
 import { TestBroker } from "./broker.ts";
 import { FrozenWay } from "./frozen-way.ts";
-import { ManualClock } from "./manual-clock.ts";
 
 /** Has lots fall so that brokers are tried in the order they are given in. */
 const inOrder = { next: () => 1 - Number.EPSILON };
@@ -76,7 +76,7 @@ test("a broker that is slow to store reports, and answers pings, is not left", a
   const stored = Promise.withResolvers<{ reportsStored: number }>();
   await using broker = await TestBroker.start({ outcome: () => stored.promise });
   await using other = await TestBroker.start();
-  const clock = new ManualClock();
+  const clock = new VirtualClock();
   const silenceTimeoutMs = 800;
   await using client = createClient(
     { brokers: [broker.url, other.url], silenceTimeoutMs },
@@ -87,7 +87,7 @@ test("a broker that is slow to store reports, and answers pings, is not left", a
   report(client, "a");
   await broker.until(() => broker.requests.length === 1);
   for (let pings = 1; pings <= 5; pings++) {
-    clock.advance(silenceTimeoutMs / 2);
+    clock.advanceSync(silenceTimeoutMs / 2);
     await broker.until(() => broker.pings === pings);
     // Its answer comes after that to the ping.
     await client.register({ hostId: "a", agentName: "test", agentVersion: "1.0.0" });

@@ -118,7 +118,7 @@ describe.each(tongues)("a stream of messages in %s", (_, speak) => {
     );
     // Headers come in a turn that nothing tells of; time passes until they were seen.
     const turn = () => new Promise((resolve) => setImmediate(resolve));
-    for (await turn(); b.errors.length === 0; await turn()) clock.advance(1_000);
+    for (await turn(); b.errors.length === 0; await turn()) clock.jump(1_000);
     expect(await refusal).toBe("RAFT_TIMEOUT");
   });
 });

@@ -73,10 +73,10 @@ describe("a connection that breaks", () => {
     await a.handler.until(() => a.handler.lost.length === 1);
     for (const [failures, waitMs] of [50, 100, 200, 400, 800, 999, 999].entries()) {
       a.transport.send("b", [readIndex("a", "b", failures)]);
-      clock.advance(waitMs - 1);
+      clock.jump(waitMs - 1);
       await new Promise((resolve) => setImmediate(resolve));
       expect(attempts).toBe(failures + 1);
-      clock.advance(1);
+      clock.jump(1);
       await a.handler.until(() => a.handler.lost.length === failures + 2);
       expect(attempts).toBe(failures + 2);
     }
@@ -111,7 +111,7 @@ describe("a peer that is silent", () => {
     a.transport.send("b", [readIndex("a", "b", 1)]);
     await once(silent, "connection");
     expect(a.handler.lost).toEqual([]);
-    clock.advance(5_000);
+    clock.jump(5_000);
     await a.handler.until(() => a.handler.lost.includes("b"));
     expect(a.errors).toMatchObject([{ code: "RAFT_UNREACHABLE", peer: "b" }]);
     for (const socket of accepted) socket.destroy();
@@ -126,9 +126,9 @@ describe("a peer that is silent", () => {
     // `once` would fail with the error that the socket is destroyed with.
     const closed = new Promise((resolve) => socket!.once("close", resolve));
     relay.freeze();
-    clock.advance(2_000);
+    clock.jump(2_000);
     expect(a.handler.lost).toEqual([]);
-    clock.advance(3_000);
+    clock.jump(3_000);
     await a.handler.until(() => a.handler.lost.includes("b"));
     await closed;
   });
@@ -140,7 +140,7 @@ describe("a peer that is silent", () => {
     /** A tick of Raft: a heartbeat, and time for everything that is not held up. */
     const tick = async (): Promise<void> => {
       a.transport.send("b", [heartbeat("a", "b", ++number)]);
-      clock.advance(100);
+      clock.jump(100);
       for (let turn = 0; turn < 20; turn++) await new Promise((resolve) => setImmediate(resolve));
     };
     const received = (): number => b.handler.received.length;
@@ -311,7 +311,7 @@ describe("connections to a node", () => {
     const first = [...b.sockets];
     const closed = once(first[0]!, "close");
     a.transport.send("b", [readIndex("a", "b", 1)]);
-    clock.advance(54_000);
+    clock.jump(54_000);
     a.transport.send("b", [readIndex("a", "b", 2)]);
     await closed;
     a.transport.send("b", [readIndex("a", "b", 3)]);
@@ -327,7 +327,7 @@ describe("connections to a node", () => {
     await using b = await startSite("b", addresses, { clock });
     const idle = connectHttp2(addresses.get("b")!);
     await once(idle, "remoteSettings");
-    clock.advance(10_000);
+    clock.jump(10_000);
     await once(idle, "close");
     expect(b.transport.links()).toEqual([]);
   });
@@ -341,7 +341,7 @@ describe("connections to a node", () => {
     await reach(a, b);
     const [socket] = b.sockets;
     const closed = once(socket!, "close");
-    clock.advance(60_000);
+    clock.jump(60_000);
     await closed;
     expect(a.handler.lost).toEqual([]);
     await reach(a, b);
@@ -391,7 +391,7 @@ describe("stop", () => {
     relay.freeze();
     a.transport.send("b", [append("a", "b", 1, 8 << 20)]);
     const stopped = a.transport.stop();
-    clock.advance(500);
+    clock.jump(500);
     await stopped;
     expect(a.handler.lost).toEqual([]);
     await a.close();

@@ -18,12 +18,12 @@ it("a process that was stalled reads the waiting answer to its ping, and keeps t
   const session = connect(`http://127.0.0.1:${port}`);
   await once(session, "remoteSettings");
   keepPinging(session, { pingIntervalMs: 2_000, pingTimeoutMs: 3_000 }, clock);
-  clock.advance(2_000);
+  clock.jump(2_000);
   const answered = new Promise((resolve) => session.ping(resolve));
   // Out with both; the answers are there when this thread goes on, and time is up before they are read.
   await new Promise((resolve) => setImmediate(resolve));
   Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 200);
-  clock.advance(3_000);
+  clock.jump(3_000);
   expect(await answered).toBeNull();
   expect(session.destroyed).toBe(false);
   session.destroy();

@@ -145,7 +145,7 @@ describe("a snapshot", () => {
       for await (const _chunk of chunks) {
         if (!first) continue;
         first = false;
-        void waiting.promise.then(() => setImmediate(() => clock.advance(30_000)));
+        void waiting.promise.then(() => setImmediate(() => clock.jump(30_000)));
       }
     };
     const sent = a.transport.sendSnapshot("b", snapshotMessage("a", "b", 9), stalled(), never);

@@ -16,6 +16,7 @@ import type {
   Timer,
   TransportHandler,
 } from "@mon/raft";
+import { VirtualClock } from "../../../tools/harness/virtual-clock.ts";
 import {
   ConnectTransport,
   type ConnectTransportDeps,
@@ -25,31 +26,9 @@ import {
 } from "../src/index.ts";
 
 /** A clock whose time passes by hand. Turns of the event loop are real, as the sockets are. */
-export class HandClock implements Clock {
-  #nowMs = 1_000_000;
-  readonly #timers = new Set<{ readonly atMs: number; readonly callback: () => void }>();
-
-  now(): number {
-    return this.#nowMs;
-  }
-
-  setTimeout(callback: () => void, delayMs: number): Timer {
-    const timer = { atMs: this.#nowMs + delayMs, callback };
-    this.#timers.add(timer);
-    return { cancel: () => this.#timers.delete(timer) };
-  }
-
-  setImmediate(callback: () => void): Timer {
+export class HandClock extends VirtualClock {
+  override setImmediate(callback: () => void): Timer {
     return systemClock.setImmediate(callback);
-  }
-
-  /** Lets time pass, and calls back who waited for it, in order. */
-  advance(ms: number): void {
-    this.#nowMs += ms;
-    const due = [...this.#timers].filter(({ atMs }) => atMs <= this.#nowMs).sort((a, b) => a.atMs - b.atMs);
-    for (const timer of due) {
-      if (this.#timers.delete(timer)) timer.callback();
-    }
   }
 }
 

@@ -8,11 +8,12 @@ import { Labels } from "@mon/promql";
 import { pino } from "pino";
 import { Registry } from "prom-client";
 import { afterEach, beforeEach, expect, it, vi } from "vitest";
+import { VirtualClock } from "../../../../tools/harness/virtual-clock.ts";
 import { OwnAgreement } from "../src/agreement.ts";
 import { AlertEngine } from "../src/alert-engine.ts";
 import { Receivers } from "../src/notifiers/receivers.ts";
 import { RuleFiles } from "../src/rule-files.ts";
-import { ManualClock } from "./support/manual-clock.ts";
+import { startMs } from "./support/start-time.ts";
 import { TestNode } from "./support/test-node.ts";
 
 let folder: string;
@@ -52,7 +53,7 @@ it("evaluates rule files, and sends alerts until receivers accept them", async (
   const file = path.join(folder, "rules.yaml");
   const rule = "groups: [{name: g, rules: [{alert: Down, expr: up == 0}]}]";
   await writeFile(file, rule);
-  const clock = new ManualClock();
+  const clock = new VirtualClock(startMs);
   const store = new MemoryRuleStore();
   const config = {
     ruleFiles: [path.join(folder, "*.yaml")],
@@ -81,7 +82,7 @@ it("evaluates rule files, and sends alerts until receivers accept them", async (
     isOwn: () => true,
     agreement: new OwnAgreement(undefined, clock.now),
   });
-  store.add(up, clock.nowMs, 0);
+  store.add(up, clock.now(), 0);
   statuses = [500, 500];
   await engine.start();
   engine.startEvaluating();
@@ -89,7 +90,7 @@ it("evaluates rule files, and sends alerts until receivers accept them", async (
   const until = async (check: () => void): Promise<void> => {
     await vi.waitFor(
       () => {
-        clock.move(1_000);
+        clock.jump(1_000);
         check();
       },
       { timeout: 30_000, interval: 20 },
@@ -109,7 +110,7 @@ it("evaluates rule files, and sends alerts until receivers accept them", async (
   });
   expect(last("/am/api/v2/alerts")).toMatchObject([{ labels: { alertname: "Down", instance: "a" } }]);
 
-  store.add(up, clock.nowMs, 1);
+  store.add(up, clock.now(), 1);
   await until(() => expect(last("/hook")).toMatchObject({ status: "resolved" }));
 });
 

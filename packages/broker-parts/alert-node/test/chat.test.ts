@@ -93,7 +93,7 @@ describe.each(services)(
       mock.response = { body: success };
       expect(await mock.test.notify([db7], 5_000)).toMatchObject([{ delivered: true }]);
       expect(mock.test.receivers.problems).toMatchObject([{ ongoing: false }]);
-      mock.test.clock.move(3_600_000);
+      mock.test.clock.jump(3_600_000);
       expect(mock.test.receivers.problems).toEqual([]);
     });
 

@@ -15,7 +15,7 @@ let test: TestNode;
 let ruleFile: string;
 
 function setUp(instance: string, value: 0 | 1): void {
-  test.store.add(Labels.from(Object.entries({ __name__: "up", instance })), test.clock.nowMs, value);
+  test.store.add(Labels.from(Object.entries({ __name__: "up", instance })), test.clock.now(), value);
 }
 
 /** What a webhook was told, as `firing a, resolved b` for each message. */
@@ -79,7 +79,7 @@ describe("while an alert fires, a node takes", () => {
   it("another interval, without waiting for the end of the old one", async () => {
     const [before] = (await test.groups())[0]!.rules[0]!.alerts;
     test.set({ everyMs: "1d" });
-    test.clock.move(minute);
+    test.clock.jump(minute);
     expect(await test.groups()).toMatchObject([{ intervalMs: 86_400_000n, rules: [{ alerts: [before] }] }]);
     test.set({ everyMs: "2s" });
     await expectNoRepeat();
@@ -199,7 +199,7 @@ describe("while an alert fires, a node takes", () => {
 it("a node that waits to load its rules goes by the new interval", async () => {
   await using waiting = await TestNode.start();
   waiting.set({ everyMs: "1d" });
-  waiting.clock.move(minute);
+  waiting.clock.jump(minute);
   waiting.set({ everyMs: "1s", ruleFiles: [ruleFile] });
   await waiting.until(async () => expect(await waiting.groups()).toHaveLength(1));
 });

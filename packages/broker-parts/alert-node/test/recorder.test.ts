@@ -55,7 +55,7 @@ it("a node stores the states of hosts and its own metrics, also without any rule
   await using test = await TestNode.start({ hostStates: () => [["db-1", false, "down"]] });
   new Gauge({ name: "mon_ready", help: "-", registers: [test.metrics] }).set(1);
   await test.until(async () => {
-    expect(await read(test.store, '{__name__=~"mon_.*"}', test.clock.nowMs)).toEqual([
+    expect(await read(test.store, '{__name__=~"mon_.*"}', test.clock.now())).toEqual([
       "b1 1",
       "db-1 0",
       "db-1 down",
@@ -67,11 +67,11 @@ it("a node stores more series at once than the intake takes in one batch", async
   const hosts = Array.from({ length: 5_001 }, (_, i) => [`h${i}`, true, "healthy"] as const);
   await using test = await TestNode.start({ hostStates: () => hosts });
   await test.until(async () => {
-    expect([...(await read(test.store, "count(mon_host_up)", test.clock.nowMs)), ...test.logged]).not.toEqual(
+    expect([...(await read(test.store, "count(mon_host_up)", test.clock.now())), ...test.logged]).not.toEqual(
       [],
     );
   });
   await test.node.stop();
   expect(test.logged).toEqual([]);
-  expect(await read(test.store, "count(mon_host_up)", test.clock.nowMs)).toEqual([" 5001"]);
+  expect(await read(test.store, "count(mon_host_up)", test.clock.now())).toEqual([" 5001"]);
 });

@@ -4,7 +4,7 @@ import { AlertState } from "@mon/proto";
 import { Gauge } from "prom-client";
 import { beforeEach, describe, expect, it } from "vitest";
 import type { AlertCluster } from "../src/index.ts";
-import { ManualClock } from "./support/manual-clock.ts";
+import { startMs } from "./support/start-time.ts";
 import { TestNode } from "./support/test-node.ts";
 
 const minute = 60_000;
@@ -17,7 +17,7 @@ let toldBefore: string[];
 
 beforeEach(() => {
   store = new MemoryRuleStore();
-  nowMs = new ManualClock().nowMs;
+  nowMs = startMs;
   toldBefore = [];
 });
 
@@ -50,19 +50,19 @@ async function stored(query: string, atMs: number) {
 /** Runs a broker on the common store. When the work is done, it stores what it has sent and stops. */
 async function run(rules: string, work: (test: TestNode) => Promise<unknown>, settings = {}) {
   await using test = await TestNode.start({}, store);
-  test.clock.nowMs = nowMs;
+  test.clock.set(nowMs);
   const ruleFiles = [await test.file("rules.yaml", rules)];
   test.set({ ruleFiles, webhook: { url: test.url("hook") }, ...settings });
   await work(test);
   await steps(test, 3);
-  nowMs = test.clock.nowMs;
+  nowMs = test.clock.now();
   toldBefore = told(test);
 }
 
 /** Moves the clock second by second. */
 async function steps(test: TestNode, count: number) {
-  const endMs = test.clock.nowMs + count * 1_000;
-  await test.until(() => expect(test.clock.nowMs).toBeGreaterThanOrEqual(endMs));
+  const endMs = test.clock.now() + count * 1_000;
+  await test.until(() => expect(test.clock.now()).toBeGreaterThanOrEqual(endMs));
 }
 
 async function untilTold(test: TestNode, expected: string[]) {
@@ -102,8 +102,8 @@ describe.each([
       await edit(test, before(edited, b));
       await test.pass(0);
       expect(await listed(test)).toEqual([expect.stringContaining("> 20")]);
-      expect(await stored("ALERTS", test.clock.nowMs)).toEqual(["Long"]);
-      setQueue("a", 1, test.clock.nowMs);
+      expect(await stored("ALERTS", test.clock.now())).toEqual(["Long"]);
+      setQueue("a", 1, test.clock.now());
       await untilTold(test, ["firing Long", "resolved Long"]);
     });
     expect(toldBefore).toEqual(["firing Long", "resolved Long"]);
@@ -150,7 +150,7 @@ describe.each([
       async (test) => {
         await test.until(() => expect(told(test).toSorted()).toEqual(expected.toSorted()));
         await steps(test, 10);
-        expect(await stored("ALERTS", test.clock.nowMs)).toEqual(firing);
+        expect(await stored("ALERTS", test.clock.now())).toEqual(firing);
       },
       settings,
     );
@@ -173,10 +173,10 @@ it("the series of a recording rule end when the rule is removed, or no longer re
     await test.pass(0);
     await edit(test, file(group("g", record("total", "sum"))));
     await test.until(
-      async () => expect(await stored('{__name__=~"total|gone"}', test.clock.nowMs)).toHaveLength(1),
+      async () => expect(await stored('{__name__=~"total|gone"}', test.clock.now())).toHaveLength(1),
       100,
     );
-    expect(test.clock.nowMs - nowMs).toBeLessThan(4 * minute);
+    expect(test.clock.now() - nowMs).toBeLessThan(4 * minute);
   });
 });
 
@@ -191,7 +191,7 @@ it("after an outage of hours, an alert waits for its data, and is resolved when 
       100,
     );
     expect(await listed(test)).toHaveLength(1);
-    setQueue("a", 1, test.clock.nowMs);
+    setQueue("a", 1, test.clock.now());
     await untilTold(test, ["firing Long", "resolved Long"]);
   });
 });

@@ -47,7 +47,7 @@ describe.runIf(hasAlertmanager)("with Alertmanagers", () => {
   afterAll(() => Promise.all([first, second].map((one) => one[Symbol.asyncDispose]())));
   beforeEach(async () => {
     test = await TestNode.start();
-    test.clock.nowMs = Date.now();
+    test.clock.set(Date.now());
     test.set({ alertmanagers: [first.url, second.url] });
   });
   afterEach(() => test[Symbol.asyncDispose]());

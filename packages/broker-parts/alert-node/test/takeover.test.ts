@@ -3,9 +3,10 @@ import type { ClusterState } from "@mon/cluster";
 import { Labels } from "@mon/promql";
 import { pino } from "pino";
 import { expect, it } from "vitest";
+import { VirtualClock } from "../../../../tools/harness/virtual-clock.ts";
 import { GroupOwners } from "../src/group-owners.ts";
 import { GroupRunner } from "../src/group-runner.ts";
-import { ManualClock } from "./support/manual-clock.ts";
+import { startMs } from "./support/start-time.ts";
 import { TestNode } from "./support/test-node.ts";
 
 const ids = ["a", "b", "c"];
@@ -61,7 +62,7 @@ it("a group stays where it is until its broker, which has returned, has loaded i
 
 it("a takeover does not begin `for` again", async () => {
   const { groups } = parseRuleFile("groups: [{name: g, rules: [{alert: A, expr: vector(1), for: 20s}]}]");
-  const clock = new ManualClock();
+  const clock = new VirtualClock(startMs);
   const store = new MemoryRuleStore();
   let owner = "a";
   const runners = ["a", "b"].map((id) => {
@@ -82,14 +83,14 @@ it("a takeover does not begin `for` again", async () => {
     runner.start();
     return runner;
   });
-  const beganMs = clock.nowMs;
+  const beganMs = clock.now();
   let firedMs: number | undefined;
-  while (firedMs === undefined && clock.nowMs < beganMs + 60_000) {
-    clock.move(1_000);
+  while (firedMs === undefined && clock.now() < beganMs + 60_000) {
+    clock.jump(1_000);
     await Promise.all(runners.map((runner) => runner.idle()));
-    if (clock.nowMs >= beganMs + 10_000) owner = "b";
+    if (clock.now() >= beganMs + 10_000) owner = "b";
     const alerts = runners.flatMap(({ evaluator }) => evaluator?.alerts ?? []);
-    if (alerts.some((alert) => alert.state === "firing")) firedMs = clock.nowMs - beganMs;
+    if (alerts.some((alert) => alert.state === "firing")) firedMs = clock.now() - beganMs;
   }
   expect([owner, firedMs]).toEqual(["b", 21_000]);
   await Promise.all(runners.map((runner) => runner.stop()));
@@ -98,7 +99,7 @@ it("a takeover does not begin `for` again", async () => {
 it("an alert that is taken over is sent with its annotations", async () => {
   await using test = await TestNode.start();
   for (const stored of [{ __name__: "ALERTS", alertstate: "firing" }, { __name__: "ALERTS_FOR_STATE" }])
-    test.store.add(Labels.from(Object.entries({ ...stored, alertname: "A" })), test.clock.nowMs, 1);
+    test.store.add(Labels.from(Object.entries({ ...stored, alertname: "A" })), test.clock.now(), 1);
   const rules = "groups: [{name: g, rules: [{alert: A, expr: vector(1), annotations: {summary: text}}]}]";
   test.set({ ruleFiles: [await test.file("rules.yaml", rules)], alertmanagers: [test.url("am")] });
   test.set({ webhook: { url: test.url("hook") } });
@@ -112,18 +113,18 @@ it("the next broker sends the notice of an end that was still waiting, and the o
   const up = Labels.from(Object.entries({ __name__: "up", instance: "a" }));
   const rules = `groups: [{name: g, rules: [
     {alert: A, expr: "last_over_time(up[1d]) == 0", annotations: {summary: "{{ $labels.instance }} is down"}}]}]`;
-  let nowMs = new ManualClock().nowMs;
+  let nowMs = startMs;
   /** Runs a broker until it has done something, and gives what its webhook got. */
   const run = async (work: (test: TestNode) => Promise<void>): Promise<unknown[]> => {
     await using test = await TestNode.start({}, store);
-    test.clock.nowMs = nowMs;
+    test.clock.set(nowMs);
     const ruleFiles = [await test.file("rules.yaml", rules)];
     test.set({ ruleFiles, groupIntervalMs: "1d", webhook: { url: test.url("hook") } });
     await work(test);
     // The next evaluations store what has been sent.
     await test.pass(0);
     await test.pass(0);
-    nowMs = test.clock.nowMs;
+    nowMs = test.clock.now();
     return test.bodies("hook");
   };
   const delivered = (test: TestNode): Promise<void> =>
@@ -132,7 +133,7 @@ it("the next broker sends the notice of an end that was still waiting, and the o
   store.add(up, nowMs, 0);
   const first = await run(async (test) => {
     await delivered(test);
-    store.add(up, test.clock.nowMs, 1);
+    store.add(up, test.clock.now(), 1);
   });
   expect([first, await run(delivered), await run(async () => {})]).toMatchObject([
     [{ status: "firing" }],

@@ -1,7 +1,7 @@
 import { type Fragment, fragmentFromSamples, MemoryStore, ruleHostPrefix } from "@mon/store";
 import { expect, it } from "vitest";
+import { VirtualClock } from "../../../../tools/harness/virtual-clock.ts";
 import { Collisions, Intake } from "../src/index.ts";
-import { VirtualClock } from "./support/virtual-clock.ts";
 
 const errors = (hostId: string, timestampMs: number, value: number, labels = {}): Fragment =>
   fragmentFromSamples(hostId, timestampMs, [{ name: "errors", labels, value }]);

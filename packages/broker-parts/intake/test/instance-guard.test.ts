@@ -1,8 +1,8 @@
 import { decodeSamples, type Fragment, noInstance } from "@mon/store";
 import { expect, it, vi } from "vitest";
+import { VirtualClock } from "../../../../tools/harness/virtual-clock.ts";
 import { Intake, type Outcome } from "../src/index.ts";
 import { stored } from "./support/gated-store.ts";
-import { VirtualClock } from "./support/virtual-clock.ts";
 
 function setUp() {
   const clock = new VirtualClock();

@@ -1,6 +1,7 @@
 import { decodeSamples, type Fragment, fragmentFromSamples, MemoryStore, type WriteFate } from "@mon/store";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
+import { settle, VirtualClock } from "../../../../tools/harness/virtual-clock.ts";
 import {
   Batcher,
   ByteBudget,
@@ -11,7 +12,6 @@ import {
 } from "../src/index.ts";
 import { GatedStore, stored } from "./support/gated-store.ts";
 import { encodeReport } from "./support/reports.ts";
-import { settle, VirtualClock } from "./support/virtual-clock.ts";
 
 const seed = Number(process.env.SEED ?? 20261123);
 const retry: WriteFate = { status: "retry", reason: "the disk is full", retryDelayMs: 250 };

@@ -1,8 +1,8 @@
 import { decodeSamples, Kind, seriesKey } from "@mon/store";
 import { describe, expect, it } from "vitest";
+import { VirtualClock } from "../../../../tools/harness/virtual-clock.ts";
 import { BatchReader, defaultRules, Intake, type IntakeRules, type PlainSample } from "../src/index.ts";
 import { GatedStore } from "./support/gated-store.ts";
-import { VirtualClock } from "./support/virtual-clock.ts";
 
 const nowMs = 1_800_000_000_000;
 const readerOf = (rules: Partial<IntakeRules>): BatchReader => new BatchReader({ ...defaultRules, ...rules });

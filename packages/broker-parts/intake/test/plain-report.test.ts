@@ -1,10 +1,10 @@
 import { decodeSamples, type Fragment, Kind } from "@mon/store";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
+import { VirtualClock } from "../../../../tools/harness/virtual-clock.ts";
 import { type Fault, Intake, type IntakeRules, type PlainReport } from "../src/index.ts";
 import { stored } from "./support/gated-store.ts";
 import { arbitraryPlainReport, encodePlain } from "./support/reports.ts";
-import { VirtualClock } from "./support/virtual-clock.ts";
 
 const nowMs = new VirtualClock().now();
 

@@ -1,10 +1,10 @@
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
+import { VirtualClock } from "../../../../tools/harness/virtual-clock.ts";
 import { Batcher, defaultBatcherOptions, Intake, type RangeRule } from "../src/index.ts";
 import { RangeRules, resolveRules } from "../src/rules.ts";
 import { check } from "./support/check.ts";
 import { GatedStore } from "./support/gated-store.ts";
-import { VirtualClock } from "./support/virtual-clock.ts";
 
 const rule = (metric: string, parts: Partial<RangeRule> = {}): RangeRule => ({
   metric,

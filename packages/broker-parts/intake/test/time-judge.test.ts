@@ -1,8 +1,8 @@
 import { MemoryStore } from "@mon/store";
 import { describe, expect, it } from "vitest";
+import { VirtualClock } from "../../../../tools/harness/virtual-clock.ts";
 import { Intake, type TimeJudge } from "../src/index.ts";
 import { encodeReport } from "./support/reports.ts";
-import { VirtualClock } from "./support/virtual-clock.ts";
 
 const day = 86_400_000;
 const clock = new VirtualClock();

@@ -1,10 +1,10 @@
 import { type Fragment, fragmentId, type WriteFate } from "@mon/store";
 import { describe, expect, it } from "vitest";
+import { settle, VirtualClock } from "../../../../tools/harness/virtual-clock.ts";
 import { BatchReader, ByteBudget, defaultRules, Intake, type Outcome } from "../src/index.ts";
 import { stored } from "./support/gated-store.ts";
 import { Random } from "./support/random.ts";
 import { encodeReport } from "./support/reports.ts";
-import { settle, VirtualClock } from "./support/virtual-clock.ts";
 
 const isFull = process.env.MON_TEST === "full";
 const seed = Number(process.env.SEED ?? 20261123);

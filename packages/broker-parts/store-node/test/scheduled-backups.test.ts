@@ -7,6 +7,7 @@ import { Registry } from "prom-client";
 import { describe, expect, it, vi } from "vitest";
 import { metricValue } from "../../../../tools/harness/metrics-text.ts";
 import { TempDirectory } from "../../../../tools/harness/temp-directory.ts";
+import { VirtualClock } from "../../../../tools/harness/virtual-clock.ts";
 import { BackupDirectory } from "../src/backup-directory.ts";
 import { ScheduledBackups } from "../src/scheduled-backups.ts";
 
@@ -14,45 +15,19 @@ const logger = createLogger("b1", "silent");
 const day = 86_400_000;
 const startMs = Date.UTC(2026, 0, 1);
 
-/** A clock whose timers fire when they are told to. */
-class HandClock {
-  nowMs = startMs;
-  #timers: { atMs: number; callback: () => void }[] = [];
-
-  now(): number {
-    return this.nowMs;
-  }
-
-  setTimeout(callback: () => void, delayMs: number): { cancel: () => void } {
-    const timer = { atMs: this.nowMs + delayMs, callback };
-    this.#timers.push(timer);
-    return {
-      cancel: () => {
-        this.#timers = this.#timers.filter((one) => one !== timer);
-      },
-    };
-  }
-
-  get nextMs(): number | undefined {
-    return this.#timers[0]?.atMs;
-  }
-
-  /** Lets the next timer fire. */
-  fire(): void {
-    const [timer] = this.#timers.splice(0, 1);
-    this.nowMs = timer!.atMs;
-    timer!.callback();
-  }
-
-  /** Lets the next timer fire, and waits for the one after it. @returns when that is due */
-  async turn(): Promise<number> {
-    this.fire();
-    await expect.poll(() => this.nextMs).toBeDefined();
-    return this.nextMs!;
-  }
+/** Fires the next timer. */
+function fire(clock: VirtualClock): void {
+  clock.advanceSync(clock.nextMs! - clock.now());
 }
 
-async function setUp(path: string, clock: HandClock, store: MemoryStore, keep = 2) {
+/** Fires the next timer, and waits for the one after it. @returns when that is due */
+async function turn(clock: VirtualClock): Promise<number> {
+  fire(clock);
+  await expect.poll(() => clock.nextMs).toBeDefined();
+  return clock.nextMs!;
+}
+
+async function setUp(path: string, clock: VirtualClock, store: MemoryStore, keep = 2) {
   const directory = new BackupDirectory(path, "b1");
   const backups = new ScheduledBackups({
     store,
@@ -84,7 +59,7 @@ describe("scheduled backups", () => {
     await using temp = await TempDirectory.create();
     await using store = await storeOf();
     const path = `${temp.path}/backups`;
-    const clock = new HandClock();
+    const clock = new VirtualClock(startMs);
     await mkdir(path);
     const others = ["mon-b2-2020-01-01T000000.000Z.backup", "notes.txt"];
     for (const name of [...others, "mon-b1-2020-01-01T000000.000Z.backup.partial"])
@@ -92,7 +67,7 @@ describe("scheduled backups", () => {
     const { backups, directory, metrics } = await setUp(path, clock, store);
     for (let made = 0; made < 4; made++) {
       expect(clock.nextMs).toBe(startMs + made * day);
-      await clock.turn();
+      await turn(clock);
     }
     const kept = await directory.list();
     expect(kept.map(({ createdAtMs }) => createdAtMs)).toEqual([startMs + 2 * day, startMs + 3 * day]);
@@ -100,7 +75,7 @@ describe("scheduled backups", () => {
     expect((await readdir(path)).filter((name) => !kept.some((one) => one.path.endsWith(name)))).toEqual(
       others,
     );
-    clock.nowMs += 3_600_000;
+    clock.set(clock.now() + 3_600_000);
     expect(metricValue(await metrics(), "mon_backup_age_seconds")).toBe(3_600);
     expect(metricValue(await metrics(), "mon_backup_bytes")).toBeGreaterThan(100);
     await backups.stop();
@@ -115,17 +90,17 @@ describe("scheduled backups", () => {
   it("are tried again when they fail, and are counted", async () => {
     await using temp = await TempDirectory.create();
     await using store = await storeOf();
-    const clock = new HandClock();
+    const clock = new VirtualClock(startMs);
     const { backups, directory, metrics } = await setUp(`${temp.path}/backups`, clock, store);
     const failing = vi.spyOn(store, "partitions").mockImplementation(() => {
       throw new StoreError("STORE_UNAVAILABLE", "no answer");
     });
-    clock.fire();
+    fire(clock);
     await expect.poll(() => clock.nextMs).toBe(startMs + 60_000);
     expect(await directory.list()).toEqual([]);
     expect(metricValue(await metrics(), "mon_backup_failures_total")).toBe(1);
     failing.mockRestore();
-    clock.fire();
+    fire(clock);
     await expect.poll(() => directory.list()).toHaveLength(1);
     await backups.stop();
   });
@@ -134,10 +109,10 @@ describe("scheduled backups", () => {
     await using temp = await TempDirectory.create();
     await using store = await storeOf();
     await writeFile(`${temp.path}/mon-b1-2036-01-01T000000.000Z.backup`, "x");
-    const clock = new HandClock();
+    const clock = new VirtualClock(startMs);
     const { backups } = await setUp(temp.path, clock, store, 1);
     expect(clock.nextMs).toBe(startMs);
-    await clock.turn();
+    await turn(clock);
     expect(await readdir(temp.path)).toEqual(["mon-b1-2026-01-01T000000.000Z.backup"]);
     await backups.stop();
   });
@@ -146,14 +121,14 @@ describe("scheduled backups", () => {
     await using temp = await TempDirectory.create();
     await using store = await storeOf();
     await writeFile(`${temp.path}/mon-b1-2025-12-31T000000.000Z.backup`, "x");
-    const clock = new HandClock();
+    const clock = new VirtualClock(startMs);
     const { backups } = await setUp(temp.path, clock, store, 1);
     const partitions = store.partitions.bind(store);
     store.partitions = () => {
-      clock.nowMs -= 1_000;
+      clock.set(clock.now() - 1_000);
       return partitions();
     };
-    await clock.turn();
+    await turn(clock);
     expect(await readdir(temp.path)).toEqual(["mon-b1-2026-01-01T000000.000Z.backup"]);
     await backups.stop();
   });
@@ -164,9 +139,9 @@ describe("scheduled backups", () => {
     // As one that is immutable: what `rm` says of either is an error.
     await mkdir(`${temp.path}/mon-b1-2020-01-01T000000.000Z.backup`);
     await mkdir(`${temp.path}/mon-b1-2021-01-01T000000.000Z.backup.partial`);
-    const clock = new HandClock();
+    const clock = new VirtualClock(startMs);
     const { backups } = await setUp(temp.path, clock, store, 1);
-    expect(await clock.turn()).toBe(startMs + day);
+    expect(await turn(clock)).toBe(startMs + day);
     await backups.stop();
   });
 
@@ -180,9 +155,9 @@ describe("scheduled backups", () => {
       there.push(await readdir(temp.path));
       yield* partitions();
     };
-    const clock = new HandClock();
+    const clock = new VirtualClock(startMs);
     const { backups } = await setUp(temp.path, clock, store);
-    await clock.turn();
+    await turn(clock);
     expect(there).toEqual([["mon-b1-2026-01-01T000000.000Z.backup.partial"]]);
     await backups.stop();
   });
@@ -190,12 +165,12 @@ describe("scheduled backups", () => {
   it("follow another schedule, and end with one of 0", async () => {
     await using temp = await TempDirectory.create();
     await using store = await storeOf();
-    const clock = new HandClock();
+    const clock = new VirtualClock(startMs);
     const { backups, directory } = await setUp(temp.path, clock, store);
-    await clock.turn();
+    await turn(clock);
     backups.configure({ everyMs: 3_600_000, keep: 1 });
     await expect.poll(() => clock.nextMs).toBe(startMs + 3_600_000);
-    await clock.turn();
+    await turn(clock);
     expect(await directory.list()).toMatchObject([{ createdAtMs: startMs + 3_600_000 }]);
     backups.configure({ everyMs: 0, keep: 1 });
     await expect.poll(() => clock.nextMs).toBeUndefined();

@@ -1,5 +1,6 @@
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
+import { settle } from "../../../../tools/harness/virtual-clock.ts";
 import {
   orphansOf,
   ProviderError,
@@ -8,7 +9,6 @@ import {
   type ScalingRunnerDeps,
 } from "../../src/index.ts";
 import { ScaledTestCluster, type TestLead } from "../support/scaling.ts";
-import { settle } from "../support/virtual-clock.ts";
 
 const signal = new AbortController().signal;
 const base = { begunMs: 0, sinceMs: 0, step: 0, attempts: 0 };

@@ -1,5 +1,6 @@
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
+import { settle, VirtualClock } from "../../../../tools/harness/virtual-clock.ts";
 import {
   type CheckOutcome,
   type CheckResult,
@@ -8,7 +9,6 @@ import {
   nextTurnMs,
   type ScheduledCheck,
 } from "../../src/index.ts";
-import { settle, VirtualClock } from "../support/virtual-clock.ts";
 
 const passing: CheckOutcome = { status: "passing", output: "" };
 

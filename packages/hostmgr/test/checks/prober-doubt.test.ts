@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
+import { settle } from "../../../../tools/harness/virtual-clock.ts";
 import { ProberDoubt, SecondOpinions } from "../../src/index.ts";
-import { settle } from "../support/virtual-clock.ts";
 
 /** Checks hosts of a round. */
 function round(doubt: ProberDoubt, failing: number, of: number, nowMs: number, wasDown = false): void {

@@ -1,5 +1,6 @@
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
+import { VirtualClock } from "../../../../tools/harness/virtual-clock.ts";
 import {
   type ProbeOutcome,
   Scan,
@@ -7,7 +8,6 @@ import {
   type ScanFinding,
   type ScanOptions,
 } from "../../src/index.ts";
-import { VirtualClock } from "../support/virtual-clock.ts";
 
 /** A network in which addresses do what they are told. */
 class Network implements ScanDialer {

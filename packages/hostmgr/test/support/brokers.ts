@@ -1,3 +1,4 @@
+import { VirtualClock } from "../../../../tools/harness/virtual-clock.ts";
 import {
   type CheckSpec,
   type Confirmer,
@@ -11,7 +12,6 @@ import {
   type Probes,
   resolveCheck,
 } from "../../src/index.ts";
-import { VirtualClock } from "./virtual-clock.ts";
 
 /** A broker of {@link Brokers}. */
 export interface Broker {

@@ -1,4 +1,5 @@
 import type { Entry } from "@mon/raft";
+import { settle, VirtualClock } from "../../../../tools/harness/virtual-clock.ts";
 import {
   type BrokerProvider,
   encodeScalingCommand,
@@ -11,7 +12,6 @@ import {
   type ScalingMembers,
   type ScalingWorld,
 } from "../../src/index.ts";
-import { settle, VirtualClock } from "./virtual-clock.ts";
 
 /** A command as a log holds it. */
 export function entryOf(command: ScalingCommand): Entry {

@@ -1,3 +1,4 @@
+import { VirtualClock } from "../../../../tools/harness/virtual-clock.ts";
 import {
   type Entry,
   type FSM,
@@ -12,7 +13,6 @@ import {
   type RaftNodeConfig,
 } from "../../src/index.ts";
 import { seeded } from "../core/cluster.ts";
-import { VirtualClock } from "./virtual-clock.ts";
 
 const encoder = new TextEncoder();
 const decoder = new TextDecoder();

@@ -13,8 +13,9 @@ import { noInstance } from "@mon/store";
 import { pino } from "pino";
 import { Registry } from "prom-client";
 import { expect, vi } from "vitest";
+import { VirtualClock } from "../../../../../tools/harness/virtual-clock.ts";
 import { AlertNode, type AlertNodeDeps } from "../../src/index.ts";
-import { ManualClock } from "./manual-clock.ts";
+import { startMs } from "./start-time.ts";
 
 /** Keys below `alerts`, as a file has them. */
 export type Settings = Readonly<Record<string, unknown>>;
@@ -27,7 +28,7 @@ export interface Request {
 
 /** An {@link AlertNode} on series in memory and a clock that the test moves, with a server that takes all requests. */
 export class TestNode {
-  readonly clock: ManualClock = new ManualClock();
+  readonly clock: VirtualClock = new VirtualClock(startMs);
   readonly store: MemoryRuleStore;
   readonly metrics: Registry = new Registry();
   readonly requests: Request[] = [];
@@ -111,7 +112,7 @@ export class TestNode {
   /** Moves the clock in steps until something is so. */
   async until(check: () => unknown, stepMs = 1_000): Promise<void> {
     const step = async (): Promise<void> => {
-      this.clock.move(stepMs);
+      this.clock.jump(stepMs);
       await check();
     };
     await vi.waitFor(step, { timeout: 60_000, interval: 5 });
@@ -119,8 +120,8 @@ export class TestNode {
 
   /** Lets a time pass, and waits until all groups were evaluated after it. */
   async pass(ms: number): Promise<void> {
-    const endMs = this.clock.nowMs + ms;
-    this.clock.move(ms);
+    const endMs = this.clock.now() + ms;
+    this.clock.jump(ms);
     await this.until(async () => {
       const times = (await this.groups()).flatMap(({ rules }) => rules.map((rule) => rule.evaluatedAtMs));
       expect(times.length > 0 && times.every((atMs) => atMs > endMs)).toBe(true);

@@ -3,12 +3,13 @@ import type { AddressInfo } from "node:net";
 import type { Alert } from "@mon/alerts";
 import { Labels } from "@mon/promql";
 import { pino } from "pino";
+import { VirtualClock } from "../../../../../tools/harness/virtual-clock.ts";
 import type { Delivery } from "../../src/notifiers/receiver.ts";
 import { Receivers } from "../../src/notifiers/receivers.ts";
-import { ManualClock } from "./manual-clock.ts";
+import { startMs } from "./start-time.ts";
 import { configOf, type Settings } from "./test-node.ts";
 
-/** An alert that fires since 2023-11-14 22:13:20 UTC, when a {@link ManualClock} starts. */
+/** An alert that fires since 2023-11-14 22:13:20 UTC, when the clocks of these tests start. */
 export function firing(labels: Readonly<Record<string, string>>, summary = "no reports"): Alert {
   return {
     labels: Labels.from(Object.entries({ alertname: "HostDown", ...labels })),
@@ -29,7 +30,7 @@ export function resolved(alert: Alert): Alert {
 
 /** {@link Receivers} with a clock that the test moves. */
 export class TestReceivers {
-  readonly clock: ManualClock = new ManualClock();
+  readonly clock: VirtualClock = new VirtualClock(startMs);
   readonly receivers: Receivers;
   readonly logged: string[] = [];
 
@@ -47,10 +48,10 @@ export class TestReceivers {
   /** Lets a time pass, and sends what is due. @returns the new deliveries, the oldest first */
   async notify(alerts: readonly Alert[], afterMs = 1_000): Promise<Delivery[]> {
     const before = new Set(this.receivers.deliveries());
-    this.clock.move(afterMs);
+    this.clock.jump(afterMs);
     this.receivers.notify({
       alerts,
-      nowMs: this.clock.nowMs,
+      nowMs: this.clock.now(),
       isSilenced: () => false,
       isUnready: () => false,
     });
