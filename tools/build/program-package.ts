@@ -1,10 +1,10 @@
 import { existsSync } from "node:fs";
 import { cp, glob, mkdir, readFile, rm, writeFile } from "node:fs/promises";
-import { isBuiltin } from "node:module";
 import path from "node:path";
-import { type BuildOptions, build, type Plugin } from "esbuild";
+import { type BuildOptions, build } from "esbuild";
 import { readManifest } from "../checks/workspace.ts";
 import { billOfMaterials } from "./bill-of-materials.ts";
+import { commonJsNames, requiredBuiltins } from "./bundling.ts";
 
 const root = path.resolve(import.meta.dirname, "../..");
 
@@ -27,28 +27,6 @@ export interface ProgramPackage {
   /** Folders that go along as they are, by their name in the package. */
   readonly folders?: Readonly<Record<string, string>>;
 }
-
-/** What is CommonJS asks for Node's own modules, and for files beside it, by these names. */
-const commonJsNames = `import{createRequire as __createRequire}from"node:module";const require=__createRequire(import.meta.url),__filename=import.meta.filename,__dirname=import.meta.dirname;`;
-
-/**
- * Takes Node's own modules by `require`. An `import` reads every export, and so loads what Node loads on first use: web streams,
- * web cryptography, test tools.
- */
-const requiredBuiltins: Plugin = {
-  name: "required-builtins",
-  setup(build) {
-    // A module for each importer: one that chunks share would become a file of its own.
-    build.onResolve({ filter: /^[a-z0-9:_/]+$/ }, ({ path: name, importer, kind }) =>
-      kind === "import-statement" && isBuiltin(name)
-        ? { path: `${path.relative(root, importer)}?${name}.cjs`, namespace: "builtin", pluginData: name }
-        : undefined,
-    );
-    build.onLoad({ filter: /./, namespace: "builtin" }, ({ pluginData }) => ({
-      contents: `module.exports = require("${pluginData}");`,
-    }));
-  },
-};
 
 /**
  * Writes a package that needs no other: everything that its programs import is bundled, and nothing runs when it is installed.

@@ -2,87 +2,71 @@ import { execFile } from "node:child_process";
 import { globSync } from "node:fs";
 import { mkdtemp, rm } from "node:fs/promises";
 import path from "node:path";
+import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { build } from "esbuild";
-import type { TestProject } from "vitest/node";
+import { commonJsNames, requiredBuiltins } from "../build/bundling.ts";
 import { packageFolders } from "../build/workspaces.mjs";
+import { type AppName, type Bundle, bundlesVariable } from "./app-command.ts";
 
 const root = path.resolve(import.meta.dirname, "../..");
 
 /** A global set-up of Vitest; it returns what undoes it. */
-export type SetUp = (project: TestProject) => Promise<() => Promise<void>>;
-
-/** An app as one file of JavaScript, which Node runs in this environment. */
-export interface Program {
-  readonly file: string;
-  /** Without the variables of the person who tests: those that begin with MON_ are settings of the apps. */
-  readonly env: Readonly<Record<string, string>>;
-}
-
-declare module "vitest" {
-  interface ProvidedContext {
-    readonly programs: Readonly<Partial<Record<AppName, Program>>>;
-  }
-}
-
-/** Apps that tests start by the hundred, each with a flag by which it ends by itself. */
-const apps = { broker: "--check-config", monctl: "--help" } as const;
-type AppName = keyof typeof apps;
+export type SetUp = () => Promise<() => Promise<void>>;
 
 /**
- * A global set-up of Vitest that bundles apps: so they take half the processor time to start that they take from their
- * sources. Tests find them by `inject("programs")`.
+ * Returns a global set-up of Vitest that bundles apps, which `appCommand` then runs.
+ *
+ * @param apps - for each app, the URLs of the modules that tests preload into it. They share the bundle's modules, so they can
+ *   change them.
  */
-export function bundled(
-  ...names: readonly AppName[]
-): (project: TestProject) => Promise<() => Promise<void>> {
-  return async (project) => {
-    const isBrokers = project.config.root === path.join(root, "apps", "broker");
-    const programs = await Promise.all(
-      names.map(async (name) => [name, await bundle(name, isBrokers)] as const),
+export function bundled(apps: Readonly<Partial<Record<AppName, readonly URL[]>>>): SetUp {
+  return async () => {
+    const bundles = await Promise.all(
+      Object.entries(apps).map(async ([name, preloads]) => [name, await bundle(name, preloads)] as const),
     );
-    project.provide("programs", Object.fromEntries(programs));
+    process.env[bundlesVariable] = JSON.stringify(Object.fromEntries(bundles));
     return async () => {
-      for (const [, { file }] of programs) await rm(path.dirname(file), { recursive: true, force: true });
+      for (const [, { main }] of bundles) await rm(path.dirname(main), { recursive: true, force: true });
     };
   };
 }
 
-async function bundle(name: AppName, isAlsoRunFromSources: boolean): Promise<Program> {
+async function bundle(name: string, preloads: readonly URL[]): Promise<Bundle> {
   // Beside `src`: an app finds others by where it is.
   const directory = await mkdtemp(path.join(root, "apps", name, ".program-"));
-  const workers =
-    name === "broker"
-      ? globSync(
-          packageFolders(root).map((folder) => `${folder}/src/*-worker.ts`),
-          { cwd: root },
-        )
-      : [];
+  const workerPatterns = packageFolders(root).map((folder) => `${folder}/src/*-worker.ts`);
+  const workers = name === "broker" ? globSync(workerPatterns, { cwd: root }) : [];
   await build({
-    entryPoints: [`apps/${name}/src/main.ts`, ...workers],
+    entryPoints: [`apps/${name}/src/main.ts`, ...workers, ...preloads.map((url) => fileURLToPath(url))],
     absWorkingDir: root,
     outdir: directory,
     entryNames: "[name]",
     bundle: true,
     // What an app imports only when it needs it stays apart.
     splitting: true,
+    // Names stay, for the sake of stack traces.
+    minifyWhitespace: true,
+    lineLimit: 200,
     platform: "node",
     target: "node22",
     format: "esm",
     conditions: ["@mon/source"],
     external: ["classic-level", "@kubernetes/client-node"],
-    // What is CommonJS asks for Node's own modules by it.
-    banner: {
-      js: 'import { createRequire } from "node:module"; const require = createRequire(import.meta.url);',
-    },
+    banner: { js: commonJsNames },
+    plugins: [requiredBuiltins],
     logLevel: "error",
   });
-  const file = path.join(directory, "main.js");
-  const env = { PATH: process.env.PATH ?? "", NODE_COMPILE_CACHE: path.join(directory, "compiled") };
-  // Those that are killed have no time to keep what they compiled.
-  await promisify(execFile)(process.execPath, [file, apps[name]], { env });
-  // Tests that change a broker's modules run it from its sources, whose types take seconds to strip.
-  const sources = ["--conditions=@mon/source", path.join(root, "apps", name, "src", "main.ts"), apps[name]];
-  if (isAlsoRunFromSources) await promisify(execFile)(process.execPath, sources, { env });
-  return { file, env };
+  const main = path.join(directory, "main.js");
+  const compileCache = path.join(directory, "compiled");
+  // Fills the cache, which a process that is killed does not write.
+  await promisify(execFile)(process.execPath, [main, "--help"], {
+    env: { NODE_COMPILE_CACHE: compileCache },
+  });
+  const outputOf = (url: URL): string => path.join(directory, `${path.basename(url.pathname, ".ts")}.js`);
+  return {
+    main,
+    compileCache,
+    preloads: Object.fromEntries(preloads.map((url) => [url.href, outputOf(url)])),
+  };
 }

@@ -6,10 +6,10 @@ import { AccessRole, AdminService, MonitorService, QueryService, Reason } from "
 import { Health } from "@mon/proto/grpc";
 import { afterAll, beforeAll, describe, expect, it, vi } from "vitest";
 import { AsyncQueue } from "../../../tools/harness/async-queue.ts";
+import { BrokerProcess } from "../../../tools/harness/broker-process.ts";
 import { envelope, RawConnection } from "../../../tools/harness/raw-call.ts";
 import { TempDirectory } from "../../../tools/harness/temp-directory.ts";
 import { waiting } from "../../../tools/harness/waiting.ts";
-import { BrokerProcess } from "./support/broker-process.ts";
 import { agentOf, LoopbackServer } from "./support/identity-server.ts";
 import { reportOf } from "./support/reports.ts";
 

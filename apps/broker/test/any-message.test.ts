@@ -4,9 +4,9 @@ import { Code } from "@connectrpc/connect";
 import * as mon from "@mon/proto";
 import * as grpc from "@mon/proto/grpc";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { BrokerProcess } from "../../../tools/harness/broker-process.ts";
 import { envelope, RawConnection } from "../../../tools/harness/raw-call.ts";
 import { anyBytes, floodsOf, randomFrom } from "./support/any-message.ts";
-import { BrokerProcess } from "./support/broker-process.ts";
 
 const isFull = process.env.MON_TEST === "full";
 const seed = Number(process.env.SEED ?? (isFull ? Date.now() % 2 ** 32 : 20261224));

@@ -8,8 +8,8 @@ import { type BackupSummary, createBackup, restoreBackup, verifyBackup } from "@
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { AsyncQueue } from "../../../tools/harness/async-queue.ts";
+import { BrokerProcess } from "../../../tools/harness/broker-process.ts";
 import { TempDirectory } from "../../../tools/harness/temp-directory.ts";
-import { BrokerProcess } from "./support/broker-process.ts";
 import { Ledger } from "./support/ledger.ts";
 import { readLedger, reportOf } from "./support/reports.ts";
 import { answersOf } from "./support/store-answers.ts";

@@ -6,8 +6,8 @@ import { join } from "node:path";
 import { brokerSchema, ConfigError, describeSchema, type KeyDescription, loadConfig } from "@mon/config";
 import fc from "fast-check";
 import { afterAll, beforeAll, expect, it } from "vitest";
+import { runBroker } from "../../../tools/harness/broker-process.ts";
 import { TempDirectory } from "../../../tools/harness/temp-directory.ts";
-import { runBroker } from "./support/broker-process.ts";
 
 const seed = Number(process.env.SEED ?? 78);
 const isFull = process.env.MON_TEST === "full";

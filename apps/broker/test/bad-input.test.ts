@@ -18,10 +18,10 @@ import {
 } from "@mon/proto";
 import { HealthCheckResponse_ServingStatus as ServingStatus } from "@mon/proto/grpc";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { BrokerProcess, runBroker } from "../../../tools/harness/broker-process.ts";
 import { metricValue } from "../../../tools/harness/metrics-text.ts";
 import { envelope, RawConnection } from "../../../tools/harness/raw-call.ts";
 import { TempDirectory } from "../../../tools/harness/temp-directory.ts";
-import { BrokerProcess, runBroker } from "./support/broker-process.ts";
 import { queryRange, reportOf } from "./support/reports.ts";
 
 const timeout = 300_000;

@@ -3,8 +3,8 @@ import { join } from "node:path";
 import { createClient as createAgent } from "@mon/client";
 import { BrokerState } from "@mon/proto";
 import { beforeEach, expect, it, onTestFinished } from "vitest";
+import { BrokerProcess } from "../../../tools/harness/broker-process.ts";
 import { TempDirectory } from "../../../tools/harness/temp-directory.ts";
-import { BrokerProcess } from "./support/broker-process.ts";
 import { offsetClock } from "./support/offset-clock.ts";
 import { queryRange, reportOf } from "./support/reports.ts";
 

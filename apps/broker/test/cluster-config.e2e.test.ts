@@ -3,10 +3,10 @@ import { join } from "node:path";
 import { Code, createClient } from "@connectrpc/connect";
 import { AccessRole, Reason, ScalingService } from "@mon/proto";
 import { afterAll, beforeAll, describe, expect, it, vi } from "vitest";
+import { BrokerProcess, runBroker } from "../../../tools/harness/broker-process.ts";
 import { TempDirectory } from "../../../tools/harness/temp-directory.ts";
 import { waiting } from "../../../tools/harness/waiting.ts";
 import { BrokerCluster } from "./support/broker-cluster.ts";
-import { BrokerProcess, runBroker } from "./support/broker-process.ts";
 import { reportOf } from "./support/reports.ts";
 
 const ids = ["a", "b", "c"];

@@ -3,8 +3,8 @@ import { join } from "node:path";
 import { Code } from "@connectrpc/connect";
 import { MemberState } from "@mon/proto";
 import { afterAll, beforeAll, describe, expect, it, vi } from "vitest";
+import { BrokerProcess, runBroker } from "../../../tools/harness/broker-process.ts";
 import { TempDirectory } from "../../../tools/harness/temp-directory.ts";
-import { BrokerProcess, runBroker } from "./support/broker-process.ts";
 
 /** Several starts of Node, on a machine that is busy with other tests. */
 const timeout = 300_000;

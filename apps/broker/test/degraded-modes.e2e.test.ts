@@ -3,12 +3,12 @@ import { join } from "node:path";
 import { Code, createClient } from "@connectrpc/connect";
 import { BrokerState, Durability, HostService } from "@mon/proto";
 import { describe, expect, it, vi } from "vitest";
+import { BrokerProcess } from "../../../tools/harness/broker-process.ts";
 import { startDeployment } from "../../../tools/harness/redis/deployment.ts";
 import { redisSettings } from "../../../tools/harness/redis/settings.ts";
 import { TempDirectory } from "../../../tools/harness/temp-directory.ts";
 import { waiting } from "../../../tools/harness/waiting.ts";
 import { BrokerCluster } from "./support/broker-cluster.ts";
-import { BrokerProcess } from "./support/broker-process.ts";
 import { queryRange, reportOf } from "./support/reports.ts";
 import { hasSmallDisks, SmallDisk } from "./support/small-disk.ts";
 

@@ -1,7 +1,7 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { describe, expect, it } from "vitest";
+import { BrokerProcess, type BrokerProcessOptions } from "../../../tools/harness/broker-process.ts";
 import { TempDirectory } from "../../../tools/harness/temp-directory.ts";
-import { BrokerProcess, type BrokerProcessOptions } from "./support/broker-process.ts";
 import { Ledger } from "./support/ledger.ts";
 import { readLedger } from "./support/reports.ts";
 import { type Round, Writer } from "./support/writer.ts";

@@ -1,9 +1,9 @@
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { expect, it } from "vitest";
+import { BrokerProcess, logUntil } from "../../../tools/harness/broker-process.ts";
 import { multicastPort } from "../../../tools/harness/multicast-port.ts";
 import { TempDirectory } from "../../../tools/harness/temp-directory.ts";
-import { BrokerProcess, logUntil } from "./support/broker-process.ts";
 
 it("a broker finds the cluster that it is to join by multicast, with the group's secret alone", {
   timeout: 120_000,

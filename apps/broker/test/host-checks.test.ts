@@ -3,8 +3,8 @@ import { join } from "node:path";
 import { createClient } from "@connectrpc/connect";
 import { CheckStatus, HostService, HostState } from "@mon/proto";
 import { expect, it, vi } from "vitest";
+import { BrokerProcess, runBroker } from "../../../tools/harness/broker-process.ts";
 import { TempDirectory } from "../../../tools/harness/temp-directory.ts";
-import { BrokerProcess, runBroker } from "./support/broker-process.ts";
 import { LoopbackServer } from "./support/identity-server.ts";
 import { queryRange } from "./support/reports.ts";
 

@@ -3,9 +3,9 @@ import { join } from "node:path";
 import { type Client, createClient } from "@connectrpc/connect";
 import { HostService, HostSource, HostState } from "@mon/proto";
 import { expect, it, vi } from "vitest";
+import { BrokerProcess, type BrokerProcessOptions } from "../../../tools/harness/broker-process.ts";
 import { TempDirectory } from "../../../tools/harness/temp-directory.ts";
 import { waiting } from "../../../tools/harness/waiting.ts";
-import { BrokerProcess, type BrokerProcessOptions } from "./support/broker-process.ts";
 
 const hostsOf = (broker: BrokerProcess): Client<typeof HostService> =>
   createClient(HostService, broker.transport);

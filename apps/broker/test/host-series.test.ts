@@ -1,7 +1,7 @@
 import { createClient } from "@mon/client";
 import { expect, it, vi } from "vitest";
+import { BrokerProcess } from "../../../tools/harness/broker-process.ts";
 import { waiting } from "../../../tools/harness/waiting.ts";
-import { BrokerProcess } from "./support/broker-process.ts";
 import { offsetClock } from "./support/offset-clock.ts";
 
 it("range queries see a host's state, its clock, the reports that it lost, and the broker's metrics", async () => {

@@ -3,15 +3,15 @@ import { once } from "node:events";
 import { readFileSync } from "node:fs";
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import { fileURLToPath } from "node:url";
 import { type Client, Code, createClient } from "@connectrpc/connect";
 import { createConnectTransport } from "@connectrpc/connect-node";
 import { type HostScan, HostService, HostSource, HostState, ScanState } from "@mon/proto";
 import { afterAll, beforeAll, describe, expect, it, vi } from "vitest";
 import { z } from "zod";
+import { appCommand } from "../../../tools/harness/app-command.ts";
+import { BrokerProcess } from "../../../tools/harness/broker-process.ts";
 import { metricValue } from "../../../tools/harness/metrics-text.ts";
 import { TempDirectory } from "../../../tools/harness/temp-directory.ts";
-import { BrokerProcess } from "./support/broker-process.ts";
 import { agentOf, LoopbackServer } from "./support/identity-server.ts";
 
 const timeout = 300_000;
@@ -360,7 +360,7 @@ describe("a scan", { timeout }, () => {
 });
 
 it("a real agent that sends beacons is asked who it is, and known", { timeout }, async () => {
-  const main = fileURLToPath(import.meta.resolve("@mon/agent/src/main.ts"));
+  const { args, env } = appCommand("agent");
   const flags = {
     "--host-id": "beacon-1",
     "--broker": "http://127.0.0.1:1",
@@ -369,8 +369,8 @@ it("a real agent that sends beacons is asked who it is, and known", { timeout },
     "--beacon-group": `239.255.77.79:${port}`,
     "--include": "uptime",
   };
-  const agent = spawn(process.execPath, ["--conditions=@mon/source", main, ...Object.entries(flags).flat()], {
-    env: { PATH: process.env.PATH },
+  const agent = spawn(process.execPath, [...args, ...Object.entries(flags).flat()], {
+    env,
     stdio: "ignore",
   });
   const ended = once(agent, "close");
@@ -380,7 +380,8 @@ it("a real agent that sends beacons is asked who it is, and known", { timeout },
         const { host } = await hosts.getHost({ key: "beacon-1" });
         expect(host).toMatchObject({
           state: HostState.IDENTIFIED,
-          agentVersion: JSON.parse(readFileSync(join(main, "../../package.json"), "utf8")).version,
+          agentVersion: JSON.parse(readFileSync(new URL("../../agent/package.json", import.meta.url), "utf8"))
+            .version,
           sources: [HostSource.MULTICAST],
         });
       },

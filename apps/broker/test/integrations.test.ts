@@ -3,8 +3,8 @@ import { OTLPMetricExporter as GrpcExporter } from "@opentelemetry/exporter-metr
 import { OTLPMetricExporter as ProtobufExporter } from "@opentelemetry/exporter-metrics-otlp-proto";
 import { MeterProvider, PeriodicExportingMetricReader } from "@opentelemetry/sdk-metrics";
 import { afterAll, beforeAll, expect, it, vi } from "vitest";
+import { BrokerProcess } from "../../../tools/harness/broker-process.ts";
 import { writeBody } from "../../../tools/harness/write-body.ts";
-import { BrokerProcess } from "./support/broker-process.ts";
 
 // Debian has neither Telegraf nor the OpenTelemetry Collector. So other senders use the settings that the manual gives for them.
 const manual = readFileSync(new URL("../../../docs/integrations.md", import.meta.url), "utf8");

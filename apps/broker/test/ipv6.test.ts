@@ -2,7 +2,7 @@ import { createClient } from "@connectrpc/connect";
 import { createGrpcTransport } from "@connectrpc/connect-node";
 import { AdminService } from "@mon/proto";
 import { expect, it } from "vitest";
-import { BrokerProcess } from "./support/broker-process.ts";
+import { BrokerProcess } from "../../../tools/harness/broker-process.ts";
 
 it("brokers at IPv6 addresses form a cluster, whose members say where they are as URLs do", async () => {
   const args = ["--listen", "::1", "--peer-listen", "::1", "--peer-port", "0", "--set", "store.kind=memory"];

@@ -2,7 +2,7 @@ import { createClient } from "@connectrpc/connect";
 import { createConnectTransport } from "@connectrpc/connect-node";
 import { MonitorService } from "@mon/proto";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { BrokerProcess } from "./support/broker-process.ts";
+import { BrokerProcess } from "../../../tools/harness/broker-process.ts";
 import { queryRange } from "./support/reports.ts";
 
 let broker: BrokerProcess;

@@ -7,9 +7,9 @@ import { join } from "node:path";
 import { Code, createClient } from "@connectrpc/connect";
 import { AlertService, HostService, Reason } from "@mon/proto";
 import { afterAll, afterEach, beforeAll, describe, expect, it } from "vitest";
+import { BrokerProcess } from "../../../tools/harness/broker-process.ts";
 import { TempDirectory } from "../../../tools/harness/temp-directory.ts";
 import { waiting } from "../../../tools/harness/waiting.ts";
-import { BrokerProcess } from "./support/broker-process.ts";
 import { reportOf, type TestSample } from "./support/reports.ts";
 
 const one = { name: "one", value: 1 };

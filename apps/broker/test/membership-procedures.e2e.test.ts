@@ -1,16 +1,15 @@
 import { execFile } from "node:child_process";
 import { rm } from "node:fs/promises";
-import { resolve } from "node:path";
 import { promisify } from "node:util";
 import { MemberState } from "@mon/proto";
 import { describe, expect, it, vi } from "vitest";
+import { appCommand } from "../../../tools/harness/app-command.ts";
 import { startDeployment } from "../../../tools/harness/redis/deployment.ts";
 import { redisSettings } from "../../../tools/harness/redis/settings.ts";
 import { waiting } from "../../../tools/harness/waiting.ts";
 import { BrokerCluster } from "./support/broker-cluster.ts";
 import { queryRange, reportOf } from "./support/reports.ts";
 
-const monctlMain = resolve(import.meta.dirname, "../../monctl/src/main.ts");
 const startMs = Date.now() - 3 * 3_600_000;
 const reports = Array.from({ length: 60 }, (_, i) =>
   reportOf(`web-${i % 12}`, startMs + i * 180_000, [{ name: "load", value: i }]),
@@ -39,13 +38,7 @@ class Operated implements AsyncDisposable {
 
   /** Runs monctl, which must succeed. @returns its standard output */
   async monctl(asked: string, ...args: string[]): Promise<string> {
-    const command = [
-      "--conditions=@mon/source",
-      monctlMain,
-      ...args,
-      "--broker",
-      this.cluster.broker(asked).grpcUrl,
-    ];
+    const command = [...appCommand("monctl").args, ...args, "--broker", this.cluster.broker(asked).grpcUrl];
     return (await promisify(execFile)(process.execPath, command)).stdout;
   }
 

@@ -6,6 +6,7 @@ import { join, resolve } from "node:path";
 import { text } from "node:stream/consumers";
 import { Code } from "@connectrpc/connect";
 import { beforeAll, describe, expect, it, test, vi } from "vitest";
+import { BrokerProcess } from "../../../tools/harness/broker-process.ts";
 import { TestAuthority } from "../../../tools/harness/certificate.ts";
 import { freePorts } from "../../../tools/harness/free-port.ts";
 import { metricValue, parseMetrics } from "../../../tools/harness/metrics-text.ts";
@@ -15,7 +16,6 @@ import { waiting } from "../../../tools/harness/waiting.ts";
 import secondRelease from "./fixtures/released/92889b4/metrics.json" with { type: "json" };
 import firstRelease from "./fixtures/released/ae59091/metrics.json" with { type: "json" };
 import { BrokerCluster } from "./support/broker-cluster.ts";
-import { BrokerProcess } from "./support/broker-process.ts";
 import { promtoolWarnings } from "./support/promtool.ts";
 import { reportOf } from "./support/reports.ts";
 

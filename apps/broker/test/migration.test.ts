@@ -1,33 +1,32 @@
 import { execFile } from "node:child_process";
 import { existsSync } from "node:fs";
 import { mkdir, rmdir, writeFile } from "node:fs/promises";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
-import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { Code, ConnectError } from "@connectrpc/connect";
 import { MigrationPhase } from "@mon/proto";
 import { describe, expect, it, vi } from "vitest";
+import { appCommand } from "../../../tools/harness/app-command.ts";
+import { BrokerProcess, runBroker } from "../../../tools/harness/broker-process.ts";
 import { metricValue } from "../../../tools/harness/metrics-text.ts";
 import { startDeployment } from "../../../tools/harness/redis/deployment.ts";
 import { TempDirectory } from "../../../tools/harness/temp-directory.ts";
-import { BrokerProcess, runBroker } from "./support/broker-process.ts";
 import { Ledger } from "./support/ledger.ts";
 import { queryRange, readLedger, reportOf } from "./support/reports.ts";
 
 const dayMs = 86_400_000;
 const timeout = 300_000;
 const waiting = { timeout: 60_000, interval: 50 };
-const monctl = fileURLToPath(import.meta.resolve("../../monctl/src/main.ts"));
+const monctl = appCommand("monctl");
 const hosts = ["web-1", "web-2", "db.eu-1", "cache_9"];
 
 /** Runs the command line against a broker. */
 async function runMonctl(broker: BrokerProcess, ...args: string[]): Promise<Record<string, unknown>> {
   const { stdout } = await promisify(execFile)(
     process.execPath,
-    ["--conditions=@mon/source", monctl, ...args, "--broker", `127.0.0.1:${broker.grpcPort}`, "--json"],
-    { env: { PATH: process.env.PATH, NODE_COMPILE_CACHE: join(tmpdir(), "monctl-test-compile-cache") } },
+    [...monctl.args, ...args, "--broker", broker.address, "--json"],
+    { env: monctl.env },
   );
   return JSON.parse(stdout);
 }

@@ -4,10 +4,10 @@ import { connect } from "node:net";
 import { text } from "node:stream/consumers";
 import { Code } from "@connectrpc/connect";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { BrokerProcess } from "../../../tools/harness/broker-process.ts";
 import { TestAuthority } from "../../../tools/harness/certificate.ts";
 import { answerOf, envelope, RawConnection } from "../../../tools/harness/raw-call.ts";
 import { TestCluster } from "../../../tools/harness/test-cluster.ts";
-import { BrokerProcess } from "./support/broker-process.ts";
 
 const timeout = 300_000;
 

@@ -6,8 +6,8 @@ import { createGrpcTransport } from "@connectrpc/connect-node";
 import { AdminService } from "@mon/proto";
 import { MetricsService } from "@mon/proto/otlp";
 import { expect, it } from "vitest";
+import { BrokerProcess } from "../../../tools/harness/broker-process.ts";
 import { TestAuthority } from "../../../tools/harness/certificate.ts";
-import { BrokerProcess } from "./support/broker-process.ts";
 
 it("the OTLP ports take metrics and nothing else, with the broker's certificate and tokens", {
   timeout: 300_000,

@@ -3,7 +3,7 @@ import { systemClock } from "@mon/runtime";
 import { Liveness, rehearseQuery } from "@mon/server";
 import { MemoryStore } from "@mon/store";
 import { expect, it } from "vitest";
-import { BrokerProcess } from "./support/broker-process.ts";
+import { BrokerProcess } from "../../../tools/harness/broker-process.ts";
 
 it("rehearses a query to its last message, without what queries are answered from", async () => {
   await using store = new MemoryStore();

@@ -16,7 +16,7 @@ import {
   type WatchResponse,
 } from "@mon/proto";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { BrokerProcess } from "./support/broker-process.ts";
+import { BrokerProcess } from "../../../tools/harness/broker-process.ts";
 import { queryRange, reportOf } from "./support/reports.ts";
 
 const timeout = 300_000;

@@ -1,11 +1,11 @@
 import { Durability } from "@mon/proto";
 import { Redis } from "ioredis";
 import { describe, expect, it, vi } from "vitest";
+import { BrokerProcess } from "../../../tools/harness/broker-process.ts";
 import { metricValue } from "../../../tools/harness/metrics-text.ts";
 import { type RedisDeployment, startDeployment } from "../../../tools/harness/redis/deployment.ts";
 import type { RedisServer } from "../../../tools/harness/redis/redis-server.ts";
 import { redisSettings } from "../../../tools/harness/redis/settings.ts";
-import { BrokerProcess } from "./support/broker-process.ts";
 import { Ledger } from "./support/ledger.ts";
 import { readLedger, reportOf } from "./support/reports.ts";
 

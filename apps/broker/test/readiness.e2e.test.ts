@@ -1,9 +1,9 @@
 import { MemberState, MonitorService } from "@mon/proto";
 import { HealthCheckResponse_ServingStatus as ServingStatus } from "@mon/proto/grpc";
 import { expect, it, vi } from "vitest";
+import type { BrokerProcess } from "../../../tools/harness/broker-process.ts";
 import { waiting } from "../../../tools/harness/waiting.ts";
 import { BrokerCluster } from "./support/broker-cluster.ts";
-import type { BrokerProcess } from "./support/broker-process.ts";
 import { reportOf } from "./support/reports.ts";
 
 /** Several starts of Node, on a machine that is busy with other tests. */

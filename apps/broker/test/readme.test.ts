@@ -1,8 +1,8 @@
 import { readFileSync } from "node:fs";
 import { resolve } from "node:path";
 import { expect, it } from "vitest";
+import { runBroker } from "../../../tools/harness/broker-process.ts";
 import { ExitCode } from "../src/exit-code.ts";
-import { runBroker } from "./support/broker-process.ts";
 
 const readme = readFileSync(resolve(import.meta.dirname, "../README.md"), "utf8");
 

@@ -7,9 +7,9 @@ import { promisify } from "node:util";
 import { createClient } from "@connectrpc/connect";
 import { HostService, HostState } from "@mon/proto";
 import { expect, it, vi } from "vitest";
+import { BrokerProcess } from "../../../tools/harness/broker-process.ts";
 import { TempDirectory } from "../../../tools/harness/temp-directory.ts";
 import { waiting } from "../../../tools/harness/waiting.ts";
-import { BrokerProcess } from "./support/broker-process.ts";
 import { Program } from "./support/program.ts";
 import { ask } from "./support/prometheus.ts";
 

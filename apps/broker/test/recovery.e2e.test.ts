@@ -4,12 +4,12 @@ import { Code, createClient } from "@connectrpc/connect";
 import { decodeStateBackup, ringOf } from "@mon/cluster";
 import { AccessRole, AlertService, HostService } from "@mon/proto";
 import { afterAll, beforeAll, describe, expect, it, vi } from "vitest";
+import { BrokerProcess, runBroker } from "../../../tools/harness/broker-process.ts";
 import { startDeployment } from "../../../tools/harness/redis/deployment.ts";
 import { redisSettings } from "../../../tools/harness/redis/settings.ts";
 import { TempDirectory } from "../../../tools/harness/temp-directory.ts";
 import { waiting } from "../../../tools/harness/waiting.ts";
 import { BrokerCluster } from "./support/broker-cluster.ts";
-import { BrokerProcess, runBroker } from "./support/broker-process.ts";
 import { queryRange, reportOf } from "./support/reports.ts";
 
 const isFull = process.env.MON_TEST === "full";

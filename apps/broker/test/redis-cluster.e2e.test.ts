@@ -1,6 +1,7 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { Code } from "@connectrpc/connect";
 import { afterAll, beforeAll, describe, expect, it, vi } from "vitest";
+import { BrokerProcess } from "../../../tools/harness/broker-process.ts";
 import { metricValue } from "../../../tools/harness/metrics-text.ts";
 import {
   type DeploymentKind,
@@ -9,7 +10,6 @@ import {
 } from "../../../tools/harness/redis/deployment.ts";
 import { Relay } from "../../../tools/harness/redis/relay.ts";
 import { redisSettings } from "../../../tools/harness/redis/settings.ts";
-import { BrokerProcess } from "./support/broker-process.ts";
 import { queryRange, reportOf } from "./support/reports.ts";
 
 const timeout = 300_000;

@@ -6,11 +6,12 @@ import { promisify } from "node:util";
 import { Durability } from "@mon/proto";
 import { Redis } from "ioredis";
 import { describe, expect, it, vi } from "vitest";
+import { appCommand } from "../../../tools/harness/app-command.ts";
+import { BrokerProcess } from "../../../tools/harness/broker-process.ts";
 import { metricValue } from "../../../tools/harness/metrics-text.ts";
 import { type RedisDeployment, startDeployment } from "../../../tools/harness/redis/deployment.ts";
 import { redisSettings } from "../../../tools/harness/redis/settings.ts";
 import { TempDirectory } from "../../../tools/harness/temp-directory.ts";
-import { BrokerProcess } from "./support/broker-process.ts";
 import { queryRange, reportOf } from "./support/reports.ts";
 
 const timeout = 300_000;
@@ -32,7 +33,7 @@ function connect({ servers }: RedisDeployment, db = 0): Redis & Disposable {
 async function shell(line: string, broker: BrokerProcess, { servers }: RedisDeployment): Promise<string> {
   const { port } = servers[0]!;
   const functions = `
-    monctl() { "${process.execPath}" --conditions=@mon/source apps/monctl/src/main.ts --broker 127.0.0.1:${broker.grpcPort} "$@"; }
+    monctl() { ${[process.execPath, ...appCommand("monctl").args].map((word) => `"${word}"`).join(" ")} --broker 127.0.0.1:${broker.grpcPort} "$@"; }
     redis-cli() { command redis-cli -h 127.0.0.1 -p ${port} "$@"; }
     python3() { command python3 "$@" --url redis://127.0.0.1:${port}; }`;
   return (await promisify(execFile)("bash", ["-c", `${functions}\n${line}`], { cwd: root })).stdout;

@@ -6,10 +6,10 @@ import { gunzipSync } from "node:zlib";
 import { Code, createClient } from "@connectrpc/connect";
 import { AccessRole, AlertService } from "@mon/proto";
 import { describe, expect, it, vi } from "vitest";
+import { BrokerProcess } from "../../../tools/harness/broker-process.ts";
 import { freePorts } from "../../../tools/harness/free-port.ts";
 import { RedisServer } from "../../../tools/harness/redis/redis-server.ts";
 import { TempDirectory } from "../../../tools/harness/temp-directory.ts";
-import { BrokerProcess } from "./support/broker-process.ts";
 import { reportOf } from "./support/reports.ts";
 
 const releases = join(import.meta.dirname, "fixtures/released");

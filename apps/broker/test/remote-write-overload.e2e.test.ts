@@ -1,7 +1,7 @@
 import { expect, it, vi } from "vitest";
 import { createRequests, intervalMs } from "../../../tools/bench/remote-write/requests.ts";
+import { BrokerProcess } from "../../../tools/harness/broker-process.ts";
 import { waiting } from "../../../tools/harness/waiting.ts";
-import { BrokerProcess } from "./support/broker-process.ts";
 import { ask } from "./support/prometheus.ts";
 
 const heldStore = import.meta.resolve("./support/held-store.ts");

@@ -1,10 +1,10 @@
 import { readFileSync } from "node:fs";
 import { join, resolve } from "node:path";
-import { fileURLToPath } from "node:url";
 import { expect, it, vi } from "vitest";
+import { appCommand } from "../../../tools/harness/app-command.ts";
+import { BrokerProcess } from "../../../tools/harness/broker-process.ts";
 import { TempDirectory } from "../../../tools/harness/temp-directory.ts";
 import { waiting } from "../../../tools/harness/waiting.ts";
-import { BrokerProcess } from "./support/broker-process.ts";
 import { Program } from "./support/program.ts";
 import { ask, Prometheus, samplesOf } from "./support/prometheus.ts";
 import { reportOf } from "./support/reports.ts";
@@ -37,10 +37,7 @@ it("has what Prometheus writes, sample for sample and label for label, though it
   await using prometheus = await Prometheus.start(temp.path, first);
   const agent = await Program.start(
     process.execPath,
-    [
-      ...["--conditions=@mon/source", fileURLToPath(import.meta.resolve("@mon/agent/src/main.ts"))],
-      ...["--broker", first.grpcUrl, "--host-id", "web-2", "--interval", "1s"],
-    ],
+    [...appCommand("agent").args, ...["--broker", first.grpcUrl, "--host-id", "web-2", "--interval", "1s"]],
     { cwd: temp.path, until: /"msg":"connected"/ },
   );
   await using _agent = agent.program;

@@ -7,6 +7,8 @@ import { createGrpcTransport, Http2SessionManager } from "@connectrpc/connect-no
 import { MonitorService, QueryService } from "@mon/proto";
 import { expect, it, vi } from "vitest";
 import { AsyncQueue } from "../../../tools/harness/async-queue.ts";
+import type { Exit } from "../../../tools/harness/broker-child.ts";
+import type { BrokerProcess } from "../../../tools/harness/broker-process.ts";
 import { TestAuthority } from "../../../tools/harness/certificate.ts";
 import { type Kubelet, KubernetesApi } from "../../../tools/harness/kubernetes-api.ts";
 import { metricValue } from "../../../tools/harness/metrics-text.ts";
@@ -15,7 +17,6 @@ import { redisSettings } from "../../../tools/harness/redis/settings.ts";
 import { TempDirectory } from "../../../tools/harness/temp-directory.ts";
 import { waiting } from "../../../tools/harness/waiting.ts";
 import { BrokerCluster } from "./support/broker-cluster.ts";
-import type { BrokerProcess, Exit } from "./support/broker-process.ts";
 import { LoopbackServer } from "./support/identity-server.ts";
 import { Ledger } from "./support/ledger.ts";
 import { readLedger, reportOf } from "./support/reports.ts";

@@ -3,14 +3,14 @@ import { writeFile } from "node:fs/promises";
 import { join, resolve } from "node:path";
 import { Reason } from "@mon/proto";
 import { expect, it, vi } from "vitest";
+import { appCommand } from "../../../tools/harness/app-command.ts";
+import { BrokerProcess } from "../../../tools/harness/broker-process.ts";
 import { TempDirectory } from "../../../tools/harness/temp-directory.ts";
-import { BrokerProcess } from "./support/broker-process.ts";
 import { Program } from "./support/program.ts";
 import { ask } from "./support/prometheus.ts";
 import { fullScripts, quickScripts, serveScripts } from "./support/scripted-exporters.ts";
 
 const prometheusFile = resolve(import.meta.dirname, "../../../.mon/promtool/bin/prometheus");
-const agentFile = resolve(import.meta.dirname, "../../agent/src/main.ts");
 const isFull = process.env.MON_TEST === "full";
 const scripts = isFull ? { ...quickScripts, ...fullScripts } : quickScripts;
 const scrapes = isFull ? 5 : 3;
@@ -73,8 +73,7 @@ it.runIf(existsSync(prometheusFile))(
     const agent = await Program.start(
       process.execPath,
       [
-        "--conditions=@mon/source",
-        agentFile,
+        ...appCommand("agent").args,
         `--broker=http://127.0.0.1:${broker.grpcPort}`,
         // With this id, `<host id>:<port>` is the `instance` that Prometheus gives.
         "--host-id=127.0.0.1",

@@ -4,9 +4,9 @@ import { ringOf } from "@mon/cluster";
 import { LevelStore } from "@mon/level-store";
 import { fragmentFromSamples } from "@mon/store";
 import { expect, it, vi } from "vitest";
+import type { BrokerProcess } from "../../../tools/harness/broker-process.ts";
 import { waiting } from "../../../tools/harness/waiting.ts";
 import { BrokerCluster } from "./support/broker-cluster.ts";
-import type { BrokerProcess } from "./support/broker-process.ts";
 
 const ids = ["a", "b", "c"];
 const hosts = ["web-1", "web-2", "web-3", "web-4"];

@@ -1,8 +1,8 @@
 import { execFile } from "node:child_process";
-import { resolve } from "node:path";
 import { promisify } from "node:util";
 import { AccessRole } from "@mon/proto";
 import { describe, expect, it, vi } from "vitest";
+import { appCommand } from "../../../tools/harness/app-command.ts";
 import { encodeFamily, encodeWrite, snappyLiteral } from "../../../tools/harness/encode-write.ts";
 import { startDeployment } from "../../../tools/harness/redis/deployment.ts";
 import { redisSettings } from "../../../tools/harness/redis/settings.ts";
@@ -11,7 +11,6 @@ import { BrokerCluster } from "./support/broker-cluster.ts";
 import { reportOf } from "./support/reports.ts";
 
 const isFull = process.env.MON_TEST === "full";
-const monctlPath = resolve(import.meta.dirname, "../../monctl/src/main.ts");
 
 const setups = [
   ["level", ["a"]],
@@ -114,7 +113,7 @@ describe.each(setups.slice(0, isFull ? undefined : 1))("brokers with the store %
       "30s",
     ];
     const { stdout } = await promisify(execFile)(process.execPath, [
-      ...["--conditions=@mon/source", monctlPath, "query", 'sum({"db.connections"})', ...range],
+      ...[...appCommand("monctl").args, "query", 'sum({"db.connections"})', ...range],
       ...["-o", "csv", "--broker", cluster.broker(last).grpcUrl],
     ]);
     expect(

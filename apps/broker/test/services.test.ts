@@ -28,9 +28,9 @@ import { ConcurrencyLimiter, WatchHub } from "@mon/rpc";
 import { encodeSamples, type Fragment } from "@mon/store";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { AsyncQueue } from "../../../tools/harness/async-queue.ts";
+import { BrokerProcess } from "../../../tools/harness/broker-process.ts";
 import { metricValue, parseMetrics } from "../../../tools/harness/metrics-text.ts";
 import { envelope, RawConnection } from "../../../tools/harness/raw-call.ts";
-import { BrokerProcess } from "./support/broker-process.ts";
 import { queryRange, reportOf } from "./support/reports.ts";
 
 const timeout = 300_000;

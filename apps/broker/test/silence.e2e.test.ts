@@ -8,9 +8,9 @@ import {
   MetricsService,
 } from "@mon/proto/otlp";
 import { expect, it, vi } from "vitest";
+import { BrokerProcess } from "../../../tools/harness/broker-process.ts";
 import { TempDirectory } from "../../../tools/harness/temp-directory.ts";
 import { waiting } from "../../../tools/harness/waiting.ts";
-import { BrokerProcess } from "./support/broker-process.ts";
 import { Prometheus } from "./support/prometheus.ts";
 
 const timeout = 300_000;

@@ -13,8 +13,8 @@ import { Worker } from "node:worker_threads";
 import { Code } from "@connectrpc/connect";
 import { MessageProgress, SessionGuard, type SessionLimits } from "@mon/rpc";
 import { afterAll, afterEach, beforeAll, describe, expect, it } from "vitest";
+import { BrokerProcess } from "../../../tools/harness/broker-process.ts";
 import { answerOf, envelope, RawConnection } from "../../../tools/harness/raw-call.ts";
-import { BrokerProcess } from "./support/broker-process.ts";
 
 const timeout = 300_000;
 const never = 2_000_000_000;

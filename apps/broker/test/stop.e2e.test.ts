@@ -9,10 +9,10 @@ import { PushRequestSchema, type PushResponse, PushResponseSchema } from "@mon/p
 import { HealthCheckResponse_ServingStatus as ServingStatus } from "@mon/proto/grpc";
 import { describe, expect, it } from "vitest";
 import { AsyncQueue } from "../../../tools/harness/async-queue.ts";
+import { BrokerProcess } from "../../../tools/harness/broker-process.ts";
 import { envelope, RawConnection } from "../../../tools/harness/raw-call.ts";
 import { TempDirectory } from "../../../tools/harness/temp-directory.ts";
 import { BrokerCluster } from "./support/broker-cluster.ts";
-import { BrokerProcess } from "./support/broker-process.ts";
 import { Ledger } from "./support/ledger.ts";
 import { readLedger, reportOf } from "./support/reports.ts";
 import { Writer } from "./support/writer.ts";

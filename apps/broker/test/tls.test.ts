@@ -12,11 +12,11 @@ import { createConnectTransport, createGrpcTransport } from "@connectrpc/connect
 import { createKeyPair, provePossession } from "@mon/certificates";
 import { AdminService, BrokerState, EnrollService, MonitorService, PeerHealth } from "@mon/proto";
 import { afterAll, beforeAll, describe, expect, it, vi } from "vitest";
+import { BrokerProcess, certificateArgs, runBroker } from "../../../tools/harness/broker-process.ts";
 import { TestAuthority, type TestCertificate } from "../../../tools/harness/certificate.ts";
 import { TempDirectory } from "../../../tools/harness/temp-directory.ts";
 import { waiting } from "../../../tools/harness/waiting.ts";
 import { ExitCode } from "../src/exit-code.ts";
-import { BrokerProcess, certificateArgs, runBroker } from "./support/broker-process.ts";
 import { reportOf } from "./support/reports.ts";
 
 const timeout = 300_000;

@@ -7,7 +7,7 @@ import { promisify } from "node:util";
 import { Aggregation, Kind, PeerHealth, ScalingPause } from "@mon/proto";
 import type { BrowserContextOptions, Locator, Page } from "playwright-core";
 import { afterAll, afterEach, beforeAll, describe, expect, it, vi } from "vitest";
-import { BrokerProcess } from "./support/broker-process.ts";
+import { BrokerProcess } from "../../../tools/harness/broker-process.ts";
 import { damagedPromql, damagedRoutes } from "./support/damaged-routes.ts";
 import { handingOverRoutes } from "./support/handing-over-routes.ts";
 import { machineReports } from "./support/machine.ts";
@@ -24,7 +24,7 @@ beforeAll(async () => {
   await buildPage();
   // Rules run soon.
   const args = ["--set", "alerts.everyMs=1s"];
-  [visitor, broker] = await Promise.all([Visitor.start(), BrokerProcess.start(args)]);
+  [visitor, broker] = await Promise.all([Visitor.start(), BrokerProcess.start({ args })]);
 });
 
 afterAll(async () => {
@@ -34,7 +34,7 @@ afterAll(async () => {
 
 afterEach(async () => expect(await visitor.leave()).toEqual([]));
 
-function open(hash = "", options: BrowserContextOptions = {}, origin = broker.origin): Promise<Page> {
+function open(hash = "", options: BrowserContextOptions = {}, origin = broker.httpUrl): Promise<Page> {
   return visitor.open(origin, hash, options);
 }
 
@@ -80,7 +80,8 @@ describe("an empty broker", () => {
 
 describe("a broker with hosts", () => {
   beforeAll(async () => {
-    for (const reports of machineReports(["alpha", "beta"], Date.now())) await broker.push(reports);
+    for (const reports of machineReports(["alpha", "beta"], Date.now()))
+      await broker.monitor.push({ reports });
   });
 
   it("shows the last values that the query API has", async () => {
@@ -133,7 +134,7 @@ describe("a broker with hosts", () => {
       ];
       return { hostId: "scraped", timestampMs: BigInt(nowMs - (29 - index) * 1_000), samples };
     });
-    await broker.push(reports);
+    await broker.monitor.push({ reports });
     const page = await open("#hosts=scraped");
     await host(page, "scraped").locator(".cpu data").waitFor();
     expect(await figure(host(page, "scraped").locator(".cpu data"))).toBe(0.25);
@@ -161,7 +162,9 @@ describe("a broker with hosts", () => {
     const page = await open("#hosts=riser");
     const push = (value: number, ageMs: number): Promise<unknown> => {
       const sample = { name: "system_cpu_utilization_ratio", value, kind: Kind.GAUGE };
-      return broker.push([{ hostId: "riser", timestampMs: BigInt(Date.now() - ageMs), samples: [sample] }]);
+      return broker.monitor.push({
+        reports: [{ hostId: "riser", timestampMs: BigInt(Date.now() - ageMs), samples: [sample] }],
+      });
     };
     for (let second = 30; second >= 8; second--) await push(0.05, second * 1_000);
     const headline = page.locator(".chart", { hasText: "CPU" }).locator("data").first();
@@ -202,10 +205,12 @@ describe("a broker with hosts", () => {
   });
 
   it("counts rejections by reason as the status does, and says what to do", async () => {
-    await broker.push([
-      { hostId: "alpha", timestampMs: BigInt(Date.now()), samples: [{ name: "a", value: Number.NaN }] },
-      { hostId: "no good", timestampMs: BigInt(Date.now()), samples: [{ name: "a", value: 1 }] },
-    ]);
+    await broker.monitor.push({
+      reports: [
+        { hostId: "alpha", timestampMs: BigInt(Date.now()), samples: [{ name: "a", value: Number.NaN }] },
+        { hostId: "no good", timestampMs: BigInt(Date.now()), samples: [{ name: "a", value: 1 }] },
+      ],
+    });
     const status = await broker.admin.status({});
     const page = await open();
     const row = page.locator(".rejections tr", { hasText: "Host id invalid" });
@@ -226,7 +231,9 @@ describe("a broker with hosts", () => {
       value: 1,
       labels: [{ name: "label", value: text }],
     }));
-    await broker.push([{ hostId: "markup", timestampMs: BigInt(Date.now() - 5_000), samples }]);
+    await broker.monitor.push({
+      reports: [{ hostId: "markup", timestampMs: BigInt(Date.now() - 5_000), samples }],
+    });
     const page = await open("#hosts=markup&metric=markup");
     await page.getByRole("rowheader", { name: "<b>bold</b>" }).first().waitFor();
     expect(await page.locator("img").count()).toBe(0);
@@ -327,7 +334,7 @@ describe("a broker with hosts", () => {
     expect(await page.locator("main").getAttribute("class")).toBe("outdated");
     expect(await page.title()).toBe("No answer · mon");
     expect(await host(page, "alpha").count(), "the last data stays").toBe(1);
-    await broker.restart();
+    broker = await broker.restart();
     await page.getByText("Stale data.").waitFor({ state: "detached" });
   }, 40_000);
 });
@@ -344,7 +351,9 @@ describe("a cluster of three brokers", () => {
     for (const nodeId of ["n1", "n2", "n3"]) {
       const seed = brokers[0];
       const begin = seed === undefined ? ["--bootstrap"] : ["--join", `127.0.0.1:${seed.peerPort}`];
-      brokers.push(await BrokerProcess.start(["--node-id", nodeId, "--peer-port", "0", ...begin, ...flags]));
+      brokers.push(
+        await BrokerProcess.start({ args: ["--node-id", nodeId, "--peer-port", "0", ...begin, ...flags] }),
+      );
     }
     const settled = async (): Promise<void> => {
       for (const { admin } of brokers) {
@@ -366,7 +375,7 @@ describe("a cluster of three brokers", () => {
     const { ring } = await first!.admin.getRing({});
     const { leaderId } = await first!.admin.listMembers({});
     const leader = brokers[Number(leaderId.slice(1)) - 1]!;
-    const page = await open("", {}, leader.origin);
+    const page = await open("", {}, leader.httpUrl);
     await member(page, "n3").waitFor();
     for (const { nodeId, share } of ring!.members) {
       expect(await figure(page.locator(".shares li", { hasText: nodeId }).locator("data"))).toBe(share);
@@ -397,15 +406,15 @@ describe("a cluster of three brokers", () => {
         return Number.POSITIVE_INFINITY;
       return Math.max(...members.map((each) => Number(each.silentMs ?? 0)));
     };
-    const page = await open("", {}, brokers[0]!.origin);
+    const page = await open("", {}, brokers[0]!.httpUrl);
     for (let key = 1, seen = 0; seen < 3; key++) {
       const hostId = `key-${key}`;
       const before = await hosts();
       const askedMs = performance.now();
       const silentBeforeMs = await silentMs();
-      await brokers[0]!.push([
-        { hostId, timestampMs: BigInt(Date.now()), samples: [{ name: "up", value: 1 }] },
-      ]);
+      await brokers[0]!.monitor.push({
+        reports: [{ hostId, timestampMs: BigInt(Date.now()), samples: [{ name: "up", value: 1 }] }],
+      });
       // Another broker stores the report when an owner has been silent for over a second, as on a busy machine.
       const mayBeReplaced = silentBeforeMs + performance.now() - askedMs > 1_000;
       const holders = (await hosts()).flatMap((count, i) => (count > before[i]! ? `n${i + 1}` : []));
@@ -444,7 +453,7 @@ describe("a cluster of three brokers", () => {
   });
 
   it("fits windows from 390 to 1440 px wide, light and dark", async () => {
-    const page = await open("", {}, brokers[0]!.origin);
+    const page = await open("", {}, brokers[0]!.httpUrl);
     await member(page, "n3").waitFor();
     for (const width of [390, 900, 1024, 1440]) {
       await page.setViewportSize({ width, height: 900 });
@@ -458,7 +467,7 @@ describe("a cluster of three brokers", () => {
   });
 
   it("says that a member is gone", async () => {
-    const page = await open("", {}, brokers[0]!.origin);
+    const page = await open("", {}, brokers[0]!.httpUrl);
     await member(page, "n3").waitFor();
     await brokers[2]!.kill();
     await member(page, "n3").getByText("silent for").waitFor();
@@ -468,8 +477,8 @@ describe("a cluster of three brokers", () => {
 describe("a broker that asks for a token", () => {
   it("is asked for when the page is opened, and then shows the data", async () => {
     const token = `mon_0123456789abcdef_${"x".repeat(43)}`;
-    await using guarded = await BrokerProcess.start(["--set", `access.adminToken=${token}`]);
-    const page = await open("", {}, guarded.origin);
+    await using guarded = await BrokerProcess.start({ args: ["--set", `access.adminToken=${token}`] });
+    const page = await open("", {}, guarded.httpUrl);
     await page.getByText("The broker asks for a token").waitFor();
     await page.getByPlaceholder("mon_…").fill(token);
     // What the broker refuses, browsers report as errors.
@@ -483,8 +492,8 @@ describe("a broker that asks for a token", () => {
 
   it("says that a token is wrong, and takes the right one at once, however many were wrong", async () => {
     const token = `mon_0123456789abcdef_${"x".repeat(43)}`;
-    await using guarded = await BrokerProcess.start(["--set", `access.adminToken=${token}`]);
-    const page = await open("", {}, guarded.origin);
+    await using guarded = await BrokerProcess.start({ args: ["--set", `access.adminToken=${token}`] });
+    const page = await open("", {}, guarded.httpUrl);
     const show = async (text: string): Promise<void> => {
       await page.getByPlaceholder("mon_…").fill(text);
       await page.getByRole("button", { name: "Show it" }).click();

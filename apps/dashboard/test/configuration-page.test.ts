@@ -1,7 +1,7 @@
 import { AccessRole } from "@mon/proto";
 import type { Page } from "playwright-core";
 import { afterAll, afterEach, beforeAll, expect, it } from "vitest";
-import { BrokerProcess } from "./support/broker-process.ts";
+import { BrokerProcess } from "../../../tools/harness/broker-process.ts";
 import { buildPage } from "./support/page-build.ts";
 import { Visitor } from "./support/visitor.ts";
 
@@ -12,7 +12,7 @@ beforeAll(async () => {
   await buildPage();
   [visitor, broker] = await Promise.all([
     Visitor.start(),
-    BrokerProcess.start(["--node-id", "n1", "--peer-port", "0", "--bootstrap"]),
+    BrokerProcess.start({ args: ["--node-id", "n1", "--peer-port", "0", "--bootstrap"] }),
   ]);
 });
 
@@ -42,7 +42,7 @@ async function settingOf(key: string): Promise<[value: string, source: string]> 
 }
 
 it("finds, checks, sets, confirms, unsets and rolls back keys", { timeout: 120_000 }, async () => {
-  const page = await visitor.open(broker.origin);
+  const page = await visitor.open(broker.httpUrl);
   await click(page, "Show keys and history");
   await page.getByLabel("Search keys").fill("limits labelsmax");
   await expect.poll(() => page.locator(".config-keys tbody tr").count(), { timeout: 15_000 }).toBe(1);
@@ -77,7 +77,7 @@ it("finds, checks, sets, confirms, unsets and rolls back keys", { timeout: 120_0
 });
 
 it("shows a refusal, and does not overwrite a change that came meanwhile", { timeout: 120_000 }, async () => {
-  const page = await visitor.open(broker.origin, "#config=yes", { viewport: { width: 390, height: 900 } });
+  const page = await visitor.open(broker.httpUrl, "#config=yes", { viewport: { width: 390, height: 900 } });
   await edit(page, "limits.messageBytesMax", "32MiB");
   await click(page, "Apply");
   await shows(page, "[role=status] li", /n1.*limits.messageBytesMax.*would never pass/);
@@ -100,7 +100,7 @@ it("asks a reader for an admin's token", { timeout: 120_000 }, async () => {
   const admin = await broker.admin.createToken({ role: AccessRole.ADMIN });
   const headers = { authorization: `Bearer ${admin.token}` };
   const reader = await broker.admin.createToken({ role: AccessRole.READER }, { headers });
-  const page = await visitor.open(broker.origin, "#config=yes");
+  const page = await visitor.open(broker.httpUrl, "#config=yes");
   await page.getByPlaceholder("mon_…").fill(reader.token);
   await click(page, "Show it");
   await shows(page, "code", "monctl token create admin");

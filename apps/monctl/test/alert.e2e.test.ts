@@ -3,11 +3,11 @@ import os from "node:os";
 import path from "node:path";
 import { afterAll, beforeAll, describe, expect, it, vi } from "vitest";
 import { waiting } from "../../../tools/harness/waiting.ts";
-import { type BrokerProcess, deployments, startDeployment } from "./support/broker-process.ts";
+import { type Deployed, deployments, startDeployment } from "./support/deployments.ts";
 import type { Finished } from "./support/monctl.ts";
 import { runToEnd } from "./support/run.ts";
 
-let broker: BrokerProcess;
+let broker: Deployed;
 let folder: string;
 beforeAll(async () => {
   folder = await mkdtemp(path.join(os.tmpdir(), "monctl-alert-"));

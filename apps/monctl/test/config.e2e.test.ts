@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { MemberState, PeerHealth } from "@mon/proto";
 import { expect, it } from "vitest";
 import { startBroker } from "./support/broker.ts";
-import { deployments, startDeployment } from "./support/broker-process.ts";
+import { deployments, startDeployment } from "./support/deployments.ts";
 import { runToEnd } from "./support/run.ts";
 
 it.each(deployments)(

@@ -6,14 +6,14 @@ import { createGrpcTransport } from "@connectrpc/connect-node";
 import { MonitorService } from "@mon/proto";
 import { afterAll, beforeAll, describe, expect, it, vi } from "vitest";
 import { startBroker } from "./support/broker.ts";
-import { type BrokerProcess, deployments, startDeployment } from "./support/broker-process.ts";
+import { type Deployed, deployments, startDeployment } from "./support/deployments.ts";
 import type { Finished } from "./support/monctl.ts";
 import { runToEnd, start } from "./support/run.ts";
 
 /** A start of the broker, on a machine that is busy with other tests. */
 const timeout = 300_000;
 
-let broker: BrokerProcess;
+let broker: Deployed;
 const identity = { agent: "mon-agent", version: "0.1.0", clusterId: "", protocol: { min: 1, max: 1 } };
 const agent = createServer((_, response) => response.end(JSON.stringify({ ...identity, hostId: "web-1" })));
 const stranger = createServer((_, response) => response.end("hello"));

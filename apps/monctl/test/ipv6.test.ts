@@ -1,9 +1,9 @@
 import { expect, it } from "vitest";
-import { startBrokerProcess } from "./support/broker-process.ts";
+import { BrokerProcess } from "../../../tools/harness/broker-process.ts";
 import { monctl } from "./support/monctl.ts";
 
 it("reaches a broker at an IPv6 address, and refuses a zone id by name", async () => {
-  await using broker = await startBrokerProcess(undefined, ["--listen", "::1"]);
+  await using broker = await BrokerProcess.start({ args: ["--listen", "::1"] });
   const port = new URL(`http://${broker.address}`).port;
   for (const address of [`http://[::1]:${port}`, `[::1]:${port}`]) {
     const { code, stdout } = await monctl(["status", "--broker", address]);

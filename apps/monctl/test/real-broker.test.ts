@@ -2,10 +2,10 @@ import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { noInstance } from "@mon/store";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { BrokerProcess } from "../../../tools/harness/broker-process.ts";
 import { TestAuthority } from "../../../tools/harness/certificate.ts";
 import { startDeployment } from "../../../tools/harness/redis/deployment.ts";
 import { redisSettings } from "../../../tools/harness/redis/settings.ts";
-import { type BrokerProcess, startBrokerProcess } from "./support/broker-process.ts";
 import { monctl } from "./support/monctl.ts";
 
 /** Several starts of Node, on a machine that is busy with other tests. */
@@ -22,8 +22,8 @@ beforeAll(async () => {
   // Rules store series of their own, which a backup would count.
   const noRules = ["--set", "alerts.starterRules=false"];
   [source, target] = await Promise.all([
-    startBrokerProcess(undefined, noRules),
-    startBrokerProcess(authority),
+    BrokerProcess.start({ args: noRules }),
+    BrokerProcess.start({ authority }),
   ]);
   ca = join(target.directory, "ca.pem");
   file = join(source.directory, "mon.backup");
@@ -109,7 +109,7 @@ describe("with real brokers", { timeout }, () => {
   it("a store in Redis is cleaned, with what that did or would do; no other needs it", async () => {
     await using deployment = await startDeployment("standalone");
     const settings = redisSettings(deployment).flatMap((setting) => ["--set", setting]);
-    await using broker = await startBrokerProcess(undefined, settings);
+    await using broker = await BrokerProcess.start({ args: settings });
     const report = JSON.stringify({
       hostId: "web-1",
       timestampMs: String(Date.now()),

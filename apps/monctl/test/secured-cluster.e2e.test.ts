@@ -3,7 +3,7 @@ import { appendFile, mkdtemp, readFile, rm, stat } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it, vi } from "vitest";
-import { type BrokerProcess, startBrokerProcess } from "./support/broker-process.ts";
+import { BrokerProcess } from "../../../tools/harness/broker-process.ts";
 import { runToEnd as monctl } from "./support/run.ts";
 
 /** Several starts of Node, on a machine that is busy with other tests. */
@@ -25,7 +25,7 @@ beforeAll(async () => {
   expect(code).toBe(0);
   const [command] = stdout.split("\n");
   expect(command).toBe(`mon-broker --config ${out}/broker.yaml`);
-  first = await startBrokerProcess(undefined, [...command!.split(" ").slice(1), ...inMemory]);
+  first = await BrokerProcess.start({ args: [...command!.split(" ").slice(1), ...inMemory] });
   admin = {
     MON_BROKER: `https://${first.address}`,
     MON_CA: join(out, "ca.pem"),
@@ -131,11 +131,9 @@ describe("a cluster that was made secure", { timeout }, () => {
       code: 4,
       stderr: expect.stringContaining("the join token for mon-2"),
     });
-    await using second = await startBrokerProcess(undefined, [
-      "--config",
-      join(out, "broker.yaml"),
-      ...inMemory,
-    ]);
+    await using second = await BrokerProcess.start({
+      args: ["--config", join(out, "broker.yaml"), ...inMemory],
+    });
     await vi.waitFor(
       async () => expect((await monctl(["cluster", "-q"], { env: admin })).stdout).toBe("mon-1\nmon-2\n"),
       waiting,

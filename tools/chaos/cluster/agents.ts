@@ -1,7 +1,7 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { createClient, type MonClient } from "@mon/client";
 import type { ReportLedger } from "../redis/report-ledger.ts";
-import { adminToken } from "./broker-process.ts";
+import { adminToken } from "./chaos-broker.ts";
 import { metricName } from "./workload.ts";
 
 export interface AgentsOptions {

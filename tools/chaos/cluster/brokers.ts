@@ -1,11 +1,12 @@
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import type { BrokerProcess } from "../../harness/broker-process.ts";
 import { freePort } from "../../harness/free-port.ts";
 import { until } from "../../harness/until.ts";
 import { Disk } from "../raft/disk.ts";
 import { Proxies } from "../raft/proxies.ts";
-import { BrokerProcess } from "./broker-process.ts";
+import { startChaosBroker } from "./chaos-broker.ts";
 
 /** Those that may be in a cluster. */
 const everybody: readonly string[] = ["a", "b", "c", "d", "e", "f"];
@@ -89,8 +90,9 @@ export class Brokers {
     const broker = await this.#start(nodeId);
     this.running.set(nodeId, broker);
     broker.exited.then(
-      (code) =>
-        this.running.get(nodeId) === broker && this.#options.alarm(`${nodeId} ended by itself, with ${code}`),
+      ({ code, signal }) =>
+        this.running.get(nodeId) === broker &&
+        this.#options.alarm(`${nodeId} ended by itself, with ${code ?? signal}`),
       () => {}, // It has started, so this cannot be.
     );
   }
@@ -103,15 +105,15 @@ export class Brokers {
     } catch (error) {
       return (error as Error).message; // It ended before it served.
     }
-    let code: number | undefined;
+    let code: number | string | null | undefined;
     void broker.exited.then((ended) => {
-      code = ended;
+      code = ended.code ?? ended.signal;
     });
     try {
       await until(`${nodeId} to be refused`, () => code !== undefined);
       return `${nodeId} ended with ${code}`;
     } finally {
-      await broker.end();
+      await broker[Symbol.asyncDispose]();
     }
   }
 
@@ -123,7 +125,8 @@ export class Brokers {
   async end(nodeId: string, signal: "SIGKILL" | "SIGTERM" = "SIGKILL"): Promise<void> {
     const broker = this.running.get(nodeId)!;
     this.running.delete(nodeId);
-    await broker.end(signal);
+    if (signal === "SIGTERM") await broker.stop();
+    await broker[Symbol.asyncDispose]();
   }
 
   /** The leader. @throws {Error} when there is none for long */
@@ -180,7 +183,7 @@ export class Brokers {
   async stop(): Promise<void> {
     const running = [...this.running.values()];
     this.running.clear();
-    await Promise.all(running.map((broker) => broker.end()));
+    await Promise.all(running.map((broker) => broker[Symbol.asyncDispose]()));
     await this.#proxies?.close();
     await Promise.all([...this.#disks.values()].map((disk) => disk.close()));
     await rm(this.#directory, { recursive: true, force: true });
@@ -198,7 +201,7 @@ export class Brokers {
     this.#disks.set(nodeId, disk);
     const { peerPort, grpcPort } = this.#ports.get(nodeId)!;
     const list = [...this.#ports.values()].map((ports) => `127.0.0.1:${ports.peerPort}`).join();
-    return await BrokerProcess.start({
+    return await startChaosBroker({
       nodeId,
       dataDir: disk.directory,
       logFile: join(logs, `${nodeId}.log`),

@@ -3,6 +3,7 @@ import { MemberState } from "@mon/proto";
 import { until } from "../../harness/until.ts";
 import { cutsOf, type PartitionShape } from "../raft/fault.ts";
 import type { Brokers } from "./brokers.ts";
+import { shiftClock } from "./chaos-broker.ts";
 import { TokenClients } from "./token-clients.ts";
 
 /** What a scenario works with. */
@@ -188,13 +189,13 @@ export const scenarios = {
       const { brokers, members, note, writable } = context;
       const broker = brokers.running.get(anyOf(context))!;
       for (const hours of [1, -1]) {
-        broker.shiftClock(hours * hourMs);
+        shiftClock(broker, hours * hourMs);
         note("clock step");
         try {
           await writable("the step of a clock");
           await until("one whose clock is off to refuse reports", async () => !(await broker.isReady()));
         } finally {
-          broker.shiftClock(0);
+          shiftClock(broker, 0);
         }
         await brokers.settled(members);
       }

@@ -1,8 +1,8 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { Code, ConnectError } from "@connectrpc/connect";
 import { AccessRole } from "@mon/proto";
+import type { BrokerProcess } from "../../harness/broker-process.ts";
 import { nothingHappened } from "../raft/workload.ts";
-import type { BrokerProcess } from "./broker-process.ts";
 import type { Brokers } from "./brokers.ts";
 import { listed, TokenHistory, type TokenInput, type TokenOutput } from "./token-history.ts";
 

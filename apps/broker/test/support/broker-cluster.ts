@@ -1,9 +1,9 @@
 import { join } from "node:path";
 import type { ClusterMember } from "@mon/proto";
 import { expect, vi } from "vitest";
+import { BrokerProcess, type BrokerProcessOptions } from "../../../../tools/harness/broker-process.ts";
 import { TempDirectory } from "../../../../tools/harness/temp-directory.ts";
 import { waiting } from "../../../../tools/harness/waiting.ts";
-import { BrokerProcess, type BrokerProcessOptions } from "./broker-process.ts";
 
 /** How the processes of a cluster are started. */
 export type ClusterProcessOptions = Pick<BrokerProcessOptions, "env" | "preload">;

@@ -1,4 +1,16 @@
 import { bundled, type SetUp } from "../../../../tools/harness/bundled-apps.ts";
 
-const setUp: SetUp = bundled("broker");
+const preloads = [
+  "clock-ahead",
+  "clock-set",
+  "config-faults",
+  "forgetful-member",
+  "forgetful-store",
+  "held-store",
+  "mortal-leader",
+  "rebinding-name",
+  "unreadable-store",
+].map((name) => new URL(`${name}.ts`, import.meta.url));
+
+const setUp: SetUp = bundled({ broker: preloads, agent: [], monctl: [] });
 export default setUp;

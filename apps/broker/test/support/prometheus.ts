@@ -1,6 +1,6 @@
 import { writeFile } from "node:fs/promises";
 import { join, resolve } from "node:path";
-import type { BrokerProcess } from "./broker-process.ts";
+import type { BrokerProcess } from "../../../../tools/harness/broker-process.ts";
 import { Program } from "./program.ts";
 
 const binaries = resolve(import.meta.dirname, "../../../../.mon/promtool/bin");

@@ -4,9 +4,9 @@ import { type Client, createClient } from "@connectrpc/connect";
 import { ProcessProvider } from "@mon/hostmgr-node";
 import { ScalingService } from "@mon/proto";
 import { expect, vi } from "vitest";
+import type { BrokerProcess } from "../../../../tools/harness/broker-process.ts";
 import type { TempDirectory } from "../../../../tools/harness/temp-directory.ts";
 import { waiting } from "../../../../tools/harness/waiting.ts";
-import type { BrokerProcess } from "./broker-process.ts";
 
 /** Settings of a cluster that scales at once, by connections of agents alone. */
 export const scalesAtOnce = {

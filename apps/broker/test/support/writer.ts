@@ -3,7 +3,7 @@ import { createGrpcTransport } from "@connectrpc/connect-node";
 import { Durability, MonitorService, type Outcome } from "@mon/proto";
 import { expect } from "vitest";
 import { AsyncQueue } from "../../../../tools/harness/async-queue.ts";
-import type { BrokerProcess } from "./broker-process.ts";
+import type { BrokerProcess } from "../../../../tools/harness/broker-process.ts";
 import { Ledger } from "./ledger.ts";
 import { reportOf } from "./reports.ts";
 

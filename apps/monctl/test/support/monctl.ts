@@ -1,9 +1,9 @@
 import { type ChildProcessByStdio, spawn } from "node:child_process";
 import type { Readable, Writable } from "node:stream";
 import { text } from "node:stream/consumers";
-import { inject } from "vitest";
+import { appCommand } from "../../../../tools/harness/app-command.ts";
 
-const program = inject("programs").monctl!;
+const program = appCommand("monctl");
 
 /** What a finished program left behind. */
 export interface Finished {
@@ -27,7 +27,7 @@ export function spawnMonctl(
     stdio: ["pipe", stdout, "pipe"] as ["pipe", "pipe", "pipe"],
     env: { ...program.env, ...env },
   };
-  return spawn(process.execPath, [program.file, ...args], options);
+  return spawn(process.execPath, [...program.args, ...args], options);
 }
 
 /** Runs the real program to its end. */

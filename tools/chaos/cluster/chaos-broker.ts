@@ -1,0 +1,41 @@
+import { appendFileSync } from "node:fs";
+import { BrokerProcess } from "../../harness/broker-process.ts";
+import type { Harm } from "./harmed-broker.ts";
+
+/** The token of all callers, agents too: a broker that has tokens refuses callers without one. */
+export const adminToken = `mon_${"0".repeat(16)}_${"0".repeat(43)}`;
+
+export interface ChaosBrokerOptions {
+  readonly nodeId: string;
+  readonly dataDir: string;
+  /** Where its log goes, after what is there. */
+  readonly logFile: string;
+  readonly args: readonly string[];
+  /** Proxies before the peer ports of other brokers: the port to use in place of each. */
+  readonly proxies: ReadonlyMap<number, number>;
+}
+
+/** Starts a broker whose clock can be shifted, and that reaches others through proxies. @throws {Error} when it ends before it serves */
+export function startChaosBroker(options: ChaosBrokerOptions): Promise<BrokerProcess> {
+  const { nodeId, dataDir, logFile, args, proxies } = options;
+  return BrokerProcess.start({
+    dataDir,
+    args: ["--node-id", nodeId, ...args],
+    preload: [new URL("harmed-broker.ts", import.meta.url).href],
+    env: {
+      MON_TOOLS_PROXIES: [...proxies].map((pair) => pair.join("=")).join(","),
+      MON_ACCESS_ADMIN_TOKEN: adminToken,
+    },
+    token: adminToken,
+    isSupervised: true,
+    log(line) {
+      appendFileSync(logFile, `${line}\n`);
+      if (line.includes('"level":60')) console.error(line);
+    },
+  });
+}
+
+/** Sets how far the wall clock of such a broker is from the machine's. */
+export function shiftClock(broker: BrokerProcess, clockShiftMs: number): void {
+  broker.send({ clockShiftMs } satisfies Harm);
+}

@@ -1,0 +1,231 @@
+import { readFileSync } from "node:fs";
+import { writeFile } from "node:fs/promises";
+import { join } from "node:path";
+import { type Client, createClient, type Interceptor, type Transport } from "@connectrpc/connect";
+import { createGrpcTransport } from "@connectrpc/connect-node";
+import { AdminService, AlertService, HostService, MonitorService, QueryService } from "@mon/proto";
+import { Health } from "@mon/proto/grpc";
+import { BrokerChild, type BrokerChildOptions, type Exit, type ServingLine } from "./broker-child.ts";
+import type { TestAuthority, TestCertificate } from "./certificate.ts";
+import { TempDirectory } from "./temp-directory.ts";
+import { until } from "./until.ts";
+
+/** How a broker process is started. */
+export interface BrokerProcessOptions extends BrokerChildOptions {
+  /** Kept when the process is disposed; absent for a directory that goes with it. */
+  readonly dataDir?: string;
+  /** Arguments besides the data directory. Without `--grpc-port` and `--http-port` the system picks the ports. */
+  readonly args?: readonly string[];
+  /** Who signs the certificate of the ports; absent for ports without TLS. */
+  readonly authority?: TestAuthority;
+  /** The token that the clients of this object send. */
+  readonly token?: string;
+}
+
+/** The real broker, in a process of its own, with clients of its services. */
+export class BrokerProcess implements AsyncDisposable {
+  readonly nodeId: string;
+  readonly dataDir: string;
+  readonly grpcPort: number;
+  readonly httpPort: number;
+  /** Of a broker in a cluster. */
+  readonly peerPort: number | undefined;
+  readonly transport: Transport;
+  readonly monitor: Client<typeof MonitorService>;
+  readonly query: Client<typeof QueryService>;
+  readonly admin: Client<typeof AdminService>;
+  readonly alerts: Client<typeof AlertService>;
+  readonly hosts: Client<typeof HostService>;
+  readonly health: Client<typeof Health>;
+  readonly #child: BrokerChild;
+  readonly #temp: TempDirectory;
+  readonly #options: BrokerProcessOptions;
+
+  private constructor(
+    child: BrokerChild,
+    line: ServingLine,
+    temp: TempDirectory,
+    options: BrokerProcessOptions,
+  ) {
+    const { authority, token } = options;
+    this.#child = child;
+    this.#temp = temp;
+    this.#options = options;
+    this.nodeId = line.name;
+    this.dataDir = dataDirOf(temp, options);
+    this.grpcPort = line.grpcPort;
+    this.httpPort = line.httpPort;
+    this.peerPort = line.peerPort;
+    this.transport = createGrpcTransport({
+      baseUrl: this.grpcUrl,
+      interceptors: token === undefined ? [] : [bearer(token)],
+      ...(authority !== undefined && { nodeOptions: { ca: authority.certificate } }),
+    });
+    this.monitor = createClient(MonitorService, this.transport);
+    this.query = createClient(QueryService, this.transport);
+    this.admin = createClient(AdminService, this.transport);
+    this.alerts = createClient(AlertService, this.transport);
+    this.hosts = createClient(HostService, this.transport);
+    this.health = createClient(Health, this.transport);
+  }
+
+  /** Resolves when the broker serves. @throws when it ends before, with what it wrote */
+  static async start(options: BrokerProcessOptions = {}): Promise<BrokerProcess> {
+    return await BrokerProcess.#startIn(await TempDirectory.create(), options);
+  }
+
+  static async #startIn(temp: TempDirectory, options: BrokerProcessOptions): Promise<BrokerProcess> {
+    const { authority, args = [] } = options;
+    const child = new BrokerChild(
+      [
+        ...["--data-dir", dataDirOf(temp, options), "--grpc-port", "0", "--http-port", "0"],
+        ...(authority === undefined ? [] : await certificateArgs(temp.path, authority.issue())),
+        ...args,
+      ],
+      options,
+    );
+    try {
+      return new BrokerProcess(child, await child.serving, temp, options);
+    } catch (error) {
+      await temp[Symbol.asyncDispose]();
+      throw error;
+    }
+  }
+
+  /** The gRPC port with its host, as `monctl --broker` takes it. */
+  get address(): string {
+    return `127.0.0.1:${this.grpcPort}`;
+  }
+
+  /** The peer port with its host, as `--join` takes it. */
+  get peerAddress(): string {
+    return `127.0.0.1:${this.peerPort}`;
+  }
+
+  get grpcUrl(): string {
+    return `${this.#scheme}://${this.address}`;
+  }
+
+  get httpUrl(): string {
+    return `${this.#scheme}://127.0.0.1:${this.httpPort}`;
+  }
+
+  /** A directory for a test's own files, which is removed with the broker. */
+  get directory(): string {
+    return this.#temp.path;
+  }
+
+  get stdout(): string {
+    return this.#child.stdout;
+  }
+
+  get stderr(): string {
+    return this.#child.stderr;
+  }
+
+  get pid(): number {
+    return this.#child.process.pid!;
+  }
+
+  /** Resolves when the process has ended. */
+  get exited(): Promise<Exit> {
+    return this.#child.exited;
+  }
+
+  /** The most memory that the process ever held, in bytes. */
+  get residentBytesMax(): number {
+    const status = readFileSync(`/proc/${this.pid}/status`, "utf8");
+    return Number(/^VmHWM:\s+(\d+) kB$/m.exec(status)![1]) * 1_024;
+  }
+
+  /** Resolves when the broker has written a line of its log with this message. */
+  logged(message: string): Promise<void> {
+    return this.#child.logged(message);
+  }
+
+  /** Whether it takes reports now. A broker that has ended or is paused does not. */
+  async isReady(): Promise<boolean> {
+    return await fetch(`${this.httpUrl}/readyz`, { signal: AbortSignal.timeout(2_000) }).then(
+      ({ ok }) => ok,
+      () => false,
+    );
+  }
+
+  signal(signal: NodeJS.Signals): void {
+    this.#child.process.kill(signal);
+  }
+
+  /** Sends a message to a module that was preloaded into a supervised broker. */
+  send(message: object): void {
+    this.#child.process.send(message);
+  }
+
+  /** Asks the broker to stop. */
+  async stop(): Promise<Exit> {
+    this.signal("SIGTERM");
+    return this.exited;
+  }
+
+  /** Kills the process, so that it writes nothing more. */
+  async kill(): Promise<void> {
+    this.signal("SIGKILL");
+    await this.exited;
+  }
+
+  /** Kills the broker and starts another with the same data, gRPC port and HTTP port. Dispose of that one instead of this. */
+  async restart(): Promise<BrokerProcess> {
+    await this.kill();
+    const ports = ["--grpc-port", `${this.grpcPort}`, "--http-port", `${this.httpPort}`];
+    const args = [...(this.#options.args ?? []), ...ports];
+    return await BrokerProcess.#startIn(this.#temp, { ...this.#options, args });
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.kill();
+    await this.#temp[Symbol.asyncDispose]();
+  }
+
+  get #scheme(): string {
+    return this.#options.authority === undefined ? "http" : "https";
+  }
+}
+
+function dataDirOf(temp: TempDirectory, { dataDir }: BrokerProcessOptions): string {
+  return dataDir ?? join(temp.path, "data");
+}
+
+function bearer(token: string): Interceptor {
+  return (next) => (request) => {
+    request.header.set("authorization", `Bearer ${token}`);
+    return next(request);
+  };
+}
+
+/** Writes a certificate and its key into a directory. @returns the flags that name them */
+export async function certificateArgs(
+  directory: string,
+  { certificate, key }: TestCertificate,
+): Promise<string[]> {
+  const files = { certFile: join(directory, "cert.pem"), keyFile: join(directory, "key.pem") };
+  await Promise.all([writeFile(files.certFile, certificate), writeFile(files.keyFile, key)]);
+  return ["--set", `tls.certFile=${files.certFile}`, "--set", `tls.keyFile=${files.keyFile}`];
+}
+
+/** Runs the broker with arguments until it ends by itself. */
+export async function runBroker(args: readonly string[]): Promise<Exit & { stdout: string; stderr: string }> {
+  const child = new BrokerChild(args);
+  const exit = await child.exited;
+  return { ...exit, stdout: child.stdout, stderr: child.stderr };
+}
+
+/** Runs the broker until its log has a text, whether it serves or not, and ends it. @returns the log */
+export async function logUntil(text: string, args: readonly string[]): Promise<string> {
+  const child = new BrokerChild(args);
+  try {
+    await until(`the log to have ${text}`, () => child.stdout.includes(text));
+    return child.stdout;
+  } finally {
+    child.process.kill("SIGKILL");
+    await child.exited;
+  }
+}
