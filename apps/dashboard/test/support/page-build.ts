@@ -6,11 +6,19 @@ import { build } from "vite";
 
 const root = fileURLToPath(new URL("../..", import.meta.url));
 
+let building: Promise<void> | undefined;
+
+/** Builds the page, once for all test files of a worker. */
+export function buildPage(): Promise<void> {
+  building ??= buildIntoDist();
+  return building;
+}
+
 /**
  * Builds the page from its source to where the broker takes it from, `dist`. What is there stays: names of assets carry
  * a hash of their content, and the index is put in its place at once, so a build that runs beside this one does no harm.
  */
-export async function buildPage(): Promise<void> {
+async function buildIntoDist(): Promise<void> {
   const fresh = await mkdtemp(join(tmpdir(), "mon-page-"));
   try {
     await build({ root, logLevel: "error", build: { outDir: fresh, emptyOutDir: true } });

@@ -1,5 +1,18 @@
 import { type Browser, type BrowserContextOptions, chromium, type Page } from "playwright-core";
 
+/** Chromium reads only one such list, so this one replaces Playwright's. */
+const disabledFeatures = [
+  // Each new window would start renderers for the browser's own interface, which take twice the processor time of the page.
+  ...["InitialWebUI", "PreloadTopChromeWebUI", "WebUIOmniboxAimPopup", "WebUIOmniboxPopup"],
+  "SpareRendererForSitePerProcess",
+  // These would use the network.
+  ...["AimEnabled", "MediaRouter", "NetworkTimeServiceQuerying", "OptimizationHints", "PreconnectToSearch"],
+  // Playwright relies on these being off.
+  ...["AvoidCorsURLLoaderRestartOnRedirect", "AvoidUnnecessaryBeforeUnloadCheckSync"],
+  ...["DestroyProfileOnBrowserClose", "HttpsFirstBalancedModeAutoEnable", "HttpsUpgrades"],
+  ...["LensOverlay", "PaintHolding", "ThirdPartyStoragePartitioning"],
+];
+
 /** Looks at pages with Debian's Chromium, without a window and without a word to anybody outside, and notes what they complain of. */
 export class Visitor {
   readonly #browser: Browser;
@@ -22,6 +35,7 @@ export class Visitor {
         "--disable-background-networking",
         "--disable-component-update",
         "--disable-sync",
+        `--disable-features=${disabledFeatures.join(",")}`,
       ],
     });
     return new Visitor(browser);
