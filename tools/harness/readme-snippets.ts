@@ -2,6 +2,7 @@ import { execFile } from "node:child_process";
 import { mkdir, mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
 import path from "node:path";
 import { promisify } from "node:util";
+import { API } from "@typescript/native/unstable/async";
 
 /** A TypeScript snippet of a README. */
 export interface ReadmeSnippet {
@@ -74,15 +75,30 @@ export async function snippetTypeErrors(
       include: [folder],
     };
     await writeFile(path.join(folder, "tsconfig.json"), JSON.stringify(config));
-    const tsc = path.join(import.meta.dirname, "../../node_modules/.bin/tsc");
-    // Each thread of the compiler would check the shared imports again.
-    await promisify(execFile)(tsc, ["--project", folder, "--singleThreaded"], { cwd: packageRoot });
-    return "";
-  } catch (error) {
-    // The compiler writes its findings to standard output; a compiler that did not start has only a message.
-    const { stdout, message } = error as { stdout?: string; message: string };
-    return stdout || message;
+    return (await findingsIn(folder, snippets)).join("\n");
   } finally {
     await rm(folder, { recursive: true });
+  }
+}
+
+/** Uses the compiler's API, because its command would also check all the sources that the snippets import. */
+async function findingsIn(folder: string, snippets: readonly ReadmeSnippet[]): Promise<string[]> {
+  const tsconfig = path.join(folder, "tsconfig.json");
+  const api = new API({ cwd: folder });
+  try {
+    const { program } = (await api.updateSnapshot({ openProjects: [tsconfig] })).getProject(tsconfig)!;
+    const findings = (await program.getConfigFileParsingDiagnostics()).map(({ text }) => text);
+    for (const { line, code } of snippets) {
+      const file = path.join(folder, `line-${line}.ts`);
+      const diagnostics = [
+        ...(await program.getSyntacticDiagnostics(file)),
+        ...(await program.getSemanticDiagnostics(file)),
+      ];
+      for (const { pos, text } of diagnostics)
+        findings.push(`line ${line + code.slice(0, pos).split("\n").length - 1}: ${text}`);
+    }
+    return findings;
+  } finally {
+    await api.close();
   }
 }
