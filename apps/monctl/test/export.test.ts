@@ -2,7 +2,7 @@ import { readdir, readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { gunzipSync } from "node:zlib";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { type BrokerProcess, startBrokerProcess } from "./support/broker-process.ts";
+import { BrokerProcess } from "../../../tools/harness/broker-process.ts";
 import type { Finished } from "./support/monctl.ts";
 import { runToEnd } from "./support/run.ts";
 
@@ -14,7 +14,7 @@ function monctl(...args: string[]): Promise<Finished> {
 }
 
 beforeAll(async () => {
-  broker = await startBrokerProcess(undefined, ["--set", "alerts.starterRules=false"]);
+  broker = await BrokerProcess.start({ args: ["--set", "alerts.starterRules=false"] });
   const reports = [-60_000, 0].map((offsetMs, value) => ({
     hostId: "web-1",
     timestampMs: String(timeMs + offsetMs),
