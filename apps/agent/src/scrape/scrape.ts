@@ -1,9 +1,9 @@
+import { type PrintedSample, parseSeries } from "@mon/base/exposition";
 import type { SampleKind } from "@mon/client";
 import type { LabelSet } from "./relabel.ts";
 import { type Series, type SeriesCache, seriesKey } from "./series-cache.ts";
 import { seriesLabels } from "./series-labels.ts";
 import type { Target } from "./target.ts";
-import { type PrintedSample, parseSeries } from "./text-format.ts";
 
 /** A sample to report. */
 export interface ScrapedSample {

@@ -1,3 +1,4 @@
+import { TextFormat } from "@mon/base/exposition";
 import type { MetricDescription, ReportInput } from "@mon/client";
 import { formatDuration } from "../duration.ts";
 import { everyInterval } from "../rounds.ts";
@@ -8,7 +9,6 @@ import { Scrape } from "./scrape.ts";
 import { scrapeReports } from "./scrape-reports.ts";
 import { SeriesCache } from "./series-cache.ts";
 import type { Target } from "./target.ts";
-import { TextFormat } from "./text-format.ts";
 
 /** What a scraper works with. */
 export interface ScraperDeps {

@@ -1,4 +1,10 @@
-import type { SampleKind } from "@mon/client";
+/**
+ * Parses Prometheus's text format and OpenMetrics.
+ *
+ * @packageDocumentation
+ */
+
+type SampleKind = "gauge" | "counter";
 
 /** A sample as an exporter prints it. */
 export interface PrintedSample {
@@ -70,10 +76,7 @@ export class TextFormat {
       this.#readComment(line.trimEnd());
       return undefined;
     }
-    const [series = "", name] = matchAt(seriesPattern, line, 0) ?? [];
-    const [, valueText = "", timeText] = matchAt(valuePattern, line, series.length) ?? [];
-    const value = parseFloat64(valueText);
-    if (value === undefined) throw malformed(line);
+    const { series, name, value, timeText } = splitSample(line);
     const timestampMs = timeText === undefined ? undefined : this.#parseTimestamp(timeText, line);
     return { series, value, timestampMs, kind: name === undefined ? undefined : this.#kindOf(name) };
   }
@@ -130,6 +133,23 @@ export class TextFormat {
         return undefined;
     }
   }
+}
+
+/** The parts of a line that has a sample. */
+export interface SampleLine extends Pick<PrintedSample, "series" | "value"> {
+  /** The metric name, unless it is quoted. */
+  readonly name: string | undefined;
+  /** The timestamp as it is written. */
+  readonly timeText: string | undefined;
+}
+
+/** Splits a line of either format that is not a comment. @throws {RangeError} if it is invalid */
+export function splitSample(line: string): SampleLine {
+  const [series = "", name] = matchAt(seriesPattern, line, 0) ?? [];
+  const [, valueText = "", timeText] = matchAt(valuePattern, line, series.length) ?? [];
+  const value = parseFloat64(valueText);
+  if (value === undefined) throw malformed(line);
+  return { series, name, value, timeText };
 }
 
 /**

@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { parseSeries, TextFormat } from "../src/scrape/text-format.ts";
+import { parseSeries, TextFormat } from "../src/exposition.ts";
 
 function parse(lines: readonly string[], isOpenMetrics = false) {
   const format = new TextFormat(isOpenMetrics);
