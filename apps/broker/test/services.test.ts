@@ -495,6 +495,8 @@ describe("AdminService, health and reflection", { timeout }, () => {
       "mon.v1.PromqlService",
       "mon.v1.MetadataService",
       "mon.v1.EnrollService",
+      "mon.v1.ExportService",
+      "mon.v1.ImportService",
       Health.typeName,
       ServerReflection.typeName,
       "grpc.reflection.v1alpha.ServerReflection",

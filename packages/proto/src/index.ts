@@ -18,6 +18,7 @@ export * from "./gen/mon/v1/finding_pb.ts";
 export * from "./gen/mon/v1/flush_pb.ts";
 export * from "./gen/mon/v1/host_pb.ts";
 export * from "./gen/mon/v1/host_peer_pb.ts";
+export * from "./gen/mon/v1/import_pb.ts";
 export * from "./gen/mon/v1/metadata_pb.ts";
 export * from "./gen/mon/v1/metadata_peer_pb.ts";
 export * from "./gen/mon/v1/monitor_pb.ts";

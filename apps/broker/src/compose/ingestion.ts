@@ -13,6 +13,8 @@ export interface Ingestion {
   readonly intake: Intake;
   /** The same intake with the rules of Prometheus and OpenTelemetry. */
   readonly foreign: ProtocolIntake;
+  /** The same for imported history. */
+  readonly history: ProtocolIntake;
   /** Limits the bytes in flight from callers. */
   readonly budget: ByteBudget;
   readonly telemetry: Telemetry;
@@ -21,6 +23,9 @@ export interface Ingestion {
   readonly samplesMax: () => number;
   readonly keepsNames: () => boolean;
 }
+
+/** NaN and the infinities have a meaning in Prometheus and OpenTelemetry, and names and repeats are accepted as in Prometheus 3. */
+const foreignRules = { nan: "keep", infinite: "keep", utf8Names: true, exactRepeats: true } as const;
 
 interface IngestionDeps {
   readonly time: Time;
@@ -50,6 +55,7 @@ export function composeIngestion(
         // Other members may store these, and the sender's operator may ask this one.
         if (cluster !== undefined) collisions.inspect(fragments);
       },
+      receivedHistory: (fragments) => hosts().watch.receivedHistory(fragments),
       collisions,
       hostExists: createHostLookup(source, (hostId) => hosts().watch.find(hostId)),
     },
@@ -57,8 +63,9 @@ export function composeIngestion(
   );
   return {
     intake,
-    // NaN and the infinities have a meaning there, and names and repeats are accepted as in Prometheus 3.
-    foreign: intake.forProtocol({ nan: "keep", infinite: "keep", utf8Names: true, exactRepeats: true }),
+    foreign: intake.forProtocol(foreignRules),
+    // An import limits its batches by their bytes.
+    history: intake.forHistory({ ...foreignRules, samplesMax: 1_000_000 }),
     budget: new ByteBudget(budgetsOf(config).agents),
     telemetry: new Telemetry(steadyClock, intake.counters),
     metadataWriter: new MetadataWriter({ store: replication ?? store, logger }),

@@ -31,7 +31,7 @@ export function composeMetrics(context: Context, deps: MetricsDeps): Metrics {
     dataDir: config.dataDir,
     now: () => clock.now(),
   });
-  addProtocolMetrics(metrics, intake.counters, protocols.activity);
+  addProtocolMetrics(metrics, intake.counters, protocols.activity, { import: protocols.imported });
   addCollisionMetrics(metrics, collisions);
   ages.addTo(metrics);
   refusedNames.addTo(metrics);

@@ -5,12 +5,14 @@ import type { Routes } from "@mon/rpc";
 import { type CallerServices, MonitorHandlers, ProtocolActivity, Senders } from "@mon/server";
 import type { Context } from "./context.ts";
 import type { Core } from "./core.ts";
+import { composeImports } from "./imports.ts";
 
-/** The protocols by which reports arrive: mon's own, Prometheus remote write, and OTLP. */
+/** The protocols by which reports arrive: mon's own, Prometheus remote write, OTLP, and imports. */
 export interface Protocols {
-  readonly services: Pick<CallerServices, "monitor" | "others" | "otherLimits">;
+  readonly services: Pick<CallerServices, "monitor" | "imports" | "others" | "otherLimits">;
   readonly routes: Routes;
   readonly activity: Readonly<Record<"remote_write" | "otlp", ProtocolActivity>>;
+  readonly imported: ProtocolActivity;
   /** Counts a request that the HTTP port rejected for its `Host` header, if its path belongs to one of the protocols. */
   readonly countRefusedName: (path: string) => void;
 }
@@ -44,17 +46,21 @@ export function composeProtocols(context: Context, core: Core): Protocols {
     collided: (collision) => health.collisions.add(collision),
     sawInstance: (hostId) => hosts.node.watch.sawInstance(hostId),
   });
+  const imports = composeImports(context, core);
   return {
     services: {
       monitor: createMonitorHandlers(context, core),
+      imports: imports.service,
       others: (calls) => void calls.service(MetricsService, createMetricsService(otlp)),
-      otherLimits: { [MetricsService.typeName]: metricsServiceLimits(otlpWrites) },
+      otherLimits: { [MetricsService.typeName]: metricsServiceLimits(otlpWrites), ...imports.serviceLimits },
     },
     routes: {
       "POST /api/v1/write": createRemoteWrite(writesBy(activity.remote_write)),
       "POST /v1/metrics": createMetricsRoute({ ...otlpWrites, metrics: otlp }),
+      ...imports.routes,
     },
     activity,
+    imported: imports.activity,
     countRefusedName: (path) => {
       if (path === "/api/v1/write") activity.remote_write.rejected("name_refused", 1);
       if (path === "/v1/metrics") activity.otlp.rejected("name_refused", 1);

@@ -368,6 +368,11 @@ export class HostWatch {
     this.#listener.received(reports);
   }
 
+  /** Takes note of imported reports, whose hosts are listed but not watched. */
+  receivedHistory(reports: readonly Fragment[]): void {
+    this.#listener.receivedHistory(reports);
+  }
+
   /** Takes note that a sender with this host id is a process or a pod. Call it before its reports are submitted. */
   sawInstance(hostId: string): void {
     this.#listener.sawInstance(hostId);

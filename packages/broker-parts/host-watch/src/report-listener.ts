@@ -102,6 +102,19 @@ export class ReportListener {
     }
   }
 
+  /** Takes note of imported reports. Their hosts are listed but not watched, however recent the samples are. */
+  receivedHistory(reports: readonly Fragment[]): void {
+    const monotonicMs = this.#deps.monotonicNow();
+    for (const { hostId, hostHash, bytes } of reports) {
+      const host = this.#hosts.get(hostId, hostHash) ?? (isHistoryId(hostId) ? undefined : this.#add(hostId));
+      if (host === undefined || monotonicMs - host.notedMs < sightingEveryMs) continue;
+      const sign = lifeSignOf(bytes);
+      if (sign !== "alive" && sign !== "derived" && sign !== "unnamed") continue;
+      host.notedMs = monotonicMs;
+      if (sign !== "unnamed") this.#deps.seen(hostId, "history");
+    }
+  }
+
   /** Takes note that a host id is that of a process or a pod. Call it before its reports are submitted. */
   sawInstance(hostId: string): void {
     (this.#hosts.get(hostId) ?? this.#add(hostId)).isInstance = true;

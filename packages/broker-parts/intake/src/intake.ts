@@ -51,6 +51,8 @@ export interface IntakeDeps {
   readonly clock: Clock;
   /** Called with fragments that a sender has just submitted, whatever becomes of them; must not throw, nor keep their bytes. */
   readonly received?: (fragments: readonly Fragment[]) => void;
+  /** Called instead of `received` with the fragments of {@link Intake.forHistory}. */
+  readonly receivedHistory?: (fragments: readonly Fragment[]) => void;
   /** Called with fragments that the store has just written; must not throw, nor keep their bytes. */
   readonly stored?: (fragments: readonly Fragment[]) => void;
   /** Counts the series that a report has twice. */
@@ -86,6 +88,7 @@ interface SubmitOptions {
   readonly judge?: TimeJudge | undefined;
   readonly counters?: IntakeCounters | undefined;
   readonly isCounted?: boolean;
+  readonly isHistory?: boolean;
 }
 
 /**
@@ -112,6 +115,9 @@ export class Intake {
   readonly #layoutBytesMax: number;
   readonly #judge: TimeJudge | undefined;
   readonly #received: ((fragments: readonly Fragment[]) => void) | undefined;
+  readonly #receivedHistory: IntakeDeps["receivedHistory"];
+  /** Remembers nothing. History would evict the fragments of live senders, and the store is correct without deduplication (R9). */
+  readonly #noRepeats = new Deduplicator(0);
   readonly #collisions: IntakeDeps["collisions"];
   readonly #instances: InstanceGuard | undefined;
   #rules: Partial<IntakeRules>;
@@ -143,6 +149,7 @@ export class Intake {
     this.#clock = clock;
     this.#judge = judge;
     this.#received = received;
+    this.#receivedHistory = deps.receivedHistory;
     this.#collisions = deps.collisions;
     this.#instances = hostExists && new InstanceGuard(hostExists, () => monotonicNow(clock));
     this.#routes = routes;
@@ -196,15 +203,30 @@ export class Intake {
    * @param isCounted - false for what a broker stores of itself: the counters say what senders deliver
    */
   forProtocol(rules: Partial<IntakeRules>, isCounted = true): ProtocolIntake {
+    return this.#addProtocol(rules, { isCounted, judge: this.#judge });
+  }
+
+  /**
+   * As {@link forProtocol}, for samples that are imported from another system. They show neither that a host is alive nor what its
+   * clock says, and the intake's counters, on which alerts are based, leave them out.
+   */
+  forHistory(rules: Partial<IntakeRules>): ProtocolIntake {
+    const live = this.#judge;
+    const judge: TimeJudge | undefined = live && {
+      heard: () => {},
+      get ageClockMs() {
+        return live.ageClockMs;
+      },
+      behind: undefined,
+    };
+    return this.#addProtocol(rules, { isCounted: false, isHistory: true, judge });
+  }
+
+  #addProtocol(rules: Partial<IntakeRules>, options: SubmitOptions): ProtocolIntake {
     const protocol: ProtocolIntake = {
       rules,
       submit: (reports, mayReportFor, counters) =>
-        this.#submit(this.#protocols.get(protocol)!, reports, {
-          mayReportFor,
-          counters,
-          isCounted,
-          judge: this.#judge,
-        }),
+        this.#submit(this.#protocols.get(protocol)!, reports, { ...options, mayReportFor, counters }),
     };
     this.#protocols.set(protocol, this.#readerOf(rules));
     return protocol;
@@ -247,7 +269,7 @@ export class Intake {
           if (--open === 0) resolve(fates);
         },
       };
-      const writes = this.#withoutRepeats(fragments, listener);
+      const writes = this.#withoutRepeats(fragments, listener, this.#deduplicator);
       if (writes.length > 0) this.#batcher.add(writes);
     });
   }
@@ -315,9 +337,9 @@ export class Intake {
   #store(
     reader: BatchReader,
     batch: ReadBatch,
-    { mayQueue = false, counters, isCounted = true }: SubmitOptions,
+    { mayQueue = false, counters, isCounted = true, isHistory = false }: SubmitOptions,
   ): Promise<Outcome> {
-    this.#received?.(batch.fragments);
+    (isHistory ? this.#receivedHistory : this.#received)?.(batch.fragments);
     this.#instances?.noteHosts(batch.fragments);
     this.#collisions?.addRejections(batch.rejections);
     return new Promise<Outcome>((resolve) => {
@@ -330,7 +352,7 @@ export class Intake {
       });
       if (mayQueue && this.#queueLane !== undefined && this.#queue?.isOpen === true)
         this.#enqueue(batch.fragments, submission, this.#queueLane);
-      else this.#write(batch.fragments, submission);
+      else this.#write(batch.fragments, submission, isHistory ? this.#noRepeats : this.#deduplicator);
     });
   }
 
@@ -339,8 +361,8 @@ export class Intake {
   }
 
   /** Sends fragments where their route goes, except for repeats. */
-  #write(fragments: readonly Fragment[], submission: Submission): void {
-    const writes = this.#withoutRepeats(fragments, submission);
+  #write(fragments: readonly Fragment[], submission: Submission, deduplicator: Deduplicator): void {
+    const writes = this.#withoutRepeats(fragments, submission, deduplicator);
     if (writes.length === 0) return;
     const routes = this.#routes;
     if (routes === undefined) {
@@ -382,13 +404,17 @@ export class Intake {
     return lane;
   }
 
-  #withoutRepeats(fragments: readonly Fragment[], listener: FateListener): FragmentWrite[] {
+  #withoutRepeats(
+    fragments: readonly Fragment[],
+    listener: FateListener,
+    deduplicator: Deduplicator,
+  ): FragmentWrite[] {
     const writes: FragmentWrite[] = [];
     for (let index = 0; index < fragments.length; index++) {
       const fragment = fragments[index]!;
       const hash = hashOf(fragment);
-      if (!this.#isRepeat(fragment, hash, this.#deduplicator, listener, index))
-        writes.push(new FragmentWrite(fragment, hash, listener, index, this.#deduplicator));
+      if (!this.#isRepeat(fragment, hash, deduplicator, listener, index))
+        writes.push(new FragmentWrite(fragment, hash, listener, index, deduplicator));
     }
     return writes;
   }

@@ -20,6 +20,15 @@ export function rankOf(request: DataView, start: number, length: number): number
   return rank >= 0 && isSameBytes(request, start, views[rank]!, 0, length) ? rank : noRank;
 }
 
+/** The value of the label that names the host of a series, as {@link rankOf} chooses it; empty if it has none. */
+export function hostLabelValueOf(labels: readonly (readonly [name: string, value: string])[]): string {
+  for (const wanted of hostLabelNames) {
+    const found = labels.find(([name, value]) => name === wanted && value !== "");
+    if (found !== undefined) return found[1];
+  }
+  return "";
+}
+
 /** Whether a label holds the metric's name. @param start - of the label's name */
 export function isNameLabel(request: DataView, start: number, length: number): boolean {
   return length === nameLabel.byteLength && isSameBytes(request, start, nameLabel, 0, length);

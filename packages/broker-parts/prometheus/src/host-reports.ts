@@ -2,6 +2,7 @@ import { copyBytes, Memory } from "@mon/base";
 import { fieldEnd, tag, varintEnd } from "@mon/store/driver";
 import { buffers } from "./buffers.ts";
 import { copyScrape, type Scrape } from "./copy-scrape.ts";
+import { putVarint } from "./proto-writer.ts";
 import type { SentSeries } from "./sent-series.ts";
 
 /** A part of a request. */
@@ -36,8 +37,8 @@ interface WrittenSample {
   valueOffset: number;
 }
 
-/** Two tags, the length of the host id, and the time. */
-const headBytes = 11;
+/** Two tags, the length of the host id in at most two bytes, and the time. */
+export const reportHeadBytes = 12;
 
 /** The buffer that the last part was gathered in, for the next one of any request; larger ones are not kept. */
 let spare: Memory | undefined;
@@ -141,12 +142,12 @@ export class HostReports {
   /** Takes the reports of all samples since the last call. */
   take(): WritePart {
     const open = [...this.#reports.values()].flatMap((ofHost) => [...ofHost.values()]);
-    const size = open.reduce((sum, { hostId }) => sum + headBytes + hostId.length, this.#bytes);
+    const size = open.reduce((sum, { hostId }) => sum + reportHeadBytes + hostId.length, this.#bytes);
     const target = new Memory(buffers.take(size));
     let at = 0;
     const reports = open.map((report) => {
       const start = at;
-      at = this.#writeSamples(target, writeHead(target, at, report.hostId, report.timestampMs), report);
+      at = this.#writeSamples(target, writeReportHead(target, at, report.hostId, report.timestampMs), report);
       return target.bytes.subarray(start, at);
     });
     const part = { reports, sampleCounts: open.map(({ samples }) => samples), samples: this.#samples };
@@ -204,11 +205,16 @@ export class HostReports {
   }
 }
 
-/** @param hostId - ASCII, and shorter than 128. @returns where the samples begin */
-function writeHead({ bytes, view }: Memory, start: number, hostId: string, timestampMs: number): number {
+/** @param hostId - ASCII. @returns where the samples begin */
+export function writeReportHead(
+  { bytes, view }: Memory,
+  start: number,
+  hostId: string,
+  timestampMs: number,
+): number {
   let at = start;
   bytes[at++] = tag.hostId;
-  bytes[at++] = hostId.length;
+  at = putVarint(bytes, at, hostId.length);
   for (let i = 0; i < hostId.length; i++) bytes[at++] = hostId.charCodeAt(i);
   bytes[at++] = tag.timestampMs;
   // A report has no time before 1970: the earliest one is rejected as too old, too.

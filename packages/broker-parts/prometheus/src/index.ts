@@ -1,7 +1,10 @@
 /**
- * Prometheus's protocols, mapped to intake and queries: remote write and remote read.
+ * Prometheus's protocols, mapped to intake and queries: remote write, remote read, and the import of history.
  *
  * @packageDocumentation
  */
+export { createImportRoutes, type ImportRoutesDeps } from "./import/import-routes.ts";
+export { createImportService, type ImportServiceDeps } from "./import/import-service.ts";
+export { Importer, type ImporterDeps } from "./import/importer.ts";
 export { createRemoteRead } from "./remote-read.ts";
 export { createRemoteWrite } from "./remote-write.ts";

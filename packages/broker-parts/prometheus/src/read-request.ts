@@ -22,7 +22,7 @@ export interface ReadRequest {
 }
 
 /** By their numbers in `prometheus.LabelMatcher.Type`. */
-const matcherTypes = ["=", "!=", "=~", "!~"] as const;
+export const matcherTypes = ["=", "!=", "=~", "!~"] as const;
 const queriesMax = 64;
 
 /** @throws {MalformedRequest} */

@@ -1,4 +1,4 @@
-import { type Server, STATUS_CODES } from "node:http";
+import { type IncomingMessage, type Server, STATUS_CODES } from "node:http";
 import type { Socket } from "node:net";
 
 /** The answers to the errors of Node's parser. */
@@ -8,9 +8,18 @@ const answers: Readonly<Record<string, readonly [status: number, reason: string]
   ERR_HTTP_REQUEST_TIMEOUT: [408, "the request did not come in time"],
 };
 
+/** By connection: the last request that {@link allowSlowBody} was called for. */
+const slowRequests = new WeakMap<object, IncomingMessage>();
+
+/** Exempts a request from the server's `requestTimeout`. Its route must end it if the sender falls silent. */
+export function allowSlowBody(request: IncomingMessage): void {
+  slowRequests.set(request.socket, request);
+}
+
 /** Makes a server answer requests that are not HTTP/1.1 or never end with an error, and close the connection. */
 export function answerClientErrors(server: Server): void {
   server.on("clientError", ({ code = "", message }: NodeJS.ErrnoException, socket) => {
+    if (code === "ERR_HTTP_REQUEST_TIMEOUT" && slowRequests.get(socket)?.complete === false) return;
     // The error would become part of an answer that has begun. The property is missing in the types of Node.
     const { _httpMessage: answer } = socket as Socket & { _httpMessage?: { headersSent: boolean } | null };
     if (!socket.writable || answer?.headersSent) {

@@ -15,7 +15,7 @@ export {
   type JsonDecoder,
   refusalOf,
 } from "./checked-messages.ts";
-export { answerClientErrors } from "./client-error.ts";
+export { allowSlowBody, answerClientErrors } from "./client-error.ts";
 export { codeName } from "./code-name.ts";
 export { ConcurrencyLimiter } from "./concurrency-limiter.ts";
 export { answerByConnect } from "./connect-call.ts";

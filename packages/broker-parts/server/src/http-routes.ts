@@ -25,6 +25,8 @@ export function httpRoutes({ lifecycle, metrics }: HttpRouteDeps): Routes {
     // These are Prometheus's names for the same.
     "GET /-/healthy": healthy,
     "GET /-/ready": ready,
+    // This is VictoriaMetrics's name, which `vmctl` calls before it imports.
+    "GET /health": healthy,
 
     "GET /metrics": async (_request, response) => {
       response.writeHead(200, { "content-type": metrics.contentType });

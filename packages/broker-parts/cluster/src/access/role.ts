@@ -21,6 +21,7 @@ const peers: Audience = ["peer"];
 
 /** Plain requests on the HTTP port, by method and path. The page itself has no secrets, and is not listed. */
 const routes: readonly (readonly [operation: string, Audience])[] = [
+  ["GET /health", "anyone"],
   ["GET /healthz", "anyone"],
   ["GET /readyz", "anyone"],
   ["GET /-/healthy", "anyone"],
@@ -35,6 +36,8 @@ const routes: readonly (readonly [operation: string, Audience])[] = [
   ["PATCH /api/v1/hosts/{key}", admins],
   ["POST /api/v1/write", agents],
   ["POST /v1/metrics", agents],
+  ["POST /api/v1/import", agents],
+  ["POST /api/v1/import/native", agents],
   ["POST /api/v1/read", readers],
   ...["query", "query_range", "series", "labels", "format_query", "parse_query", "explain"].flatMap(
     (path) => [[`GET /api/v1/${path}`, readers] as const, [`POST /api/v1/${path}`, readers] as const],
@@ -58,6 +61,8 @@ export const audiences: ReadonlyMap<string, Audience> = new Map<string, Audience
   ["mon.v1.MonitorService/Register", agents],
   ["mon.v1.MonitorService/Heartbeat", agents],
   ["mon.v1.MetadataService/DescribeMetrics", agents],
+  ["mon.v1.ImportService/GetImportRange", agents],
+  ["mon.v1.ImportService/ImportSeries", agents],
   ["opentelemetry.proto.collector.metrics.v1.MetricsService/Export", agents],
   ["mon.v1.QueryService/QueryRange", readers],
   ["mon.v1.QueryService/QueryLatest", readers],

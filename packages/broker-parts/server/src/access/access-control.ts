@@ -86,7 +86,7 @@ export class AccessControl {
       // The caller may have another role by now, or need none: check it again.
       connection.principal = undefined;
     }
-    const token = authorization === undefined ? undefined : (bearer.exec(authorization)?.[1] ?? "");
+    const token = authorization === undefined ? undefined : tokenOf(authorization);
     const answer = this.#access.admit(operation, { address, certified, token }, nowMs);
     // A caller without credentials is not cached, as the next call may need some.
     if (!("code" in answer) && answer.role !== undefined) {
@@ -127,6 +127,14 @@ export class AccessControl {
 }
 
 const bearer = /^Bearer +(\S{1,200})$/i;
+const basic = /^Basic +(\S{1,600})$/i;
+
+/** The token in a header; empty if it has none. Programs that know only basic authentication, such as `vmctl`, send it as the password. */
+function tokenOf(authorization: string): string {
+  const pair = basic.exec(authorization)?.[1];
+  if (pair === undefined) return bearer.exec(authorization)?.[1] ?? "";
+  return /^[^:]*:(\S{1,200})$/.exec(Buffer.from(pair, "base64").toString())?.[1] ?? "";
+}
 
 /** The token of the configuration as a record, so that it is checked like all others. */
 function ownTokens(adminToken: string | undefined): Tokens {

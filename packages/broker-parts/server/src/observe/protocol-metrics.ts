@@ -23,15 +23,21 @@ export class ProtocolActivity {
   }
 }
 
-/** Adds what came by each protocol, and what of it was not stored. @param all - what has come in all */
+/**
+ * Adds what came by each protocol, and what of it was not stored.
+ *
+ * @param all - what has come by mon's own protocol and by `others`
+ * @param uncounted - protocols that `all` leaves out
+ */
 export function addProtocolMetrics(
   registry: Registry,
   all: IntakeCounters,
   others: Readonly<Record<string, ProtocolActivity>>,
+  uncounted: Readonly<Record<string, ProtocolActivity>> = {},
 ): void {
-  const activities = Object.entries(others);
+  const activities = Object.entries({ ...others, ...uncounted });
   const nativeOf = (read: (counters: IntakeCounters) => number): number =>
-    activities.reduce((rest, [, { counters }]) => rest - read(counters), read(all));
+    Object.values(others).reduce((rest, { counters }) => rest - read(counters), read(all));
   addCounters(
     registry,
     {

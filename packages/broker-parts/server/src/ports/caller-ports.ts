@@ -7,6 +7,7 @@ import {
   EnrollService,
   ExportService,
   HostService,
+  ImportService,
   MetadataService,
   MonitorService,
   PromqlService,
@@ -47,6 +48,7 @@ export interface CallerServices {
   /** Operators' calls that only the gRPC port answers: they stream, or their messages are large. */
   readonly adminByGrpc: Handlers<typeof AdminService>;
   readonly enroll: Handlers<typeof EnrollService>;
+  readonly imports?: Handlers<typeof ImportService>;
   /** Adds OpenTelemetry's services, which only the gRPC ports answer. */
   readonly others: (router: ConnectRouter) => void;
   /** The limits of those services, by name. By default they have the limits of mon's own. */
@@ -288,10 +290,17 @@ function addGrpcServices(router: ConnectRouter, { services: given, lifecycle }: 
   router.service(EnrollService, given.enroll);
   // Compressing would slow the broker down, and `monctl` compresses the file itself.
   if (given.export !== undefined) router.service(ExportService, given.export, uncompressed);
+  if (given.imports !== undefined) router.service(ImportService, given.imports);
   given.others(router);
   router.service(Health, createHealthService(lifecycle, new Set(services.map(({ typeName }) => typeName))));
   const protocols = [Health, ServerReflection, ServerReflectionAlpha];
-  const reflection = createReflectionServices([...services, EnrollService, ExportService, ...protocols]);
+  const reflection = createReflectionServices([
+    ...services,
+    EnrollService,
+    ExportService,
+    ImportService,
+    ...protocols,
+  ]);
   router.service(ServerReflection, reflection.v1);
   router.service(ServerReflectionAlpha, reflection.v1alpha);
 }

@@ -1,0 +1,59 @@
+import { getHeapStatistics } from "node:v8";
+import { Code } from "@connectrpc/connect";
+import { ByteBudget } from "@mon/intake";
+import { createImportRoutes, createImportService, Importer } from "@mon/prometheus";
+import { ImportService } from "@mon/proto";
+import type { BulkLimits, Routes } from "@mon/rpc";
+import { ProtocolActivity } from "@mon/server";
+import { Kind } from "@mon/store";
+import type { Context } from "./context.ts";
+import type { Core } from "./core.ts";
+
+/** The ways in which history arrives: VictoriaMetrics's import API, and the service that `monctl import` calls. */
+export interface Imports {
+  readonly routes: Routes;
+  readonly service: ReturnType<typeof createImportService>;
+  readonly serviceLimits: Readonly<Record<string, BulkLimits>>;
+  readonly activity: ProtocolActivity;
+}
+
+/** The largest JSON line, and the largest message of the service. */
+const inputBytesMax = 33_554_432;
+/** The most objects that such a message may be decoded into. */
+const elementsMax = 500_000;
+
+export function composeImports({ inForce }: Context, { time, health, storage, ingestion }: Core): Imports {
+  const { knownClock } = time;
+  const { draining } = health.lifecycle;
+  const activity = new ProtocolActivity();
+  const bufferBytesMax = Math.min(33_554_432, getHeapStatistics().heap_size_limit / 32);
+  const importer = new Importer({
+    submit: (reports, mayReportFor) => ingestion.history.submit(reports, mayReportFor, activity.counters),
+    describe: ingestion.descriptions.describe,
+    bufferBytesMax,
+    clock: knownClock,
+    draining,
+  });
+  return {
+    routes: createImportRoutes({ importer, lineBytesMax: inputBytesMax, now: knownClock.now, draining }),
+    service: createImportService({
+      importer,
+      retention: storage.storeNode.retention,
+      aheadMs: () => inForce.config.intake.aheadMs,
+      storedName: (name) => ingestion.intake.storedName(name, Kind.unspecified),
+      now: knownClock.now,
+    }),
+    serviceLimits: {
+      [ImportService.typeName]: {
+        bytesMax: inputBytesMax,
+        elementsMax: () => elementsMax,
+        numbersPerElement: 1,
+        // Imports have a budget of their own, so that they never take the room of live reports.
+        budget: new ByteBudget(bufferBytesMax),
+        refused: (error) =>
+          activity.rejected(error.code === Code.Unavailable ? "unavailable" : "malformed", 1),
+      },
+    },
+    activity,
+  };
+}

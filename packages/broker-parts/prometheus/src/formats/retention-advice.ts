@@ -1,0 +1,11 @@
+const dayMs = 86_400_000;
+/** The largest value of `store.retentionMs`. */
+const retentionDaysMax = 3_650;
+
+/** Says which retention keeps a sample, with a day to spare for the import itself. */
+export function retentionAdvice(oldestMs: number, nowMs: number): string {
+  const days = Math.ceil((nowMs - oldestMs) / dayMs) + 1;
+  if (days > retentionDaysMax)
+    return `no retention reaches back so far: the longest is store.retentionMs=${retentionDaysMax}d`;
+  return `to keep them, run: monctl config set store.retentionMs=${days}d`;
+}

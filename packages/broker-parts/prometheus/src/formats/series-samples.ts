@@ -1,0 +1,72 @@
+/** A label's name and value. */
+export type LabelPair = readonly [name: string, value: string];
+
+/** The type, help text and unit of a metric family. */
+export interface FamilyMetadata {
+  readonly name: string;
+  readonly type: string;
+  readonly help: string;
+  readonly unit: string;
+}
+
+/** What an export of mon says of a series besides its labels. */
+export interface SeriesOrigin {
+  /** Its host. By default the labels name it. */
+  readonly hostId?: string | undefined;
+  /** Whether it is stored without the label `instance`, which queries then derive from the host, as for mon's own agents. */
+  readonly instanceIsHost?: boolean | undefined;
+  readonly kind?: "gauge" | "counter" | undefined;
+  readonly metadata?: FamilyMetadata | undefined;
+}
+
+/**
+ * Samples of one series, in any order, as the formats of imports have them. The columns have the same length. Copy values as bytes: a
+ * stale marker may lose its bits when it is read as a number.
+ */
+export interface SeriesSamples extends SeriesOrigin {
+  /** In any order, with the metric's name as `__name__`. */
+  readonly labels: readonly LabelPair[];
+  /** Milliseconds since the Unix epoch. */
+  readonly timestampsMs: Float64Array;
+  readonly values: Float64Array;
+}
+
+/** The input of an import is not in its format. The message says where, and what was expected. */
+export class MalformedInput extends Error {
+  override readonly name = "MalformedInput";
+}
+
+/** The name of a series' metric; empty if it has none. */
+export function metricNameOf(labels: readonly LabelPair[]): string {
+  return labels.find(([name]) => name === "__name__")?.[1] ?? "";
+}
+
+export function isHostId(text: string): boolean {
+  return /^[A-Za-z0-9][\w.-]{0,127}$/.test(text);
+}
+
+/** The bits of the NaN with which Prometheus marks the end of a series. */
+export const staleMarkerBits: bigint = 0x7ff0_0000_0000_0002n;
+
+/** The bits of the values, as a view. */
+export function bitsOf({ buffer, byteOffset, length }: Float64Array): BigUint64Array {
+  return new BigUint64Array(buffer, byteOffset, length);
+}
+
+/** Reads the bits of a NaN, as mon's exports write them: 16 hexadecimal digits. @throws {MalformedInput} */
+export function parseNanBits(text: string): bigint {
+  const digits = /^(?:0x)?([7f]ff(?!0{13})[\da-f]{13})$/i.exec(text)?.[1];
+  if (digits !== undefined) return BigInt(`0x${digits}`);
+  throw new MalformedInput(
+    `expected the bits of a NaN, such as 7ff8000000000001, got ${JSON.stringify(text.slice(0, 32))}`,
+  );
+}
+
+/**
+ * Converts a time since the Unix epoch to whole milliseconds. As for reports, the magnitude tells the unit: below 10^11 seconds, below
+ * 10^14 milliseconds, below 10^17 microseconds, else nanoseconds.
+ */
+export function epochMilliseconds(time: number): number {
+  if (time < 1e11) return Math.round(time * 1_000);
+  return Math.round(time < 1e14 ? time : time / (time < 1e17 ? 1e3 : 1e6));
+}

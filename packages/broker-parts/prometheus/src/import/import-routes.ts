@@ -1,0 +1,113 @@
+import type { IncomingMessage } from "node:http";
+import { Code, ConnectError } from "@connectrpc/connect";
+import { type Route, type Routes, stopping } from "@mon/rpc";
+import { readJsonLines } from "../formats/json-lines.ts";
+import { readNativeStream } from "../formats/native-stream.ts";
+import { type LabelPair, MalformedInput, type SeriesSamples } from "../formats/series-samples.ts";
+import { Refusal } from "../refusal.ts";
+import { ImportTally, samplesWere } from "./import-tally.ts";
+import type { Importer } from "./importer.ts";
+import { discardBody, streamedBody } from "./streamed-body.ts";
+
+/** What the routes of imports work with. */
+export interface ImportRoutesDeps {
+  readonly importer: Pick<Importer, "run">;
+  /** The longest JSON line, after decompression. */
+  readonly lineBytesMax: number;
+  /** Milliseconds since the Unix epoch. */
+  readonly now: () => number;
+  /** Aborted when the broker stops. */
+  readonly draining: AbortSignal;
+}
+
+const statuses: Partial<Record<Code, number>> = {
+  [Code.Unauthenticated]: 401,
+  [Code.PermissionDenied]: 403,
+  [Code.DeadlineExceeded]: 408,
+};
+
+/**
+ * VictoriaMetrics's import API, which `vmctl` calls. The response is 204 only if every sample is stored. Otherwise it says how many
+ * were, and why the others were not. Repeating a request is safe.
+ *
+ * @see https://docs.victoriametrics.com/victoriametrics/single-server-victoriametrics/#how-to-import-time-series-data
+ */
+export function createImportRoutes(deps: ImportRoutesDeps): Routes {
+  return {
+    "POST /api/v1/import": importRoute(deps, (body) => readJsonLines(body, deps.lineBytesMax)),
+    "POST /api/v1/import/native": importRoute(deps, readNativeStream),
+  };
+}
+
+function importRoute(
+  { importer, now, draining }: ImportRoutesDeps,
+  read: (body: AsyncIterable<Buffer>) => AsyncIterable<SeriesSamples>,
+): Route {
+  return async (request, response, { caller }) => {
+    const stop = new AbortController();
+    const onDraining = (): void => stop.abort(stopping());
+    if (draining.aborted) onDraining();
+    draining.addEventListener("abort", onDraining);
+    response.once("close", () => {
+      draining.removeEventListener("abort", onDraining);
+      stop.abort(new ConnectError("the sender has gone", Code.Canceled));
+    });
+    const tally = new ImportTally();
+    let failure: Failure | undefined;
+    try {
+      const source = withLabels(read(streamedBody(request, stop.signal)), extraLabelsOf(request));
+      await importer.run(source, caller, tally, stop.signal);
+    } catch (error) {
+      failure = failureOf(error);
+      if (failure.status !== 408) await discardBody(request, stop.signal);
+    }
+    const problems = [failure?.message ?? [], tally.problems(now())].flat();
+    if (problems.length === 0) {
+      response.writeHead(204).end();
+      return;
+    }
+    const status = failure?.status ?? 400;
+    const stored = `${samplesWere(tally.stored)} stored${failure === undefined ? "" : " before the import stopped"}`;
+    if (status === 503) response.setHeader("retry-after", 1);
+    if (!request.complete) response.setHeader("connection", "close");
+    response.writeHead(status, { "content-type": "text/plain; charset=utf-8" });
+    response.end(`${[...problems, stored].join("\n")}\n`);
+  };
+}
+
+interface Failure {
+  readonly status: number;
+  readonly message: string;
+}
+
+/** @throws the error, if it is the broker's own fault */
+function failureOf(error: unknown): Failure {
+  if (error instanceof MalformedInput) return { status: 400, message: error.message };
+  if (error instanceof Refusal) return error;
+  if (error instanceof ConnectError)
+    return { status: statuses[error.code] ?? 503, message: error.rawMessage };
+  throw error;
+}
+
+/** The labels of the parameters `extra_label=name=value`, which `vmctl --vm-extra-label` sends. */
+function extraLabelsOf({ url = "" }: IncomingMessage): ReadonlyMap<string, string> {
+  const query = new URLSearchParams(url.slice(url.indexOf("?") + 1));
+  return new Map(
+    query.getAll("extra_label").map((text): LabelPair => {
+      const split = text.indexOf("=");
+      if (split > 0) return [text.slice(0, split), text.slice(split + 1)];
+      throw new Refusal(400, `extra_label: expected name=value, got ${JSON.stringify(text.slice(0, 128))}`);
+    }),
+  );
+}
+
+/** Gives each series further labels, which replace its own of the same names. */
+async function* withLabels(
+  source: AsyncIterable<SeriesSamples>,
+  extra: ReadonlyMap<string, string>,
+): AsyncGenerator<SeriesSamples, void, void> {
+  for await (const series of source)
+    yield extra.size === 0
+      ? series
+      : { ...series, labels: [...series.labels.filter(([name]) => !extra.has(name)), ...extra] };
+}

@@ -1,0 +1,130 @@
+import { setImmediate as nextTurn } from "node:timers/promises";
+import { Code, ConnectError } from "@connectrpc/connect";
+import { Backoff, type Clock, sleep } from "@mon/base";
+import { type DescribeMetrics, HostNames, metricTypes, type Outcome, type ProtocolIntake } from "@mon/intake";
+import { type Caller, ConcurrencyLimiter, stopping } from "@mon/rpc";
+import { buffers } from "../buffers.ts";
+import { type FamilyMetadata, MalformedInput, type SeriesSamples } from "../formats/series-samples.ts";
+import { hostLabelValueOf } from "../host-labels.ts";
+import { PartScheduler } from "../part-scheduler.ts";
+import type { ImportTally } from "./import-tally.ts";
+import { type ImportPart, SeriesBuffer } from "./series-buffer.ts";
+
+/** What imports work with. */
+export interface ImporterDeps {
+  /** Takes reports as history, with the rules of remote write. It must accept 1 MiB of samples at a time. */
+  readonly submit: ProtocolIntake["submit"];
+  readonly describe: DescribeMetrics;
+  /** The memory in which one import gathers series before it stores them. */
+  readonly bufferBytesMax: number;
+  readonly clock: Clock;
+  /** Aborted when the broker stops. */
+  readonly draining: AbortSignal;
+}
+
+/** Who imports. */
+export type ImportCaller = Pick<Caller, "name" | "mayReportFor" | "assertAllowed">;
+
+/** Further imports wait. With the size of the buffer, this bounds the memory of all imports. */
+const importsMax = 4;
+/** Samples that an import reads before it lets the event loop serve others. */
+const turnSamplesMax = 50_000;
+/** A stream cannot be sent again in part, so the broker itself retries what the store refuses, for about 20 seconds. */
+const retry = { attemptsMax: 8, msMin: 250, msMax: 5_000 } as const;
+
+/** Stores history. Its series belong to the same hosts as if they had come by remote write. */
+export class Importer {
+  readonly #deps: ImporterDeps;
+  readonly #hosts = new HostNames();
+  readonly #limiter = new ConcurrencyLimiter(importsMax, "imports");
+  readonly #scheduler = new PartScheduler();
+
+  constructor(deps: ImporterDeps) {
+    this.#deps = deps;
+  }
+
+  /** The host that a series belongs to. */
+  hostOf({ hostId, labels }: SeriesSamples, caller: Pick<Caller, "name">): string {
+    return hostId || this.#hosts.idOf(hostLabelValueOf(labels)) || this.#hosts.idOf(caller.name);
+  }
+
+  /**
+   * Stores all series of a source, which is read only as fast as the store takes them.
+   *
+   * @param tally - gets what became of the samples, also when the import fails
+   * @throws {MalformedInput} of the source, after the series before it are stored
+   * @throws {ConnectError} UNAVAILABLE when the store keeps refusing or the broker stops; others when the caller may not go on
+   */
+  async run(
+    source: AsyncIterable<SeriesSamples> | Iterable<SeriesSamples>,
+    caller: ImportCaller,
+    tally: ImportTally,
+    signal: AbortSignal,
+  ): Promise<void> {
+    const leave = await this.#limiter.wait(signal);
+    using buffer = new SeriesBuffer();
+    const flush = (): Promise<void> => this.#flush(buffer, caller, tally, signal);
+    try {
+      let turnSamples = 0;
+      for await (const series of source) {
+        buffer.add(this.hostOf(series, caller), series);
+        if (series.metadata !== undefined) this.#describe(series.metadata);
+        if (buffer.bytes >= this.#deps.bufferBytesMax) await flush();
+        // A series costs about as much as a hundred samples.
+        turnSamples += series.values.length + 100;
+        if (turnSamples < turnSamplesMax) continue;
+        turnSamples = 0;
+        await nextTurn();
+      }
+      await flush();
+    } catch (error) {
+      if (error instanceof MalformedInput) await flush();
+      throw error;
+    } finally {
+      leave();
+    }
+  }
+
+  #describe(metadata: FamilyMetadata): void {
+    this.#deps.describe([
+      { ...metadata, type: metricTypes.find((type) => type === metadata.type) ?? "unknown" },
+    ]);
+  }
+
+  async #flush(
+    buffer: SeriesBuffer,
+    caller: ImportCaller,
+    tally: ImportTally,
+    signal: AbortSignal,
+  ): Promise<void> {
+    const submit = (part: ImportPart): Promise<Outcome> => this.#submit(part, caller, signal);
+    for await (const [part, outcome] of this.#scheduler.run(buffer.drain(), submit)) {
+      const [refusal] = outcome.refusals;
+      if (this.#deps.draining.aborted) throw stopping();
+      if (refusal !== undefined) throw new ConnectError(refusal.message, Code.Unavailable);
+      tally.add(part, outcome);
+      if (signal.aborted) throw new ConnectError("the import was cancelled", Code.Canceled);
+      caller.assertAllowed();
+    }
+  }
+
+  /** Submits a part until nothing of it is refused, or the attempts are used up. Never rejects. */
+  async #submit({ reports }: ImportPart, caller: ImportCaller, signal: AbortSignal): Promise<Outcome> {
+    const { submit, clock, draining } = this.#deps;
+    let outcome = await submit(reports, caller.mayReportFor);
+    if (outcome.refusals.length === 0) {
+      // Not after a refusal: the store may still be reading what took too long.
+      buffers.give(reports[0]!);
+      return outcome;
+    }
+    const backoff = new Backoff(retry);
+    const ended = AbortSignal.any([signal, draining]);
+    for (let attempt = 1; attempt < retry.attemptsMax && outcome.refusals.length > 0; attempt++) {
+      // The sleep rejects only when the signal aborts.
+      await sleep(clock, backoff.next(), ended).catch(() => {});
+      if (ended.aborted) break;
+      outcome = await submit(reports, caller.mayReportFor);
+    }
+    return outcome;
+  }
+}

@@ -1,0 +1,243 @@
+import { copyBytes, freeBuffer, Memory } from "@mon/base";
+import { compareSeries, tag } from "@mon/store/driver";
+import { buffers } from "../buffers.ts";
+import type { SeriesSamples } from "../formats/series-samples.ts";
+import { reportHeadBytes, type WritePart, writeReportHead } from "../host-reports.ts";
+import { putVarint } from "../proto-writer.ts";
+import { fieldsOf } from "./sample-fields.ts";
+
+/** Reports that are submitted together. */
+export interface ImportPart extends WritePart {
+  /** By report. */
+  readonly timestampsMs: readonly number[];
+}
+
+/** Where a series is in the buffer. */
+interface BufferedSeries {
+  /** Its sample in the stored form (R2), without a value and then with one. */
+  readonly start: number;
+  readonly withValueStart: number;
+  readonly end: number;
+  /** Where the value is in the second form, from its start. */
+  readonly valueOffset: number;
+  readonly valuesStart: number;
+  /** The distance between its values: 8 bytes, or 0 if it has one value for all timestamps. */
+  readonly stride: number;
+}
+
+/** Series of one host that have the same timestamps, as those of one scrape target do. */
+interface SeriesGroup {
+  readonly hostId: string;
+  readonly timestampsMs: Float64Array;
+  readonly series: BufferedSeries[];
+}
+
+/** A part is a few milliseconds of work, so that live reports never wait long behind one. */
+const part = { bytesMax: 1_048_576, reportsMax: 2_000 } as const;
+/** A part should hold several reports of the same series, because the intake checks the series only in the first. */
+const reportBytesMax = part.bytesMax / 8;
+/** What the objects of a series and of a group take, roughly. */
+const objectBytes = { series: 100, group: 400 } as const;
+const emptyValueField = Uint8Array.of(tag.value, 0, 0, 0, 0, 0, 0, 0, 0);
+const empty = new Memory(Buffer.alloc(0));
+
+/**
+ * Turns history, which comes series by series, into reports, which have all series of a host at one instant. The more series it holds,
+ * the fewer and larger the reports are, and the less a sample costs the store. It therefore keeps the timestamps once for all series
+ * that share them, and the value of a constant series once.
+ */
+export class SeriesBuffer implements Disposable {
+  /** By host, number of samples, and a hash of the timestamps. */
+  readonly #groups = new Map<string, SeriesGroup[]>();
+  #memory = empty;
+  #written = 0;
+  #otherBytes = 0;
+
+  /** The memory in use, estimated. */
+  get bytes(): number {
+    return this.#written + this.#otherBytes;
+  }
+
+  /** Copies a series. @param hostId - a valid one */
+  add(hostId: string, series: SeriesSamples): void {
+    const { timestampsMs, values } = series;
+    if (values.length === 0) return;
+    const words = new Int32Array(values.buffer, values.byteOffset, 2 * values.length);
+    const stride = isConstant(words) ? 0 : 8;
+    const valueBytes = new Uint8Array(values.buffer, values.byteOffset, Math.max(8, stride * values.length));
+    const { name, rest } = fieldsOf(hostId, series);
+    this.#reserve(2 * (name.length + rest.length + 2 * emptyValueField.length) + valueBytes.length);
+    const start = this.#writeSample([name, rest]);
+    const withValueStart = this.#writeSample([name, emptyValueField, rest]);
+    const end = this.#written;
+    this.#memory.bytes.set(valueBytes, end);
+    this.#written += valueBytes.length;
+    this.#otherBytes += objectBytes.series;
+    const valueOffset = end - withValueStart - rest.length - 8;
+    this.#groupOf(hostId, timestampsMs).series.push({
+      start,
+      withValueStart,
+      end,
+      valueOffset,
+      valuesStart: end,
+      stride,
+    });
+  }
+
+  /** Yields all samples as reports, and is empty afterwards. The reports of a part are views of one of `buffers`. */
+  *drain(): Generator<ImportPart, void, void> {
+    let open: OpenPart | undefined;
+    for (const { hostId, timestampsMs, series } of [...this.#groups.values()].flat()) {
+      for (const { list, bytes } of this.#seriesLists(series)) {
+        const reportBytes = reportHeadBytes + hostId.length + bytes;
+        for (let index = 0; index < timestampsMs.length; index++) {
+          if (open !== undefined && !open.hasRoomFor(reportBytes)) {
+            yield open;
+            open = undefined;
+          }
+          open ??= new OpenPart(Math.max(part.bytesMax, reportBytes));
+          open.addReport(hostId, timestampsMs[index]!, this.#memory, list, index);
+        }
+      }
+    }
+    this.#groups.clear();
+    this.#written = this.#otherBytes = 0;
+    if (open !== undefined) yield open;
+  }
+
+  [Symbol.dispose](): void {
+    this.#replaceMemory(empty);
+  }
+
+  /**
+   * Sorts series into canonical order, and cuts them into lists that fit into a report. A series that came twice goes into another
+   * report, so that the store folds the two (R4).
+   */
+  #seriesLists(series: BufferedSeries[]): { readonly list: BufferedSeries[]; bytes: number }[] {
+    const { bytes, view } = this.#memory;
+    const compare = (a: BufferedSeries, b: BufferedSeries): number =>
+      compareSeries(bytes, a.start, b.start, view);
+    const lists: { readonly list: BufferedSeries[]; bytes: number }[] = [];
+    const openByRepeat: typeof lists = [];
+    let repeat = 0;
+    for (const [index, one] of series.sort(compare).entries()) {
+      repeat = index > 0 && compare(series[index - 1]!, one) === 0 ? repeat + 1 : 0;
+      let open = openByRepeat[repeat];
+      if (open === undefined || open.bytes >= reportBytesMax) {
+        open = openByRepeat[repeat] = { list: [], bytes: 0 };
+        lists.push(open);
+      }
+      open.list.push(one);
+      open.bytes += one.end - one.withValueStart;
+    }
+    return lists;
+  }
+
+  #groupOf(hostId: string, timestampsMs: Float64Array): SeriesGroup {
+    const key = `${hostId} ${timestampsMs.length} ${hashOf(timestampsMs)}`;
+    const candidates = this.#groups.get(key) ?? [];
+    const last = candidates.at(-1);
+    if (last !== undefined && Buffer.compare(bytesOf(last.timestampsMs), bytesOf(timestampsMs)) === 0)
+      return last;
+    const group: SeriesGroup = { hostId, timestampsMs: timestampsMs.slice(), series: [] };
+    candidates.push(group);
+    this.#groups.set(key, candidates);
+    this.#otherBytes += objectBytes.group + timestampsMs.byteLength;
+    return group;
+  }
+
+  /** Appends a sample that consists of some fields. @returns where it starts */
+  #writeSample(fields: readonly Uint8Array[]): number {
+    const { bytes } = this.#memory;
+    const start = this.#written;
+    bytes[start] = tag.samples;
+    let at = putVarint(
+      bytes,
+      start + 1,
+      fields.reduce((sum, field) => sum + field.length, 0),
+    );
+    for (const field of fields) {
+      bytes.set(field, at);
+      at += field.length;
+    }
+    this.#written = at;
+    return start;
+  }
+
+  #reserve(bytes: number): void {
+    const needed = this.#written + bytes;
+    if (needed <= this.#memory.bytes.length) return;
+    const larger = new Memory(Buffer.allocUnsafeSlow(Math.ceil(1.5 * needed)));
+    larger.bytes.set(this.#memory.bytes.subarray(0, this.#written));
+    this.#replaceMemory(larger);
+  }
+
+  #replaceMemory(memory: Memory): void {
+    if (this.#memory !== empty) freeBuffer(this.#memory.bytes.buffer);
+    this.#memory = memory;
+  }
+}
+
+/** A part that reports are added to. */
+class OpenPart implements ImportPart {
+  readonly reports: Uint8Array[] = [];
+  readonly sampleCounts: number[] = [];
+  readonly timestampsMs: number[] = [];
+  samples = 0;
+  readonly #target: Memory;
+  #written = 0;
+
+  constructor(bytes: number) {
+    this.#target = new Memory(buffers.take(bytes));
+  }
+
+  hasRoomFor(reportBytes: number): boolean {
+    return this.reports.length < part.reportsMax && this.#written + reportBytes <= this.#target.bytes.length;
+  }
+
+  /** Adds a report with the sample at `index` of each series. */
+  addReport(
+    hostId: string,
+    timestampMs: number,
+    source: Memory,
+    list: readonly BufferedSeries[],
+    index: number,
+  ): void {
+    const target = this.#target;
+    let at = writeReportHead(target, this.#written, hostId, timestampMs);
+    for (const { start, withValueStart, end, valueOffset, valuesStart, stride } of list) {
+      const low = source.view.getInt32(valuesStart + stride * index, true);
+      const high = source.view.getInt32(valuesStart + stride * index + 4, true);
+      if ((low | high) === 0) {
+        copyBytes(source, start, target, at, withValueStart - start);
+        at += withValueStart - start;
+        continue;
+      }
+      copyBytes(source, withValueStart, target, at, end - withValueStart);
+      target.view.setInt32(at + valueOffset, low, true);
+      target.view.setInt32(at + valueOffset + 4, high, true);
+      at += end - withValueStart;
+    }
+    this.reports.push(target.bytes.subarray(this.#written, at));
+    this.sampleCounts.push(list.length);
+    this.timestampsMs.push(timestampMs);
+    this.samples += list.length;
+    this.#written = at;
+  }
+}
+
+/** Whether all values have the same bits. @param words - two for each value */
+function isConstant(words: Int32Array): boolean {
+  for (let i = 2; i < words.length; i++) if (words[i] !== words[i - 2]) return false;
+  return true;
+}
+
+function hashOf(timestampsMs: Float64Array): number {
+  let hash = 0;
+  for (let i = 0; i < timestampsMs.length; i++) hash = Math.imul(hash ^ timestampsMs[i]!, 0x9e37_79b1);
+  return hash;
+}
+
+function bytesOf({ buffer, byteOffset, byteLength }: Float64Array): Uint8Array {
+  return new Uint8Array(buffer, byteOffset, byteLength);
+}

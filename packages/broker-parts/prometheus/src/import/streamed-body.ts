@@ -1,0 +1,94 @@
+import type { IncomingMessage } from "node:http";
+import type { Transform } from "node:stream";
+import { finished } from "node:stream/promises";
+import { createGunzip, createInflate, createZstdDecompress } from "node:zlib";
+import { Code, ConnectError } from "@connectrpc/connect";
+import { allowSlowBody } from "@mon/rpc";
+import { MalformedInput } from "../formats/series-samples.ts";
+import { Refusal } from "../refusal.ts";
+
+const chunkSize = 65_536;
+const decompressors: ReadonlyMap<string, () => Transform> = new Map([
+  ["gzip", (): Transform => createGunzip({ chunkSize })],
+  ["deflate", (): Transform => createInflate({ chunkSize })],
+  ["zstd", (): Transform => createZstdDecompress({ chunkSize })],
+]);
+
+/** How long a sender may be silent while the broker waits for its next bytes. The source of `vmctl vm-native` may search for a while. */
+const silenceMsMax = 120_000;
+/** How long the rest of a failed request is read before it is answered. */
+const discardMsMax = 10_000;
+
+/**
+ * The decompressed body of a request that may take any time. It is read only as fast as it is consumed.
+ *
+ * @param stop - ends the wait for the sender, with its reason
+ * @throws {Refusal} 415 for an unknown compression. Reading throws {@link MalformedInput} if the body cannot be decompressed, and
+ *   {@link ConnectError} if the sender is silent or gone
+ */
+export function streamedBody(request: IncomingMessage, stop: AbortSignal): AsyncIterable<Buffer> {
+  const encoding = request.headers["content-encoding"]?.toLowerCase() || "identity";
+  const decompressor = decompressors.get(encoding);
+  if (decompressor === undefined && encoding !== "identity")
+    throw new Refusal(415, `content-encoding: expected gzip, deflate or zstd, got ${encoding.slice(0, 64)}`);
+  allowSlowBody(request);
+  return chunksOf(request, encoding, decompressor, stop);
+}
+
+async function* chunksOf(
+  request: IncomingMessage,
+  encoding: string,
+  createDecompressor: (() => Transform) | undefined,
+  stop: AbortSignal,
+): AsyncGenerator<Buffer, void, void> {
+  const decompressor = createDecompressor && request.pipe(createDecompressor());
+  // A request that is destroyed takes its connection along, and the response with it.
+  const chunks: AsyncIterator<Buffer> = (decompressor ?? request).iterator({ destroyOnReturn: false });
+  try {
+    for (let isFirst = true; ; isFirst = false) {
+      const { done, value } = await nextWithin(chunks, stop);
+      if (done) return;
+      if (isFirst && value[0] === 0x1f && value[1] === 0x8b)
+        throw new MalformedInput("the body is compressed: send it with the header Content-Encoding: gzip");
+      yield value;
+    }
+  } catch (error) {
+    if (error instanceof ConnectError || error instanceof MalformedInput) throw error;
+    const { message } = error as Error;
+    if (error === request.errored) throw new ConnectError(message, Code.Canceled);
+    throw new MalformedInput(`the body is not valid ${encoding}: ${message}`);
+  } finally {
+    void chunks.return?.();
+    request.unpipe();
+    decompressor?.destroy();
+  }
+}
+
+async function nextWithin(chunks: AsyncIterator<Buffer>, stop: AbortSignal): Promise<IteratorResult<Buffer>> {
+  stop.throwIfAborted();
+  const { promise, resolve, reject } = Promise.withResolvers<IteratorResult<Buffer>>();
+  const onStop = (): void => reject(stop.reason);
+  const onSilence = (): void =>
+    reject(new ConnectError(`the request sent nothing for ${silenceMsMax / 1_000} s`, Code.DeadlineExceeded));
+  const timer = setTimeout(onSilence, silenceMsMax);
+  stop.addEventListener("abort", onStop);
+  chunks.next().then(resolve, reject);
+  try {
+    return await promise;
+  } finally {
+    clearTimeout(timer);
+    stop.removeEventListener("abort", onStop);
+  }
+}
+
+/**
+ * Reads the rest of a request for a limited time, and drops it. A sender that gets a response while it is writing often reports only
+ * that the connection was closed.
+ */
+export async function discardBody(request: IncomingMessage, stop: AbortSignal): Promise<void> {
+  const timeout = new AbortController();
+  const timer = setTimeout(() => timeout.abort(), discardMsMax);
+  // However it ends, the response comes next.
+  await finished(request.resume(), { signal: AbortSignal.any([stop, timeout.signal]) }).catch(() => {});
+  clearTimeout(timer);
+}
