@@ -7,6 +7,7 @@ import {
   EnrollService,
   ExportService,
   HostService,
+  ImportService,
   MonitorService,
   PromqlService,
   QueryService,
@@ -27,6 +28,7 @@ export interface Broker {
   readonly monitor: Client<typeof MonitorService>;
   readonly enroll: Client<typeof EnrollService>;
   readonly hosts: Client<typeof HostService>;
+  readonly imports: Client<typeof ImportService>;
   readonly scaling: Client<typeof ScalingService>;
   readonly alerts: Client<typeof AlertService>;
   /** Options for a call with one answer: its deadline, and the end of the program. */
@@ -87,6 +89,7 @@ export async function connectBroker(
     monitor: createClient(MonitorService, transport),
     enroll: createClient(EnrollService, transport),
     hosts: createClient(HostService, transport),
+    imports: createClient(ImportService, transport),
     scaling: createClient(ScalingService, transport),
     alerts: createClient(AlertService, transport),
     call: { timeoutMs: settings.timeoutMs, signal: deps.stop },

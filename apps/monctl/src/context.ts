@@ -10,6 +10,8 @@ import { renderView, type View } from "./view.ts";
 export interface Context {
   readonly settings: Settings;
   readonly output: Output;
+  /** The environment variables. */
+  readonly env: Readonly<Record<string, string | undefined>>;
   /** Whether standard output is a terminal. */
   readonly terminal: boolean;
   /** Whether questions can be asked: standard input and standard error are terminals. */

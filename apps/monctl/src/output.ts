@@ -42,9 +42,14 @@ export class Output {
     this.#stderr.write(`monctl: ${message}\n`);
   }
 
+  /** Whether {@link progress} is shown in place. */
+  get paintsProgress(): boolean {
+    return this.#stderr.isTTY ?? false;
+  }
+
   /** Says how far a command is: in place on a terminal, elsewhere by a line every ten seconds. */
   progress(message: string, nowMs: number): void {
-    const isTerminal = this.#stderr.isTTY ?? false;
+    const isTerminal = this.paintsProgress;
     this.#progressAtMs ??= isTerminal ? Number.NEGATIVE_INFINITY : nowMs;
     if (nowMs - this.#progressAtMs < (isTerminal ? paintIntervalMs : lineIntervalMs)) return;
     this.#progressAtMs = nowMs;

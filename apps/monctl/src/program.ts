@@ -6,6 +6,7 @@ import { addCompletion } from "./commands/completion.ts";
 import { addConfig } from "./commands/config.ts";
 import { addExport } from "./commands/export.ts";
 import { addHosts } from "./commands/hosts.ts";
+import { addImport } from "./commands/import.ts";
 import { addMetrics } from "./commands/metrics.ts";
 import { addMigrate } from "./commands/migrate.ts";
 import { addPush } from "./commands/push.ts";
@@ -72,6 +73,7 @@ export function createProgram(version: string, choose: Choose, write: (text: str
     addQuery,
     addExport,
     addPush,
+    addImport,
     addWatch,
     addAlert,
     addConfig,

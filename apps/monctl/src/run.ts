@@ -72,6 +72,7 @@ async function runCommand(deps: RunDeps, output: Output): Promise<number> {
   const context: Context = {
     settings,
     output,
+    env: deps.env,
     terminal,
     isInteractive: (deps.stdin.isTTY ?? false) && (deps.stderr.isTTY ?? false),
     stdin: deps.stdin,

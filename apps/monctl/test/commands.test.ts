@@ -49,6 +49,7 @@ describe("every --help", () => {
     "metrics",
     "query",
     "push",
+    "import",
     "watch",
     "completion",
     ...backups,

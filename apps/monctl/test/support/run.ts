@@ -24,6 +24,8 @@ export function start(
     inputTerminal?: boolean;
     env?: Record<string, string>;
     now?: number;
+    /** A clock that moves, in place of `now`. */
+    clock?: () => number;
     stdin?: string;
   } = {},
 ): Running {
@@ -41,7 +43,7 @@ export function start(
     stdout,
     stderr,
     stop: stop.signal,
-    now: now === undefined ? Date.now : () => now,
+    now: now === undefined ? (options.clock ?? Date.now) : () => now,
   }).finally(() => {
     stdout.end();
     stderr.end();

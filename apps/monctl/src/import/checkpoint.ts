@@ -1,0 +1,94 @@
+import { createHash } from "node:crypto";
+import { mkdir, readFile, rename, rm, writeFile } from "node:fs/promises";
+import { homedir } from "node:os";
+import { dirname, join } from "node:path";
+import type { Context } from "../context.ts";
+import type { TimeRange } from "./series-filters.ts";
+import type { Step } from "./source.ts";
+import { emptyTotals, type MetricCount } from "./totals.ts";
+
+/** How far an import has come. The totals are those of all its steps, and have no rejections. */
+export interface Checkpoint extends Step {
+  /** The range as it was resolved at the first start, so that `--start 30d` means the same when the import resumes. */
+  readonly range: TimeRange;
+}
+
+/** The file. */
+interface SavedCheckpoint extends Omit<Checkpoint, "totals"> {
+  readonly version: typeof version;
+  readonly samples: number;
+  readonly metrics: readonly [string, MetricCount][];
+  readonly renamed: readonly [string, string][];
+}
+
+const version = 1;
+
+/**
+ * Keeps the checkpoint of one import in a file, so that the same command resumes it. An import works without the file, because it can
+ * be repeated: a file that cannot be read is ignored, and one that cannot be written is reported once.
+ */
+export class CheckpointFile {
+  readonly #context: Pick<Context, "output">;
+  readonly #path: string | undefined;
+  #state: "absent" | "present" | "failed" = "absent";
+
+  /** @param identity - all that decides what is imported where; undefined for an import that cannot resume */
+  constructor(context: Pick<Context, "output" | "env">, identity: unknown) {
+    const { XDG_STATE_HOME, HOME } = context.env;
+    const folder = join(XDG_STATE_HOME || join(HOME || homedir(), ".local", "state"), "monctl");
+    const hash = createHash("sha256")
+      .update(JSON.stringify([identity]))
+      .digest("hex");
+    this.#context = context;
+    this.#path = identity === undefined ? undefined : join(folder, `import-${hash.slice(0, 16)}.json`);
+  }
+
+  /** Whether there is a checkpoint to resume from. */
+  get isPresent(): boolean {
+    return this.#state === "present";
+  }
+
+  async load(): Promise<Checkpoint | undefined> {
+    if (this.#path === undefined) return undefined;
+    try {
+      const saved: SavedCheckpoint = JSON.parse(await readFile(this.#path, "utf8"));
+      if (saved.version !== version) return undefined;
+      const { range, position, fraction, samples } = saved;
+      const counts = {
+        read: samples,
+        stored: samples,
+        metrics: new Map(saved.metrics),
+        renamed: new Map(saved.renamed),
+      };
+      this.#state = "present";
+      return { range, position, fraction, totals: { ...emptyTotals(), ...counts } };
+    } catch {
+      // The import starts from the beginning.
+      return undefined;
+    }
+  }
+
+  async save({ range, position, fraction, totals }: Checkpoint): Promise<void> {
+    const path = this.#path;
+    if (path === undefined || this.#state === "failed") return;
+    const counts = { samples: totals.read, metrics: [...totals.metrics], renamed: [...totals.renamed] };
+    const saved: SavedCheckpoint = { version, range, position, fraction, ...counts };
+    try {
+      await mkdir(dirname(path), { recursive: true, mode: 0o700 });
+      await writeFile(`${path}.next`, JSON.stringify(saved));
+      await rename(`${path}.next`, path);
+      this.#state = "present";
+    } catch (error) {
+      this.#state = "failed";
+      this.#context.output.note(
+        `this import cannot resume after an interruption: ${(error as Error).message}; set XDG_STATE_HOME to a writable folder`,
+      );
+    }
+  }
+
+  async remove(): Promise<void> {
+    // A file that stays behind only makes the next run skip what is stored already.
+    if (this.#path !== undefined) await rm(this.#path, { force: true }).catch(() => {});
+    this.#state = "absent";
+  }
+}

@@ -1,0 +1,192 @@
+import { isHostId, type LabelPair, MalformedInput } from "@mon/prometheus/formats";
+import { MonctlError } from "../../errors.ts";
+import { parseSelector } from "../../selector.ts";
+import type { SeriesIdentity } from "../sample-gatherer.ts";
+import { type CsvHeader, normalTitle } from "./header.ts";
+
+/**
+ * What a column holds.
+ *
+ * - `series`: a metric's name, which may be followed by labels in braces.
+ * - `labels`: several labels.
+ * - `host`, `kind`, `nan`: the columns of these names that `monctl export` writes.
+ * - `undecided`: values if its cells are numbers, and a label if they are not.
+ */
+export type Role =
+  | "time"
+  | "value"
+  | "series"
+  | "labels"
+  | "label"
+  | "host"
+  | "kind"
+  | "nan"
+  | "ignored"
+  | "undecided";
+
+const rolesByTitle: readonly (readonly [RegExp, Role])[] = [
+  [/^(_?value|__value__)$/, "value"],
+  [/^(metric|metric[ _]?name|__name__|series)$/, "series"],
+  [/^(labels|tags)$/, "labels"],
+  [/^(host|hostname|host_name|host_id|instance|job)$/, "label"],
+];
+const monColumns: ReadonlyMap<string, Role> = new Map([
+  ["host", "host"],
+  ["kind", "kind"],
+  ["nan", "nan"],
+  ["time", "ignored"],
+]);
+
+/**
+ * The roles that the titles show. A file with a column `value` is long: a row is a sample, and its other columns are labels. Any other
+ * file is wide: each column of numbers is a series.
+ *
+ * @throws {MalformedInput}
+ */
+export function rolesOf(
+  { titles, timeColumns }: CsvHeader,
+  labelTitles: readonly string[],
+  hasMetric: boolean,
+): Role[] {
+  const normal = titles.map(normalTitle);
+  const forced = labelTitles.map(normalTitle);
+  const unknown = labelTitles.find((title) => !normal.includes(normalTitle(title)));
+  if (unknown !== undefined)
+    throw new MalformedInput(`the header has no column "${unknown}" for --label-column`);
+  const twice = titles.find((title, column) => title !== "" && titles.indexOf(title) < column);
+  if (twice !== undefined)
+    throw new MalformedInput(`two columns have the title ${JSON.stringify(twice)}: give each its own`);
+  const isOfMon = ["host", "series", "time_ms"].every((title) => normal.includes(title));
+  const roles = normal.map((title, column): Role => {
+    if (timeColumns.includes(column)) return "time";
+    if (forced.includes(title)) return "label";
+    // Data frames write their row numbers first, without a title.
+    if (title === "" && column === 0) return "ignored";
+    const known =
+      (isOfMon ? monColumns.get(title) : undefined) ??
+      rolesByTitle.find(([pattern]) => pattern.test(title))?.[1];
+    return known ?? (/^(time|timestamp|date|datetime)$/.test(title) ? "ignored" : "undecided");
+  });
+  if (!roles.includes("value")) return roles;
+  const name = roles.includes("series") || hasMetric ? -1 : normal.indexOf("name");
+  const series = roles.indexOf("series");
+  return roles.map((role, column) => {
+    if (column === name) return "series";
+    return (role === "undecided" && normal[column] !== "") || (role === "series" && column > series)
+      ? "label"
+      : role;
+  });
+}
+
+/** Makes the series of a file from the titles and the cells of a row. */
+export class SeriesNamer {
+  readonly #titles: readonly string[];
+  readonly #roles: readonly Role[];
+  readonly #metric: string | undefined;
+  /** The columns that tell the series of one row from those of another. */
+  readonly #identifying: readonly number[];
+
+  /** @param metric - the name for series that have none */
+  constructor(titles: readonly string[], roles: readonly Role[], metric: string | undefined) {
+    this.#titles = titles;
+    this.#roles = roles;
+    this.#metric = metric;
+    this.#identifying = [...roles.keys()].filter((column) =>
+      ["series", "labels", "label", "host", "kind"].includes(roles[column]!),
+    );
+  }
+
+  /** A text that is equal for rows with the same series. */
+  keyOf(cells: readonly string[]): string {
+    return JSON.stringify(this.#identifying.map((column) => cells[column] ?? ""));
+  }
+
+  /** The series of a value. @throws {MalformedInput} */
+  identify(cells: readonly string[], valueColumn: number): SeriesIdentity {
+    const cellOf = (role: Role): string => cells[this.#roles.indexOf(role)] ?? "";
+    const title = this.#titles[valueColumn]!.trim();
+    const isPlain =
+      /^_*value_*$/i.test(title) ||
+      (this.#roles.includes("series") && this.#roles.filter((role) => role === "value").length === 1);
+    const labels: LabelPair[] = [
+      ...this.#named(cellOf("series"), false),
+      ...(isPlain ? [] : this.#named(title, this.#roles.includes("series"))),
+      ...labelsOf(cellOf("labels")),
+      ...this.#identifying.flatMap((column): LabelPair[] =>
+        this.#roles[column] === "label" ? [[labelName(this.#titles[column]!), cells[column] ?? ""]] : [],
+      ),
+    ].filter(([, value]) => value !== "");
+    if (!labels.some(([name]) => name === "__name__")) {
+      if (this.#metric === undefined)
+        throw new MalformedInput(
+          `the value in the column ${JSON.stringify(title)} has no metric name: add a column "metric", or name it with --metric`,
+        );
+      labels.push(["__name__", this.#metric]);
+    }
+    const kind = (["gauge", "counter"] as const).find((known) => known === cellOf("kind"));
+    return { ...withHost(labels, cellOf("host")), kind };
+  }
+
+  /**
+   * The labels of a series as Grafana and monctl name it: `name{label="value"}`. Other text is the metric's name, or if that is known
+   * already a legend, which becomes the label `series`.
+   */
+  #named(text: string, hasName: boolean): LabelPair[] {
+    if (/\{.*\}$/s.test(text)) return selectorLabels(text);
+    const isLegend = hasName || (this.#metric !== undefined && text !== this.#metric);
+    return [[isLegend ? "series" : "__name__", text.trim()]];
+  }
+}
+
+/** The series of mon's own agents have no label `instance`. A query shows the host in its place, and monctl shows either as the host. */
+function withHost(labels: readonly LabelPair[], host: string): SeriesIdentity {
+  const hasInstance = labels.some(([name]) => name === "instance");
+  if (isHostId(host)) return { labels, hostId: host, instanceIsHost: !hasInstance };
+  return { labels: hasInstance || host === "" ? labels : [...labels, ["instance", host]] };
+}
+
+/** A title as the name of a label. Those that name a host do so in any case. */
+function labelName(title: string): string {
+  return /^(host|host_name|host_id|instance|job)$/.test(normalTitle(title))
+    ? normalTitle(title)
+    : title.trim();
+}
+
+/** Reads `{a="1",b="2"}`, `{"a":"1"}`, or `a=1,b=2` with commas or semicolons. */
+function labelsOf(cell: string): LabelPair[] {
+  const text = cell.trim();
+  if (text === "") return [];
+  if (/^\{\s*"[^"]*"\s*:/.test(text)) return jsonLabels(text);
+  if (text.startsWith("{") || text.includes('="'))
+    return selectorLabels(text.startsWith("{") ? text : `{${text}}`);
+  return text.split(/[,;]/).map((pair) => {
+    const [, name, value] = /^\s*([^=]+?)\s*=\s*(.*?)\s*$/s.exec(pair) ?? [];
+    if (name === undefined) throw invalidLabels(text);
+    return [name, value!];
+  });
+}
+
+function selectorLabels(text: string): LabelPair[] {
+  try {
+    const { name, matchers } = parseSelector(text);
+    if (matchers.every(({ operator }) => operator === "="))
+      return [["__name__", name], ...matchers.map(({ label, value }): LabelPair => [label, value])];
+  } catch (error) {
+    if (!(error instanceof MonctlError)) throw error;
+  }
+  throw invalidLabels(text);
+}
+
+function jsonLabels(text: string): LabelPair[] {
+  try {
+    return Object.entries(JSON.parse(text)).map(([name, value]) => [name, String(value ?? "")]);
+  } catch {
+    throw invalidLabels(text);
+  }
+}
+
+function invalidLabels(text: string): MalformedInput {
+  return new MalformedInput(
+    `expected labels such as {job="node",mode="idle"}, got ${JSON.stringify(text.slice(0, 200))}`,
+  );
+}

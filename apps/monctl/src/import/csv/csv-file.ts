@@ -1,0 +1,130 @@
+import { MalformedInput, parseNanBits, type SeriesSamples } from "@mon/prometheus/formats";
+import { SampleGatherer } from "../sample-gatherer.ts";
+import { atLine, type TextLine, textLines } from "../text-lines.ts";
+import { type Role, rolesOf, SeriesNamer } from "./columns.ts";
+import { type CsvHeader, findHeader } from "./header.ts";
+import { type DecimalMark, isMissing, notANumber, parseNumber } from "./numbers.ts";
+import { type CsvRecord, RecordParser } from "./records.ts";
+import { CsvSurvey, timeCellOf } from "./survey.ts";
+import { TimeZone } from "./time-zone.ts";
+import { type DateOrder, timestampOf } from "./timestamps.ts";
+
+/** What the user may say about CSV files. */
+export interface CsvOptions {
+  metric?: string;
+  timeColumn?: string;
+  labelColumn?: string[];
+  decimal?: DecimalMark;
+  dateOrder?: DateOrder;
+  timezone?: string;
+}
+
+/** A CSV file, and what is needed besides to read it. */
+export interface CsvInput {
+  /** Reads the file as UTF-8 from its beginning. */
+  readonly content: () => AsyncIterable<Buffer>;
+  readonly nowMs: number;
+  /** Gets what was decided in a way that the user may not expect. */
+  readonly note: (message: string) => void;
+}
+
+/** How the cells of a file are read. */
+interface CsvDialect {
+  readonly header: CsvHeader;
+  readonly roles: readonly Role[];
+  readonly metric: string | undefined;
+  readonly decimal: DecimalMark;
+  readonly dateOrder: DateOrder;
+  readonly zone: TimeZone;
+}
+
+/** The header is looked for in so many lines. */
+const headLinesMax = 100;
+
+/**
+ * Reads a whole CSV file to find out its dialect: the delimiter, the header, what each column holds, the decimal mark, and the order of
+ * day and month. Nothing is guessed: what neither the file nor an option decides is an error that names the option.
+ *
+ * @returns a function that reads its samples
+ * @throws {MalformedInput} that names the line, as that function does
+ */
+export async function openCsv(
+  { content, nowMs, note }: CsvInput,
+  options: CsvOptions,
+): Promise<() => AsyncIterable<SeriesSamples>> {
+  const zone = new TimeZone(options.timezone);
+  const header = findHeader(await headOf(content()), options.timeColumn);
+  const byTitle = atLine(header.line, () =>
+    rolesOf(header, options.labelColumn ?? [], options.metric !== undefined),
+  );
+  const survey = new CsvSurvey(header, byTitle, nowMs);
+  for await (const rows of rowsOf(content(), header))
+    for (const row of rows) atLine(row.line, () => survey.add(row));
+  const roles = survey.roles();
+  if (!roles.includes("value"))
+    throw new MalformedInput(`line ${header.line}: no column of this header has numbers below it`);
+  const { metric, decimal = survey.decimalMark(), dateOrder = survey.dateOrder() } = options;
+  if (survey.hasLocalTimes && options.timezone === undefined)
+    note(`times without a zone are read as local time (${zone.name}); --timezone names another zone`);
+  if (survey.emptyRows > 0) note(`rows without a value are skipped: ${survey.emptyRows}`);
+  return () => readSamples(content(), { header, roles, metric, decimal, dateOrder, zone });
+}
+
+async function headOf(content: AsyncIterable<Buffer>): Promise<TextLine[]> {
+  const head: TextLine[] = [];
+  for await (const lines of textLines(content)) {
+    head.push(...lines.slice(0, headLinesMax - head.length));
+    if (head.length === headLinesMax) break;
+  }
+  return head;
+}
+
+/** The records below the header. Files that were joined repeat the header. */
+async function* rowsOf(
+  content: AsyncIterable<Buffer>,
+  { delimiter, line, titles }: CsvHeader,
+): AsyncGenerator<CsvRecord[], void, void> {
+  const parser = new RecordParser(delimiter);
+  const isRow = (record: CsvRecord): boolean =>
+    record.line > line && titles.some((title, column) => title !== record.cells[column]);
+  for await (const lines of textLines(content))
+    yield lines.flatMap((one) => parser.read(one) ?? []).filter(isRow);
+  parser.end();
+}
+
+async function* readSamples(
+  content: AsyncIterable<Buffer>,
+  dialect: CsvDialect,
+): AsyncGenerator<SeriesSamples, void, void> {
+  const { header, roles, metric, decimal, dateOrder, zone } = dialect;
+  const samples = new SampleGatherer();
+  const namer = new SeriesNamer(header.titles, roles, metric);
+  const valueColumns = [...roles.keys()].filter((column) => roles[column] === "value");
+  const nanColumn = roles.indexOf("nan");
+  let last: { readonly cell: string; readonly timestampMs: number } | undefined;
+  const add = ({ cells }: CsvRecord): void => {
+    const cell = timeCellOf(header, cells);
+    if (cell !== last?.cell) last = { cell, timestampMs: timestampOf(cell, dateOrder, zone) };
+    const key = namer.keyOf(cells);
+    for (const column of valueColumns) {
+      const text = cells[column] ?? "";
+      const number = parseNumber(text, decimal);
+      if (number === undefined && isMissing(text)) continue;
+      if (number === undefined) throw notANumber(text, header.titles[column]!);
+      const value = Number.isNaN(number) && cells[nanColumn] ? parseNanBits(cells[nanColumn]) : number;
+      if (!samples.add(column + key, () => namer.identify(cells, column), last.timestampMs, value))
+        throw conflict(cell);
+    }
+  };
+  for await (const rows of rowsOf(content, header)) {
+    for (const row of rows) atLine(row.line, () => add(row));
+    if (samples.isFull) yield* samples.drain();
+  }
+  yield* samples.drain();
+}
+
+function conflict(time: string): MalformedInput {
+  return new MalformedInput(
+    `an earlier row has another value for the same series at "${time}": if the times have lost their seconds, save them in full; if a column of numbers tells the series apart, name it with --label-column`,
+  );
+}

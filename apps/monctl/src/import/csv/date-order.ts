@@ -1,0 +1,67 @@
+import { MalformedInput } from "@mon/prometheus/formats";
+import { type DateOrder, dateOrders, type WrittenTime } from "./timestamps.ts";
+
+/** A cell and where it is. */
+interface Example {
+  readonly line: number;
+  readonly cell: string;
+}
+
+const dayMs = 86_400_000;
+
+/** Finds the order of day, month and year in a file's dates. One such as `03/04/2026` is decided by the others. */
+export class DateOrderEvidence {
+  /** The first date that rules an order out. */
+  readonly #excluded = new Map<DateOrder, Example>();
+  /** The first date whose readings differ. */
+  #doubt: (Example & { readonly readings: Partial<Record<DateOrder, number>> }) | undefined;
+  readonly #nowMs: number;
+
+  constructor(nowMs: number) {
+    this.#nowMs = nowMs;
+  }
+
+  add({ shownMs }: WrittenTime, cell: string, line: number): void {
+    if (typeof shownMs === "number") return;
+    for (const order of dateOrders) {
+      const ms = shownMs[order];
+      // With a year of two digits most dates are valid in the order ymd, too. It counts only if the date is neither decades old nor to come.
+      const isPossible =
+        ms !== undefined &&
+        (order !== "ymd" || (ms <= this.#nowMs + dayMs && ms > this.#nowMs - 3_650 * dayMs));
+      if (!isPossible && !this.#excluded.has(order)) this.#excluded.set(order, { line, cell });
+    }
+    if (this.#doubt === undefined || this.#differing(this.#doubt.readings).length < 2)
+      this.#doubt = { line, cell, readings: shownMs };
+  }
+
+  /** @throws {MalformedInput} if the dates contradict each other, or leave it open */
+  decide(): DateOrder {
+    const possible = dateOrders.filter((order) => !this.#excluded.has(order));
+    if (possible.length === 0) {
+      const [notDayFirst, notMonthFirst] = [this.#excluded.get("dmy")!, this.#excluded.get("mdy")!];
+      throw new MalformedInput(
+        `line ${notMonthFirst.line} has the day first in "${notMonthFirst.cell}", and line ${notDayFirst.line} the month in "${notDayFirst.cell}": use one order in the whole file`,
+      );
+    }
+    const doubt = this.#doubt;
+    const differing = doubt === undefined ? [] : this.#differing(doubt.readings);
+    if (doubt === undefined || differing.length < 2) return possible[0]!;
+    // Every locale that writes points between the numbers of a date, and the year last, writes the day first.
+    if (/^\d+\.\s?\d+\./.test(doubt.cell) && possible[0] === "dmy") return "dmy";
+    const readings = differing.map(
+      (order) => `${new Date(doubt.readings[order]!).toISOString().slice(0, 10)} (--date-order ${order})`,
+    );
+    throw new MalformedInput(
+      `line ${doubt.line}: "${doubt.cell}" may be ${readings.join(" or ")}, and no other date tells: add one of these options`,
+    );
+  }
+
+  /** The orders that are still possible, one for each distinct reading. */
+  #differing(readings: Partial<Record<DateOrder, number>>): DateOrder[] {
+    const possible = dateOrders.filter((order) => !this.#excluded.has(order));
+    return possible.filter(
+      (order) => possible.find((other) => readings[other] === readings[order]) === order,
+    );
+  }
+}

@@ -1,0 +1,124 @@
+import { createReadStream, createWriteStream } from "node:fs";
+import { mkdtemp, open, rm, stat } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join, resolve } from "node:path";
+import { pipeline as pipeStreams } from "node:stream";
+import { pipeline } from "node:stream/promises";
+import { TextDecoder } from "node:util";
+import { createGunzip, createZstdDecompress } from "node:zlib";
+import { MalformedInput } from "@mon/prometheus/formats";
+import type { Context } from "../context.ts";
+import { MonctlError } from "../errors.ts";
+
+/** A file that can be read more than once. */
+export interface InputFile {
+  /** For people. */
+  readonly name: string;
+  readonly path: string;
+  /** Its size and the time of its last change; undefined for a copy of a stream. */
+  readonly version: string | undefined;
+}
+
+const chunkSize = 262_144;
+const signatures = {
+  gzip: Buffer.of(0x1f, 0x8b),
+  zstd: Buffer.of(0x28, 0xb5, 0x2f, 0xfd),
+  zip: Buffer.from("PK\x03\x04"),
+  xls: Buffer.of(0xd0, 0xcf, 0x11, 0xe0),
+} as const;
+
+/**
+ * Opens a file by its name on the command line. Standard input (`-`) and pipes are copied to a temporary file, because an import reads
+ * all of its input before it stores any.
+ *
+ * @param cleanUp - gets the removal of the copy
+ * @throws {MonctlError} MONCTL_USAGE
+ */
+export async function openInput(
+  context: Pick<Context, "stdin" | "stop">,
+  name: string,
+  cleanUp: AsyncDisposableStack,
+): Promise<InputFile> {
+  try {
+    const found = name === "-" ? undefined : await stat(name);
+    if (found?.isFile() === true)
+      return { name, path: resolve(name), version: `${found.size} ${found.mtimeMs}` };
+    if (found?.isDirectory() === true)
+      throw new Error("it is a directory; vmctl imports a snapshot of Prometheus");
+    const folder = await mkdtemp(join(tmpdir(), "monctl-import-"));
+    cleanUp.defer(() => rm(folder, { recursive: true, force: true }));
+    const path = join(folder, "input");
+    await pipeline(name === "-" ? context.stdin : createReadStream(name), createWriteStream(path), {
+      signal: context.stop,
+    });
+    return { name: name === "-" ? "standard input" : name, path, version: undefined };
+  } catch (cause) {
+    const hint = name.includes("://") ? { hint: "a server is imported with --from" } : {};
+    const problem = name.includes("://")
+      ? "expected a file, got a URL"
+      : `cannot read ${name}: ${(cause as Error).message}`;
+    throw new MonctlError("MONCTL_USAGE", problem, { cause, ...hint });
+  }
+}
+
+/**
+ * The content of a file as UTF-8. Compression and UTF-16 are recognised by the first bytes.
+ *
+ * @param encoding - of a file without a byte order mark, if it is not UTF-8
+ * @throws {MalformedInput}
+ */
+export async function* contentOf(
+  file: InputFile,
+  encoding: string | undefined,
+  signal: AbortSignal,
+): AsyncGenerator<Buffer, void, void> {
+  let decoder: TextDecoder | undefined;
+  let isFirst = true;
+  for await (const chunk of decompressed(file, signal)) {
+    if (isFirst) decoder = decoderFor(chunk, encoding);
+    isFirst = false;
+    yield decoder === undefined ? chunk : Buffer.from(decoder.decode(chunk, { stream: true }));
+  }
+}
+
+async function* decompressed({ path }: InputFile, signal: AbortSignal): AsyncGenerator<Buffer, void, void> {
+  await using handle = await open(path);
+  const { buffer: head } = await handle.read(Buffer.alloc(4), 0, 4, 0);
+  const compression = (["gzip", "zstd"] as const).find((name) => beginsWith(head, signatures[name]));
+  const stream = handle.createReadStream({ start: 0, highWaterMark: chunkSize, autoClose: false, signal });
+  if (compression === undefined) return yield* stream;
+  try {
+    // The errors of the pipeline surface when its last stream is read.
+    yield* pipeStreams(
+      stream,
+      { gzip: createGunzip, zstd: createZstdDecompress }[compression]({ chunkSize }),
+      () => {},
+    );
+  } catch (error) {
+    signal.throwIfAborted();
+    throw new MalformedInput(
+      `its ${compression} compression is damaged or cut off: ${(error as Error).message}`,
+    );
+  }
+}
+
+/** @returns undefined for UTF-8 */
+function decoderFor(head: Buffer, encoding: string | undefined): TextDecoder | undefined {
+  if (beginsWith(head, signatures.zip) || beginsWith(head, signatures.xls))
+    throw new MalformedInput(
+      "it is a workbook or a ZIP archive: save the sheet as CSV, or unpack the archive",
+    );
+  if (head[0] === 0xff && head[1] === 0xfe) return new TextDecoder("utf-16le");
+  if (head[0] === 0xfe && head[1] === 0xff) return new TextDecoder("utf-16be");
+  if (encoding !== undefined && head[0] !== 0xef) return new TextDecoder(encoding);
+  // Every format begins with ASCII, or has it soon. In UTF-16 every other byte of that is zero.
+  if (head.length >= 4 && head[0] !== 0 && head[1] === 0 && head[3] === 0) return new TextDecoder("utf-16le");
+  if (head.length >= 4 && head[0] === 0 && head[1] !== 0 && head[2] === 0) return new TextDecoder("utf-16be");
+  if (head.subarray(0, 1_024).includes(0))
+    throw new MalformedInput("expected JSON lines, Prometheus text or CSV, got binary data");
+  return undefined;
+}
+
+function beginsWith(bytes: Buffer, signature: Buffer): boolean {
+  return signature.equals(bytes.subarray(0, signature.length));
+}

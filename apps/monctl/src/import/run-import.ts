@@ -1,0 +1,121 @@
+import type { LabelPair } from "@mon/prometheus/formats";
+import { confirmed } from "../confirm.ts";
+import { type Context, showOnce } from "../context.ts";
+import { MonctlError } from "../errors.ts";
+import type { Selector } from "../selector.ts";
+import { printable } from "../text.ts";
+import { type Checkpoint, CheckpointFile } from "./checkpoint.ts";
+import { compareCounts } from "./compare-counts.ts";
+import { isComplete, resultView, surveyView, surveyWarnings } from "./import-view.ts";
+import { Progress } from "./progress.ts";
+import { outside, type TimeRange, withLabels } from "./series-filters.ts";
+import type { ImportSource, TakeStep } from "./source.ts";
+import { addTotals, counting, emptyTotals, type Totals } from "./totals.ts";
+import { upload } from "./upload.ts";
+
+/** An import as the command line describes it. */
+export interface ImportJob {
+  /** All that decides what is imported; undefined if the source cannot be read again, so that the import cannot resume. */
+  readonly identity: unknown;
+  /** Opens the source. @param resumed - the range of the run that is resumed */
+  open(resumed: TimeRange | undefined): Promise<{ readonly source: ImportSource; readonly range: TimeRange }>;
+  /** Labels that every series gets. */
+  readonly labels: readonly LabelPair[];
+  readonly dryRun: boolean;
+  readonly restart: boolean;
+}
+
+/** Checks a source against the retention, imports it, and compares the counts. @returns the exit code: 0 only if all is stored */
+export async function runImport(context: Context, job: ImportJob): Promise<number> {
+  const { output, now } = context;
+  const beganMs = now();
+  const accepted = await acceptedRange(context);
+  const file = new CheckpointFile(
+    context,
+    job.identity && [context.settings.brokerUrl, job.labels, job.identity],
+  );
+  const resumed = job.restart || job.dryRun ? undefined : await file.load();
+  const { source, range } = await job.open(resumed?.range);
+
+  if (resumed === undefined) {
+    const check: TakeStep = (series, totals) =>
+      upload(context, outside(counting(withLabels(series, job.labels), totals), accepted), {
+        dryRun: true,
+        totals,
+      });
+    const survey = await source.survey(accepted, job.dryRun, check).finally(() => output.endProgress());
+    const warnings = surveyWarnings(survey, accepted, now());
+    if (job.dryRun) {
+      await showOnce(context, async () => surveyView(source.name, survey, warnings));
+      return warnings.length === 0 ? 0 : 1;
+    }
+    for (const warning of warnings.slice(0, -1)) output.note(warning);
+    if (warnings.length > 0 && !(await confirmed(context, warnings.at(-1)!, "Import the other samples?")))
+      return 1;
+  } else output.note(`resuming at ${Math.floor(100 * resumed.fraction)}%; --restart begins again`);
+
+  try {
+    const start = resumed ?? { range, position: source.start, fraction: 0, totals: emptyTotals() };
+    const totals = await copy(context, source, job.labels, start, file);
+    const comparison =
+      source.selector && (await compareCounts(context, storedSelector(source.selector, job.labels), totals));
+    if (source.selector !== undefined && comparison === undefined)
+      output.note(
+        "the sample counts were not compared, because this token may not query; an admin's token may do both",
+      );
+    await file.remove();
+    if (totals.read === 0) throw noSamples(source);
+    const result = { source: source.name, totals, comparison, durationMs: now() - beganMs };
+    await showOnce(context, async () => resultView(result, now()));
+    return isComplete(result) ? 0 : 1;
+  } catch (error) {
+    if (file.isPresent) output.note("the import is not finished; the same command resumes it");
+    throw error;
+  }
+}
+
+async function acceptedRange(context: Context): Promise<TimeRange> {
+  const { imports, call } = await context.broker();
+  const { oldestMs, newestMs } = await imports.getImportRange({}, call);
+  return { startMs: Number(oldestMs), endMs: Number(newestMs) };
+}
+
+/** Stores the source from a checkpoint on. @returns the totals, including those of the checkpoint */
+async function copy(
+  context: Context,
+  source: ImportSource,
+  labels: readonly LabelPair[],
+  start: Checkpoint,
+  file: CheckpointFile,
+): Promise<Totals> {
+  const { totals, range } = start;
+  using progress = new Progress(context, totals.read, start.fraction);
+  const store: TakeStep = (series, ofStep) =>
+    upload(context, counting(withLabels(series, labels), ofStep), {
+      dryRun: false,
+      totals: ofStep,
+      answered: () => progress.show(totals.stored + ofStep.stored, source.fractionAfter(ofStep.stored)),
+    });
+  for await (const step of source.steps(start.position, store)) {
+    addTotals(totals, step.totals);
+    progress.show(totals.stored, step.fraction);
+    // A later run begins before the first rejection, whose cause may be fixed by then.
+    if (totals.rejected.size === 0) await file.save({ ...step, totals, range });
+  }
+  return totals;
+}
+
+/** The selector for the series after they have got further labels. */
+function storedSelector({ name, matchers }: Selector, labels: readonly LabelPair[]): Selector {
+  const kept = matchers.filter(({ label }) => labels.every(([added]) => added !== label));
+  return {
+    name,
+    matchers: [...kept, ...labels.map(([label, value]) => ({ label, operator: "=" as const, value }))],
+  };
+}
+
+function noSamples({ name, selector }: ImportSource): MonctlError {
+  return new MonctlError("MONCTL_NOT_FOUND", `found no samples in ${printable(name)}`, {
+    ...(selector !== undefined && { hint: "check --match, --start and --end" }),
+  });
+}

@@ -1,0 +1,63 @@
+import { bitsOf, type SeriesSamples } from "@mon/prometheus/formats";
+
+/** What a series is, without its samples. */
+export type SeriesIdentity = Omit<SeriesSamples, "timestampsMs" | "values">;
+
+/** A value, or the bits of a NaN. */
+export type SampleValue = number | bigint;
+
+interface OpenSeries {
+  readonly identity: SeriesIdentity;
+  readonly timestampsMs: number[];
+  readonly values: number[];
+  /** By index, the bits of the NaNs that have special ones. */
+  nans?: Map<number, bigint>;
+}
+
+const limits = { samples: 1_000_000, series: 100_000 } as const;
+
+/** Gathers samples that come one by one into series, up to a limit. */
+export class SampleGatherer {
+  readonly #series = new Map<string, OpenSeries>();
+  #samples = 0;
+
+  get isFull(): boolean {
+    return this.#samples >= limits.samples || this.#series.size >= limits.series;
+  }
+
+  /**
+   * Adds a sample.
+   *
+   * @param key - stands for the series
+   * @param identify - called for a key that is new
+   * @returns false if the sample before it in its series has the same timestamp and another value
+   */
+  add(key: string, identify: () => SeriesIdentity, timestampMs: number, value: SampleValue): boolean {
+    let series = this.#series.get(key);
+    if (series === undefined) {
+      series = { identity: identify(), timestampsMs: [], values: [] };
+      this.#series.set(key, series);
+    }
+    const number = typeof value === "number" ? value : Number.NaN;
+    const isConflict = series.timestampsMs.at(-1) === timestampMs && !Object.is(series.values.at(-1), number);
+    if (typeof value === "bigint") {
+      series.nans ??= new Map();
+      series.nans.set(series.values.length, value);
+    }
+    series.timestampsMs.push(timestampMs);
+    series.values.push(number);
+    this.#samples++;
+    return !isConflict;
+  }
+
+  /** Yields all series, and is empty afterwards. */
+  *drain(): Generator<SeriesSamples, void, void> {
+    for (const { identity, timestampsMs, values: numbers, nans = [] } of this.#series.values()) {
+      const values = new Float64Array(numbers);
+      for (const [index, bits] of nans) bitsOf(values)[index] = bits;
+      yield { ...identity, timestampsMs: new Float64Array(timestampsMs), values };
+    }
+    this.#series.clear();
+    this.#samples = 0;
+  }
+}

@@ -1,0 +1,44 @@
+import { bitsOf, type LabelPair, type SeriesSamples } from "@mon/prometheus/formats";
+
+/** A range of timestamps that includes both ends. */
+export interface TimeRange {
+  readonly startMs: number;
+  readonly endMs: number;
+}
+
+type Source = AsyncIterable<SeriesSamples>;
+
+/** The samples within a range. */
+export function within(source: Source, { startMs, endMs }: TimeRange): Source {
+  return keeping(source, (timestampMs) => timestampMs >= startMs && timestampMs <= endMs);
+}
+
+/** The samples outside of a range. */
+export function outside(source: Source, { startMs, endMs }: TimeRange): Source {
+  return keeping(source, (timestampMs) => timestampMs < startMs || timestampMs > endMs);
+}
+
+/** Gives each series further labels, which replace its own of the same names. */
+export async function* withLabels(source: Source, extra: readonly LabelPair[]): Source {
+  const names = new Set(extra.map(([name]) => name));
+  for await (const series of source)
+    yield extra.length === 0
+      ? series
+      : { ...series, labels: [...series.labels.filter(([name]) => !names.has(name)), ...extra] };
+}
+
+/** Leaves out the samples whose timestamps fail a test, and series that have no others. */
+async function* keeping(source: Source, isKept: (timestampMs: number) => boolean): Source {
+  for await (const series of source) {
+    const { timestampsMs, values } = series;
+    let count = 0;
+    for (let i = 0; i < timestampsMs.length; i++) if (isKept(timestampsMs[i]!)) count++;
+    if (count === 0) continue;
+    if (count === values.length) {
+      yield series;
+      continue;
+    }
+    const bits = bitsOf(values).filter((_, index) => isKept(timestampsMs[index]!));
+    yield { ...series, timestampsMs: timestampsMs.filter(isKept), values: new Float64Array(bits.buffer) };
+  }
+}

@@ -1,0 +1,135 @@
+import { type IncomingMessage, request as plainRequest } from "node:http";
+import { request as secureRequest } from "node:https";
+import { pipeline } from "node:stream";
+import { createGunzip } from "node:zlib";
+import { MonctlError } from "../errors.ts";
+
+/** How to reach the server that is imported. */
+export interface SourceAccess {
+  /** Without credentials. */
+  readonly url: URL;
+  /** With the credentials. They are sent to this server only. */
+  readonly headers: Readonly<Record<string, string>>;
+  /** The authority that signed its certificate; by default those that the system trusts. */
+  readonly ca: Buffer | undefined;
+  /** Texts that no message may contain, should the server repeat them. */
+  readonly secrets: readonly string[];
+}
+
+/** A request to the server that has failed. */
+export class SourceError extends MonctlError {
+  /** The status of the response; undefined if the connection failed. */
+  readonly status: number | undefined;
+
+  constructor(message: string, status?: number) {
+    const isDenied = status === 401 || status === 403;
+    const code = isDenied
+      ? "MONCTL_UNAUTHORISED"
+      : status === undefined
+        ? "MONCTL_UNREACHABLE"
+        : "MONCTL_FAILURE";
+    const hint = isDenied
+      ? "give the source's credentials with --from-token-file, or --from-user and --from-password-file"
+      : undefined;
+    super(code, message, hint === undefined ? {} : { hint });
+    this.status = status;
+  }
+
+  /** Whether the same request may succeed later. */
+  get isTemporary(): boolean {
+    return this.status === undefined || [429, 502, 503, 504].includes(this.status);
+  }
+
+  /** Whether the server may have refused the request for the amount of data. Servers do not agree on a status for that. */
+  get mayBeTooLarge(): boolean {
+    return this.status !== undefined && [400, 413, 422, 500].includes(this.status);
+  }
+}
+
+/** A successful response. Reading its body throws {@link SourceError}. */
+export interface SourceResponse {
+  readonly contentType: string;
+  readonly body: AsyncIterable<Buffer>;
+}
+
+/** How long the server may be silent. It may search for a while, and the import stops reading while the broker is busy. */
+const silenceMsMax = 600_000;
+const errorBytesMax = 1_000;
+
+/** The address for people: its parameters may hold secrets. */
+export function shownUrl({ origin, pathname }: URL): string {
+  return origin + pathname.replace(/\/$/, "");
+}
+
+/**
+ * Sends a request: a POST if it has a body. Redirects are not followed, so that the credentials go nowhere else.
+ *
+ * @throws {SourceError} unless the status is 200
+ */
+export async function requestSource(
+  access: SourceAccess,
+  url: URL,
+  {
+    headers,
+    body,
+    signal,
+  }: {
+    readonly headers: Readonly<Record<string, string>>;
+    readonly body?: Buffer;
+    readonly signal: AbortSignal;
+  },
+): Promise<SourceResponse> {
+  const failed = (problem: string, status?: number): SourceError =>
+    new SourceError(
+      `${shownUrl(url)}: ${access.secrets.reduce((text, secret) => text.replaceAll(secret, "***"), problem)}`,
+      status,
+    );
+  const response = await new Promise<IncomingMessage>((resolve, reject) => {
+    const options = {
+      method: body === undefined ? "GET" : "POST",
+      headers: { "user-agent": "monctl", ...headers, ...access.headers },
+      ca: access.ca,
+      timeout: silenceMsMax,
+      signal,
+    };
+    const request = (url.protocol === "https:" ? secureRequest : plainRequest)(url, options, resolve);
+    request.on("timeout", () => request.destroy(new Error(`no response for ${silenceMsMax / 1_000} s`)));
+    request.on("error", (error: NodeJS.ErrnoException) => reject(failed(connectionProblem(error))));
+    request.end(body);
+  });
+  const chunks = chunksOf(response, (error) => failed(`the response was cut off: ${error.message}`));
+  const {
+    statusCode = 0,
+    headers: { location, "content-type": contentType = "" },
+  } = response;
+  if (statusCode === 200) return { contentType, body: chunks };
+  let text = "";
+  for await (const chunk of chunks) {
+    text += chunk.toString();
+    if (text.length > errorBytesMax) break;
+  }
+  const target = location === undefined ? null : URL.parse(location, url.href);
+  const said = target === null ? text.slice(0, errorBytesMax).trim() : `it redirects to ${shownUrl(target)}`;
+  throw failed(`status ${statusCode}${said === "" || said.startsWith("<") ? "" : `: ${said}`}`, statusCode);
+}
+
+async function* chunksOf(
+  response: IncomingMessage,
+  failure: (error: Error) => Error,
+): AsyncGenerator<Buffer, void, void> {
+  try {
+    // The errors of the pipeline surface when its last stream is read.
+    yield* response.headers["content-encoding"] === "gzip"
+      ? pipeline(response, createGunzip({ chunkSize: 65_536 }), () => {})
+      : response;
+  } catch (error) {
+    throw failure(error as Error);
+  }
+}
+
+function connectionProblem({ code = "", message }: NodeJS.ErrnoException): string {
+  const problem = message.trim() || code;
+  return /CERT|VERIFY/.test(code)
+    ? `${problem}; name the authority that signed its certificate with --from-ca`
+    : problem;
+}

@@ -1,0 +1,92 @@
+import { bitsOf, metricNameOf, type SeriesSamples, staleMarkerBits } from "@mon/prometheus/formats";
+
+/** The samples that were rejected for one reason. */
+export interface Rejected {
+  readonly reason: string;
+  readonly samples: number;
+  readonly oldestMs: number;
+  readonly example: string;
+}
+
+/** The samples of a metric that a query can count: stale markers and repeats are left out. */
+export interface MetricCount {
+  samples: number;
+  firstMs: number;
+  lastMs: number;
+}
+
+/** What an import, or a step of it, has read, and what became of it. */
+export interface Totals {
+  read: number;
+  stored: number;
+  /** By reason. */
+  readonly rejected: Map<string, Rejected>;
+  /** By name in the source. */
+  readonly metrics: Map<string, MetricCount>;
+  /** The names under which the broker stores metrics, where they differ. */
+  readonly renamed: Map<string, string>;
+}
+
+export function emptyTotals(): Totals {
+  return { read: 0, stored: 0, rejected: new Map(), metrics: new Map(), renamed: new Map() };
+}
+
+export function addTotals(totals: Totals, step: Totals): void {
+  totals.read += step.read;
+  totals.stored += step.stored;
+  for (const rejected of step.rejected.values()) addRejected(totals, rejected);
+  for (const [name, count] of step.metrics) addCount(totals, name, count);
+  for (const [name, storedName] of step.renamed) totals.renamed.set(name, storedName);
+}
+
+export function addRejected({ rejected }: Totals, more: Rejected): void {
+  const known = rejected.get(more.reason) ?? { ...more, samples: 0 };
+  const oldestMs = Math.min(known.oldestMs, more.oldestMs);
+  rejected.set(more.reason, { ...known, samples: known.samples + more.samples, oldestMs });
+}
+
+/** Passes series on, and counts their samples. */
+export async function* counting(
+  source: AsyncIterable<SeriesSamples>,
+  totals: Totals,
+): AsyncGenerator<SeriesSamples, void, void> {
+  let previous = { key: "", lastMs: 0 };
+  for await (const series of source) {
+    const { labels, timestampsMs, values } = series;
+    // A server sends the pieces of a long series one after another. They overlap if it has several copies of the series.
+    const key = JSON.stringify(labels);
+    let lastMs = key === previous.key ? previous.lastMs : Number.NEGATIVE_INFINITY;
+    const count = { samples: 0, firstMs: Number.POSITIVE_INFINITY, lastMs: Number.NEGATIVE_INFINITY };
+    const bits = bitsOf(values);
+    for (let i = 0; i < values.length; i++) {
+      const timestampMs = timestampsMs[i]!;
+      count.firstMs = Math.min(count.firstMs, timestampMs);
+      count.lastMs = Math.max(count.lastMs, timestampMs);
+      if (timestampMs <= lastMs) continue;
+      lastMs = timestampMs;
+      if (!Number.isNaN(values[i]) || bits[i] !== staleMarkerBits) count.samples++;
+    }
+    previous = { key, lastMs };
+    totals.read += values.length;
+    if (values.length > 0) addCount(totals, metricNameOf(labels), count);
+    yield series;
+  }
+}
+
+/** The first and the last timestamp that were read; undefined if there was no sample. */
+export function spanOf({ metrics }: Totals): Pick<MetricCount, "firstMs" | "lastMs"> | undefined {
+  return metrics.size === 0 ? undefined : [...metrics.values()].reduce(joined);
+}
+
+function addCount({ metrics }: Totals, name: string, more: MetricCount): void {
+  const known = metrics.get(name);
+  metrics.set(name, known === undefined ? more : joined(known, more));
+}
+
+function joined(a: MetricCount, b: MetricCount): MetricCount {
+  return {
+    samples: a.samples + b.samples,
+    firstMs: Math.min(a.firstMs, b.firstMs),
+    lastMs: Math.max(a.lastMs, b.lastMs),
+  };
+}

@@ -1,0 +1,98 @@
+import type { MessageInitShape } from "@bufbuild/protobuf";
+import type { SeriesSamples } from "@mon/prometheus/formats";
+import { type ImportedSeriesSchema, type ImportSeriesResponse, Kind } from "@mon/proto";
+import type { Context } from "../context.ts";
+import { MonctlError } from "../errors.ts";
+import { withRetries } from "./retries.ts";
+import { addRejected, type Totals } from "./totals.ts";
+
+type SeriesMessage = MessageInitShape<typeof ImportedSeriesSchema>;
+
+/** The more series of a host a request has, the less a sample costs the broker. It accepts twice as much. */
+const batch = { bytesMax: 16 * 1_048_576, labelsMax: 200_000, seriesSamplesMax: 500_000 } as const;
+/** A request may wait for other imports, and for a store that is busy. */
+const timeoutMsMin = 600_000;
+
+/** How series are sent. */
+export interface UploadOptions {
+  /** Whether the broker only checks the timestamps. */
+  readonly dryRun: boolean;
+  /** Gets what became of the samples. */
+  readonly totals: Totals;
+  /** Called after each response. */
+  readonly answered?: () => void;
+}
+
+/** Sends series to the broker in batches, and reads the next batch while one is being stored. */
+export async function upload(
+  context: Context,
+  source: AsyncIterable<SeriesSamples>,
+  options: UploadOptions,
+): Promise<void> {
+  let sending: Promise<void> = Promise.resolve();
+  try {
+    for await (const series of batchesOf(source)) {
+      await sending;
+      sending = send(context, series, options);
+      // Its failure is thrown by the next `await`.
+      sending.catch(() => {});
+    }
+  } finally {
+    await sending;
+  }
+}
+
+async function* batchesOf(source: AsyncIterable<SeriesSamples>): AsyncGenerator<SeriesMessage[], void, void> {
+  let open = { series: [] as SeriesMessage[], bytes: 0, labels: 0 };
+  for await (const one of source) {
+    const textBytes = [...one.labels.flat(), one.hostId, one.metadata?.help].reduce(
+      (sum, text) => sum + Buffer.byteLength(text ?? "") + 4,
+      0,
+    );
+    for (let start = 0; start < one.values.length; start += batch.seriesSamplesMax) {
+      const end = Math.min(one.values.length, start + batch.seriesSamplesMax);
+      open.series.push(messageOf(one, start, end));
+      open.bytes += textBytes + 16 * (end - start);
+      open.labels += one.labels.length;
+      if (open.bytes < batch.bytesMax && open.labels < batch.labelsMax) continue;
+      yield open.series;
+      open = { series: [], bytes: 0, labels: 0 };
+    }
+  }
+  if (open.series.length > 0) yield open.series;
+}
+
+/** Copies samples, since readers use their columns again. */
+function messageOf(series: SeriesSamples, start: number, end: number): SeriesMessage {
+  const { labels, timestampsMs, values, hostId = "", instanceIsHost = false, kind, metadata } = series;
+  const bytesOf = ({ buffer, byteOffset }: Float64Array): Uint8Array =>
+    Buffer.copyBytesFrom(new Uint8Array(buffer, byteOffset + 8 * start, 8 * (end - start)));
+  return {
+    labels: labels.map(([name, value]) => ({ name, value })),
+    timestampsMs: bytesOf(timestampsMs),
+    values: bytesOf(values),
+    hostId,
+    instanceIsHost,
+    kind: kind === undefined ? Kind.UNSPECIFIED : { gauge: Kind.GAUGE, counter: Kind.COUNTER }[kind],
+    ...(metadata !== undefined && { metadata }),
+  };
+}
+
+async function send(
+  context: Context,
+  series: SeriesMessage[],
+  { dryRun, totals, answered }: UploadOptions,
+): Promise<void> {
+  const { imports } = await context.broker();
+  const call = { timeoutMs: Math.max(timeoutMsMin, context.settings.timeoutMs), signal: context.stop };
+  const response: ImportSeriesResponse = await withRetries(
+    context,
+    () => imports.importSeries({ series, dryRun }, call),
+    (error) => ["MONCTL_UNREACHABLE", "MONCTL_NOT_LEADER"].includes(MonctlError.from(error).code),
+  );
+  totals.stored += Number(response.samplesStored);
+  for (const { reason, samples, oldestMs, example } of response.rejected)
+    addRejected(totals, { reason, samples: Number(samples), oldestMs: Number(oldestMs), example });
+  for (const [name, storedName] of Object.entries(response.renamed)) totals.renamed.set(name, storedName);
+  answered?.();
+}

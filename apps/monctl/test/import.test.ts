@@ -1,0 +1,300 @@
+import { once } from "node:events";
+import { readdir, writeFile } from "node:fs/promises";
+import { createServer, type IncomingMessage, type ServerResponse } from "node:http";
+import type { AddressInfo } from "node:net";
+import { join } from "node:path";
+import { text } from "node:stream/consumers";
+import { gzipSync } from "node:zlib";
+import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { BrokerProcess } from "../../../tools/harness/broker-process.ts";
+import { encodeWrite, snappyLiteral } from "../../../tools/harness/encode-write.ts";
+import { type RedisDeployment, startDeployment } from "../../../tools/harness/redis/deployment.ts";
+import { redisSettings } from "../../../tools/harness/redis/settings.ts";
+import { runToEnd, start } from "./support/run.ts";
+
+const hourMs = 3_600_000;
+const nowMs = Math.floor(Date.now() / hourMs) * hourMs;
+let redis: RedisDeployment;
+let broker: BrokerProcess;
+let env: Record<string, string>;
+
+beforeAll(async () => {
+  // Only Redis keeps some hosts longer than others.
+  redis = await startDeployment("standalone");
+  const settings = [...redisSettings(redis), "store.retentionRules=[{hosts: kept, retentionMs: 90d}]"];
+  broker = await BrokerProcess.start({ args: settings.flatMap((setting) => ["--set", setting]) });
+  env = { MON_BROKER: broker.address, XDG_STATE_HOME: broker.directory };
+});
+
+afterAll(async () => {
+  await broker?.[Symbol.asyncDispose]();
+  await redis?.stop();
+});
+
+const run = (...args: string[]) => runToEnd(args, { env });
+
+async function fileOf(name: string, content: string | Buffer): Promise<string> {
+  await writeFile(join(broker.directory, name), content);
+  return join(broker.directory, name);
+}
+
+function lineOf(metric: Readonly<Record<string, string>>, timestamps: readonly number[]): string {
+  return `${JSON.stringify({ metric, values: timestamps.map(() => 1), timestamps })}\n`;
+}
+
+async function countOf(selector: string): Promise<number> {
+  const { stdout } = await run("query", `sum(count_over_time(${selector}[100d]))`, "--output", "jsonl");
+  return stdout === "" ? 0 : JSON.parse(stdout).value;
+}
+
+describe("files", () => {
+  it("are recognised by their content, also compressed, in UTF-16 and on standard input", async () => {
+    const files = [
+      await fileOf("1", gzipSync(lineOf({ __name__: "file" }, [nowMs - 1_000]))),
+      await fileOf("2", `file 1 ${nowMs - 2_000}\n`),
+      await fileOf(
+        "3",
+        Buffer.from(`\ufeffReport 2026\r\ntime\tfile\r\n${nowMs - 3_000}\t1,5\r\n`, "utf16le"),
+      ),
+    ];
+    const stdin = `file 1 ${nowMs / 1_000}\n# EOF\n`;
+    const { code, stdout } = await runToEnd(["import", ...files, "-", "--label", "job=x", "--json"], {
+      env,
+      stdin,
+    });
+    expect([code, JSON.parse(stdout)]).toMatchObject([
+      0,
+      { complete: true, samplesRead: 4, samplesStored: 4, firstMs: nowMs - 3_000 },
+    ]);
+    expect(await countOf('file{job="x"}')).toBe(4);
+  });
+
+  it("are not imported at all if a line is malformed", async () => {
+    const file = await fileOf("bad.jsonl", `${lineOf({ __name__: "bad" }, [nowMs])}{"metric"}\n`);
+    expect(await run("import", file)).toEqual({
+      code: 2,
+      stdout: "",
+      stderr: expect.stringContaining(`${file}: line 2: expected ":"`),
+    });
+    expect(await countOf("bad")).toBe(0);
+  });
+
+  it("say first what is older than the retention of its host, and never succeed with rejections", async () => {
+    const times = [nowMs - 700 * hourMs, nowMs - 300 * hourMs, nowMs];
+    const file = await fileOf(
+      "old.jsonl",
+      ["kept", "other"].map((instance) => lineOf({ __name__: "old", instance }, times)).join(""),
+    );
+    const warning =
+      /2 samples would be rejected for being older than the retention of 7d.*store\.retentionMs=31d.*--start (\S+)/;
+    expect(await run("import", file, "--dry-run")).toEqual({
+      code: 1,
+      stdout: expect.stringContaining("has 6 samples"),
+      stderr: expect.stringMatching(warning),
+    });
+    const declined = await runToEnd(["import", file], {
+      env,
+      stdin: "n\n",
+      inputTerminal: true,
+      errorTerminal: true,
+    });
+    expect([declined.code, await countOf("old")]).toEqual([1, 0]);
+    const { code, stdout, stderr } = await run("import", file);
+    expect([code, stdout]).toEqual([
+      1,
+      expect.stringMatching(
+        /^incomplete: stored 4 of 6 samples.*\nrejected 2 samples older than the retention/,
+      ),
+    ]);
+    expect((await run("import", file, "--start", warning.exec(stderr)![1]!)).code).toBe(0);
+  });
+});
+
+/** A server with a sample every ten minutes from `firstMs` on. It has an export, or else remote read with samples. */
+class Source implements Disposable {
+  readonly requests: { readonly startMs: number; readonly authorization: string | undefined }[] = [];
+  /** Returns true when it has answered in place of the server. */
+  intercept: (startMs: number, endMs: number, response: ServerResponse) => boolean = () => false;
+  readonly #server = createServer((request, response) => void this.#answer(request, response));
+  readonly #name: string;
+  readonly #times: readonly number[];
+  readonly #hasExport: boolean;
+
+  constructor(name: string, firstMs: number, hasExport = true) {
+    this.#name = name;
+    this.#times = Array.from({ length: (nowMs - firstMs) / 600_000 }, (_, i) => firstMs + i * 600_000);
+    this.#hasExport = hasExport;
+  }
+
+  async listen(): Promise<string> {
+    await once(this.#server.listen(0, "127.0.0.1"), "listening");
+    return `127.0.0.1:${(this.#server.address() as AddressInfo).port}`;
+  }
+
+  async #answer(request: IncomingMessage, response: ServerResponse): Promise<void> {
+    const { pathname, searchParams } = new URL(request.url!, "http://source");
+    await text(request);
+    const labels = { __name__: this.#name };
+    if (pathname === "/api/v1/read" && !this.#hasExport) {
+      // Like some adapters, it ignores the range. A result has the same fields as a write request.
+      const result = encodeWrite([{ labels, samples: this.#times.map((timestampMs) => [timestampMs, 1]) }]);
+      response.end(
+        snappyLiteral(
+          Buffer.concat([Buffer.of(0x0a, (result.length % 128) | 128, result.length >> 7), result]),
+        ),
+      );
+    } else if (pathname === "/api/v1/export" && this.#hasExport) {
+      const [startMs, endMs] = ["start", "end"].map((name) => 1_000 * Number(searchParams.get(name))) as [
+        number,
+        number,
+      ];
+      this.requests.push({ startMs, authorization: request.headers.authorization });
+      const isProbe = searchParams.has("reduce_mem_usage") && startMs !== endMs - 1_000;
+      if (isProbe || !this.intercept(startMs, endMs, response))
+        response.end(
+          lineOf(
+            labels,
+            this.#times.filter((timestampMs) => timestampMs >= startMs && timestampMs <= endMs),
+          ),
+        );
+    } else response.writeHead(404).end();
+  }
+
+  [Symbol.dispose](): void {
+    this.#server.close().closeAllConnections();
+  }
+}
+
+describe("a server", () => {
+  it("is copied from its oldest sample on, with a progress bar, and the counts are compared", async () => {
+    using source = new Source("copied", nowMs - 100 * hourMs);
+    let clockMs = Date.now();
+    const { code, stdout, stderr } = await runToEnd(["import", "--from", await source.listen()], {
+      env,
+      errorTerminal: true,
+      clock: () => (clockMs += 200),
+    });
+    expect([code, stdout]).toEqual([
+      0,
+      expect.stringMatching(
+        /^imported 600 samples of 1 metric .*\nsample counts match: 600 in the source and in mon\n$/,
+      ),
+    ]);
+    expect(stderr).toMatch(/\[#+-+\] \d+%, \d+ samples, \d+\/s, .*s left/);
+  });
+
+  it("may answer remote read with samples", async () => {
+    using source = new Source("sampled", nowMs - 10 * hourMs, false);
+    const { stdout } = await run(
+      "import",
+      "--from",
+      await source.listen(),
+      "--end",
+      String(nowMs - 5 * hourMs),
+      "--json",
+    );
+    expect(JSON.parse(stdout)).toMatchObject({
+      samplesStored: 31,
+      comparison: { source: 31, mon: 31, missing: [] },
+    });
+  });
+
+  it("is asked for less when it refuses, and again when it is unavailable", async () => {
+    using source = new Source("limited", nowMs - 20 * hourMs);
+    let outages = 1;
+    source.intercept = (startMs, endMs, response) => {
+      const status =
+        endMs - startMs > 2 * hourMs
+          ? 422
+          : startMs > nowMs - 9 * hourMs && startMs < nowMs - hourMs && outages-- > 0
+            ? 503
+            : 200;
+      return status !== 200 && Boolean(response.writeHead(status).end("not now"));
+    };
+    const { code, stdout, stderr } = await run("import", "--from", await source.listen());
+    expect([code, stdout, stderr]).toEqual([
+      0,
+      expect.stringContaining("match: 120 "),
+      expect.stringContaining("not now; trying again"),
+    ]);
+  });
+
+  it("is read from where an interrupted import has stopped", async () => {
+    using source = new Source("resumed", nowMs - 100 * hourMs);
+    const args = ["import", "--from", await source.listen(), "--start", "5d"];
+    const first = start(args, { env });
+    source.intercept = (startMs) => {
+      const isLate = startMs > nowMs - 90 * hourMs && startMs < nowMs - hourMs;
+      if (isLate) first.interrupt();
+      return isLate;
+    };
+    expect([await text(first.stderr), await first.exitCode]).toEqual([
+      expect.stringContaining("the same command resumes it"),
+      130,
+    ]);
+    expect(await countOf("resumed")).toBeLessThan(600);
+    source.intercept = () => false;
+    source.requests.length = 0;
+    const { code, stdout, stderr } = await run(...args);
+    expect([code, stdout, stderr]).toEqual([
+      0,
+      expect.stringContaining("match: 600 "),
+      expect.stringContaining("resuming at"),
+    ]);
+    expect(Math.min(...source.requests.map(({ startMs }) => startMs))).toBeGreaterThan(nowMs - 90 * hourMs);
+    expect(await readdir(join(broker.directory, "monctl"))).toEqual([]);
+  });
+
+  it("is reported as incomplete when mon has fewer of the selected samples", async () => {
+    using source = new Source("unselected", nowMs - hourMs);
+    // The server ignores the selector, so that the comparison does not find its series.
+    const { code, stdout } = await run("import", "--from", await source.listen(), "--match", '{job="x"}');
+    expect([code, stdout]).toEqual([
+      1,
+      expect.stringContaining("sample counts differ: 6 in the source, 0 in mon\n  unselected: "),
+    ]);
+  });
+
+  it("has its old samples counted before the import starts", async () => {
+    using source = new Source("long", nowMs - 480 * hourMs);
+    const { code, stdout } = await run(
+      "import",
+      "--from",
+      await source.listen(),
+      "--end",
+      String(nowMs - 240 * hourMs),
+      "--dry-run",
+      "--json",
+    );
+    expect([code, JSON.parse(stdout)]).toMatchObject([
+      1,
+      { samplesRead: 1_441, samplesRejected: 1_441, estimated: false },
+    ]);
+  });
+
+  it("gets its own credentials and never the broker's, and no message shows them", async () => {
+    using source = new Source("secret", nowMs - hourMs);
+    const address = await source.listen();
+    source.intercept = (_start, _end, response) =>
+      Boolean(response.writeHead(401).end("the password p@ssword is wrong"));
+    const denied = await run(
+      "import",
+      "--from",
+      `http://me:p%40ssword@${address}?key=hidden`,
+      "--json",
+      "--trace",
+    );
+    expect([denied.code, denied.stderr]).toEqual([
+      4,
+      expect.stringContaining("status 401: the password *** is wrong"),
+    ]);
+    expect(denied.stdout + denied.stderr).not.toMatch(/ssword@|p@ssword|hidden/);
+    await run("import", "--from", address, "--from-token-file", await fileOf("token", "abc\n"));
+    await run("import", "--from", address);
+    expect(source.requests.map(({ authorization }) => authorization)).toEqual([
+      `Basic ${btoa("me:p@ssword")}`,
+      "Bearer abc",
+      undefined,
+    ]);
+  });
+});
