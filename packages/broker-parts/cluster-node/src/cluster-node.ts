@@ -444,7 +444,7 @@ export class ClusterNode {
   }
 
   #changed(state: ClusterState): void {
-    this.#heartbeats?.follow(state);
+    this.#participation?.follow(state);
     this.#services?.replicas?.follow(state);
     if (!this.#log.isReplaying) this.#services?.hosts?.follow(state);
     if (state.removed !== this.#removed) {

@@ -16,6 +16,33 @@ const readmission = /c was removed from the cluster at .*: to let it in again ru
 /** A cluster may expel a broker once it has agreed on what its members know. */
 const { knownVersion } = new Agreement();
 
+it("a broker joins again when its eviction completes just as it returns", { timeout }, async () => {
+  await using cluster = await TestCluster.create("local");
+  const a = await cluster.start("a");
+  const c = await cluster.start("c");
+  const stateOf = (node = a) => node.state.members.get("c")?.state;
+  await vi.waitFor(() => expect(a.state.commandVersion).toBe(knownVersion), waiting);
+  /** These brokers have no data, so the test reports the steps of a hand-over for them. */
+  const handOver = (epoch: number, sources: string[], targets: string[]) => [
+    ...sources.map((nodeId) => a.propose({ kind: "drained", epoch, nodeId, atMs: atMs() })),
+    ...targets.map((nodeId) =>
+      a.propose({ kind: "copied", epoch, nodeId, partitions: 0, bytes: 0, atMs: atMs() }),
+    ),
+  ];
+  const { epoch } = a.state.ring;
+  await a.propose({ kind: "activate", nodeId: "c", atMs: atMs() });
+  await Promise.all(handOver(epoch + 1, ["a"], ["a", "c"]));
+  await vi.waitFor(() => expect([stateOf(c), c.state.change]).toEqual(["active", undefined]), waiting);
+
+  const states = await Promise.all([
+    a.propose({ kind: "markDown", nodeId: "c", atMs: atMs() }),
+    a.propose({ kind: "evict", nodeId: "c", atMs: atMs() }),
+    ...handOver(epoch + 2, ["a"], ["a"]),
+  ]);
+  expect(states.at(-1)?.members.get("c")?.state).toBe("left");
+  await vi.waitFor(() => expect(stateOf()).toBe("joining"), waiting);
+});
+
 describe("a removed broker", { timeout }, () => {
   it("is refused by all others, also on connections that are open, until it is readmitted", async () => {
     await using cluster = await TestCluster.create("shared");

@@ -51,6 +51,11 @@ export class Membership {
   #waitsFor: string | undefined;
   /** Whether it was a member when it stopped, by what it knew: the cluster may have given its share away since. */
   readonly #wasMember: boolean;
+  /**
+   * Whether it had a share, and a store of its own, when it last was a member. A broker that leaves on purpose hands its data over
+   * while it is `leaving`, so one that is gone without that state was evicted.
+   */
+  #isEvictable = false;
 
   constructor(deps: MembershipDeps) {
     this.#deps = deps;
@@ -115,20 +120,55 @@ export class Membership {
     else if (this.#wasMember || config.cluster.join !== undefined) await this.enter();
   }
 
+  /** Takes each new state of the cluster. A replay is ignored, because it skips states. */
+  follow(state: ClusterState): void {
+    if (!this.#deps.log.isReplaying) this.#note(state);
+  }
+
+  #note({ members, scope }: ClusterState): void {
+    const state = members.get(this.#deps.identity.identity.nodeId)?.state ?? "left";
+    if (state !== "left") this.#isEvictable = scope === "local" && (state === "active" || state === "down");
+  }
+
   /**
-   * Keeps what the cluster knows of this broker correct until it stops: a report of an earlier process may be agreed on late.
+   * Keeps this broker a member until it stops. It joins again when the cluster has taken it for dead and given its share away, and it
+   * corrects what the cluster knows of it, because a report of an earlier process may be agreed on late.
    *
    * @throws {ClusterStartError} when the cluster refuses it; the signal's reason when it is cancelled
    */
   async stay(): Promise<never> {
     const { facts, log, signal } = this.#deps;
-    for (;;) {
+    this.#note(this.#state);
+    for (let leaderless = 0; ; ) {
       await delay(correctionMs, undefined, { signal, ref: false });
+      leaderless = log.status?.leaderId === undefined ? leaderless + 1 : 0;
       const own = this.#ownRecord;
-      if (own === undefined || !log.isCaughtUp) continue;
-      // Zone and weight are reported at the start alone: the cluster may change them.
-      await this.#report({ ...facts, zone: own.zone, weight: own.weight });
+      if (own === undefined) {
+        if (this.#isEvictable) await this.#enterAgain();
+      } else if (log.isCaughtUp) {
+        // Zone and weight are reported at the start alone: the cluster may change them.
+        await this.#report({ ...facts, zone: own.zone, weight: own.weight });
+      } else if (leaderless > quietAttempts && this.#isEvictable) {
+        // No leader contacts a broker that was evicted while it was cut off. For a member the request changes nothing.
+        leaderless = 0;
+        await this.#askToStay();
+      }
     }
+  }
+
+  async #enterAgain(): Promise<void> {
+    const { identity, logger } = this.#deps;
+    this.#isEvictable = false;
+    if (this.#state.removed?.has(identity.identity.incarnation)) return;
+    logger.warn("the cluster has given this broker's share away while it did not answer: joining again");
+    await this.enter();
+  }
+
+  async #askToStay(): Promise<void> {
+    const { identity, search } = this.#deps;
+    const { seeds, others } = await search.find();
+    const members = others.filter(({ clusterId }) => clusterId === identity.identity.clusterId);
+    await search.join(members, seeds);
   }
 
   get #state(): ClusterState {

@@ -122,6 +122,12 @@ export class Participation {
     return isNew;
   }
 
+  /** Takes each new state of the cluster. */
+  follow(state: ClusterState): void {
+    this.#heartbeats?.follow(state);
+    this.#membership.follow(state);
+  }
+
   /** Stops the heartbeats, and waits for what is in progress. The caller aborts the signal first. */
   async stop(): Promise<void> {
     clearInterval(this.#timer);
