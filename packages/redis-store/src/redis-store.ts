@@ -34,6 +34,7 @@ import { isHostId, KeySpace } from "./keys/key-space.ts";
 import * as queueScripts from "./queue/queue-scripts.ts";
 import type { ReportQueue } from "./queue/report-queue.ts";
 import type { CacheUse } from "./read/lru-cache.ts";
+import { hostsWithoutMatch } from "./read/hosts-without-match.ts";
 import { newestScript } from "./read/newest-probe.ts";
 import { exportPartition } from "./read/partition-export.ts";
 import { listPartitions } from "./read/partitions.ts";
@@ -264,7 +265,9 @@ export class RedisStore implements MetricStore {
   async hosts(request: HostsRequest): Promise<readonly HostEntry[]> {
     const { mirror } = this.#usable();
     await mirror.refresh();
-    const page = await listHostsWhole(mirror.catalogue, request, mirror.stored);
+    // Each host that is listed costs a read of its newest values.
+    const skipped = await hostsWithoutMatch(mirror, request);
+    const page = await listHostsWhole(mirror.catalogue, request, mirror.stored, skipped);
     const entries: HostEntry[] = [];
     for (let begin = 0; begin < page.length; begin += hostsPerPage) {
       const part = page.slice(begin, begin + hostsPerPage);

@@ -380,6 +380,21 @@ it("lists hosts that it has heard of and could not read at first", async () => {
   expect(await reader.hosts({ limit: 10 })).toHaveLength(1);
 });
 
+it("lists hosts by matchers without reading the newest values of the others", async () => {
+  const store = await open(`n${prefixes++}`);
+  const names = ["a", "b", "a", "b", "b", "a"];
+  await store.write(names.map((name, i) => ({ ...report(i, { [name]: 1 }), hostId: `h${i}` })));
+  const idsOf = async (value: string, page: { limit: number; after?: string }) => {
+    const hosts = await store.hosts({ ...page, matchers: [{ label: "__name__", type: "=", value }] });
+    return hosts.map((host) => host.hostId);
+  };
+  expect(await idsOf("a", { limit: 2 })).toEqual(["h0", "h2"]);
+  expect(await idsOf("a", { limit: 2, after: "h2" })).toEqual(["h5"]);
+  const reads = await commandCount("hgetall");
+  expect(await idsOf("c", { limit: 10 })).toEqual([]);
+  expect(await commandCount("hgetall")).toBe(reads);
+});
+
 it("says what is wrong when a key is of another type", async () => {
   const prefix = `n${prefixes++}`;
   const store = await open(prefix);

@@ -132,6 +132,8 @@ export interface HostsRequest {
   readonly limit: number;
   /** A store may leave out hosts whose newest instant is before this one. */
   readonly seenSinceMs?: number;
+  /** A store may leave out hosts that have no series that matches. */
+  readonly matchers?: readonly Matcher[];
 }
 
 /** A host that has data or metadata. */

@@ -1,4 +1,4 @@
-import type { HostLatest, LatestSample, MetricStore } from "@mon/store";
+import type { HostLatest, LatestSample, Matcher, MetricStore } from "@mon/store";
 import { invalidField } from "./errors.ts";
 import { conditionsOf, type Selection } from "./selection.ts";
 import { type QueryControl, YieldBudget } from "./yield-budget.ts";
@@ -61,10 +61,10 @@ export async function queryLatest(
   if (!Number.isSafeInteger(samplesPerPage) || samplesPerPage < 1) {
     throw new RangeError(`expected samplesPerPage to be a whole number of at least 1, got ${samplesPerPage}`);
   }
-  const { compiled } = conditionsOf(request);
+  const { matchers, compiled } = conditionsOf(request);
   const budget = new YieldBudget(options);
   budget.assertNotCancelled();
-  const { hostIds, next } = await hostsOfPage(store, request);
+  const { hostIds, next } = await hostsOfPage(store, request, matchers);
   const hosts: HostLatest[] = [];
   let samples = 0;
   for (let start = 0, count = hostsPerLookupMin; start < hostIds.length; ) {
@@ -103,6 +103,7 @@ export async function queryLatest(
 async function hostsOfPage(
   store: LatestSource,
   { hostIds, pageSize = 1_000, after, seenSinceMs }: LatestRequest,
+  matchers: readonly Matcher[],
 ): Promise<{ hostIds: readonly string[]; next?: string }> {
   if (hostIds !== undefined) {
     if (hostIds.length > hostIdsMax)
@@ -117,6 +118,7 @@ async function hostsOfPage(
     limit: pageSize + 1,
     ...(after !== undefined && { after }),
     ...(seenSinceMs !== undefined && { seenSinceMs }),
+    ...(matchers.length > 0 && { matchers }),
   });
   const page = entries.slice(0, pageSize);
   const recent = page.filter(({ lastSeenMs }) => seenSinceMs === undefined || lastSeenMs >= seenSinceMs);

@@ -6,10 +6,13 @@ import { firstAfter, firstFrom, merged } from "./ordered-ids.ts";
 /**
  * A page of the hosts of a catalogue, by id. O(log hosts + page), and O(hosts) once after hosts came. The metadata of those
  * that are evicted is left out: {@link listHostsWhole} has it.
+ *
+ * @param skipped - hosts in memory to leave out
  */
 export function listHosts(
   catalogue: Catalogue,
   { prefix = "", after, limit, seenSinceMs }: HostsRequest,
+  skipped?: ReadonlySet<string>,
 ): HostEntry[] {
   if (!Number.isInteger(limit) || limit < 1)
     throw new RangeError(`expected a limit of at least 1, got ${limit}`);
@@ -24,7 +27,8 @@ export function listHosts(
   const since =
     seenSinceMs === undefined ? undefined : { startMs: seenSinceMs, endMs: Number.MAX_SAFE_INTEGER };
   const isRecent = since && ((hostId: string): boolean => catalogue.evicted.isWithin(hostId, since));
-  const page = merged(pageOf(catalogue.hostIds()), pageOf(catalogue.evicted.ids(), isRecent)).slice(0, limit);
+  const inMemory = pageOf(catalogue.hostIds(), skipped && ((hostId) => !skipped.has(hostId)));
+  const page = merged(inMemory, pageOf(catalogue.evicted.ids(), isRecent)).slice(0, limit);
   return page.map((hostId) => {
     const host = catalogue.host(hostId);
     if (host === undefined) {
@@ -40,8 +44,9 @@ export async function listHostsWhole(
   catalogue: Catalogue,
   request: HostsRequest,
   archive: HostArchive,
+  skipped?: ReadonlySet<string>,
 ): Promise<HostEntry[]> {
-  const page = listHosts(catalogue, request);
+  const page = listHosts(catalogue, request, skipped);
   const evicted = page.flatMap(({ hostId }) => (catalogue.evicted.has(hostId) ? [hostId] : []));
   if (evicted.length === 0) return page;
   const metadata = await archive.metadataOf(evicted);

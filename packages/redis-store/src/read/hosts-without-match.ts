@@ -1,0 +1,19 @@
+import { setImmediate as nextTurn } from "node:timers/promises";
+import type { HostsRequest } from "@mon/store";
+import { selectSeriesInTurns } from "@mon/store/driver";
+import type { Mirror } from "./mirror.ts";
+
+/** Returns the hosts in memory that have no series that matches, at least up to the end of the requested page. */
+export async function hostsWithoutMatch(
+  { catalogue, stored }: Mirror,
+  { matchers, prefix = "", after = "", limit }: HostsRequest,
+): Promise<ReadonlySet<string> | undefined> {
+  if (matchers === undefined) return undefined;
+  const hostIds = catalogue.hostIds().filter((hostId) => hostId > after && hostId.startsWith(prefix));
+  const without = new Set(hostIds);
+  for await (const { hostId } of selectSeriesInTurns(catalogue, { hostIds, matchers }, nextTurn, stored)) {
+    without.delete(hostId);
+    if (hostIds.length - without.size === limit) return new Set([...without].filter((id) => id < hostId));
+  }
+  return without;
+}
