@@ -61,7 +61,7 @@ export { type BatchReader, selectInBatches } from "./read/select-in-batches.ts";
 export { copySample } from "./sample/copy-sample.ts";
 export { Layout, Layouts } from "./sample/layout.ts";
 export { type FoundSamples, SampleFinder } from "./sample/sample-finder.ts";
-export { SampleFrame } from "./sample/sample-frame.ts";
+export { SampleFrame, type StrippedSamples, stripValues } from "./sample/sample-frame.ts";
 export { SampleReader, type SampleVisitor } from "./sample/sample-reader.ts";
 export { compareRuns, compareSeries } from "./sample/series-order.ts";
 export { tag } from "./sample/tag.ts";

@@ -1,9 +1,9 @@
-import { decodeSamples, type Sample } from "@mon/store";
+import { decodeSamples } from "@mon/store";
 import { type Layout, SampleFrame } from "@mon/store/driver";
 import { seriesListStart } from "../keys/fragment-field.ts";
 import { type SeriesEntry, seriesEntry } from "../keys/series-entry.ts";
+
 /** Names, labels and kinds of a list of series that programs send again and again, on any number of hosts. */
-/** A list of series as programs send it time and again, whichever hosts they run on. */
 export class KnownSeriesList {
   /** The first eight bytes of the SHA-256 of the frame's bytes, as characters of Latin-1. */
   readonly id: string;
@@ -34,14 +34,6 @@ export class KnownSeriesList {
   }
 }
 
-/** Which samples have a value other than 0, as `SampleFrame.fill` takes it. */
-function presenceOf(samples: readonly Sample[]): Uint8Array {
-  const presence = new Uint8Array(Math.ceil(samples.length / 8));
-  for (const [i, { value }] of samples.entries())
-    if (!Object.is(value, 0)) presence[i >>> 3]! |= 0x80 >>> (i & 7);
-  return presence;
-}
-
 /** Where values are put together. */
 let scratch = new DataView(new ArrayBuffer(1_024));
 
@@ -52,11 +44,11 @@ export class KnownLayout {
   /** Undefined when samples have flags, which cannot be stored as values alone. */
   readonly #presence: Uint8Array | undefined;
 
-  /** @param samples - those of any fragment of the layout */
-  constructor(seriesList: KnownSeriesList, layout: Layout, samples: readonly Sample[]) {
+  /** @param presence - which samples have a value, as `SampleFrame.fill` takes it */
+  constructor(seriesList: KnownSeriesList, layout: Layout, presence: Uint8Array | undefined) {
     this.seriesList = seriesList;
     this.layout = layout;
-    if (samples.length > 0 && samples.every(({ flags }) => flags === 0)) this.#presence = presenceOf(samples);
+    this.#presence = presence;
   }
 
   /** Whether series list and values are all there is to a fragment. */

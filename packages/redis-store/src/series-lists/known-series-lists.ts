@@ -1,5 +1,5 @@
 import { decodeSamples, encodeSamples, type Fragment, type Series } from "@mon/store";
-import { type Layout, Layouts } from "@mon/store/driver";
+import { type Layout, Layouts, stripValues } from "@mon/store/driver";
 import { seriesListIdOf } from "../keys/fragment-field.ts";
 import { KnownLayout, KnownSeriesList } from "./known-series-list.ts";
 import { seriesListIdFrom } from "./series-list-id.ts";
@@ -24,8 +24,7 @@ export class KnownSeriesLists {
   of({ bytes, layout = this.#layouts.of(bytes) }: Pick<Fragment, "layout" | "bytes">): KnownLayout {
     let known = this.#bySerial.get(layout.serial);
     if (known === undefined) {
-      const samples = decodeSamples(bytes);
-      known = new KnownLayout(this.ofSeries(samples), layout, samples);
+      known = this.#read(bytes, layout);
       this.#layoutsBytes += layoutSizeOf(layout);
       if (this.#layoutsBytes > layoutsBytesMax) {
         this.#bySerial.clear();
@@ -34,6 +33,16 @@ export class KnownSeriesLists {
       this.#bySerial.set(layout.serial, known);
     }
     return known;
+  }
+
+  /** Each scraped host has layouts of its own, more than can be kept, so only a new series list is decoded. */
+  #read(bytes: Uint8Array, layout: Layout): KnownLayout {
+    const stripped = bytes.length === 0 ? undefined : stripValues(bytes);
+    const known = stripped && this.withId(seriesListIdFrom(stripped.bytes));
+    if (known !== undefined) return new KnownLayout(known, layout, stripped?.presence);
+    const samples = decodeSamples(bytes);
+    const hasFlags = samples.some(({ flags }) => flags !== 0);
+    return new KnownLayout(this.ofSeries(samples), layout, hasFlags ? undefined : stripped?.presence);
   }
 
   /** The series list of some series, in any order. */
