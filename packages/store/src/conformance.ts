@@ -5,6 +5,7 @@
  */
 import { afterEach, beforeEach, describe } from "vitest";
 import { catalogueClaims } from "./conformance/catalogue-claims.ts";
+import { deleteClaims } from "./conformance/delete-claims.ts";
 import { modelClaims } from "./conformance/model-claims.ts";
 import { readClaims } from "./conformance/read-claims.ts";
 import { reductionClaims } from "./conformance/reduction-claims.ts";
@@ -28,6 +29,7 @@ export function storeConformance(name: string, fixture: StoreFixture): void {
     reductionClaims(subject);
     catalogueClaims(subject);
     upkeepClaims(subject);
+    deleteClaims(subject);
     modelClaims(subject);
   });
 }

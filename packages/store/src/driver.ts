@@ -43,6 +43,10 @@ export { chunkFromEncoded, type EncodedColumn } from "./chunk/encode-chunk.ts";
 export { isSameSeries } from "./chunk/series-list.ts";
 export { writeColumn } from "./chunk/write-column.ts";
 export type { DamagedPart } from "./damaged-part.ts";
+export { cutSamples } from "./deletion/cut-samples.ts";
+export type { DeleteMark } from "./deletion/delete-mark.ts";
+export { DeletionFilter, hostsOfDeletion } from "./deletion/deletion-filter.ts";
+export { lastSampleOf, readLastValues, seriesWithDeletedLastValue } from "./deletion/last-values.ts";
 export { fragmentsOfColumns } from "./fragment/column-fragments.ts";
 export {
   type FragmentContent,

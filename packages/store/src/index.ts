@@ -53,9 +53,10 @@ export {
   type Series,
   seriesKey,
 } from "./sample/sample.ts";
-export type { TimeRange } from "./sample/time-range.ts";
+export { allTime, type TimeRange } from "./sample/time-range.ts";
 export type {
   ColumnSlice,
+  Deletion,
   Durability,
   HostEntry,
   HostLatest,

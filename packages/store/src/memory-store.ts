@@ -5,15 +5,19 @@ import { listMetricsInTurns } from "./catalogue/metric-list.ts";
 import { selectSeriesInTurns } from "./catalogue/selection.ts";
 import { ChangeLog } from "./change-log.ts";
 import { Chunk } from "./chunk/chunk.ts";
+import { DeletionFilter, hostsOfDeletion } from "./deletion/deletion-filter.ts";
+import { lastSampleOf, seriesWithDeletedLastValue } from "./deletion/last-values.ts";
 import { StoreError } from "./errors.ts";
 import { blockMs, blockStart } from "./fragment/block.ts";
 import { fragmentsOfColumns } from "./fragment/column-fragments.ts";
 import { type Fragment, fragmentId } from "./fragment/fragment.ts";
 import type { Piece, PieceName } from "./fragment/piece.ts";
 import { ColumnBuilder } from "./read/columns.ts";
+import { seriesKey } from "./sample/sample.ts";
 import {
   type ColumnSlice,
   comparePartitions,
+  type Deletion,
   type HostEntry,
   type HostLatest,
   type HostSeries,
@@ -196,6 +200,30 @@ export class MemoryStore implements MetricStore {
     const removed = this.#catalogue.trim(beforeMs);
     const seriesRemoved = [...removed.series.values()].reduce((sum, keys) => sum + keys.length, 0);
     return { beforeMs, hostsRemoved: removed.hosts.length, seriesRemoved };
+  }
+
+  async deleteSamples(deletion: Deletion): Promise<void> {
+    this.#assertOpen();
+    const filter = new DeletionFilter(deletion);
+    for (const hostId of await hostsOfDeletion(this, deletion)) this.#deleteOfHost(hostId, filter);
+  }
+
+  #deleteOfHost(hostId: string, filter: DeletionFilter): void {
+    const fragments = [...(this.#hosts.get(hostId)?.values() ?? [])].flatMap((block) => [...block.values()]);
+    const kept = fragments.flatMap((fragment) => filter.restOf(fragment) ?? []);
+    this.#hosts.delete(hostId);
+    for (const { bytes } of fragments) this.#bytes -= bytes.length;
+    for (const fragment of kept) this.#keep(fragment);
+    this.changes.noteAll();
+    const host = this.#catalogue.host(hostId);
+    if (host === undefined) return;
+    const series = seriesWithDeletedLastValue(host, filter);
+    const keys = new Set(series.map(seriesKey));
+    const builder = new ColumnBuilder((one) => keys.has(seriesKey(one)));
+    for (const { timestampMs, bytes } of kept.sort((a, b) => a.timestampMs - b.timestampMs))
+      builder.add(timestampMs, bytes);
+    this.#catalogue.replaceLastValues(host, series, builder.take().map(lastSampleOf));
+    if (host.series.size === 0 && filter.removesHost(hostId, host.metadata)) this.#catalogue.forget([hostId]);
   }
 
   /** Packs nothing: fragments are kept as they came, so that others can be compared with them. */

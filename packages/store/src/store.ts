@@ -181,6 +181,15 @@ export interface TrimResult {
   readonly seriesRemoved: number;
 }
 
+/** Which samples to delete. */
+export interface Deletion {
+  /** A series is affected if it meets all matchers of any of these. A selector without matchers means all series. */
+  readonly selectors: readonly (readonly Matcher[])[];
+  readonly range: TimeRange;
+  /** Hosts that are removed with their metadata if they are left without series. Other hosts that have metadata stay listed. */
+  readonly removedHostIds?: readonly string[] | undefined;
+}
+
 /** The result of packing. */
 export interface PackResult {
   /** Blocks packed, or packed again. */
@@ -315,6 +324,16 @@ export interface MetricStore extends AsyncDisposable {
    * has metadata only goes when that was set last before it, or, where data expires by itself, when it expires.
    */
   trim(beforeMs: number): Promise<TrimResult>;
+  /**
+   * Deletes the samples that were written before the call. Samples that are written after it has resolved are kept, whatever their
+   * timestamps. The last value of a series becomes its newest remaining sample, and a series without samples is removed. The
+   * space may be freed only by a later {@link MetricStore.pack}.
+   *
+   * @throws {StoreError} STORE_MATCHER_INVALID, and then nothing is deleted; STORE_UNAVAILABLE, and then some of it may be: call it again
+   */
+  deleteSamples?(deletion: Deletion): Promise<void>;
+  /** Drops what this process has cached about the series of hosts, after another process has deleted from the same data. */
+  forgetSeries?(): void;
   /**
    * Packs blocks that ended at or before `closedBeforeMs`. What is read does not change. A block that gained nothing
    * stays as it is and is not counted; a store that gains nothing by packing answers zeros. Calls may overlap with each

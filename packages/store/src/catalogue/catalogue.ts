@@ -2,8 +2,10 @@ import { StoreError } from "../errors.ts";
 import { type Fragment, fragmentFromSamples } from "../fragment/fragment.ts";
 import type { ValueLocation } from "../fragment/newest-fragment.ts";
 import { decodeSamples } from "../sample/decode-samples.ts";
+import { encodeSamples } from "../sample/encode-samples.ts";
 import { Layouts } from "../sample/layout.ts";
 import { type Sample, type Series, seriesKey } from "../sample/sample.ts";
+import type { LatestSample } from "../store.ts";
 import { EvictedHosts } from "./evicted-hosts.ts";
 import { HostSeriesList, HostState } from "./host-state.ts";
 import { OrderedIds } from "./ordered-ids.ts";
@@ -403,6 +405,50 @@ export class Catalogue {
     const { isNew, hasChanged } = host.series.add(series);
     if (isNew) this.#series++;
     return hasChanged;
+  }
+
+  /**
+   * Replaces the last values of some series of a host, also by older ones, after samples were deleted. The host stays.
+   *
+   * @param lastValues - of those series; one that has none here is removed
+   * @returns the keys of the removed series
+   */
+  replaceLastValues(
+    host: HostState,
+    series: readonly Series[],
+    lastValues: readonly LatestSample[],
+  ): readonly string[] {
+    if (series.length === 0) return [];
+    const numbers = new Set(series.map((one) => this.table.find(one)));
+    for (const seriesList of host.seriesLists.splice(0)) {
+      const rest = this.#listWithout(host, seriesList, numbers);
+      if (rest !== undefined) host.seriesLists.push(rest);
+    }
+    host.dictionary = host.dictionary?.without(numbers);
+    for (const one of series) host.unlistedLatest.delete(seriesKey(one));
+    for (const sample of lastValues) {
+      host.unlistedLatest.set(seriesKey(sample), sample);
+      numbers.delete(this.table.find(sample));
+    }
+    host.lastSeenMs = host.newestMs;
+    const removal = new Removal();
+    removal.add(host, host.dropSeries(numbers), this.table);
+    return this.#remove(removal).series.get(host.hostId)!;
+  }
+
+  /** Returns a series list without some series; undefined when it has no others. */
+  #listWithout(
+    host: HostState,
+    seriesList: HostSeriesList,
+    numbers: ReadonlySet<number>,
+  ): HostSeriesList | undefined {
+    if (!seriesList.numbers.some((number) => numbers.has(number))) return seriesList;
+    const rest = decodeSamples(seriesList.bytes).filter(
+      (_, place) => !numbers.has(seriesList.numbers[place]!),
+    );
+    if (rest.length === 0) return undefined;
+    const newest = { timestampMs: seriesList.timestampMs, bytes: encodeSamples(rest) };
+    return new HostSeriesList(newest, this.#layouts, this.#addAll(host, rest, []));
   }
 
   /** Does all parts of {@link Catalogue.trimInParts} at once. @returns what they removed */

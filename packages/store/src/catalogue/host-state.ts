@@ -271,6 +271,21 @@ export class HostState {
     return { hostId, lastSeenMs, firstSeenMs, oldestMs, series: series.size };
   }
 
+  /** The timestamp of the newest last value; 0 when there is none. */
+  get newestMs(): number {
+    let newestMs = 0;
+    this.#visitLastValues((_number, timestampMs) => {
+      newestMs = Math.max(newestMs, timestampMs);
+    });
+    return newestMs;
+  }
+
+  /** Drops some series, given by number, which have no last value any more; see `SeriesSet.drop`. */
+  dropSeries(numbers: ReadonlySet<number>): number[] {
+    this.#ended = undefined;
+    return this.series.drop((number) => numbers.has(number));
+  }
+
   /** Forgets last values from before an instant, but not their series. @returns whether there were any */
   forgetValues(beforeMs: number): boolean {
     // Nothing is before NaN.

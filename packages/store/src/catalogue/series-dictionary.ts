@@ -332,9 +332,18 @@ export class SeriesDictionary {
 
   /** Another dictionary without the last values from before an instant; this one when it has none of these. O(bytes). */
   since(startMs: number): SeriesDictionary {
-    if (!(this.oldestMs < startMs)) return this;
+    return this.oldestMs < startMs ? this.#filtered((slot) => this.#lastMs[slot]! >= startMs) : this;
+  }
+
+  /** Another dictionary without some series, given by number; this one when it has none of these. O(bytes). */
+  without(numbers: ReadonlySet<number>): SeriesDictionary {
+    return this.#filtered((slot) => !numbers.has(this.#slots[fields * slot + field.number]!));
+  }
+
+  #filtered(isKept: (slot: number) => boolean): SeriesDictionary {
     const kept: number[] = [];
-    for (let slot = 0; slot < this.#size; slot++) if (this.#lastMs[slot]! >= startMs) kept.push(slot);
+    for (let slot = 0; slot < this.#size; slot++) if (isKept(slot)) kept.push(slot);
+    if (kept.length === this.#size) return this;
     const other = new SeriesDictionary();
     other.#reserve(kept.length);
     for (const [to, from] of kept.entries()) {

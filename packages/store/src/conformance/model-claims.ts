@@ -1,9 +1,10 @@
 import { expect, it } from "vitest";
 import { blockMs, blockStart } from "../fragment/block.ts";
 import { type Fragment, fragmentId } from "../fragment/fragment.ts";
-import type { MatchType } from "../matcher/matcher.ts";
+import type { Matcher, MatchType } from "../matcher/matcher.ts";
 import { MemoryStore } from "../memory-store.ts";
 import { Kind, type Sample } from "../sample/sample.ts";
+import { allTime } from "../sample/time-range.ts";
 import type { MetricStore } from "../store.ts";
 import {
   collect,
@@ -32,7 +33,7 @@ const programs: readonly (readonly string[])[] = Array.from({ length: 12 }, (_, 
 export function modelClaims(subject: Subject): void {
   const { seed, histories } = subject;
 
-  it(`equals a store in memory after any steps of writing, packing, trimming, moving${subject.canReopen ? " and reopening" : ""}`, async () => {
+  it(`equals a store in memory after any steps of writing, packing, trimming, deleting, moving${subject.canReopen ? " and reopening" : ""}`, async () => {
     for (let run = 0; run < histories; run++) {
       const history = new History(subject, seed + run);
       try {
@@ -77,6 +78,7 @@ class History {
       [1, () => this.#repeat()],
       [3, () => this.#pack()],
       [1, () => this.#trim()],
+      [this.#store.deleteSamples === undefined ? 0 : 3, () => this.#delete()],
       [1, () => this.#move()],
       [1, () => this.#importOwn()],
       [1, () => this.#describe()],
@@ -130,6 +132,21 @@ class History {
     this.#trimmedMs += Math.floor(this.#random() * 2 * blockMs);
     this.#note(`trim before ${this.#trimmedMs - t0}`);
     expect(await this.#store.trim(this.#trimmedMs)).toEqual(await this.#model.trim(this.#trimmedMs));
+  }
+
+  /** Deletes while the store packs. */
+  async #delete(): Promise<void> {
+    const names: Matcher = { label: "__name__", type: "=~", value: this.#pick([".+", "m.*", "shared|n1"]) };
+    const hosts: Matcher = { label: "__host__", type: this.#pick(["=", "!="]), value: this.#pick(hostIds) };
+    const [startMs, endMs] = [this.#instant(), this.#instant()].sort((a, b) => a - b) as [number, number];
+    const deletion = {
+      selectors: this.#pick([[[names]], [[names, hosts]], [[names], [hosts]]]),
+      range: this.#pick([allTime, { startMs, endMs }, { ...allTime, startMs }]),
+    };
+    const packs = this.#chance(0.5);
+    this.#note(`${packs ? "pack and " : ""}delete ${JSON.stringify(deletion)}`);
+    await Promise.all([packs && this.#store.pack(endMs + 2 * blockMs), this.#store.deleteSamples!(deletion)]);
+    await this.#model.deleteSamples(deletion);
   }
 
   /** Goes on with new stores that have imported all there is. */

@@ -6,3 +6,6 @@ export interface TimeRange {
   readonly startMs: number;
   readonly endMs: number;
 }
+
+/** All times that a `Date` can hold. No sample lies outside of it. */
+export const allTime: TimeRange = Object.freeze({ startMs: -8.64e15, endMs: 8.64e15 });
