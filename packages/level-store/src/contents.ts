@@ -8,6 +8,7 @@ import { FormatUpgrade } from "./database/format-upgrade.ts";
 import { endOfSpace, hostKey, numberKey, singleKey, space } from "./database/key.ts";
 import { jsonPayload } from "./database/record.ts";
 import { type DirectoryFormat, encodeVersion, versionKey } from "./database/version.ts";
+import { Deleter } from "./deletes/deleter.ts";
 import { failureOf } from "./failure.ts";
 import { Generation } from "./head/generation.ts";
 import { Head } from "./head/head.ts";
@@ -30,6 +31,7 @@ import {
   removeFromChunks,
   removeFromSegments,
 } from "./partitions/removal.ts";
+import { Reads } from "./reads.ts";
 import { type Recovered, recover } from "./recovery.ts";
 import { hourBitOf, putSegment, type SegmentList } from "./segments/segment-list.ts";
 import type { ChunkMaker } from "./threads/chunk-maker.ts";
@@ -83,6 +85,7 @@ export class Contents {
   readonly partitionCache: PartitionCache = new PartitionCache();
   readonly merger: Merger;
   readonly upgrade: FormatUpgrade;
+  readonly deleter: Deleter;
   readonly #burst: Burst;
   readonly #deps: ContentsDeps;
   readonly #recovered: Recovered;
@@ -202,6 +205,17 @@ export class Contents {
       newGeneration: (firstSequence, entries) => this.#newGeneration(firstSequence, entries),
       signal: this.#end.signal,
     });
+    this.deleter = new Deleter(
+      {
+        ...shared,
+        writer: this.writer,
+        segments: this.segments,
+        reads: () => new Reads(this, options.maxSliceSamples),
+        flush: () => this.#flushGenerations(() => true),
+        signal: this.#end.signal,
+      },
+      recovered.deletes,
+    );
   }
 
   /** What was found goes on where it ended, unless the journal was given up, or is of an older version. */
@@ -273,6 +287,7 @@ export class Contents {
       }
       await this.upgrade.attempt();
       await this.merger.begin();
+      await this.deleter.finish();
     } catch (error) {
       const failure = failureOf(error, this.database.directory);
       this.#deps.onFailure(failure);
@@ -447,6 +462,7 @@ export class Contents {
   async close(): Promise<void> {
     this.#end.abort(new StoreError("STORE_NOT_OPEN", "the store is closing"));
     await this.#flusher.stop();
+    await this.deleter.idle();
     await this.merger.idle();
     await this.#maintenance;
     this.journal.end();

@@ -5,6 +5,7 @@ import {
   type ChunkVersion,
   type ColumnSlice,
   type CompiledMatchers,
+  type Deletion,
   type Fragment,
   type HostEntry,
   type HostLatest,
@@ -29,6 +30,7 @@ import {
 } from "@mon/store";
 import {
   type DamagedPart,
+  type DeleteMark,
   latestOfHosts,
   listHostsWhole,
   listMetricsInTurns,
@@ -305,6 +307,29 @@ export class LevelStore implements MetricStore {
     } finally {
       this.changes.noteAll();
     }
+  }
+
+  /**
+   * Hides the samples at once, and all of them or none if the process dies. The next {@link pack} rewrites the segments that have
+   * them. Chunks of the range are converted first.
+   *
+   * @param mark - becomes {@link deleteMark}; a second call with the same mark deletes nothing
+   * @throws {StoreError} STORE_MATCHER_INVALID; STORE_UNAVAILABLE, also while the directory has to stay in format 2
+   */
+  async deleteSamples(deletion: Deletion, mark?: DeleteMark): Promise<void> {
+    const { deleter } = this.#writable();
+    try {
+      await deleter.delete(deletion, mark);
+    } catch (error) {
+      throw this.#readFailure(error);
+    } finally {
+      this.changes.noteAll();
+    }
+  }
+
+  /** The mark of the last complete delete that had one. @throws {StoreError} STORE_NOT_OPEN; STORE_UNAVAILABLE while it is reopened */
+  get deleteMark(): DeleteMark | undefined {
+    return this.#readable().deleter.mark;
   }
 
   /**

@@ -7,21 +7,32 @@ import type {
   SampleSelector,
   SeriesSelector,
 } from "@mon/store";
-import { selectSeriesInTurns } from "@mon/store/driver";
+import { type Catalogue, selectSeriesInTurns } from "@mon/store/driver";
 import { selectWithChunks } from "./chunks/chunk-select.ts";
 import { type ReadDeps, readColumns } from "./chunks/reader.ts";
-import type { Contents } from "./contents.ts";
+import type { Database } from "./database/database.ts";
+import type { StoredHosts } from "./hosts/stored-hosts.ts";
+import type { Journal } from "./journal/journal.ts";
 import { listSeries, type SelectDeps, selectSeries } from "./query/select.ts";
+
+/** What reads use of an open directory. */
+interface ReadContents extends Omit<SelectDeps, "head"> {
+  readonly database: Database;
+  readonly journal: Journal;
+  readonly catalogue: Catalogue;
+  readonly stored: StoredHosts;
+  readonly merger: { readonly hasChunks: boolean };
+}
 
 /**
  * Chooses how a read is answered. The indexes of the segments and the head find series directly. While LevelDB still has chunks,
  * which no index covers, the catalogue lists the series instead.
  */
 export class Reads {
-  readonly #contents: Contents;
+  readonly #contents: ReadContents;
   readonly #deps: ReadDeps;
 
-  constructor(contents: Contents, maxSliceSamples: number) {
+  constructor(contents: ReadContents, maxSliceSamples: number) {
     this.#contents = contents;
     this.#deps = {
       database: contents.database,

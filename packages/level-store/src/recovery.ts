@@ -9,6 +9,7 @@ import { endOfSpace, hostOfKey, singleKey, space } from "./database/key.ts";
 import { type Position, positionKey, positionOf, startPosition } from "./database/position.ts";
 import { jsonOfPayload, unseal } from "./database/record.ts";
 import { decodeVersion, formatVersion, newVersion, type Version, versionKey } from "./database/version.ts";
+import type { DeleteRecord } from "./deletes/delete-record.ts";
 import type { Generation } from "./head/generation.ts";
 import { hostIdsIn, recoverGeneration } from "./head/recovered-generation.ts";
 import { noteLastValues, outlineOf } from "./hosts/host-record.ts";
@@ -42,6 +43,7 @@ export interface Recovered {
   /** Whether the file of the last is of an older version. */
   readonly isTailOld: boolean;
   readonly segments: SegmentList;
+  readonly deletes: DeleteRecord;
   readonly hosts: HostRecords<WriterHost>;
   readonly catalogue: Catalogue;
   /** What is known to be lost: what is on record, and what was found now. */
@@ -116,6 +118,8 @@ class Recovery {
       acknowledged,
     });
     const segments = await SegmentList.load(this.#database, this.#deps.cacheBytes, this.#noteUnreadable);
+    let deletes: DeleteRecord = {};
+    for await (const [, payload] of this.#records(space.deletes, "deletes")) deletes = jsonOfPayload(payload);
     await this.#load();
     const isWhole =
       sequences.found.length === 0 && this.#unreadable.length === 0 && !this.#database.tableLosses.areNew;
@@ -140,6 +144,7 @@ class Recovery {
       generations,
       isTailOld: (journal.files.at(-1)?.head.version ?? journalVersion) < journalVersion,
       segments,
+      deletes,
       hosts: this.#hosts,
       catalogue: this.#catalogue,
       onRecord: [...lostBatches, ...lostRecords],

@@ -8,7 +8,15 @@ import { openStore, temporaryDirectory } from "./directory.ts";
 const origins = new WeakMap<MetricStore, { directory: string; deps: Partial<LevelStoreDeps> }>();
 
 async function open(directory: string, deps: Partial<LevelStoreDeps>): Promise<MetricStore> {
-  const store = await openStore(directory, deps);
+  let hasDeleted = false;
+  const directoryFormat = () => (hasDeleted ? 3 : (deps.directoryFormat?.() ?? 3));
+  const store = await openStore(directory, { ...deps, directoryFormat });
+  // A cluster allows deletes only after format 3, so a delete finds the chunks that were written until then.
+  const deleteSamples = store.deleteSamples.bind(store);
+  store.deleteSamples = (deletion) => {
+    hasDeleted = true;
+    return deleteSamples(deletion);
+  };
   origins.set(store, { directory, deps });
   return store;
 }

@@ -47,7 +47,7 @@ export async function readAll(
 export { collect };
 
 /** Everything that a store tells. */
-export async function contentsOf(store: MetricStore, hostIds: readonly string[]): Promise<unknown> {
+export async function contentsOf(store: MetricStore, hostIds: readonly string[]): Promise<object> {
   const partitions = await collect(store.partitions());
   return {
     hosts: await store.hosts({ limit: 1_000 }),

@@ -1,4 +1,4 @@
-import { type Fragment, MemoryStore } from "@mon/store";
+import { allTime, type Deletion, type Fragment, MemoryStore } from "@mon/store";
 import fc from "fast-check";
 import { expect, it } from "vitest";
 import { contentsOf, report } from "./contents.ts";
@@ -11,6 +11,7 @@ const seed = Number(process.env.SEED ?? Math.floor(Math.random() * 2 ** 31));
 type Step =
   | { readonly kind: "write"; readonly fragments: readonly Fragment[] }
   | { readonly kind: "trim"; readonly hours: number }
+  | { readonly kind: "delete"; readonly deletion: Deletion }
   | { readonly kind: "pack" | "crash" | "reopen" };
 
 /** Metrics of a few programs, so that shapes repeat, and more shapes than a host's catalogue remembers. */
@@ -32,7 +33,15 @@ function entries(shape: readonly string[], value: number): Record<string, number
   return Object.fromEntries(shape.map((name, i) => [name, value + i]));
 }
 
+const deletion = fc.record({
+  names: fc.constantFrom(".+", "m[0-3]", "shared"),
+  hosts: fc.constantFrom(".+", "a", "a.b|b"),
+  /** The ends of the range, after the last trim; null for all time. */
+  offsetsMs: fc.option(fc.tuple(fc.nat(4 * hourMs), fc.nat(4 * hourMs)), { freq: 3 }),
+});
+
 const step = fc.oneof(
+  { weight: 3, arbitrary: deletion },
   { weight: 6, arbitrary: fc.array(fragment, { minLength: 1, maxLength: 8 }) },
   { weight: 1, arbitrary: fc.nat(3) },
   { weight: 4, arbitrary: fc.constantFrom("pack" as const, "crash" as const, "reopen" as const) },
@@ -47,6 +56,16 @@ function stepsOf(drawn: readonly (typeof step extends fc.Arbitrary<infer T> ? T 
       hour += drawnStep;
       return { kind: "trim", hours: hour };
     }
+    if ("names" in drawnStep) {
+      const { names, hosts, offsetsMs } = drawnStep;
+      const matchers = [
+        { label: "__name__", type: "=~", value: names },
+        { label: "__host__", type: "=~", value: hosts },
+      ] as const;
+      const endsMs = offsetsMs?.map((offsetMs) => t0 + hour * hourMs + offsetMs);
+      const range = endsMs ? { startMs: Math.min(...endsMs), endMs: Math.max(...endsMs) } : allTime;
+      return { kind: "delete", deletion: { selectors: [matchers], range } };
+    }
     const fragments = drawnStep.map(({ hostId, offsetMs, values }) =>
       report(hostId, t0 + hour * hourMs + offsetMs, values),
     );
@@ -54,7 +73,7 @@ function stepsOf(drawn: readonly (typeof step extends fc.Arbitrary<infer T> ? T 
   });
 }
 
-it("equals a store in memory after any steps of writing, upgrading, merging, trimming, closing and crashing", async () => {
+it("equals a store in memory after any steps of writing, upgrading, merging, trimming, deleting, closing and crashing (P9)", async () => {
   await fc.assert(
     fc.asyncProperty(
       fc.array(step, { minLength: 1, maxLength: 14 }),
@@ -82,6 +101,12 @@ it("equals a store in memory after any steps of writing, upgrading, merging, tri
               expect(await store.trim(beforeMs)).toEqual(await model.trim(beforeMs));
               break;
             }
+            case "delete":
+              // A delete needs format 3, and finds the chunks that were written until now.
+              steps = Math.max(steps, stepsInFormat2);
+              await store.deleteSamples(next.deletion);
+              await model.deleteSamples(next.deletion);
+              break;
             case "pack":
               await store.pack(t0 + 1_000 * hourMs);
               break;
@@ -100,7 +125,13 @@ it("equals a store in memory after any steps of writing, upgrading, merging, tri
               next satisfies never;
           }
         }
-        expect(await contentsOf(store, hostIds)).toEqual(await contentsOf(model, hostIds));
+        const expected = await contentsOf(model, hostIds);
+        if (stepsOf(drawn).some(({ kind }) => kind === "delete")) {
+          // Partitions that a delete has emptied are listed until their segments are rewritten.
+          expect(await contentsOf(store, hostIds)).toEqual({ ...expected, partitions: expect.anything() });
+          await store.pack(t0);
+        }
+        expect(await contentsOf(store, hostIds)).toEqual(expected);
         expect((await store.stats()).damage).toEqual([]);
         await store.close();
       },

@@ -13,6 +13,7 @@ export const space = {
   sequence: 0x73, // s
   removal: 0x74, // t
   version: 0x76, // v
+  deletes: 0x78, // x
 } as const;
 
 /** The instants that a JavaScript `Date` can hold, in milliseconds to either side of the epoch. */

@@ -16,6 +16,7 @@ import {
   type HostOutline,
   type HostState,
   hasInstance,
+  lastSampleOf,
   type SeriesCounts,
 } from "@mon/store/driver";
 import { getInteger, hostKey, putInteger, space, viewOf } from "../database/key.ts";
@@ -113,16 +114,12 @@ function setLatest(host: HostState, sample: LatestSample): void {
 }
 
 /** Moves a series' last value forward to that of a column. */
-export function noteLastValues(host: HostState, { series, timestampsMs, values, flags }: SeriesColumn): void {
-  const index = timestampsMs.length - 1;
-  if (index < 0) return;
-  const timestampMs = timestampsMs[index]!;
+export function noteLastValues(host: HostState, column: SeriesColumn): void {
+  if (column.timestampsMs.length === 0) return;
+  const sample = lastSampleOf(column);
+  const { timestampMs } = sample;
   host.lastSeenMs = Math.max(host.lastSeenMs, timestampMs);
-  const value = values[index]!;
-  const words = new Uint32Array(values.buffer, values.byteOffset + 8 * index, 2);
-  const nan = Number.isNaN(value) ? { nan: { high: words[1]!, low: words[0]! } } : {};
-  const sample = { ...series, value, ...nan, flags: flags[index]!, timestampMs };
-  const known = host.unlistedLatest.get(seriesKey(series));
+  const known = host.unlistedLatest.get(seriesKey(sample));
   const isNewer =
     known === undefined ||
     timestampMs > known.timestampMs ||

@@ -1,25 +1,41 @@
-import { StoreError } from "@mon/store";
+import { type Deletion, StoreError } from "@mon/store";
 import { ByteWriter, writeColumn } from "@mon/store/driver";
 import { checksumBytes, type SegmentInfo, segmentDamage } from "../segments/format.ts";
-import { type BlockTimes, kindOf, memoryOf, type Page, readPages, TimeSet } from "../segments/page.ts";
+import {
+  type BlockTimes,
+  cutPages,
+  kindOf,
+  memoryOf,
+  type Page,
+  readPages,
+  TimeSet,
+} from "../segments/page.ts";
 import { PageJoiner } from "../segments/page-joiner.ts";
 import { areEqual, type SegmentOutput, segmentName } from "../segments/segment-builder.ts";
 import { type Blocks, createCaches, extentIn, SegmentFile } from "../segments/segment-file.ts";
 import { type Directory, type Group, readTimes } from "../segments/segment-index.ts";
 import { SegmentWriter } from "../segments/segment-writer.ts";
 import { PartNumbers, type SeriesPart } from "../segments/series-parts.ts";
+import { deletedRanges, Tombstone } from "../segments/tombstone.ts";
 import { type Hidden, visibleHours } from "../segments/visibility.ts";
 
-/** Merges segments of one window into one, without the partitions that are hidden. */
+/** Merges segments of one window into one, without the partitions that are hidden and the samples that are deleted. */
 export interface MergeJob {
   readonly kind: "merge";
   readonly output: SegmentOutput;
-  readonly inputs: readonly { readonly info: SegmentInfo; readonly hidden: Hidden }[];
+  readonly inputs: readonly MergeInput[];
   readonly level: number;
   /** Leaves out the blocks that cannot be read, instead of writing nothing. */
   readonly skipsDamage?: boolean;
   /** Shared memory. The job is abandoned when its only element is not 0. */
   readonly cancelled: Int32Array;
+}
+
+export interface MergeInput {
+  readonly info: SegmentInfo;
+  readonly hidden: Hidden;
+  /** Those of the segment's tombstones. */
+  readonly deletions?: readonly Deletion[];
 }
 
 interface MergeResult {
@@ -29,7 +45,7 @@ interface MergeResult {
 
 /** Holds one group of each input in memory. A page whose block no other input has is copied without being decoded. */
 export async function mergeSegments(job: MergeJob): Promise<MergeResult> {
-  const inputs = job.inputs.map(({ info, hidden }) => new Input(job, info, hidden));
+  const inputs = job.inputs.map((input) => new Input(job, input));
   try {
     return { segments: await merge(job, inputs), damaged: [] };
   } catch (error) {
@@ -88,6 +104,7 @@ class Input {
   target = noTarget;
   readonly #file: SegmentFile;
   readonly #hidden: Hidden;
+  readonly #tombstones: readonly Tombstone[];
   readonly #skipsDamage: boolean;
   #directory!: Directory;
   /** These two are by target of the input. A target whose samples are all hidden has the number −1 and no times. */
@@ -99,10 +116,11 @@ class Input {
   #shapeIndex = 0;
   #extent = 0;
 
-  constructor({ output, skipsDamage = false }: MergeJob, info: SegmentInfo, hidden: Hidden) {
+  constructor({ output, skipsDamage = false }: MergeJob, { info, hidden, deletions = [] }: MergeInput) {
     this.info = info;
     this.#file = new SegmentFile(output.folder, info, createCaches(0, 0));
     this.#hidden = hidden;
+    this.#tombstones = deletions.map((deletion) => new Tombstone(deletion));
     this.#skipsDamage = skipsDamage;
   }
 
@@ -153,7 +171,12 @@ class Input {
     const { layout, targets, kinds } = this.#group;
     const extent = this.#extent++;
     const encoded = this.#checked(extentIn(this.#blocks, layout, extent));
+    const known = pages.length;
     if (encoded !== undefined) readPages(encoded, kinds[extent]!, this.#times[targets[extent]!]!, pages);
+    if (this.#tombstones.length > 0) {
+      const ranges = deletedRanges(this.#tombstones, this.shape!, this.#directory.targets[targets[extent]!]!);
+      if (ranges.length > 0) cutPages(pages, known, ranges);
+    }
     this.#skipHidden();
   }
 

@@ -1,11 +1,12 @@
 import { statfs } from "node:fs/promises";
 import { setImmediate as nextTurn } from "node:timers/promises";
-import { blockMs, type PackResult, type Partition, StoreError } from "@mon/store";
-import { allChunks, firstKeyOfBlock, isSamePartition, noteKeyOf } from "../chunks/chunk-key.ts";
+import { blockMs, type PackResult, type Partition, StoreError, type TimeRange } from "@mon/store";
+import { allChunks, firstKeyOfBlock, isSamePartition, noteKeyOf, rangeOfEnded } from "../chunks/chunk-key.ts";
 import { joinOwn } from "../chunks/stored-block.ts";
 import type { BatchLog } from "../database/batch-log.ts";
 import type { Database, Entry, KeyRange } from "../database/database.ts";
 import type { FormatUpgrade } from "../database/format-upgrade.ts";
+import { space } from "../database/key.ts";
 import type { Generation } from "../head/generation.ts";
 import { rangeOfWindow, type SegmentInfo } from "../segments/format.ts";
 import type { SegmentOutput } from "../segments/segment-builder.ts";
@@ -21,6 +22,7 @@ import {
 import { visibleHours } from "../segments/visibility.ts";
 import type { ChunkMaker } from "../threads/chunk-maker.ts";
 import { backlogOf, nextMerge, type PlannedMerge } from "./merge-plan.ts";
+import type { MergeInput } from "./merge-segments.ts";
 
 export interface MergerDeps {
   readonly database: Database;
@@ -47,6 +49,8 @@ export interface MergerDeps {
 const windowHours = [24, 12, 6, 3, 1] as const;
 /** With more segments waiting for a merge, flushes wait too, and so senders are slowed. */
 const backlogMax = 48;
+/** A segment with more tombstones is rewritten at once. */
+const tombstonesMax = 16;
 /** What a merge holds for each target of an input, and the number of targets that it may always have. */
 const mergeTargets = { bytes: 1_024, min: 32_768 } as const;
 /** The chunks that one conversion reads. It needs no more spare disk than that. */
@@ -67,6 +71,9 @@ export class Merger {
   pause: string | undefined;
   readonly #deps: MergerDeps;
   readonly #cancelled = new Int32Array(new SharedArrayBuffer(4));
+  /** Cancels merges too, and also while a delete waits for its turn. */
+  readonly #interrupted = new Int32Array(new SharedArrayBuffer(4));
+  #deletesWaiting = 0;
   /** Merges, conversions, trims and removals run one at a time, after this. Flushes do not wait for them. */
   #turn: Promise<unknown> = Promise.resolve();
   #background: Promise<void> | undefined;
@@ -80,7 +87,10 @@ export class Merger {
 
   constructor(deps: MergerDeps) {
     this.#deps = deps;
-    deps.signal.addEventListener("abort", () => Atomics.store(this.#cancelled, 0, 1));
+    deps.signal.addEventListener("abort", () => {
+      Atomics.store(this.#cancelled, 0, 1);
+      Atomics.store(this.#interrupted, 0, 1);
+    });
   }
 
   /** The number of segments that wait for a merge. */
@@ -226,19 +236,49 @@ export class Merger {
     });
   }
 
+  /**
+   * Runs a delete while no segment is merged, and while all flushed samples of a range are in segments. A merge that is under way is
+   * abandoned, because it could take minutes.
+   *
+   * @throws {StoreError} STORE_UNAVAILABLE when there is no room to convert chunks
+   */
+  delete(range: TimeRange, task: () => Promise<void>): Promise<void> {
+    this.#deletesWaiting++;
+    Atomics.store(this.#interrupted, 0, 1);
+    return this.#inTurn(async () => {
+      const { signal } = this.#deps;
+      this.#deletesWaiting--;
+      signal.throwIfAborted();
+      if (this.#deletesWaiting === 0) Atomics.store(this.#interrupted, 0, 0);
+      const keys = {
+        gte: rangeOfEnded(range.startMs, space.chunk).lt,
+        lt: rangeOfEnded(range.endMs + blockMs, space.chunk).lt,
+      };
+      const cursor: ChunkCursor = { ranges: this.hasChunks ? [keys] : [], imports: -1 };
+      while (cursor.ranges.length > 0) {
+        signal.throwIfAborted();
+        const step = await this.#convert(cursor);
+        if (step === undefined) throw new StoreError("STORE_UNAVAILABLE", this.pause!);
+        this.#count(step);
+      }
+      await task();
+      this.#wake();
+    });
+  }
+
   /** Writes what can be read of a damaged segment to a new one. The damaged one stays in the list, so that reads name the loss. */
   salvage(segment: Segment): Promise<void> {
     return this.#inTurn(async () => {
       const { maker, segments } = this.#deps;
       if (segment.isSalvaged || !segments.all.includes(segment)) return;
-      const { info, trimmedMs, removed } = segment;
+      const { info } = segment;
       if (!(await this.#hasRoom(info.bytes, "repairing")))
         throw new StoreError("STORE_UNAVAILABLE", this.pause!);
       segment.isDamaged = true;
       const { segments: salvaged } = await maker.rewrite({
         kind: "merge",
         output: this.#output(),
-        inputs: [{ info, hidden: { trimmedMs, removed } }],
+        inputs: [inputOf(segment)],
         level: info.level,
         skipsDamage: true,
         cancelled: this.#cancelled,
@@ -299,20 +339,32 @@ export class Merger {
       this.#targetsMax,
     );
     if (plan !== undefined) return this.#merge(plan);
-    return isConverting ? this.#convert(cursor) : undefined;
+    if (isConverting) return this.#convert(cursor);
+    // Deletes often come in series, so the rewrite waits for the next `pack` unless many tombstones slow the reads.
+    const tombstonesKept = closedBeforeMs === Number.NEGATIVE_INFINITY ? tombstonesMax : 0;
+    const deletedFrom = this.#mergeable.find(({ tombstones }) => tombstones.length > tombstonesKept);
+    return deletedFrom && this.#merge({ inputs: [deletedFrom], level: deletedFrom.info.level });
   }
 
   async #merge({ inputs, level }: PlannedMerge<Segment>): Promise<PackResult | undefined> {
     const { maker, batches, segments, noteUnreadable } = this.#deps;
     const bytesBefore = sumOf(inputs.map(({ info }) => info));
     if (!(await this.#hasRoom(bytesBefore, "merging"))) return undefined;
-    const { segments: merged, damaged } = await maker.rewrite({
-      kind: "merge",
-      output: this.#output(),
-      inputs: inputs.map(({ info, trimmedMs, removed }) => ({ info, hidden: { trimmedMs, removed } })),
-      level,
-      cancelled: this.#cancelled,
-    });
+    const result = await maker
+      .rewrite({
+        kind: "merge",
+        output: this.#output(),
+        inputs: inputs.map(inputOf),
+        level,
+        cancelled: this.#interrupted,
+      })
+      .catch((error: unknown) => {
+        // The merge has given way to a delete, and is planned again.
+        if (this.#deletesWaiting === 0) throw error;
+        return undefined;
+      });
+    if (result === undefined) return nothing;
+    const { segments: merged, damaged } = result;
     for (const { index, reason } of damaged) {
       inputs[index]!.isDamaged = true;
       noteUnreadable(reason);
@@ -431,6 +483,10 @@ function conversionOrder(nowMs: number): KeyRange[] {
     { gte: day, lt: hours },
     { gte: allChunks.gte, lt: day },
   ];
+}
+
+function inputOf({ info, trimmedMs, removed, tombstones }: Segment): MergeInput {
+  return { info, hidden: { trimmedMs, removed }, deletions: tombstones.map(({ deletion }) => deletion) };
 }
 
 const nothing: PackResult = { blocks: 0, bytesBefore: 0, bytesAfter: 0 };

@@ -101,7 +101,7 @@ interface Place {
   readonly hosts: ReadonlyMap<string, unknown>;
 }
 
-/** Finds the segment that has a partition, unless there are several or it is damaged. */
+/** Finds the segment that has a partition, unless there are several, or it is damaged or has tombstones. */
 async function onlyPlaceOf(segments: readonly Segment[], partition: Partition): Promise<Place | undefined> {
   const { hostId, blockStartMs } = partition;
   if (blockStart(hostId, blockStartMs) !== blockStartMs) return undefined;
@@ -111,7 +111,7 @@ async function onlyPlaceOf(segments: readonly Segment[], partition: Partition): 
     const hosts = bit === 0 ? undefined : (await segment.readableDirectory())?.hosts;
     const host = hosts?.get(hostId);
     if (host === undefined || (visibleHours(host, segment) & bit) === 0) continue;
-    if (place !== undefined || segment.isDamaged) return undefined;
+    if (place !== undefined || segment.isDamaged || segment.tombstones.length > 0) return undefined;
     const hour = hourOf(blockStartMs) - segment.info.startHour;
     place = { segment, hour, hostIndex: host.index, hosts: hosts! };
   }

@@ -5,7 +5,8 @@ import { GenerationIndex, type HeadSelection, HostIndex } from "../head/generati
 import type { Directory, Group, SegmentHost } from "../segments/segment-index.ts";
 import type { Segment } from "../segments/segment-list.ts";
 import { PartNumbers, type SeriesPart } from "../segments/series-parts.ts";
-import { hoursIn, visibleHours } from "../segments/visibility.ts";
+import { deletedRanges } from "../segments/tombstone.ts";
+import { hoursIn, hoursWithin, visibleHours } from "../segments/visibility.ts";
 import { PartFilter } from "./part-filter.ts";
 
 /** A host in a segment, as one query sees it. */
@@ -24,6 +25,8 @@ export interface FoundExtent {
   readonly index: number;
   readonly shape: number;
   readonly target: number;
+  /** The ranges in which tombstones hide some of its samples; undefined when there are none. */
+  readonly deleted: readonly TimeRange[] | undefined;
 }
 
 /** The selected series of a host in one generation. */
@@ -237,10 +240,17 @@ export class Search {
     for (let index = first; index < end; index++) {
       const target = targets.byOffset[group.targets[index]! - targets.first];
       if (target === undefined || (target.place.hours & group.hours[index]!) === 0) continue;
-      if (shape < 0) shape = this.#shapes.numberOf(part);
       const { place, number } = target;
+      let deleted: readonly TimeRange[] | undefined;
+      if (place.segment.tombstones.length > 0) {
+        const ranges = deletedRanges(place.segment.tombstones, part, this.#targets.parts[number]!);
+        const hours = place.hours & group.hours[index]!;
+        if (ranges.some((range) => (hours & ~hoursWithin(place.host, range)) === 0)) continue;
+        if (ranges.some((range) => (hours & hoursIn(place.host, range)) !== 0)) deleted = ranges;
+      }
+      if (shape < 0) shape = this.#shapes.numberOf(part);
       target.found ??= this.#hostOf(place.host.hostId);
-      target.found.extents.push({ place, group, index, shape, target: number });
+      target.found.extents.push({ place, group, index, shape, target: number, deleted });
       this.#extents++;
     }
     return end - first + shapeWork * (this.#extents - known);

@@ -36,7 +36,10 @@ export async function* listSeries(deps: SelectDeps, selector: RangeSelector): As
   for (const reason of search.missing) deps.noteUnreadable(reason);
   let listed = 0;
   for (const host of search.hosts()) {
-    const series = search.seriesOf(host).map(({ shape, target, kind }) => seriesOf(shape, target, kind));
+    const found = search.seriesOf(host);
+    const series = found.some(mayBeDeleted)
+      ? await withoutDeleted(host, found, selector)
+      : found.map(({ shape, target, kind }) => seriesOf(shape, target, kind));
     if (series.length > 0) yield { hostId: host.hostId, series: inOrderOfKeys(series) };
     listed += series.length;
     if (listed < seriesPerTurn) continue;
@@ -44,6 +47,25 @@ export async function* listSeries(deps: SelectDeps, selector: RangeSelector): As
     await nextTurn();
     selector.signal?.throwIfAborted();
   }
+}
+
+function mayBeDeleted({ extents, heads }: FoundSeries): boolean {
+  return heads.length === 0 && extents.every(({ deleted }) => deleted !== undefined);
+}
+
+/** Lists the series that have samples left. Where tombstones cover a part of an hour, only the pages show that. */
+async function withoutDeleted(
+  host: FoundHost,
+  found: readonly FoundSeries[],
+  { range, signal }: RangeSelector,
+): Promise<Series[]> {
+  const series = found
+    .filter((one) => !mayBeDeleted(one))
+    .map(({ shape, target, kind }) => seriesOf(shape, target, kind));
+  const reader = new SeriesReader(range, new Set(), signal);
+  for await (const part of reader.read([{ host, series: found.filter(mayBeDeleted) }]))
+    for (const one of part.series) series.push(one.series);
+  return series;
 }
 
 /** Reads the series of a selector from the segments and the head. `selectWithChunks` adds what LevelDB has. */

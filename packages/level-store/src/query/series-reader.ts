@@ -2,7 +2,7 @@ import { setImmediate as nextTurn } from "node:timers/promises";
 import type { Series, TimeRange } from "@mon/store";
 import { firstFrom } from "../chunks/block-walk.ts";
 import type { Span } from "../segments/format.ts";
-import { kindOf, type Page, readPages, type Samples } from "../segments/page.ts";
+import { cutPages, kindOf, type Page, readPages, type Samples } from "../segments/page.ts";
 import { type JoinedSamples, PageJoiner, slabAllocator } from "../segments/page-joiner.ts";
 import { type Blocks, extentIn } from "../segments/segment-file.ts";
 import { readTimes } from "../segments/segment-index.ts";
@@ -114,7 +114,7 @@ export class SeriesReader {
 
   #decode(found: FoundSeries, open: OpenHost, loaded: ReadonlyMap<Segment, Blocks>): ReadSeries | undefined {
     const pages: Page[] = [];
-    for (const { place, group, index } of found.extents) {
+    for (const { place, group, index, deleted } of found.extents) {
       const { segment, directory, host } = place;
       const hours = place.hours & hoursIn(host, this.#range);
       if ((group.hours[index]! & hours) === 0) continue;
@@ -126,8 +126,10 @@ export class SeriesReader {
         open.times.set(place, times);
       }
       const extent = extentIn(blocks, group.layout, index);
+      const known = pages.length;
       if (times === undefined || extent === undefined) this.#missing.add(segment.noteDamagedBlock());
       else readPages(extent, group.kinds[index]!, times, pages);
+      if (deleted !== undefined) cutPages(pages, known, deleted);
     }
     const tails: Samples[] = [];
     for (let i = 0; i < found.heads.length; i += 2)

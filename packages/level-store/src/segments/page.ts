@@ -1,6 +1,13 @@
 /** A page holds the samples of one series in one block. An extent is a sequence of pages of one series. */
-import { type Kind, mergeColumns, type SeriesColumn } from "@mon/store";
-import { ByteReader, ByteWriter, type ColumnMemory, decodeColumn, writeColumn } from "@mon/store/driver";
+import { type Kind, mergeColumns, type SeriesColumn, type TimeRange } from "@mon/store";
+import {
+  ByteReader,
+  ByteWriter,
+  type ColumnMemory,
+  cutSamples,
+  decodeColumn,
+  writeColumn,
+} from "@mon/store/driver";
 import { viewOf } from "../database/key.ts";
 import { checksumBytes, hourRadix } from "./format.ts";
 
@@ -151,6 +158,23 @@ export function decodePage({ times, memory, start, end }: Page): Samples {
   const values = new Float64Array(times.count);
   const flags = decodeColumn(memory, start, end, times.count, values, 0);
   return { timestampsMs: times.timestampsMs, values, flags };
+}
+
+/** Returns a page without the samples in some ranges: the same object if these have none, and undefined if they have all. */
+function cutPage(page: Page, ranges: readonly TimeRange[]): Page | undefined {
+  const { timestampsMs, blockStartMs } = page.times;
+  const [firstMs, lastMs] = [timestampsMs[0]!, timestampsMs.at(-1)!];
+  if (ranges.some(({ startMs, endMs }) => startMs <= firstMs && endMs >= lastMs)) return undefined;
+  if (!ranges.some(({ startMs, endMs }) => startMs <= lastMs && endMs >= firstMs)) return page;
+  const rest = ranges.reduce(cutSamples, decodePage(page));
+  if (rest.values.length === 0) return undefined;
+  const times = TimeSet.of(blockStartMs, rest.timestampsMs);
+  return { times, kind: page.kind, ...encodeValues(rest.values, rest.flags) };
+}
+
+/** Replaces the pages of a list, from an index on, by what is left of them without some ranges. */
+export function cutPages(pages: Page[], from: number, ranges: readonly TimeRange[]): void {
+  pages.push(...pages.splice(from).flatMap((page) => cutPage(page, ranges) ?? []));
 }
 
 const anySeries = { name: "", labels: [], kind: 0 } as const;

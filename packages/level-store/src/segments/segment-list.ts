@@ -1,7 +1,7 @@
 import { mkdir, readdir, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { syncDirectory } from "@mon/base/node";
-import { blockMs, type Partition, StoreError, type TimeRange } from "@mon/store";
+import { blockMs, type Deletion, type Partition, StoreError, type TimeRange } from "@mon/store";
 import type { Batch } from "../database/batch.ts";
 import type { Database } from "../database/database.ts";
 import { endOfSpace, hostKey, maxInstantMs, singleKey, space } from "../database/key.ts";
@@ -9,6 +9,7 @@ import { jsonOfPayload, jsonPayload, unseal } from "../database/record.ts";
 import { hourOf, rangeOfWindow, type SegmentInfo, segmentDamage } from "./format.ts";
 import { createCaches, type SegmentCaches, SegmentFile, unreadableFile } from "./segment-file.ts";
 import type { Directory } from "./segment-index.ts";
+import { Tombstone } from "./tombstone.ts";
 import type { Hidden } from "./visibility.ts";
 
 /** A live segment. */
@@ -18,6 +19,8 @@ export class Segment implements Hidden {
   trimmedMs: number = Number.NEGATIVE_INFINITY;
   readonly removed: Map<string, number> = new Map();
   removedPartitions = 0;
+  /** The deletes that hide samples of the file, until it is rewritten. The list is replaced, never changed. */
+  tombstones: readonly Tombstone[] = [];
   /** A damaged segment is left out of merges, which would hide the loss. */
   isDamaged = false;
   /** Whether one copy of the directory is damaged, which loses nothing. */
@@ -81,7 +84,7 @@ export interface PinnedSegments extends Disposable {
 }
 
 /** The payload of a `g` record. */
-type SegmentRecord = SegmentInfo & { readonly trimmedMs?: number };
+type SegmentRecord = SegmentInfo & { readonly trimmedMs?: number; readonly deletions?: readonly Deletion[] };
 /** The payload of a `t` record. */
 type RemovalRecord = readonly [segment: string, hostId: string, hours: number];
 
@@ -113,9 +116,11 @@ export class SegmentList {
   ): Promise<SegmentList> {
     const list = new SegmentList(database.directory, cacheBytes);
     const byName = new Map<string, Segment>();
-    for await (const { trimmedMs, ...info } of records<SegmentRecord>(database, space.segment, onDamage)) {
+    for await (const record of records<SegmentRecord>(database, space.segment, onDamage)) {
+      const { trimmedMs, deletions = [], ...info } = record;
       const segment = list.create(info);
       segment.trimmedMs = trimmedMs ?? segment.trimmedMs;
+      segment.tombstones = deletions.map((deletion) => new Tombstone(deletion));
       byName.set(info.name, segment);
     }
     for await (const [name, hostId, hours] of records<RemovalRecord>(database, space.removal, onDamage))
@@ -210,8 +215,12 @@ export class SegmentList {
 }
 
 export function putSegment(batch: Batch, segment: Segment): void {
-  const { info, trimmedMs } = segment;
-  const record: SegmentRecord = Number.isFinite(trimmedMs) ? { ...info, trimmedMs } : info;
+  const { info, trimmedMs, tombstones } = segment;
+  const record: SegmentRecord = {
+    ...info,
+    ...(Number.isFinite(trimmedMs) && { trimmedMs }),
+    ...(tombstones.length > 0 && { deletions: tombstones.map(({ deletion }) => deletion) }),
+  };
   batch.put(hostKey(space.segment, info.name), jsonPayload(record));
   for (const hostId of segment.removed.keys()) putRemoval(batch, segment, hostId);
 }

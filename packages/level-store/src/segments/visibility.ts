@@ -22,6 +22,16 @@ export function hoursIn({ firstBlockMs, minMs, maxMs }: SegmentHost, { startMs, 
   return hoursBelow(Math.floor((endMs - firstBlockMs) / blockMs) + 1) & ~hoursBelow(first);
 }
 
+/** Returns one bit for each of a host's hours of the window in which a range has all of its samples. */
+export function hoursWithin(
+  { firstBlockMs, minMs, maxMs }: SegmentHost,
+  { startMs, endMs }: TimeRange,
+): number {
+  const first = startMs <= minMs ? 0 : Math.ceil((startMs - firstBlockMs) / blockMs);
+  const end = endMs >= maxMs ? 24 : Math.floor((endMs + 1 - firstBlockMs) / blockMs);
+  return hoursBelow(end) & ~hoursBelow(first);
+}
+
 /** Lists the starts of a host's blocks in some hours, ascending. */
 export function blockStartsOf({ firstBlockMs }: SegmentHost, hours: number): number[] {
   const starts: number[] = [];

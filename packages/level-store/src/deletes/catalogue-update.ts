@@ -1,0 +1,102 @@
+import { setImmediate as nextTurn } from "node:timers/promises";
+import { allTime, type Deletion, type LatestSample, type Series } from "@mon/store";
+import {
+  DeletionFilter,
+  type HostState,
+  hostsOfDeletion,
+  readLastValues,
+  seriesWithDeletedLastValue,
+} from "@mon/store/driver";
+import type { Batch } from "../database/batch.ts";
+import { hostKey, space } from "../database/key.ts";
+import { catalogueKey, encodeHostState } from "../hosts/host-record.ts";
+import type { Reads } from "../reads.ts";
+import type { TrimDeps } from "../trim.ts";
+
+export interface CatalogueUpdateDeps extends TrimDeps {
+  readonly reads: () => Reads;
+}
+
+/** The hosts that are updated in one batch. Writers wait for it. */
+const hostsPerStep = 64;
+
+/**
+ * Gives the series whose last value was deleted their newest remaining sample, and removes those that have none. It goes by the
+ * samples that reads return, so it can be repeated at any time.
+ */
+export async function updateCatalogue(deps: CatalogueUpdateDeps, deletion: Deletion): Promise<void> {
+  const { cache, writer, journal, exclusively, signal } = deps;
+  const hostIds = await hostsOfDeletion(deps.reads(), deletion);
+  for (let begin = 0; begin < hostIds.length; begin += hostsPerStep) {
+    const page = hostIds.slice(begin, begin + hostsPerStep);
+    await exclusively(async () => {
+      signal.throwIfAborted();
+      const evicted = page.filter((hostId) => deps.catalogue.evicted.has(hostId));
+      await cache.load(page);
+      // The catalogue is ahead of reads while a write is not durable.
+      const resume = writer.pause();
+      try {
+        await journal.sync();
+        await updateHosts(deps, page, deletion);
+      } finally {
+        resume();
+      }
+      cache.evictUnused(evicted);
+    });
+  }
+}
+
+async function updateHosts(
+  deps: CatalogueUpdateDeps,
+  hostIds: readonly string[],
+  deletion: Deletion,
+): Promise<void> {
+  const { catalogue, batches } = deps;
+  const filter = new DeletionFilter(deletion);
+  const reads = deps.reads();
+  // One search for all hosts saves a read of each, where whole series are deleted.
+  const withSamples = new Set<string>();
+  for (const matchers of deletion.selectors)
+    for await (const { hostId } of reads.series({ hostIds, matchers, range: allTime }))
+      withSamples.add(hostId);
+  const updates: HostUpdate[] = [];
+  for (const host of catalogue.hostsOf(hostIds)) {
+    if (host === undefined) continue;
+    const series = seriesWithDeletedLastValue(host, filter);
+    const lastValues = withSamples.has(host.hostId)
+      ? await readLastValues(
+          { read: (request) => reads.columns(request) },
+          host.hostId,
+          series,
+          deletion.range,
+        )
+      : [];
+    updates.push({ host, series, lastValues });
+    await nextTurn();
+  }
+  await batches.append((batch) => {
+    for (const update of updates) applyUpdate(deps, batch, update, filter);
+  });
+}
+
+interface HostUpdate {
+  readonly host: HostState;
+  readonly series: readonly Series[];
+  readonly lastValues: readonly LatestSample[];
+}
+
+function applyUpdate(
+  { catalogue, hosts }: CatalogueUpdateDeps,
+  batch: Batch,
+  { host, series, lastValues }: HostUpdate,
+  filter: DeletionFilter,
+): void {
+  const { hostId } = host;
+  for (const key of catalogue.replaceLastValues(host, series, lastValues))
+    batch.delete(catalogueKey(hostId, key));
+  if (host.series.size === 0 && filter.removesHost(hostId, host.metadata)) {
+    for (const first of [space.latest, space.metadata, space.described]) batch.delete(hostKey(first, hostId));
+    catalogue.forget([hostId]);
+    hosts.delete(hostId);
+  } else if (series.length > 0) batch.put(hostKey(space.latest, hostId), encodeHostState(host));
+}

@@ -1,0 +1,17 @@
+import type { Deletion } from "@mon/store";
+import type { DeleteMark } from "@mon/store/driver";
+import type { Batch } from "../database/batch.ts";
+import { singleKey, space } from "../database/key.ts";
+import { jsonPayload } from "../database/record.ts";
+
+/** The payload of the `x` record. */
+export interface DeleteRecord {
+  /** The mark of the last complete delete that had one. */
+  readonly mark?: DeleteMark | undefined;
+  /** A delete whose tombstones are written, and whose series and last values may still be in the catalogue. */
+  readonly unfinished?: { readonly deletion: Deletion; readonly mark?: DeleteMark | undefined };
+}
+
+export function putDeleteRecord(batch: Batch, record: DeleteRecord): void {
+  batch.put(singleKey(space.deletes), jsonPayload(record));
+}

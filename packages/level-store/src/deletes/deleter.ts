@@ -1,0 +1,133 @@
+import { allTime, type Deletion, StoreError } from "@mon/store";
+import type { DeleteMark } from "@mon/store/driver";
+import type { Batch } from "../database/batch.ts";
+import type { FormatUpgrade } from "../database/format-upgrade.ts";
+import type { Merger } from "../merge/merger.ts";
+import { Search } from "../query/search.ts";
+import { putSegment, type Segment, type SegmentList } from "../segments/segment-list.ts";
+import { Tombstone } from "../segments/tombstone.ts";
+import { type CatalogueUpdateDeps, updateCatalogue } from "./catalogue-update.ts";
+import { type DeleteRecord, putDeleteRecord } from "./delete-record.ts";
+
+export interface DeleterDeps extends CatalogueUpdateDeps {
+  readonly upgrade: FormatUpgrade;
+  readonly merger: Merger;
+  readonly segments: SegmentList;
+  /** Flushes all that the journal has. */
+  readonly flush: () => Promise<void>;
+}
+
+/**
+ * Deletes samples, one delete at a time:
+ *
+ * 1. The journal is flushed and chunks are converted, so that the samples are only in segments and no replay brings them back.
+ * 2. One batch adds a tombstone to each of these segments, and records the delete as unfinished. This is the point of commit.
+ * 3. Series and last values are updated from the samples that are left. After a crash, this step is repeated.
+ */
+export class Deleter {
+  readonly #deps: DeleterDeps;
+  #record: DeleteRecord;
+  #turn: Promise<unknown> = Promise.resolve();
+
+  constructor(deps: DeleterDeps, record: DeleteRecord) {
+    this.#deps = deps;
+    this.#record = record;
+  }
+
+  /** The mark of the last complete delete that had one. */
+  get mark(): DeleteMark | undefined {
+    return this.#record.mark;
+  }
+
+  /** See `LevelStore.deleteSamples`. */
+  delete(given: Deletion, mark: DeleteMark | undefined): Promise<void> {
+    return this.#inTurn(async () => {
+      // JSON has no infinite numbers.
+      const startMs = Math.max(given.range.startMs, allTime.startMs);
+      const deletion = { ...given, range: { startMs, endMs: Math.min(given.range.endMs, allTime.endMs) } };
+      const tombstone = new Tombstone(deletion);
+      await this.#finish();
+      if (mark !== undefined && mark.clusterId === this.mark?.clusterId && mark.epoch === this.mark.epoch)
+        return;
+      const record = { ...this.#record, unfinished: { deletion, mark } };
+      if (deletion.selectors.length > 0 && startMs <= deletion.range.endMs)
+        await this.#hide(tombstone, record);
+      else await this.#write({ mark: mark ?? this.mark });
+      await this.#finish();
+    });
+  }
+
+  /** Completes a delete that a crash or a failure has interrupted. */
+  finish(): Promise<void> {
+    return this.#inTurn(() => this.#finish());
+  }
+
+  /** Waits for what is under way, after the signal has aborted. */
+  async idle(): Promise<void> {
+    await this.#turn;
+  }
+
+  async #hide(tombstone: Tombstone, record: DeleteRecord): Promise<void> {
+    const { upgrade, merger, segments, flush, exclusively } = this.#deps;
+    // A flush that is under way may still write chunks, so the upgrade comes first.
+    if (!(await upgrade.attempt()))
+      throw new StoreError(
+        "STORE_UNAVAILABLE",
+        "samples cannot be deleted while the directory has to stay in format 2",
+      );
+    await flush();
+    await merger.delete(tombstone.deletion.range, async () => {
+      // Segments that are flushed from now on have only samples that were written after the delete began.
+      const affected: Segment[] = [];
+      for (const segment of segments.all)
+        if (await mayHave(segment, tombstone.deletion)) affected.push(segment);
+      // A flush that has listed its segments must be complete, or a replay of its journal would undo a part of the delete.
+      await exclusively(() =>
+        this.#write(record, (batch) => {
+          for (const segment of affected) {
+            segment.tombstones = [...segment.tombstones, tombstone];
+            putSegment(batch, segment);
+          }
+        }),
+      );
+    });
+  }
+
+  async #finish(): Promise<void> {
+    const { unfinished } = this.#record;
+    if (unfinished === undefined) return;
+    await updateCatalogue(this.#deps, unfinished.deletion);
+    await this.#write({ mark: unfinished.mark ?? this.mark });
+  }
+
+  async #write(record: DeleteRecord, addMore?: (batch: Batch) => void): Promise<void> {
+    await this.#deps.batches.append((batch) => {
+      addMore?.(batch);
+      putDeleteRecord(batch, record);
+    });
+    this.#record = record;
+  }
+
+  #inTurn(task: () => Promise<void>): Promise<void> {
+    const run = this.#turn.then(task);
+    this.#turn = run.catch(() => {});
+    return run;
+  }
+}
+
+/** Whether the index of a segment has a series of a deletion, or cannot be read. */
+async function mayHave(segment: Segment, { selectors, range }: Deletion): Promise<boolean> {
+  if (!segment.overlaps(range)) return false;
+  for (const matchers of selectors) {
+    const search = new Search({ matchers, range });
+    try {
+      await search.addSegments([segment]);
+    } catch (error) {
+      // The search has found more than it can hold, or could not read the file. A needless tombstone costs only a rewrite.
+      if (error instanceof StoreError && error.code === "STORE_UNAVAILABLE") return true;
+      throw error;
+    }
+    if (search.missing.size > 0 || search.hosts().length > 0) return true;
+  }
+  return false;
+}

@@ -1,0 +1,30 @@
+import type { Deletion, TimeRange } from "@mon/store";
+import { PartFilter } from "../query/part-filter.ts";
+import type { SeriesPart } from "./series-parts.ts";
+
+/** Hides deleted samples in the segments that existed when they were deleted. Later segments are not affected. */
+export class Tombstone {
+  readonly deletion: Deletion;
+  readonly #filters: readonly PartFilter[];
+
+  /** @throws {StoreError} STORE_MATCHER_INVALID */
+  constructor({ selectors, range }: Deletion) {
+    this.deletion = { selectors, range };
+    this.#filters = selectors.map((matchers) => new PartFilter({ matchers }));
+  }
+
+  matches(shape: SeriesPart, target: SeriesPart): boolean {
+    return this.#filters.some(
+      (filter) => filter.wantsShape(shape) && filter.wantsHost(target.name) && filter.wantsTarget(target),
+    );
+  }
+}
+
+/** Lists the ranges in which tombstones hide the samples of a series. */
+export function deletedRanges(
+  tombstones: readonly Tombstone[],
+  shape: SeriesPart,
+  target: SeriesPart,
+): TimeRange[] {
+  return tombstones.filter((one) => one.matches(shape, target)).map(({ deletion }) => deletion.range);
+}

@@ -1,0 +1,101 @@
+import { execFile } from "node:child_process";
+import { join } from "node:path";
+import { promisify } from "node:util";
+import { allTime, blockMs, type Deletion, type Fragment, MemoryStore, type MetricStore } from "@mon/store";
+import { expect, it, vi } from "vitest";
+import { filesOf } from "../src/database/database.ts";
+import { Reads } from "../src/reads.ts";
+import { contentsOf, readAll, report } from "./contents.ts";
+import { copyOf, openChunkStore, openStore, t0, temporaryDirectory } from "./directory.ts";
+
+const hostIds = ["a", "b"];
+const mark = { clusterId: "c1", epoch: 4 };
+
+function reports(first: number, count: number): Fragment[] {
+  return hostIds.flatMap((hostId) =>
+    Array.from({ length: count }, (_, i) =>
+      report(hostId, t0 + (first + i) * 60_000, { up: 1, noise: Math.sin(first + i) }),
+    ),
+  );
+}
+
+function deletionOf(name: string, range = allTime): Deletion {
+  return { selectors: [[{ label: "__name__", type: "=", value: name }]], range };
+}
+
+async function expectSame(store: MetricStore, written: Fragment[], ...deletions: Deletion[]): Promise<void> {
+  const model = new MemoryStore();
+  await model.open();
+  await model.write(written);
+  for (const deletion of deletions) await model.deleteSamples(deletion);
+  expect(await contentsOf(store, hostIds)).toEqual(await contentsOf(model, hostIds));
+}
+
+async function segmentBytes(directory: string): Promise<number> {
+  const files = (await filesOf(directory)).filter(({ name }) => name.endsWith(".seg"));
+  return files.reduce((sum, { bytes }) => sum + bytes, 0);
+}
+
+it("completes a delete that a crash has interrupted, and does not apply its mark twice (P9)", async () => {
+  const directory = await temporaryDirectory();
+  const store = await openStore(directory);
+  await store.write(reports(0, 100));
+  vi.spyOn(Reads.prototype, "series").mockImplementationOnce(() => {
+    throw new Error("the process ends here");
+  });
+  await expect(store.deleteSamples(deletionOf("noise"), mark)).rejects.toThrow("the process ends here");
+  const restarted = await openStore(await copyOf(directory));
+  await expectSame(restarted, reports(0, 100), deletionOf("noise"));
+  expect(restarted.deleteMark).toEqual(mark);
+  await restarted.write(reports(0, 100));
+  await restarted.deleteSamples(deletionOf("noise"), mark);
+  await expectSame(restarted, reports(0, 100));
+});
+
+it("frees the space of deleted samples when it next packs", async () => {
+  const directory = await temporaryDirectory();
+  const store = await openStore(directory);
+  await store.write(reports(0, 2_000));
+  await store.pack(Number.POSITIVE_INFINITY);
+  const before = await segmentBytes(directory);
+  await store.deleteSamples(deletionOf("noise"));
+  await store.pack(0);
+  await expect.poll(() => segmentBytes(directory)).toBeLessThan(before / 4);
+  await expectSame(store, reports(0, 2_000), deletionOf("noise"));
+});
+
+it("deletes from segments that are being merged (P9)", async () => {
+  const directory = await temporaryDirectory();
+  const store = await openStore(directory);
+  const deletions: Deletion[] = [];
+  for (let round = 0; round < 8; round++) {
+    await store.write(reports(round * 50, 50));
+    const packing = store.pack(Number.POSITIVE_INFINITY);
+    // Each round lets the merge get a little further.
+    for (let i = 0; i < round * 2; i++) await filesOf(directory);
+    deletions.push(
+      deletionOf("noise", { startMs: t0 + round * 600_000, endMs: t0 + round * 600_000 + 60_000 }),
+    );
+    await Promise.all([packing, store.deleteSamples(deletions.at(-1)!)]);
+  }
+  await expectSame(await openStore(await copyOf(directory)), reports(0, 400), ...deletions);
+});
+
+it("refuses a delete while the directory has to stay in format 2", async () => {
+  const store = await openChunkStore(await temporaryDirectory());
+  await store.write(reports(0, 2));
+  await expect(store.deleteSamples(deletionOf("noise"))).rejects.toThrow("has to stay in format 2");
+  expect((await readAll(store, "a")).points).toHaveLength(4);
+});
+
+it("reads a directory with tombstones and an unfinished delete (R6)", async () => {
+  const directory = await temporaryDirectory();
+  const fixture = join(import.meta.dirname, "fixtures", "tombstones.tar.gz");
+  await promisify(execFile)("tar", ["-xzf", fixture, "-C", directory]);
+  const store = await openStore(directory);
+  const early = deletionOf("up", { startMs: t0, endMs: t0 + blockMs / 2 });
+  // An hour without samples is listed as a partition until its segment is rewritten.
+  await store.pack(0);
+  await expectSame(store, reports(0, 100), early, deletionOf("noise"));
+  expect(store.deleteMark).toEqual(mark);
+});
