@@ -1,4 +1,11 @@
-import { type ChunkVersion, type EncodedChunk, encodeChunk, type SeriesColumn, StoreError } from "@mon/store";
+import {
+  type ChunkVersion,
+  type EncodedChunk,
+  encodeChunk,
+  type SeriesColumn,
+  StoreError,
+  type TimeRange,
+} from "@mon/store";
 import { ColumnBuilder } from "@mon/store/driver";
 import { foldColumns } from "./read/block-contents.ts";
 import { chunkFrom, type FoundChunk } from "./read/chunk-reader.ts";
@@ -28,25 +35,37 @@ export interface SegmentJob {
   readonly segments: readonly Segment[];
   readonly hours: number;
   readonly block?: BlockParts & {
-    readonly startMs: number;
     /** Fragments that are stored by their values alone. */
     readonly lists: readonly { readonly seriesList: Uint8Array; readonly rows: readonly ValueRow[] }[];
   };
 }
 
+/** Asks for a segment without a range of some of its series. */
+export interface CutJob {
+  readonly format: "cut";
+  readonly id: string;
+  readonly segment: Segment;
+  /** The keys of their ids. */
+  readonly seriesIds: readonly string[];
+  readonly range: TimeRange;
+}
+
 /** Plain data, which can be sent to another thread. */
-export type EncodingJob = ChunkJob | SegmentJob;
+export type EncodingJob = ChunkJob | SegmentJob | CutJob;
 
 export type Encoding =
   | { readonly kind: "chunk"; readonly chunk: EncodedChunk }
   | { readonly kind: "segment"; readonly segment: Segment }
   /** The input is better left as it is: it has no samples, or its names and labels are too long. */
   | { readonly kind: "left" }
+  /** A cut has found nothing to remove, or has left nothing. */
+  | { readonly kind: "unchanged" | "empty" }
   /** What could not be read must not be deleted. */
   | { readonly kind: "damaged"; readonly reason: string };
 
 export function encode(job: EncodingJob): Encoding {
   try {
+    if (job.format === "cut") return cutSegment(job);
     return job.format === "chunk" ? makeChunk(job) : makeSegment(job);
   } catch (error) {
     if (error instanceof RangeError) return { kind: "left" };
@@ -58,6 +77,7 @@ export function encode(job: EncodingJob): Encoding {
 /** Returns the size of a job's input. */
 export function bytesOfJob(job: EncodingJob): number {
   if (job.format === "chunk") return bytesOfParts(job);
+  if (job.format === "cut") return job.segment.name.bytes;
   let bytes = job.block === undefined ? 0 : bytesOfParts(job.block);
   for (const { name } of job.segments) bytes += name.bytes;
   for (const { seriesList, rows } of job.block?.lists ?? []) {
@@ -85,7 +105,7 @@ function makeChunk(job: ChunkJob): Encoding {
 
 function makeSegment(job: SegmentJob): Encoding {
   const { block } = job;
-  const builder = new SegmentBuilder(job.originMs, block?.startMs);
+  const builder = new SegmentBuilder(job.originMs);
   for (const segment of job.segments) builder.addSegment(segment, job.hours);
   if (block !== undefined) {
     for (const { seriesList, rows } of block.lists) builder.addRows(seriesList, rows);
@@ -93,6 +113,15 @@ function makeSegment(job: SegmentJob): Encoding {
   }
   const segment = builder.build(job);
   return segment === undefined ? { kind: "left" } : { kind: "segment", segment };
+}
+
+function cutSegment({ id, segment, seriesIds, range }: CutJob): Encoding {
+  const { originMs, hours, isPartial } = segment.name;
+  const builder = new SegmentBuilder(originMs);
+  builder.addSegment(segment, hours);
+  if (!builder.cut(seriesIds, range)) return { kind: "unchanged" };
+  const rest = builder.build({ id, isPartial });
+  return rest === undefined ? { kind: "empty" } : { kind: "segment", segment: rest };
 }
 
 function* columnsOf({ fragments, chunks }: BlockParts): Generator<SeriesColumn> {

@@ -2,6 +2,7 @@ import { setTimeout as delay, setImmediate as nextTurn } from "node:timers/promi
 import {
   type ColumnSlice,
   type CompiledMatchers,
+  type Deletion,
   type Fragment,
   type HostEntry,
   type HostLatest,
@@ -30,6 +31,8 @@ import {
   selectSeriesInTurns,
 } from "@mon/store/driver";
 import type { CleanOptions, CleanResult } from "./clean/cleaner.ts";
+import { deleteSamples } from "./delete/delete-samples.ts";
+import * as deleteScripts from "./delete/scripts.ts";
 import { isHostId, KeySpace } from "./keys/key-space.ts";
 import * as queueScripts from "./queue/queue-scripts.ts";
 import type { ReportQueue } from "./queue/report-queue.ts";
@@ -128,7 +131,13 @@ export class RedisStore implements MetricStore {
     let servers: Servers | undefined;
     try {
       servers = await openServers(this.#deps.servers, {
-        scripts: [...Object.values(scripts), ...Object.values(queueScripts), pickScript, newestScript],
+        scripts: [
+          ...Object.values(scripts),
+          ...Object.values(queueScripts),
+          ...Object.values(deleteScripts),
+          pickScript,
+          newestScript,
+        ],
         now: this.#deps.now,
       });
       const parts = createParts(servers, this.#deps, {
@@ -301,6 +310,19 @@ export class RedisStore implements MetricStore {
     const { trimmer } = this.#usable();
     const { hosts, series } = await trimmer.trim({ blocksBefore: before, seriesBefore: before });
     return { beforeMs, hostsRemoved: hosts, seriesRemoved: series };
+  }
+
+  /** Rewrites the fragments, chunks and segments that have such samples, host by host. Any broker may write and pack meanwhile. */
+  async deleteSamples(deletion: Deletion): Promise<void> {
+    const { chunkVersion = () => 1, now } = this.#deps;
+    const { retentionMs } = this.#options;
+    const write = (fragments: readonly Fragment[]) => this.#write(fragments, false);
+    await deleteSamples({ ...this.#usable(), store: this, chunkVersion, now, retentionMs, write }, deletion);
+    await this.#usable().watch.announceDelete();
+  }
+
+  forgetSeries(): void {
+    this.#parts?.writerHosts.doubtLimits();
   }
 
   /**

@@ -50,6 +50,9 @@ describe.each(deploymentKinds)("a user with only the documented permissions, %s"
     expect(await store.latest(hostIds)).toHaveLength(hostIds.length);
     expect(await store.hosts({ limit: 1 })).toMatchObject([{ metadata: { os: "linux" } }]);
 
+    const selectors = [[{ label: "__name__", type: "=", value: "load" } as const]];
+    await store.deleteSamples({ selectors, range: { startMs: startMs + 2, endMs: Date.now() } });
+
     // The queues of the two layouts differ only in what they return from `take`.
     const queue = store.queue as NonNullable<RedisStore["queue"]>;
     for (const report of reports.slice(0, 2)) await queue.offer([report]);

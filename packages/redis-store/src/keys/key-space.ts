@@ -91,6 +91,11 @@ export class KeySpace {
     return `${this.prefix}:hosts:{${hostId}}`;
   }
 
+  /** String: changes whenever samples of a host are deleted, and expires a day later. */
+  deleteToken(hostId: string): string {
+    return `${this.prefix}:deleted:{${hostId}}`;
+  }
+
   /** Sorted set: hosts of one partition, by the number of the last change of their series or metadata. */
   registry(partition: number): string {
     return `${this.prefix}:hosts:index:{${partition}}`;

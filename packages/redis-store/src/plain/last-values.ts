@@ -36,6 +36,12 @@ export function lastValueCommands(
   return commands;
 }
 
+/** Returns the value of a series' field for one sample. */
+export function lastValueEntry(sample: LatestSample): string {
+  const entry: Entry = [sample.timestampMs, sample.kind, [sampleToJson(sample).value, sample.flags]];
+  return JSON.stringify(entry);
+}
+
 /** Decodes the reply to HGETALL, in order of series key. Malformed fields are left out; the cleaner removes them. */
 export function lastValuesFrom(reply: unknown): LatestSample[] {
   return pairsOf(reply)

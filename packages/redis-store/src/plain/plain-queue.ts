@@ -117,6 +117,12 @@ export class PlainQueue {
     return 0;
   }
 
+  /** The age of the oldest report that is not stored yet, in milliseconds; undefined when there is none. */
+  async oldestAgeMs(): Promise<number | undefined> {
+    const { items, ageMs } = await this.stats();
+    return items === 0 ? undefined : ageMs;
+  }
+
   async stats(): Promise<QueueStats> {
     const { servers, keys, now } = this.#context;
     const [items, bytes, head] = await servers.read(keys.queue, [

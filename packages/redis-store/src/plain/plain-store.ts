@@ -3,6 +3,7 @@ import {
   blockMs,
   blockStart,
   type ColumnSlice,
+  type Deletion,
   type Fragment,
   type HostEntry,
   type HostLatest,
@@ -34,6 +35,7 @@ import type { ServerHealth } from "../upkeep/server-health.ts";
 import { importPartition } from "../write/partition-import.ts";
 import type { PlainContext } from "./context.ts";
 import { PlainCleaner } from "./plain-cleaner.ts";
+import { deletePlainSamples } from "./plain-deleter.ts";
 import { hostIds, mapHosts, readHostEntry, readLatest, selectSeries, writeMetadata } from "./plain-hosts.ts";
 import { PlainKeys } from "./plain-keys.ts";
 import { PlainQueue, type PlainQueueOptions } from "./plain-queue.ts";
@@ -226,7 +228,14 @@ export class PlainRedisStore implements MetricStore {
     this.#assertOpen();
     return await new PlainCleaner(this.#context, { signal: this.#closed.signal })
       .trim(beforeMs)
-      .finally(() => this.#forgetSeries());
+      .finally(() => this.forgetSeries());
+  }
+
+  /** Rewrites the reports that have such samples, one by one. */
+  async deleteSamples(deletion: Deletion): Promise<void> {
+    this.#assertOpen();
+    await deletePlainSamples(this.#context, this, deletion).finally(() => this.forgetSeries());
+    await this.#watch.announceDelete();
   }
 
   /** Runs `PlainCleaner`. @throws {StoreError} STORE_UNAVAILABLE when it is running already, or a server fails */
@@ -239,7 +248,7 @@ export class PlainRedisStore implements MetricStore {
       return await new PlainCleaner(this.#context, { ...options, signal }).clean();
     } finally {
       this.#isCleaning = false;
-      this.#forgetSeries();
+      this.forgetSeries();
     }
   }
 
@@ -296,7 +305,7 @@ export class PlainRedisStore implements MetricStore {
     return this.#isOpen && !this.#closed.signal.aborted ? await this.#watch.health() : [];
   }
 
-  #forgetSeries(): void {
+  forgetSeries(): void {
     this.#limiter.clear();
     this.#counter.invalidate();
   }

@@ -242,6 +242,35 @@ export class ReportQueue {
     return stats;
   }
 
+  /**
+   * The age of the oldest item that is not finished, whether a consumer has taken it or not, in milliseconds; undefined when there is
+   * none.
+   *
+   * @throws {StoreError} when a partition cannot be asked
+   */
+  async oldestAgeMs(): Promise<number | undefined> {
+    const partitions = Array.from({ length: queuePartitions }, (_, partition) => this.#agesIn(partition));
+    const agesMs = (await Promise.all(partitions)).flat();
+    return agesMs.length === 0 ? undefined : Math.max(...agesMs);
+  }
+
+  /** Returns the age of the first item of each list of a partition. */
+  async #agesIn(partition: number): Promise<number[]> {
+    const { keys } = this.#deps;
+    const [queue, leases, state] = this.#keysOf(partition) as [string, string, string];
+    const ageIn = async (list: string): Promise<number[]> => {
+      const reply = await this.#ask(partition, this.#begin(scripts.statsScript, [list, leases, state], 0));
+      const [items, , ageMs] = (reply as readonly Reply[]).map(numberOf);
+      return items === 0 ? [] : [ageMs!];
+    };
+    // Items move from the queue to the lists of takings, and back, so the queue is read before and after these.
+    const before = await ageIn(queue);
+    const listing = new CommandWriter().begin(4).text("ZRANGE").text(leases).text("0").text("-1");
+    const takings = bytesOf(await this.#ask(partition, listing));
+    const taken = await Promise.all(takings.map((name) => ageIn(keys.queueTaken(partition, textOf(name)!))));
+    return [...before, ...taken.flat(), ...(await ageIn(queue))];
+  }
+
   /** The next one in turn that can be asked; the next one when none can. */
   #choosePartition(): number {
     const { servers } = this.#deps;

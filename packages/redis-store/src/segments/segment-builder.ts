@@ -1,6 +1,7 @@
-import { type SeriesColumn, StoreError } from "@mon/store";
+import { blockMs, type SeriesColumn, StoreError, type TimeRange } from "@mon/store";
+import { cutSamples } from "@mon/store/driver";
 import type { SegmentName } from "../keys/segment-field.ts";
-import { PartJoiner, type SeriesParts, samplesOfColumn } from "./part-joiner.ts";
+import { decodePage, PartJoiner, type SeriesParts, samplesOfColumn } from "./part-joiner.ts";
 import { openSection, openSeriesList, type Page, readPages, readTimeSets, type Segment } from "./sections.ts";
 import { SegmentWriter } from "./segment-writer.ts";
 import { compareIds, encodeSeries, keyOfId, type ListedSeries, listedSeries } from "./series-id.ts";
@@ -19,12 +20,9 @@ export class SegmentBuilder {
   /** By id, in the order in which the series came. That order is nearly sorted by name, so the list compresses well. */
   readonly #entries = new Map<string, Entry>();
   readonly #seriesListIds = new Set<string>();
-  /** The block of all samples that were not added as segments. */
-  readonly #blockStartMs: number | undefined;
 
-  constructor(originMs: number, blockStartMs?: number) {
+  constructor(originMs: number) {
     this.#originMs = originMs;
-    this.#blockStartMs = blockStartMs;
   }
 
   /** Adds some hours of a segment. Segments are best added in the order of time. */
@@ -63,6 +61,21 @@ export class SegmentBuilder {
     this.#entryOf(series!).decoded.push(samplesOfColumn(column));
   }
 
+  /** Removes a range from the pages of some series, given by the keys of their ids. @returns whether it had any samples */
+  cut(seriesIds: readonly string[], range: TimeRange): boolean {
+    let isCut = false;
+    for (const entry of seriesIds.flatMap((id) => this.#entries.get(id) ?? [])) {
+      for (const page of entry.pages.splice(0)) {
+        const samples = decodePage(page);
+        const rest = cutSamples(samples, range);
+        isCut ||= rest !== samples;
+        if (rest === samples) entry.pages.push(page);
+        else if (rest.values.length > 0) entry.decoded.push(rest);
+      }
+    }
+    return isCut;
+  }
+
   /** Returns undefined if there are no samples. @throws {RangeError} when the names of the series are too long */
   build(name: Pick<SegmentName, "id" | "isPartial">): Segment | undefined {
     const entries = [...this.#entries.values()].filter(
@@ -82,14 +95,19 @@ export class SegmentBuilder {
   }
 
   #partsByBlock({ pages, decoded }: SeriesParts): SeriesParts[] {
-    const blocks = new Map<number | undefined, SeriesParts>();
-    if (decoded.length > 0) blocks.set(this.#blockStartMs, { pages: [], decoded });
-    for (const page of pages) {
-      const parts = blocks.get(page.times.blockStartMs);
-      if (parts === undefined) blocks.set(page.times.blockStartMs, { pages: [page], decoded: [] });
-      else parts.pages.push(page);
-    }
-    return [...blocks].sort(([a], [b]) => a! - b!).map(([, parts]) => parts);
+    const blocks = new Map<number, SeriesParts>();
+    const partsAt = (timestampMs: number): SeriesParts => {
+      const hour = Math.floor((timestampMs - this.#originMs) / blockMs);
+      let parts = blocks.get(hour);
+      if (parts === undefined) {
+        parts = { pages: [], decoded: [] };
+        blocks.set(hour, parts);
+      }
+      return parts;
+    };
+    for (const samples of decoded) partsAt(samples.timestampsMs[0]!).decoded.push(samples);
+    for (const page of pages) partsAt(page.times.blockStartMs).pages.push(page);
+    return [...blocks].sort(([a], [b]) => a - b).map(([, parts]) => parts);
   }
 
   #entryOf(series: ListedSeries): Entry {

@@ -27,6 +27,8 @@ export interface ServerWatchDeps {
    * written to.
    */
   readonly onEmptied?: (report: StoreMarksReport) => void;
+  /** A process that is in no cluster has deleted samples. Call the store's `forgetSeries`, and clear what knows of written reports. */
+  readonly onDeleted?: () => void;
   /** The store's `storeId` as the previous process knew it. If it has changed, the data is gone as well. */
   readonly lastStoreId?: string | undefined;
   /** The last value that `onLastWrites` gave to the process before this one: shows what servers have lost meanwhile. */
@@ -78,6 +80,7 @@ export class ServerWatch {
       last: deps.lastWrites,
       readsSegments: layout === "packed",
       onMarked: deps.onLastWrites ?? (() => {}),
+      onDeleted: () => deps.onDeleted?.(),
       onGap: (gap) => deps.logger?.warn({ server: gap.server }, describeGap(gap)),
     });
     this.#health = new ServerHealthWatch({ servers, keys, copies });
@@ -123,6 +126,11 @@ export class ServerWatch {
   /** Whether a process that does not read segments has used the store lately. @throws {StoreError} STORE_UNAVAILABLE */
   hasOlderProcesses(): Promise<boolean> {
     return this.#writeMarks.hasOlderProcesses();
+  }
+
+  /** Tells the other processes of a delete, unless a cluster does that. It may take 12 s. @throws {StoreError} STORE_UNAVAILABLE */
+  async announceDelete(): Promise<void> {
+    if (!this.#deps.cluster?.()) await this.#writeMarks.announceDelete();
   }
 
   /** Records that a write was acknowledged. */

@@ -1,5 +1,7 @@
-import { randomBytes } from "node:crypto";
+import { randomBytes, randomUUID } from "node:crypto";
+import { setTimeout as delay } from "node:timers/promises";
 import type { TimeRange } from "@mon/store";
+import { evenWhenFull } from "./script.ts";
 import { pairsOf, type ServerCommands } from "./server-commands.ts";
 import { slotOf } from "./slot.ts";
 
@@ -31,6 +33,8 @@ export interface WriteMarksDeps {
   readonly onMarked: (last: LastWrites) => void;
   /** Called with each gap that this process has found. */
   readonly onGap: (gap: Gap) => void;
+  /** Called when a process has announced a delete. */
+  readonly onDeleted?: () => void;
 }
 
 /** How often a mark is set while there are writes, and while there are none, in milliseconds. */
@@ -40,6 +44,11 @@ const idleIntervalMs = 10_000;
 const gapsMax = 100;
 /** A process that reads segments repeats its mark in a field with this prefix. */
 const segmentsPrefix = "segments:";
+/** The field that gets another value with each delete that is announced. */
+const deletedField = "deleted";
+/** How long a running process may take to set its next mark, and how often an announcement looks for that. */
+const noticeMs = idleIntervalMs + 2 * intervalMs;
+const noticePeriodMs = 100;
 /** A process whose mark is this old has ended. */
 const endedMs = 600_000;
 
@@ -54,6 +63,8 @@ export class WriteMarks {
   readonly #marks: Map<string, number>;
   /** By hash tag, as each server has them. */
   readonly #gaps = new Map<string, readonly Gap[]>();
+  /** By hash tag, the value of {@link deletedField} at the last look. */
+  readonly #deleted = new Map<string, unknown>();
   #writtenAtMs = 0;
   #isDue = true;
   #lookedAtMs = Number.NEGATIVE_INFINITY;
@@ -97,19 +108,41 @@ export class WriteMarks {
 
   /** Whether a process that does not read segments has used a primary lately. @throws {ServerError} */
   async hasOlderProcesses(): Promise<boolean> {
-    const { servers, marksKey, now } = this.#deps;
-    const replies = await Promise.all(
-      servers.primaries().map(({ tag }) => servers.read(tag, [["HGETALL", marksKey(tag)]])),
-    );
-    return replies.some(([reply]) => {
-      const marks = new Map(pairsOf(reply));
-      return [...marks].some(
+    const { servers, now } = this.#deps;
+    const all = await Promise.all(servers.primaries().map(({ tag }) => this.#marksOf(tag)));
+    return all.some((marks) =>
+      [...marks].some(
         ([writer, atMs]) =>
           !writer.startsWith(segmentsPrefix) &&
           marks.get(segmentsPrefix + writer) !== atMs &&
           now() - Number(atMs) < endedMs,
-      );
-    });
+      ),
+    );
+  }
+
+  /**
+   * Tells the other processes of a delete, and waits until those that are running have set a mark since, and so have read it.
+   *
+   * @throws {ServerError}
+   */
+  async announceDelete(): Promise<void> {
+    const { servers, marksKey, now } = this.#deps;
+    const { tag } = servers.primaries()[0]!;
+    const script = `${evenWhenFull("KEYS[1]")} redis.call('HSET', KEYS[1], ARGV[1], ARGV[2])`;
+    await servers.send(tag, [["EVAL", script, 1, marksKey(tag), deletedField, randomUUID()]]);
+    let unaware = [...(await this.#marksOf(tag))].filter(
+      ([writer, atMs]) => !writer.endsWith(this.#writer) && now() - Number(atMs) < noticeMs,
+    );
+    for (let waitedMs = 0; unaware.length > 0 && waitedMs < noticeMs; waitedMs += noticePeriodMs) {
+      const marks = await this.#marksOf(tag);
+      unaware = unaware.filter(([writer, atMs]) => marks.get(writer) === atMs);
+      await delay(noticePeriodMs);
+    }
+  }
+
+  async #marksOf(tag: string): Promise<Map<string, string>> {
+    const [reply] = await this.#deps.servers.read(tag, [["HGETALL", this.#deps.marksKey(tag)]]);
+    return new Map(pairsOf(reply).filter(([field]) => field !== deletedField));
   }
 
   /** Compares marks, and sets new ones; one look at a time. Servers that are away are looked at when they are there. Never rejects. */
@@ -137,6 +170,7 @@ export class WriteMarks {
             ["HGET", marksKey(tag), this.#writer],
             ["HSET", marksKey(tag), ...fields.flatMap((field) => [field, marks[i]!])],
             ["SMEMBERS", gapsKey(tag)],
+            ["HGET", marksKey(tag), deletedField],
           ],
           { signal },
         ),
@@ -148,7 +182,9 @@ export class WriteMarks {
         this.#isDue = true;
         continue;
       }
-      const [before, , gaps] = outcome.value;
+      const [before, , gaps, deleted] = outcome.value;
+      if (deleted !== (this.#deleted.get(tag) ?? null)) this.#deps.onDeleted?.();
+      this.#deleted.set(tag, deleted);
       const known = this.#marks.get(tag);
       this.#marks.set(tag, marks[i]!);
       this.#gaps.set(tag, (gaps as readonly string[]).flatMap(gapFrom));

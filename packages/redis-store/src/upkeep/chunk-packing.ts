@@ -1,9 +1,9 @@
 import type { ChunkVersion, Partition } from "@mon/store";
 import { bytesOfJob, type ChunkJob } from "../block-encoding.ts";
-import { chunkField, columnField } from "../keys/chunk-field.ts";
 import { dayStart } from "../keys/key-space.ts";
 import { readBlock } from "../read/block-contents.ts";
-import { replaceInClosedBlock, writePacked } from "./replacement.ts";
+import { HostLink } from "../read/host-link.ts";
+import { readDeleteToken, replaceInClosedBlock, valuesOfChunk, writePacked } from "./replacement.ts";
 import type { PackingDeps, PackOutcome } from "./segment-packing.ts";
 
 /** A block of more than this stays as it is: packing it would take that much memory a few times over. */
@@ -21,6 +21,7 @@ export async function packChunk(
   version: ChunkVersion,
 ): Promise<PackOutcome> {
   const { hostId, blockStartMs } = partition;
+  const deleteToken = await readDeleteToken(new HostLink(deps, hostId));
   const { buckets, places, fragments, chunks, damage } = await readBlock(deps, partition);
   const parts = chunks.map(({ header, columns }) => ({ header, columns }));
   const job: ChunkJob = { format: "chunk", version, fragments, chunks: parts };
@@ -29,13 +30,11 @@ export async function packChunk(
   const encoding = await deps.encoder.encode(job);
   if (encoding.kind !== "chunk") return "left";
   const { chunk } = encoding;
-  const field = chunkField({ blockStartMs, ...chunk });
-  const columns = chunk.columns.flatMap((column, index) =>
-    column.length === 0 ? [] : [[columnField(field, index), column] as const],
-  );
+  const values = valuesOfChunk(blockStartMs, chunk);
+  const { field, columns } = values;
   const bytesAfter = field.length + chunk.joined.length + 20 * columns.length;
   if (chunks.length < 2 && bytesAfter >= bytesBefore) return "left";
-  await writePacked(deps, hostId, dayStart(blockStartMs), { field, header: chunk.header, columns });
+  await writePacked(deps, hostId, dayStart(blockStartMs), values, deleteToken);
   const others = chunks.filter(({ place }) => Buffer.compare(place.field, field) !== 0);
   const isReplaced = await replaceInClosedBlock(
     deps,

@@ -1,11 +1,14 @@
 /** The two steps of packing (R13): write the result, then delete what it was made of. */
-import { blockMs, type Partition, StoreError } from "@mon/store";
-import { columnField } from "../keys/chunk-field.ts";
+import { blockMs, type EncodedChunk, type Partition, StoreError } from "@mon/store";
+import { chunkField, columnField } from "../keys/chunk-field.ts";
 import { dayMs, dayStart, type KeySpace } from "../keys/key-space.ts";
-import { sectionFields } from "../keys/segment-field.ts";
+import { sectionField, sectionFields, segmentField } from "../keys/segment-field.ts";
+import { textOf } from "../read/ask.ts";
 import type { FoundChunk } from "../read/chunk-reader.ts";
 import type { FragmentPlace } from "../read/fragment-reader.ts";
+import type { HostLink } from "../read/host-link.ts";
 import type { SegmentPlace } from "../read/packed-list.ts";
+import type { Segment } from "../segments/sections.ts";
 import type { Servers } from "../servers/servers.ts";
 import { slotOf } from "../servers/slot.ts";
 import { CommandWriter } from "../wire/command-writer.ts";
@@ -37,12 +40,50 @@ export interface Replaced {
 /** Fragments deleted in one call of a script, which holds up the server. */
 const fragmentsPerCall = 2_000;
 
-/** Writes a chunk or a segment, all of it or nothing (R16). @throws {StoreError} STORE_UNAVAILABLE */
+/**
+ * Adds the header of a chunk or segment unless the host's delete token has changed; then it removes the columns again. KEYS: delete
+ * token, chunks, columns. ARGV: the token that was read, field, header, the fields of the columns. It is sent whole, because it runs in
+ * a transaction.
+ */
+const publishScript = `
+if (redis.call('GET', KEYS[1]) or '') == ARGV[1] then return redis.call('HSET', KEYS[2], ARGV[2], ARGV[3]) end
+if redis.call('HEXISTS', KEYS[2], ARGV[2]) == 1 then return 0 end
+for i = 4, #ARGV do redis.call('HDEL', KEYS[3], ARGV[i]) end
+return 0`;
+
+export function valuesOfChunk(blockStartMs: number, chunk: EncodedChunk): PackedValues {
+  const field = chunkField({ blockStartMs, ...chunk });
+  const columns = chunk.columns.flatMap((column, index) =>
+    column.length === 0 ? [] : [[columnField(field, index), column] as const],
+  );
+  return { field, header: chunk.header, columns };
+}
+
+export function valuesOfSegment({ name, seriesList, sections }: Segment): PackedValues {
+  const columns = sections.map((value, i) => [Buffer.from(sectionField(name, i), "latin1"), value] as const);
+  return { field: segmentField(name), header: seriesList, columns };
+}
+
+/** Reads a host's delete token. A packer does so before it reads any samples. @throws {StoreError} STORE_UNAVAILABLE */
+export async function readDeleteToken(link: HostLink): Promise<string> {
+  const [token] = await link.each([link.keys.deleteToken(link.hostId)], (commands, key) =>
+    commands.begin(2).text("GET").text(key),
+  );
+  return textOf(token) ?? "";
+}
+
+/**
+ * Writes a chunk or a segment, all of it or nothing (R16). It writes nothing if samples of the host were deleted since the token was
+ * read, and the second step then finds no cover.
+ *
+ * @throws {StoreError} STORE_UNAVAILABLE
+ */
 export async function writePacked(
   { servers, keys, retentionMs }: ReplacementDeps & { readonly retentionMs: (hostId: string) => number },
   hostId: string,
   day: number,
   { field, header, columns }: PackedValues,
+  deleteToken: string,
 ): Promise<void> {
   const commands = new CommandWriter();
   commands.begin(1).text("MULTI");
@@ -53,7 +94,18 @@ export async function writePacked(
       .text(keys.columns(hostId, day));
     for (const [name, value] of columns) commands.bytes(name).bytes(value);
   }
-  commands.begin(4).text("HSET").text(keys.chunks(hostId, day)).bytes(field).bytes(header);
+  commands
+    .begin(9 + columns.length)
+    .text("EVAL")
+    .text(publishScript)
+    .text("3")
+    .text(keys.deleteToken(hostId))
+    .text(keys.chunks(hostId, day))
+    .text(keys.columns(hostId, day))
+    .text(deleteToken)
+    .bytes(field)
+    .bytes(header);
+  for (const [name] of columns) commands.bytes(name);
   const expiresAtMs = day + dayMs + blockMs + retentionMs(hostId);
   if (Number.isFinite(expiresAtMs)) {
     for (const key of [keys.chunks(hostId, day), keys.columns(hostId, day)])

@@ -3,7 +3,7 @@ import type { PackResult, Partition } from "@mon/store";
 import { bytesOfJob, type SegmentJob } from "../block-encoding.ts";
 import type { EncoderThread } from "../encoder-thread.ts";
 import { dayStart } from "../keys/key-space.ts";
-import { hoursOf, originOf, sectionField, segmentField } from "../keys/segment-field.ts";
+import { hoursOf, originOf } from "../keys/segment-field.ts";
 import type { BlockListing } from "../read/block-contents.ts";
 import { fetchChunks } from "../read/chunk-reader.ts";
 import type { FragmentPlace } from "../read/fragment-reader.ts";
@@ -15,7 +15,13 @@ import { fetchSeriesLists, rowsOf, runsOf } from "../read/unpacked-reader.ts";
 import { mergeBytesMax } from "../segments/merge-plan.ts";
 import type { Segment } from "../segments/sections.ts";
 import type { Servers } from "../servers/servers.ts";
-import { deletePacked, replaceInClosedBlock, writePacked } from "./replacement.ts";
+import {
+  deletePacked,
+  readDeleteToken,
+  replaceInClosedBlock,
+  valuesOfSegment,
+  writePacked,
+} from "./replacement.ts";
 
 export interface PackingDeps extends BucketDeps {
   readonly servers: Servers;
@@ -53,6 +59,7 @@ export async function packSegment(
     (isClosed || own.length >= partialSegmentsMax) &&
     own.reduce((sum, { bytes }) => sum + bytes, 0) <= mergeBytesMax;
   const replacedSegments = merges ? own : [];
+  const deleteToken = await readDeleteToken(link);
   const unpacked = await fetchUnpacked(link, listing.places);
   let isDamaged = false;
   const chunks = await fetchChunks(link, listing.chunks, {
@@ -69,15 +76,23 @@ export async function packSegment(
   const { fragments, lists, places, isComplete } = unpacked;
   const isPartial = !(isClosed && isComplete);
   const parts = chunks.map(({ header, columns }) => ({ header, columns }));
-  const block = { startMs: blockStartMs, fragments, lists, chunks: parts };
-  const job: SegmentJob = { format: "segment", id: newId(), originMs, isPartial, segments, hours, block };
+  const block = { fragments, lists, chunks: parts };
+  const job: SegmentJob = {
+    format: "segment",
+    id: newSegmentId(),
+    originMs,
+    isPartial,
+    segments,
+    hours,
+    block,
+  };
   const bytesBefore = bytesOfJob(job);
   const encoding = await deps.encoder.encode(job);
   if (encoding.kind !== "segment") return "left";
   const bytesAfter = encoding.segment.name.bytes;
   if (listing.segments.length + chunks.length === 0 && bytesAfter >= bytesBefore) return "left";
 
-  const field = await writeSegment(deps, hostId, encoding.segment);
+  const field = await writeSegment(deps, hostId, encoding.segment, deleteToken);
   const replaced = { chunks, segments: replacedSegments, fragments: places };
   const isReplaced = isClosed
     ? await replaceInClosedBlock(deps, partition, field, replaced, listing.buckets)
@@ -96,18 +111,27 @@ export async function mergeSegments(
   places: readonly SegmentPlace[],
   hours: number = 2 ** 24 - 1,
 ): Promise<void> {
-  const segments = await fetchSegments(new HostLink(deps, hostId), places);
+  const link = new HostLink(deps, hostId);
+  const deleteToken = await readDeleteToken(link);
+  const segments = await fetchSegments(link, places);
   if (segments === undefined) return;
   const { originMs } = places[0]!;
-  const job: SegmentJob = { format: "segment", id: newId(), originMs, isPartial: false, segments, hours };
+  const job: SegmentJob = {
+    format: "segment",
+    id: newSegmentId(),
+    originMs,
+    isPartial: false,
+    segments,
+    hours,
+  };
   const encoding = await deps.encoder.encode(job);
   if (encoding.kind !== "segment") return;
-  const field = await writeSegment(deps, hostId, encoding.segment);
+  const field = await writeSegment(deps, hostId, encoding.segment, deleteToken);
   await deletePacked(deps, { hostId, blockStartMs: originMs }, field, { segments: places });
 }
 
 /** Ids are random, so two packers never write or delete each other's sections. */
-function newId(): string {
+export function newSegmentId(): string {
   return randomBytes(8).toString("latin1");
 }
 
@@ -115,12 +139,12 @@ function newId(): string {
 async function writeSegment(
   deps: PackingDeps,
   hostId: string,
-  { name, seriesList, sections }: Segment,
-): Promise<Buffer> {
-  const field = segmentField(name);
-  const columns = sections.map((value, i) => [Buffer.from(sectionField(name, i), "latin1"), value] as const);
-  await writePacked(deps, hostId, dayStart(name.originMs), { field, header: seriesList, columns });
-  return field;
+  segment: Segment,
+  deleteToken: string,
+): Promise<Uint8Array> {
+  const values = valuesOfSegment(segment);
+  await writePacked(deps, hostId, dayStart(segment.name.originMs), values, deleteToken);
+  return values.field;
 }
 
 /** Fragments as they are stored. */

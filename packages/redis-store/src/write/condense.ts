@@ -37,13 +37,8 @@ export async function condense(
   commands.begin(5 + 2 * gone.length + 2 * made.length);
   commands.text("EVALSHA").text(condenseScript.sha).text("1").text(keys.host(hostId)).integer(gone.length);
   for (const { field, timestampMs } of gone) commands.bytes(field).bytes(instantBytes(timestampMs));
-  for (const { timestampMs, samples } of made) {
-    const fragment = fragmentFromSamples(hostId, timestampMs, samples);
-    putFragmentField(name, fragment);
-    commands
-      .text(`n${seriesLists.ofSeries(samples).id}${name.toString("latin1", 8)}`)
-      .joined(name.subarray(0, 8), fragment.bytes);
-  }
+  for (const { timestampMs, samples } of made)
+    for (const bytes of latestEntry(seriesLists, hostId, timestampMs, samples)) commands.bytes(bytes);
   const [outcome] = await servers.send([{ slot: slotOf(hostId), commands: commands.take(), count: 1 }]);
   if (outcome!.error !== undefined) throw outcome!.error;
   return outcome!.replies[0] === 1 ? kept + made.length : undefined;
@@ -51,7 +46,20 @@ export async function condense(
 
 const name = Buffer.alloc(fragmentFieldBytes);
 
-function instantBytes(timestampMs: number): Buffer {
+/** Returns the field and the value by which a host's hash has some samples as a newest fragment. */
+export function latestEntry(
+  seriesLists: KnownSeriesLists,
+  hostId: string,
+  timestampMs: number,
+  samples: readonly Sample[],
+): [field: Buffer, value: Buffer] {
+  const fragment = fragmentFromSamples(hostId, timestampMs, samples);
+  putFragmentField(name, fragment);
+  const field = Buffer.from(`n${seriesLists.ofSeries(samples).id}${name.toString("latin1", 8)}`, "latin1");
+  return [field, Buffer.concat([name.subarray(0, 8), fragment.bytes])];
+}
+
+export function instantBytes(timestampMs: number): Buffer {
   const bytes = Buffer.allocUnsafe(8);
   putInstant(bytes, 0, timestampMs);
   return bytes;

@@ -1,4 +1,4 @@
-import { Script } from "../servers/script.ts";
+import { evenWhenFull, Script } from "../servers/script.ts";
 import { expiredStatus, lostStatus } from "./unit.ts";
 
 /**
@@ -217,6 +217,7 @@ return redis.call('HLEN', host)
  * buckets that it lacks, when it has done nothing.
  */
 export const resolveScript: Script = new Script(`${newest}
+${evenWhenFull("KEYS[1]")}
 return resolve(KEYS[1], 2, -math.huge, tonumber(ARGV[1])) or redis.status_reply('OK')
 `);
 
@@ -225,6 +226,7 @@ return resolve(KEYS[1], 2, -math.huge, tonumber(ARGV[1])) or redis.status_reply(
  * was lost continues after the changes that the registry still has.
  */
 export const registerScript: Script = new Script(`
+${evenWhenFull("KEYS[2]")}
 if redis.call('HSETNX', KEYS[2], 'epoch', ARGV[1]) == 1 then
   local last = redis.call('ZREVRANGE', KEYS[1], 0, 0, 'WITHSCORES')[2]
   if last then redis.call('HSET', KEYS[2], 'changes', last) end

@@ -30,7 +30,7 @@ export class WriterHost {
   readonly seriesKey: string;
   readonly unpackedKey: string;
   /** By the writer's clock. */
-  readonly loadedAtMs: number;
+  loadedAtMs: number;
   /** When something was last to be written to it, by the same clock. */
   usedAtMs: number;
   /** As of the last write that was sent; empty when the host is not there. */

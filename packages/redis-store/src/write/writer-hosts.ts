@@ -59,6 +59,11 @@ export class WriterHosts {
     this.#writerHosts.delete(hostId);
   }
 
+  /** Has hosts loaded again before a series is refused for them, because another process may have deleted some. */
+  doubtLimits(): void {
+    for (const writerHost of this.#writerHosts.values()) writerHost.loadedAtMs = Number.NEGATIVE_INFINITY;
+  }
+
   /** Forgets hosts that nothing has been written to for so long. */
   forgetIdle(idleMs: number): void {
     const nowMs = this.#deps.now();

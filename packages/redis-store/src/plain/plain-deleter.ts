@@ -1,0 +1,138 @@
+import { type Deletion, type LatestSample, type MetricStore, type Series, seriesKey } from "@mon/store";
+import { type DeletionFilter, readLastValues } from "@mon/store/driver";
+import { deleteByHost } from "../delete/delete-by-host.ts";
+import { type Command, pairsOf } from "../servers/server-commands.ts";
+import type { PlainContext } from "./context.ts";
+import { expiryOf } from "./expiry.ts";
+import { lastValueCommands, lastValueEntry, lastValueFrom } from "./last-values.ts";
+import { readHostEntry, readLatest } from "./plain-hosts.ts";
+import { readIndex } from "./plain-reader.ts";
+import { type SampleJson, sampleFromJson } from "./sample-json.ts";
+import { cutDataScript, removeEmptyHostScript, replaceFieldScript } from "./scripts.ts";
+
+/** The data keys that are read in one round trip. */
+const keysPerPage = 64;
+
+/**
+ * Deletes samples from the plain layout, by rewriting each report that has any. The series of a host are removed after its samples,
+ * so a delete that is repeated after an interruption finds the host again.
+ *
+ * @throws {StoreError} STORE_UNAVAILABLE
+ */
+export async function deletePlainSamples(
+  context: PlainContext,
+  store: Pick<MetricStore, "series" | "read">,
+  deletion: Deletion,
+): Promise<void> {
+  await deleteByHost(store, deletion, async (hostId, filter) => {
+    await cutReports(context, hostId, filter);
+    await updateLastValues(context, store, hostId, filter);
+    await updateHost(context, hostId, filter);
+  });
+}
+
+async function cutReports(context: PlainContext, hostId: string, filter: DeletionFilter): Promise<void> {
+  const { servers, keys } = context;
+  const { endMs } = filter.range;
+  for (let { startMs } = filter.range, isLast = false; !isLast; ) {
+    const timestamps = await readIndex(context, hostId, { startMs, endMs }, keysPerPage);
+    if (timestamps.length === 0) return;
+    const names = timestamps.map((timestampMs) => keys.metrics(hostId, timestampMs));
+    const hashes = await servers.read(
+      hostId,
+      names.map((key) => ["HGETALL", key]),
+    );
+    const commands = names.flatMap((key, i) =>
+      pairsOf(hashes[i]).flatMap(([field, json]): Command[] => {
+        const rest = restOf(json, (series) => filter.matches(hostId, series));
+        return rest === json ? [] : [["EVAL", cutDataScript, 2, key, keys.index(hostId), field, json, rest]];
+      }),
+    );
+    if (commands.length > 0) await servers.send(hostId, commands);
+    isLast = timestamps.length < keysPerPage;
+    startMs = timestamps.at(-1)! + 1;
+  }
+}
+
+/** Returns the JSON of a report without some series; an empty string if it has no others. Reads leave out a malformed report. */
+function restOf(json: string, isDeleted: (series: Series) => boolean): string {
+  let samples: { readonly json: SampleJson; readonly series: Series }[];
+  try {
+    samples = JSON.parse(json).map((one: SampleJson) => ({ json: one, series: sampleFromJson(one) }));
+  } catch {
+    return json;
+  }
+  const kept = samples.filter(({ series }) => !isDeleted(series));
+  if (kept.length === samples.length) return json;
+  return kept.length === 0 ? "" : JSON.stringify(kept.map((sample) => sample.json));
+}
+
+/** Gives the series whose last value was deleted their newest remaining sample, and removes those that have none. */
+async function updateLastValues(
+  { servers, keys, options }: PlainContext,
+  store: Pick<MetricStore, "read">,
+  hostId: string,
+  filter: DeletionFilter,
+): Promise<void> {
+  const key = keys.latest(hostId);
+  const [reply] = await servers.read(hostId, [["HGETALL", key]]);
+  const stale = pairsOf(reply).flatMap(([field, entry]) => {
+    const sample = lastValueFrom(field, entry);
+    return sample && filter.covers(sample.timestampMs) && filter.matches(hostId, sample)
+      ? { field, entry, sample }
+      : [];
+  });
+  if (stale.length === 0) return;
+  const read = (some: typeof stale): Promise<LatestSample[]> =>
+    readLastValues(
+      store,
+      hostId,
+      some.map(({ sample }) => sample),
+      filter.range,
+    );
+  const lastValues = new Map((await read(stale)).map((sample) => [seriesKey(sample), sample]));
+  await servers.send(
+    hostId,
+    stale.map(({ field, entry, sample }) => {
+      const last = lastValues.get(seriesKey(sample));
+      return [
+        "EVAL",
+        replaceFieldScript,
+        1,
+        key,
+        field,
+        entry,
+        last ? lastValueEntry({ ...last, kind: sample.kind }) : "",
+      ];
+    }),
+  );
+  // A series may have got an older sample just before it was removed.
+  const written = await read(stale.filter(({ sample }) => !lastValues.has(seriesKey(sample))));
+  if (written.length === 0) return;
+  const expireAtMs = expiryOf(newestMsOf(written), options.hostRetentionMs(hostId));
+  await servers.send(hostId, lastValueCommands(key, written, expireAtMs));
+}
+
+/** Moves `last_seen` back to the newest sample that is left, or removes a host that has none. */
+async function updateHost(context: PlainContext, hostId: string, filter: DeletionFilter): Promise<void> {
+  const { servers, keys } = context;
+  const entry = await readHostEntry(context, hostId);
+  if (entry === undefined) return;
+  const samples = (await readLatest(context, hostId))?.samples ?? [];
+  const key = keys.host(hostId);
+  const commands: Command[] = [];
+  if (filter.covers(entry.lastSeenMs)) {
+    const lastSeen = samples.length === 0 ? "" : newestMsOf(samples);
+    commands.push(["EVAL", replaceFieldScript, 1, key, "last_seen", entry.lastSeenMs, lastSeen]);
+  }
+  if (filter.removesHost(hostId, entry.metadata))
+    commands.push(["EVAL", removeEmptyHostScript, 2, key, keys.latest(hostId)]);
+  if (commands.length > 0) await servers.send(hostId, commands);
+}
+
+function newestMsOf(samples: readonly LatestSample[]): number {
+  return samples.reduce(
+    (newestMs, { timestampMs }) => Math.max(newestMs, timestampMs),
+    Number.NEGATIVE_INFINITY,
+  );
+}

@@ -1,0 +1,140 @@
+import {
+  allTime,
+  blockMs,
+  blockStart,
+  type Deletion,
+  type Fragment,
+  fragmentFromSamples,
+  type MetricStore,
+} from "@mon/store";
+import { expect, it, onTestFinished, vi } from "vitest";
+import { collect } from "../../../tools/harness/collect.ts";
+import { PlainRedisStore, RedisStore, type RedisStoreDeps } from "../src/index.ts";
+import type { Servers } from "../src/servers/servers.ts";
+import { useStandalone } from "./support/standalone.ts";
+
+const server = useStandalone();
+const hostId = "web-1";
+const startMs = blockStart(hostId, 1_767_225_600_000);
+const stepMs = blockMs / 4;
+const steps = Array.from({ length: 12 }, (_, step) => step);
+const kept = { retentionMs: Infinity, hostRetentionMs: Infinity };
+let prefixes = 0;
+
+async function opened<Store extends MetricStore>(store: Store): Promise<Store> {
+  onTestFinished(() => store.close());
+  await store.open();
+  return store;
+}
+
+function open(prefix: string, deps: Partial<RedisStoreDeps> = {}): Promise<RedisStore> {
+  const options = { prefix, ...kept };
+  return opened(new RedisStore({ servers: server.options, now: Date.now, options, ...deps }));
+}
+
+function reports(some: readonly number[], fromMs = startMs): Fragment[] {
+  return some.map((step) =>
+    fragmentFromSamples(
+      hostId,
+      fromMs + step * stepMs,
+      ["up", "wrong"].map((name) => ({ name, value: step })),
+    ),
+  );
+}
+
+function deletionOf(range = allTime): Deletion {
+  return { selectors: [[{ label: "__name__", type: "=", value: "wrong" }]], range };
+}
+
+async function valuesOf(store: MetricStore, range = allTime): Promise<Record<string, number[]>> {
+  const values: Record<string, number[]> = {};
+  for (const { columns, missing } of await collect(store.read({ hostId, ...range }))) {
+    expect(missing).toEqual([]);
+    for (const { series, values: own } of columns)
+      values[series.name] = [...(values[series.name] ?? []), ...own];
+  }
+  return values;
+}
+
+/** Runs `other` in full before a round trip of `work`. @returns false when `work` has fewer round trips */
+async function interrupted(
+  servers: Servers,
+  trip: number,
+  work: () => Promise<unknown>,
+  other: () => Promise<unknown>,
+): Promise<boolean> {
+  let trips = 0;
+  let running: Promise<unknown> | undefined;
+  const held =
+    <Args extends unknown[], Result>(call: (...args: Args) => Promise<Result>) =>
+    async (...args: Args): Promise<Result> => {
+      if (trips++ === trip) running = other();
+      await running;
+      return await call(...args);
+    };
+  const direct = { send: servers.send.bind(servers), read: servers.read.bind(servers) };
+  Object.assign(servers, { send: held(direct.send), read: held(direct.read) });
+  await work();
+  Object.assign(servers, direct);
+  await running;
+  return running !== undefined;
+}
+
+const races = [
+  ["delete", "packing", "segments"],
+  ["packing", "delete", "segments"],
+  ["delete", "packing", "chunks"],
+  ["packing", "delete", "chunks"],
+] as const;
+
+it.each(process.env.MON_TEST === "full" ? races : races.slice(0, 1))(
+  "deleted samples do not return when a %s interrupts a %s at any step, with %s (P9)",
+  async (second, first, form) => {
+    const prefix = `d${prefixes++}`;
+    const deps = { allowsSegments: () => form === "segments", cluster: () => "c1" };
+    const [deleter, packer] = [await open(prefix, deps), await open(prefix, deps)];
+    // Each round has a day of its own, and trims the one before.
+    for (let trip = 0; ; trip++) {
+      expect(trip).toBeLessThan(50);
+      const day = { startMs: startMs + trip * 24 * blockMs, endMs: startMs + (trip + 1) * 24 * blockMs - 1 };
+      const range = { startMs: day.startMs + 2 * stepMs, endMs: day.startMs + 9 * stepMs };
+      await packer.trim(day.startMs);
+      await packer.write(reports([0, 2, 4, 6, 8, 10], day.startMs));
+      await packer.pack(day.startMs + 2 * blockMs);
+      await packer.write(reports([1, 3, 5, 7, 9, 11], day.startMs));
+      const work = {
+        delete: () => deleter.deleteSamples(deletionOf(range)),
+        packing: () => packer.pack(day.endMs + 1),
+      };
+      const { servers } = first === "delete" ? deleter : packer;
+      if (!(await interrupted(servers!, trip, work[first], work[second])))
+        return expect(trip).toBeGreaterThan(3);
+      await work.packing();
+      expect([trip, await valuesOf(packer, day)]).toEqual([trip, { up: steps, wrong: [0, 1, 10, 11] }]);
+    }
+  },
+);
+
+it.each(["packed", "plain"])("deletes from a Redis that is out of memory, %s layout", async (layout) => {
+  const options = { prefix: `d${prefixes++}`, ...kept };
+  const deps = { servers: server.options, now: () => startMs + 3 * blockMs - 1, options };
+  const store = await opened(layout === "packed" ? new RedisStore(deps) : new PlainRedisStore(deps));
+  await store.write(reports(steps));
+  await store.pack(startMs + 2 * blockMs);
+  await server.redis.config("SET", "maxmemory", "1");
+  try {
+    await store.deleteSamples(deletionOf());
+  } finally {
+    await server.redis.config("SET", "maxmemory", "0");
+  }
+  expect(await valuesOf(store)).toEqual({ up: steps });
+});
+
+it("a delete ends when the other standalone brokers have heard of it (R9)", async () => {
+  const prefix = `d${prefixes++}`;
+  const onDeleted = vi.fn();
+  const [store, other] = [await open(prefix), await open(prefix, { onDeleted })];
+  await other.write(reports(steps));
+  await store.deleteSamples(deletionOf());
+  expect(onDeleted).toHaveBeenCalledOnce();
+});
