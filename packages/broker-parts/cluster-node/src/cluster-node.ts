@@ -311,9 +311,14 @@ export class ClusterNode {
     return ring.members.flatMap(({ id }) => members.get(id)?.agentAddress ?? []);
   }
 
+  /** Whether another member answers heartbeats. */
+  isHeard(nodeId: string): boolean {
+    return this.#heartbeats?.isHeard(nodeId) === true;
+  }
+
   /** The connection to a member. @throws {ConnectError} UNAVAILABLE at once when it does not answer heartbeats */
   peer(nodeId: string): PeerConnection {
-    if (this.#heartbeats?.isHeard(nodeId) === true) return this.#connectionTo(nodeId);
+    if (this.isHeard(nodeId)) return this.#connectionTo(nodeId);
     throw new ConnectError(`${nodeId} does not answer heartbeats`, Code.Unavailable);
   }
 
@@ -446,6 +451,7 @@ export class ClusterNode {
   #changed(state: ClusterState): void {
     this.#participation?.follow(state);
     this.#services?.replicas?.follow(state);
+    this.#services?.deletes?.follow();
     if (!this.#log.isReplaying) this.#services?.hosts?.follow(state);
     if (state.removed !== this.#removed) {
       this.#removed = state.removed;

@@ -79,6 +79,7 @@ class Pair implements AsyncDisposable {
     return new Replication({
       cluster: {
         nodeId,
+        clusterId: "test",
         takesReports: () => true,
         silentMsOf: () => undefined,
         peer: () => {

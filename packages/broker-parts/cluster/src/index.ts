@@ -70,6 +70,8 @@ export { applyCommand, assertAgreed, assertAgreedVersion } from "./state/apply-c
 export { ClusterFsm, type ClusterOutcome } from "./state/cluster-fsm.ts";
 export {
   type AccessToken,
+  type AgreedDelete,
+  type AgreedDeletes,
   type ClusterState,
   type CopyProgress,
   decodeState,
@@ -83,11 +85,12 @@ export {
   type RingMember,
   type RingState,
   type RingWish,
+  type SampleDeletion,
   type StoreScope,
   unclearedMembers,
 } from "./state/cluster-state.ts";
 export { type ClusterCommand, type CommandOf, encodeCommand, isCompatible } from "./state/command.ts";
-export { agreedCommandVersion, commandVersion } from "./state/command-version.ts";
+export { agreedCommandVersion, commandVersion, deletesSince } from "./state/command-version.ts";
 export type { Member, MemberFacts, MemberState } from "./state/member.ts";
 export { recoveredState, type Survivor } from "./state/recovery.ts";
 export { ClusterRefusal, type RefusalCode } from "./state/refusal.ts";

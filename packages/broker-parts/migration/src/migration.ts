@@ -127,6 +127,7 @@ export class Migration {
     const mirror = store.mirrorTo(target);
     try {
       await this.#save({});
+      await store.deletesEnded;
       if (this.#record.phase === "copying") {
         await this.#copyAll();
         await this.#retried(() => copyMetadata(store, target, signal));

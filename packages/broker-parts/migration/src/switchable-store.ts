@@ -3,6 +3,7 @@ import {
   type ChangeLog,
   type ColumnSlice,
   type CompiledMatchers,
+  type Deletion,
   type Durability,
   type Fragment,
   type HostEntry,
@@ -55,6 +56,7 @@ export class SwitchableStore implements MetricStore {
   #limits: StoreLimits = {};
   /** Writes under way. */
   readonly #changes = new Set<Promise<unknown>>();
+  #deletes: Promise<void> = Promise.resolve();
   /** Resolves when writes are not held any more; undefined when they are not. */
   #hold: PromiseWithResolvers<void> | undefined;
   /** Stores that it stood for before, as long as they have readers. */
@@ -159,6 +161,28 @@ export class SwitchableStore implements MetricStore {
 
   trim(beforeMs: number): Promise<TrimResult> {
     return this.#held.use((store) => store.trim(beforeMs));
+  }
+
+  /** @throws {MigrationError} MIGRATION_UNDER_WAY while there is a second store, which would keep the samples */
+  deleteSamples(deletion: Deletion): Promise<void> {
+    const done = this.#change(async (store) => {
+      if (this.#mirror !== undefined)
+        throw new MigrationError("MIGRATION_UNDER_WAY", "samples cannot be deleted during a migration");
+      if (store.deleteSamples === undefined)
+        throw new TypeError(`a store of the kind ${store.kind} cannot delete samples`);
+      await store.deleteSamples(deletion);
+    });
+    this.#deletes = Promise.allSettled([this.#deletes, done]).then(() => {});
+    return done;
+  }
+
+  /** Resolves when the deletes that have begun are over. A copy that began earlier could take their samples along. */
+  get deletesEnded(): Promise<void> {
+    return this.#deletes;
+  }
+
+  forgetSeries(): void {
+    this.current.forgetSeries?.();
   }
 
   pack(closedBeforeMs: number): Promise<PackResult> {

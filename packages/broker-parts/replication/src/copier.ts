@@ -65,7 +65,8 @@ export class Copier {
 
   /** What can be read of partitions here: where to begin to {@link pull}. */
   async own(partitions: readonly Partition[]): Promise<OwnPart[]> {
-    const { store } = this.#deps;
+    const { store, book } = this.#deps;
+    this.#assertSameDeletes(book.epoch);
     return await Promise.all(
       partitions.map((partition) => OwnPart.of(partition, readablePart(store, partition))),
     );
@@ -85,7 +86,7 @@ export class Copier {
       const pulled = await this.ask(source, (peer) => peer.pull({ epoch, parts: wanted, bytesMax }));
       const pieces = pulled.flatMap((each) => each.pieces);
       const bytes = this.#count(pieces);
-      await Promise.all(pulled.map((each, i) => this.#keep(wanted[i]!, each, source)));
+      await Promise.all(pulled.map((each, i) => this.#keep(wanted[i]!, each, source, epoch)));
       const lacking = wanted.filter((part, i) => pulled[i] === undefined || !part.hasAll(pulled[i].manifest));
       if (lacking.length === wanted.length && pieces.length === 0)
         throw differs(`${source} did not send pieces that it had named`);
@@ -120,6 +121,7 @@ export class Copier {
     const { epoch, signal } = options;
     const acknowledged = new Sum64();
     addReceipt(acknowledged, known);
+    this.#assertSameDeletes(epoch);
     for await (const pieces of this.#batches(partition, known.lacking)) {
       await this.#takeTurn(signal);
       this.#count(pieces);
@@ -130,15 +132,26 @@ export class Copier {
   }
 
   /** Stores the pieces of a partition that came. @throws {ReplicationError} when one does not match its name; then none is stored */
-  async #keep(part: OwnPart, { manifest, pieces }: PulledPart, source: string): Promise<void> {
+  async #keep(part: OwnPart, { manifest, pieces }: PulledPart, source: string, epoch: number): Promise<void> {
     if (pieces.length === 0) return;
     const named = new Set(manifest.map(contentKey));
     for (const piece of pieces) {
       if (!isIntact(piece) || !named.delete(contentKey(piece)))
         throw differs(`${source} sent ${contentKey(piece)}, which is damaged or was not named`);
     }
-    await this.#deps.store.addPieces(part.partition, pieces);
+    const { store, book } = this.#deps;
+    this.#assertSameDeletes(epoch);
+    await book.underWay.run(epoch, () => store.addPieces(part.partition, pieces));
     for (const piece of pieces) part.add(contentIdOf(piece));
+  }
+
+  /** @throws {ReplicationError} when a copy under an epoch would bring deleted samples back, or would be deleted though it is newer */
+  #assertSameDeletes(epoch: number): void {
+    if (!this.#deps.book.agreesOnDeletes(epoch))
+      throw new ReplicationError(
+        "REPLICATION_WRONG_EPOCH",
+        "samples are being deleted, so the copy has to wait",
+      );
   }
 
   /** Own pieces that are named, in messages. */

@@ -21,6 +21,7 @@ export { partitionChecksum } from "./checksum.ts";
 export { type ContentId, contentIdOf, contentKey, Sum64, sumOf } from "./content.ts";
 export { Coordinator, type CoordinatorDeps, type CoordinatorOptions } from "./coordinator.ts";
 export { type Copied, Copier, type CopierDeps, type CopierOptions, type CopyOptions } from "./copier.ts";
+export { DeleteApplier, type DeleteApplierDeps, type MarkedStore } from "./delete-applier.ts";
 export { ReplicationError, type ReplicationErrorCode } from "./errors.ts";
 export {
   HandOver,

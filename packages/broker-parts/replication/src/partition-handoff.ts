@@ -181,7 +181,9 @@ export class PartitionHandoff {
     for (const { partition, ids } of verified) {
       // The receipts are of this ring's owners. Under another ring readers may ask members that lack it.
       if (book.epoch !== topology.epoch) return [...kept, ...verified.map((each) => each.partition)];
-      const { removed, left } = await store.removePieces(partition, ids);
+      const { removed, left } = await book.underWay.run(topology.epoch, () =>
+        store.removePieces(partition, ids),
+      );
       total.pieces += removed;
       total.partitions++;
       if (left > 0) kept.push(partition);

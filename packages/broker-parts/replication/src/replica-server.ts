@@ -75,9 +75,6 @@ export class ReplicaServer implements Peer, ReadPeer {
   readonly #waitersMax: number;
   #waiters = 0;
   #isServing = false;
-  /** Writes under way, by the epoch under which they were taken. */
-  readonly #underWay = new Map<number, number>();
-  readonly #drains = new Set<() => void>();
 
   constructor(deps: ReplicaServerDeps, options: ReplicaServerOptions = {}) {
     this.#store = deps.store;
@@ -99,15 +96,7 @@ export class ReplicaServer implements Peer, ReadPeer {
 
   /** Resolves when nothing that was taken under an epoch before this one is under way any more. */
   drained(epoch: number): Promise<void> {
-    return new Promise((resolve) => {
-      const look = (): void => {
-        for (const older of this.#underWay.keys()) if (older < epoch) return;
-        this.#drains.delete(look);
-        resolve();
-      };
-      this.#drains.add(look);
-      look();
-    });
+    return this.#book.underWay.drained(epoch);
   }
 
   async write(request: WriteRequest): Promise<PeerReply<readonly WriteFate[]>> {
@@ -257,22 +246,23 @@ export class ReplicaServer implements Peer, ReadPeer {
    * epoch that was checked.
    */
   async #refusal(epoch: number, mustServe: boolean): Promise<PeerReply<never> | undefined> {
-    if (epoch > this.#book.epoch && !(await this.#caughtUp(epoch))) {
-      return this.#unavailable(
-        `this broker has not learnt of epoch ${epoch} yet: it is at ${this.#book.epoch}`,
-      );
-    }
-    if (epoch < this.#book.epoch) return this.#wrongEpoch();
+    const book = this.#book;
+    const isRefused = mustServe && !this.#isServing;
+    if (epoch > book.epoch || (epoch === book.epoch && !book.isInStep && !isRefused))
+      await this.#catchUp(epoch);
+    if (epoch > book.epoch)
+      return this.#unavailable(`this broker has not learnt of epoch ${epoch} yet: it is at ${book.epoch}`);
+    if (epoch < book.epoch) return this.#wrongEpoch();
     if (mustServe && !this.#isServing)
       return this.#unavailable("this broker was away, and first hands over what it no longer owns");
-    return undefined;
+    return book.isInStep ? undefined : this.#unavailable("this broker is applying a delete");
   }
 
-  async #caughtUp(epoch: number): Promise<boolean> {
-    if (this.#waiters >= this.#waitersMax) return false;
+  async #catchUp(epoch: number): Promise<void> {
+    if (this.#waiters >= this.#waitersMax) return;
     this.#waiters++;
     try {
-      return await this.#book.until(epoch, this.#clock, this.#catchUpMs);
+      await this.#book.until(epoch, this.#clock, this.#catchUpMs);
     } finally {
       this.#waiters--;
     }
@@ -281,15 +271,7 @@ export class ReplicaServer implements Peer, ReadPeer {
   async #take<Value>(epoch: number, store: () => Promise<Value>): Promise<PeerReply<Value>> {
     // Some turns may have passed since the epoch was checked; from here on the write counts as under way.
     if (epoch !== this.#book.epoch) return this.#wrongEpoch();
-    this.#underWay.set(epoch, (this.#underWay.get(epoch) ?? 0) + 1);
-    try {
-      return this.#ok(await store());
-    } finally {
-      const left = this.#underWay.get(epoch)! - 1;
-      if (left > 0) this.#underWay.set(epoch, left);
-      else this.#underWay.delete(epoch);
-      for (const look of this.#drains) look();
-    }
+    return this.#ok(await this.#book.underWay.run(epoch, store));
   }
 
   async #columns({ hostId, startMs, endMs, matchers }: PeerReadRequest): Promise<PeerColumns> {

@@ -1,7 +1,7 @@
 import type { ClusterState } from "@mon/cluster";
 
 /** The part of a cluster's state that says where data is stored; a `ClusterState` is one. Only committed state may be used. */
-export type Rings = Pick<ClusterState, "members" | "ring" | "change" | "past"> &
+export type Rings = Pick<ClusterState, "members" | "ring" | "change" | "past" | "deletes"> &
   // Peers do not send these.
   Partial<Pick<ClusterState, "parameters" | "wishes">>;
 

@@ -233,7 +233,7 @@ export class Migrations {
    */
   async start({ to: spec, order, bytesPerSecondMax }: MigrationStart): Promise<void> {
     const { clock, create } = this.#deps;
-    if (this.#isMoving) throw new MigrationError("MIGRATION_UNDER_WAY", "a migration is under way already");
+    if (this.isMoving) throw new MigrationError("MIGRATION_UNDER_WAY", "a migration is under way already");
     const from = this.#created.location;
     const to = create(configWithStore(this.#config, spec)).location;
     if (to === from) throw new StoreError("STORE_UNUSABLE", `${to} is the store in use: name another one`);
@@ -287,7 +287,7 @@ export class Migrations {
     await this.#running;
   }
 
-  get #isMoving(): boolean {
+  get isMoving(): boolean {
     const isWaiting = this.#cut !== undefined && !this.#leftOff.signal.aborted;
     return isWaiting || this.#isStarting || this.#isFollowing;
   }

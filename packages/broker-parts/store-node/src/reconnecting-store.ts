@@ -3,6 +3,7 @@ import type { Logger } from "@mon/runtime";
 import {
   type ColumnSlice,
   type CompiledMatchers,
+  type Deletion,
   type Durability,
   type Fragment,
   type HostEntry,
@@ -193,6 +194,17 @@ export class ReconnectingStore<S extends MetricStore> implements MetricStore {
 
   async trim(beforeMs: number): Promise<TrimResult> {
     return this.#opened().trim(beforeMs);
+  }
+
+  async deleteSamples(deletion: Deletion): Promise<void> {
+    const store = this.#opened();
+    if (store.deleteSamples === undefined)
+      throw new TypeError(`a store of the kind ${this.kind} cannot delete samples`);
+    await store.deleteSamples(deletion);
+  }
+
+  forgetSeries(): void {
+    this.#store?.forgetSeries?.();
   }
 
   /** One that is not open yet has nothing to pack. */

@@ -98,6 +98,10 @@ export class RedisPart {
           allowsSegments,
           queue: { ttlMs: () => this.retention.queueMs },
           onEmptied: changed,
+          onDeleted: () => {
+            this.store.forgetSeries();
+            changed();
+          },
           lastStoreId: last.storeId,
           lastWrites: last.lastWrites,
           onLastWrites: (writes) => last.noteWrites(writes, isClosing),

@@ -24,6 +24,7 @@ import { limitsOf } from "./series-limits.ts";
 import { createBackupService } from "./services/backup-service.ts";
 import { createCleanService } from "./services/clean-service.ts";
 import { createMigrationService } from "./services/migration-service.ts";
+import { StoreDeletes } from "./store-deletes.ts";
 import { Upkeep } from "./upkeep.ts";
 
 /** What a store needs of the broker that it runs in. */
@@ -95,6 +96,7 @@ export class StoreNode {
   readonly retentionService: Handlers<"applyRetention">;
   /** Reports that are acknowledged before they are stored. */
   readonly queue: QueueDrain;
+  readonly deletes: StoreDeletes;
   readonly #deps: StoreNodeDeps;
   readonly #grace: GraceNode;
   readonly #upkeep: Upkeep;
@@ -120,6 +122,13 @@ export class StoreNode {
       write: deps.take,
       isRefusing: deps.isRefusing,
       logger,
+    });
+    this.deletes = new StoreDeletes({
+      store: this.store,
+      queue: this.queue,
+      isMoving: () => migrations?.isMoving === true,
+      contentChanged: changed,
+      draining,
     });
     migrations?.use({
       changed,

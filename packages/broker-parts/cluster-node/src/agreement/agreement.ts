@@ -3,6 +3,7 @@ import {
   ClusterFsm,
   type ClusterState,
   commandVersion,
+  deletesSince,
   encodeState,
 } from "@mon/cluster";
 import { type Entry, type FSM, FsmParts, type FsmSnapshot } from "@mon/raft";
@@ -45,7 +46,7 @@ export class Agreement implements FSM<PartOutcome> {
   constructor(parts: readonly AnyPart[] = everyPart, { cluster, part: changed }: AgreementListeners = {}) {
     for (const [index, { number }] of parts.entries())
       if (number !== index + 1) throw new RangeError(`expected part ${index + 1}, got ${number}`);
-    this.knownVersion = Math.max(commandVersion, directoryFormat3Since, ...parts.map(({ since }) => since));
+    this.knownVersion = Math.max(commandVersion, deletesSince, ...parts.map(({ since }) => since));
     this.cluster = new ClusterFsm(cluster, this.knownVersion);
     this.#parts = parts;
     const machines = parts.map((part) => part.create((change) => changed?.(part, change)));

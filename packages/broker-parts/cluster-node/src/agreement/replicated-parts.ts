@@ -31,7 +31,7 @@ export interface ReplicatedPart<Machine extends FSM<PartOutcome>, Command, Chang
 
 /**
  * What members agree on in addition to the cluster itself, which has number 0: its state says which versions they know. A new part is a
- * new entry, with the next number and the next version of commands, which is 6. A part that is no longer used keeps its entry.
+ * new entry, with the next number and the next version of commands, which is 8. A part that is no longer used keeps its entry.
  */
 export const replicatedParts: {
   readonly hosts: ReplicatedPart<HostsFsm, HostsCommand, readonly string[]>;

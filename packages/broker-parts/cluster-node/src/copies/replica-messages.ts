@@ -54,8 +54,8 @@ export function replyOf<Value>(status: ReplicaStatus | undefined, value: () => V
   return { status: "unavailable", epoch, reason, retryDelayMs: Number(retryDelayMs) };
 }
 
-function encodeRings({ members, ring, change, past }: Rings): Uint8Array {
-  return encodeState({ ...emptyClusterState, members, ring, change, past });
+function encodeRings({ members, ring, change, past, deletes }: Rings): Uint8Array {
+  return encodeState({ ...emptyClusterState, members, ring, change, past, deletes });
 }
 
 const idBytes = 20;

@@ -1,14 +1,16 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
 import type { MessageInitShape } from "@bufbuild/protobuf";
 import type { ConnectRouter } from "@connectrpc/connect";
-import type { ClusterState } from "@mon/cluster";
+import { type ClusterState, originOf } from "@mon/cluster";
 import { type ByteBudget, type IntakeRoutes, storedOf } from "@mon/intake";
 import { type CopyProgressSchema, ReplicaService } from "@mon/proto";
 import type { QuerySource, QueryView } from "@mon/query";
 import {
   CatalogueServer,
   Coordinator,
+  DeleteApplier,
   epochOf,
+  type MarkedStore,
   ReplicaServer,
   type ReplicaStore,
   type Rings,
@@ -16,7 +18,7 @@ import {
   UnionReader,
 } from "@mon/replication";
 import type { WatchHub } from "@mon/rpc";
-import { type Logger, Recurring, steadyClock } from "@mon/runtime";
+import { type Logger, pause, Recurring, steadyClock } from "@mon/runtime";
 import { blockMs, type Fragment, type MetricStore, StoreError, type WriteFate } from "@mon/store";
 import { isOverdue } from "../members/heartbeats.ts";
 import type { ReplicaServices } from "../peers/member-services.ts";
@@ -36,6 +38,7 @@ import { UnionView } from "./union-view.ts";
 /** What replication needs of the cluster. */
 export interface ReplicatedCluster extends RingSource {
   readonly nodeId: string;
+  readonly clusterId: string;
   takesReports(nodeId: string): boolean;
   /** How long ago another member answered last, in milliseconds. */
   silentMsOf(nodeId: string): number | undefined;
@@ -44,7 +47,7 @@ export interface ReplicatedCluster extends RingSource {
 }
 
 /** A store that can be replicated. */
-export type OwnStore = ReplicaStore & MetricStore;
+export type OwnStore = ReplicaStore & MarkedStore & MetricStore;
 
 /** What replication works with. */
 export interface ReplicationDeps {
@@ -106,6 +109,11 @@ export class Replication implements IntakeRoutes, ReplicaServices, QuerySource {
   readonly #changes = new ChangeMirror();
   readonly #catalogue: UnionCatalogue;
   readonly #upkeep: CopyUpkeep;
+  readonly #deletes: DeleteApplier;
+  /** Deletes are applied one at a time, after this. */
+  #deleting: Promise<unknown> = Promise.resolve();
+  /** Whether a delete was being applied at the last check of the store. */
+  #wasDeleting = false;
   readonly #checkingStore: Recurring = new Recurring(() => this.#checkStore(), storePeriodMs);
   #storeProblem: string | undefined;
   #starting: Promise<void> = Promise.resolve();
@@ -118,6 +126,7 @@ export class Replication implements IntakeRoutes, ReplicaServices, QuerySource {
     const changed = (before: Rings): void => this.#ringsChanged(before);
     this.#rings = new ClusterRings({ cluster, changed, logger, stopped: this.#stopped.signal });
     const book = this.#rings.view;
+    this.#deletes = new DeleteApplier({ nodeId, clusterId: () => originOf(cluster.clusterId), store, book });
     const server = new ReplicaServer({ store, book, clock, breathe: nextTurn });
     this.#server = server;
     this.receiver = { server, budget };
@@ -201,6 +210,15 @@ export class Replication implements IntakeRoutes, ReplicaServices, QuerySource {
 
   follow(state: ClusterState): void {
     this.#rings.follow(state);
+  }
+
+  /** Applies the deletes that the store lacks. @returns the epoch of the last that it has; 0 until the cluster's state is known */
+  async applyDeletes(): Promise<number> {
+    if (!this.#rings.isCurrent) return 0;
+    const step = this.#deleting.then(() => this.#deletes.step());
+    this.#deleting = step.catch(() => {});
+    await step;
+    return this.#rings.view.deletedEpoch;
   }
 
   view(): QueryView {
@@ -309,6 +327,9 @@ export class Replication implements IntakeRoutes, ReplicaServices, QuerySource {
   async #begin(): Promise<void> {
     const { signal } = this.#stopped;
     await this.#rings.catchUp();
+    // `ClusterDeletes` logs a failure, and tries again.
+    await this.applyDeletes().catch(() => {});
+    while (!this.#rings.view.isInStep && !signal.aborted) await pause(retryDelayMs, signal);
     if (signal.aborted) return;
     this.#upkeep.followRings();
     await this.#upkeep.offer(signal, offerTimeoutMs);
@@ -329,7 +350,11 @@ export class Replication implements IntakeRoutes, ReplicaServices, QuerySource {
   /** Other brokers are told when the store takes nothing for now. */
   async #checkStore(): Promise<void> {
     try {
-      this.#storeProblem = (await this.#deps.store.stats()).unavailable;
+      const isDeleting = this.#server.isServing && !this.#rings.view.isInStep;
+      // Writes wait for a short delete, and go to other members during a long one.
+      const deleting = isDeleting && this.#wasDeleting ? "a delete is being applied" : undefined;
+      this.#wasDeleting = isDeleting;
+      this.#storeProblem = (await this.#deps.store.stats()).unavailable ?? deleting;
     } catch (error) {
       if (!this.#stopped.signal.aborted)
         this.#deps.logger.warn({ err: error }, "could not check whether the store can be written to");

@@ -16,6 +16,8 @@ export interface MemberServices {
   /** How busy this broker is. */
   readonly load?: (() => MessageInitShape<typeof BrokerLoadSchema>) | undefined;
   readonly replicas?: ReplicaServices | undefined;
+  /** Called with each new state of the cluster. */
+  readonly deletes?: { follow(): void } | undefined;
   readonly hosts?: HostServices | undefined;
   readonly discovery?: DiscoveryServices | undefined;
   /** Shows other brokers what this one stores, where all share a store. */

@@ -49,6 +49,9 @@ const routes: readonly (readonly [operation: string, Audience])[] = [
   ["GET /api/v1/label/{key}/values", readers],
   ["GET /api/v1/metadata", readers],
   ["GET /api/v1/status/buildinfo", readers],
+  ...["delete_series", "clean_tombstones"].flatMap((path) =>
+    ["POST", "PUT"].map((method) => [`${method} /api/v1/admin/tsdb/${path}`, admins] as const),
+  ),
   ["GET /api/v1/rules", readers],
   ["GET /api/v1/alerts", readers],
 ];
@@ -77,6 +80,7 @@ export const audiences: ReadonlyMap<string, Audience> = new Map<string, Audience
   ["mon.v1.AdminService/Restore", admins],
   ["mon.v1.AdminService/CleanStore", admins],
   ["mon.v1.AdminService/ApplyRetention", admins],
+  ["mon.v1.AdminService/DeleteSeries", admins],
   ["mon.v1.AdminService/ListMembers", readers],
   ["mon.v1.AdminService/GetRing", readers],
   ["mon.v1.AdminService/GetRaftStatus", readers],

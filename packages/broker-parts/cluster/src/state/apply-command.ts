@@ -1,6 +1,7 @@
 import type { ClusterState } from "./cluster-state.ts";
 import { type ClusterCommand, type CommandOf, versionOf } from "./command.ts";
 import { agreedCommandVersion } from "./command-version.ts";
+import * as deletes from "./deletes.ts";
 import * as membership from "./membership.ts";
 import { ClusterRefusal } from "./refusal.ts";
 import * as removal from "./removal.ts";
@@ -61,6 +62,10 @@ export function applyCommand(state: ClusterState, command: ClusterCommand): Clus
       return membership.evict(state, command);
     case "setRing":
       return setRing(state, command);
+    case "delete":
+      return deletes.addDelete(state, command);
+    case "deleted":
+      return deletes.deleted(state, command);
     default:
       return command satisfies never;
   }

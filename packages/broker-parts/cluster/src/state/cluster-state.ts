@@ -14,7 +14,7 @@ export interface RingMember {
 
 /** A ring that holds or held. */
 export interface RingState {
-  /** Rises by one with each ring; 0 before the first. */
+  /** Rises by one with each ring and each delete; 0 before the first. */
   readonly epoch: number;
   /** Sorted by id. */
   readonly members: readonly RingMember[];
@@ -100,6 +100,36 @@ export interface RemovedBroker {
   readonly atMs: number;
 }
 
+/** Which samples to delete. It has the shape of `Deletion` of `@mon/store`. */
+export interface SampleDeletion {
+  readonly selectors: readonly (readonly {
+    readonly label: string;
+    readonly type: "=" | "!=" | "=~" | "!~";
+    readonly value: string;
+  }[])[];
+  readonly range: { readonly startMs: number; readonly endMs: number };
+  readonly removedHostIds?: readonly string[] | undefined;
+}
+
+/** A delete of samples that the cluster has agreed on. */
+export interface AgreedDelete {
+  /** Chosen by the proposer. */
+  readonly id: string;
+  /** The epoch of the ring that began with it. It removes what was written under older epochs. */
+  readonly epoch: number;
+  readonly deletion: SampleDeletion;
+  /** Members of that time that have not reported yet that they have applied it. */
+  readonly pending: readonly string[];
+}
+
+/** The last deletes of a cluster. */
+export interface AgreedDeletes {
+  /** Ascending by epoch; at most `deletesMax`. */
+  readonly kept: readonly AgreedDelete[];
+  /** The epoch of the newest delete that is no longer kept; 0 when there is none. */
+  readonly droppedEpoch: number;
+}
+
 /** What brokers agree on. Immutable. */
 export interface ClusterState {
   /** Empty until the cluster is formed; has a mark behind a dot once it was recovered. */
@@ -126,6 +156,8 @@ export interface ClusterState {
   readonly commandVersion?: number | undefined;
   /** Brokers that are kept out, by incarnation; at most {@link removedMax}. Absent while none was removed. */
   readonly removed?: ReadonlyMap<string, RemovedBroker> | undefined;
+  /** Absent until the first delete. */
+  readonly deletes?: AgreedDeletes | undefined;
 }
 
 /** The id that a cluster was formed with, whether it was recovered since or not. */
@@ -171,6 +203,7 @@ export const emptyClusterState: ClusterState = Object.freeze({
   // Absent, and named for their place in images.
   commandVersion: undefined,
   removed: undefined,
+  deletes: undefined,
 });
 
 /**

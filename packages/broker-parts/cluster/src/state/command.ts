@@ -1,7 +1,14 @@
 import type { RingParameters } from "@mon/hashring";
 import * as z from "zod";
-import type { AccessToken, CopyProgress, JoinToken, RingSettings, StoreScope } from "./cluster-state.ts";
-import { commandVersion } from "./command-version.ts";
+import type {
+  AccessToken,
+  CopyProgress,
+  JoinToken,
+  RingSettings,
+  SampleDeletion,
+  StoreScope,
+} from "./cluster-state.ts";
+import { deletesSince } from "./command-version.ts";
 import type { MemberFacts } from "./member.ts";
 
 interface Commands {
@@ -33,6 +40,8 @@ interface Commands {
   readonly readmit: OfNode;
   readonly evict: OfNode;
   readonly setRing: RingSettings;
+  readonly delete: { readonly id: string; readonly deletion: SampleDeletion };
+  readonly deleted: OfEpoch & OfNode;
 }
 
 interface OfNode {
@@ -58,6 +67,7 @@ interface OfEpoch {
  * - `raiseCommandVersion` has the cluster agree that all members know the commands of a version.
  * - `evict` takes the share of a member that is down, so that the others copy its data again; it may join again by itself, and
  *   with an empty disk. `setRing` changes how many copies there are, and weights and zones of members, in one hand-over.
+ * - `delete` deletes samples on all members; `deleted` reports that a member has applied the deletes up to an epoch.
  */
 export type ClusterCommand = {
   readonly [Kind in keyof Commands]: { readonly kind: Kind; readonly atMs: number } & Commands[Kind];
@@ -147,14 +157,44 @@ const version2 = z.discriminatedUnion("kind", [
   }),
 ]);
 
-/** The commands that each version brought, the first first. */
-const versions: readonly z.ZodType<ClusterCommand>[] = [version1, version2];
+/** The size of a deletion as JSON. The state keeps a hundred of them. */
+const deletionLengthMax = 16_384;
 
-const newKinds = new Set<string>(version2.options.map(({ shape }) => shape.kind.value));
+const matcher = z.object({ label: z.string(), type: z.enum(["=", "!=", "=~", "!~"]), value: z.string() });
+
+/** What version 7 adds. */
+const version7 = z.discriminatedUnion("kind", [
+  command("delete", {
+    id: hex(8),
+    deletion: z
+      .object({
+        selectors: z.array(z.array(matcher)),
+        range: z.object({ startMs: instant, endMs: instant }),
+        removedHostIds: z.array(z.string()).optional(),
+      })
+      .refine(
+        (deletion) => JSON.stringify(deletion).length <= deletionLengthMax,
+        `the selectors take more than ${deletionLengthMax} characters: split them over several deletes`,
+      ),
+  }),
+  command("deleted", { epoch, nodeId }),
+]);
+
+/** The commands that each version brought. */
+const versions = new Map<number, z.ZodType<ClusterCommand>>([
+  [1, version1],
+  [2, version2],
+  [deletesSince, version7],
+]);
+
+const versionsOfKinds = new Map<string, number>([
+  ...version2.options.map(({ shape }) => [shape.kind.value, 2] as const),
+  ...version7.options.map(({ shape }) => [shape.kind.value, deletesSince] as const),
+]);
 
 /** The version that brought a command. */
 export function versionOf({ kind }: ClusterCommand): number {
-  return newKinds.has(kind) ? 2 : 1;
+  return versionsOfKinds.get(kind) ?? 1;
 }
 
 const envelopeSchema = z.object({ version: z.number().int().min(1), command: z.unknown() });
@@ -162,7 +202,7 @@ const envelopeSchema = z.object({ version: z.number().int().min(1), command: z.u
 /** The bytes of a command: JSON. @throws {RangeError} naming the field that is not what it may be */
 export function encodeCommand(command: ClusterCommand): Uint8Array {
   const version = versionOf(command);
-  const checked = versions[version - 1]!.safeParse(command);
+  const checked = versions.get(version)!.safeParse(command);
   if (!checked.success) throw new RangeError(`the command is malformed: ${issueOf(checked.error)}`);
   return Buffer.from(JSON.stringify({ version, command: checked.data }));
 }
@@ -186,8 +226,9 @@ export function decodeCommand(bytes: Uint8Array): DecodedCommand {
   const envelope = envelopeSchema.safeParse(json);
   if (!envelope.success) return { is: "malformed", reason: issueOf(envelope.error) };
   const { version, command } = envelope.data;
-  if (version > commandVersion) return { is: "newer", version };
-  const checked = versions[version - 1]!.safeParse(command);
+  const schema = versions.get(version);
+  if (schema === undefined) return { is: "newer", version };
+  const checked = schema.safeParse(command);
   return checked.success
     ? { is: "command", command: checked.data }
     : { is: "malformed", reason: issueOf(checked.error) };

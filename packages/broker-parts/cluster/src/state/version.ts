@@ -40,7 +40,7 @@ export function commonCommandVersion(state: ClusterState): number {
 }
 
 /** A member that has left still applies the log until it has handed over what it holds. */
-function membersThatApply({ members, past }: ClusterState): Member[] {
+export function membersThatApply({ members, past }: ClusterState): Member[] {
   const uncleared = new Set(past.flatMap((old) => old.uncleared));
   return [...members.values()].filter(({ nodeId, state }) => state !== "left" || uncleared.has(nodeId));
 }

@@ -9,6 +9,7 @@ import {
   ClusterFsm,
   type ClusterState,
   decodeState,
+  deletesSince,
   emptyClusterState,
   encodeCommand,
   encodeState,
@@ -142,9 +143,10 @@ describe("a log that was written before", () => {
   it.each([
     ["by the first release", "ae59091"],
     ["with version 2 of the commands", "commands-2"],
+    ["with deletes, in version 7 of the commands", "commands-7"],
   ])("%s gives the same outcomes and fingerprints", (_, name) => {
     const url = new URL(`../fixtures/released/${name}.log`, import.meta.url);
-    const fsm = new ClusterFsm();
+    const fsm = new ClusterFsm(undefined, deletesSince);
     const lines = readFileSync(url, "utf8").trimEnd().split("\n");
     for (const [i, line] of lines.entries()) {
       const [hash, outcome, ...command] = line.split(" ");

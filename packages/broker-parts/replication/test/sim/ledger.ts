@@ -1,4 +1,4 @@
-import type { Fragment } from "@mon/store";
+import type { Fragment, TimeRange } from "@mon/store";
 
 /** A report that was sent. */
 export interface Sent {
@@ -6,14 +6,29 @@ export interface Sent {
   readonly value: number;
   /** When its writer was told that it is stored; undefined while it was not. */
   ackedAtMs: number | undefined;
+  /** Until when it may be written: later than any delete while its writer still tries. */
+  writtenUntilMs: number;
+  /** When the write that was acknowledged began. */
+  ackedWriteFromMs: number;
+}
+
+/** A delete of the samples of one host in a range. */
+export interface Deleted {
+  readonly hostId: string;
+  readonly range: TimeRange;
+  readonly epoch: number;
+  readonly agreedAtMs: number;
+  /** When its caller was told that it is done; undefined while it was not. */
+  doneAtMs: number | undefined;
 }
 
 /** What writers know: what they sent, and what was acknowledged. */
 export class Ledger {
+  readonly deletes: Deleted[] = [];
   readonly #byHost = new Map<string, Map<number, Sent>>();
 
   add(fragment: Fragment, value: number): Sent {
-    const sent: Sent = { fragment, value, ackedAtMs: undefined };
+    const sent: Sent = { fragment, value, ackedAtMs: undefined, writtenUntilMs: 0, ackedWriteFromMs: 0 };
     const host = this.#byHost.get(fragment.hostId) ?? new Map<number, Sent>();
     this.#byHost.set(fragment.hostId, host);
     host.set(fragment.timestampMs, sent);
@@ -28,7 +43,30 @@ export class Ledger {
     for (const host of this.#byHost.values()) yield* host.values();
   }
 
+  /** The reports that must be there. */
   *acked(): Generator<Sent> {
-    for (const sent of this.all()) if (sent.ackedAtMs !== undefined) yield sent;
+    for (const sent of this.all()) if (this.isKept(sent)) yield sent;
+  }
+
+  /** Whether a report must be there: it was acknowledged, by a write that began after all deletes of it were done. */
+  isKept(sent: Sent): boolean {
+    if (sent.ackedAtMs === undefined) return false;
+    return this.#deletesOf(sent).every(
+      ({ doneAtMs }) => doneAtMs !== undefined && doneAtMs < sent.ackedWriteFromMs,
+    );
+  }
+
+  /** Whether a read that begins at a time must not have a report: all its writes had ended before a delete that was done by then. */
+  isGone(sent: Sent, atMs: number): boolean {
+    return this.#deletesOf(sent).some(
+      ({ agreedAtMs, doneAtMs }) =>
+        sent.writtenUntilMs < agreedAtMs && doneAtMs !== undefined && doneAtMs < atMs,
+    );
+  }
+
+  #deletesOf({ fragment: { hostId, timestampMs } }: Sent): Deleted[] {
+    return this.deletes.filter(
+      (one) => one.hostId === hostId && timestampMs >= one.range.startMs && timestampMs <= one.range.endMs,
+    );
   }
 }

@@ -1,8 +1,8 @@
 import type { WriteFate } from "@mon/store";
-import { Copier, Topology } from "../../src/index.ts";
+import { Copier, RingView, Topology } from "../../src/index.ts";
 import { Tally } from "../../src/tally.ts";
 import { SimStore } from "./sim-store.ts";
-import type { Simulation, SimulationOptions } from "./simulation.ts";
+import { Simulation, type SimulationOptions } from "./simulation.ts";
 
 /**
  * A rule switched off in the running code, by replacing methods: nothing of it is in the code that is shipped.
@@ -174,6 +174,33 @@ export const plantedBugs: readonly PlantedBug[] = [
         network.weather = { loss: 0, delayMsMin: 1, delayMsMax: 200 };
       },
     },
+  },
+  {
+    rule: "R36",
+    name: "a broker uses its store before it has applied a delete",
+    seed: 6,
+    options: { drawsDeletes: true },
+    plant: () => {
+      const descriptor = Object.getOwnPropertyDescriptor(RingView.prototype, "isInStep")!;
+      Object.defineProperty(RingView.prototype, "isInStep", { ...descriptor, get: () => true });
+      return () => Object.defineProperty(RingView.prototype, "isInStep", descriptor);
+    },
+  },
+  {
+    rule: "R36",
+    name: "a broker applies a delete again after a restart",
+    seed: 1,
+    options: { drawsDeletes: true },
+    plant: () =>
+      method(
+        Simulation,
+        "boot",
+        (boot) =>
+          function forgetful(this: Simulation, nodeId: string) {
+            this.stores.get(nodeId)!.deleteMark = { clusterId: "c", epoch: 0 };
+            boot.call(this, nodeId);
+          },
+      ),
   },
   {
     rule: "R26",

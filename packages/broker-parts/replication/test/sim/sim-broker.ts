@@ -4,6 +4,7 @@ import type { Fragment, Partition } from "@mon/store";
 import {
   Coordinator,
   Copier,
+  DeleteApplier,
   HandOver,
   PartitionHandoff,
   Repair,
@@ -42,6 +43,7 @@ export class SimBroker {
   readonly handoff: PartitionHandoff;
   readonly repair: Repair;
   readonly underReplicated: UnderReplicated = new UnderReplicated();
+  readonly deletes: DeleteApplier;
   readonly #world: SimWorld;
 
   constructor(world: SimWorld, nodeId: string, run: number, store: SimStore, appliedIndex: number) {
@@ -53,6 +55,7 @@ export class SimBroker {
     const peers = (to: string) => network.peer(clock, to);
     const book = new RingView(raft.states[appliedIndex]!);
     this.book = book;
+    this.deletes = new DeleteApplier({ nodeId, clusterId: () => "c", store, book });
     const propose = (command: ClusterCommand): Promise<void> => raft.propose(clock, command);
     const clusterTimeMs = (): number => world.clusterTimeMs();
     const server = new ReplicaServer({ store, book, clock }, { catchUpMs: 300 });
@@ -74,11 +77,29 @@ export class SimBroker {
 
   /** Gives the owners what is not its own, then serves, and keeps up what is to be kept up. */
   start(): void {
-    void settled(this.handoff.offer()).then(() => this.server.serve());
+    void this.deletes.step().then(async () => {
+      this.#every(40, () => this.#applyDeletes());
+      await settled(this.handoff.offer());
+      this.server.serve();
+    });
     this.#every(150, () => this.handOver.step());
     this.#every(400, () => this.handoff.sweep());
     this.#every(400, () => this.#share());
     if (this.#world.doesRepair) this.#every(1_500, () => this.repair.round());
+  }
+
+  async #applyDeletes(): Promise<void> {
+    await this.deletes.step();
+    const { deletedEpoch: epoch, rings } = this.book;
+    const nodeId = this.process.id;
+    if (rings.deletes?.kept.some((one) => one.epoch <= epoch && one.pending.includes(nodeId)) !== true)
+      return;
+    await this.#world.raft.propose(this.process, {
+      kind: "deleted",
+      epoch,
+      nodeId,
+      atMs: this.#world.clusterTimeMs(),
+    });
   }
 
   async #share(): Promise<void> {

@@ -3,6 +3,7 @@ import {
   blockStart,
   Chunk,
   type ColumnSlice,
+  type Deletion,
   encodeChunk,
   type Fragment,
   MemoryStore,
@@ -10,8 +11,15 @@ import {
   type ReadRequest,
   type WriteFate,
 } from "@mon/store";
-import { ColumnBuilder, fragmentsOfColumns, type Piece, type PieceName } from "@mon/store/driver";
-import { contentKey, type Removal, type ReplicaStore } from "../../src/index.ts";
+import {
+  ColumnBuilder,
+  type DeleteMark,
+  DeletionFilter,
+  fragmentsOfColumns,
+  type Piece,
+  type PieceName,
+} from "@mon/store/driver";
+import { contentKey, type MarkedStore, type Removal, type ReplicaStore } from "../../src/index.ts";
 
 /** The pieces of a partition by name, each with the fragments that it holds. */
 type Pieces = Map<string, { readonly piece: Piece; readonly fragments: readonly Fragment[] }>;
@@ -20,13 +28,14 @@ type Pieces = Map<string, { readonly piece: Piece; readonly fragments: readonly 
  * A store on a disk: what is written counts, and is seen, when the sync that takes a while is over, and is lost when the
  * process dies before it. It packs when it is told to.
  */
-export class SimStore implements ReplicaStore {
+export class SimStore implements ReplicaStore, MarkedStore {
   readonly #memory: MemoryStore = new MemoryStore();
   readonly #syncMs: () => number;
   readonly #removed: (hostId: string, names: readonly PieceName[]) => void;
   readonly #pieces = new Map<string, { readonly partition: Partition; readonly pieces: Pieces }>();
   /** Whose code writes. */
   process: SimProcess | undefined;
+  deleteMark: DeleteMark | undefined;
   /** What is on disk, by host and content id. */
   readonly names: Set<string> = new Set();
 
@@ -67,6 +76,26 @@ export class SimStore implements ReplicaStore {
     this.#removed(partition.hostId, gone);
     await this.#memory.removePieces(partition, gone);
     return { removed: removed.length, left: pieces.size };
+  }
+
+  /** Reports have one sample, so each is deleted whole or not at all. A delete takes longer than a write. */
+  async deleteSamples(deletion: Deletion, mark: DeleteMark): Promise<void> {
+    for (let syncs = 0; syncs < 3; syncs++) await this.#sync();
+    const filter = new DeletionFilter(deletion);
+    for (const { partition, pieces } of this.#pieces.values()) {
+      for (const [name, { fragments }] of [...pieces]) {
+        const gone = fragments.filter((fragment) => filter.restOf(fragment) === undefined);
+        if (gone.length === 0) continue;
+        pieces.delete(name);
+        for (const fragment of fragments) this.#add(partition, pieceOf(fragment), [fragment]);
+        for (const fragment of gone) {
+          pieces.delete(contentKey(fragment));
+          this.names.delete(nameOf(partition.hostId, fragment));
+        }
+        void this.#memory.removePieces(partition, gone);
+      }
+    }
+    this.deleteMark = mark;
   }
 
   /** Partitions of which there is, or was, something. */

@@ -17,6 +17,17 @@ it.each(seeds)("keeps its promises under faults drawn by seed %i (P3)", async (s
   expect(result.changes).toBeGreaterThan(2);
 });
 
+it.each(isFull ? seeds : seeds.slice(0, 3))(
+  "nothing deleted returns, and nothing else is lost, under faults drawn by seed %i (P9, R36)",
+  async (seed) => {
+    const result = await simulate({ seed, drawsDeletes: true });
+    expect(result.violations).toEqual([]);
+    expect(result.deleted).toBeGreaterThan(10);
+    expect(result.rewritten).toBeGreaterThan(0);
+    expect(result.changes).toBeGreaterThan(2);
+  },
+);
+
 it.each(["a", "c"])("keeps its promises while %s and b learn of every ring late (R24)", async (nodeId) => {
   for (const seed of firstSeeds(8)) {
     const { violations } = await simulate({

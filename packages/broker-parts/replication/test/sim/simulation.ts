@@ -1,10 +1,10 @@
-import { announcedVersion, type ClusterCommand, type ClusterState } from "@mon/cluster";
+import { announcedVersion, type ClusterCommand, type ClusterState, deletesSince } from "@mon/cluster";
 import { plan } from "@mon/hashring";
 import { SeededRandom, VirtualLoop } from "@mon/raft/testing";
 import { blockMs, blockStart, fragmentFromSamples, Kind } from "@mon/store";
 import type { PieceName } from "@mon/store/driver";
 import { Placement } from "../../src/index.ts";
-import { Ledger, type Sent } from "./ledger.ts";
+import { type Deleted, Ledger, type Sent } from "./ledger.ts";
 import { SimBroker, type SimWorld } from "./sim-broker.ts";
 import { SimNetwork } from "./sim-network.ts";
 import { SimRaft } from "./sim-raft.ts";
@@ -26,8 +26,10 @@ export interface SimulationOptions {
   readonly replicationFactor?: number;
   /** Chance that a live member is thought not to be. Default 0.05. */
   readonly doubt?: number;
-  /** When all members know the second version of the cluster's commands, in milliseconds. Default 0. */
+  /** When all members know the newest version of the cluster's commands, in milliseconds. Default 0. */
   readonly upgradeAtMs?: number;
+  /** Whether deletes are among the faults that the seed draws. Default false. */
+  readonly drawsDeletes?: boolean;
   /** Called before anything happens. */
   readonly prepare?: (simulation: Simulation) => void;
 }
@@ -46,6 +48,9 @@ export interface SimulationResult {
   readonly partialReads: number;
   readonly changes: number;
   readonly removed: number;
+  /** Reports that deletes have removed, and reports that were written again after a delete and kept. */
+  readonly deleted: number;
+  readonly rewritten: number;
   readonly calls: ReadonlyMap<string, number>;
 }
 
@@ -72,6 +77,7 @@ export class Simulation implements SimWorld {
   readonly #runs = new Map<string, number>();
   readonly #faultsMs: number;
   readonly #script: readonly ScriptedEvent[] | undefined;
+  readonly #drawsDeletes: boolean;
   readonly #members: number;
   readonly #copies: number;
   readonly #upgradeAtMs: number;
@@ -83,6 +89,7 @@ export class Simulation implements SimWorld {
   #partialReads = 0;
   #removed = 0;
   #changes = 0;
+  readonly #rewritten = new Set<Sent>();
   /** Members that will not come back. */
   readonly #dead = new Set<string>();
 
@@ -92,6 +99,7 @@ export class Simulation implements SimWorld {
     this.doesRepair = options.doesRepair ?? true;
     this.#faultsMs = options.faultsMs ?? 15_000;
     this.#script = options.script;
+    this.#drawsDeletes = options.drawsDeletes ?? false;
     this.#doubt = options.doubt ?? 0.05;
     this.#upgradeAtMs = options.upgradeAtMs ?? 0;
     this.#members = options.members ?? 3;
@@ -146,7 +154,7 @@ export class Simulation implements SimWorld {
   }
 
   upgrade(): void {
-    this.order({ kind: "raiseCommandVersion", version: 2 });
+    this.order({ kind: "raiseCommandVersion", version: deletesSince });
   }
 
   boot(nodeId: string): void {
@@ -229,6 +237,8 @@ export class Simulation implements SimWorld {
       partialReads: this.#partialReads,
       changes: this.#changes,
       removed: this.#removed,
+      deleted: [...this.ledger.all()].filter((sent) => this.ledger.isGone(sent, this.loop.now)).length,
+      rewritten: [...this.#rewritten].filter((sent) => this.ledger.isKept(sent)).length,
       calls: this.network.counts,
     };
   }
@@ -253,7 +263,44 @@ export class Simulation implements SimWorld {
     for (let at = 700; at < this.#faultsMs - 500; at += random.exponential(700)) {
       events.push({ atMs: at, run: drawFault(random) });
     }
+    const deletes = this.random.stream("deletes");
+    for (let at = 2_000; this.#drawsDeletes && at < this.#faultsMs - 500; at += deletes.exponential(1_500))
+      events.push({ atMs: at, run: (s) => s.delete(deletes) });
     return events;
+  }
+
+  /** Deletes some hours of a host. When that is done, some of the same reports are written again. */
+  delete(random: SeededRandom): void {
+    const hostId = random.pick(hostIds);
+    const endMs = blockStart(hostId, epochMs) - random.below(hours) * blockMs - blockMs + this.#value;
+    const range = { startMs: endMs - random.pick([this.#value / 2, blockMs, hours * blockMs]), endMs };
+    const selectors = [[{ label: "__host__", type: "=", value: hostId } as const]];
+    const id = this.ledger.deletes.length.toString(16).padStart(16, "0");
+    this.order({ kind: "delete", id, deletion: { selectors, range } });
+    const { epoch } = this.raft.state.deletes!.kept.at(-1)!;
+    const deleted: Deleted = { hostId, range, epoch, agreedAtMs: this.loop.now, doneAtMs: undefined };
+    this.ledger.deletes.push(deleted);
+    this.#awaitDelete(deleted, random);
+  }
+
+  /** As in a broker, a delete is done when all members have confirmed it that are not silent. */
+  #awaitDelete(deleted: Deleted, random: SeededRandom): void {
+    const { pending } = this.raft.state.deletes!.kept.find(({ epoch }) => epoch === deleted.epoch)!;
+    const silent = pending.filter((nodeId) => !this.isUp(nodeId));
+    // Two paused brokers could acknowledge a write under the old epoch when they resume; a real one refuses after a stall (R11).
+    const paused = silent.filter((nodeId) => this.brokers.get(nodeId)?.process.state === "paused");
+    if (pending.length > silent.length || paused.length > 1) {
+      this.loop.schedule(20, () => this.#awaitDelete(deleted, random));
+      return;
+    }
+    deleted.doneAtMs = this.loop.now;
+    this.loop.schedule(1, () => {
+      for (const sent of this.ledger.of(deleted.hostId).values()) {
+        if (!this.#isLoaded || !this.ledger.isGone(sent, this.loop.now) || !random.chance(0.3)) continue;
+        this.#rewritten.add(sent);
+        void this.#send(sent, 4);
+      }
+    });
   }
 
   abort(): void {
@@ -278,10 +325,15 @@ export class Simulation implements SimWorld {
     const running = [...this.brokers].filter(([id, { server }]) => this.isUp(id) && server.isServing);
     if (running.length === 0) return;
     const [, broker] = this.random.pick(running);
+    const fromMs = this.loop.now;
+    sent.writtenUntilMs = Number.POSITIVE_INFINITY;
     const [fate] = await broker.coordinator.write([sent.fragment]);
     if (broker.process.state === "dead") return;
-    if (fate!.status === "stored") sent.ackedAtMs ??= this.loop.now;
-    else if (tries > 1) this.loop.schedule(150, () => void this.#send(sent, tries - 1));
+    sent.writtenUntilMs = this.loop.now;
+    if (fate!.status === "stored") {
+      sent.ackedAtMs = this.loop.now;
+      sent.ackedWriteFromMs = fromMs;
+    } else if (tries > 1) this.loop.schedule(150, () => void this.#send(sent, tries - 1));
   }
 
   #read(): void {
@@ -304,7 +356,7 @@ export class Simulation implements SimWorld {
   /** Reads a host, and compares with what was acknowledged before. */
   async check(broker: SimBroker, hostId: string, mustBeComplete: boolean): Promise<void> {
     const beganMs = this.loop.now;
-    const before = [...this.ledger.of(hostId).values()].filter(({ ackedAtMs }) => ackedAtMs !== undefined);
+    const before = [...this.ledger.of(hostId).values()].filter((sent) => this.ledger.isKept(sent));
     const seen = new Map<number, number>();
     const missing: string[] = [];
     const endMs = blockStart(hostId, epochMs) - 1;
@@ -318,9 +370,13 @@ export class Simulation implements SimWorld {
       }
     }
     for (const [timestampMs, value] of seen) {
-      if (this.ledger.of(hostId).get(timestampMs)?.value !== value) {
-        this.violations.push(`${hostId} ${timestampMs} was never sent`);
-      }
+      const sent = this.ledger.of(hostId).get(timestampMs);
+      if (sent?.value !== value) this.violations.push(`${hostId} ${timestampMs} was never sent`);
+      // A broker that is cut off from the cluster does not know of the delete, and says that its answer is partial.
+      else if (this.ledger.isGone(sent, beganMs) && missing.length === 0)
+        this.violations.push(
+          `${hostId} ${timestampMs} was deleted, and ${broker.process.name} has read it at ${Math.round(beganMs)}`,
+        );
     }
     if (missing.length > 0) {
       this.#partialReads++;
@@ -328,8 +384,10 @@ export class Simulation implements SimWorld {
       return;
     }
     this.#completeReads++;
-    for (const { fragment, ackedAtMs } of before) {
-      if (seen.has(fragment.timestampMs)) continue;
+    for (const sent of before) {
+      const { fragment, ackedAtMs } = sent;
+      // A delete may have come during the read.
+      if (seen.has(fragment.timestampMs) || !this.ledger.isKept(sent)) continue;
       const holders = [...this.stores].filter(([, store]) => store.has(fragment)).map(([id]) => id);
       this.violations.push(
         `at ${Math.round(this.loop.now)} a complete read by ${broker.process.name} from ${Math.round(beganMs)} lacks ` +
@@ -374,14 +432,17 @@ export class Simulation implements SimWorld {
   #misplaced(): string | undefined {
     const { inForce } = [...this.brokers.values()].find(({ process }) => this.isUp(process.id))!.book
       .topology;
-    for (const { fragment, ackedAtMs } of this.ledger.all()) {
+    for (const sent of this.ledger.all()) {
+      const { fragment } = sent;
       const owners = inForce.owners(fragment.hostId, fragment.timestampMs).sort().join();
       const holders = [...this.stores].filter(([id, store]) => !this.#dead.has(id) && store.has(fragment));
       const names = holders
         .map(([id]) => id)
         .sort()
         .join();
-      const isRight = names === owners || (ackedAtMs === undefined && names === "");
+      if (names !== "" && this.ledger.isGone(sent, this.loop.now))
+        return `${nameOf(fragment.hostId, fragment)} was deleted, and is held by ${names}`;
+      const isRight = names === owners || (!this.ledger.isKept(sent) && names === "");
       if (!isRight) return `${nameOf(fragment.hostId, fragment)} is held by ${names}, owned by ${owners}`;
     }
     return undefined;
@@ -457,7 +518,7 @@ export class Simulation implements SimWorld {
     const { inForce } = this.brokers.get(nodeId)!.book.topology;
     for (const { timestampMs } of ids) {
       const sent = this.ledger.of(hostId).get(timestampMs);
-      if (sent?.ackedAtMs === undefined) continue;
+      if (sent === undefined || !this.ledger.isKept(sent)) continue;
       const owners = inForce.owners(hostId, timestampMs);
       if (owners.filter((id) => this.stores.get(id)!.has(sent.fragment)).length >= inForce.quorum) continue;
       this.violations.push(`${nodeId} removed ${hostId} ${timestampMs}, which its owners ${owners} lack`);
@@ -507,7 +568,7 @@ const parameters = {
   shardBucketMs: blockMs,
 };
 
-const version = announcedVersion("0.1.0");
+const version = announcedVersion("0.1.0", deletesSince);
 
 function facts(nodeId: string) {
   const address = `${nodeId}:1`;

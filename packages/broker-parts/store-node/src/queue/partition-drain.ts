@@ -4,7 +4,10 @@ import { type Logger, pause } from "@mon/runtime";
 import { type Fragment, StoreError, type WriteFate } from "@mon/store";
 
 /** What of a queue is used. */
-export type DrainedQueue = Pick<ReportQueue, "offer" | "take" | "finish" | "postpone" | "reclaim" | "stats">;
+export type DrainedQueue = Pick<
+  ReportQueue,
+  "offer" | "take" | "finish" | "postpone" | "reclaim" | "stats" | "oldestAgeMs"
+>;
 
 /** What a drain works with. */
 export interface QueueDrainDeps {

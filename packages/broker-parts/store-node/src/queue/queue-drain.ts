@@ -77,6 +77,11 @@ export class QueueDrain implements IntakeQueue {
     return stats.items === 0 && stats.takings === 0 && stats.partitionsUnreachable === 0;
   }
 
+  /** The age of the oldest report that is not stored yet; undefined when there is none. @throws {StoreError} when it cannot be asked */
+  async oldestAgeMs(): Promise<number | undefined> {
+    return await this.#deps.queue()?.oldestAgeMs();
+  }
+
   /** How the queue is; undefined when there is none. @throws {StoreError} when it cannot be asked */
   async stats(): Promise<QueueStats | undefined> {
     return await this.#deps.queue()?.stats();

@@ -1,0 +1,182 @@
+import { randomBytes } from "node:crypto";
+import { Code, ConnectError } from "@connectrpc/connect";
+import { applyCommand, type ClusterCommand, type ClusterState, encodeCommand } from "@mon/cluster";
+import type { CallOptions } from "@mon/raft";
+import { Topology } from "@mon/replication";
+import { type Logger, pause, Recurring } from "@mon/runtime";
+import type { Deletion } from "@mon/store";
+import { answered } from "../agreement/answered.ts";
+
+/** What deletes need of the cluster. */
+export interface DeletingCluster {
+  readonly nodeId: string;
+  readonly state: ClusterState;
+  read(options: CallOptions): Promise<ClusterState>;
+  propose(command: ClusterCommand, options: CallOptions): Promise<ClusterState>;
+  /** Whether another member answers heartbeats. */
+  isHeard(nodeId: string): boolean;
+}
+
+export interface ClusterDeletesDeps {
+  readonly cluster: DeletingCluster;
+  /** Applies the deletes to a store that has copies. It returns the epoch of the last one that the store has applied. */
+  readonly replication: { applyDeletes(): Promise<number> } | undefined;
+  /** Deletes from any other store: the one that all members share, or this broker's in memory. */
+  readonly deleteFromStore: (deletion: Deletion) => Promise<void>;
+  /** Called after a delete, by any member. It clears the caches, so that the same samples can be written again (R9). */
+  readonly deleted: () => void;
+  /** The time as the cluster has it. */
+  readonly now: () => number;
+  readonly logger: Logger;
+}
+
+/** How long the cluster may take to agree, and how long a delete waits for members that answer but have not applied it. */
+const agreeTimeoutMs = 5_000;
+const applyTimeoutMs = 60_000;
+/** How often a failed step is repeated, and how often a delete looks for confirmations. */
+const stepPeriodMs = 250;
+const checkPeriodMs = 20;
+
+/**
+ * This broker's part in the deletes of its cluster: it proposes those that it is asked for, applies all, and confirms them.
+ *
+ * With stores of their own, all members apply an agreed delete. A shared store is deleted from once, by the broker that is asked, and
+ * the agreed delete then only makes the members clear their caches.
+ */
+export class ClusterDeletes {
+  readonly #deps: ClusterDeletesDeps;
+  readonly #stepping: Recurring = new Recurring((signal) => this.#step(signal), stepPeriodMs);
+  /** The epoch of the last delete that this process knows to be applied. */
+  #appliedEpoch = 0;
+  #lastFailure: string | undefined;
+
+  constructor(deps: ClusterDeletesDeps) {
+    this.#deps = deps;
+  }
+
+  /** To be called with each new state of the cluster, and after the start. */
+  follow(): void {
+    this.#stepping.wake();
+  }
+
+  async stop(): Promise<void> {
+    await this.#stepping.stop();
+  }
+
+  /** @throws {ConnectError} when the cluster would refuse the delete, or has no majority */
+  async check(deletion: Deletion): Promise<void> {
+    await answered(async () => {
+      const state = await this.#deps.cluster
+        .read({ signal: AbortSignal.timeout(agreeTimeoutMs) })
+        .catch(noMajority);
+      const command = this.#commandOf(deletion);
+      encodeCommand(command);
+      applyCommand(state, command);
+    });
+  }
+
+  /**
+   * Deletes samples on all members.
+   *
+   * @param signal - ends the wait for the members
+   * @returns the members that have not applied it yet; they do before they use their store again
+   * @throws {ConnectError} as {@link check}; StoreError when a shared store fails
+   */
+  async delete(deletion: Deletion, signal: AbortSignal): Promise<readonly string[]> {
+    const { cluster, deleteFromStore } = this.#deps;
+    await this.check(deletion);
+    if (cluster.state.scope === "local") return await this.#agree(this.#bounded(deletion), signal);
+    const notice = { selectors: [], range: deletion.range };
+    try {
+      await deleteFromStore(deletion);
+    } catch (error) {
+      // Some samples may be gone, so the caches are cleared all the same.
+      await this.#agree(notice, signal).catch(() => {});
+      throw error;
+    }
+    await this.#agree(notice, signal);
+    // Members that are down have no caches.
+    return [];
+  }
+
+  /** Enough silent members can acknowledge reports among themselves, under the old epoch. The delete must not reach their new samples. */
+  #bounded(deletion: Deletion): Deletion {
+    const { cluster, now } = this.#deps;
+    const { nodeIds, quorum } = new Topology(cluster.state).allHolders();
+    if (nodeIds.filter((id) => !this.#answers(id)).length < quorum) return deletion;
+    const { startMs, endMs } = deletion.range;
+    return { ...deletion, range: { startMs, endMs: Math.min(endMs, Math.floor(now())) } };
+  }
+
+  async #agree(deletion: Deletion, signal: AbortSignal): Promise<readonly string[]> {
+    const { cluster } = this.#deps;
+    const command = this.#commandOf(deletion);
+    await answered(() =>
+      cluster.propose(command, { signal: AbortSignal.timeout(agreeTimeoutMs) }).catch(noMajority),
+    );
+    const waiting = AbortSignal.any([signal, AbortSignal.timeout(applyTimeoutMs)]);
+    for (;;) {
+      const { deletes, members } = cluster.state;
+      const all = deletes?.kept.find(({ id }) => id === command.id)?.pending ?? [...members.keys()];
+      const pending = all.filter((id) => members.has(id));
+      if (waiting.aborted || !pending.some((id) => this.#answers(id))) return pending;
+      await pause(checkPeriodMs, waiting);
+    }
+  }
+
+  #commandOf(deletion: Deletion): Extract<ClusterCommand, { kind: "delete" }> {
+    return {
+      kind: "delete",
+      id: randomBytes(8).toString("hex"),
+      deletion,
+      atMs: Math.floor(this.#deps.now()),
+    };
+  }
+
+  #answers(nodeId: string): boolean {
+    const { cluster } = this.#deps;
+    return nodeId === cluster.nodeId || cluster.isHeard(nodeId);
+  }
+
+  async #step(stopped: AbortSignal): Promise<void> {
+    const { cluster, replication, deleted, now, logger } = this.#deps;
+    const { nodeId } = cluster;
+    try {
+      const epoch = await (replication?.applyDeletes() ?? this.#applyWithoutCopies());
+      if (epoch > this.#appliedEpoch) deleted();
+      this.#appliedEpoch = epoch;
+      this.#lastFailure = undefined;
+    } catch (error) {
+      if (!stopped.aborted && String(error) !== this.#lastFailure)
+        logger.error({ err: error }, "could not apply the cluster's deletes");
+      this.#lastFailure = String(error);
+    }
+    const epoch = this.#appliedEpoch;
+    if (!cluster.state.deletes?.kept.some((one) => one.epoch <= epoch && one.pending.includes(nodeId)))
+      return;
+    const signal = AbortSignal.any([stopped, AbortSignal.timeout(agreeTimeoutMs)]);
+    await cluster.propose({ kind: "deleted", epoch, nodeId, atMs: Math.floor(now()) }, { signal }).then(
+      () => logger.info({ epoch }, "applied a delete"),
+      (error: unknown) => logger.debug({ err: error }, "could not confirm a delete yet"),
+    );
+  }
+
+  async #applyWithoutCopies(): Promise<number> {
+    const { cluster, deleteFromStore } = this.#deps;
+    const { kept = [] } = cluster.state.deletes ?? {};
+    for (const { epoch, deletion, pending } of kept) {
+      if (epoch > this.#appliedEpoch && deletion.selectors.length > 0 && pending.includes(cluster.nodeId))
+        await deleteFromStore(deletion);
+    }
+    return Math.max(this.#appliedEpoch, kept.at(-1)?.epoch ?? 0);
+  }
+}
+
+/** A call of Raft that has timed out rejects with the reason of its signal. */
+function noMajority(error: unknown): never {
+  if (!(error instanceof Error) || !["AbortError", "TimeoutError"].includes(error.name)) throw error;
+  throw new ConnectError(
+    `the cluster did not agree within ${agreeTimeoutMs} ms: a delete needs a majority of the brokers`,
+    Code.Unavailable,
+  );
+}

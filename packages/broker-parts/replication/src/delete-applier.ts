@@ -1,0 +1,76 @@
+import { allTime, type Deletion } from "@mon/store";
+import type { DeleteMark } from "@mon/store/driver";
+import type { RingView } from "./ring-view.ts";
+
+/** A store that remembers the last delete of its cluster that it has applied. */
+export interface MarkedStore {
+  readonly deleteMark?: DeleteMark | undefined;
+  /** Deletes samples and records the mark, both or neither. A second call with the same mark deletes nothing. */
+  deleteSamples(deletion: Deletion, mark: DeleteMark): Promise<void>;
+}
+
+export interface DeleteApplierDeps {
+  readonly nodeId: string;
+  /** The id that the cluster was formed with. */
+  readonly clusterId: () => string;
+  readonly store: MarkedStore;
+  readonly book: RingView;
+}
+
+const nothing: Deletion = { selectors: [], range: allTime };
+
+/**
+ * Applies the cluster's deletes to this broker's store, each once and in order (R36).
+ *
+ * A delete begins an epoch. From the moment that the broker knows of it until it is applied, the view is not in step, and the store is
+ * neither read nor written for the cluster. So the delete removes all that was written under older epochs, and nothing newer.
+ */
+export class DeleteApplier {
+  readonly #deps: DeleteApplierDeps;
+
+  constructor(deps: DeleteApplierDeps) {
+    this.#deps = deps;
+    // Until the first step the rings may be older than the store, because the log is replayed.
+    deps.book.noteDeleted(Number.POSITIVE_INFINITY);
+  }
+
+  /**
+   * Applies the deletes that the store lacks. To be called, one call at a time, when the rings change and after a failure; but only
+   * once the cluster's current state has been read.
+   *
+   * @throws {StoreError} when the store has failed; Error when it has missed deletes that the cluster no longer knows
+   */
+  async step(): Promise<void> {
+    const { nodeId, book } = this.#deps;
+    const markedEpoch = this.#markedEpoch;
+    book.noteDeleted(markedEpoch ?? 0);
+    if (markedEpoch === undefined) {
+      // The store is new to the cluster, so deletes from before this broker was a member do not concern its data.
+      const { kept = [] } = book.rings.deletes ?? {};
+      const first = kept.findIndex(({ pending }) => pending.includes(nodeId));
+      const before = first < 0 ? kept.at(-1) : kept[first - 1];
+      await this.#apply(nothing, before?.epoch ?? book.rings.deletes?.droppedEpoch ?? 0);
+    }
+    for (;;) {
+      const { kept = [], droppedEpoch = 0 } = book.rings.deletes ?? {};
+      if (book.deletedEpoch < droppedEpoch)
+        throw new Error("this broker has missed too many deletes to use its data: empty its data directory");
+      const next = kept.find(({ epoch }) => epoch > book.deletedEpoch);
+      if (next === undefined) return;
+      await book.underWay.drained(next.epoch);
+      await this.#apply(next.deletion, next.epoch);
+    }
+  }
+
+  /** Undefined when the store has no mark of this cluster. */
+  get #markedEpoch(): number | undefined {
+    const mark = this.#deps.store.deleteMark;
+    return mark?.clusterId === this.#deps.clusterId() ? mark.epoch : undefined;
+  }
+
+  async #apply(deletion: Deletion, epoch: number): Promise<void> {
+    const { store, book, clusterId } = this.#deps;
+    await store.deleteSamples(deletion, { clusterId: clusterId(), epoch });
+    book.noteDeleted(epoch);
+  }
+}

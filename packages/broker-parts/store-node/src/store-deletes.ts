@@ -1,0 +1,86 @@
+import { Code, ConnectError } from "@connectrpc/connect";
+import { pause } from "@mon/runtime";
+import { type Deletion, type MetricStore, StoreError } from "@mon/store";
+import type { QueueDrain } from "./queue/queue-drain.ts";
+
+export interface StoreDeletesDeps {
+  readonly store: MetricStore;
+  readonly queue: Pick<QueueDrain, "oldestAgeMs">;
+  /** Whether the data is being moved to another store, or will be as soon as that can be used. */
+  readonly isMoving: () => boolean;
+  /** Called after samples may have been deleted. */
+  readonly contentChanged: () => void;
+  /** Aborted when the broker begins to stop. */
+  readonly draining: AbortSignal;
+}
+
+/** How long a delete waits for reports that were queued before it, and how often it looks. */
+const queueTimeoutMs = 45_000;
+const queuePeriodMs = 50;
+
+/** Deletes from a broker's store, with what has to happen before and after. */
+export class StoreDeletes {
+  readonly #deps: StoreDeletesDeps;
+
+  constructor(deps: StoreDeletesDeps) {
+    this.#deps = deps;
+  }
+
+  /**
+   * Checks that the store can delete now, and converts its chunks. In a cluster reports wait while a delete is applied, so that
+   * must not take long.
+   *
+   * @throws {StoreError} STORE_UNAVAILABLE; ConnectError ABORTED during a migration
+   */
+  async prepare(): Promise<void> {
+    const { store } = this.#deps;
+    this.#assertNotMoving();
+    const { segments, unavailable } = await store.stats();
+    // A Redis that is out of memory refuses writes, but still deletes.
+    if (segments !== undefined && unavailable !== undefined)
+      throw new StoreError("STORE_UNAVAILABLE", unavailable);
+    if (segments?.isConverting === true) await store.pack(Number.NEGATIVE_INFINITY);
+  }
+
+  /** Deletes samples, also those that wait in the queue. @throws as {@link prepare} */
+  async delete(deletion: Deletion): Promise<void> {
+    const { store, contentChanged } = this.#deps;
+    if (store.deleteSamples === undefined)
+      throw new ConnectError(`a store of the kind ${store.kind} cannot delete samples`, Code.Unimplemented);
+    await this.#awaitQueue();
+    this.#assertNotMoving();
+    await store.deleteSamples(deletion).finally(contentChanged);
+  }
+
+  /** Frees the space of deleted samples now, which the upkeep otherwise does within a minute. @throws {StoreError} */
+  async freeSpace(): Promise<void> {
+    const { store } = this.#deps;
+    // Only segments in a directory have tombstones. No block has ended by the time 0, so nothing else is packed early.
+    if ((await store.stats()).segments !== undefined) await store.pack(0);
+  }
+
+  /** Waits until the reports that are in the queue now are stored. They would otherwise bring deleted series back. */
+  async #awaitQueue(): Promise<void> {
+    const { queue, draining } = this.#deps;
+    const beganMs = performance.now();
+    for (;;) {
+      const waitedMs = performance.now() - beganMs;
+      const ageMs = await queue.oldestAgeMs();
+      // Ages are in whole milliseconds.
+      if (ageMs === undefined || ageMs + 1 < waitedMs) return;
+      if (waitedMs > queueTimeoutMs || draining.aborted) {
+        const reason = `nothing was deleted, because reports have waited in the queue for ${Math.round(ageMs / 1_000)} s: try again when they are stored`;
+        throw new StoreError("STORE_UNAVAILABLE", reason);
+      }
+      await pause(queuePeriodMs, draining);
+    }
+  }
+
+  #assertNotMoving(): void {
+    if (!this.#deps.isMoving()) return;
+    throw new ConnectError(
+      "samples cannot be deleted while the data moves to another store: wait for the migration, or cancel it",
+      Code.Aborted,
+    );
+  }
+}
