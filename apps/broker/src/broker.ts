@@ -58,6 +58,7 @@ export class Broker {
       clockWatch.stop();
       configuration.stop();
       await Promise.all([ports.close(), hosts.discovery.stop(), descriptions.stop(), cluster?.stop()]);
+      await this.#parts.deletes.ofCluster?.stop();
       await store.close();
       throw error;
     }
@@ -102,6 +103,7 @@ export class Broker {
       metadataWriter,
       descriptions,
       store,
+      this.#parts.deletes.ofCluster,
       replication,
       cluster,
     ];
@@ -153,6 +155,7 @@ export class Broker {
       agentPort,
       take: (fragments, bytes) => this.#takeFromPeer(fragments, bytes),
       replicas: storage.replication,
+      deletes: this.#parts.deletes.ofCluster,
       hosts: hosts.watch,
       watches: queries.sharedWatches,
       alerts: { routes: (router, gate) => alerts.peerRoutes(router, gate) },

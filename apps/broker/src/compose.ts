@@ -8,6 +8,7 @@ import { composeAlerts } from "./compose/alerts.ts";
 import { composeConfiguration } from "./compose/configuration.ts";
 import { type BrokerDeps, createContext } from "./compose/context.ts";
 import type { Core } from "./compose/core.ts";
+import { composeDeletes, type Deletes } from "./compose/deletes.ts";
 import { composeHealth, type Health } from "./compose/health.ts";
 import { composeHosts } from "./compose/hosts.ts";
 import { composeIngestion, type Ingestion } from "./compose/ingestion.ts";
@@ -22,6 +23,7 @@ import { composeTime } from "./compose/time.ts";
 export interface BrokerParts extends Core {
   readonly inForce: { readonly config: BrokerConfig };
   readonly queries: Queries;
+  readonly deletes: Deletes;
   readonly alerts: AlertNode;
   readonly configuration: ConfigNode;
   readonly administration: Administration;
@@ -59,12 +61,21 @@ export function composeBroker(deps: BrokerDeps): BrokerParts {
 
   const protocols = composeProtocols(context, core);
   const queries = composeQueries(context, core);
+  const deletes = composeDeletes(context, core, queries);
   const portNames = new Map<number, string>();
   const metrics = composeMetrics(context, { ...core, protocols, queries, portNames });
   const alerts = composeAlerts(context, core, metrics);
   const configuration = composeConfiguration(context, { ...core, metrics, configurable: () => parts });
   const administration = composeAdministration(context, { ...core, alerts, configuration });
-  const ports = composePorts(context, { ...core, protocols, queries, metrics, alerts, administration });
+  const ports = composePorts(context, {
+    ...core,
+    protocols,
+    queries,
+    deletes,
+    metrics,
+    alerts,
+    administration,
+  });
   const load = new OwnLoad({
     ackLatency: ingestion.telemetry.ackLatency,
     connections: () => ports.connections,
@@ -74,6 +85,7 @@ export function composeBroker(deps: BrokerDeps): BrokerParts {
     ...core,
     inForce: context.inForce,
     queries,
+    deletes,
     alerts,
     configuration,
     administration,

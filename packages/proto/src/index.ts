@@ -11,6 +11,7 @@ export * from "./gen/mon/v1/alert_peer_pb.ts";
 export * from "./gen/mon/v1/cluster_pb.ts";
 export * from "./gen/mon/v1/config_pb.ts";
 export * from "./gen/mon/v1/config_peer_pb.ts";
+export * from "./gen/mon/v1/delete_pb.ts";
 export * from "./gen/mon/v1/enroll_pb.ts";
 export * from "./gen/mon/v1/enroll_peer_pb.ts";
 export * from "./gen/mon/v1/export_pb.ts";

@@ -3,6 +3,7 @@ import { CallerPorts, httpRoutes } from "@mon/server";
 import type { Administration } from "./administration.ts";
 import type { Context } from "./context.ts";
 import type { Core } from "./core.ts";
+import type { Deletes } from "./deletes.ts";
 import type { Metrics } from "./metrics.ts";
 import type { Protocols } from "./protocols.ts";
 import type { Queries } from "./queries.ts";
@@ -10,6 +11,7 @@ import type { Queries } from "./queries.ts";
 interface PortsDeps extends Core {
   readonly protocols: Protocols;
   readonly queries: Queries;
+  readonly deletes: Deletes;
   readonly metrics: Metrics;
   readonly alerts: AlertNode;
   readonly administration: Administration;
@@ -25,12 +27,14 @@ export function composePorts(context: Context, deps: PortsDeps): CallerPorts {
       ...protocols.services,
       ...queries.services,
       ...administration.services,
+      adminByGrpc: { ...administration.services.adminByGrpc, ...deps.deletes.service },
       hosts: hosts.node.service,
       alerts: alerts.service,
     },
     routes: {
       ...httpRoutes({ lifecycle, metrics }),
       ...queries.routes,
+      ...deps.deletes.routes,
       ...protocols.routes,
       ...hosts.node.routes,
       ...alerts.routes,

@@ -6,6 +6,7 @@ import { type CallerServices, createQueryService, type QueryDeps } from "@mon/se
 import {
   createExportService,
   createPromqlService,
+  type ExportDeps,
   exportRoutes,
   prometheusRoutes,
   ResultCache,
@@ -16,7 +17,7 @@ import type { Core } from "./core.ts";
 
 /** The ways to read: mon's own queries, PromQL, and Prometheus remote read. They share one concurrency limit. */
 export interface Queries {
-  readonly deps: QueryDeps;
+  readonly deps: QueryDeps & ExportDeps;
   readonly results: ResultCache;
   /** Gathers the reports that other members store, for watches. It is undefined unless the members share a store. */
   readonly sharedWatches: SharedWatches | undefined;

@@ -110,6 +110,15 @@ export class HostRegistrar {
     assertKnown(key, await this.#deps.hosts.unsee(key, "api"), "is not registered");
   }
 
+  /** Removes a host until it is seen again, unless a file lists it. @throws as {@link unregister} */
+  async forget(key: string, by: Registrant | undefined): Promise<void> {
+    by?.assertHost(key);
+    let wasKnown = false;
+    for (const source of ["api", "scan", "multicast", "report"] as const)
+      if (await this.#deps.hosts.unsee(key, source)) wasKnown = true;
+    assertKnown(key, wasKnown);
+  }
+
   /** The agent at an address. @param mustConfirm - whether the agent has to confirm the host id */
   async #agentAt(
     address: string,

@@ -135,8 +135,11 @@ export function createHostService(deps: HostServiceDeps): ServiceImpl<typeof Hos
       return {};
     },
 
-    async unregisterHost({ key }, context) {
-      await withConnectErrors(() => registrar.unregister(key, callerOf(context)));
+    async unregisterHost({ key, forget }, context) {
+      const caller = callerOf(context);
+      await withConnectErrors(() =>
+        forget ? registrar.forget(key, caller) : registrar.unregister(key, caller),
+      );
       return {};
     },
 

@@ -10,6 +10,8 @@ export interface AuditEntry {
   readonly address: string;
   /** `package.Service/Method`, or `GET /path`. */
   readonly operation: string;
+  /** What was asked for, where the operation alone does not say enough. */
+  readonly request?: object;
 }
 
 /** Refusals that are logged within a second; further ones are only counted. */

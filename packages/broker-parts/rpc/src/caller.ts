@@ -35,6 +35,7 @@ export class Caller {
   readonly address: string;
   readonly #principal: Principal | undefined;
   #refusal: AccessRefusal | undefined;
+  #request: object | undefined;
   /** Whether it may report for a host; undefined when it may for all. */
   readonly mayReportFor: ((hostId: string) => boolean) | undefined;
   readonly #foreignHosts = new Set<string>();
@@ -88,6 +89,11 @@ export class Caller {
     throw callError(refusal);
   }
 
+  /** Adds what was asked for to the audit entry of the call. It must have no secrets. */
+  describe(request: object): void {
+    this.#request = request;
+  }
+
   /** Audits the outcome of the call, if only admins may make it. */
   ended(outcome: string): void {
     const audience = audiences.get(this.#operation);
@@ -102,6 +108,7 @@ export class Caller {
       role: who?.role,
       address: this.address,
       operation: this.#operation,
+      ...(this.#request !== undefined && { request: this.#request }),
     };
   }
 

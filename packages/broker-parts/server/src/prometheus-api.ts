@@ -4,6 +4,8 @@
  * @packageDocumentation
  */
 
+export { createDeleteService, deleteRoutes } from "./delete/delete-api.ts";
+export type { DeleteDeps } from "./delete/delete-deps.ts";
 export { createExportService, exportRoutes } from "./export/export-api.ts";
 export type { ExportDeps } from "./export/export-deps.ts";
 export type { PrometheusRoutesDeps } from "./prometheus-api/endpoint.ts";

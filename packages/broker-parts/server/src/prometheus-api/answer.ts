@@ -47,12 +47,17 @@ export async function answer(
     const refusal = ApiError.from(error, timeoutMs);
     // What was begun cannot be taken back: the connection ends, and the caller sees that the answer is cut.
     if (refusal === undefined || response.headersSent) throw error;
-    if (refusal.type === "unavailable") response.setHeader("retry-after", 1);
-    response.writeHead(refusal.status, headers);
-    response.end(JSON.stringify({ status: "error", errorType: refusal.type, error: refusal.message }));
+    sendError(response, refusal);
   } finally {
     leave?.();
   }
+}
+
+/** Responds with an error as Prometheus does. */
+export function sendError(response: ServerResponse, { type, status, message }: ApiError): void {
+  if (type === "unavailable") response.setHeader("retry-after", 1);
+  response.writeHead(status, headers);
+  response.end(JSON.stringify({ status: "error", errorType: type, error: message }));
 }
 
 /** Resolves when a response takes more, or is closed. */

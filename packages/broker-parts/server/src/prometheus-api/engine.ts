@@ -1,4 +1,6 @@
 /** All that needs the PromQL engine. It is loaded with the first query, so that a broker starts faster. */
+export { answerClean, answerDelete } from "../delete/delete-answer.ts";
+export { deleteCall } from "../delete/delete-call.ts";
 export { answerExport } from "../export/export-answer.ts";
 export { exportCall } from "../export/export-call.ts";
 export { queryHostResources } from "../services/host-resources.ts";

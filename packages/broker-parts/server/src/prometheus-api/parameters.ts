@@ -25,7 +25,7 @@ export class Parameters {
   /** @throws {ApiError} */
   static async of(request: IncomingMessage): Promise<Parameters> {
     const values = new URL(request.url ?? "", "http://localhost").searchParams;
-    if (request.method !== "POST") return new Parameters(values);
+    if (request.method !== "POST" && request.method !== "PUT") return new Parameters(values);
     const body = await readBody(request, bodyBytesMax);
     if (body === undefined) throw new ApiError("bad_data", `the body is larger than ${bodyBytesMax} bytes`);
     // vmalert posts nothing, whatever type it names, and has all in the address.

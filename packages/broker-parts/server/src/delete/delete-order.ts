@@ -1,0 +1,88 @@
+import { allTime, compileMatchers, type Deletion, type Matcher, type TimeRange } from "@mon/store";
+import { ApiError } from "../prometheus-api/api-error.ts";
+import { parseSelectors, SeriesSelection } from "../prometheus-api/series-selection.ts";
+import type { DeleteDeps } from "./delete-deps.ts";
+
+/** What a caller wants to delete, as the audit log has it. */
+export interface DeleteRequest extends Partial<TimeRange> {
+  readonly selectors: readonly string[];
+  readonly hosts: readonly string[];
+}
+
+/** A request that has been checked. */
+export interface DeleteOrder {
+  readonly selection: SeriesSelection;
+  readonly deletion: Deletion;
+}
+
+/** Each selector is tested on each series by reads, until the segments are rewritten. */
+const selectorsMax = 100;
+
+/** @throws {ApiError} for an invalid request; StoreError STORE_MATCHER_INVALID */
+export function orderOf({
+  selectors,
+  hosts,
+  startMs = allTime.startMs,
+  endMs = allTime.endMs,
+}: DeleteRequest): DeleteOrder {
+  const count = selectors.length + hosts.length;
+  if (count === 0) throw new ApiError("bad_data", "no match[] parameter provided");
+  if (count > selectorsMax)
+    throw new ApiError("bad_data", `expected at most ${selectorsMax} selectors, got ${count}`);
+  if (hosts.includes("")) throw new ApiError("bad_data", "expected the id of a host, got an empty string");
+  if (endMs < startMs)
+    throw new ApiError("bad_data", `invalid parameter "end": end timestamp must not be before start time`);
+  const parsed = parseSelectors(selectors);
+  for (const [i, matchers] of parsed.entries()) assertNotEmpty(matchers, selectors[i]!);
+  const selection = new SeriesSelection([...parsed, ...hosts.flatMap(selectorsOfHost)]);
+  const range = { startMs: Math.max(startMs, allTime.startMs), endMs: Math.min(endMs, allTime.endMs) };
+  // The parser's matchers have further fields, which must not be stored.
+  const stored = selection.branches.map(({ matchers }) =>
+    matchers.map(({ label, type, value }) => ({ label, type, value })),
+  );
+  return {
+    selection,
+    deletion: { selectors: stored, range, ...(hosts.length > 0 && { removedHostIds: hosts }) },
+  };
+}
+
+/** A selector such as `{job=""}` usually comes from an unset variable, and would match nearly everything. */
+function assertNotEmpty(matchers: readonly Matcher[], text: string): void {
+  const compiled = compileMatchers(matchers);
+  if (!compiled.matchesHost("") || !compiled.matchesSeries({ name: "", labels: [] })) return;
+  throw new ApiError(
+    "bad_data",
+    `the selector ${text} needs a matcher that does not match the empty string: to delete all series, write {__name__=~".+"}`,
+  );
+}
+
+/** What a host has reported, what rules and scrapers have stored for it under other ids, and the history of its state. */
+function selectorsOfHost(hostId: string): Matcher[][] {
+  const is = (label: string): Matcher => ({ label, type: "=", value: hostId });
+  return [
+    [is("__host__")],
+    [is("instance")],
+    [{ label: "__name__", type: "=~", value: "mon_host_.+" }, is("host")],
+  ];
+}
+
+/**
+ * Carries out a delete. Once it has begun, it continues when its caller goes away.
+ *
+ * @returns the brokers that have yet to apply it
+ */
+export async function carryOut(
+  deps: DeleteDeps,
+  { selection, deletion }: DeleteOrder,
+  gone: AbortSignal,
+): Promise<readonly string[]> {
+  const signal = AbortSignal.any([gone, deps.draining]);
+  const leave = await deps.deleteLimiter.wait(AbortSignal.any([signal, AbortSignal.timeout(deps.timeoutMs)]));
+  try {
+    // An expression that takes too long for some label must fail here, and not in every store after the delete was agreed on.
+    for await (const _ of selection.list(deps.source.view(), { signal }));
+    return await deps.deleteSamples(deletion);
+  } finally {
+    leave();
+  }
+}
