@@ -4,6 +4,7 @@ import { addBackup } from "./commands/backup.ts";
 import { addCluster } from "./commands/cluster.ts";
 import { addCompletion } from "./commands/completion.ts";
 import { addConfig } from "./commands/config.ts";
+import { addDelete } from "./commands/delete.ts";
 import { addExport } from "./commands/export.ts";
 import { addHosts } from "./commands/hosts.ts";
 import { addImport } from "./commands/import.ts";
@@ -74,6 +75,7 @@ export function createProgram(version: string, choose: Choose, write: (text: str
     addExport,
     addPush,
     addImport,
+    addDelete,
     addWatch,
     addAlert,
     addConfig,

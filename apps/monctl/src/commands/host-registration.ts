@@ -1,5 +1,8 @@
+import { Code, ConnectError } from "@connectrpc/connect";
 import type { Command } from "commander";
-import { type Choose, commonFormats, showOnce } from "../context.ts";
+import { assertKnownHosts } from "../broker.ts";
+import { type Choose, type Context, commonFormats, showOnce } from "../context.ts";
+import { type DeleteFlags, deleteSamples, deleteView } from "../deletion.ts";
 import { MonctlError } from "../errors.ts";
 import { examples, gather } from "../help.ts";
 import { jsonInteger } from "../json.ts";
@@ -11,6 +14,10 @@ interface AddOptions {
   address?: string;
   label?: string[];
   lease?: string;
+}
+
+interface RemoveOptions extends DeleteFlags {
+  withData?: boolean;
 }
 
 interface MaintainOptions {
@@ -66,19 +73,54 @@ export function addHostRemove(hosts: Command, choose: Choose): void {
     .command("remove")
     .summary("take back that a host was registered")
     .description(
-      "Takes back that a host was registered, and announces that it stops: it is not down when its reports end. One that goes on reporting, or that a file lists, stays known. What it has stored stays too.",
+      "Takes back that a host was registered, and announces that it stops: it is not down when its reports end. One that goes on reporting, or that a file lists, stays known. What it has stored stays too, unless --with-data is given.",
     )
     .argument("<host>", "its id, or its address in brackets")
-    .addHelpText("after", examples("monctl hosts remove web-1", "monctl hosts remove '[10.0.0.7:7410]'"))
-    .action((key: string) =>
+    .option("--with-data", "also delete its samples and metadata; shows them and asks first")
+    .option("--dry-run", "with --with-data: show what matches, and change nothing")
+    .option("--yes", "with --with-data: do not ask")
+    .addHelpText(
+      "after",
+      examples(
+        "monctl hosts remove web-1",
+        "monctl hosts remove '[10.0.0.7:7410]'",
+        "monctl hosts remove web-1 --with-data",
+      ),
+    )
+    .action((key: string, options: RemoveOptions) =>
       choose(commonFormats, (context) =>
         showOnce(context, async () => {
+          if (options.withData === true) return await removeWithData(context, key, options);
+          if (options.dryRun === true) throw new MonctlError("MONCTL_USAGE", "--dry-run needs --with-data");
           const { hosts, call } = await context.broker();
           await hosts.unregisterHost({ key }, call);
           return outcomeView(key, "no longer registered", {});
         }),
       ),
     );
+}
+
+/** A host that has ended is no longer watched, and has data all the same. */
+async function removeWithData(context: Context, key: string, flags: DeleteFlags): Promise<View> {
+  const broker = await context.broker();
+  const outcome = await deleteSamples(context, { hosts: [key] }, flags, async ({ series, missing }) => {
+    try {
+      await broker.hosts.unregisterHost({ key, forget: true }, broker.call);
+    } catch (error) {
+      if (ConnectError.from(error).code !== Code.NotFound) throw error;
+      if (series === 0n && missing.length === 0) await assertKnownHosts(broker, [key]);
+    }
+  });
+  const view = deleteView(outcome);
+  const document = { host: key, ...view.document };
+  const removed = outcome.dryRun ? "" : `${printable(key)}: removed\n`;
+  return {
+    ...view,
+    document,
+    rows: [document],
+    ids: [printable(key)],
+    table: (options) => view.table(options) + removed,
+  };
 }
 
 /** Adds `hosts maintain`: a time without alarms for a host. */
