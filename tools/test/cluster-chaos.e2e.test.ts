@@ -2,7 +2,7 @@ import { afterAll, describe, expect, it } from "vitest";
 import { failureOf, type RoundResult, runRound } from "../chaos/cluster/round.ts";
 import type { ScenarioName } from "../chaos/cluster/scenario.ts";
 import { TokenHistory } from "../chaos/cluster/token-history.ts";
-import { Deployments } from "../chaos/redis/deployments.ts";
+import { Deployments } from "../chaos/deployments.ts";
 
 const timeout = 600_000;
 const isFull = process.env.MON_TEST === "full";

@@ -4,8 +4,8 @@ import { join } from "node:path";
 import type { BrokerProcess } from "../../harness/broker-process.ts";
 import { freePort } from "../../harness/free-port.ts";
 import { until } from "../../harness/until.ts";
-import { Disk } from "../raft/disk.ts";
-import { Proxies } from "../raft/proxies.ts";
+import { Disk } from "../faults/disk.ts";
+import { Proxies } from "../faults/proxies.ts";
 import { startChaosBroker } from "./chaos-broker.ts";
 
 /** Those that may be in a cluster. */

@@ -1,11 +1,11 @@
 /** `npm run chaos -- cluster`: brokers with stores of their own under faults, with what they acknowledged checked. */
 import { parseArgs } from "node:util";
-import { onStopSignal } from "../../harness/children.mjs";
 import { ensureSystemPackages, SetupError } from "../../setup.mjs";
+import { Deployments } from "../deployments.ts";
+import { commonOptions, countRounds, exitCodeOf, planOf, type RoundCounts, runRounds } from "../driver.ts";
+import { Disk } from "../faults/disk.ts";
 import { integerOption } from "../integer-option.ts";
-import { Disk } from "../raft/disk.ts";
 import { reasonsOf } from "../recorded-runs.ts";
-import { Deployments } from "../redis/deployments.ts";
 import { failureOf, isValid, type RoundResult, runRound } from "./round.ts";
 import { appendClusterRun } from "./run-record.ts";
 import { type Scenario, type ScenarioName, scenarioNames, scenarios } from "./scenario.ts";
@@ -34,58 +34,43 @@ with too little load is invalid and does not count; more than one in ten of them
 Filling a disk needs root, and is left out without.
 `;
 
-/** The part of rounds that may be invalid. */
-const invalidPartMax = 0.1;
+const judge = { failureOf, isValid };
 
 /** Runs what the arguments ask for. @returns the exit code */
 export async function runClusterChaos(args: readonly string[]): Promise<number> {
   const { values } = parseArgs({
     args: [...args],
     options: {
-      rounds: { type: "string", default: "1" },
+      ...commonOptions,
       setting: { type: "string", default: "" },
       scenario: { type: "string" },
       only: { type: "string", default: "" },
-      seed: { type: "string" },
       calm: { type: "string", default: "2000" },
       plant: { type: "boolean", default: false },
-      json: { type: "boolean", default: false },
       write: { type: "boolean", default: false },
-      ledger: { type: "boolean", default: false },
-      help: { type: "boolean", default: false },
     },
   });
   if (values.help) {
     process.stdout.write(help);
     return 0;
   }
-  const number = (name: string, text: string): number => integerOption(name, text, 0, 2 ** 31);
-  const rounds = number("--rounds", values.rounds);
-  const firstSeed = number("--seed", values.seed ?? String(Date.now() % 2 ** 31));
-  const calmMs = number("--calm", values.calm);
+  const plan = planOf(values, 1);
+  const { firstSeed, log } = plan;
+  const calmMs = integerOption("--calm", values.calm, 0, 2 ** 31);
   const isPlanted = values.plant;
-  const log = values.json ? console.error : console.log;
   const chosen = await choose(values.setting, values.scenario ?? values.only, log);
   if (chosen.some(({ setting }) => settings[setting].redis !== undefined))
     await ensureSystemPackages(["redis"]);
 
   const deployments = new Deployments();
-  onStopSignal(async () => {
-    await deployments.stop();
-    process.exit(130);
+  const results = await runRounds(plan, {
+    ...judge,
+    cases: chosen.map(
+      (each) => (seed: number) => runRound({ ...each, seed, calmMs, isPlanted, deployments, log }),
+    ),
+    describe,
+    stop: () => deployments.stop(),
   });
-  const results: RoundResult[] = [];
-  try {
-    for (const { scenario, setting } of chosen) {
-      for (let seed = firstSeed; seed < firstSeed + rounds; seed++) {
-        const result = await runRound({ scenario, setting, seed, calmMs, isPlanted, deployments, log });
-        results.push(result);
-        log(describe(result));
-      }
-    }
-  } finally {
-    await deployments.stop();
-  }
   if (values.json) console.log(JSON.stringify({ firstSeed, rounds: results }));
   if (isPlanted) {
     const caught = results.filter(({ lost }) => lost.length > 0).length;
@@ -93,9 +78,7 @@ export async function runClusterChaos(args: readonly string[]): Promise<number> 
     return caught === results.length ? 0 : 1;
   }
   if (values.write || values.ledger) appendClusterRun({ firstSeed, calmMs, scenarios: totalsOf(results) });
-  const invalid = results.filter((result) => !isValid(result)).length;
-  const isGood = results.every((result) => failureOf(result) === undefined);
-  return isGood && invalid <= results.length * invalidPartMax ? 0 : 1;
+  return exitCodeOf(countRounds(results, judge));
 }
 
 /** Scenarios, in the settings that they are about, that can be had on this machine. @throws {SetupError} none is meant */
@@ -132,11 +115,7 @@ function named<Name extends string>(names: readonly Name[], part: string): reado
 }
 
 /** What the rounds of one scenario in one setting came to. */
-export interface ClusterTotal {
-  /** With load enough. */
-  readonly rounds: number;
-  readonly invalid: number;
-  readonly failures: number;
+export interface ClusterTotal extends RoundCounts {
   readonly acknowledged: number;
   readonly lost: number;
   readonly doubled: number;
@@ -161,9 +140,7 @@ function totalsOf(results: readonly RoundResult[]): Record<string, ClusterTotal>
     const sum = (of: (result: RoundResult) => number): number =>
       own.reduce((all, result) => all + of(result), 0);
     totals[name] = {
-      rounds: own.filter(isValid).length,
-      invalid: own.filter((result) => !isValid(result)).length,
-      failures: own.filter((result) => failureOf(result) !== undefined).length,
+      ...countRounds(own, judge),
       acknowledged: sum(({ acknowledged }) => acknowledged),
       lost: sum(({ lost }) => lost.length),
       doubled: sum(({ doubled }) => doubled.length),
@@ -182,7 +159,7 @@ function nameOf({ scenario, setting }: RoundResult): string {
   return `${setting}, ${scenario}`;
 }
 
-function describe(result: RoundResult): string {
+function describe(result: RoundResult, verdict: string): string {
   const {
     acknowledged,
     errorPart,
@@ -198,7 +175,6 @@ function describe(result: RoundResult): string {
     waitMsMax,
     writableMs,
   } = result;
-  const verdict = failureOf(result) ?? (isValid(result) ? "ok" : "invalid, too little load");
   const what = Object.entries(faults).map(([kind, count]) => `${count} ${kind}`);
   const again = Object.entries(reasons)
     .sort(([, a], [, b]) => b - a)

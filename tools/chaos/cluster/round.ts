@@ -3,7 +3,7 @@ import path from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { SeededRandom } from "@mon/raft/testing";
 import { root } from "../../setup.mjs";
-import type { Deployments } from "../redis/deployments.ts";
+import type { Deployments } from "../deployments.ts";
 import { ReportLedger } from "../redis/report-ledger.ts";
 import { Agents } from "./agents.ts";
 import { type AnswersVerdict, judgeAnswers } from "./answers.ts";

@@ -1,6 +1,6 @@
 import type { DeploymentKind } from "../../harness/redis/deployment.ts";
 import { redisSettings } from "../../harness/redis/settings.ts";
-import type { Deployments } from "../redis/deployments.ts";
+import type { Deployments } from "../deployments.ts";
 
 /** What brokers keep their data in. */
 export interface Setting {

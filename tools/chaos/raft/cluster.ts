@@ -3,11 +3,11 @@ import { setTimeout as sleep } from "node:timers/promises";
 import type { ConfChangeStep, Status } from "@mon/raft";
 import { operate } from "../../harness/raft-service/client.ts";
 import type { Plant } from "../../harness/raft-service/service.ts";
-import { Disk } from "./disk.ts";
+import { Disk } from "../faults/disk.ts";
+import { Namespaces } from "../faults/namespaces.ts";
+import type { Network } from "../faults/network.ts";
+import { Proxies } from "../faults/proxies.ts";
 import { MemberProcess } from "./member-process.ts";
-import { Namespaces } from "./namespaces.ts";
-import type { Network } from "./network.ts";
-import { Proxies } from "./proxies.ts";
 
 /** What a cluster is made of. */
 export interface ClusterOptions {

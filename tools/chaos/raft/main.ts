@@ -3,14 +3,22 @@ import { mkdtemp, rm } from "node:fs/promises";
 import os from "node:os";
 import path from "node:path";
 import { parseArgs } from "node:util";
-import { onStopSignal } from "../../harness/children.mjs";
 import { type Plant, plants } from "../../harness/raft-service/service.ts";
 import { SetupError } from "../../setup.mjs";
+import {
+  commonOptions,
+  countRounds,
+  exitCodeOf,
+  planOf,
+  type RoundCounts,
+  runRounds,
+  sumFaults,
+} from "../driver.ts";
+import { Disk } from "../faults/disk.ts";
+import { Namespaces } from "../faults/namespaces.ts";
 import { integerOption } from "../integer-option.ts";
 import { Cluster } from "./cluster.ts";
-import { Disk } from "./disk.ts";
 import { faultKinds } from "./fault.ts";
-import { Namespaces } from "./namespaces.ts";
 import { failureOf, isValid, type RoundResult, runRound } from "./round.ts";
 import { appendRaftRun } from "./run-record.ts";
 
@@ -39,38 +47,28 @@ than one in ten of them fail the run. Exit code 1 otherwise.
 What a process had written survives its SIGKILL: loss of power is for the simulator, npm run sim.
 `;
 
-/** The part of rounds that may be invalid. */
-const invalidPartMax = 0.1;
+const judge = { failureOf, isValid };
 
 /** Runs what the arguments ask for. @returns the exit code */
 export async function runRaftChaos(args: readonly string[]): Promise<number> {
   const { values } = parseArgs({
     args: [...args],
     options: {
-      rounds: { type: "string", default: "5" },
-      seed: { type: "string" },
+      ...commonOptions,
       nodes: { type: "string" },
       seconds: { type: "string", default: "12" },
       network: { type: "string" },
       directory: { type: "string", default: os.tmpdir() },
       plant: { type: "string" },
-      json: { type: "boolean", default: false },
       quiet: { type: "boolean", default: false },
-      ledger: { type: "boolean", default: false },
-      help: { type: "boolean", default: false },
     },
   });
   if (values.help) {
     process.stdout.write(help);
     return 0;
   }
-  const rounds = integerOption("--rounds", values.rounds, 1, 100_000);
-  const firstSeed = integerOption(
-    "--seed",
-    values.seed ?? String(Date.now() % 2 ** 31),
-    0,
-    Number.MAX_SAFE_INTEGER,
-  );
+  const plan = planOf(values, 5);
+  const { firstSeed, rounds, log: say } = plan;
   const nodes = values.nodes === undefined ? undefined : integerOption("--nodes", values.nodes, 3, 5);
   const durationMs = integerOption("--seconds", values.seconds, 1, 3_600) * 1_000;
   const plant = plants.find((each): each is Plant => each === values.plant);
@@ -83,44 +81,34 @@ export async function runRaftChaos(args: readonly string[]): Promise<number> {
   }
   const canFillDisks = await Disk.canBeSmall();
   const kinds = faultKinds.filter((kind) => kind !== "full-disk" || canFillDisks);
-  const say = values.json ? console.error : console.log;
   const without = canFillDisks ? "" : ", without full disks (needs root)";
   say(`${rounds} rounds from seed ${firstSeed}, network: ${network}${without}`);
 
   const directory = await mkdtemp(path.join(values.directory, "mon-chaos-"));
-  onStopSignal(async () => {
-    await Promise.all([...Cluster.open].map((cluster) => cluster.close()));
-    await rm(directory, { recursive: true });
-    process.exit(130);
+  const log = values.quiet ? () => {} : (line: string): void => say(`  ${line}`);
+  const options = { durationMs, directory, network, kinds, plant, log } as const;
+  const results = await runRounds(plan, {
+    ...judge,
+    cases: [(seed) => runRound({ ...options, seed, nodes: nodes ?? [3, 5][seed % 2]! })],
+    describe,
+    async stop(isInterrupted) {
+      await Promise.all([...Cluster.open].map((cluster) => cluster.close()));
+      if (isInterrupted) await rm(directory, { recursive: true });
+    },
   });
-  const results: RoundResult[] = [];
-  let failures = 0;
-  for (let seed = firstSeed; seed < firstSeed + rounds; seed++) {
-    const log = values.quiet ? () => {} : (line: string): void => say(`  ${line}`);
-    const of = nodes ?? [3, 5][seed % 2]!;
-    const result = await runRound({ seed, nodes: of, durationMs, directory, network, kinds, plant, log });
-    results.push(result);
-    const failure = failureOf(result);
-    failures += failure === undefined ? 0 : 1;
-    say(describe(result, failure ?? (isValid(result) ? "ok" : "invalid, too little load")));
-  }
   const caught = results.filter(({ illegal }) => illegal.length > 0).length;
-  const total = totalOf(results, failures);
+  const total = totalOf(results);
   say(`${JSON.stringify(total)}${plant === undefined ? "" : `; ${plant} caught in ${caught} rounds`}`);
   if (values.json) console.log(JSON.stringify({ firstSeed, network, plant, total, rounds: results }));
   if (values.ledger && plant === undefined) appendRaftRun({ firstSeed, network, durationMs, ...total });
-  if (failures === 0 || plant !== undefined) await rm(directory, { recursive: true });
+  if (total.failures === 0 || plant !== undefined) await rm(directory, { recursive: true });
   else say(`what the members had on disk: ${directory}`);
   if (plant !== undefined) return caught > 0 ? 0 : 1;
-  return failures === 0 && total.invalid <= results.length * invalidPartMax ? 0 : 1;
+  return exitCodeOf(total);
 }
 
 /** What several rounds came to. */
-export interface ChaosTotal {
-  /** With load enough. */
-  readonly rounds: number;
-  readonly invalid: number;
-  readonly failures: number;
+export interface ChaosTotal extends RoundCounts {
   readonly operations: number;
   readonly keys: number;
   readonly illegal: number;
@@ -130,24 +118,18 @@ export interface ChaosTotal {
   readonly faults: Readonly<Record<string, number>>;
 }
 
-function totalOf(results: readonly RoundResult[], failures: number): ChaosTotal {
+function totalOf(results: readonly RoundResult[]): ChaosTotal {
   const sum = (of: (result: RoundResult) => number): number =>
     results.reduce((all, result) => all + of(result), 0);
-  const faults: Record<string, number> = {};
-  for (const result of results) {
-    for (const [kind, count] of Object.entries(result.faults)) faults[kind] = (faults[kind] ?? 0) + count;
-  }
   return {
-    rounds: results.filter(isValid).length,
-    invalid: results.filter((result) => !isValid(result)).length,
-    failures,
+    ...countRounds(results, judge),
     operations: sum(({ done, unknown }) => done + unknown),
     keys: sum(({ keys }) => keys),
     illegal: sum(({ illegal }) => illegal.length),
     unknown: sum(({ unknownKeys }) => unknownKeys.length),
     snapshotInstalls: sum(({ installs }) => installs),
     diskRetries: sum(({ retries }) => retries),
-    faults,
+    faults: sumFaults(results),
   };
 }
 

@@ -3,11 +3,11 @@ import path from "node:path";
 import { SeededRandom } from "@mon/raft/testing";
 import { KeyValueClient } from "../../harness/raft-service/client.ts";
 import type { Plant } from "../../harness/raft-service/service.ts";
+import type { Network } from "../faults/network.ts";
 import { Cluster } from "./cluster.ts";
 import { drawSchedule, type Fault, type FaultKind } from "./fault.ts";
 import { History } from "./history.ts";
 import { Nemesis } from "./nemesis.ts";
-import type { Network } from "./network.ts";
 import { Workload, type WorkloadCounts } from "./workload.ts";
 
 /** One cluster, from its start to its end. */

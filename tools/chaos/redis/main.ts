@@ -1,11 +1,19 @@
 /** `npm run chaos -- redis`: real deployments of Redis under faults, with what the store acknowledged checked. */
 import { execFileSync } from "node:child_process";
 import { parseArgs } from "node:util";
-import { onStopSignal } from "../../harness/children.mjs";
 import { ensureSystemPackages, SetupError } from "../../setup.mjs";
+import { Deployments } from "../deployments.ts";
+import {
+  commonOptions,
+  countRounds,
+  exitCodeOf,
+  planOf,
+  type RoundCounts,
+  runRounds,
+  sumFaults,
+} from "../driver.ts";
 import { integerOption } from "../integer-option.ts";
 import { reasonsOf } from "../recorded-runs.ts";
-import { Deployments } from "./deployments.ts";
 import { failureOf, isValid, type RoundResult, runRound } from "./round.ts";
 import { appendRedisRun } from "./run-record.ts";
 import { scenarioNames, scenarios, scenariosOf } from "./scenario.ts";
@@ -31,30 +39,26 @@ damage but where a server was emptied, which it must say. A round with too littl
 than one in ten of them fail the run. Exit code 1 otherwise.
 `;
 
-/** The part of rounds that may be invalid. */
-const invalidPartMax = 0.1;
+const judge = { failureOf, isValid };
+
 /** Runs what the arguments ask for. @returns the exit code */
 export async function runRedisChaos(args: readonly string[]): Promise<number> {
   const { values } = parseArgs({
     args: [...args],
     options: {
-      rounds: { type: "string", default: "1" },
+      ...commonOptions,
       only: { type: "string", default: "" },
       layout: { type: "string", default: "packed" },
-      seed: { type: "string" },
       calm: { type: "string", default: "1500" },
       plant: { type: "string" },
-      json: { type: "boolean", default: false },
-      ledger: { type: "boolean", default: false },
-      help: { type: "boolean", default: false },
     },
   });
   if (values.help) {
     process.stdout.write(help);
     return 0;
   }
-  const rounds = integerOption("--rounds", values.rounds, 1, 100_000);
-  const firstSeed = integerOption("--seed", values.seed ?? String(Date.now() % 2 ** 31), 0, 2 ** 31);
+  const plan = planOf(values, 1);
+  const { firstSeed, log } = plan;
   const calmMs = integerOption("--calm", values.calm, 100, 600_000);
   const plant = plants.find((each): each is Plant => each === values.plant);
   if (values.plant !== undefined && plant === undefined)
@@ -67,30 +71,21 @@ export async function runRedisChaos(args: readonly string[]): Promise<number> {
     throw new SetupError(
       `expected --only to name some of ${scenariosOf(layout).join(", ")}, got ${values.only}`,
     );
-  const log = values.json ? console.error : console.log;
   await ensureSystemPackages(["redis"]);
 
   const deployments = new Deployments();
-  onStopSignal(async () => {
-    await deployments.stop();
-    process.exit(130);
+  const results = await runRounds(plan, {
+    ...judge,
+    cases: names.map((scenario) => async (seed: number) => {
+      const deployment = await deployments.of(scenarios[scenario].kind);
+      const result = await runRound(deployment, { scenario, layout, seed, calmMs, plant, log });
+      // A deployment that could not be repaired is of no use to the next round.
+      if (result.unfinished !== undefined) await deployments.stop();
+      return result;
+    }),
+    describe,
+    stop: () => deployments.stop(),
   });
-  const results: RoundResult[] = [];
-  try {
-    for (const scenario of names) {
-      for (let seed = firstSeed; seed < firstSeed + rounds; seed++) {
-        const deployment = await deployments.of(scenarios[scenario].kind);
-        const result = await runRound(deployment, { scenario, layout, seed, calmMs, plant, log });
-        results.push(result);
-        // One that could not be mended is of no use to the next.
-        if (result.unfinished !== undefined) await deployments.stop();
-        const verdict = failureOf(result) ?? (isValid(result) ? "ok" : "invalid, too little load");
-        log(describe(result, verdict));
-      }
-    }
-  } finally {
-    await deployments.stop();
-  }
   const totals = totalsOf(results);
   log(tableOf(totals));
   if (values.json) console.log(JSON.stringify({ layout, firstSeed, plant, totals, rounds: results }));
@@ -101,17 +96,11 @@ export async function runRedisChaos(args: readonly string[]): Promise<number> {
     log(`${plant} caught in ${results.length - missed.length} of ${results.length} rounds`);
     return missed.length === 0 ? 0 : 1;
   }
-  const invalid = results.filter((result) => !isValid(result)).length;
-  const isGood = results.every((result) => failureOf(result) === undefined);
-  return isGood && invalid <= results.length * invalidPartMax ? 0 : 1;
+  return exitCodeOf(countRounds(results, judge));
 }
 
 /** What the rounds of one scenario came to. */
-export interface RedisTotal {
-  /** With load enough. */
-  readonly rounds: number;
-  readonly invalid: number;
-  readonly failures: number;
+export interface RedisTotal extends RoundCounts {
   readonly acknowledged: number;
   readonly verified: number;
   readonly lost: number;
@@ -130,13 +119,8 @@ function totalsOf(results: readonly RoundResult[]): Record<string, RedisTotal> {
     const own = results.filter(({ scenario }) => scenario === name);
     const sum = (of: (result: RoundResult) => number): number =>
       own.reduce((all, result) => all + of(result), 0);
-    const faults: Record<string, number> = {};
-    for (const result of own)
-      for (const [kind, count] of Object.entries(result.faults)) faults[kind] = (faults[kind] ?? 0) + count;
     totals[name] = {
-      rounds: own.filter(isValid).length,
-      invalid: own.filter((result) => !isValid(result)).length,
-      failures: own.filter((result) => failureOf(result) !== undefined).length,
+      ...countRounds(own, judge),
       acknowledged: sum(({ acknowledged }) => acknowledged),
       verified: sum(({ verified }) => verified),
       lost: sum(({ lost }) => lost.length),
@@ -145,7 +129,7 @@ function totalsOf(results: readonly RoundResult[]): Record<string, RedisTotal> {
       reads: sum(({ reads }) => reads),
       rateMin: Math.min(...own.map(({ rate }) => rate)),
       stallMsMax: Math.max(...own.map(({ stallMsMax }) => stallMsMax)),
-      faults,
+      faults: sumFaults(own),
     };
   }
   return totals;

@@ -1,8 +1,4 @@
-import {
-  type DeploymentKind,
-  type RedisDeployment,
-  startDeployment,
-} from "../../harness/redis/deployment.ts";
+import { type DeploymentKind, type RedisDeployment, startDeployment } from "../harness/redis/deployment.ts";
 
 /** After how long a silent server is taken for dead. */
 const downAfterMs = 1_000;
