@@ -1,11 +1,11 @@
 /**
  * Compares the benchmarks of this checkout with those of another commit, on this machine:
  *
- *     node tools/run.mjs tools/bench/compare.ts --base origin/main [--rounds 7] [--project @mon/hashring]…
+ *     npm run bench -- compare --base origin/main [--rounds 7] [--quick] [--project @mon/hashring]…
  *
  * Each round runs base and head, swapping which goes first. Exits with 1 when a case is slower beyond its noise bound.
  * Without `--project`, it compares the projects that the changes since the base affect. A project takes part when it has a
- * `bench` script on both sides.
+ * `bench` script on both sides. With `--quick` each benchmark runs briefly, and the rates are too noisy for a verdict.
  */
 import { execFileSync } from "node:child_process";
 import fs from "node:fs";
@@ -24,6 +24,7 @@ const { values } = parseArgs({
   options: {
     base: { type: "string", default: "origin/main" },
     rounds: { type: "string", default: "7" },
+    quick: { type: "boolean", default: false },
     project: { type: "string", multiple: true },
   },
 });
@@ -84,7 +85,8 @@ function runBench(tree: string, folder: string): Results {
   const file = path.join(tree, folder, "bench", "results.json");
   fs.rmSync(file, { force: true });
   // Each tree brings its own Node and tools.
-  run(tree, "node", ["tools/run.mjs", "npm", "run", "--silent", "bench", "-w", folder]);
+  const args = values.quick ? ["--", "--quick"] : [];
+  run(tree, "node", ["tools/run.mjs", "npm", "run", "--silent", "bench", "-w", folder, ...args]);
   if (!fs.existsSync(file))
     throw new Error(`${folder}: expected its bench script to write bench/results.json`);
   return JSON.parse(fs.readFileSync(file, "utf8"));
