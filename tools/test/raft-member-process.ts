@@ -5,7 +5,7 @@
 import { once } from "node:events";
 import { createSecureServer } from "node:http2";
 import type { AddressInfo } from "node:net";
-import { type Clock, type Entry, type FSM, RaftError, RaftNode } from "@mon/raft";
+import { type Entry, type FSM, RaftError, RaftNode, systemClock } from "@mon/raft";
 import { ConnectTransport, serverOptions } from "@mon/raft-connect";
 import { LevelStorage } from "@mon/raft-level";
 
@@ -59,11 +59,7 @@ class Words implements FSM<number> {
   }
 }
 
-const clock: Clock = {
-  now: () => Date.now(),
-  setTimeout: (callback, ms) => ({ cancel: clearTimeout.bind(undefined, setTimeout(callback, ms)) }),
-  setImmediate: (callback) => ({ cancel: clearImmediate.bind(undefined, setImmediate(callback)) }),
-};
+const clock = systemClock;
 const random = { next: Math.random };
 
 function report(message: MemberReport): void {

@@ -1,5 +1,4 @@
 import {
-  type Clock,
   type Entry,
   type FSM,
   MemoryLogStore,
@@ -9,20 +8,8 @@ import {
   type NodeId,
   RaftNode,
   type RaftNodeConfig,
+  systemClock,
 } from "@mon/raft";
-
-/** Time as it is. */
-const systemClock: Clock = {
-  now: () => Date.now(),
-  setTimeout: (callback, delayMs) => {
-    const timer = setTimeout(callback, delayMs);
-    return { cancel: () => clearTimeout(timer) };
-  },
-  setImmediate: (callback) => {
-    const immediate = setImmediate(callback);
-    return { cancel: () => clearImmediate(immediate) };
-  },
-};
 
 /** A state machine that only counts, so that what is measured is consensus. */
 class Counter implements FSM<number> {
