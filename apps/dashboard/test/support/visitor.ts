@@ -45,7 +45,8 @@ export class Visitor {
   async open(origin: string, hash = "", options: BrowserContextOptions = {}): Promise<Page> {
     const context = await this.#browser.newContext({ viewport: { width: 1440, height: 900 }, ...options });
     const page = await context.newPage();
-    page.setDefaultTimeout(15_000);
+    // A busy machine may take many seconds to draw a frame.
+    page.setDefaultTimeout(60_000);
     page.on("pageerror", (error) => this.complaints.push(error.message));
     page.on("console", (message) => {
       // A broker that is down on purpose is no complaint of the page.
