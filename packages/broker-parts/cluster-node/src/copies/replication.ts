@@ -38,7 +38,8 @@ import { UnionView } from "./union-view.ts";
 /** What replication needs of the cluster. */
 export interface ReplicatedCluster extends RingSource {
   readonly nodeId: string;
-  readonly clusterId: string;
+  /** Optional, because the released interface lacks it. */
+  readonly clusterId?: string;
   takesReports(nodeId: string): boolean;
   /** How long ago another member answered last, in milliseconds. */
   silentMsOf(nodeId: string): number | undefined;
@@ -126,7 +127,12 @@ export class Replication implements IntakeRoutes, ReplicaServices, QuerySource {
     const changed = (before: Rings): void => this.#ringsChanged(before);
     this.#rings = new ClusterRings({ cluster, changed, logger, stopped: this.#stopped.signal });
     const book = this.#rings.view;
-    this.#deletes = new DeleteApplier({ nodeId, clusterId: () => originOf(cluster.clusterId), store, book });
+    this.#deletes = new DeleteApplier({
+      nodeId,
+      clusterId: () => originOf(cluster.clusterId ?? ""),
+      store,
+      book,
+    });
     const server = new ReplicaServer({ store, book, clock, breathe: nextTurn });
     this.#server = server;
     this.receiver = { server, budget };
