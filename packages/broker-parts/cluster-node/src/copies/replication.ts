@@ -77,6 +77,8 @@ const writeTimeoutMs = 2_000;
 const learnTimeoutMs = 3_000;
 /** After so long without the changes of a member, a query does without earlier results. */
 const changesTimeoutMs = 500;
+/** How long a query waits for a delete before it does without the brokers that are applying it, in milliseconds. */
+const deleteTimeoutMs = 20_000;
 /** How often it is checked whether the store can be written to, in milliseconds. */
 const storePeriodMs = 1_000;
 /** How long a broker that was away offers what is not its own before it serves all the same, in milliseconds. */
@@ -249,11 +251,19 @@ export class Replication implements IntakeRoutes, ReplicaServices, QuerySource {
           this.#changesOf(id, mark, signal),
         ),
       readAll: () => reads.end(),
+      deleted: () => this.#awaitDelete(),
       doubt: () => {
         if (view.epoch === 0) throw new StoreError("STORE_UNAVAILABLE", this.problem ?? "no ring is known");
         return this.#rings.isCurrent ? undefined : this.problem;
       },
     });
+  }
+
+  async #awaitDelete(): Promise<void> {
+    if (this.#rings.view.isInStep) return;
+    const applied = new AbortController();
+    void this.#deleting.then(() => applied.abort());
+    await pause(deleteTimeoutMs, applied.signal);
   }
 
   async #changesOf(nodeId: string, mark: ChangeMark, signal: AbortSignal): Promise<Changes> {

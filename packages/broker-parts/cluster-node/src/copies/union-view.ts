@@ -25,6 +25,8 @@ export interface UnionViewDeps {
   readonly changes: (signal: AbortSignal) => Promise<ChangeLog | undefined>;
   /** Called when nothing more is read of the series that were asked for. */
   readonly readAll: () => void;
+  /** Waits a limited time for a delete that this broker is applying. The other members apply it at the same time. */
+  readonly deleted: () => Promise<void>;
   /** Why answers may be incomplete although members answer; undefined when they are not. @throws {StoreError} when there can be none */
   readonly doubt: () => string | undefined;
 }
@@ -41,12 +43,12 @@ export class UnionView implements QueryView {
   }
 
   async askChanges(signal: AbortSignal): Promise<ChangeLog | undefined> {
-    this.#look();
+    await this.#begin();
     return this.missing.size > 0 ? undefined : await this.#deps.changes(signal);
   }
 
   async *series(selector: SeriesSelector): AsyncGenerator<HostSeries> {
-    this.#look();
+    await this.#begin();
     this.#matchers = selector.matchers;
     try {
       yield* this.#deps.catalogue.series(selector, this.#complain);
@@ -56,14 +58,14 @@ export class UnionView implements QueryView {
   }
 
   async *read(request: ReadRequest): AsyncGenerator<ColumnSlice> {
-    this.#look();
+    await this.#begin();
     const matchers = this.#matchers === undefined ? {} : { matchers: this.#matchers };
     yield* this.#deps.reader.read({ ...request, ...matchers });
   }
 
   async *select(selector: SampleSelector): AsyncGenerator<HostRuns> {
     const { catalogue, reader, readAll } = this.#deps;
-    this.#look();
+    await this.#begin();
     try {
       yield* reader.scan(selector, catalogue, this.#complain, nextTurn);
       this.#look();
@@ -73,7 +75,7 @@ export class UnionView implements QueryView {
   }
 
   async latest(hostIds: readonly string[], matchers?: CompiledMatchers): Promise<readonly HostLatest[]> {
-    this.#look();
+    await this.#begin();
     return this.#deps.catalogue.latest(hostIds, this.#complain, matchers?.source);
   }
 
@@ -82,7 +84,7 @@ export class UnionView implements QueryView {
   }
 
   async hostsPage(request: HostsRequest): Promise<HostsPage> {
-    this.#look();
+    await this.#begin();
     return this.#deps.catalogue.hosts(request, this.#complain);
   }
 
@@ -102,6 +104,11 @@ export class UnionView implements QueryView {
       const { kind, series, labelNames } = counts.get(name)!;
       return { name, kind, series, labelNames: [...labelNames].sort() };
     });
+  }
+
+  async #begin(): Promise<void> {
+    await this.#deps.deleted();
+    this.#look();
   }
 
   #look(): void {
