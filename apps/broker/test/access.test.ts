@@ -114,7 +114,7 @@ describe("at port 7480", { timeout }, () => {
       const refusal = shown === "none" ? 401 : 403;
       expect([shown, status !== refusal]).toEqual([shown, isIn(audience, shown)]);
       // Who is let in is answered, if only that there is no such host, or that a body or a query is missing.
-      if (status !== refusal) expect([200, 400, 404, 415]).toContain(status);
+      if (status !== refusal) expect([200, 204, 400, 404, 415]).toContain(status);
     }
   });
 

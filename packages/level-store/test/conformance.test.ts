@@ -39,6 +39,7 @@ for (const [name, deps] of variants) {
       const { directory, deps: known } = origins.get(store)!;
       return open(directory, known);
     },
+    now: Date.now,
     seed: Number(process.env.SEED ?? 1),
     histories: process.env.MON_TEST === "full" ? 200 : 4,
   });

@@ -76,6 +76,7 @@ function conformance({
       await store.close();
       return open(origins.get(store)!.options);
     },
+    now: Date.now,
     seed: Number(process.env.SEED ?? 1),
     histories: process.env.MON_TEST === "full" ? fullHistories : histories,
   });

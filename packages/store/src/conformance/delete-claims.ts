@@ -106,7 +106,7 @@ export function deleteClaims(subject: Subject): void {
   }
 
   claim("deletes from the current hour, and stores the next reports of the same series", async (store) => {
-    const nowMs = Date.now();
+    const nowMs = subject.now();
     const at = (ms: number) =>
       report("h", nowMs + ms, gauge("kept", ms), gauge("wrong", ms, { instance: "i" }));
     for (const ms of [0, 1, 2]) await subject.write(at(ms));

@@ -19,6 +19,8 @@ export interface StoreFixture {
   teardown?(store: MetricStore): Promise<void>;
   /** Closes a store and opens it again over what it held; absent when it holds nothing once closed. */
   reopen?(store: MetricStore): Promise<MetricStore>;
+  /** The stores' clock, for claims about the current hour. By default these use an hour that has ended. */
+  now?(): number;
   /** Where the random histories begin; a failure names its own. Default 1. */
   readonly seed?: number;
   /** How many random histories are lived through. Default 10; each takes some ten writes and reads all, often. */
@@ -45,6 +47,10 @@ export class Subject {
   get store(): MetricStore {
     if (this.#store === undefined) throw new Error("expected to be asked within a test");
     return this.#store;
+  }
+
+  now(): number {
+    return this.#fixture.now?.() ?? t0;
   }
 
   async begin(): Promise<void> {
