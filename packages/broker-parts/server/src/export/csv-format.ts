@@ -9,6 +9,7 @@ import {
   kindNames,
   numberText,
   piecesOf,
+  samplesPerPieceWith,
   timestampFormatter,
 } from "./format.ts";
 
@@ -23,7 +24,7 @@ export class CsvFormat implements Format {
     for (const one of section) {
       const identity = `${one.hostId},${cell(selectorOf(one.series))}`;
       const kind = kindNames[one.series.kind] ?? "";
-      for (const { timestampsMs, values } of piecesOf(one)) {
+      for (const { timestampsMs, values } of piecesOf(one, samplesPerPieceWith(identity))) {
         const times = this.#timestampTexts(timestampsMs);
         let text = "";
         for (let i = 0; i < values.length; i++) {

@@ -1,5 +1,6 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { Code, ConnectError } from "@connectrpc/connect";
+import { parseDuration } from "@mon/promql";
 import type { Caller } from "@mon/rpc";
 import { ApiError } from "../prometheus-api/api-error.ts";
 import { Parameters, timeMsMax } from "../prometheus-api/parameters.ts";
@@ -22,7 +23,7 @@ export async function answerExport(
 ): Promise<void> {
   const body = new StreamedBody(request, response, "application/stream+json; charset=utf-8");
   try {
-    const order = orderOf(await Parameters.of(request), body.closed);
+    const order = orderOf(await Parameters.of(request), deps.clock.now(), body.closed);
     for await (const { bytes } of streamExport(deps, order)) {
       caller.assertAllowed();
       await body.write(bytes);
@@ -39,7 +40,7 @@ export async function answerExport(
   }
 }
 
-function orderOf(parameters: Parameters, signal: AbortSignal): ExportOrder {
+function orderOf(parameters: Parameters, nowMs: number, signal: AbortSignal): ExportOrder {
   const selectors = [...parameters.texts("match[]"), ...parameters.texts("match")];
   if (selectors.length === 0)
     throw new ApiError(
@@ -56,8 +57,20 @@ function orderOf(parameters: Parameters, signal: AbortSignal): ExportOrder {
   const rows = parameters.integer("max_rows_per_line", 0);
   return {
     selectors,
-    range: { startMs: parameters.time("start", 0), endMs: parameters.time("end", timeMsMax) },
+    range: {
+      startMs: timeOf(parameters, "start", nowMs) ?? 0,
+      endMs: timeOf(parameters, "end", nowMs) ?? timeMsMax,
+    },
     createFormat: (descriptions) => new JsonLinesFormat(descriptions, rows > 0 ? rows : undefined),
     signal,
   };
+}
+
+/** Like VictoriaMetrics, this also reads milliseconds since 1970, and durations before now such as `-1h`. */
+function timeOf(parameters: Parameters, name: string, nowMs: number): number | undefined {
+  const text = parameters.text(name);
+  if (text === "") return undefined;
+  if (/^\d{13}$/.test(text)) return Number(text);
+  const agoMs = /[a-z]$/.test(text) ? parseDuration(text.replace(/^(?:now)?-/, "")) : undefined;
+  return agoMs === undefined ? parameters.time(name) : Math.round(nowMs) - agoMs;
 }

@@ -76,6 +76,7 @@ export class ExportReader {
     const progressBefore = this.progress;
     let lengthMs = lengthMsMax;
     let wasEmpty = false;
+    let dataFromMs: number | undefined;
     for (let startMs = range.startMs; startMs <= range.endMs; ) {
       const fromMs = Math.max(startMs, firstMs);
       const emptyMs = wasEmpty
@@ -87,8 +88,9 @@ export class ExportReader {
       wasEmpty = held === 0;
       lengthMs = Math.min(Math.ceil(lengthMs * Math.min(2, windowSamples / held)), lengthMsMax);
       startMs = endMs + 1;
-      this.progress =
-        progressBefore + part.share * (nextMs > lastMs ? 1 : (nextMs - firstMs) / (lastMs - firstMs));
+      if (!wasEmpty) dataFromMs ??= fromMs + emptyMs;
+      const doneMs = nextMs - (dataFromMs ?? nextMs);
+      this.progress = progressBefore + part.share * (nextMs > lastMs ? 1 : doneMs / (doneMs + lastMs - nextMs + 1));
     }
   }
 

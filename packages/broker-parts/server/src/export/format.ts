@@ -70,10 +70,15 @@ export function timestampFormatter(
   };
 }
 
-/** Cuts a series into pieces of at most {@link samplesPerPiece} samples. */
+/** How many samples make a piece when each repeats a text, which may have tens of kilobytes. */
+export function samplesPerPieceWith(text: string): number {
+  return Math.min(samplesPerPiece, Math.ceil(1_000_000 / text.length));
+}
+
+/** Cuts a series into pieces. */
 export function* piecesOf(
   { timestampsMs, values }: ExportedSeries,
-  samplesMax: number = samplesPerPiece,
+  samplesMax: number,
 ): Generator<Pick<ExportedSeries, "timestampsMs" | "values">> {
   for (let start = 0; start < values.length; start += samplesMax) {
     const end = start + samplesMax;

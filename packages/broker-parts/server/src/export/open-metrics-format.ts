@@ -11,6 +11,7 @@ import {
   type Format,
   kindNames,
   piecesOf,
+  samplesPerPieceWith,
   staleBits,
   timestampFormatter,
 } from "./format.ts";
@@ -62,7 +63,7 @@ export class OpenMetricsFormat implements Format {
 
   *#samples(one: ExportedSeries): Generator<string> {
     const series = textOf(one);
-    for (const { timestampsMs, values } of piecesOf(one)) {
+    for (const { timestampsMs, values } of piecesOf(one, samplesPerPieceWith(series))) {
       const times = this.#timestampTexts(timestampsMs);
       let text = "";
       for (let i = 0; i < values.length; i++) {
