@@ -12,7 +12,9 @@ import {
   type HostRuns,
   type HostSeries,
   type HostsRequest,
+  type HostUsage,
   type ImportReceipt,
+  type LabelCounts,
   type MetricEntry,
   type MetricStore,
   type PackResult,
@@ -24,11 +26,13 @@ import {
   type StoreLimits,
   type TimeRange,
   type TrimResult,
+  type UsageSelector,
   type VerifyOptions,
   type VerifyResult,
   type WriteFate,
 } from "@mon/store";
 import {
+  countLabels,
   type DamagedPart,
   type DeleteMark,
   latestOfHosts,
@@ -282,6 +286,16 @@ export class LevelStore implements MetricStore {
     }
   }
 
+  async *usage(selector: UsageSelector): AsyncGenerator<HostUsage> {
+    const reads = this.#reads();
+    try {
+      yield* reads.usage(selector);
+    } catch (error) {
+      selector.signal?.throwIfAborted();
+      throw this.#readFailure(error);
+    }
+  }
+
   async latest(hostIds: readonly string[], matchers?: CompiledMatchers): Promise<readonly HostLatest[]> {
     const { catalogue, stored } = this.#readable();
     return latestOfHosts(catalogue, hostIds, nextTurn, stored, matchers);
@@ -295,6 +309,11 @@ export class LevelStore implements MetricStore {
   async metrics(selector: SeriesSelector): Promise<readonly MetricEntry[]> {
     const { catalogue, stored } = this.#readable();
     return listMetricsInTurns(catalogue, selector, nextTurn, stored);
+  }
+
+  async labelCounts(signal?: AbortSignal): Promise<LabelCounts> {
+    const { catalogue, stored } = this.#readable();
+    return countLabels(catalogue, stored, nextTurn, signal);
   }
 
   async setMetadata(hostId: string, metadata: Readonly<Record<string, string>>): Promise<void> {

@@ -3,9 +3,11 @@ import type {
   ColumnSlice,
   HostRuns,
   HostSeries,
+  HostUsage,
   ReadRequest,
   SampleSelector,
   SeriesSelector,
+  UsageSelector,
 } from "@mon/store";
 import { type Catalogue, selectSeriesInTurns } from "@mon/store/driver";
 import { selectWithChunks } from "./chunks/chunk-select.ts";
@@ -14,6 +16,7 @@ import type { Database } from "./database/database.ts";
 import type { StoredHosts } from "./hosts/stored-hosts.ts";
 import type { Journal } from "./journal/journal.ts";
 import { listSeries, type SelectDeps, selectSeries } from "./query/select.ts";
+import { listUsage } from "./query/usage.ts";
 
 /** What reads use of an open directory. */
 interface ReadContents extends Omit<SelectDeps, "head"> {
@@ -60,6 +63,10 @@ export class Reads {
       { ...this.#deps, listSeries: (listed) => this.#catalogueSeries(listed) },
       selector,
     );
+  }
+
+  usage(selector: UsageSelector): AsyncIterable<HostUsage> {
+    return listUsage(this.#deps, selector);
   }
 
   #catalogueSeries(selector: SeriesSelector): AsyncGenerator<HostSeries> {

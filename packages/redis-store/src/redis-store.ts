@@ -9,7 +9,9 @@ import {
   type HostRuns,
   type HostSeries,
   type HostsRequest,
+  type HostUsage,
   type ImportReceipt,
+  type LabelCounts,
   type MetricEntry,
   type MetricStore,
   type PackResult,
@@ -21,9 +23,11 @@ import {
   type StoreLimits,
   type StoreStats,
   type TrimResult,
+  type UsageSelector,
   type WriteFate,
 } from "@mon/store";
 import {
+  countLabels,
   latestOfHosts,
   listHostsWhole,
   listMetricsInTurns,
@@ -42,6 +46,7 @@ import { newestScript } from "./read/newest-probe.ts";
 import { exportPartition } from "./read/partition-export.ts";
 import { listPartitions } from "./read/partitions.ts";
 import { pickScript } from "./read/pick-script.ts";
+import { listUsage } from "./read/usage-list.ts";
 import { warningsOf } from "./servers/facts.ts";
 import { openServers } from "./servers/redis-servers.ts";
 import { commandsOf } from "./servers/server-commands.ts";
@@ -242,6 +247,10 @@ export class RedisStore implements MetricStore {
     yield* reader.select(hosts, selector);
   }
 
+  async *usage(selector: UsageSelector): AsyncGenerator<HostUsage> {
+    yield* listUsage({ ...this.#usable(), keys: this.#keys }, selector);
+  }
+
   /** How often reads found series lists and chunks in the caches. */
   get cacheUse(): CacheUse {
     return this.#parts?.caches.use ?? { lookups: 0, hits: 0, bytes: 0 };
@@ -290,6 +299,12 @@ export class RedisStore implements MetricStore {
     const { mirror } = this.#usable();
     await mirror.refreshFor(selector);
     return listMetricsInTurns(mirror.catalogue, selector, nextTurn, mirror.stored);
+  }
+
+  async labelCounts(signal?: AbortSignal): Promise<LabelCounts> {
+    const { mirror } = this.#usable();
+    await mirror.refresh();
+    return countLabels(mirror.catalogue, mirror.stored, nextTurn, signal);
   }
 
   async setMetadata(hostId: string, metadata: Readonly<Record<string, string>>): Promise<void> {

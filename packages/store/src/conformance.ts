@@ -11,6 +11,7 @@ import { readClaims } from "./conformance/read-claims.ts";
 import { reductionClaims } from "./conformance/reduction-claims.ts";
 import { type SetupOptions, type StoreFixture, Subject } from "./conformance/subject.ts";
 import { upkeepClaims } from "./conformance/upkeep-claims.ts";
+import { usageClaims } from "./conformance/usage-claims.ts";
 import { writeClaims } from "./conformance/write-claims.ts";
 
 export type { SetupOptions, StoreFixture };
@@ -28,6 +29,7 @@ export function storeConformance(name: string, fixture: StoreFixture): void {
     readClaims(subject);
     reductionClaims(subject);
     catalogueClaims(subject);
+    usageClaims(subject);
     upkeepClaims(subject);
     deleteClaims(subject);
     modelClaims(subject);

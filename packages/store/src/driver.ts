@@ -23,6 +23,7 @@ export { type HostArchive, latestOfHosts, type StoredSeries } from "./catalogue/
 export { listHosts, listHostsWhole } from "./catalogue/host-list.ts";
 export { HostRecords, hostHash } from "./catalogue/host-records.ts";
 export { HostState } from "./catalogue/host-state.ts";
+export { countLabels } from "./catalogue/label-counts.ts";
 export { latestInTurns } from "./catalogue/latest-values.ts";
 export { listMetrics, listMetricsInTurns } from "./catalogue/metric-list.ts";
 export { MetricTally } from "./catalogue/metric-tally.ts";
@@ -62,6 +63,15 @@ export { type ReducedRun, Reducer } from "./read/reduction.ts";
 export { RunJoiner } from "./read/run-joiner.ts";
 export { readRuns } from "./read/select-by-host.ts";
 export { type BatchReader, selectInBatches } from "./read/select-in-batches.ts";
+export {
+  addChunkUsage,
+  emptyUsage,
+  isWithin,
+  RecentTimestamps,
+  type UsagePeriods,
+  type UsageRow,
+  usagePeriods,
+} from "./read/usage.ts";
 export { copySample } from "./sample/copy-sample.ts";
 export { Layout, Layouts } from "./sample/layout.ts";
 export { type FoundSamples, SampleFinder } from "./sample/sample-finder.ts";

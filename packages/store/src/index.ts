@@ -5,6 +5,7 @@
  * @packageDocumentation
  */
 
+export { LabelTally } from "./catalogue/label-tally.ts";
 export { ChangeLog } from "./change-log.ts";
 export { Chunk } from "./chunk/chunk.ts";
 export {
@@ -39,6 +40,7 @@ export {
   usefulReduction,
 } from "./read/reduction.ts";
 export { selectByHost, selectSamples } from "./read/select-by-host.ts";
+export { selectUsage } from "./read/usage.ts";
 export { baseRuleHostId, hostsWithoutRuleIds, hourlyRuleHostId, ruleHostPrefix } from "./rule-host-ids.ts";
 export { decodeSamples } from "./sample/decode-samples.ts";
 export { encodeSamples } from "./sample/encode-samples.ts";
@@ -63,7 +65,9 @@ export type {
   HostRuns,
   HostSeries,
   HostsRequest,
+  HostUsage,
   ImportReceipt,
+  LabelCounts,
   LatestSample,
   MetricEntry,
   MetricStore,
@@ -72,9 +76,11 @@ export type {
   ReadRequest,
   SampleSelector,
   SeriesSelector,
+  SeriesUsage,
   StoreLimits,
   StoreStats,
   TrimResult,
+  UsageSelector,
   VerifyOptions,
   VerifyResult,
   WriteFate,

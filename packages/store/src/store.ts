@@ -1,3 +1,4 @@
+import type { LabelTally } from "./catalogue/label-tally.ts";
 import type { ChangeLog } from "./change-log.ts";
 import type { Fragment } from "./fragment/fragment.ts";
 import type { CompiledMatchers, Matcher } from "./matcher/matcher.ts";
@@ -105,6 +106,43 @@ export interface HostRuns {
   /** Of a store that keeps copies: the blocks that it may have reduced. Only equal ones can be folded with those of another. */
   readonly reduced?: readonly ReducedBlock[] | undefined;
   /** What is missing and why, as text; empty when nothing is. */
+  readonly missing: readonly string[];
+}
+
+/** The series of most hosts, counted by label. */
+export interface LabelCounts {
+  /** No two of its series have the same labels in PromQL. It is the caller's. */
+  readonly tally: LabelTally;
+  /** The hosts that are not counted, because their series may have the labels of others. Those of rules are among them. */
+  readonly otherHostIds: readonly string[];
+}
+
+/** Which series to report the usage of. */
+export interface UsageSelector extends Omit<SeriesSelector, "range"> {
+  /** The present, in milliseconds since the Unix epoch. */
+  readonly atMs: number;
+}
+
+/** What a series costs. A store may judge the two days by whole blocks or files. */
+export interface SeriesUsage {
+  readonly series: Series;
+  /** The size of all its samples in the store, estimated. */
+  readonly bytes: number;
+  /** Its samples in {@link HostUsage.recentMs}. */
+  readonly recentSamples: number;
+  /** Whether it has samples from 24 hours ago on. */
+  readonly hasToday: boolean;
+  /** Whether it has samples in the 24 hours before that. */
+  readonly hasYesterday: boolean;
+}
+
+/** The usage of one host's series. An entry without series, whose id may be empty, only says what is missing. */
+export interface HostUsage {
+  readonly hostId: string;
+  readonly series: readonly SeriesUsage[];
+  /** The time that the recent samples cover, within the last 15 minutes. It is 0 when there are none. */
+  readonly recentMs: number;
+  /** What could not be counted, as text. */
   readonly missing: readonly string[];
 }
 
@@ -307,6 +345,13 @@ export interface MetricStore extends AsyncDisposable {
    */
   select?(selector: SampleSelector): AsyncIterable<HostRuns>;
   /**
+   * The usage of the series that match, host by host in order of id, from indexes: its cost depends little on the number of samples.
+   * `selectUsage` gives the same from any store.
+   *
+   * @throws {StoreError} STORE_MATCHER_INVALID
+   */
+  usage?(selector: UsageSelector): AsyncIterable<HostUsage>;
+  /**
    * The last values of hosts, in the order asked; hosts without data are left out. Answered from a kept index.
    *
    * @param matchers - what the caller goes by: series may be left out that do not match, and hosts that have none that does
@@ -316,6 +361,8 @@ export interface MetricStore extends AsyncDisposable {
   hosts(request: HostsRequest): Promise<readonly HostEntry[]>;
   /** Metrics by name. @throws {StoreError} STORE_MATCHER_INVALID */
   metrics(selector: SeriesSelector): Promise<readonly MetricEntry[]>;
+  /** Counts series by label without listing them. It is absent, or gives undefined, where the store has no index for that. */
+  labelCounts?(signal?: AbortSignal): Promise<LabelCounts | undefined>;
   /** Sets metadata of a host; keys not named stay as they are. */
   setMetadata(hostId: string, metadata: Readonly<Record<string, string>>): Promise<void>;
 

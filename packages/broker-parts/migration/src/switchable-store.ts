@@ -11,7 +11,9 @@ import {
   type HostRuns,
   type HostSeries,
   type HostsRequest,
+  type HostUsage,
   type ImportReceipt,
+  type LabelCounts,
   type MetricEntry,
   type MetricStore,
   type PackResult,
@@ -22,7 +24,9 @@ import {
   type StoreLimits,
   type StoreStats,
   selectSamples,
+  selectUsage,
   type TrimResult,
+  type UsageSelector,
   type VerifyOptions,
   type VerifyResult,
   type WriteFate,
@@ -145,6 +149,14 @@ export class SwitchableStore implements MetricStore {
 
   select(selector: SampleSelector): AsyncGenerator<HostRuns> {
     return this.#stream((store) => selectSamples(store, selector));
+  }
+
+  usage(selector: UsageSelector): AsyncGenerator<HostUsage> {
+    return this.#stream((store) => selectUsage(store, selector));
+  }
+
+  labelCounts(signal?: AbortSignal): Promise<LabelCounts | undefined> {
+    return this.#held.use(async (store) => store.labelCounts?.(signal));
   }
 
   latest(hostIds: readonly string[], matchers?: CompiledMatchers): Promise<readonly HostLatest[]> {

@@ -20,7 +20,7 @@ export interface HostsPage {
  * own.
  */
 export interface QueryView
-  extends Pick<MetricStore, "changes" | "series" | "read" | "select" | "latest" | "metrics"> {
+  extends Pick<MetricStore, "changes" | "series" | "read" | "select" | "latest" | "metrics" | "labelCounts"> {
   hosts(request: Parameters<MetricStore["hosts"]>[0]): Promise<readonly HostEntry[]>;
   /** The same, with how many there are. */
   hostsPage(request: Parameters<MetricStore["hosts"]>[0]): Promise<HostsPage>;
@@ -50,6 +50,7 @@ export class StoreSource implements QuerySource {
       latest: (hostIds, matchers): Promise<readonly HostLatest[]> => store.latest(hostIds, matchers),
       hosts: (request) => store.hosts(request),
       metrics: (selector): Promise<readonly MetricEntry[]> => store.metrics(selector),
+      labelCounts: async (signal) => store.labelCounts?.(signal),
       async hostsPage(request) {
         const [hosts, { hosts: total }] = await Promise.all([store.hosts(request), store.stats()]);
         return { hosts, total };

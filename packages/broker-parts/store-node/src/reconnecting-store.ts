@@ -11,7 +11,9 @@ import {
   type HostRuns,
   type HostSeries,
   type HostsRequest,
+  type HostUsage,
   type ImportReceipt,
+  type LabelCounts,
   type MetricEntry,
   type MetricStore,
   type PackResult,
@@ -23,7 +25,9 @@ import {
   type StoreLimits,
   type StoreStats,
   selectSamples,
+  selectUsage,
   type TrimResult,
+  type UsageSelector,
   type WriteFate,
 } from "@mon/store";
 
@@ -174,6 +178,14 @@ export class ReconnectingStore<S extends MetricStore> implements MetricStore {
 
   async *select(selector: SampleSelector): AsyncGenerator<HostRuns> {
     yield* selectSamples(this.#opened(), selector);
+  }
+
+  async *usage(selector: UsageSelector): AsyncGenerator<HostUsage> {
+    yield* selectUsage(this.#opened(), selector);
+  }
+
+  async labelCounts(signal?: AbortSignal): Promise<LabelCounts | undefined> {
+    return this.#opened().labelCounts?.(signal);
   }
 
   async latest(hostIds: readonly string[], matchers?: CompiledMatchers): Promise<readonly HostLatest[]> {

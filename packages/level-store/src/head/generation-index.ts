@@ -250,6 +250,11 @@ export class HostIndex {
     return countIn(this.#rowsIn(selection, range, entries), selection);
   }
 
+  /** Returns the timestamps in a range at which any selected series may have a sample. */
+  timestamps(selection: HeadSelection, range: TimeRange, entries: number): number[] {
+    return this.#rowsIn(selection, range, entries).map(({ timestampMs }) => timestampMs);
+  }
+
   /** Returns the folded samples of each selected series in a range (R4). Consecutive series share equal timestamps. */
   samples(selection: HeadSelection, range: TimeRange, entries: number): Samples[] {
     const rows = this.#rowsIn(selection, range, entries);

@@ -97,12 +97,12 @@ export async function* selectSeries(deps: SelectDeps, selector: SampleSelector):
 }
 
 /** The segments and the durable part of the head at one moment. */
-interface View extends Disposable {
+export interface View extends Disposable {
   readonly segments: readonly Segment[];
   readonly generations: readonly PinnedGeneration[];
 }
 
-function pinView({ segments, head }: SelectDeps, range: TimeRange): View {
+export function pinView({ segments, head }: SelectDeps, range: TimeRange): View {
   const pinned = segments.pin(range);
   const unpin = head.generations.map((generation) => generation.pin());
   return {

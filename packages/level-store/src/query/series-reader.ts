@@ -2,7 +2,7 @@ import { setImmediate as nextTurn } from "node:timers/promises";
 import type { Series, TimeRange } from "@mon/store";
 import { firstFrom } from "../chunks/block-walk.ts";
 import type { Span } from "../segments/format.ts";
-import { cutPages, kindOf, type Page, readPages, type Samples } from "../segments/page.ts";
+import { cutPages, kindOf, type Page, readPages, type Samples, type TimeSet } from "../segments/page.ts";
 import { type JoinedSamples, PageJoiner, slabAllocator } from "../segments/page-joiner.ts";
 import { type Blocks, extentIn } from "../segments/segment-file.ts";
 import { readTimes } from "../segments/segment-index.ts";
@@ -80,6 +80,18 @@ export class SeriesReader {
     }
   }
 
+  /** Yields the time sets of the pages that series have in the blocks of the range. It decodes no value. */
+  async *timeSets(
+    wanted: WantedHost,
+  ): AsyncGenerator<{ readonly found: FoundSeries; readonly sets: readonly TimeSet[] }> {
+    const times: OpenHost["times"] = new Map();
+    for (const batch of batchesOf([wanted])) {
+      const blocks = await this.#load(batch);
+      for (const found of batch.flatMap(({ series }) => series))
+        yield { found, sets: this.#pagesOf(found, times, blocks).map((page) => page.times) };
+    }
+  }
+
   async #load(batch: readonly WantedHost[]): Promise<ReadonlyMap<Segment, Blocks>> {
     const spans = new Map<Segment, Set<Span>>();
     const places = new Set<HostInSegment>();
@@ -112,18 +124,18 @@ export class SeriesReader {
     return { host, heads, times: new Map() };
   }
 
-  #decode(found: FoundSeries, open: OpenHost, loaded: ReadonlyMap<Segment, Blocks>): ReadSeries | undefined {
+  #pagesOf(found: FoundSeries, timesOf: OpenHost["times"], loaded: ReadonlyMap<Segment, Blocks>): Page[] {
     const pages: Page[] = [];
     for (const { place, group, index, deleted } of found.extents) {
       const { segment, directory, host } = place;
       const hours = place.hours & hoursIn(host, this.#range);
       if ((group.hours[index]! & hours) === 0) continue;
       const blocks = loaded.get(segment)!;
-      let times = open.times.get(place);
+      let times = timesOf.get(place);
       if (times === undefined) {
         const encoded = extentIn(blocks, directory.times, host.index);
         times = encoded && readTimes(host, encoded, hours);
-        open.times.set(place, times);
+        timesOf.set(place, times);
       }
       const extent = extentIn(blocks, group.layout, index);
       const known = pages.length;
@@ -131,6 +143,11 @@ export class SeriesReader {
       else readPages(extent, group.kinds[index]!, times, pages);
       if (deleted !== undefined) cutPages(pages, known, deleted);
     }
+    return pages;
+  }
+
+  #decode(found: FoundSeries, open: OpenHost, loaded: ReadonlyMap<Segment, Blocks>): ReadSeries | undefined {
+    const pages = this.#pagesOf(found, open.times, loaded);
     const tails: Samples[] = [];
     for (let i = 0; i < found.heads.length; i += 2)
       tails.push(open.heads[found.heads[i]!]![found.heads[i + 1]!]!);

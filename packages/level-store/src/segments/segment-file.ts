@@ -114,7 +114,7 @@ export class SegmentFile {
     return spans.map(({ at }, i) => {
       const bytes = read.get(at)?.bytes;
       if (bytes === undefined) return found[i];
-      const group = this.#parsed(() => new Group(decompressIndex(bytes)));
+      const group = this.#parsed(() => new Group(decompressIndex(bytes), bytes.length));
       this.#groups.set(at, group);
       this.#caches.indexes.add(group.memoryBytes, () => this.#groups.delete(at));
       return group;

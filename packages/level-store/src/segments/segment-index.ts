@@ -117,11 +117,13 @@ export class Group {
   readonly kinds: Uint32Array;
   readonly hours: Int32Array;
   readonly layout: ExtentLayout;
+  readonly indexBytesPerExtent: number;
   readonly memoryBytes: number;
   /** A key is replaced by its shape when that is first needed. */
   readonly #shapes: (string | SeriesPart)[];
 
-  constructor(index: Buffer) {
+  /** @param storedBytes - the size of the index in the file */
+  constructor(index: Buffer, storedBytes = 0) {
     // A reader that sees both buffers and plain arrays is slower for all of its users.
     const reader = new ByteReader(new Uint8Array(index.buffer, index.byteOffset, index.length));
     const dataAt = reader.varint();
@@ -149,6 +151,7 @@ export class Group {
       }
     }
     this.layout = new ExtentLayout(dataAt, lengths);
+    this.indexBytesPerExtent = storedBytes / Math.max(count, 1);
     this.#shapes = index.toString("utf8", reader.position).split("\n");
     if (this.#shapes.length !== this.shapeCount)
       throw new RangeError(`expected the keys of ${this.shapeCount} shapes, got ${this.#shapes.length}`);

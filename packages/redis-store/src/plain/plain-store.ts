@@ -9,6 +9,7 @@ import {
   type HostLatest,
   type HostSeries,
   type HostsRequest,
+  type HostUsage,
   type ImportReceipt,
   type MetricEntry,
   type MetricStore,
@@ -20,6 +21,7 @@ import {
   type StoreLimits,
   type StoreStats,
   type TrimResult,
+  type UsageSelector,
   type WriteFate,
 } from "@mon/store";
 import { MetricTally, murmur3 } from "@mon/store/driver";
@@ -41,6 +43,7 @@ import { PlainKeys } from "./plain-keys.ts";
 import { PlainQueue, type PlainQueueOptions } from "./plain-queue.ts";
 import { readIndex, readReports, readSlices } from "./plain-reader.ts";
 import { PlainServers } from "./plain-servers.ts";
+import { listUsage } from "./plain-usage.ts";
 import { PlainWriter } from "./plain-writer.ts";
 import { SeriesCounter } from "./series-counter.ts";
 import { SeriesLimiter } from "./series-limiter.ts";
@@ -185,6 +188,11 @@ export class PlainRedisStore implements MetricStore {
   async *series(selector: SeriesSelector): AsyncGenerator<HostSeries> {
     this.#assertOpen();
     yield* selectSeries(this.#context, selector);
+  }
+
+  async *usage(selector: UsageSelector): AsyncGenerator<HostUsage> {
+    this.#assertOpen();
+    yield* listUsage(this.#context, selector);
   }
 
   async metrics(selector: SeriesSelector): Promise<readonly MetricEntry[]> {

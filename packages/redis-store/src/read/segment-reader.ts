@@ -42,7 +42,9 @@ export async function fetchExcerpts(
   missing: string[],
 ): Promise<SegmentExcerpt[] | undefined> {
   const { sorted } = wanted;
-  const slots = sorted ? places.map(() => sorted) : await chooseSlots(link, places, wanted, missing);
+  const slots = sorted
+    ? places.map(() => sorted)
+    : (await chooseSlots(link, places, wanted, missing))?.map((chosen) => chosen.slots);
   if (slots === undefined) return undefined;
   const asked = places
     .map((place, i) => ({ place, slots: slots[i]!, sections: sectionsOf(place, slots[i]!) }))
@@ -73,19 +75,25 @@ function sectionsOf(place: SegmentPlace, slots: readonly Slot[]): number[] {
   return sections;
 }
 
+/** The wanted series of a segment, and the number of all its series. */
+export interface ChosenSlots {
+  readonly slots: readonly Slot[];
+  readonly listed: number;
+}
+
 /** Chooses the wanted series of each segment from its series list. @returns undefined if a segment is gone */
-async function chooseSlots(
+export async function chooseSlots(
   link: HostLink,
   places: readonly SegmentPlace[],
   wanted: WantedSeries,
   missing: string[],
-): Promise<Slot[][] | undefined> {
+): Promise<ChosenSlots[] | undefined> {
   const known = places.map(({ seriesListId }) => wanted.picksOf(seriesListId));
   const unknown = places.filter((_, i) => known[i] === undefined);
   const lists = await link.each(unknown, (commands, { dayStartMs, field }) =>
     commands.begin(3).text("HGET").text(link.keys.chunks(link.hostId, dayStartMs)).bytes(field),
   );
-  const slots: Slot[][] = [];
+  const chosen: ChosenSlots[] = [];
   for (const [i, place] of places.entries()) {
     // Segments often have the same list, which is then decoded once.
     let found = known[i] ?? wanted.picksOf(place.seriesListId);
@@ -94,9 +102,12 @@ async function chooseSlots(
       if (!(list instanceof Uint8Array)) return undefined;
       found = attempt(place, missing, () => wanted.learn(place.seriesListId, openSeriesList(place, list)));
     }
-    slots.push(found?.picks.map(({ slot }) => slot).sort(compareIds) ?? []);
+    chosen.push({
+      slots: found?.picks.map(({ slot }) => slot).sort(compareIds) ?? [],
+      listed: found?.length ?? 0,
+    });
   }
-  return slots;
+  return chosen;
 }
 
 /** Adds the pages that an excerpt has in some blocks to its slots. @param missing - gets what cannot be read */

@@ -78,6 +78,12 @@ export class LabelIndex {
     return this.#labels.get(name)?.get(value);
   }
 
+  /** The values of one label, or of all labels and `__name__`. */
+  *values(label?: string): Generator<LabelValue, void> {
+    const all = label === undefined ? [this.#names, ...this.#labels.values()] : [this.#valuesOf(label)];
+    for (const values of all) yield* values?.values() ?? [];
+  }
+
   /** Takes out series, from each list that has some of them at once. @param numbers - ascending */
   removeAll(numbers: Int32Array, source: SeriesSource): void {
     const removed = new Map<LabelValue, { readonly values: Values; numbers: Postings }>();

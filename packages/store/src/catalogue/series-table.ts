@@ -136,6 +136,33 @@ export class SeriesTable {
     return itemsOf(this.#hosts[number]!);
   }
 
+  /** The series that several hosts have, by number, each with the count of all its hosts but one. */
+  sharedSeries(): Map<number, number> {
+    const shared = new Map<number, number>();
+    const all = this.#hosts;
+    for (let number = 0; number < all.length; number++) {
+      const hosts = all[number];
+      if (typeof hosts === "object") shared.set(number, hosts.length - 1);
+    }
+    return shared;
+  }
+
+  /** The hosts that have any of some series. */
+  hostsOfAny(numbers: Int32Array): Set<number> {
+    const found = new Set<number>();
+    const all = this.#hosts;
+    let last = -1;
+    for (let i = 0; i < numbers.length; i++) {
+      const hosts = all[numbers[i]!];
+      if (typeof hosts !== "number") for (const host of hosts?.items ?? []) found.add(host);
+      else if (hosts !== last) {
+        found.add(hosts);
+        last = hosts;
+      }
+    }
+    return found;
+  }
+
   hasHost(number: number, host: number): boolean {
     const hosts = this.#hosts[number];
     return hosts !== undefined && hasPosting(hosts, host);

@@ -164,6 +164,12 @@ export class Chunk {
     return to - from === instants.length ? instants : instants.subarray(from, to);
   }
 
+  /** The size and the timestamps of a column, from the header. The array is shared, and must not be changed. */
+  outlineOf(index: number): { readonly bytes: number; readonly timestampsMs: Float64Array } {
+    const { size, setIndex } = this.#entry(index);
+    return { bytes: size, timestampsMs: this.#timeSets.get(setIndex) };
+  }
+
   /** Whether the header has a summary of a column. */
   hasSummary(index: number): boolean {
     return this.#entry(index).summaryAt >= 0;

@@ -1,0 +1,182 @@
+import { setImmediate as nextTurn } from "node:timers/promises";
+import type { HostUsage, TimeRange, UsageSelector } from "@mon/store";
+import {
+  addChunkUsage,
+  emptyUsage,
+  RecentTimestamps,
+  type UsagePeriods,
+  type UsageRow,
+  usagePeriods,
+} from "@mon/store/driver";
+import { allChunks } from "../chunks/chunk-key.ts";
+import type { ReadDeps } from "../chunks/reader.ts";
+import { type StoredChunk, scanChunks } from "../chunks/stored-chunk.ts";
+import { describeLoss } from "../database/damage.ts";
+import type { TimeSet } from "../segments/page.ts";
+import { PartNumbers, seriesOf, shapeOf, targetOf } from "../segments/series-parts.ts";
+import { hoursIn } from "../segments/visibility.ts";
+import { PartFilter } from "./part-filter.ts";
+import { type FoundExtent, type FoundHost, type FoundSeries, Search } from "./search.ts";
+import { pinView } from "./select.ts";
+import { SeriesReader } from "./series-reader.ts";
+
+/** The journal stores each series list once, and then a double for each sample. */
+const journalSampleBytes = 8;
+/** The series that are counted between two turns of the event loop. */
+const seriesPerTurn = 5_000;
+
+/**
+ * Implements `MetricStore.usage` from the indexes of the segments and the head. For the recent samples it also reads the headers of the
+ * newest pages. It searches one segment at a time, so its memory depends on the number of series and not on the history.
+ */
+export async function* listUsage(deps: ReadDeps, selector: UsageSelector): AsyncGenerator<HostUsage> {
+  const periods = usagePeriods(selector.atMs);
+  const tally = new UsageTally(periods);
+  const missing = new Set(deps.losses.map(describeLoss));
+  {
+    // Both are taken in one turn, so no chunk is converted to a segment unseen.
+    await using snapshot = deps.database.snapshot();
+    using view = pinView(deps, periods.all);
+    const filter = new PartFilter(selector);
+    for await (const chunks of scanChunks(
+      deps.database,
+      allChunks,
+      (reason) => missing.add(reason),
+      snapshot,
+    )) {
+      selector.signal?.throwIfAborted();
+      for (const chunk of chunks) tally.addChunk(chunk, filter);
+    }
+    for (const segment of view.segments) {
+      const search = new Search({ ...selector, range: periods.all });
+      await search.addSegments([segment]);
+      await tally.add(search, selector.signal);
+      for (const reason of search.missing) missing.add(reason);
+    }
+    const search = new Search({ ...selector, range: periods.all });
+    for (const generation of view.generations) await search.addGeneration(generation);
+    await tally.add(search, selector.signal);
+  }
+  if (missing.size > 0) yield { hostId: "", series: [], recentMs: 0, missing: [...missing] };
+  yield* tally.hosts();
+}
+
+interface HostTally {
+  /** By the numbers of target and shape. */
+  readonly rows: Map<number, UsageRow>;
+  readonly times: RecentTimestamps;
+  /** The series list of the host's last chunk, which the next one mostly repeats, and its rows. */
+  lastChunk?: { readonly list: Buffer; readonly rows: readonly (UsageRow | undefined)[] };
+}
+
+class UsageTally {
+  readonly #periods: UsagePeriods;
+  readonly #shapes = new PartNumbers();
+  readonly #targets = new PartNumbers();
+  readonly #hosts = new Map<string, HostTally>();
+
+  constructor(periods: UsagePeriods) {
+    this.#periods = periods;
+  }
+
+  async add(search: Search, signal: AbortSignal | undefined): Promise<void> {
+    const { recent } = this.#periods;
+    const reader = new SeriesReader(recent, search.missing, signal);
+    let counted = 0;
+    for (const host of search.hosts()) {
+      const tally = this.#hostOf(host.hostId);
+      const series = search.seriesOf(host);
+      this.#addIndexes(tally, host, series);
+      const current = series.filter(({ extents }) => extents.some((extent) => overlaps(extent, recent)));
+      const counts = new Map<TimeSet, number>();
+      for await (const { found, sets } of reader.timeSets({ host, series: current })) {
+        for (const set of sets) {
+          if (!counts.has(set)) counts.set(set, tally.times.add(set.timestampsMs));
+          this.#rowOf(tally, found).recentSamples += counts.get(set)!;
+        }
+      }
+      counted += series.length;
+      if (counted < seriesPerTurn) continue;
+      counted = 0;
+      await nextTurn();
+      signal?.throwIfAborted();
+    }
+  }
+
+  /** Counts a chunk that has yet to be converted to a segment. */
+  addChunk({ partition: { hostId }, chunk }: StoredChunk, filter: PartFilter): void {
+    if (!filter.wantsHost(hostId)) return;
+    const tally = this.#hostOf(hostId);
+    if (tally.lastChunk?.list.equals(chunk.seriesBytes) !== true) {
+      const rows = chunk.series.map((series) => {
+        const parts = { shape: shapeOf(series), target: targetOf(hostId, series.labels), kind: series.kind };
+        return filter.wantsShape(parts.shape) && filter.wantsTarget(parts.target)
+          ? this.#rowOf(tally, parts)
+          : undefined;
+      });
+      tally.lastChunk = { list: Buffer.from(chunk.seriesBytes), rows };
+    }
+    addChunkUsage(chunk, tally.lastChunk.rows, this.#periods, tally.times);
+  }
+
+  *hosts(): Generator<HostUsage> {
+    for (const hostId of [...this.#hosts.keys()].sort()) {
+      const { rows, times } = this.#hosts.get(hostId)!;
+      if (rows.size > 0) yield { hostId, series: [...rows.values()], recentMs: times.coveredMs, missing: [] };
+    }
+  }
+
+  #addIndexes(tally: HostTally, { heads }: FoundHost, series: readonly FoundSeries[]): void {
+    const { all, today, yesterday, recent } = this.#periods;
+    const counts = heads.map(({ host, selection, entries }) => {
+      tally.times.add(host.timestamps(selection, recent, entries));
+      const countIn = (range: TimeRange): Int32Array => host.count(selection, range, entries);
+      return {
+        all: countIn(all),
+        today: countIn(today),
+        yesterday: countIn(yesterday),
+        recent: countIn(recent),
+      };
+    });
+    for (const found of series) {
+      const row = this.#rowOf(tally, found);
+      for (const extent of found.extents) {
+        row.bytes += extent.group.layout.lengths[extent.index]! + extent.group.indexBytesPerExtent;
+        row.hasToday ||= overlaps(extent, today);
+        row.hasYesterday ||= overlaps(extent, yesterday);
+      }
+      for (let i = 0; i < found.heads.length; i += 2) {
+        const head = counts[found.heads[i]!]!;
+        const index = found.heads[i + 1]!;
+        row.bytes += journalSampleBytes * head.all[index]!;
+        row.recentSamples += head.recent[index]!;
+        row.hasToday ||= head.today[index]! > 0;
+        row.hasYesterday ||= head.yesterday[index]! > 0;
+      }
+    }
+  }
+
+  #hostOf(hostId: string): HostTally {
+    const tally = this.#hosts.get(hostId) ?? {
+      rows: new Map(),
+      times: new RecentTimestamps(this.#periods.recent),
+    };
+    this.#hosts.set(hostId, tally);
+    return tally;
+  }
+
+  #rowOf(
+    { rows }: HostTally,
+    { shape, target, kind }: Pick<FoundSeries, "shape" | "target" | "kind">,
+  ): UsageRow {
+    const key = this.#targets.numberOf(target) * 2 ** 26 + this.#shapes.numberOf(shape);
+    const row = rows.get(key) ?? emptyUsage(seriesOf(shape, target, kind));
+    rows.set(key, row);
+    return row;
+  }
+}
+
+/** Whether an extent may have samples of a range, to within an hour. */
+function overlaps({ place, group, index }: FoundExtent, range: TimeRange): boolean {
+  return (group.hours[index]! & place.hours & hoursIn(place.host, range)) !== 0;
+}

@@ -1,0 +1,147 @@
+import { ruleHostPrefix } from "../rule-host-ids.ts";
+import { type Label, noInstance, type Series } from "../sample/sample.ts";
+import type { LabelCounts } from "../store.ts";
+import type { Catalogue } from "./catalogue.ts";
+import { type HostArchive, readEnd } from "./host-archive.ts";
+import { LabelTally } from "./label-tally.ts";
+import { countOf, itemsOf } from "./postings.ts";
+import { pause } from "./selection.ts";
+import { type InTurns, inTurns, keySteps, StepBudget } from "./turns.ts";
+
+/** What is counted of the hosts that are not in memory. */
+interface EvictedCounts extends LabelCounts {
+  /** The values of `instance` that the counted hosts have. */
+  readonly instances: ReadonlySet<string>;
+}
+
+/** By list of evicted hosts, which is replaced when one comes or goes. Their series do not change while they are evicted. */
+const knownCounts = new WeakMap<readonly string[], EvictedCounts>();
+/** Counts with more label values are not kept: hosts are evicted to save memory. */
+const keptValuesMax = 100_000;
+
+/**
+ * Implements `MetricStore.labelCounts`. Hosts in memory are counted from the lengths of the inverted index's lists.
+ * Evicted hosts are read back when they have changed.
+ *
+ * @param nextTurn - resolves when others have run
+ */
+export async function countLabels(
+  catalogue: Catalogue,
+  archive: HostArchive,
+  nextTurn: () => Promise<void>,
+  signal?: AbortSignal,
+): Promise<LabelCounts> {
+  const breathe = (): Promise<void> => pause({ ...(signal && { signal }) }, nextTurn);
+  let hostIds = catalogue.evicted.ids();
+  let evicted = await countEvicted(catalogue, hostIds, breathe, archive);
+  // Hosts that were evicted or restored meanwhile would be missed, or counted twice.
+  while (hostIds !== catalogue.evicted.ids()) {
+    hostIds = catalogue.evicted.ids();
+    evicted = await countEvicted(catalogue, hostIds, breathe, archive);
+  }
+  return await inTurns(countAll(catalogue, evicted), breathe);
+}
+
+async function countEvicted(
+  catalogue: Catalogue,
+  all: readonly string[],
+  breathe: () => Promise<void>,
+  archive: HostArchive,
+): Promise<EvictedCounts> {
+  const known = knownCounts.get(all);
+  if (known !== undefined) return known;
+  const tally = new LabelTally();
+  const instances = new Set<string>();
+  const otherHostIds = all.filter(isOfRules);
+  const hostIds = all.filter((hostId) => !isOfRules(hostId));
+  for (let begin = 0, end = 0; begin < hostIds.length; begin = end) {
+    end = readEnd(catalogue, hostIds, begin);
+    for (const { hostId, series } of await archive.seriesOf(hostIds.slice(begin, end), [])) {
+      const own = [...new Set(series.map(storedInstanceOf))].map((value) => shownInstance(value ?? hostId));
+      if (new Set(own).size < own.length || own.some((value) => instances.has(value))) {
+        otherHostIds.push(hostId);
+        continue;
+      }
+      for (const value of own) instances.add(value);
+      for (const one of series) tally.addSeries(hostId, one);
+    }
+    await breathe();
+  }
+  const counts = { tally, otherHostIds, instances };
+  const values = [...tally.byLabel.values()].reduce((sum, { size }) => sum + size, 0);
+  if (values <= keptValuesMax) knownCounts.set(all, counts);
+  return counts;
+}
+
+function* countAll(catalogue: Catalogue, evicted: EvictedCounts): InTurns<LabelCounts> {
+  const { table } = catalogue;
+  const tally = new LabelTally();
+  const others = otherHosts(catalogue, evicted.instances);
+  // The index lists a series once, however many hosts have it. These series have to count more or less often.
+  const extras = table.sharedSeries();
+  for (const hostId of catalogue.hostIds()) {
+    const { series } = catalogue.host(hostId)!;
+    if (others.has(hostId)) {
+      for (const number of series.numbers()) extras.set(number, (extras.get(number) ?? 0) - 1);
+    } else {
+      tally.series += series.size;
+      tally.addLabel("instance", hostId, series.size - series.withInstance);
+    }
+  }
+  const budget = new StepBudget();
+  // All series with a label share one object for it.
+  const extraOfLabel = new Map<Label, number>();
+  for (const [number, extra] of extras) {
+    if (!table.has(number)) continue;
+    const { name, labels } = table.at(number);
+    for (const label of [table.index.name(name)!.label, ...labels])
+      extraOfLabel.set(label, (extraOfLabel.get(label) ?? 0) + extra);
+    if (budget.isOver(keySteps)) yield;
+  }
+  for (const { label, series } of table.index.values()) {
+    if (series !== undefined)
+      tally.addLabel(label.name, label.value, countOf(series) + (extraOfLabel.get(label) ?? 0));
+    if (budget.isOver(keySteps)) yield;
+  }
+  tally.series += evicted.tally.series;
+  for (const [name, values] of evicted.tally.byLabel) {
+    for (const [value, { series }] of values) {
+      tally.addLabel(name, value, series);
+      if (budget.isOver(keySteps)) yield;
+    }
+  }
+  return { tally, otherHostIds: [...others, ...evicted.otherHostIds].sort() };
+}
+
+/** The hosts in memory that are those of rules, or have a value of `instance` that another host has too. */
+function otherHosts(catalogue: Catalogue, ofEvicted: ReadonlySet<string>): Set<string> {
+  const { table } = catalogue;
+  const others = new Set(catalogue.hostIds().filter(isOfRules));
+  const taken = new Set<string>();
+  const take = (hostId: string, value: string): void => {
+    if (isOfRules(hostId)) return;
+    if (taken.has(value) || ofEvicted.has(value)) others.add(hostId);
+    taken.add(value);
+  };
+  for (const hostId of catalogue.hostIds()) {
+    const { series } = catalogue.host(hostId)!;
+    if (series.size > series.withInstance) take(hostId, hostId);
+  }
+  for (const { label, series } of table.index.values("instance")) {
+    for (const host of series === undefined ? [] : table.hostsOfAny(itemsOf(series)))
+      take(catalogue.hostAt(host).hostId, shownInstance(label.value));
+  }
+  return others;
+}
+
+function isOfRules(hostId: string): boolean {
+  return hostId.startsWith(ruleHostPrefix);
+}
+
+function storedInstanceOf({ labels }: Series): string | undefined {
+  return labels.find(({ name }) => name === "instance")?.value;
+}
+
+function shownInstance(value: string): string {
+  return value === noInstance ? "" : value;
+}

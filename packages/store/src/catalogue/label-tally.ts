@@ -1,0 +1,58 @@
+import { noInstance, type Series } from "../sample/sample.ts";
+
+/** A number of series. */
+export interface SeriesCounter {
+  series: number;
+}
+
+/**
+ * The number of series for each value of each label. The labels are those that PromQL shows: `__name__` is one, and a series without
+ * `instance` has its host's id.
+ */
+export class LabelTally {
+  series = 0;
+  readonly byLabel: Map<string, Map<string, SeriesCounter>> = new Map();
+  /** By position in a series: the last label there, and its counter. Neighbours in an index differ in few labels. */
+  readonly #last: { readonly name: string; readonly value: string; readonly counter: SeriesCounter }[] = [];
+
+  /** Counts one stored series. */
+  addSeries(hostId: string, { name, labels }: Pick<Series, "name" | "labels">): void {
+    let hasInstance = false;
+    this.series++;
+    this.#addAt(0, "__name__", name);
+    for (let i = 0; i < labels.length; i++) {
+      hasInstance ||= labels[i]!.name === "instance";
+      this.#addAt(i + 2, labels[i]!.name, labels[i]!.value);
+    }
+    if (!hasInstance) this.#addAt(1, "instance", hostId);
+  }
+
+  /** Counts the series that have a stored label. {@link series} stays as it is. */
+  addLabel(name: string, value: string, series: number): void {
+    if (series > 0) this.#counterOf(name, value).series += series;
+  }
+
+  #addAt(position: number, name: string, value: string): void {
+    let last = this.#last[position];
+    if (last?.value !== value || last.name !== name) {
+      last = { name, value, counter: this.#counterOf(name, value) };
+      this.#last[position] = last;
+    }
+    last.counter.series++;
+  }
+
+  #counterOf(name: string, value: string): SeriesCounter {
+    if (value === "" || (name === "instance" && value === noInstance)) return { series: 0 };
+    let values = this.byLabel.get(name);
+    if (values === undefined) {
+      values = new Map();
+      this.byLabel.set(name, values);
+    }
+    let counter = values.get(value);
+    if (counter === undefined) {
+      counter = { series: 0 };
+      values.set(value, counter);
+    }
+    return counter;
+  }
+}

@@ -1,0 +1,130 @@
+import type { Chunk } from "../chunk/chunk.ts";
+import { seriesKey } from "../sample/sample.ts";
+import type { TimeRange } from "../sample/time-range.ts";
+import type { HostUsage, MetricStore, SeriesUsage, UsageSelector } from "../store.ts";
+
+/** The times that the figures of a {@link SeriesUsage} refer to. */
+export interface UsagePeriods {
+  /** All timestamps that a store can hold. */
+  readonly all: TimeRange;
+  /** From 24 hours ago on. */
+  readonly today: TimeRange;
+  /** The 24 hours before that. */
+  readonly yesterday: TimeRange;
+  /** The last 15 minutes. */
+  readonly recent: TimeRange;
+}
+
+/** A {@link SeriesUsage} that is being counted. */
+export type UsageRow = { -readonly [Key in keyof SeriesUsage]: SeriesUsage[Key] };
+
+const dayMs = 86_400_000;
+const recentMs = 900_000;
+/** A few timestamps that are close together, such as one scrape each of two exporters, say little about a rate. */
+const coveredMsMin = 60_000;
+const timeMsMax = 8.64e15;
+/** What a store that keeps fragments needs for a sample, without its name and labels. */
+const sampleBytes = 16;
+
+export function usagePeriods(atMs: number): UsagePeriods {
+  return {
+    all: { startMs: -timeMsMax, endMs: timeMsMax },
+    today: { startMs: atMs - dayMs, endMs: timeMsMax },
+    yesterday: { startMs: atMs - 2 * dayMs, endMs: atMs - dayMs - 1 },
+    recent: { startMs: atMs - recentMs, endMs: atMs },
+  };
+}
+
+export function emptyUsage(series: SeriesUsage["series"]): UsageRow {
+  return { series, bytes: 0, recentSamples: 0, hasToday: false, hasYesterday: false };
+}
+
+export function isWithin(timestampMs: number, { startMs, endMs }: TimeRange): boolean {
+  return timestampMs >= startMs && timestampMs <= endMs;
+}
+
+/** Collects the recent timestamps of one host, for {@link HostUsage.recentMs}. */
+export class RecentTimestamps {
+  readonly #range: TimeRange;
+  readonly #all = new Set<number>();
+
+  constructor(range: TimeRange) {
+    this.#range = range;
+  }
+
+  /** @returns how many of the timestamps are recent */
+  add(timestampsMs: Iterable<number>): number {
+    let count = 0;
+    for (const timestampMs of timestampsMs) {
+      if (!isWithin(timestampMs, this.#range)) continue;
+      this.#all.add(timestampMs);
+      count++;
+    }
+    return count;
+  }
+
+  /** The time from the first to the last, plus one mean interval. */
+  get coveredMs(): number {
+    const { size } = this.#all;
+    if (size < 2) return size * recentMs;
+    const sorted = Float64Array.from(this.#all).sort();
+    return Math.max(coveredMsMin, ((sorted.at(-1)! - sorted[0]!) * size) / (size - 1));
+  }
+}
+
+/**
+ * Counts a chunk from its header.
+ *
+ * @param rows - by column; undefined for series that are not wanted
+ */
+export function addChunkUsage(
+  chunk: Chunk,
+  rows: readonly (UsageRow | undefined)[],
+  { today, yesterday, recent }: UsagePeriods,
+  times: RecentTimestamps,
+): void {
+  const seriesBytes = chunk.seriesBytes.length / rows.length;
+  for (const [index, row] of rows.entries()) {
+    if (row === undefined) continue;
+    const { bytes, timestampsMs } = chunk.outlineOf(index);
+    const [firstMs, lastMs] = [timestampsMs[0]!, timestampsMs.at(-1)!];
+    row.bytes += bytes + seriesBytes;
+    row.hasToday ||= lastMs >= today.startMs;
+    row.hasYesterday ||= firstMs <= yesterday.endMs && lastMs >= yesterday.startMs;
+    if (lastMs >= recent.startMs) row.recentSamples += times.add(timestampsMs);
+  }
+}
+
+/** What `MetricStore.usage` gives, from any store. A store without that method has all its selected samples read. */
+export function selectUsage(
+  store: Pick<MetricStore, "series" | "read" | "usage">,
+  selector: UsageSelector,
+): AsyncIterable<HostUsage> {
+  return store.usage?.(selector) ?? usageOfSamples(store, selector);
+}
+
+async function* usageOfSamples(
+  store: Pick<MetricStore, "series" | "read">,
+  selector: UsageSelector,
+): AsyncGenerator<HostUsage> {
+  const { all, today, yesterday, recent } = usagePeriods(selector.atMs);
+  const { signal } = selector;
+  for await (const { hostId, series } of store.series(selector)) {
+    const rows = new Map(series.map((one) => [seriesKey(one), emptyUsage(one)]));
+    const times = new RecentTimestamps(recent);
+    const missing: string[] = [];
+    for await (const slice of store.read({ hostId, ...all, ...(signal && { signal }) })) {
+      missing.push(...slice.missing);
+      for (const { series: one, timestampsMs } of slice.columns) {
+        const key = seriesKey(one);
+        const row = rows.get(key);
+        if (row === undefined) continue;
+        row.bytes += timestampsMs.length * (sampleBytes + key.length);
+        row.recentSamples += times.add(timestampsMs);
+        row.hasToday ||= timestampsMs.some((ms) => isWithin(ms, today));
+        row.hasYesterday ||= timestampsMs.some((ms) => isWithin(ms, yesterday));
+      }
+    }
+    yield { hostId, series: [...rows.values()], recentMs: times.coveredMs, missing };
+  }
+}
