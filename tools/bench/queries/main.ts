@@ -9,6 +9,7 @@ import { root } from "../../setup.mjs";
 import { describeMachine, machineDoubts, machineLine } from "../machine.ts";
 import { UsageError } from "../options.ts";
 import { describeVictoriaMetrics, findVictoriaMetrics } from "../victoria-metrics.ts";
+import { runCardinality } from "./fleet/cardinality.ts";
 import { clusterContender } from "./fleet/cluster.ts";
 import { renderFleet } from "./fleet/page.ts";
 import { redisContender } from "./fleet/redis.ts";
@@ -28,7 +29,8 @@ usage: npm run bench -- queries [options]
   --store <kind>    where mon keeps the data: level, or redis on a server of its own (default level)
   --rounds <n>      times that each question is asked, of which the median counts (default 5)
   --set <key=value> a setting of the broker; may be repeated
-  --write           also writes docs/benchmarks/fleet.md, fleet-cluster.md with --brokers, or fleet-redis.md
+  --cardinality     times /api/v1/status/tsdb instead of the questions
+  --write           also writes docs/benchmarks/fleet.md, fleet-cluster.md with --brokers, fleet-redis.md or cardinality.md
   --help            shows this
 
 With --series or --only it runs the narrow case instead: few series a host, every 15 s, with and without the caches of results. It
@@ -49,6 +51,7 @@ const options = {
   set: { type: "string", multiple: true },
   series: { type: "string" },
   only: { type: "string" },
+  cardinality: { type: "boolean", default: false },
   write: { type: "boolean", default: false },
   help: { type: "boolean", default: false },
 } as const;
@@ -81,7 +84,11 @@ export async function runQueries(argv: readonly string[]): Promise<void> {
         ? ["Queries of a fleet in Redis", "fleet-redis"]
         : ["Queries of a fleet", "fleet"]
       : ["Queries of a fleet in a cluster", "fleet-cluster"];
-  const [title, name] = isNarrow ? ["Queries", "queries"] : fleetPage;
+  const [title, name] = isNarrow
+    ? ["Queries", "queries"]
+    : values.cardinality
+      ? ["Cardinality", "cardinality"]
+      : fleetPage;
   const file = path.join("docs", "benchmarks", `${name}.md`);
   const command = `npm run bench -- queries ${argv.join(" ")}`;
   fs.writeFileSync(path.join(root, file), `# ${title}\n\nWritten by \`${command}\`.\n\n${text}\n`);
@@ -122,6 +129,7 @@ async function fleetCase(values: Values, parent: string): Promise<string> {
   }
   const fleet = { hosts, scrapes: Math.round(hours * 60), intervalMs: 60_000, endMs: Date.now(), prefix: "" };
   const run = { fleet, unrelatedCopies, rounds, contenders, progress };
+  if (values.cardinality) return await runCardinality(run);
   const results = await runFleet(run);
   if (
     Object.values(results.phases)

@@ -127,7 +127,7 @@ export async function runFleet(run: FleetRun): Promise<FleetResults> {
   return { loads, redisMemory, phases: { loaded, restarted, receiving } };
 }
 
-async function startAll(
+export async function startAll(
   contenders: readonly Contender[],
   stack: AsyncDisposableStack,
 ): Promise<QueryServer[]> {
@@ -179,11 +179,11 @@ async function loadCost({ pid, otherPids = [] }: QueryServer, folder: string): P
   return { cpuSeconds, residentBytesMax, diskBytes };
 }
 
-function urlOf({ port }: QueryServer): string {
+export function urlOf({ port }: QueryServer): string {
   return `http://127.0.0.1:${port}`;
 }
 
-async function get(url: string): Promise<string> {
+export async function get(url: string): Promise<string> {
   const response = await fetchAgain(url);
   const body = await response.text();
   if (!response.ok) throw new Error(`${url} failed: ${response.status} ${body}`);
