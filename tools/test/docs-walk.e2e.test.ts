@@ -8,7 +8,20 @@ import { packFolders } from "../build/tarballs.ts";
 import { type Block, blocksOf, scriptOf } from "../harness/docs-walk/blocks.ts";
 import { resolveNode, root } from "../setup.mjs";
 
-const pages = ["api", "backup", "clusters", "delete", "hosts", "install", "operations", "redis", "scaling", "upgrade"]
+const pages = [
+  "api",
+  "backup",
+  "clusters",
+  "delete",
+  "export",
+  "hosts",
+  "install",
+  "operations",
+  "redis",
+  "scaling",
+  "upgrade",
+  "usage",
+]
   .map((name) => `docs/${name}.md`)
   .concat("README.zh-CN.md");
 const sandbox = path.join(root, "tools/harness/docs-walk/sandbox.sh");

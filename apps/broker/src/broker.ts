@@ -164,6 +164,7 @@ export class Broker {
           configuration.routes(router, gate);
           storage.storeNode.routes(router, gate);
           ingestion.descriptions.routes(router, gate);
+          queries.usage.routes(router, gate);
         },
       },
       certificates: {

@@ -66,7 +66,7 @@ export function composeBroker(deps: BrokerDeps): BrokerParts {
   const metrics = composeMetrics(context, { ...core, protocols, queries, portNames });
   const alerts = composeAlerts(context, core, metrics);
   const configuration = composeConfiguration(context, { ...core, metrics, configurable: () => parts });
-  const administration = composeAdministration(context, { ...core, alerts, configuration });
+  const administration = composeAdministration(context, { ...core, queries, alerts, configuration });
   const ports = composePorts(context, {
     ...core,
     protocols,

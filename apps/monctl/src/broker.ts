@@ -12,6 +12,7 @@ import {
   PromqlService,
   QueryService,
   ScalingService,
+  UsageService,
 } from "@mon/proto";
 import { MonctlError } from "./errors.ts";
 import { readPemFile, readTextFile } from "./named-file.ts";
@@ -25,6 +26,7 @@ export interface Broker {
   readonly query: Client<typeof QueryService>;
   readonly promql: Client<typeof PromqlService>;
   readonly export: Client<typeof ExportService>;
+  readonly usage: Client<typeof UsageService>;
   readonly monitor: Client<typeof MonitorService>;
   readonly enroll: Client<typeof EnrollService>;
   readonly hosts: Client<typeof HostService>;
@@ -86,6 +88,7 @@ export async function connectBroker(
     query: createClient(QueryService, transport),
     promql: createClient(PromqlService, transport),
     export: createClient(ExportService, transport),
+    usage: createClient(UsageService, transport),
     monitor: createClient(MonitorService, transport),
     enroll: createClient(EnrollService, transport),
     hosts: createClient(HostService, transport),

@@ -19,6 +19,7 @@ import { addStatus } from "./commands/status.ts";
 import { addStore } from "./commands/store.ts";
 import { addTls } from "./commands/tls.ts";
 import { addToken } from "./commands/token.ts";
+import { addUsage } from "./commands/usage.ts";
 import { addWatch } from "./commands/watch.ts";
 import type { Choose } from "./context.ts";
 import { MonctlError } from "./errors.ts";
@@ -71,6 +72,7 @@ export function createProgram(version: string, choose: Choose, write: (text: str
     addStatus,
     addHosts,
     addMetrics,
+    addUsage,
     addQuery,
     addExport,
     addPush,

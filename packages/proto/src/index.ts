@@ -33,3 +33,5 @@ export * from "./gen/mon/v1/retention_pb.ts";
 export * from "./gen/mon/v1/retention_peer_pb.ts";
 export * from "./gen/mon/v1/scaling_pb.ts";
 export * from "./gen/mon/v1/scan_peer_pb.ts";
+export * from "./gen/mon/v1/usage_pb.ts";
+export * from "./gen/mon/v1/usage_peer_pb.ts";

@@ -13,6 +13,7 @@ import { AccessControl, type CallerServices, createAdminService } from "@mon/ser
 import { memoryBoundsBytes } from "../memory.ts";
 import type { Context } from "./context.ts";
 import type { Core } from "./core.ts";
+import type { Queries } from "./queries.ts";
 
 /** What operators use: access control, status, and the calls that change the store, the cluster and the configuration. */
 export interface Administration {
@@ -24,6 +25,7 @@ export interface Administration {
 }
 
 interface AdministrationDeps extends Core {
+  readonly queries: Queries;
   readonly alerts: AlertNode;
   readonly configuration: ConfigNode;
 }
@@ -85,6 +87,7 @@ function createBrokerAdmin(context: Context, deps: AdministrationDeps): CallerSe
     clock,
     collisions,
     alerts: () => deps.alerts.firing(),
+    limitedHosts: () => deps.queries.usage.limitedHosts(),
     clusterId: () => cluster?.state.clusterId ?? "",
     memoryBoundsBytes: memoryBoundsBytes(config, budget.max + peerBudget.max),
   });

@@ -11,6 +11,7 @@ import {
   prometheusRoutes,
   ResultCache,
   readAccess,
+  UsageNode,
 } from "@mon/server/prometheus-api";
 import type { Context } from "./context.ts";
 import type { Core } from "./core.ts";
@@ -19,9 +20,10 @@ import type { Core } from "./core.ts";
 export interface Queries {
   readonly deps: QueryDeps & ExportDeps;
   readonly results: ResultCache;
+  readonly usage: UsageNode;
   /** Gathers the reports that other members store, for watches. It is undefined unless the members share a store. */
   readonly sharedWatches: SharedWatches | undefined;
-  readonly services: Pick<CallerServices, "query" | "promql" | "metadata" | "export">;
+  readonly services: Pick<CallerServices, "query" | "promql" | "metadata" | "export" | "usage">;
   readonly routes: Routes;
   configure(config: BrokerConfig): void;
 }
@@ -30,7 +32,7 @@ export interface Queries {
 const exportsMax = 4;
 
 export function composeQueries(context: Context, { time, health, storage, ingestion, hosts }: Core): Queries {
-  const { config, identity, created, cluster, member } = context;
+  const { config, identity, created, store, cluster, member } = context;
   const { draining } = health.lifecycle;
   const { source, replication, watchHub } = storage;
   const { descriptions, telemetry, budget } = ingestion;
@@ -54,14 +56,18 @@ export function composeQueries(context: Context, { time, health, storage, ingest
     samplesMax: config.query.samplesMax,
     timeoutMs: config.query.timeoutMs,
   };
+  const { monotonicNow } = time.knownClock;
+  const usage = new UsageNode({ queries: deps, store, cluster, log: ingestion.intake.limited, monotonicNow });
   return {
     deps,
+    usage,
     results,
     sharedWatches,
     services: {
       query: telemetry.queries.measured(createQueryService(deps)),
       promql: telemetry.queries.measuredPromql(createPromqlService(deps)),
       metadata: descriptions.service,
+      usage: usage.service,
       export: createExportService(deps),
     },
     routes: {

@@ -26,6 +26,7 @@ export {
   type IntakeRoutes,
   type ProtocolIntake,
 } from "./intake.ts";
+export { type LimitedSeries, LimitedSeriesLog } from "./limited-series.ts";
 export {
   type DescribeMetrics,
   familyName,

@@ -10,6 +10,7 @@ import { FragmentWrite } from "./fragment-write.ts";
 import { guardedWrite } from "./guarded-write.ts";
 import { type HostLookup, InstanceGuard } from "./instance-guard.ts";
 import { assertIntegers } from "./integer-bounds.ts";
+import { LimitedSeriesLog } from "./limited-series.ts";
 import type { Outcome } from "./outcome.ts";
 import type { PlainReport } from "./plain-report.ts";
 import { defaultRules, type IntakeRules, resolveRules } from "./rules.ts";
@@ -112,6 +113,8 @@ export class Intake {
   readonly #queue: IntakeQueue | undefined;
   readonly #queueLane: Batcher | undefined;
   readonly #queuedRepeats: Deduplicator;
+  /** The series that were recently rejected for a series limit. */
+  readonly limited: LimitedSeriesLog = new LimitedSeriesLog(() => monotonicNow(this.#clock));
   readonly #layoutBytesMax: number;
   readonly #judge: TimeJudge | undefined;
   readonly #received: ((fragments: readonly Fragment[]) => void) | undefined;
@@ -264,8 +267,9 @@ export class Intake {
       const fates: WriteFate[] = [];
       let open = fragments.length;
       const listener: FateListener = {
-        settled(index, fate) {
+        settled: (index, fate) => {
           fates[index] = fate;
+          this.limited.add(fragments[index]!, fate);
           if (--open === 0) resolve(fates);
         },
       };
@@ -343,13 +347,17 @@ export class Intake {
     this.#instances?.noteHosts(batch.fragments);
     this.#collisions?.addRejections(batch.rejections);
     return new Promise<Outcome>((resolve) => {
-      const submission = new Submission(batch, (outcome) => {
-        if (isCounted) countOutcome(this.counters, batch, outcome);
-        if (counters !== undefined) countOutcome(counters, batch, outcome);
-        // What was refused may still be in use.
-        if (outcome.refusals.length === 0) reader.release(batch);
-        resolve(outcome);
-      });
+      const submission = new Submission(
+        batch,
+        (outcome) => {
+          if (isCounted) countOutcome(this.counters, batch, outcome);
+          if (counters !== undefined) countOutcome(counters, batch, outcome);
+          // What was refused may still be in use.
+          if (outcome.refusals.length === 0) reader.release(batch);
+          resolve(outcome);
+        },
+        this.limited,
+      );
       if (mayQueue && this.#queueLane !== undefined && this.#queue?.isOpen === true)
         this.#enqueue(batch.fragments, submission, this.#queueLane);
       else this.#write(batch.fragments, submission, isHistory ? this.#noRepeats : this.#deduplicator);

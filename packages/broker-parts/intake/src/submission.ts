@@ -1,5 +1,6 @@
 import { type Durability, decodeSamples, type WriteFate } from "@mon/store";
 import type { ReadBatch } from "./batch.ts";
+import type { LimitedSeriesLog } from "./limited-series.ts";
 import { durabilityOrder, type Outcome, type Refusal } from "./outcome.ts";
 import type { Rejection } from "./reason.ts";
 
@@ -19,6 +20,7 @@ export class Submission implements FateListener {
   readonly #beyondLimit: Rejection[] = [];
   readonly #refusals: Refusal[];
   readonly #done: (outcome: Outcome) => void;
+  readonly #limited: Pick<LimitedSeriesLog, "add"> | undefined;
   #open: number;
   #reportsStored = 0;
   #samplesStored = 0;
@@ -26,7 +28,12 @@ export class Submission implements FateListener {
   #copies = 0;
   #retryDelayMs = 0;
 
-  constructor(batch: Omit<ReadBatch, "timestampsConverted">, done: (outcome: Outcome) => void) {
+  constructor(
+    batch: Omit<ReadBatch, "timestampsConverted">,
+    done: (outcome: Outcome) => void,
+    limited?: Pick<LimitedSeriesLog, "add">,
+  ) {
+    this.#limited = limited;
     this.#batch = batch;
     this.#open = batch.reportIndexes.length;
     this.#refusals = batch.refusals ?? [];
@@ -37,7 +44,10 @@ export class Submission implements FateListener {
 
   settled(index: number, fate: WriteFate): void {
     const refused = fate.status === "retry" ? undefined : fate.refusedSamples;
-    if (refused !== undefined) this.#reject(index, refused);
+    if (refused !== undefined) {
+      this.#reject(index, refused);
+      this.#limited?.add(this.#batch.fragments[index]!, fate);
+    }
     if (fate.status === "stored") {
       this.#reportsStored++;
       this.#samplesStored += this.#batch.sampleCounts[index]! - (refused?.length ?? 0);

@@ -67,13 +67,16 @@ export class Lifecycle {
     this.#draining.abort();
   }
 
-  /** @param alerts - those that fire: they are findings, and do not change the broker's state */
-  async health(alerts: readonly AlertFacts[] = []): Promise<Health> {
+  /** Alerts that fire and hosts at a series limit are findings, and do not change the broker's state. */
+  async health(
+    alerts: readonly AlertFacts[] = [],
+    limitedHosts: HealthFacts["limitedHosts"] = [],
+  ): Promise<Health> {
     if (this.#phase === "starting")
       return passing("starting", this.#waitsFor() ?? "opening the store, or joining the cluster");
     if (this.#phase === "draining") return passing("draining", "stopping");
     const store = await this.#store.stats();
-    const facts = { ...this.#otherFacts(), store, alerts };
+    const facts = { ...this.#otherFacts(), store, alerts, limitedHosts };
     const findings = findingsFrom(facts);
     const problems = findings
       .filter((finding) => finding.severity !== "notice" && !isAboutHosts(finding))

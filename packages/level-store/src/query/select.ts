@@ -49,7 +49,7 @@ export async function* listSeries(deps: SelectDeps, selector: RangeSelector): As
   }
 }
 
-function mayBeDeleted({ extents, heads }: FoundSeries): boolean {
+export function mayBeDeleted({ extents, heads }: FoundSeries): boolean {
   return heads.length === 0 && extents.every(({ deleted }) => deleted !== undefined);
 }
 

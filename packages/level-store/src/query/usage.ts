@@ -17,7 +17,7 @@ import { PartNumbers, seriesOf, shapeOf, targetOf } from "../segments/series-par
 import { hoursIn } from "../segments/visibility.ts";
 import { PartFilter } from "./part-filter.ts";
 import { type FoundExtent, type FoundHost, type FoundSeries, Search } from "./search.ts";
-import { pinView } from "./select.ts";
+import { mayBeDeleted, pinView } from "./select.ts";
 import { SeriesReader } from "./series-reader.ts";
 
 /** The journal stores each series list once, and then a double for each sample. */
@@ -85,7 +85,7 @@ class UsageTally {
     let counted = 0;
     for (const host of search.hosts()) {
       const tally = this.#hostOf(host.hostId);
-      const series = search.seriesOf(host);
+      const series = await this.#withoutDeleted(search, host, signal);
       this.#addIndexes(tally, host, series);
       const current = series.filter(({ extents }) => extents.some((extent) => overlaps(extent, recent)));
       const counts = new Map<TimeSet, number>();
@@ -124,6 +124,16 @@ class UsageTally {
       const { rows, times } = this.#hosts.get(hostId)!;
       if (rows.size > 0) yield { hostId, series: [...rows.values()], recentMs: times.coveredMs, missing: [] };
     }
+  }
+
+  /** Where tombstones cover a part of an hour, only the headers of the pages show whether a series has samples left. */
+  async #withoutDeleted(search: Search, host: FoundHost, signal?: AbortSignal): Promise<FoundSeries[]> {
+    const all = search.seriesOf(host);
+    const series = all.filter((one) => !mayBeDeleted(one));
+    const reader = new SeriesReader(this.#periods.all, search.missing, signal);
+    for await (const { found, sets } of reader.timeSets({ host, series: all.filter(mayBeDeleted) }))
+      if (sets.length > 0) series.push(found);
+    return series;
   }
 
   #addIndexes(tally: HostTally, { heads }: FoundHost, series: readonly FoundSeries[]): void {

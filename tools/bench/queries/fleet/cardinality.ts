@@ -40,7 +40,10 @@ export async function runCardinality({ fleet, rounds, contenders, progress }: Fl
     }
     return timesMs.map(([firstMs, ...later], i) => ({
       firstMs: firstMs!,
-      medianMs: percentile(later.toSorted((a, b) => a - b), 0.5),
+      medianMs: percentile(
+        later.toSorted((a, b) => a - b),
+        0.5,
+      ),
       cpuMs: (cpuMsOf(i) - cpuMsBefore[i]!) / rounds,
     }));
   };

@@ -42,7 +42,7 @@ const routes: readonly (readonly [operation: string, Audience])[] = [
   ...["query", "query_range", "series", "labels", "format_query", "parse_query", "explain"].flatMap(
     (path) => [[`GET /api/v1/${path}`, readers] as const, [`POST /api/v1/${path}`, readers] as const],
   ),
-  ...["/api/v1/export", "/federate"].flatMap((path) => [
+  ...["/api/v1/export", "/api/v1/status/tsdb", "/federate"].flatMap((path) => [
     [`GET ${path}`, readers] as const,
     [`POST ${path}`, readers] as const,
   ]),
@@ -75,6 +75,7 @@ export const audiences: ReadonlyMap<string, Audience> = new Map<string, Audience
   ["mon.v1.QueryService/Watch", readers],
   ["mon.v1.PromqlService/Evaluate", readers],
   ["mon.v1.ExportService/Export", readers],
+  ["mon.v1.UsageService/GetUsage", readers],
   ["mon.v1.AdminService/Status", readers],
   ["mon.v1.AdminService/Backup", admins],
   ["mon.v1.AdminService/Restore", admins],
@@ -155,6 +156,8 @@ export const audiences: ReadonlyMap<string, Audience> = new Map<string, Audience
   ["mon.v1.AlertPeerService/GetOwnAlerts", peers],
   ["mon.v1.RetentionPeerService/ExchangeRetention", peers],
   ["mon.v1.MetadataPeerService/PullMetadata", peers],
+  ["mon.v1.UsagePeerService/ListUsage", peers],
+  ["mon.v1.UsagePeerService/ListLimitedHosts", peers],
   ["mon.v1.ConfigPeerService/ValidateConfig", peers],
   ["mon.v1.ConfigPeerService/GetOwnConfig", peers],
   ["mon.v1.HostPeerService/TellOfHosts", peers],

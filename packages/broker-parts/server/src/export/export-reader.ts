@@ -90,7 +90,8 @@ export class ExportReader {
       startMs = endMs + 1;
       if (!wasEmpty) dataFromMs ??= fromMs + emptyMs;
       const doneMs = nextMs - (dataFromMs ?? nextMs);
-      this.progress = progressBefore + part.share * (nextMs > lastMs ? 1 : doneMs / (doneMs + lastMs - nextMs + 1));
+      this.progress =
+        progressBefore + part.share * (nextMs > lastMs ? 1 : doneMs / (doneMs + lastMs - nextMs + 1));
     }
   }
 

@@ -19,6 +19,8 @@ export interface HealthFacts {
   /** Names in the headers of HTTP requests that were refused lately. */
   readonly refusedNames?: readonly RefusedNameFacts[] | undefined;
   readonly collisions?: CollisionFacts | undefined;
+  /** Hosts whose new series any broker has recently rejected. */
+  readonly limitedHosts?: readonly LimitedHostFacts[] | undefined;
   readonly config?: ConfigFacts | undefined;
   /** Shorter retentions that wait for the end of their grace period: what is shortened, and how much that deletes when. */
   readonly pendingRetentions?: readonly Readonly<Record<"summary" | "consequence", string>>[] | undefined;
@@ -171,4 +173,19 @@ export interface CollisionFacts {
   /** Since the broker started. */
   readonly count: number;
   readonly last: Collision;
+}
+
+/** A host that is at a series limit, and the likely cause. */
+export interface LimitedHostFacts {
+  readonly hostId: string;
+  /** The samples that were rejected recently. */
+  readonly samples: number;
+  /** The metric with the most rejected samples. */
+  readonly metric: string;
+  /** Its label with the most new values; empty when no label has several. */
+  readonly label: string;
+  /** The number of values that this label has at least. */
+  readonly values: number;
+  /** The host's metric with the most stored series; empty when that is not known. */
+  readonly largestMetric: string;
 }

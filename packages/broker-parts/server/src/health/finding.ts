@@ -29,6 +29,7 @@ export const findingKinds = [
   "hosts_silent",
   "hosts_alert",
   "hosts_mixed",
+  "hosts_series_limit",
   "broker_alert",
   "rule_file",
   "alert_delivery",

@@ -29,6 +29,7 @@ export function findingsFrom(facts: HealthFacts): Finding[] {
     ...retentionFindings(facts),
     ...refusedNameFindings(facts),
     ...collisionFindings(facts),
+    ...seriesLimitFindings(facts),
     ...(facts.config === undefined ? [] : configFindings(facts.config)),
   ];
   return withAlerts(findings, facts).sort(
@@ -104,6 +105,29 @@ function collisionFindings({ collisions }: HealthFacts): Finding[] {
       brokerIds: [],
     },
   ];
+}
+
+function seriesLimitFindings({ limitedHosts = [] }: HealthFacts): Finding[] {
+  // The sender chose the names, and the summary is printed on terminals.
+  const shown = (name: string): string => name.slice(0, 200).replace(/\p{C}/gu, "?");
+  return limitedHosts.map(({ hostId, samples, metric, label, values, largestMetric }) => {
+    const growth =
+      label === ""
+        ? "has new series"
+        : `grew by its label ${shown(label)}, which has at least ${values} values`;
+    const largest =
+      largestMetric === "" || largestMetric === metric
+        ? ""
+        : `, and the host's largest metric is ${shown(largestMetric)}`;
+    return {
+      kind: "hosts_series_limit",
+      severity: "warning",
+      summary: `${hostId} is at its series limit: ${shown(metric)} ${growth}`,
+      meaning: `${samples} ${samples === 1 ? "sample of a new series was" : "samples of new series were"} rejected recently${largest}`,
+      remedy: `see monctl usage '{__host__="${hostId}"}', then drop the label or the metric at the sender, or raise limits.seriesPerHostMax or limits.seriesPerSourceMax`,
+      brokerIds: [],
+    };
+  });
 }
 
 function configFindings({ problems, restartKeys, overridden, unconfirmed }: ConfigFacts): Finding[] {

@@ -13,6 +13,7 @@ import {
   PromqlService,
   QueryService,
   ScalingService,
+  UsageService,
 } from "@mon/proto";
 import { Health, ServerReflection, ServerReflectionAlpha } from "@mon/proto/grpc";
 import { PushBatchSchema, ReportBatchSchema } from "@mon/proto/wire";
@@ -41,6 +42,7 @@ export interface CallerServices {
   readonly metadata?: Handlers<typeof MetadataService>;
   /** Only the gRPC port answers it. The HTTP port has `/api/v1/export`. */
   readonly export?: Handlers<typeof ExportService>;
+  readonly usage?: Handlers<typeof UsageService>;
   readonly hosts: Handlers<typeof HostService>;
   readonly scaling: Handlers<typeof ScalingService>;
   readonly alerts: Handlers<typeof AlertService>;
@@ -117,9 +119,18 @@ const services = [
   AlertService,
   PromqlService,
   MetadataService,
+  UsageService,
 ];
 /** Those whose messages are small: over HTTP a body has its own limit for them. */
-const smallServices = [QueryService, PromqlService, HostService, ScalingService, AlertService, AdminService];
+const smallServices = [
+  UsageService,
+  QueryService,
+  PromqlService,
+  HostService,
+  ScalingService,
+  AlertService,
+  AdminService,
+];
 /** Backups are compressed already. */
 const uncompressed = { compressMinBytes: 0xffff_ffff };
 
@@ -272,12 +283,13 @@ function httpLimits(limits: CallerLimits): RpcLimits {
 /** What both ports answer. */
 function addServices(
   router: ConnectRouter,
-  { monitor, query, promql, metadata, hosts, scaling, alerts }: CallerServices,
+  { monitor, query, promql, metadata, usage, hosts, scaling, alerts }: CallerServices,
 ): void {
   router.service(MonitorService, monitor.typed);
   router.service(QueryService, query);
   if (promql !== undefined) router.service(PromqlService, promql);
   if (metadata !== undefined) router.service(MetadataService, metadata);
+  if (usage !== undefined) router.service(UsageService, usage);
   router.service(HostService, hosts);
   router.service(ScalingService, scaling);
   router.service(AlertService, alerts);

@@ -10,6 +10,8 @@ export interface PrometheusRoutesDeps
   > {
   /** The broker's, as semver. */
   readonly version: string;
+  /** The longest time for which samples are kept; `status/tsdb` shows it. */
+  readonly longestRetentionMs?: () => number;
   /** Default: one of its own, whose hit rate is in no metrics. */
   readonly results?: ResultCache;
   /** Without it, `metadata` has only the kinds of the stored metrics. */
@@ -30,4 +32,5 @@ export type Endpoint =
   | "parseQuery"
   | "query"
   | "queryRange"
-  | "series";
+  | "series"
+  | "tsdbStatus";

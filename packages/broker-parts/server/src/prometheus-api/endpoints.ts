@@ -10,7 +10,8 @@ import {
   queryInstant,
   typeOf,
 } from "@mon/promql";
-import type { HostSeries, Matcher, MetricEntry } from "@mon/store";
+import type { HostSeries, Matcher, MetricEntry, TimeRange } from "@mon/store";
+import { countSeries, tsdbStatus } from "../usage/tsdb-status.ts";
 import { ApiError } from "./api-error.ts";
 import type { Endpoint, EndpointDeps } from "./endpoint.ts";
 import { HostSeriesSource } from "./host-series-source.ts";
@@ -19,6 +20,7 @@ import { metadataText } from "./metadata-answer.ts";
 import type { Parameters } from "./parameters.ts";
 import { parseTree } from "./parse-tree.ts";
 import { resultText } from "./result-text.ts";
+import { parseSelectors } from "./series-selection.ts";
 
 /** What an endpoint found. */
 export interface Answer {
@@ -43,6 +45,9 @@ const valuesPerSeriesMax = 11_000;
 
 /** Series that are listed before other work gets a turn. */
 const seriesPerTurn = 1_000;
+
+/** The longest list of `status/tsdb`, as in Prometheus. */
+const tsdbLimitMax = 10_000;
 
 const truncated = "results truncated due to limit";
 
@@ -167,6 +172,30 @@ export const endpoints: Readonly<Record<Endpoint, (call: Call) => Promise<Answer
     return { data: JSON.stringify(entries) };
   },
 
+  /** Takes the parameters of Prometheus and those of VictoriaMetrics. */
+  async tsdbStatus({ deps, parameters, signal, missing }) {
+    const limit = parameters.integer("limit", parameters.integer("topN", 10));
+    if (limit < 1 || limit > tsdbLimitMax)
+      throw new ApiError(
+        "bad_data",
+        `invalid parameter "limit": expected a number from 1 to ${tsdbLimitMax}, got ${limit}`,
+      );
+    const nowMs = Math.round(deps.clock.now());
+    const range = dayOf(parameters);
+    const view = deps.source.view();
+    const selectors = parseSelectors(parameters.texts("match[]"));
+    const counts = await countSeries(view, { selectors, range, nowMs, signal });
+    for (const reason of view.missing) missing.add(reason);
+    const { startMs, endMs } = range ?? {
+      startMs: nowMs - (deps.longestRetentionMs?.() ?? nowMs),
+      endMs: nowMs,
+    };
+    const focusLabel = parameters.text("focusLabel");
+    return {
+      data: JSON.stringify(tsdbStatus(counts, { limit, focusLabel, minTime: startMs, maxTime: endMs })),
+    };
+  },
+
   async buildInfo({ deps: { version } }) {
     // Grafana goes by the version for what it may ask: it is that of the Prometheus whose API this is.
     const info = {
@@ -189,6 +218,18 @@ function unescapedName(name: string): string {
     .replace(/_([\da-f]*)_/gi, (_, hex: string) =>
       hex === "" ? "_" : String.fromCodePoint(Number.parseInt(hex, 16)),
     );
+}
+
+/** The day in UTC that the parameter `date` names. As in VictoriaMetrics, `0` means all days. */
+function dayOf(parameters: Parameters): TimeRange | undefined {
+  const date = parameters.text("date");
+  if (date === "" || date === "0") return undefined;
+  const startMs = /^\d{4}-\d\d-\d\d$/.test(date) ? Date.parse(date) : Number.NaN;
+  if (!Number.isNaN(startMs)) return { startMs, endMs: startMs + 86_399_999 };
+  throw new ApiError(
+    "bad_data",
+    `invalid parameter "date": expected a day such as 2026-01-31, got "${date}"`,
+  );
 }
 
 function rangeOf(parameters: Parameters): QueryRange {

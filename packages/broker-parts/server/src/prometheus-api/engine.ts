@@ -4,6 +4,7 @@ export { deleteCall } from "../delete/delete-call.ts";
 export { answerExport } from "../export/export-answer.ts";
 export { exportCall } from "../export/export-call.ts";
 export { queryHostResources } from "../services/host-resources.ts";
+export { getUsage } from "../usage/usage-call.ts";
 export { answer } from "./answer.ts";
 export { evaluate } from "./evaluate-call.ts";
 export { answerFederation } from "./federation.ts";

@@ -12,6 +12,7 @@ const routes: readonly (readonly [path: string, Endpoint, methods: readonly ("GE
   ["format_query", "formatQuery", ["GET", "POST"]],
   ["parse_query", "parseQuery", ["GET", "POST"]],
   ["explain", "explain", ["GET", "POST"]],
+  ["status/tsdb", "tsdbStatus", ["GET", "POST"]],
   ["status/buildinfo", "buildInfo", ["GET"]],
 ];
 

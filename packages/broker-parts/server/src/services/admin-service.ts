@@ -6,7 +6,7 @@ import { type AdminService, BrokerState, FindingSeverity, type StoreServerSchema
 import { type BrokerIdentity, durabilityMessage, reasonMessage } from "@mon/rpc";
 import { memoryLimitBytes } from "@mon/runtime";
 import type { MetricStore, StoreStats } from "@mon/store";
-import type { AlertFacts } from "../health/facts.ts";
+import type { AlertFacts, LimitedHostFacts } from "../health/facts.ts";
 import type { Finding } from "../health/finding.ts";
 import type { Lifecycle } from "../lifecycle.ts";
 import type { AvailabilityShares } from "../observe/availability.ts";
@@ -37,6 +37,8 @@ export interface AdminDeps {
   readonly lifecycle: Lifecycle;
   /** Alerts of the whole cluster that fire, without silenced ones. */
   readonly alerts?: () => Promise<readonly AlertFacts[]>;
+  /** Hosts of the whole cluster that are at a series limit. */
+  readonly limitedHosts?: () => Promise<readonly LimitedHostFacts[]>;
   readonly stored: StoreStatus;
   readonly intake: Intake;
   /** The collisions that were noticed when samples arrived. */
@@ -67,7 +69,8 @@ export function createAdminService(deps: AdminDeps): Pick<ServiceImpl<typeof Adm
   return {
     async status() {
       const { identity, lifecycle, clock, availability } = deps;
-      const { state, problems, findings, isReady } = await lifecycle.health(await deps.alerts?.());
+      const [alerts, limitedHosts] = await Promise.all([deps.alerts?.(), deps.limitedHosts?.()]);
+      const { state, problems, findings, isReady } = await lifecycle.health(alerts, limitedHosts);
       return {
         brokerId: identity.brokerId,
         version: identity.version,

@@ -1,0 +1,89 @@
+import { decodeSamples, type Fragment, type Series, seriesKey, type WriteFate } from "@mon/store";
+
+/** A host whose new series have been rejected for a limit. */
+export interface LimitedSeries {
+  readonly hostId: string;
+  /** The samples that were rejected. */
+  readonly samples: number;
+  /** The metric that most of them belong to. */
+  readonly metric: string;
+  /** Some rejected series of that metric. */
+  readonly examples: readonly Series[];
+}
+
+interface HostRecord {
+  readonly sinceMs: number;
+  lastMs: number;
+  samples: number;
+  /** The length of the keys of all examples. */
+  length: number;
+  readonly metrics: Map<string, { samples: number; readonly examples: Map<string, Series> }>;
+}
+
+/** A host is forgotten this long after its last rejection. One that goes on is counted from zero again after as long. */
+const keptMs = 600_000;
+const limits = { hosts: 32, metrics: 256, examples: 32, length: 131_072 } as const;
+
+/** Remembers which series were recently rejected for a series limit, in a few megabytes at most. */
+export class LimitedSeriesLog {
+  readonly #monotonicNow: () => number;
+  /** The host with the oldest last rejection is first. */
+  readonly #hosts = new Map<string, HostRecord>();
+
+  constructor(monotonicNow: () => number) {
+    this.#monotonicNow = monotonicNow;
+  }
+
+  /** Records the samples that a store has refused of a fragment, if there are any. */
+  add({ hostId, bytes }: Fragment, fate: WriteFate): void {
+    const refused = fate.status === "retry" ? undefined : fate.refusedSamples;
+    if (refused === undefined || refused.length === 0) return;
+    const samples = decodeSamples(bytes);
+    const host = this.#touch(hostId);
+    host.samples += refused.length;
+    for (const place of refused) {
+      const { name, labels, kind } = samples[place]!;
+      const metric = host.metrics.get(name) ?? this.#addMetric(host, name);
+      metric.samples++;
+      if (metric.examples.size === limits.examples || host.length > limits.length) continue;
+      const key = seriesKey({ name, labels });
+      if (!metric.examples.has(key)) host.length += key.length;
+      metric.examples.set(key, { name, labels, kind });
+    }
+  }
+
+  /** The hosts with the most rejected samples first. */
+  recent(): LimitedSeries[] {
+    const nowMs = this.#monotonicNow();
+    for (const [hostId, { lastMs }] of this.#hosts) if (nowMs - lastMs > keptMs) this.#hosts.delete(hostId);
+    return Array.from(this.#hosts, ([hostId, { samples, metrics }]) => {
+      const [metric, { examples }] = [...metrics].reduce((a, b) => (b[1].samples > a[1].samples ? b : a));
+      return { hostId, samples, metric, examples: [...examples.values()] };
+    }).sort((a, b) => b.samples - a.samples);
+  }
+
+  #touch(hostId: string): HostRecord {
+    const nowMs = this.#monotonicNow();
+    const known = this.#hosts.get(hostId);
+    const host =
+      known !== undefined && nowMs - known.sinceMs < keptMs
+        ? known
+        : { sinceMs: nowMs, lastMs: nowMs, samples: 0, length: 0, metrics: new Map() };
+    host.lastMs = nowMs;
+    this.#hosts.delete(hostId);
+    this.#hosts.set(hostId, host);
+    if (this.#hosts.size > limits.hosts) this.#hosts.delete(this.#hosts.keys().next().value!);
+    return host;
+  }
+
+  /** When the table is full, the rarer half of the metrics makes room, so that a frequent one that comes late is still found. */
+  #addMetric({ metrics }: HostRecord, name: string) {
+    if (metrics.size === limits.metrics) {
+      const ranked = [...metrics].sort(([, a], [, b]) => a.samples - b.samples);
+      for (const [rare] of ranked.slice(0, limits.metrics / 2)) metrics.delete(rare);
+    }
+    const metric = { samples: 0, examples: new Map<string, Series>() };
+    metrics.set(name, metric);
+    return metric;
+  }
+}

@@ -1,0 +1,95 @@
+import { setImmediate as nextTurn } from "node:timers/promises";
+import type { MessageInitShape } from "@bufbuild/protobuf";
+import { Code, ConnectError } from "@connectrpc/connect";
+import type { GetUsageRequest, GetUsageResponseSchema } from "@mon/proto";
+import type { HostUsage, UsageSelector } from "@mon/store";
+import { callError } from "../prometheus-api/long-call.ts";
+import { parseSelectors, SeriesSelection } from "../prometheus-api/series-selection.ts";
+import type { QueryDeps } from "../services/query-deps.ts";
+import { UsageReport } from "./usage-report.ts";
+
+/** The stores that hold the data. */
+export interface UsageStores {
+  /** How many of them have each sample. */
+  readonly copies: number;
+  /** Lists the hosts of each store. */
+  usage(selector: UsageSelector): readonly AsyncIterable<HostUsage>[];
+}
+
+const limits = { default: 10, max: 10_000, reasons: 20 } as const;
+/** Series that are added up before other work gets a turn. */
+const seriesPerTurn = 5_000;
+
+/** Answers `UsageService.GetUsage`. */
+export async function getUsage(
+  deps: Pick<QueryDeps, "limiter" | "timeoutMs" | "clock" | "draining">,
+  stores: UsageStores,
+  { selector, limit, order }: GetUsageRequest,
+  gone: AbortSignal,
+): Promise<MessageInitShape<typeof GetUsageResponseSchema>> {
+  const { timeoutMs } = deps;
+  if (limit > limits.max)
+    throw new ConnectError(`expected a limit of at most ${limits.max}, got ${limit}`, Code.InvalidArgument);
+  const timeout = AbortSignal.timeout(timeoutMs);
+  const ended = new AbortController();
+  const signal = AbortSignal.any([gone, deps.draining, timeout, ended.signal]);
+  let leave: (() => void) | undefined;
+  try {
+    // The branches of one selector have no series in common.
+    const { branches } = new SeriesSelection(parseSelectors(selector === "" ? [] : [selector]));
+    leave = await deps.limiter.wait(signal);
+    const atMs = Math.round(deps.clock.now());
+    const report = new UsageReport();
+    const missing = new Set<string>();
+    let added = 0;
+    for (const { matchers } of branches) {
+      for await (const copies of byHost(stores.usage({ matchers, atMs, signal }))) {
+        for (const reason of copies.flatMap((copy) => copy.missing))
+          if (missing.size < limits.reasons) missing.add(reason);
+        report.addHost(copies, stores.copies);
+        added += copies[0]!.series.length;
+        if (added < seriesPerTurn) continue;
+        added = 0;
+        await nextTurn();
+        signal.throwIfAborted();
+      }
+    }
+    return Object.assign(report.finish(order, limit || limits.default), { missing: [...missing] });
+  } catch (error) {
+    if (timeout.aborted)
+      throw new ConnectError(
+        `counting took longer than ${timeoutMs} ms: give a selector, or raise query.timeoutMs`,
+        Code.DeadlineExceeded,
+      );
+    throw signal.aborted
+      ? new ConnectError("the call was cancelled, or the broker is stopping", Code.Unavailable)
+      : callError(error, timeoutMs);
+  } finally {
+    ended.abort();
+    leave?.();
+  }
+}
+
+/** Merges lists that are in order of host id, and yields what they have of each host. */
+async function* byHost(lists: readonly AsyncIterable<HostUsage>[]): AsyncGenerator<HostUsage[]> {
+  const cursors = lists.map((list) => ({
+    iterator: list[Symbol.asyncIterator](),
+    head: undefined as HostUsage | undefined,
+  }));
+  try {
+    for (let used = cursors; ; ) {
+      await Promise.all(
+        used.map(async (cursor) => {
+          cursor.head = (await cursor.iterator.next()).value;
+        }),
+      );
+      const [least] = cursors.flatMap(({ head }) => head?.hostId ?? []).sort();
+      if (least === undefined) return;
+      used = cursors.filter(({ head }) => head?.hostId === least);
+      yield used.map(({ head }) => head!);
+    }
+  } finally {
+    // A list may still be waiting for its store, and ends when that answers.
+    for (const { iterator } of cursors) iterator.return?.().catch(() => {});
+  }
+}

@@ -1,0 +1,60 @@
+import type { ConnectRouter, ServiceImpl } from "@connectrpc/connect";
+import type { UsageService } from "@mon/proto";
+import { type MetricStore, selectUsage } from "@mon/store";
+import type { LimitedHostFacts } from "../health/facts.ts";
+import type { MemberGate } from "../metric-metadata/metadata-peers.ts";
+import type { QueryDeps } from "../services/query-deps.ts";
+import { LimitCauses, type LimitCausesDeps, limitedHostsMax } from "./limit-causes.ts";
+import type { UsageStores } from "./usage-call.ts";
+import { addUsagePeerService, type OwnUsage, type UsageCluster, UsagePeers } from "./usage-peers.ts";
+
+/** What {@link UsageNode} works with. */
+export interface UsageNodeDeps extends Omit<LimitCausesDeps, "source"> {
+  readonly queries: QueryDeps;
+  /** This broker's own store. */
+  readonly store: Pick<MetricStore, "series" | "read" | "usage">;
+  /** Undefined for a broker that is alone. */
+  readonly cluster: UsageCluster | undefined;
+}
+
+/** Tells which series take the space of the whole cluster, and which have taken a host to its limit. */
+export class UsageNode {
+  readonly #queries: QueryDeps;
+  readonly #own: OwnUsage;
+  readonly #peers: UsagePeers | undefined;
+
+  constructor({ queries, store, cluster, log, monotonicNow }: UsageNodeDeps) {
+    const causes = new LimitCauses({ log, source: queries.source, monotonicNow });
+    this.#queries = queries;
+    this.#own = { usage: (selector) => selectUsage(store, selector), limitedHosts: () => causes.list() };
+    this.#peers = cluster && new UsagePeers(cluster);
+  }
+
+  /** `mon.v1.UsageService`. */
+  get service(): ServiceImpl<typeof UsageService> {
+    return {
+      getUsage: async (request, { signal }) => {
+        const { getUsage } = await import("../prometheus-api/engine.ts");
+        const stores: UsageStores = {
+          copies: this.#peers?.copies ?? 1,
+          usage: (selector) => [this.#own.usage(selector), ...(this.#peers?.usage(selector) ?? [])],
+        };
+        return await getUsage(this.#queries, stores, request, signal);
+      },
+    };
+  }
+
+  /** The hosts whose samples any member has rejected most, each as the member with the most rejections sees it. Never rejects. */
+  async limitedHosts(): Promise<LimitedHostFacts[]> {
+    const all = (await Promise.all([this.#own.limitedHosts(), this.#peers?.limitedHosts() ?? []])).flat();
+    return all
+      .sort((a, b) => b.samples - a.samples)
+      .filter(({ hostId }, i) => all.findIndex((other) => other.hostId === hostId) === i)
+      .slice(0, limitedHostsMax);
+  }
+
+  /** Adds the service for other members to the peer port. */
+  routes(router: ConnectRouter, gate: MemberGate): void {
+    addUsagePeerService(router, gate, this.#own);
+  }
+}

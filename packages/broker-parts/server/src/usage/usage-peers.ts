@@ -1,0 +1,166 @@
+import type { MessageInitShape } from "@bufbuild/protobuf";
+import { type Client, Code, ConnectError, type ConnectRouter } from "@connectrpc/connect";
+import type { ClusterState } from "@mon/cluster";
+import { type ListUsageResponseSchema, UsagePeerService } from "@mon/proto";
+import { matcherMessages, matchersOf } from "@mon/rpc";
+import {
+  decodeSamples,
+  encodeSamples,
+  type HostUsage,
+  type SeriesUsage,
+  type UsageSelector,
+} from "@mon/store";
+import type { LimitedHostFacts } from "../health/facts.ts";
+import type { MemberGate } from "../metric-metadata/metadata-peers.ts";
+
+/** What usage needs of the cluster that the broker is a member of. */
+export interface UsageCluster {
+  readonly nodeId: string;
+  readonly state: Pick<ClusterState, "members" | "ring" | "scope">;
+  /** @throws {ConnectError} UNAVAILABLE at once when the member does not answer heartbeats */
+  peer(nodeId: string): { client(service: typeof UsagePeerService): Client<typeof UsagePeerService> };
+}
+
+/** What a broker answers other members with. */
+export interface OwnUsage {
+  usage(selector: UsageSelector): AsyncIterable<HostUsage>;
+  limitedHosts(): Promise<readonly LimitedHostFacts[]>;
+}
+
+/** A message has so many series, or so many characters in their labels. */
+const messageMax = { series: 2_000, length: 200_000 } as const;
+/** The status has to answer although a member does not. */
+const limitedTimeoutMs = 1_500;
+
+/** Asks the other members about their stores, and about the series that they have rejected. */
+export class UsagePeers {
+  readonly #cluster: UsageCluster;
+
+  constructor(cluster: UsageCluster) {
+    this.#cluster = cluster;
+  }
+
+  /** How many stores have each sample. */
+  get copies(): number {
+    const { scope, ring } = this.#cluster.state;
+    return scope === "local"
+      ? Math.max(1, Math.min(ring.parameters.replicationFactor, ring.members.length))
+      : 1;
+  }
+
+  /** The usage of each other member that has a store of its own. A failure becomes an entry of `missing`. */
+  usage(selector: UsageSelector): AsyncIterable<HostUsage>[] {
+    return this.#cluster.state.scope === "local"
+      ? this.#others().map((id) => this.#usageOf(id, selector))
+      : [];
+  }
+
+  /** Never rejects. A member that is away, or of an older release, has none. */
+  async limitedHosts(): Promise<LimitedHostFacts[]> {
+    const { nodeId } = this.#cluster;
+    const answers = await Promise.allSettled(
+      this.#others().map(async (id) =>
+        this.#clientOf(id).listLimitedHosts({ nodeId }, { timeoutMs: limitedTimeoutMs }),
+      ),
+    );
+    return answers.flatMap((answer) => (answer.status === "fulfilled" ? answer.value.hosts : []));
+  }
+
+  async *#usageOf(id: string, { matchers, atMs, signal }: UsageSelector): AsyncGenerator<HostUsage> {
+    const request = { nodeId: this.#cluster.nodeId, matchers: matcherMessages(matchers), atMs: BigInt(atMs) };
+    let host: (HostUsage & { readonly series: SeriesUsage[] }) | undefined;
+    try {
+      for await (const part of this.#clientOf(id).listUsage(request, signal && { signal })) {
+        if (host?.hostId !== part.hostId) {
+          if (host !== undefined) yield host;
+          host = {
+            hostId: part.hostId,
+            series: [],
+            recentMs: part.recentMs,
+            missing: part.missing.map((reason) => `${id}: ${reason}`),
+          };
+        }
+        for (const { name, labels, kind, value: i } of part.series.length === 0
+          ? []
+          : decodeSamples(part.series)) {
+          host.series.push({
+            series: { name, labels, kind },
+            bytes: part.bytes[i]!,
+            recentSamples: part.recentSamples[i]!,
+            hasToday: part.today[i]!,
+            hasYesterday: part.yesterday[i]!,
+          });
+        }
+      }
+      if (host !== undefined) yield host;
+    } catch (error) {
+      signal?.throwIfAborted();
+      const { code, rawMessage } = ConnectError.from(error);
+      const reason =
+        code === Code.Unimplemented ? "it runs an older release: finish the upgrade" : rawMessage;
+      yield {
+        hostId: "",
+        series: [],
+        recentMs: 0,
+        missing: [`the store of ${id} is not counted: ${reason}`],
+      };
+    }
+  }
+
+  #others(): string[] {
+    const { nodeId: own, state } = this.#cluster;
+    return [...state.members.values()].flatMap((member) =>
+      member.nodeId === own || member.state === "left" ? [] : member.nodeId,
+    );
+  }
+
+  #clientOf(id: string): Client<typeof UsagePeerService> {
+    return this.#cluster.peer(id).client(UsagePeerService);
+  }
+}
+
+/** Adds the service to the peer port. */
+export function addUsagePeerService(router: ConnectRouter, gate: MemberGate, own: OwnUsage): void {
+  router.service(UsagePeerService, {
+    async *listUsage({ nodeId, matchers, atMs }, context) {
+      gate.assertMember(context, nodeId);
+      const selector = { matchers: matchersOf(matchers), atMs: Number(atMs), signal: context.signal };
+      for await (const host of own.usage(selector)) yield* messagesOf(host);
+    },
+    async listLimitedHosts({ nodeId }, context) {
+      gate.assertMember(context, nodeId);
+      return { hosts: [...(await own.limitedHosts())] };
+    },
+  });
+}
+
+function* messagesOf({
+  hostId,
+  series,
+  recentMs,
+  missing,
+}: HostUsage): Generator<MessageInitShape<typeof ListUsageResponseSchema>> {
+  let end = 0;
+  do {
+    const start = end;
+    for (
+      let length = 0;
+      end < series.length && end - start < messageMax.series && length < messageMax.length;
+      end++
+    ) {
+      const { name, labels } = series[end]!.series;
+      length += labels.reduce((sum, label) => sum + label.name.length + label.value.length, name.length);
+    }
+    const rows = series.slice(start, end);
+    yield {
+      hostId,
+      series: encodeSamples(rows.map((row, value) => ({ ...row.series, value, flags: 0 }))),
+      bytes: rows.map((row) => row.bytes),
+      recentSamples: rows.map((row) => row.recentSamples),
+      today: rows.map((row) => row.hasToday),
+      yesterday: rows.map((row) => row.hasYesterday),
+      recentMs,
+      missing: [...missing],
+    };
+  } while (end < series.length);
+}

@@ -1,0 +1,162 @@
+import type { MessageInitShape } from "@bufbuild/protobuf";
+import { type GetUsageResponseSchema, UsageOrder } from "@mon/proto";
+import { type HostUsage, noInstance, ruleHostPrefix, type Series, seriesKey } from "@mon/store";
+import { largestOf } from "./largest.ts";
+
+/** The usage of a series, with its copies counted once. */
+interface Figures {
+  readonly series: Series;
+  bytes: number;
+  samplesPerSecond: number;
+  hasToday: boolean;
+  hasYesterday: boolean;
+}
+
+interface Count {
+  stored: number;
+  today: number;
+  yesterday: number;
+}
+
+interface Row {
+  readonly name: string;
+  readonly series: Count;
+  readonly values?: Count;
+  samplesPerSecond: number;
+  bytes: number;
+}
+
+/** Rules continue their series under new ids every hour. */
+const rulesHost = "(rules)";
+
+/** What is known of a label's value, as bits. */
+const seen = { stored: 1, today: 2, yesterday: 4 } as const;
+
+/** Adds up the usage of series by metric, label and host. It holds one entry for each distinct label value. */
+export class UsageReport {
+  readonly #total = emptyRow("");
+  readonly #metrics = new Map<string, Row>();
+  readonly #hosts = new Map<string, Row>();
+  readonly #labels = new Map<string, { readonly row: Required<Row>; readonly values: Map<string, number> }>();
+  readonly #ofRules = new Map<string, Figures>();
+
+  /**
+   * Adds what several stores have of one host.
+   *
+   * @param copiesMax - how many stores have each sample
+   */
+  addHost(copies: readonly HostUsage[], copiesMax: number): void {
+    const { hostId } = copies[0]!;
+    const isOfRules = hostId.startsWith(ruleHostPrefix);
+    for (const figures of joined(copies, Math.min(copiesMax, copies.length))) {
+      if (isOfRules) merge(this.#ofRules, figures);
+      else this.#add(hostId, figures);
+    }
+  }
+
+  /** Ends the report. */
+  finish(order: UsageOrder, limit: number): MessageInitShape<typeof GetUsageResponseSchema> {
+    for (const figures of this.#ofRules.values()) this.#add(rulesHost, figures);
+    const sizeOf = (row: Row): number =>
+      order === UsageOrder.BYTES
+        ? row.bytes
+        : order === UsageOrder.RATE
+          ? row.samplesPerSecond
+          : (row.values ?? row.series).stored;
+    const rankingOf = (rows: readonly Row[]) => ({
+      largest: largestOf(rows, limit, sizeOf),
+      grown: largestOf(rows, limit, growthOf).filter((row) => growthOf(row) > 0),
+      count: rows.length,
+    });
+    return {
+      total: this.#total,
+      metrics: rankingOf([...this.#metrics.values()]),
+      labels: rankingOf(Array.from(this.#labels.values(), ({ row }) => row)),
+      hosts: rankingOf([...this.#hosts.values()]),
+    };
+  }
+
+  #add(hostId: string, figures: Figures): void {
+    const { name, labels } = figures.series;
+    addTo(this.#total, figures);
+    addTo(rowIn(this.#metrics, name), figures);
+    addTo(rowIn(this.#hosts, hostId), figures);
+    for (const label of labels)
+      if (label.name !== "instance" || label.value !== noInstance)
+        this.#addLabel(label.name, label.value, figures);
+    if (labels.every((label) => label.name !== "instance")) this.#addLabel("instance", hostId, figures);
+  }
+
+  #addLabel(name: string, value: string, figures: Figures): void {
+    let label = this.#labels.get(name);
+    if (label === undefined) {
+      label = {
+        row: { ...emptyRow(name), values: { stored: 0, today: 0, yesterday: 0 } },
+        values: new Map(),
+      };
+      this.#labels.set(name, label);
+    }
+    addTo(label.row, figures);
+    const before = label.values.get(value) ?? 0;
+    const added =
+      (seen.stored | (figures.hasToday ? seen.today : 0) | (figures.hasYesterday ? seen.yesterday : 0)) &
+      ~before;
+    if (added === 0) return;
+    label.values.set(value, before | added);
+    for (const key of ["stored", "today", "yesterday"] as const)
+      if (added & seen[key]) label.row.values[key]++;
+  }
+}
+
+/** Brokers own a host's hours in turn. The rate is that of the broker which has seen most of the recent time. */
+function joined(copies: readonly HostUsage[], divisor: number): Iterable<Figures> {
+  const all = copies
+    .toSorted((a, b) => b.recentMs - a.recentMs)
+    .flatMap(({ series, recentMs }) =>
+      series.map(({ series: one, bytes, recentSamples, hasToday, hasYesterday }) => ({
+        series: one,
+        bytes: bytes / divisor,
+        samplesPerSecond: recentSamples === 0 ? 0 : (1_000 * recentSamples) / recentMs,
+        hasToday,
+        hasYesterday,
+      })),
+    );
+  if (copies.length === 1) return all;
+  const byKey = new Map<string, Figures>();
+  for (const figures of all) merge(byKey, figures);
+  return byKey.values();
+}
+
+function merge(byKey: Map<string, Figures>, figures: Figures): void {
+  const key = seriesKey(figures.series);
+  const known = byKey.get(key);
+  if (known === undefined) {
+    byKey.set(key, figures);
+    return;
+  }
+  known.bytes += figures.bytes;
+  known.samplesPerSecond ||= figures.samplesPerSecond;
+  known.hasToday ||= figures.hasToday;
+  known.hasYesterday ||= figures.hasYesterday;
+}
+
+function emptyRow(name: string): Row {
+  return { name, series: { stored: 0, today: 0, yesterday: 0 }, samplesPerSecond: 0, bytes: 0 };
+}
+
+function rowIn(rows: Map<string, Row>, name: string): Row {
+  if (!rows.has(name)) rows.set(name, emptyRow(name));
+  return rows.get(name)!;
+}
+
+function addTo(row: Row, { bytes, samplesPerSecond, hasToday, hasYesterday }: Figures): void {
+  row.series.stored++;
+  if (hasToday) row.series.today++;
+  if (hasYesterday) row.series.yesterday++;
+  row.samplesPerSecond += samplesPerSecond;
+  row.bytes += bytes;
+}
+
+function growthOf({ series, values = series }: Row): number {
+  return values.today - values.yesterday;
+}
