@@ -100,6 +100,7 @@ describe("enums", () => {
       "BrokerState",
       "CheckStatus",
       "Durability",
+      "ExportFormat",
       "FindingSeverity",
       "HostKind",
       "HostOrder",
@@ -115,6 +116,7 @@ describe("enums", () => {
       "RuleKind",
       "ScalingPause",
       "ScanState",
+      "UsageOrder",
     ]);
   });
 });
@@ -171,6 +173,7 @@ describe("services", () => {
       "mon.v1.EnrollPeerService/EnrollFor unary",
       "mon.v1.EnrollPeerService/GetAuthority unary",
       "mon.v1.EnrollService/Enroll unary",
+      "mon.v1.ExportService/Export server_streaming",
       "mon.v1.FlushService/Carry bidi_streaming",
       "mon.v1.HostPeerService/AskForAlarm unary",
       "mon.v1.HostPeerService/AskForHost unary",
@@ -227,6 +230,9 @@ describe("services", () => {
       "mon.v1.ScanPeerService/BeginScan unary",
       "mon.v1.ScanPeerService/EndScan unary",
       "mon.v1.ScanPeerService/TellScans unary",
+      "mon.v1.UsagePeerService/ListLimitedHosts unary",
+      "mon.v1.UsagePeerService/ListUsage server_streaming",
+      "mon.v1.UsageService/GetUsage unary",
     ]);
   });
 });
