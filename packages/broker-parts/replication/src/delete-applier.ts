@@ -5,8 +5,11 @@ import type { RingView } from "./ring-view.ts";
 /** A store that remembers the last delete of its cluster that it has applied. */
 export interface MarkedStore {
   readonly deleteMark?: DeleteMark | undefined;
-  /** Deletes samples and records the mark, both or neither. A second call with the same mark deletes nothing. */
-  deleteSamples(deletion: Deletion, mark: DeleteMark): Promise<void>;
+  /**
+   * Deletes samples and records the mark, both or neither. A second call with the same mark deletes nothing. Stores that were
+   * written for an earlier release lack it, and a delete then fails.
+   */
+  deleteSamples?(deletion: Deletion, mark: DeleteMark): Promise<void>;
 }
 
 export interface DeleteApplierDeps {
@@ -70,7 +73,9 @@ export class DeleteApplier {
 
   async #apply(deletion: Deletion, epoch: number): Promise<void> {
     const { store, book, clusterId } = this.#deps;
-    await store.deleteSamples(deletion, { clusterId: clusterId(), epoch });
+    if (store.deleteSamples === undefined && deletion !== nothing)
+      throw new Error("the store of this broker cannot delete samples");
+    await store.deleteSamples?.(deletion, { clusterId: clusterId(), epoch });
     book.noteDeleted(epoch);
   }
 }
