@@ -3,7 +3,14 @@ import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { type Client, createClient, type Interceptor, type Transport } from "@connectrpc/connect";
 import { createGrpcTransport } from "@connectrpc/connect-node";
-import { AdminService, AlertService, HostService, MonitorService, QueryService } from "@mon/proto";
+import {
+  AdminService,
+  AlertService,
+  HostService,
+  MonitorService,
+  QueryService,
+  ScalingService,
+} from "@mon/proto";
 import { Health } from "@mon/proto/grpc";
 import { BrokerChild, type BrokerChildOptions, type Exit, type ServingLine } from "./broker-child.ts";
 import type { TestAuthority, TestCertificate } from "./certificate.ts";
@@ -36,6 +43,7 @@ export class BrokerProcess implements AsyncDisposable {
   readonly admin: Client<typeof AdminService>;
   readonly alerts: Client<typeof AlertService>;
   readonly hosts: Client<typeof HostService>;
+  readonly scaling: Client<typeof ScalingService>;
   readonly health: Client<typeof Health>;
   readonly #child: BrokerChild;
   readonly #temp: TempDirectory;
@@ -66,6 +74,7 @@ export class BrokerProcess implements AsyncDisposable {
     this.admin = createClient(AdminService, this.transport);
     this.alerts = createClient(AlertService, this.transport);
     this.hosts = createClient(HostService, this.transport);
+    this.scaling = createClient(ScalingService, this.transport);
     this.health = createClient(Health, this.transport);
   }
 

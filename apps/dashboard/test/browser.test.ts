@@ -429,7 +429,7 @@ describe("a cluster of three brokers", () => {
   });
 
   it("explains each decision about the number of brokers", async () => {
-    const { origin, scaling } = brokers[0]!;
+    const { httpUrl: origin, scaling } = brokers[0]!;
     await scaling.setBrokers({ brokers: 3 });
     const told = await vi.waitFor(
       async () => {
