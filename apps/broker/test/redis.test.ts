@@ -51,6 +51,26 @@ async function readiness(broker: BrokerProcess): Promise<[status: number, text: 
 
 // Most of what they do is wait.
 describe.concurrent("a broker on Redis", { timeout }, () => {
+  it("answers an instant query without fetching the other series of a host", async () => {
+    await using deployment = await startDeployment("standalone");
+    await using broker = await brokerOn(deployment, "alerts.starterRules=false");
+    const samples = Array.from({ length: 2_000 }, (_, i) => ({ name: `metric_${i}`, value: i + 1 }));
+    const reports = [30_000, 15_000, 0].map((agoMs) => reportOf("wide", Date.now() - agoMs, samples));
+    await broker.monitor.push({ reports });
+    const redis = new Redis({ port: deployment.servers[0]!.port });
+    using _connection = { [Symbol.dispose]: () => redis.disconnect() };
+    const sentBytes = async () => Number(/total_net_output_bytes:(\d+)/.exec(await redis.info("stats"))![1]);
+    // The first queries read the index of the host, and the broker's own work can add to any of them.
+    await vi.waitFor(async () => {
+      const before = await sentBytes();
+      const response = await fetch(`${broker.httpUrl}/api/v1/query?query=metric_7`);
+      expect(await response.json()).toMatchObject({
+        data: { result: [{ value: [expect.any(Number), "8"] }] },
+      });
+      expect((await sentBytes()) - before).toBeLessThan(8 * samples.length);
+    }, waiting);
+  });
+
   it.each([
     ["standalone", 1],
     ["sentinel", 3],

@@ -71,6 +71,8 @@ type State = "new" | "opening" | "open" | "closing" | "closed";
 const hostsPerPage = 512;
 /** Such round trips under way at once: a server answers the next while what it said is taken in. */
 const pagesAtOnce = 4;
+/** With more series a host, on average, instant queries select their series instead of reading whole reports. */
+const wideHostSeries = 100;
 /** How long to wait for a count of hosts and series; after that the last count is returned. */
 const countMsMax = 1_000;
 
@@ -249,6 +251,12 @@ export class RedisStore implements MetricStore {
 
   async *usage(selector: UsageSelector): AsyncGenerator<HostUsage> {
     yield* listUsage({ ...this.#usable(), keys: this.#keys }, selector);
+  }
+
+  /** `latest` fetches the newest report of every series list that a host has had, whole. */
+  get isLatestCostly(): boolean {
+    const catalogue = this.#parts?.mirror.catalogue;
+    return catalogue !== undefined && catalogue.series > wideHostSeries * catalogue.hosts;
   }
 
   /** How often reads found series lists and chunks in the caches. */

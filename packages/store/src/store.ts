@@ -315,6 +315,8 @@ export interface MetricStore extends AsyncDisposable {
    * When samples that reads give have changed. Another object says that anything may have. Absent when others write to the same data.
    */
   readonly changes?: ChangeLog | undefined;
+  /** Whether {@link MetricStore.select} finds the last values of some series with less work than {@link MetricStore.latest}. */
+  readonly isLatestCostly?: boolean | undefined;
 
   /** @throws {StoreError} STORE_LOCKED, STORE_UNUSABLE, STORE_VERSION_UNKNOWN, STORE_UNAVAILABLE */
   open(): Promise<void>;

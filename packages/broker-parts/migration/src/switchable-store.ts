@@ -91,6 +91,10 @@ export class SwitchableStore implements MetricStore {
     return this.current.changes;
   }
 
+  get isLatestCostly(): boolean | undefined {
+    return this.current.isLatestCostly;
+  }
+
   open(): Promise<void> {
     return this.current.open();
   }

@@ -20,7 +20,10 @@ export interface HostsPage {
  * own.
  */
 export interface QueryView
-  extends Pick<MetricStore, "changes" | "series" | "read" | "select" | "latest" | "metrics" | "labelCounts"> {
+  extends Pick<
+    MetricStore,
+    "changes" | "isLatestCostly" | "series" | "read" | "select" | "latest" | "metrics" | "labelCounts"
+  > {
   hosts(request: Parameters<MetricStore["hosts"]>[0]): Promise<readonly HostEntry[]>;
   /** The same, with how many there are. */
   hostsPage(request: Parameters<MetricStore["hosts"]>[0]): Promise<HostsPage>;
@@ -43,6 +46,9 @@ export class StoreSource implements QuerySource {
     this.#view = {
       get changes(): ChangeLog | undefined {
         return store.changes;
+      },
+      get isLatestCostly(): boolean | undefined {
+        return store.isLatestCostly;
       },
       series: (selector): AsyncIterable<HostSeries> => store.series(selector),
       read: (request) => store.read(request),

@@ -162,6 +162,10 @@ export class ReconnectingStore<S extends MetricStore> implements MetricStore {
     return this.#store;
   }
 
+  get isLatestCostly(): boolean | undefined {
+    return this.#store?.isLatestCostly;
+  }
+
   async write(fragments: readonly Fragment[]): Promise<readonly WriteFate[]> {
     if (this.#store !== undefined) return this.#store.write(fragments);
     const fate = { status: "retry", reason: this.#why, retryDelayMs: 1_000 } as const;

@@ -138,7 +138,7 @@ export class HostSeriesSource implements SeriesSource {
     hostIds?: ReadonlySet<string>,
   ): AsyncGenerator<StoredBatch> {
     for (const [index, matchers] of hostMatchers(request.matchers).entries()) {
-      if (request.lastOnly) {
+      if (request.lastOnly && this.#view.isLatestCostly !== true) {
         yield* this.#selectLast(matchers, request, shared);
         continue;
       }
