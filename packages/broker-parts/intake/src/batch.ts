@@ -6,6 +6,7 @@ import { type CleanedReport, checkedSamplesOf, ReportCleaner } from "./clean.ts"
 import { EncodeBuffer } from "./encode-buffer.ts";
 import { type KnownHost, KnownHosts } from "./known-hosts.ts";
 import { type CheckedSamples, type KnownLayout, KnownLayouts } from "./known-layouts.ts";
+import { lazyIdBytesMin, withLazyId } from "./lazy-fragment.ts";
 import type { Refusal } from "./outcome.ts";
 import { type PlainReport, wireTimestampOf } from "./plain-report.ts";
 import { PlainSampleWriter } from "./plain-samples.ts";
@@ -80,7 +81,8 @@ export class BatchReader {
   readonly #pool = new BatchBuffers();
   readonly #plainWriter = new PlainSampleWriter();
   readonly #hostText = new EncodeBuffer();
-  /** These three belong to the current batch. */
+  /** These four belong to the current batch. */
+  #hasLazyIds = false;
   #lastScrape: CheckedScrape | undefined;
   #judge: TimeJudge | undefined;
   /** Samples that the rest of the batch may have. */
@@ -104,12 +106,15 @@ export class BatchReader {
    * @param reports - encoded or as plain values; fragments may be views of the encoded bytes
    * @param nowMs - the clock, in milliseconds since the Unix epoch
    * @param judge - decides on times that the clock does not allow; absent when the clock is right
+   * @param hasLazyIds - for a caller that does not need the ids of fragments: they may then be computed when they are first read
    */
   read(
     reports: readonly (Uint8Array | PlainReport)[],
     nowMs: number,
     judge?: TimeJudge | undefined,
+    hasLazyIds = false,
   ): ReadBatch {
+    this.#hasLazyIds = hasLazyIds;
     this.#judge = judge;
     const batch = this.#read(reports, nowMs);
     this.#lastScrape = undefined;
@@ -220,6 +225,17 @@ export class BatchReader {
     }
     const timestampMs = this.#takeSentTime(batch, reportIndex, sent, nowMs);
     if (timestampMs === undefined) return series.samples;
+    if (this.#hasLazyIds && bytes.length >= lazyIdBytesMin) {
+      const { hostId, hash: hostHash } = sent.host;
+      const { seriesIdentity } = series;
+      append(
+        batch,
+        reportIndex,
+        withLazyId({ hostId, hostHash, timestampMs, bytes, seriesIdentity }),
+        series,
+      );
+      return series.samples;
+    }
     this.#words.put(bytes);
     this.#push(batch, reportIndex, sent.host, timestampMs, bytes, series);
     return series.samples;
@@ -362,19 +378,12 @@ export class BatchReader {
     const id = murmur3Of(this.#words);
     const { layout, seriesIdentity } = made;
     const { high: idHigh, low: idLow } = id;
-    batch.fragments.push({
-      hostId,
-      hostHash: hash,
-      timestampMs,
-      idHigh,
-      idLow,
-      bytes,
-      layout,
-      seriesIdentity,
-    });
-    batch.reportIndexes.push(reportIndex);
-    batch.sampleCounts.push(made.samples);
-    batch.places.push(made.places);
+    append(
+      batch,
+      reportIndex,
+      { hostId, hostHash: hash, timestampMs, idHigh, idLow, bytes, layout, seriesIdentity },
+      made,
+    );
   }
 
   /** As {@link BatchReader.#takeTime}, and faster for times that need no conversion. */
@@ -418,6 +427,18 @@ export class BatchReader {
     const message = `expected at most ${this.#rules.samplesMax} samples in a batch, got more by report ${reportIndex}`;
     return { ...rejection(reportIndex, "", "too_many_samples", "", message), field: "reports" };
   }
+}
+
+function append(
+  batch: ReadBatch,
+  reportIndex: number,
+  fragment: Fragment,
+  { samples, places }: { readonly samples: number; readonly places?: readonly number[] | undefined },
+): void {
+  batch.fragments.push(fragment);
+  batch.reportIndexes.push(reportIndex);
+  batch.sampleCounts.push(samples);
+  batch.places.push(places);
 }
 
 function rejection(

@@ -326,7 +326,7 @@ export class Intake {
     options: SubmitOptions,
   ): Promise<Outcome> {
     const { mayReportFor, judge } = options;
-    const read = reader.read(reports, this.#clock.now(), judge);
+    const read = reader.read(reports, this.#clock.now(), judge, options.isHistory);
     const last = read.fragments.at(-1);
     if (last !== undefined) judge?.heard(last.hostId, last.timestampMs);
     if (mayReportFor === undefined) return this.#store(reader, read, options);
@@ -420,7 +420,7 @@ export class Intake {
     const writes: FragmentWrite[] = [];
     for (let index = 0; index < fragments.length; index++) {
       const fragment = fragments[index]!;
-      const hash = hashOf(fragment);
+      const hash = deduplicator === this.#noRepeats ? 0 : hashOf(fragment);
       if (!this.#isRepeat(fragment, hash, deduplicator, listener, index))
         writes.push(new FragmentWrite(fragment, hash, listener, index, deduplicator));
     }

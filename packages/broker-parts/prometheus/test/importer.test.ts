@@ -1,5 +1,5 @@
 import { HostNames, Intake, type IntakeDeps } from "@mon/intake";
-import { type Fragment, MemoryStore, seriesKey } from "@mon/store";
+import { type Fragment, fragmentFromSamples, fragmentId, MemoryStore, seriesKey } from "@mon/store";
 import fc from "fast-check";
 import { expect, it, vi } from "vitest";
 import { encodeWrite, type SentSeries } from "../../../../tools/harness/encode-write.ts";
@@ -122,6 +122,35 @@ it("gathers the series of a host into one report for each instant", async () => 
   const { run } = await setUp({ stored: (some) => fragments.push(some.length) });
   await run([seriesOf("b", 50), seriesOf("a", 50), seriesOf("c", 50)]);
   expect(fragments).toEqual([50]);
+});
+
+it("gives fragments their canonical bytes and ids, also where values change to and from zero", async () => {
+  const fragments: Fragment[] = [];
+  const { run } = await setUp({
+    stored: (some) => fragments.push(...some.map((one) => ({ ...one, bytes: Uint8Array.from(one.bytes) }))),
+  });
+  const valueAt = (series: number, second: number): number =>
+    series % 3 === 0 ? series : (series * second) % 7;
+  const names = Array.from({ length: 50 }, (_, series) => `metric_${series}`);
+  const seconds = Array.from({ length: 20 }, (_, second) => second);
+  await run(
+    names.map((name, series) =>
+      samplesOf({
+        labels: { __name__: name, instance: "a" },
+        samples: seconds.map((second) => [nowMs + second, valueAt(series, second)]),
+      }),
+    ),
+  );
+  const expected = seconds.map((second) =>
+    fragmentFromSamples(
+      "a",
+      nowMs + second,
+      names.map((name, series) => ({ name, labels: { instance: "a" }, value: valueAt(series, second) })),
+    ),
+  );
+  const identity = (fragment: Fragment): string =>
+    `${fragmentId(fragment)} ${Buffer.from(fragment.bytes).toString("hex")}`;
+  expect(fragments.map(identity)).toEqual(expected.map(identity));
 });
 
 it("counts rejected samples by reason, and says which retention keeps the old ones", async () => {

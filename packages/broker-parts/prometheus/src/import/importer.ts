@@ -6,9 +6,9 @@ import { type Caller, ConcurrencyLimiter, stopping } from "@mon/rpc";
 import { buffers } from "../buffers.ts";
 import { type FamilyMetadata, MalformedInput, type SeriesSamples } from "../formats/series-samples.ts";
 import { hostLabelValueOf } from "../host-labels.ts";
-import { PartScheduler } from "../part-scheduler.ts";
 import type { ImportTally } from "./import-tally.ts";
-import { type ImportPart, SeriesBuffer } from "./series-buffer.ts";
+import type { ImportPart } from "./part-writer.ts";
+import { SeriesBuffer } from "./series-buffer.ts";
 
 /** What imports work with. */
 export interface ImporterDeps {
@@ -27,6 +27,8 @@ export type ImportCaller = Pick<Caller, "name" | "mayReportFor" | "assertAllowed
 
 /** Further imports wait. With the size of the buffer, this bounds the memory of all imports. */
 const importsMax = 4;
+/** The parts of an import that the store has not answered yet. A live report waits behind no more than these. */
+const pendingPartsMax = 4;
 /** Samples that an import reads before it lets the event loop serve others. */
 const turnSamplesMax = 50_000;
 /** A stream cannot be sent again in part, so the broker itself retries what the store refuses, for about 20 seconds. */
@@ -37,7 +39,6 @@ export class Importer {
   readonly #deps: ImporterDeps;
   readonly #hosts = new HostNames();
   readonly #limiter = new ConcurrencyLimiter(importsMax, "imports");
-  readonly #scheduler = new PartScheduler();
 
   constructor(deps: ImporterDeps) {
     this.#deps = deps;
@@ -97,15 +98,23 @@ export class Importer {
     tally: ImportTally,
     signal: AbortSignal,
   ): Promise<void> {
-    const submit = (part: ImportPart): Promise<Outcome> => this.#submit(part, caller, signal);
-    for await (const [part, outcome] of this.#scheduler.run(buffer.drain(), submit)) {
+    const pending: { readonly part: ImportPart; readonly submitted: Promise<Outcome> }[] = [];
+    const settleOldest = async (): Promise<void> => {
+      const { part, submitted } = pending.shift()!;
+      const outcome = await submitted;
       const [refusal] = outcome.refusals;
       if (this.#deps.draining.aborted) throw stopping();
       if (refusal !== undefined) throw new ConnectError(refusal.message, Code.Unavailable);
       tally.add(part, outcome);
       if (signal.aborted) throw new ConnectError("the import was cancelled", Code.Canceled);
       caller.assertAllowed();
+    };
+    for (const part of buffer.drain()) {
+      pending.push({ part, submitted: this.#submit(part, caller, signal) });
+      if (pending.length === pendingPartsMax) await settleOldest();
+      await nextTurn();
     }
+    while (pending.length > 0) await settleOldest();
   }
 
   /** Submits a part until nothing of it is refused, or the attempts are used up. Never rejects. */

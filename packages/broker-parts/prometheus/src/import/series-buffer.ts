@@ -1,29 +1,10 @@
-import { copyBytes, freeBuffer, Memory } from "@mon/base";
+import { freeBuffer, Memory } from "@mon/base";
 import { compareSeries, tag } from "@mon/store/driver";
-import { buffers } from "../buffers.ts";
 import type { SeriesSamples } from "../formats/series-samples.ts";
-import { reportHeadBytes, type WritePart, writeReportHead } from "../host-reports.ts";
+import { reportHeadBytes } from "../host-reports.ts";
 import { putVarint } from "../proto-writer.ts";
+import { type BufferedSeries, type ImportPart, PartWriter, partBytesMax } from "./part-writer.ts";
 import { fieldsOf } from "./sample-fields.ts";
-
-/** Reports that are submitted together. */
-export interface ImportPart extends WritePart {
-  /** By report. */
-  readonly timestampsMs: readonly number[];
-}
-
-/** Where a series is in the buffer. */
-interface BufferedSeries {
-  /** Its sample in the stored form (R2), without a value and then with one. */
-  readonly start: number;
-  readonly withValueStart: number;
-  readonly end: number;
-  /** Where the value is in the second form, from its start. */
-  readonly valueOffset: number;
-  readonly valuesStart: number;
-  /** The distance between its values: 8 bytes, or 0 if it has one value for all timestamps. */
-  readonly stride: number;
-}
 
 /** Series of one host that have the same timestamps, as those of one scrape target do. */
 interface SeriesGroup {
@@ -32,10 +13,8 @@ interface SeriesGroup {
   readonly series: BufferedSeries[];
 }
 
-/** A part is a few milliseconds of work, so that live reports never wait long behind one. */
-const part = { bytesMax: 1_048_576, reportsMax: 2_000 } as const;
 /** A part should hold several reports of the same series, because the intake checks the series only in the first. */
-const reportBytesMax = part.bytesMax / 8;
+const reportBytesMax = partBytesMax / 8;
 /** What the objects of a series and of a group take, roughly. */
 const objectBytes = { series: 100, group: 400 } as const;
 const emptyValueField = Uint8Array.of(tag.value, 0, 0, 0, 0, 0, 0, 0, 0);
@@ -86,7 +65,7 @@ export class SeriesBuffer implements Disposable {
 
   /** Yields all samples as reports, and is empty afterwards. The reports of a part are views of one of `buffers`. */
   *drain(): Generator<ImportPart, void, void> {
-    let open: OpenPart | undefined;
+    let open: PartWriter | undefined;
     for (const { hostId, timestampsMs, series } of [...this.#groups.values()].flat()) {
       for (const { list, bytes } of this.#seriesLists(series)) {
         const reportBytes = reportHeadBytes + hostId.length + bytes;
@@ -95,7 +74,7 @@ export class SeriesBuffer implements Disposable {
             yield open;
             open = undefined;
           }
-          open ??= new OpenPart(Math.max(part.bytesMax, reportBytes));
+          open ??= new PartWriter(reportBytes);
           open.addReport(hostId, timestampsMs[index]!, this.#memory, list, index);
         }
       }
@@ -175,54 +154,6 @@ export class SeriesBuffer implements Disposable {
   #replaceMemory(memory: Memory): void {
     if (this.#memory !== empty) freeBuffer(this.#memory.bytes.buffer);
     this.#memory = memory;
-  }
-}
-
-/** A part that reports are added to. */
-class OpenPart implements ImportPart {
-  readonly reports: Uint8Array[] = [];
-  readonly sampleCounts: number[] = [];
-  readonly timestampsMs: number[] = [];
-  samples = 0;
-  readonly #target: Memory;
-  #written = 0;
-
-  constructor(bytes: number) {
-    this.#target = new Memory(buffers.take(bytes));
-  }
-
-  hasRoomFor(reportBytes: number): boolean {
-    return this.reports.length < part.reportsMax && this.#written + reportBytes <= this.#target.bytes.length;
-  }
-
-  /** Adds a report with the sample at `index` of each series. */
-  addReport(
-    hostId: string,
-    timestampMs: number,
-    source: Memory,
-    list: readonly BufferedSeries[],
-    index: number,
-  ): void {
-    const target = this.#target;
-    let at = writeReportHead(target, this.#written, hostId, timestampMs);
-    for (const { start, withValueStart, end, valueOffset, valuesStart, stride } of list) {
-      const low = source.view.getInt32(valuesStart + stride * index, true);
-      const high = source.view.getInt32(valuesStart + stride * index + 4, true);
-      if ((low | high) === 0) {
-        copyBytes(source, start, target, at, withValueStart - start);
-        at += withValueStart - start;
-        continue;
-      }
-      copyBytes(source, withValueStart, target, at, end - withValueStart);
-      target.view.setInt32(at + valueOffset, low, true);
-      target.view.setInt32(at + valueOffset + 4, high, true);
-      at += end - withValueStart;
-    }
-    this.reports.push(target.bytes.subarray(this.#written, at));
-    this.sampleCounts.push(list.length);
-    this.timestampsMs.push(timestampMs);
-    this.samples += list.length;
-    this.#written = at;
   }
 }
 
