@@ -5,11 +5,13 @@ import type { AddressInfo } from "node:net";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { gzipSync } from "node:zlib";
+import { Code, ConnectError } from "@connectrpc/connect";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { BrokerProcess } from "../../../tools/harness/broker-process.ts";
 import { encodeWrite, snappyLiteral } from "../../../tools/harness/encode-write.ts";
 import { type RedisDeployment, startDeployment } from "../../../tools/harness/redis/deployment.ts";
 import { redisSettings } from "../../../tools/harness/redis/settings.ts";
+import { isBrokerUnavailable } from "../src/import/retries.ts";
 import { runToEnd, start } from "./support/run.ts";
 
 const hourMs = 3_600_000;
@@ -67,6 +69,14 @@ describe("files", () => {
       { complete: true, samplesRead: 4, samplesStored: 4, firstMs: nowMs - 3_000 },
     ]);
     expect(await countOf('file{job="x"}')).toBe(4);
+  });
+
+  it("are sent again when the broker refuses a call because it has just closed the idle connection", () => {
+    const refused = new ConnectError("Stream closed with error code NGHTTP2_REFUSED_STREAM", Code.Internal);
+    expect([refused, new ConnectError("internal error", Code.Internal)].map(isBrokerUnavailable)).toEqual([
+      true,
+      false,
+    ]);
   });
 
   it("are not imported at all if a line is malformed", async () => {
@@ -181,6 +191,12 @@ describe("a server", () => {
       ),
     ]);
     expect(stderr).toMatch(/\[#+-+\] \d+%, \d+ samples, \d+\/s, .*s left/);
+  });
+
+  it("has its counts compared under the names that the broker has translated", async () => {
+    using source = new Source("jobs.queued", nowMs - hourMs);
+    const { stdout } = await run("import", "--from", await source.listen(), "--match", '{"jobs.queued"}');
+    expect([stdout, await countOf("jobs_queued")]).toEqual([expect.stringContaining("match: 6 "), 6]);
   });
 
   it("may answer remote read with samples", async () => {

@@ -28,6 +28,7 @@ export function composePorts(context: Context, deps: PortsDeps): CallerPorts {
       ...queries.services,
       ...administration.services,
       adminByGrpc: { ...administration.services.adminByGrpc, ...deps.deletes.service },
+      imports: { ...protocols.services.imports, countSamples: queries.countSamples },
       hosts: hosts.node.service,
       alerts: alerts.service,
     },

@@ -1,6 +1,6 @@
 import type { SharedWatches } from "@mon/cluster-node/member";
 import type { BrokerConfig } from "@mon/config";
-import { createRemoteRead } from "@mon/prometheus";
+import { createCountSamples, createRemoteRead } from "@mon/prometheus";
 import { ConcurrencyLimiter, type Routes } from "@mon/rpc";
 import { type CallerServices, createQueryService, type QueryDeps } from "@mon/server";
 import {
@@ -25,6 +25,8 @@ export interface Queries {
   readonly sharedWatches: SharedWatches | undefined;
   readonly services: Pick<CallerServices, "query" | "promql" | "metadata" | "export" | "usage">;
   readonly routes: Routes;
+  /** The method with which an import is checked. */
+  readonly countSamples: ReturnType<typeof createCountSamples>;
   configure(config: BrokerConfig): void;
 }
 
@@ -75,6 +77,7 @@ export function composeQueries(context: Context, { time, health, storage, ingest
       ...exportRoutes(deps),
       "POST /api/v1/read": createRemoteRead(Object.assign(readAccess(deps), { budget })),
     },
+    countSamples: createCountSamples(readAccess(deps)),
     configure({ query }) {
       deps.limiter.max = query.concurrencyMax;
       deps.samplesMax = query.samplesMax;

@@ -1,10 +1,10 @@
 import { Code, ConnectError } from "@connectrpc/connect";
-import { eachMessageWithin } from "../broker.ts";
 import type { Context } from "../context.ts";
-import { MonctlError } from "../errors.ts";
+import { matchersFromSelector } from "../matchers.ts";
 import { formatSelector, type Selector } from "../selector.ts";
+import { isBrokerUnavailable, withRetries } from "./retries.ts";
 import type { TimeRange } from "./series-filters.ts";
-import type { Totals } from "./totals.ts";
+import { spanOf, type Totals } from "./totals.ts";
 
 /** The samples of a metric in the source and in mon. */
 interface ComparedMetric {
@@ -21,13 +21,15 @@ export interface Comparison {
   readonly missing: readonly ComparedMetric[];
 }
 
-/** What one query should read at most: a tenth of a broker's default limit. */
-const querySamples = 5_000_000;
-/** A range that the broker refuses is halved, down to this length. */
+/** About so many samples are counted by one call. */
+const callSamples = 20_000_000;
+/** A range that takes the broker too long is halved, down to this length. */
 const rangeMsMin = 60_000;
+/** The broker ends a call after its own timeout for queries, which is at most this long. */
+const timeoutMs = 600_000;
 
 /**
- * Counts the samples of each imported metric by a query, and compares them with those that the source has sent.
+ * Has the broker count the samples of each imported metric, and compares them with those that the source has sent.
  *
  * @returns undefined if the caller may not query
  */
@@ -36,28 +38,20 @@ export async function compareCounts(
   selector: Selector,
   totals: Totals,
 ): Promise<Comparison | undefined> {
-  const matchers = selector.matchers.filter(({ label }) => label !== "__name__");
-  const compared: ComparedMetric[] = [];
-  try {
-    for (const [metric, { samples, firstMs, lastMs }] of totals.metrics) {
-      context.output.progress(
-        `comparing sample counts: ${compared.length} of ${totals.metrics.size} metrics`,
-        context.now(),
-      );
-      const name = { label: "__name__", operator: "=", value: totals.renamed.get(metric) ?? metric } as const;
-      const series = formatSelector({ name: "", matchers: [name, ...matchers] });
-      compared.push({
-        metric,
-        source: samples,
-        mon: await count(context, series, { startMs: firstMs, endMs: lastMs }, samples),
-      });
-    }
-  } catch (error) {
+  const stored = await countStored(context, selector, totals).catch((error: unknown) => {
     if (error instanceof ConnectError && error.code === Code.PermissionDenied) return undefined;
     throw error;
-  } finally {
-    context.output.endProgress();
-  }
+  });
+  context.output.endProgress();
+  if (stored === undefined) return undefined;
+  const compared = Array.from(
+    totals.metrics,
+    ([metric, { samples }]): ComparedMetric => ({
+      metric,
+      source: samples,
+      mon: stored.get(totals.renamed.get(metric) ?? metric) ?? 0,
+    }),
+  );
   return {
     source: compared.reduce((sum, { source }) => sum + source, 0),
     mon: compared.reduce((sum, { mon }) => sum + mon, 0),
@@ -65,38 +59,56 @@ export async function compareCounts(
   };
 }
 
-async function count(context: Context, series: string, range: TimeRange, expected: number): Promise<number> {
-  const { startMs, endMs } = range;
-  const isDivisible = endMs - startMs > rangeMsMin;
-  try {
-    if (expected <= querySamples || !isDivisible) return await query(context, series, range);
-  } catch (error) {
-    const isTooLarge =
-      error instanceof ConnectError && [Code.ResourceExhausted, Code.DeadlineExceeded].includes(error.code);
-    if (!isTooLarge || !isDivisible) throw error;
+/** The samples in the imported range, by the name under which their metric is stored. */
+async function countStored(
+  context: Context,
+  selector: Selector,
+  totals: Totals,
+): Promise<Map<string, number>> {
+  const counts = new Map<string, number>();
+  const span = spanOf(totals);
+  if (span === undefined) return counts;
+  const { firstMs, lastMs } = span;
+  const { imports } = await context.broker();
+  const { matchers } = matchersFromSelector(formatSelector(storedSeries(selector, totals)));
+  const count = async ({ startMs, endMs }: TimeRange): Promise<void> => {
+    const request = { matchers, startMs: BigInt(startMs), endMs: BigInt(endMs) };
+    const call = () => imports.countSamples(request, { timeoutMs, signal: context.stop });
+    const { metrics } = await withRetries(context, call, isBrokerUnavailable);
+    for (const { name, samples } of metrics) counts.set(name, (counts.get(name) ?? 0) + Number(samples));
+  };
+  const spanMs = lastMs + 1 - firstMs;
+  let lengthMs = Math.max(rangeMsMin, Math.ceil(spanMs * Math.min(1, callSamples / totals.read)));
+  for (let startMs = firstMs; startMs <= lastMs; ) {
+    context.output.progress(
+      `comparing sample counts: ${Math.floor((100 * (startMs - firstMs)) / spanMs)}%`,
+      context.now(),
+    );
+    try {
+      await count({ startMs, endMs: Math.min(lastMs, startMs + lengthMs - 1) });
+      startMs += lengthMs;
+    } catch (error) {
+      const isTooLarge =
+        error instanceof ConnectError && [Code.ResourceExhausted, Code.DeadlineExceeded].includes(error.code);
+      if (!isTooLarge || lengthMs <= rangeMsMin) throw error;
+      lengthMs = Math.ceil(lengthMs / 2);
+    }
   }
-  const middleMs = Math.floor((startMs + endMs) / 2);
-  const earlier = await count(context, series, { startMs, endMs: middleMs }, expected / 2);
-  return earlier + (await count(context, series, { startMs: middleMs + 1, endMs }, expected / 2));
+  return counts;
 }
 
-async function query(context: Context, series: string, { startMs, endMs }: TimeRange): Promise<number> {
-  const { promql } = await context.broker();
-  // The range of a selector excludes its start.
-  const request = {
-    query: `sum(count_over_time(${series}[${endMs - startMs + 1}ms]))`,
-    endMs: BigInt(endMs),
+/** A selector with the metric's name as a matcher. It takes any name if the broker has translated some. */
+function storedSeries({ name, matchers }: Selector, { renamed }: Totals): Selector {
+  const isKept = renamed.size === 0;
+  const ofName =
+    isKept && name !== ""
+      ? ({ operator: "=", value: name } as const)
+      : ({ operator: "!=", value: "" } as const);
+  return {
+    name: "",
+    matchers: [
+      { label: "__name__", ...ofName },
+      ...matchers.filter(({ label }) => isKept || label !== "__name__"),
+    ],
   };
-  let samples = 0;
-  for await (const { series, summary } of eachMessageWithin(context.settings.timeoutMs, (silence) =>
-    promql.evaluate(request, { signal: AbortSignal.any([context.stop, silence]) }),
-  )) {
-    samples += series[0]?.values[0] ?? 0;
-    if (summary?.partial === true)
-      throw new MonctlError(
-        "MONCTL_UNREACHABLE",
-        `cannot compare the sample counts: ${summary.missing.join("; ")}`,
-      );
-  }
-  return samples;
 }

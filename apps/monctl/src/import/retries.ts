@@ -1,4 +1,5 @@
 import { setTimeout as delay } from "node:timers/promises";
+import { Code, ConnectError } from "@connectrpc/connect";
 import { Backoff } from "@mon/base";
 import type { Context } from "../context.ts";
 import { MonctlError } from "../errors.ts";
@@ -7,6 +8,18 @@ import { formatDuration } from "../time.ts";
 
 /** Together the waits take half a minute, in which a server can restart. */
 const retry = { attemptsMax: 7, msMin: 500, msMax: 16_000 } as const;
+
+/**
+ * Whether a call has failed because the broker is away or busy, or because its connection was closed. A broker closes a connection that
+ * has been idle while the source was read, and refuses a call that crosses that.
+ */
+export function isBrokerUnavailable(error: unknown): boolean {
+  const isClosed =
+    error instanceof ConnectError &&
+    (error.code === Code.Aborted ||
+      (error.code === Code.Internal && /stream|session|EPIPE|missing status/i.test(error.rawMessage)));
+  return isClosed || ["MONCTL_UNREACHABLE", "MONCTL_NOT_LEADER"].includes(MonctlError.from(error).code);
+}
 
 /** Runs a step again while it fails for a reason that may pass. Every step of an import can be repeated. */
 export async function withRetries<Result>(

@@ -2,8 +2,7 @@ import type { MessageInitShape } from "@bufbuild/protobuf";
 import type { SeriesSamples } from "@mon/prometheus/formats";
 import { type ImportedSeriesSchema, type ImportSeriesResponse, Kind } from "@mon/proto";
 import type { Context } from "../context.ts";
-import { MonctlError } from "../errors.ts";
-import { withRetries } from "./retries.ts";
+import { isBrokerUnavailable, withRetries } from "./retries.ts";
 import { addRejected, type Totals } from "./totals.ts";
 
 type SeriesMessage = MessageInitShape<typeof ImportedSeriesSchema>;
@@ -88,7 +87,7 @@ async function send(
   const response: ImportSeriesResponse = await withRetries(
     context,
     () => imports.importSeries({ series, dryRun }, call),
-    (error) => ["MONCTL_UNREACHABLE", "MONCTL_NOT_LEADER"].includes(MonctlError.from(error).code),
+    isBrokerUnavailable,
   );
   totals.stored += Number(response.samplesStored);
   for (const { reason, samples, oldestMs, example } of response.rejected)

@@ -3,6 +3,7 @@
  *
  * @packageDocumentation
  */
+export { type CountSamplesDeps, createCountSamples } from "./import/count-samples.ts";
 export { createImportRoutes, type ImportRoutesDeps } from "./import/import-routes.ts";
 export { createImportService, type ImportServiceDeps } from "./import/import-service.ts";
 export { Importer, type ImporterDeps } from "./import/importer.ts";

@@ -66,6 +66,7 @@ export const audiences: ReadonlyMap<string, Audience> = new Map<string, Audience
   ["mon.v1.MetadataService/DescribeMetrics", agents],
   ["mon.v1.ImportService/GetImportRange", agents],
   ["mon.v1.ImportService/ImportSeries", agents],
+  ["mon.v1.ImportService/CountSamples", readers],
   ["opentelemetry.proto.collector.metrics.v1.MetricsService/Export", agents],
   ["mon.v1.QueryService/QueryRange", readers],
   ["mon.v1.QueryService/QueryLatest", readers],

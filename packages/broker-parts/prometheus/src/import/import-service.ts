@@ -20,8 +20,10 @@ export interface ImportServiceDeps {
 
 const anyone: ImportCaller = { name: "anonymous", mayReportFor: undefined, assertAllowed: () => {} };
 
-/** `mon.v1.ImportService`, which `monctl import` calls. */
-export function createImportService(deps: ImportServiceDeps): ServiceImpl<typeof ImportService> {
+/** The writing part of `mon.v1.ImportService`, which `monctl import` calls. */
+export function createImportService(
+  deps: ImportServiceDeps,
+): Omit<ServiceImpl<typeof ImportService>, "countSamples"> {
   const { importer, retention, aheadMs, storedName, now } = deps;
   return {
     getImportRange: () => ({

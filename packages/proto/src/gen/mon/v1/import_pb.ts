@@ -6,6 +6,8 @@ import type { GenFile, GenMessage, GenService } from "@bufbuild/protobuf/codegen
 import { fileDesc, messageDesc, serviceDesc } from "@bufbuild/protobuf/codegenv2";
 import type { MetricMetadata } from "./metadata_pb.ts";
 import { file_mon_v1_metadata } from "./metadata_pb.ts";
+import type { Matcher } from "./query_pb.ts";
+import { file_mon_v1_query } from "./query_pb.ts";
 import type { Kind, Label } from "./report_pb.ts";
 import { file_mon_v1_report } from "./report_pb.ts";
 import type { Message } from "@bufbuild/protobuf";
@@ -14,7 +16,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file mon/v1/import.proto.
  */
 export const file_mon_v1_import: GenFile = /*@__PURE__*/
-  fileDesc("ChNtb24vdjEvaW1wb3J0LnByb3RvEgZtb24udjEiFwoVR2V0SW1wb3J0UmFuZ2VSZXF1ZXN0Ij4KFkdldEltcG9ydFJhbmdlUmVzcG9uc2USEQoJb2xkZXN0X21zGAEgASgDEhEKCW5ld2VzdF9tcxgCIAEoAyLHAQoOSW1wb3J0ZWRTZXJpZXMSHQoGbGFiZWxzGAEgAygLMg0ubW9uLnYxLkxhYmVsEhUKDXRpbWVzdGFtcHNfbXMYAiABKAwSDgoGdmFsdWVzGAMgASgMEg8KB2hvc3RfaWQYBCABKAkSGAoQaW5zdGFuY2VfaXNfaG9zdBgFIAEoCBIaCgRraW5kGAYgASgOMgwubW9uLnYxLktpbmQSKAoIbWV0YWRhdGEYByABKAsyFi5tb24udjEuTWV0cmljTWV0YWRhdGEiTgoTSW1wb3J0U2VyaWVzUmVxdWVzdBImCgZzZXJpZXMYASADKAsyFi5tb24udjEuSW1wb3J0ZWRTZXJpZXMSDwoHZHJ5X3J1bhgCIAEoCCJWCg9SZWplY3RlZFNhbXBsZXMSDgoGcmVhc29uGAEgASgJEg8KB3NhbXBsZXMYAiABKAQSEQoJb2xkZXN0X21zGAMgASgDEg8KB2V4YW1wbGUYBCABKAkixQEKFEltcG9ydFNlcmllc1Jlc3BvbnNlEhYKDnNhbXBsZXNfc3RvcmVkGAEgASgEEikKCHJlamVjdGVkGAIgAygLMhcubW9uLnYxLlJlamVjdGVkU2FtcGxlcxI6CgdyZW5hbWVkGAMgAygLMikubW9uLnYxLkltcG9ydFNlcmllc1Jlc3BvbnNlLlJlbmFtZWRFbnRyeRouCgxSZW5hbWVkRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ATKrAQoNSW1wb3J0U2VydmljZRJPCg5HZXRJbXBvcnRSYW5nZRIdLm1vbi52MS5HZXRJbXBvcnRSYW5nZVJlcXVlc3QaHi5tb24udjEuR2V0SW1wb3J0UmFuZ2VSZXNwb25zZRJJCgxJbXBvcnRTZXJpZXMSGy5tb24udjEuSW1wb3J0U2VyaWVzUmVxdWVzdBocLm1vbi52MS5JbXBvcnRTZXJpZXNSZXNwb25zZWIGcHJvdG8z", [file_mon_v1_metadata, file_mon_v1_report]);
+  fileDesc("ChNtb24vdjEvaW1wb3J0LnByb3RvEgZtb24udjEiFwoVR2V0SW1wb3J0UmFuZ2VSZXF1ZXN0Ij4KFkdldEltcG9ydFJhbmdlUmVzcG9uc2USEQoJb2xkZXN0X21zGAEgASgDEhEKCW5ld2VzdF9tcxgCIAEoAyLHAQoOSW1wb3J0ZWRTZXJpZXMSHQoGbGFiZWxzGAEgAygLMg0ubW9uLnYxLkxhYmVsEhUKDXRpbWVzdGFtcHNfbXMYAiABKAwSDgoGdmFsdWVzGAMgASgMEg8KB2hvc3RfaWQYBCABKAkSGAoQaW5zdGFuY2VfaXNfaG9zdBgFIAEoCBIaCgRraW5kGAYgASgOMgwubW9uLnYxLktpbmQSKAoIbWV0YWRhdGEYByABKAsyFi5tb24udjEuTWV0cmljTWV0YWRhdGEiTgoTSW1wb3J0U2VyaWVzUmVxdWVzdBImCgZzZXJpZXMYASADKAsyFi5tb24udjEuSW1wb3J0ZWRTZXJpZXMSDwoHZHJ5X3J1bhgCIAEoCCJWCg9SZWplY3RlZFNhbXBsZXMSDgoGcmVhc29uGAEgASgJEg8KB3NhbXBsZXMYAiABKAQSEQoJb2xkZXN0X21zGAMgASgDEg8KB2V4YW1wbGUYBCABKAkixQEKFEltcG9ydFNlcmllc1Jlc3BvbnNlEhYKDnNhbXBsZXNfc3RvcmVkGAEgASgEEikKCHJlamVjdGVkGAIgAygLMhcubW9uLnYxLlJlamVjdGVkU2FtcGxlcxI6CgdyZW5hbWVkGAMgAygLMikubW9uLnYxLkltcG9ydFNlcmllc1Jlc3BvbnNlLlJlbmFtZWRFbnRyeRouCgxSZW5hbWVkRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ASJaChNDb3VudFNhbXBsZXNSZXF1ZXN0EiEKCG1hdGNoZXJzGAEgAygLMg8ubW9uLnYxLk1hdGNoZXISEAoIc3RhcnRfbXMYAiABKAMSDgoGZW5kX21zGAMgASgDIjIKEU1ldHJpY1NhbXBsZUNvdW50EgwKBG5hbWUYASABKAkSDwoHc2FtcGxlcxgCIAEoBCJCChRDb3VudFNhbXBsZXNSZXNwb25zZRIqCgdtZXRyaWNzGAEgAygLMhkubW9uLnYxLk1ldHJpY1NhbXBsZUNvdW50MvYBCg1JbXBvcnRTZXJ2aWNlEk8KDkdldEltcG9ydFJhbmdlEh0ubW9uLnYxLkdldEltcG9ydFJhbmdlUmVxdWVzdBoeLm1vbi52MS5HZXRJbXBvcnRSYW5nZVJlc3BvbnNlEkkKDEltcG9ydFNlcmllcxIbLm1vbi52MS5JbXBvcnRTZXJpZXNSZXF1ZXN0GhwubW9uLnYxLkltcG9ydFNlcmllc1Jlc3BvbnNlEkkKDENvdW50U2FtcGxlcxIbLm1vbi52MS5Db3VudFNhbXBsZXNSZXF1ZXN0GhwubW9uLnYxLkNvdW50U2FtcGxlc1Jlc3BvbnNlYgZwcm90bzM", [file_mon_v1_metadata, file_mon_v1_query, file_mon_v1_report]);
 
 /**
  * Asks for the timestamps that the broker accepts.
@@ -228,6 +230,90 @@ export const ImportSeriesResponseSchema: GenMessage<ImportSeriesResponse> = /*@_
   messageDesc(file_mon_v1_import, 5);
 
 /**
+ * The samples to count.
+ *
+ * @generated from message mon.v1.CountSamplesRequest
+ */
+export type CountSamplesRequest = Message<"mon.v1.CountSamplesRequest"> & {
+  /**
+   * The series, as a PromQL selector sees them. All must match.
+   *
+   * @generated from field: repeated mon.v1.Matcher matchers = 1;
+   */
+  matchers: Matcher[];
+
+  /**
+   * The first timestamp, in milliseconds since the Unix epoch.
+   *
+   * @generated from field: int64 start_ms = 2;
+   */
+  startMs: bigint;
+
+  /**
+   * The last timestamp (inclusive), in milliseconds since the Unix epoch.
+   *
+   * @generated from field: int64 end_ms = 3;
+   */
+  endMs: bigint;
+};
+
+/**
+ * Describes the message mon.v1.CountSamplesRequest.
+ * Use `create(CountSamplesRequestSchema)` to create a new message.
+ */
+export const CountSamplesRequestSchema: GenMessage<CountSamplesRequest> = /*@__PURE__*/
+  messageDesc(file_mon_v1_import, 6);
+
+/**
+ * The samples of one metric.
+ *
+ * @generated from message mon.v1.MetricSampleCount
+ */
+export type MetricSampleCount = Message<"mon.v1.MetricSampleCount"> & {
+  /**
+   * The metric's name.
+   *
+   * @generated from field: string name = 1;
+   */
+  name: string;
+
+  /**
+   * How many samples it has.
+   *
+   * @generated from field: uint64 samples = 2;
+   */
+  samples: bigint;
+};
+
+/**
+ * Describes the message mon.v1.MetricSampleCount.
+ * Use `create(MetricSampleCountSchema)` to create a new message.
+ */
+export const MetricSampleCountSchema: GenMessage<MetricSampleCount> = /*@__PURE__*/
+  messageDesc(file_mon_v1_import, 7);
+
+/**
+ * The counts.
+ *
+ * @generated from message mon.v1.CountSamplesResponse
+ */
+export type CountSamplesResponse = Message<"mon.v1.CountSamplesResponse"> & {
+  /**
+   * The metrics that have samples.
+   *
+   * @generated from field: repeated mon.v1.MetricSampleCount metrics = 1;
+   */
+  metrics: MetricSampleCount[];
+};
+
+/**
+ * Describes the message mon.v1.CountSamplesResponse.
+ * Use `create(CountSamplesResponseSchema)` to create a new message.
+ */
+export const CountSamplesResponseSchema: GenMessage<CountSamplesResponse> = /*@__PURE__*/
+  messageDesc(file_mon_v1_import, 8);
+
+/**
  * Stores history from other systems. Series belong to the same hosts as with Prometheus's remote write, but they are no sign that a
  * host is alive. Only the gRPC port has this service.
  *
@@ -253,6 +339,16 @@ export const ImportService: GenService<{
     methodKind: "unary";
     input: typeof ImportSeriesRequestSchema;
     output: typeof ImportSeriesResponseSchema;
+  },
+  /**
+   * Counts the stored samples of each metric, without stale markers, so that an import can be checked. It needs a role that may query.
+   *
+   * @generated from rpc mon.v1.ImportService.CountSamples
+   */
+  countSamples: {
+    methodKind: "unary";
+    input: typeof CountSamplesRequestSchema;
+    output: typeof CountSamplesResponseSchema;
   },
 }> = /*@__PURE__*/
   serviceDesc(file_mon_v1_import, 0);
