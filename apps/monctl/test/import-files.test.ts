@@ -78,6 +78,7 @@ describe("CSV", () => {
       "joined files",
       '# a "comment\nvalue|series|ts\n1234.5|load{host="a"}|1796288700\nvalue|series|ts\n0.5|load{host="a"}|1798137000\n',
     ],
+    ["a row of units", "time,host,load\nUTC,,ratio\n2026-12-03 09:05,a,1234.5\n2026-12-24 18:30,a,0.5\n"],
     ["offsets", rows("2026-12-03T10:05:00+01:00", "2026-12-24 13:30:00.000 -0500 EST")],
     ["names of months", rows("3-Dec-26 09:05", "Thu, December 24th, 2026 at 6:30:00 pm GMT")],
     ["the day first, as a later row shows", rows("03/12/2026 09:05", "24/12/2026 18:30")],
@@ -154,6 +155,23 @@ describe("CSV", () => {
       /^line 2: clocks in Europe\/Berlin show .* twice/,
     );
   });
+
+  it.each(["up", "down"])(
+    "tells the two hours apart by the rows before, when the times go %s",
+    async (direction) => {
+      const rows = ["01:00", "01:30", "02:00", "02:30", "02:00", "02:30", "03:00", "03:30"].map(
+        (time, i) => `2026-10-25 ${time},${i}`,
+      );
+      const lines = await csv(["time,a", ...(direction === "up" ? rows : rows.toReversed())].join("\n"), {
+        timezone: "Europe/Berlin",
+      });
+      expect(lines).toEqual(
+        rows.map(
+          (_, i) => `a ${i} ${new Date(Date.parse("2026-10-24T23:00Z") + i * 1_800_000).toISOString()}`,
+        ),
+      );
+    },
+  );
 
   it("makes Grafana's legends labels of the metric that an option names", async () => {
     expect(await csv('Time,web-1,"{instance=""b""}"\n1798137000000,1,2', { metric: "load" })).toEqual([

@@ -1,6 +1,7 @@
 import { isHostId, type LabelPair, MalformedInput } from "@mon/prometheus/formats";
 import { MonctlError } from "../../errors.ts";
 import { parseSelector } from "../../selector.ts";
+import { printable } from "../../text.ts";
 import type { SeriesIdentity } from "../sample-gatherer.ts";
 import { type CsvHeader, normalTitle } from "./header.ts";
 
@@ -76,6 +77,21 @@ export function rolesOf(
       ? "label"
       : role;
   });
+}
+
+/** Says how the columns are read, because their titles become names as they are written. */
+export function describeColumns(titles: readonly string[], roles: readonly Role[]): string {
+  const shownMax = 5;
+  const parts = Object.entries({ time: "time", series: "metric", value: "values", label: "labels" }).flatMap(
+    ([role, word]) => {
+      const own = titles.filter((_, column) => roles[column] === role);
+      const shown = own.slice(0, shownMax).map((title) => JSON.stringify(title.slice(0, 60)));
+      return own.length === 0
+        ? []
+        : `${word} in ${shown.join(", ")}${own.length > shownMax ? ` and ${own.length - shownMax} more` : ""}`;
+    },
+  );
+  return printable(parts.join("; "));
 }
 
 /** Makes the series of a file from the titles and the cells of a row. */

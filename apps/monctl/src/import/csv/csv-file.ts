@@ -1,13 +1,14 @@
 import { MalformedInput, parseNanBits, type SeriesSamples } from "@mon/prometheus/formats";
 import { SampleGatherer } from "../sample-gatherer.ts";
 import { atLine, type TextLine, textLines } from "../text-lines.ts";
-import { type Role, rolesOf, SeriesNamer } from "./columns.ts";
+import { describeColumns, type Role, rolesOf, SeriesNamer } from "./columns.ts";
 import { type CsvHeader, findHeader } from "./header.ts";
 import { type DecimalMark, isMissing, notANumber, parseNumber } from "./numbers.ts";
 import { type CsvRecord, RecordParser } from "./records.ts";
+import { RepeatedHour } from "./repeated-hour.ts";
 import { CsvSurvey, timeCellOf } from "./survey.ts";
 import { TimeZone } from "./time-zone.ts";
-import { type DateOrder, timestampOf } from "./timestamps.ts";
+import { type DateOrder, instantsOf } from "./timestamps.ts";
 
 /** What the user may say about CSV files. */
 export interface CsvOptions {
@@ -64,6 +65,8 @@ export async function openCsv(
   if (!roles.includes("value"))
     throw new MalformedInput(`line ${header.line}: no column of this header has numbers below it`);
   const { metric, decimal = survey.decimalMark(), dateOrder = survey.dateOrder() } = options;
+  note(describeColumns(header.titles, roles));
+  if (header.lastLine > header.line) note(`line ${header.lastLine} is skipped as a row of units`);
   if (survey.hasLocalTimes && options.timezone === undefined)
     note(`times without a zone are read as local time (${zone.name}); --timezone names another zone`);
   if (survey.emptyRows > 0) note(`rows without a value are skipped: ${survey.emptyRows}`);
@@ -82,11 +85,11 @@ async function headOf(content: AsyncIterable<Buffer>): Promise<TextLine[]> {
 /** The records below the header. Files that were joined repeat the header. */
 async function* rowsOf(
   content: AsyncIterable<Buffer>,
-  { delimiter, line, titles }: CsvHeader,
+  { delimiter, lastLine, titles }: CsvHeader,
 ): AsyncGenerator<CsvRecord[], void, void> {
   const parser = new RecordParser(delimiter);
   const isRow = (record: CsvRecord): boolean =>
-    record.line > line && titles.some((title, column) => title !== record.cells[column]);
+    record.line > lastLine && titles.some((title, column) => title !== record.cells[column]);
   for await (const lines of textLines(content))
     yield lines.flatMap((one) => parser.read(one) ?? []).filter(isRow);
   parser.end();
@@ -101,18 +104,21 @@ async function* readSamples(
   const namer = new SeriesNamer(header.titles, roles, metric);
   const valueColumns = [...roles.keys()].filter((column) => roles[column] === "value");
   const nanColumn = roles.indexOf("nan");
-  let last: { readonly cell: string; readonly timestampMs: number } | undefined;
+  const repeatedHour = new RepeatedHour();
+  let last: { readonly cell: string; readonly instants: readonly number[] } | undefined;
   const add = ({ cells }: CsvRecord): void => {
     const cell = timeCellOf(header, cells);
-    if (cell !== last?.cell) last = { cell, timestampMs: timestampOf(cell, dateOrder, zone) };
+    if (cell !== last?.cell) last = { cell, instants: instantsOf(cell, dateOrder, zone) };
     const key = namer.keyOf(cells);
+    const timestampMs = repeatedHour.pick(key, last.instants);
+    if (timestampMs === undefined) throw notOneInstant(cell, zone, last.instants.length);
     for (const column of valueColumns) {
       const text = cells[column] ?? "";
       const number = parseNumber(text, decimal);
       if (number === undefined && isMissing(text)) continue;
       if (number === undefined) throw notANumber(text, header.titles[column]!);
       const value = Number.isNaN(number) && cells[nanColumn] ? parseNanBits(cells[nanColumn]) : number;
-      if (!samples.add(column + key, () => namer.identify(cells, column), last.timestampMs, value))
+      if (!samples.add(column + key, () => namer.identify(cells, column), timestampMs, value))
         throw conflict(cell);
     }
   };
@@ -121,6 +127,12 @@ async function* readSamples(
     if (samples.isFull) yield* samples.drain();
   }
   yield* samples.drain();
+}
+
+function notOneInstant(time: string, zone: TimeZone, instants: number): MalformedInput {
+  return new MalformedInput(
+    `clocks in ${zone.name} show "${time}" ${instants === 0 ? "never" : "twice"}, because daylight saving time changes: name the right zone or offset with --timezone, or save the times in UTC`,
+  );
 }
 
 function conflict(time: string): MalformedInput {

@@ -8,6 +8,8 @@ import { parseTime } from "./timestamps.ts";
 export interface CsvHeader {
   readonly delimiter: string;
   readonly line: number;
+  /** The line of the row of units, if one follows the titles; else the same. */
+  readonly lastLine: number;
   readonly titles: readonly string[];
   /** The column of the timestamp, or those of its date and its time of day. */
   readonly timeColumns: readonly number[];
@@ -16,11 +18,11 @@ export interface CsvHeader {
 const delimiters = [",", ";", "\t", "|"];
 /** The usual titles of a column of timestamps, the most exact first. */
 const timeTitles = [
-  /^time(stamp)?_?ms$/,
-  /^[_@]*(timestamp|ts|date[ _/]?time)\b/,
-  /^_?time\b/,
-  /^(date|day)\b/,
-];
+  "time(stamp)?_?ms",
+  "[_@]*(timestamp_*|ts|date[ _/]?time|zeitstempel|horodatage)",
+  "_?time|zeit|时间",
+  "date|day|datum|fecha|日期",
+].map((titles) => new RegExp(`^(${titles})( utc| ?[([].*)?$`));
 const timeOfDay = /^\d\d?:\d\d(?::\d\d(?:[.,]\d+)?)?\s*(?:[ap]m)?$/i;
 
 /** A title without the differences that mean nothing: case and outer white space. */
@@ -73,7 +75,11 @@ function candidateOf(
           columns.filter((column) => pattern.test(normalTitle(titles[column]!))),
         )
       : columns.filter((column) => normalTitle(titles[column]!) === normalTitle(timeTitle));
-  const first = below[0]?.cells ?? [];
+  const hasUnits =
+    named.length > 0 &&
+    below.length > 1 &&
+    below[0]!.cells.every((cell) => !/^\W*\d\d/.test(cell) && !isNumber(cell) && !isTime(cell));
+  const first = below[hasUnits ? 1 : 0]?.cells ?? [];
   const hasTime = (column: number): boolean => isTime(first[column] ?? "");
   // Without a known title, only a date is sure to be no value, or else a number in the first column.
   const unnamed =
@@ -83,8 +89,15 @@ function candidateOf(
   if (time === undefined) return undefined;
   const clock = (first[time] ?? "").includes(":") ? -1 : first.findIndex((cell) => timeOfDay.test(cell));
   const fits = below.every((record) => record.cells.findLastIndex((cell) => cell !== "") < titles.length);
-  const rank = (hasTime(time) ? 4 : 0) + (named.includes(time) ? 2 : 0) + (fits ? 1 : 0);
-  return { delimiter, line, titles, timeColumns: clock < 0 ? [time] : [time, clock], rank };
+  const rank = (hasTime(time) ? 8 : 0) + (named.includes(time) ? 4 : 0) + (fits ? 2 : 0) + (hasUnits ? 0 : 1);
+  return {
+    delimiter,
+    line,
+    lastLine: hasUnits ? below[0]!.line : line,
+    titles,
+    timeColumns: clock < 0 ? [time] : [time, clock],
+    rank,
+  };
 }
 
 function isTime(cell: string): boolean {

@@ -116,18 +116,13 @@ function dayOf(year: string, month: string, day: string): number | undefined {
   return date.getUTCMonth() === index ? date.getTime() : undefined;
 }
 
-/** The timestamp of a cell. @throws {MalformedInput} if it is none, or could be two */
-export function timestampOf(cell: string, order: DateOrder, zone: TimeZone): number {
+/** The instants that a cell may mean: one, unless daylight saving time changes then. @throws {MalformedInput} if it is no timestamp */
+export function instantsOf(cell: string, order: DateOrder, zone: TimeZone): number[] {
   const written = parseTime(cell);
   if (written === undefined) throw notATime(cell);
   const shownMs = typeof written.shownMs === "number" ? written.shownMs : written.shownMs[order];
   if (shownMs === undefined) throw new MalformedInput(`"${cell}" is no date in the order ${order}`);
-  if (written.offsetMs !== undefined) return shownMs - written.offsetMs;
-  const instants = zone.instantsOf(shownMs);
-  if (instants.length === 1) return instants[0]!;
-  throw new MalformedInput(
-    `clocks in ${zone.name} show "${cell}" ${instants.length === 0 ? "never" : "twice"}, because daylight saving time changes: name the right zone or offset with --timezone, or save the times in UTC`,
-  );
+  return written.offsetMs === undefined ? zone.instantsOf(shownMs) : [shownMs - written.offsetMs];
 }
 
 export function notATime(cell: string): MalformedInput {
