@@ -10,6 +10,7 @@ const benchmarks: Readonly<Record<string, { readonly script: string; readonly ab
     about: "how long a cluster takes to replace a dead broker's copies",
   },
   hosts: { script: "./hosts/main.ts", about: "finding and watching hosts" },
+  import: { script: "./import/main.ts", about: "the same JSON lines into mon and VictoriaMetrics" },
   install: { script: "./install/main.ts", about: "size, start and memory of the packed product" },
   libraries: { script: "./libraries.ts", about: "the short benchmark of each library" },
   messages: { script: "./messages/main.ts", about: "large messages, and their effect on other callers" },
