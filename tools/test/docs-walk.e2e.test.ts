@@ -16,6 +16,7 @@ const pages = [
   "export",
   "hosts",
   "install",
+  "moving",
   "operations",
   "redis",
   "scaling",

@@ -13,13 +13,13 @@ import {
   snappyLiteral,
 } from "../../../tools/harness/encode-write.ts";
 import { freePort } from "../../../tools/harness/free-port.ts";
+import { Program } from "../../../tools/harness/program.ts";
 import { programFolder } from "../../../tools/harness/programs.ts";
 import { startDeployment } from "../../../tools/harness/redis/deployment.ts";
 import { redisSettings } from "../../../tools/harness/redis/settings.ts";
 import { TempDirectory } from "../../../tools/harness/temp-directory.ts";
 import { waiting } from "../../../tools/harness/waiting.ts";
 import { BrokerCluster } from "./support/broker-cluster.ts";
-import { Program } from "./support/program.ts";
 import { samplesOf } from "./support/prometheus.ts";
 import { extractRelease, hasCommit } from "./support/release-sources.ts";
 import { reportOf } from "./support/reports.ts";

@@ -8,9 +8,9 @@ import { createClient } from "@connectrpc/connect";
 import { HostService, HostState } from "@mon/proto";
 import { expect, it, vi } from "vitest";
 import { BrokerProcess } from "../../../tools/harness/broker-process.ts";
+import { Program } from "../../../tools/harness/program.ts";
 import { TempDirectory } from "../../../tools/harness/temp-directory.ts";
 import { waiting } from "../../../tools/harness/waiting.ts";
-import { Program } from "./support/program.ts";
 import { ask } from "./support/prometheus.ts";
 
 const programs = resolve(import.meta.dirname, "../../../.mon");

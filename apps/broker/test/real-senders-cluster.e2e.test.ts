@@ -2,10 +2,10 @@ import { existsSync } from "node:fs";
 import { writeFile } from "node:fs/promises";
 import { join, resolve } from "node:path";
 import { expect, it, vi } from "vitest";
+import { Program } from "../../../tools/harness/program.ts";
 import { TempDirectory } from "../../../tools/harness/temp-directory.ts";
 import { waiting } from "../../../tools/harness/waiting.ts";
 import { BrokerCluster } from "./support/broker-cluster.ts";
-import { Program } from "./support/program.ts";
 import { type Answer, samplesOf } from "./support/prometheus.ts";
 
 const programs = resolve(import.meta.dirname, "../../../.mon");

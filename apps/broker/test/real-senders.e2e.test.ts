@@ -3,9 +3,9 @@ import { writeFile } from "node:fs/promises";
 import { join, resolve } from "node:path";
 import { expect, it, vi } from "vitest";
 import { BrokerProcess } from "../../../tools/harness/broker-process.ts";
+import { Program } from "../../../tools/harness/program.ts";
 import { TempDirectory } from "../../../tools/harness/temp-directory.ts";
 import { waiting } from "../../../tools/harness/waiting.ts";
-import { Program } from "./support/program.ts";
 
 const binaries = resolve(import.meta.dirname, "../../../.mon/vmagent/bin");
 const isFull = process.env.MON_TEST === "full" && existsSync(binaries);

@@ -3,9 +3,9 @@ import { join, resolve } from "node:path";
 import { expect, it, vi } from "vitest";
 import { appCommand } from "../../../tools/harness/app-command.ts";
 import { BrokerProcess } from "../../../tools/harness/broker-process.ts";
+import { Program } from "../../../tools/harness/program.ts";
 import { TempDirectory } from "../../../tools/harness/temp-directory.ts";
 import { waiting } from "../../../tools/harness/waiting.ts";
-import { Program } from "./support/program.ts";
 import { ask, Prometheus, samplesOf } from "./support/prometheus.ts";
 import { reportOf } from "./support/reports.ts";
 

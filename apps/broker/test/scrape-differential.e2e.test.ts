@@ -5,8 +5,8 @@ import { Reason } from "@mon/proto";
 import { expect, it, vi } from "vitest";
 import { appCommand } from "../../../tools/harness/app-command.ts";
 import { BrokerProcess } from "../../../tools/harness/broker-process.ts";
+import { Program } from "../../../tools/harness/program.ts";
 import { TempDirectory } from "../../../tools/harness/temp-directory.ts";
-import { Program } from "./support/program.ts";
 import { ask } from "./support/prometheus.ts";
 import { fullScripts, quickScripts, serveScripts } from "./support/scripted-exporters.ts";
 

@@ -24,6 +24,10 @@ done
 mount -t proc proc "$root/proc"
 mount --rbind "$here/../../.." "$root/source"
 mount --bind "$DOCS_PACKAGE" "$root/package"
+for program in promtool vmagent; do
+  folder=$here/../../../.mon/$program
+  if [[ -d $folder ]]; then mkdir -p "$root/programs/$program" && mount --bind "$folder" "$root/programs/$program"; fi
+done
 touch "$root/node"
 mount --bind "$DOCS_NODE" "$root/node"
 cp -a /etc/{passwd,group,nsswitch.conf,ld.so.cache,alternatives} "$root/etc" 2> /dev/null || true

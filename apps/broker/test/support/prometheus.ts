@@ -1,7 +1,7 @@
 import { writeFile } from "node:fs/promises";
 import { join, resolve } from "node:path";
 import type { BrokerProcess } from "../../../../tools/harness/broker-process.ts";
-import { Program } from "./program.ts";
+import { Program } from "../../../../tools/harness/program.ts";
 
 const binaries = resolve(import.meta.dirname, "../../../../.mon/promtool/bin");
 

@@ -4,7 +4,8 @@ import { waiting } from "../../../../tools/harness/waiting.ts";
 import { runToEnd } from "./run.ts";
 
 /** The broker that commands are sent to. Disposing of it ends all brokers of its deployment. */
-export type Deployed = Pick<BrokerProcess, "address" | "peerAddress" | "directory"> & AsyncDisposable;
+export type Deployed = Pick<BrokerProcess, "address" | "peerAddress" | "httpUrl" | "directory"> &
+  AsyncDisposable;
 
 /** What the tests of commands run against. */
 export const deployments = ["a single broker", "a cluster"] as const;
@@ -28,6 +29,6 @@ export async function startDeployment(
     expect((await runToEnd(["alert", "remove", "none", "--broker", broker.address])).code).toBe(3);
   }, waiting);
   const all = started.move();
-  const { address, peerAddress, directory } = broker;
-  return { address, peerAddress, directory, [Symbol.asyncDispose]: () => all.disposeAsync() };
+  const { address, peerAddress, httpUrl, directory } = broker;
+  return { address, peerAddress, httpUrl, directory, [Symbol.asyncDispose]: () => all.disposeAsync() };
 }

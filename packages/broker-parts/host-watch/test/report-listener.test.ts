@@ -32,6 +32,27 @@ describe("a report", () => {
   });
 });
 
+it("an imported report lists its host as history and is no sign of life, even if it is fresh", () => {
+  const calls: string[] = [];
+  const listener = new ReportListener({
+    now: () => 0,
+    monotonicNow: () => 0,
+    hasPeers: true,
+    hostsMax: 100,
+    seen: (hostId, kind) => calls.push(`${hostId} ${kind}`),
+    unnamed: () => calls.push("unnamed"),
+    sawLabels: () => calls.push("labels"),
+    sawIdentity: () => calls.push("identity"),
+    heard: () => calls.push("heard"),
+  });
+  listener.receivedHistory([
+    reportOf({ node_load1: 1, up: 1 }),
+    reportOf({ up: undefined }),
+    reportOf({ up: 1 }),
+  ]);
+  expect(calls).toEqual(["web-1 history"]);
+});
+
 it("tells the brokers that watch hosts when each was heard, and how often it reports", () => {
   let nowMs = 1_000_000;
   const seen: string[] = [];
