@@ -48,7 +48,7 @@ const drivers: Readonly<Record<string, readonly string[]>> = {
   "@mon/raft-level": ["level"],
   "@mon/redis-store": ["ioredis"],
   "@mon/otlp": ["@connectrpc/connect"],
-  "@mon/prometheus": ["snappyjs"],
+  "@mon/prometheus": ["@connectrpc/connect", "snappyjs"],
   "@mon/alert-node": ["@connectrpc/connect", "nodemailer", "prom-client"],
   "@mon/config-node": ["@connectrpc/connect"],
   "@mon/rpc": ["@connectrpc/connect", "@connectrpc/connect-node"],
