@@ -192,6 +192,7 @@ describe("services", () => {
       "mon.v1.HostService/UnregisterHost unary",
       "mon.v1.HostService/UpdateHost unary",
       "mon.v1.HostService/WatchHosts server_streaming",
+      "mon.v1.ImportService/CountSamples unary",
       "mon.v1.ImportService/GetImportRange unary",
       "mon.v1.ImportService/ImportSeries unary",
       "mon.v1.MetadataPeerService/PullMetadata unary",
