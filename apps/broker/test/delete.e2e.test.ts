@@ -1,3 +1,4 @@
+import { Durability } from "@mon/proto";
 import { expect, it, vi } from "vitest";
 import type { BrokerProcess } from "../../../tools/harness/broker-process.ts";
 import { startDeployment } from "../../../tools/harness/redis/deployment.ts";
@@ -110,6 +111,10 @@ it.each(process.env.MON_TEST === "full" ? ["packed", "plain"] : ["packed"])(
     await push(a, hours);
     for (const broker of [a, b]) await expectHours(broker, "load", hours);
 
+    // Reports that are still queued count as written before the delete.
+    const reports = hosts.map((hostId) => reportOf(hostId, startMs + 1, [{ name: "debug", value: 9 }]));
+    const { outcome } = await a.monitor.push({ reports, durability: Durability.QUEUED });
+    expect(outcome?.refusals).toEqual([]);
     await deleteSeries(a, { "match[]": "debug" });
     await deleteSeries(b, { "match[]": "load", ...middle });
     for (const broker of [a, b]) {
