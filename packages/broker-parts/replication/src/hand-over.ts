@@ -182,15 +182,16 @@ export class HandOver {
         }
       }
     });
-    if (absent.size === 0) return note();
+    const awaited = [...absent].filter((holder) => !isGone(rings, change, holder));
+    if (awaited.length === 0) return note();
     // With fewer missing than it takes to acknowledge a write, each acknowledged fragment was on one that was not (R23). Those that are
     // gone are missing, too: what they had may be nowhere but on one that does not answer now.
     const gone = [...oldHolders(rings)].filter((holder) => isGone(rings, change, holder)).length;
     const quorum = Math.min(...[rings, ...rings.past].map(({ ring }) => new Placement(ring).quorumMin));
-    if (absent.size + gone < quorum) return note();
+    if (awaited.length + gone < quorum) return note();
     throw new ReplicationError(
       "REPLICATION_PEER_SILENT",
-      `too many of the members that hold the data do not answer: ${[...absent].join(", ")}`,
+      `too many of the members that hold the data do not answer: ${awaited.join(", ")}`,
     );
   }
 
@@ -203,7 +204,9 @@ export class HandOver {
   ): Promise<HeldByOthers[]> {
     const found = new Map<string, HeldByOthers>();
     for (const holder of oldHolders(rings)) {
-      if (holder === this.#deps.nodeId || isGone(rings, change, holder)) continue;
+      if (holder === this.#deps.nodeId) continue;
+      // An abort makes a member `joining` whether it was dead or leaving, so only asking it tells.
+      if (isGone(rings, change, holder) && rings.members.get(holder)?.state !== "joining") continue;
       try {
         if (!listed.has(holder)) listed.set(holder, await this.#moving(holder, rings, change));
         for (const { hostId, blockStartMs } of listed.get(holder)!) {

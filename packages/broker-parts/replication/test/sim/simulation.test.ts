@@ -28,6 +28,10 @@ it.each(isFull ? seeds : seeds.slice(0, 3))(
   },
 );
 
+it("copies from a member that leaves after the change that added it was aborted (R24)", async () => {
+  expect((await simulate({ seed: 35, drawsDeletes: true })).violations).toEqual([]);
+});
+
 it.each(["a", "c"])("keeps its promises while %s and b learn of every ring late (R24)", async (nodeId) => {
   for (const seed of firstSeeds(8)) {
     const { violations } = await simulate({
