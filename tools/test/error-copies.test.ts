@@ -16,6 +16,7 @@ const samples: Readonly<Record<string, readonly unknown[]>> = {
   EncodingError: ["UTF-16", "save it as UTF-8"],
   HostIoError: ["HOST_IO_NO_ANSWER", "no answer"],
   LevelDbError: ["/data/CURRENT", "missing"],
+  MalformedInput: ["line 3: expected a value"],
   MessageError: ["MESSAGE_INVALID", "hosts[2]", "no text"],
   MigrationError: ["MIGRATION_UNDER_WAY", "under way"],
   PromqlError: ["PROMQL_FAILED", "failed"],

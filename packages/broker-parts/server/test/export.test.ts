@@ -221,9 +221,9 @@ describe("/api/v1/export", () => {
   it("reads only as fast as the client, and stops when the client has gone", async () => {
     const deps = depsOf(-1);
     const response = await ask(deps);
-    await vi.waitFor(() => expect(response.socket.isPaused()).toBe(true));
+    await expect.poll(() => response.socket.isPaused()).toBe(true);
     response.destroy();
-    await vi.waitFor(() => expect(deps.exportLimiter.inside).toBe(0));
+    await expect.poll(() => deps.exportLimiter.inside).toBe(0);
     expect(deps.state).toEqual({ hostsRead: 0, isOpen: false });
   });
 

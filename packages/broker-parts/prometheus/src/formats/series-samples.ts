@@ -34,6 +34,13 @@ export interface SeriesSamples extends SeriesOrigin {
 /** The input of an import is not in its format. The message says where, and what was expected. */
 export class MalformedInput extends Error {
   override readonly name = "MalformedInput";
+
+  /** An error of another copy of this package is known by its name: npm installs two where versions differ. */
+  static override [Symbol.hasInstance](error: unknown): boolean {
+    return this === MalformedInput
+      ? error instanceof Error && error.name === "MalformedInput"
+      : super[Symbol.hasInstance](error);
+  }
 }
 
 /** The name of a series' metric; empty if it has none. */
