@@ -1,7 +1,7 @@
 import { type Condition, textOf } from "../matcher/matcher.ts";
 import type { Label, Series } from "../sample/sample.ts";
 import { BitSet } from "./bit-set.ts";
-import { itemsOf, type Postings, withoutPostings, withPosting } from "./postings.ts";
+import { countOf, itemsOf, type Postings, withoutPostings, withPosting } from "./postings.ts";
 import { type InTurns, lookSteps, type StepBudget } from "./turns.ts";
 
 /** A value that a label has in some series, and those series. */
@@ -116,13 +116,23 @@ export class LabelIndex {
     budget: StepBudget,
   ): InTurns<Int32Array | undefined> {
     let numbers: Int32Array | undefined;
-    for (const condition of conditions.toSorted((a, b) => costOf(a) - costOf(b))) {
+    const order = (a: Condition, b: Condition): number =>
+      costOf(a) - costOf(b) || this.#listedCount(a) - this.#listedCount(b);
+    for (const condition of conditions.toSorted(order)) {
       numbers = yield* numbers === undefined
         ? this.#listed(condition, source, budget)
         : this.#narrowed(numbers, condition, source, budget);
       if (numbers.length === 0) break;
     }
     return numbers;
+  }
+
+  /** How many series have the one value that a condition asks for; more than any for other conditions. */
+  #listedCount({ label, literals, isNegated }: Condition): number {
+    if (literals?.size !== 1 || isNegated) return Number.MAX_SAFE_INTEGER;
+    const [value] = literals;
+    const postings = this.#valuesOf(label)?.get(value!)?.series;
+    return postings === undefined ? 0 : countOf(postings);
   }
 
   *#listed(condition: Condition, source: SeriesSource, budget: StepBudget): InTurns<Int32Array> {
