@@ -10,10 +10,18 @@ export class HostLink {
   readonly hostId: string;
   readonly keys: KeySpace;
   readonly slot: number;
+  /** To be awaited before a fetch whose size depends on all series of the host, and not only on the wanted ones. */
+  readonly mayFetchAll: () => Promise<void>;
   readonly #deps: Pick<BucketDeps, "servers">;
   readonly #signal: AbortSignal | undefined;
 
-  constructor(deps: Pick<BucketDeps, "servers" | "keys">, hostId: string, signal?: AbortSignal) {
+  constructor(
+    deps: Pick<BucketDeps, "servers" | "keys">,
+    hostId: string,
+    signal?: AbortSignal,
+    mayFetchAll: () => Promise<void> = () => Promise.resolve(),
+  ) {
+    this.mayFetchAll = mayFetchAll;
     this.hostId = hostId;
     this.keys = deps.keys;
     this.slot = slotOf(hostId);

@@ -60,16 +60,17 @@ export async function* readStretches(
   const endMs = Math.min(Math.floor(asked.endMs), timeMsMax);
   if (!(startMs <= endMs)) return;
   const host = new HostBuckets(link.hostId, 1);
+  const isUnwanted = (seriesListId: string): boolean => wanted.picksOf(seriesListId)?.picks.length === 0;
   for (const { blocks, buckets } of windowsOf(await listBuckets(link, host.blockOf(startMs), endMs), host)) {
     const range = {
       startMs: Math.max(startMs, blocks[0]!),
       endMs: Math.min(endMs, blocks.at(-1)! + blockMs - 1),
     };
     const incarnation = deps.servers.incarnation(link.slot, "read");
-    for (const stretch of stretchesOf(await listFragments(link, buckets, range), blocks, range)) {
+    for (const stretch of stretchesOf(await listFragments(link, buckets, range, isUnwanted), blocks, range)) {
       let { fragments } = stretch;
       const fetch = async (isElsewhere: boolean): Promise<FetchedStretch | undefined> => {
-        if (isElsewhere) fragments = await listFragments(link, buckets, stretch);
+        if (isElsewhere) fragments = await listFragments(link, buckets, stretch, isUnwanted);
         return await fetchStretch(deps, link, stretch, fragments, wanted);
       };
       const fetched = await stableRead(deps.servers, link.slot, fetch, incarnation);
@@ -95,6 +96,7 @@ async function fetchStretch(
   const excerpts = await fetchExcerpts(link, segments, wanted, missing);
   if (excerpts === undefined) return undefined;
   if (packed.chunks.length === 0) return { unpacked, excerpts, chunks: [], missing };
+  await link.mayFetchAll();
   const chunks = await fetchChunks(link, packed.chunks, {
     range,
     wants: (series) => wanted.slotOf(series) !== undefined,

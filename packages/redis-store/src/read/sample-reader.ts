@@ -18,6 +18,7 @@ import { readHost, readStretches } from "./host-reader.ts";
 import { JoinedReads } from "./joined-reads.ts";
 import type { ReadCaches } from "./read-caches.ts";
 import { ReplicaView } from "./replica-view.ts";
+import { SeriesAllowance } from "./series-allowance.ts";
 import { StretchDecoder } from "./stretch-decoder.ts";
 import { SelectedSeries } from "./wanted-series.ts";
 
@@ -30,9 +31,10 @@ export interface SampleReaderDeps extends HostReadDeps {
   readonly seriesOf: (hostId: string) => number;
 }
 
-/** The hosts that are read side by side, and all their series: fragments with flags are fetched whole. */
+/** The hosts that are read side by side. */
 const hostsPerBatch = 128;
-const seriesPerBatch = 65_536;
+/** All series of those of them that fetch series lists, the headers of chunks, or fragments with flags, which are stored whole. */
+const seriesAtOnce = 65_536;
 /** The approximate number of samples in a batch: 16 MiB. */
 const samplesPerRead = 1_048_576;
 
@@ -70,8 +72,13 @@ export class SampleReader {
   select(hosts: AsyncIterable<HostSeries>, { range, signal }: SampleSelector): AsyncIterable<HostRuns> {
     const deps = { ...this.#deps, servers: new JoinedReads(this.#deps.servers, signal) };
     const decoder = new StretchDecoder(new DecodeTurns(), signal);
-    const runsOf = async ({ hostId, series }: HostSeries, stretch: TimeRange): Promise<HostRuns> => {
-      const link = new HostLink(deps, hostId, signal);
+    const allowance = new SeriesAllowance(seriesAtOnce);
+    const runsOf = async (
+      { hostId, series }: HostSeries,
+      stretch: TimeRange,
+      mayFetchAll: () => Promise<void>,
+    ): Promise<HostRuns> => {
+      const link = new HostLink(deps, hostId, signal, mayFetchAll);
       const wanted = new SelectedSeries(series, deps.caches);
       const parts: (readonly SeriesRun[])[] = [];
       const missing = deps.lossesIn({ hostId, startMs: stretch.startMs, endMs: stretch.endMs });
@@ -88,10 +95,11 @@ export class SampleReader {
     return selectInBatches(hosts, range, {
       samplesPerRead,
       breathe: nextTurn,
-      shareOf: ({ hostId }) =>
-        Math.min(1, Math.max(1 / hostsPerBatch, deps.seriesOf(hostId) / seriesPerBatch)),
+      shareOf: () => 1 / hostsPerBatch,
       async read(batch, stretch) {
-        const reads = batch.map((host) => runsOf(host, stretch));
+        const reads = batch.map((host) =>
+          allowance.run(deps.seriesOf(host.hostId), (admitted) => runsOf(host, stretch, admitted)),
+        );
         // None goes on after a failure.
         await Promise.allSettled(reads);
         return await Promise.all(reads);

@@ -94,6 +94,7 @@ export async function fetchUnpacked(
     if (run.seriesListId !== undefined && picks === undefined) unknown.push(run);
     else requests.push(...requestsFor(run, picks));
   }
+  if (unknown.length > 0 || requests.some(({ picks }) => picks === undefined)) await link.mayFetchAll();
   if (unknown.length > 0) {
     for (const [i, list] of (await fetchSeriesLists(link, unknown)).entries()) {
       const run = unknown[i]!;

@@ -19,6 +19,9 @@ const depthMax = 8;
 /** The longest line: an error message, a number, a length. */
 const lineBytesMax = 64 * 1024;
 
+/** Up to this length, as that of a hash's fields, a loop copies a bulk string faster than a view can be made. */
+const shortBulkBytes = 64;
+
 /** Lines that come again and again: no text is made for each. */
 const frequentLines: readonly { readonly text: string; readonly bytes: Uint8Array }[] = ["QUEUED", "OK"].map(
   (text) => ({ text, bytes: Buffer.from(text) }),
@@ -148,7 +151,11 @@ export class ReplyParser {
     if (this.#rest[end] !== carriageReturn || this.#rest[end + 1] !== lineFeed) throw this.#unexpected(end);
     this.#position = end + 2;
     // A copy: a view would keep all that came with it alive.
-    return new Uint8Array(this.#rest.subarray(body, end));
+    if (length > shortBulkBytes) return new Uint8Array(this.#rest.subarray(body, end));
+    const rest = this.#rest;
+    const bytes = new Uint8Array(length);
+    for (let i = 0; i < length; i++) bytes[i] = rest[body + i]!;
+    return bytes;
   }
 
   #array(start: number, lineEnd: number): Reply | OpenArray {
