@@ -64,7 +64,7 @@ export const deleteHostScript = `
 return redis.call('HGET', KEYS[1], 'last_seen') == ARGV[1] and redis.call('UNLINK', KEYS[1]) or 0`;
 
 /** Replaces a field unless it has changed since it was read. ARGV: field, value, the new value or an empty string to delete it. */
-export const replaceFieldScript = `
+export const replaceFieldScript: string = `
 ${evenWhenFull("KEYS[1]")}
 if redis.call('HGET', KEYS[1], ARGV[1]) ~= ARGV[2] then return 0 end
 if ARGV[3] == '' then redis.call('HDEL', KEYS[1], ARGV[1]) else redis.call('HSET', KEYS[1], ARGV[1], ARGV[3]) end`;
