@@ -294,7 +294,7 @@ export const brokenStores: Readonly<Record<string, BrokenStore>> = {
   FoldsHostIds: { Store: FoldsHostIds, claim: "never shows a host the data of another with a similar name" },
   TrimsMetadata: {
     Store: TrimsMetadata,
-    claim: "equals a store in memory after any steps of writing, packing, trimming, moving",
+    claim: "equals a store in memory after any steps of writing, packing, trimming, deleting, moving",
   },
   NeverCloses: { Store: NeverCloses, claim: "closes twice, and refuses what comes after by code" },
   ComesBackEmpty: {
