@@ -49,7 +49,7 @@ it("what a dead broker held is copied again from the others, by itself (P3)", as
     waiting,
   );
   await cluster.settled(["a", "b", "c"]);
-  expect((await cluster.memberOf("d", "a"))?.state).toBe(MemberState.LEFT);
+  await expect.poll(async () => (await cluster.memberOf("d", "a"))?.state, waiting).toBe(MemberState.LEFT);
   // There are two copies again: the next may die.
   await cluster.broker("c").kill();
   for (const nodeId of ["a", "b"])

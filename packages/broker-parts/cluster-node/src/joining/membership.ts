@@ -56,6 +56,7 @@ export class Membership {
    * while it is `leaving`, so one that is gone without that state was evicted.
    */
   #isEvictable = false;
+  #isStaying = false;
 
   constructor(deps: MembershipDeps) {
     this.#deps = deps;
@@ -120,14 +121,11 @@ export class Membership {
     else if (this.#wasMember || config.cluster.join !== undefined) await this.enter();
   }
 
-  /** Takes each new state of the cluster. A replay is ignored, because it skips states. */
-  follow(state: ClusterState): void {
-    if (!this.#deps.log.isReplaying) this.#note(state);
-  }
-
-  #note({ members, scope }: ClusterState): void {
-    const state = members.get(this.#deps.identity.identity.nodeId)?.state ?? "left";
-    if (state !== "left") this.#isEvictable = scope === "local" && (state === "active" || state === "down");
+  /** To be called with each new state of the cluster. Those before {@link stay} are ignored, because a replay skips states. */
+  follow(): void {
+    const state = this.#isStaying ? this.#ownRecord?.state : undefined;
+    if (state === undefined) return;
+    this.#isEvictable = this.#deps.scope === "local" && (state === "active" || state === "down");
   }
 
   /**
@@ -138,7 +136,8 @@ export class Membership {
    */
   async stay(): Promise<never> {
     const { facts, log, signal } = this.#deps;
-    this.#note(this.#state);
+    this.#isStaying = true;
+    this.follow();
     for (let leaderless = 0; ; ) {
       await delay(correctionMs, undefined, { signal, ref: false });
       leaderless = log.status?.leaderId === undefined ? leaderless + 1 : 0;

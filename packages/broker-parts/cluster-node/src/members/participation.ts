@@ -125,7 +125,7 @@ export class Participation {
   /** Takes each new state of the cluster. */
   follow(state: ClusterState): void {
     this.#heartbeats?.follow(state);
-    this.#membership.follow(state);
+    this.#membership.follow();
   }
 
   /** Stops the heartbeats, and waits for what is in progress. The caller aborts the signal first. */
