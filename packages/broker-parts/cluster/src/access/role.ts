@@ -77,6 +77,7 @@ export const audiences: ReadonlyMap<string, Audience> = new Map<string, Audience
   ["mon.v1.PromqlService/Evaluate", readers],
   ["mon.v1.ExportService/Export", readers],
   ["mon.v1.UsageService/GetUsage", readers],
+  ["mon.v1.ChangeService/FindChanges", readers],
   ["mon.v1.AdminService/Status", readers],
   ["mon.v1.AdminService/Backup", admins],
   ["mon.v1.AdminService/Restore", admins],
