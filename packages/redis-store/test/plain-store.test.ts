@@ -270,6 +270,23 @@ describe("the queue", () => {
     expect((await queue.take(0))!.fragments).toEqual([report(t, 3), reports[0]]);
   });
 
+  it("counts a postponed report as old, also behind a newer one, until it is stored", async () => {
+    let nowMs = t;
+    const { queue } = await open({ now: () => nowMs });
+    await queue.offer([report(t, 1), report(t, 2)]);
+    nowMs += minuteMs;
+    const taken = (await queue.take(0))!;
+    await queue.offer([report(t, 3)]);
+    await queue.postpone(taken, [report(t, 1)]);
+    expect(await queue.holdsOlderThan(minuteMs)).toBe(true);
+    expect(await queue.holdsOlderThan(minuteMs + 1)).toBe(false);
+    await queue.postpone((await queue.take(0))!, [report(t, 1)]);
+    expect(await queue.holdsOlderThan(minuteMs)).toBe(true);
+    await queue.finish((await queue.take(0))!);
+    await queue.offer([report(t, 4)]);
+    expect(await queue.holdsOlderThan(1)).toBe(false);
+  });
+
   it("gives the reports of a broker that has died to another, and a late finish removes no others", async () => {
     const [first, second] = [(await open()).queue, (await open()).queue];
     await first.offer([report(t)]);

@@ -127,6 +127,25 @@ describe("a queue of reports", () => {
     expect(await queue.stats()).toMatchObject({ items: 0, bytes: 0, takings: 0 });
   });
 
+  it("counts a postponed report as old until it is stored, and then counts only newer ones", async () => {
+    const queue = await queueOf({ postponeMs: 1 });
+    await queue.offer(reports(1));
+    await until("the report to be half a second old", () => queue.holdsOlderThan(500));
+    const [taken] = await takeFrom(queue);
+    expect(await queue.holdsOlderThan(500)).toBe(true);
+    await queue.postpone(taken!, taken!.fragments);
+    expect(await queue.holdsOlderThan(500)).toBe(true);
+    await until("the report to be put back", async () => (await reclaimed(queue)) > 0);
+    expect(await queue.holdsOlderThan(500)).toBe(true);
+    expect(await queue.holdsOlderThan(3_600_000)).toBe(false);
+
+    await drained(queue);
+    expect(await queue.holdsOlderThan(0)).toBe(false);
+    for (const partition of partitions) await queue.offer(reports(1, partition));
+    const state = new KeySpace("q").queueState(taken!.partition);
+    expect(textOf(await admin(deployment.servers[0]!, "HGET", state, "since"))).toBe("0");
+  });
+
   it("puts back all that has rested, however many goes it is", async () => {
     const queue = await queueOf({ postponeMs: 1 });
     // As while a server is gone: what comes rests by itself.

@@ -5,7 +5,7 @@ import type { QueueDrain } from "./queue/queue-drain.ts";
 
 export interface StoreDeletesDeps {
   readonly store: MetricStore;
-  readonly queue: Pick<QueueDrain, "oldestAgeMs">;
+  readonly queue: Pick<QueueDrain, "holdsOlderThan">;
   /** Whether the data is being moved to another store, or will be as soon as that can be used. */
   readonly isMoving: () => boolean;
   /** Called after samples may have been deleted. */
@@ -65,11 +65,10 @@ export class StoreDeletes {
     const beganMs = performance.now();
     for (;;) {
       const waitedMs = performance.now() - beganMs;
-      const ageMs = await queue.oldestAgeMs();
-      // Ages are in whole milliseconds.
-      if (ageMs === undefined || ageMs + 1 < waitedMs) return;
+      // The queue's ages are rounded to whole milliseconds.
+      if (!(await queue.holdsOlderThan(waitedMs - 1))) return;
       if (waitedMs > queueTimeoutMs || draining.aborted) {
-        const reason = `nothing was deleted, because reports have waited in the queue for ${Math.round(ageMs / 1_000)} s: try again when they are stored`;
+        const reason = `nothing was deleted, because reports have waited in the queue for ${Math.round(waitedMs / 1_000)} s: try again when they are stored`;
         throw new StoreError("STORE_UNAVAILABLE", reason);
       }
       await pause(queuePeriodMs, draining);

@@ -19,6 +19,8 @@ export type PlainQueueOptions = Pick<ReportQueueOptions, "partitionBytesMax" | "
 /** One element of the list. */
 interface QueueItem {
   readonly queued_at: number;
+  /** Only in a postponed report: when it, or an older report that was taken with it, was first queued. */
+  readonly first_queued_at?: number;
   readonly host: string;
   readonly timestamp: number;
   readonly samples: readonly SampleJson[];
@@ -35,6 +37,13 @@ const takeItemsMax = 64;
 const leaseMs = 10_000;
 /** How long the queue rests when the store has refused all reports that were taken, in milliseconds. */
 const postponeMs = 1_000;
+
+/** Returns when the report of an element was first queued, or infinity when the element is malformed. */
+function firstQueuedAtOf(item: Buffer | string): number {
+  const [, queuedAt, firstQueuedAt] =
+    /^\{"queued_at":(\d+)(?:,"first_queued_at":(\d+))?/.exec(String(item)) ?? [];
+  return Number(firstQueuedAt ?? queuedAt ?? Number.POSITIVE_INFINITY);
+}
 
 /**
  * Reports that wait to be stored, in one list, first in, first out. A broker reads the head of the list, stores the reports, and
@@ -106,9 +115,9 @@ export class PlainQueue {
 
   /** Removes what was taken, and moves the reports that the store has refused for now to the end of the list. */
   async postpone(taken: TakenReports, refused: readonly Fragment[]): Promise<void> {
-    await this.#append(
-      refused.map((fragment) => this.#encode(fragment)).filter((item) => typeof item === "string"),
-    );
+    const firstQueuedAtMs = Math.min(...taken.items.map(firstQueuedAtOf));
+    const items = refused.map((fragment) => this.#encode(fragment, firstQueuedAtMs));
+    await this.#append(items.filter((item) => typeof item === "string"));
     await this.#remove(taken, refused.length === taken.fragments.length ? postponeMs : 0);
   }
 
@@ -117,10 +126,16 @@ export class PlainQueue {
     return 0;
   }
 
-  /** The age of the oldest report that is not stored yet, in milliseconds; undefined when there is none. */
-  async oldestAgeMs(): Promise<number | undefined> {
-    const { items, ageMs } = await this.stats();
-    return items === 0 ? undefined : ageMs;
+  /** Whether a report that was first queued at least `ageMs` ago is not stored yet. */
+  async holdsOlderThan(ageMs: number): Promise<boolean> {
+    const { servers, keys, now } = this.#context;
+    const latestMs = now() - ageMs;
+    const holdsUpTo = async (lastIndex: number): Promise<boolean> => {
+      const [items] = await servers.read(keys.queue, [["LRANGE", keys.queue, 0, lastIndex]]);
+      return (items as string[]).some((item) => firstQueuedAtOf(item) <= latestMs);
+    };
+    // The head usually decides, but postponed reports wait behind newer ones.
+    return (await holdsUpTo(0)) || (await holdsUpTo(-1));
   }
 
   async stats(): Promise<QueueStats> {
@@ -142,12 +157,13 @@ export class PlainQueue {
   }
 
   /** Returns the element for a fragment, or the reason for which it is rejected. */
-  #encode({ hostId, timestampMs, bytes }: Fragment): string | WriteFate {
+  #encode({ hostId, timestampMs, bytes }: Fragment, firstQueuedAtMs?: number): string | WriteFate {
     if (!isHostId(hostId)) return { status: "rejected", reason: "the host id is not valid" };
     try {
       const samples = decodeSamples(bytes).map(sampleToJson);
       const item: QueueItem = {
         queued_at: Math.floor(this.#context.now()),
+        ...(firstQueuedAtMs === undefined ? {} : { first_queued_at: firstQueuedAtMs }),
         host: hostId,
         timestamp: timestampMs,
         samples,

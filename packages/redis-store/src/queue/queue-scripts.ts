@@ -7,6 +7,20 @@ local now = time[1] * 1000 + math.floor(time[2] / 1000)
 `;
 
 /**
+ * Defines `remember(state, taken)`, which is called before the items of a taking lose their place in the order of arrival. The field
+ * `since` of the state then bounds the arrival time of all such items, until the partition has been empty.
+ */
+const remember = `
+local function remember(state, taken)
+  local first = redis.call('LINDEX', taken, 0)
+  if not first then return end
+  local arrival = struct.unpack('>d', first)
+  local since = tonumber(redis.call('HGET', state, 'since') or '0')
+  if since == 0 or arrival < since then redis.call('HSET', state, 'since', string.format('%.0f', arrival)) end
+end
+`;
+
+/**
  * Adds an item. KEYS: queue, leases, state. ARGV: the most bytes that the partition may hold, the greatest age of its oldest
  * item, how long all of it is kept (both in milliseconds), the item. Returns 1, or 0 when it is full, or the age of the
  * oldest item, negative, when that is too old: nothing has been added then.
@@ -16,7 +30,7 @@ local queue, leases, state = KEYS[1], KEYS[2], KEYS[3]
 local head = redis.call('LINDEX', queue, 0)
 local bytes = tonumber(redis.call('HGET', state, 'bytes') or '0')
 if not head and redis.call('EXISTS', leases) == 0 then
-  redis.call('HSET', state, 'bytes', 0)
+  redis.call('HSET', state, 'bytes', 0, 'since', 0)
   bytes = 0
 end
 local size = #ARGV[4] + 8
@@ -71,11 +85,12 @@ return size
  * is the time since the partition was last drained, not since a server was reachable. Returns how many items, or 0 when
  * others have taken over.
  */
-export const postponeScript: Script = new Script(`${clock}
+export const postponeScript: Script = new Script(`${clock}${remember}
 local state, taken = KEYS[3], KEYS[4]
 local size = 0
 for _, item in ipairs(redis.call('LRANGE', taken, 0, -1)) do size = size - #item end
 if size == 0 then return 0 end
+remember(state, taken)
 local before = redis.call('LLEN', taken)
 for i = 4, #ARGV do
   redis.call('RPUSH', taken, struct.pack('>d', now) .. ARGV[i])
@@ -95,22 +110,31 @@ return redis.call('ZRANGEBYSCORE', KEYS[1], '-inf', now, 'LIMIT', 0, ARGV[1])
 `);
 
 /**
- * Puts what was taken in a go back to where it was taken from, if it is time. KEYS: queue, leases, taken.
+ * Puts what was taken in a go back to where it was taken from, if it is time. KEYS: queue, leases, state, taken.
  * ARGV: the go. Returns how many items.
  */
-export const reclaimScript: Script = new Script(`${clock}
+export const reclaimScript: Script = new Script(`${clock}${remember}
 local lease = redis.call('ZSCORE', KEYS[2], ARGV[1])
 if not lease or tonumber(lease) > now then return 0 end
-local count = redis.call('LLEN', KEYS[3])
-for _ = 1, count do redis.call('LMOVE', KEYS[3], KEYS[1], 'RIGHT', 'LEFT') end
+remember(KEYS[3], KEYS[4])
+local count = redis.call('LLEN', KEYS[4])
+for _ = 1, count do redis.call('LMOVE', KEYS[4], KEYS[1], 'RIGHT', 'LEFT') end
 redis.call('ZREM', KEYS[2], ARGV[1])
 return count
 `);
 
-/** The state of a partition. KEYS: queue, leases, state. Returns items not taken, bytes in all, age of the oldest item. */
+/**
+ * Reads the state of a partition. KEYS: queue, leases, state. Returns the number of items that are not taken, the bytes of all items,
+ * the age of the first item, the number of takings, and an upper bound for the age of items that were postponed or put back.
+ */
 export const statsScript: Script = new Script(`${clock}
 local head = redis.call('LINDEX', KEYS[1], 0)
-local bytes = 0
-if head or redis.call('EXISTS', KEYS[2]) == 1 then bytes = tonumber(redis.call('HGET', KEYS[3], 'bytes') or '0') end
-return {redis.call('LLEN', KEYS[1]), bytes, head and now - struct.unpack('>d', head) or 0, redis.call('ZCARD', KEYS[2])}
+local takings = redis.call('ZCARD', KEYS[2])
+local bytes, since = 0, 0
+if head or takings > 0 then
+  bytes = tonumber(redis.call('HGET', KEYS[3], 'bytes') or '0')
+  since = tonumber(redis.call('HGET', KEYS[3], 'since') or '0')
+end
+local age = head and now - struct.unpack('>d', head) or 0
+return {redis.call('LLEN', KEYS[1]), bytes, age, takings, since > 0 and now - since or 0}
 `);

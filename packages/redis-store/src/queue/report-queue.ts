@@ -210,8 +210,7 @@ export class ReportQueue {
       overdue = bytesOf(await this.#ask(partition, question));
       for (const bytes of overdue) {
         const taking = textOf(bytes)!;
-        const names = [keys.queue(partition), leases, keys.queueTaken(partition, taking)];
-        const commands = this.#begin(scripts.reclaimScript, names, 1).text(taking);
+        const commands = this.#begin(scripts.reclaimScript, this.#keysOf(partition, taking), 1).text(taking);
         items += numberOf(await this.#ask(partition, commands));
       }
     } while (overdue.length === overdueMax);
@@ -243,32 +242,31 @@ export class ReportQueue {
   }
 
   /**
-   * The age of the oldest item that is not finished, whether a consumer has taken it or not, in milliseconds; undefined when there is
-   * none.
+   * Whether a report that was queued at least `ageMs` ago may be unfinished: waiting, taken by a consumer, or postponed. After reports
+   * were postponed or put back, the result can remain true until their partition has been empty.
    *
    * @throws {StoreError} when a partition cannot be asked
    */
-  async oldestAgeMs(): Promise<number | undefined> {
+  async holdsOlderThan(ageMs: number): Promise<boolean> {
     const partitions = Array.from({ length: queuePartitions }, (_, partition) => this.#agesIn(partition));
-    const agesMs = (await Promise.all(partitions)).flat();
-    return agesMs.length === 0 ? undefined : Math.max(...agesMs);
+    return (await Promise.all(partitions)).flat().some((itemAgeMs) => itemAgeMs >= ageMs);
   }
 
-  /** Returns the age of the first item of each list of a partition. */
+  /** Returns ages of which the greatest is at least the age of the partition's oldest item. */
   async #agesIn(partition: number): Promise<number[]> {
     const { keys } = this.#deps;
     const [queue, leases, state] = this.#keysOf(partition) as [string, string, string];
-    const ageIn = async (list: string): Promise<number[]> => {
+    const agesIn = async (list: string): Promise<number[]> => {
       const reply = await this.#ask(partition, this.#begin(scripts.statsScript, [list, leases, state], 0));
-      const [items, , ageMs] = (reply as readonly Reply[]).map(numberOf);
-      return items === 0 ? [] : [ageMs!];
+      const [items, , firstAgeMs, , movedAgeMs] = (reply as readonly Reply[]).map(numberOf);
+      return [...(items === 0 ? [] : [firstAgeMs!]), ...(movedAgeMs === 0 ? [] : [movedAgeMs!])];
     };
-    // Items move from the queue to the lists of takings, and back, so the queue is read before and after these.
-    const before = await ageIn(queue);
+    // The lists are read in the order in which an item passes them. The last read covers items that were put back meanwhile.
+    const before = await agesIn(queue);
     const listing = new CommandWriter().begin(4).text("ZRANGE").text(leases).text("0").text("-1");
     const takings = bytesOf(await this.#ask(partition, listing));
-    const taken = await Promise.all(takings.map((name) => ageIn(keys.queueTaken(partition, textOf(name)!))));
-    return [...before, ...taken.flat(), ...(await ageIn(queue))];
+    const taken = await Promise.all(takings.map((name) => agesIn(keys.queueTaken(partition, textOf(name)!))));
+    return [...before, ...taken.flat(), ...(await agesIn(queue))];
   }
 
   /** The next one in turn that can be asked; the next one when none can. */

@@ -6,7 +6,7 @@ import { type Fragment, StoreError, type WriteFate } from "@mon/store";
 /** What of a queue is used. */
 export type DrainedQueue = Pick<
   ReportQueue,
-  "offer" | "take" | "finish" | "postpone" | "reclaim" | "stats" | "oldestAgeMs"
+  "offer" | "take" | "finish" | "postpone" | "reclaim" | "stats" | "holdsOlderThan"
 >;
 
 /** What a drain works with. */

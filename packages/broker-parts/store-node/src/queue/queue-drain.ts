@@ -77,9 +77,9 @@ export class QueueDrain implements IntakeQueue {
     return stats.items === 0 && stats.takings === 0 && stats.partitionsUnreachable === 0;
   }
 
-  /** The age of the oldest report that is not stored yet; undefined when there is none. @throws {StoreError} when it cannot be asked */
-  async oldestAgeMs(): Promise<number | undefined> {
-    return await this.#deps.queue()?.oldestAgeMs();
+  /** Whether a report that was queued at least `ageMs` ago may not be stored yet. @throws {StoreError} when the queue cannot be asked */
+  async holdsOlderThan(ageMs: number): Promise<boolean> {
+    return (await this.#deps.queue()?.holdsOlderThan(ageMs)) ?? false;
   }
 
   /** How the queue is; undefined when there is none. @throws {StoreError} when it cannot be asked */
