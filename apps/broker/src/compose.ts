@@ -5,6 +5,7 @@ import type { ConfigNode } from "@mon/config-node";
 import type { CallerPorts } from "@mon/server";
 import { type Administration, composeAdministration } from "./compose/administration.ts";
 import { composeAlerts } from "./compose/alerts.ts";
+import { composeBoards } from "./compose/boards.ts";
 import { composeConfiguration } from "./compose/configuration.ts";
 import { type BrokerDeps, createContext } from "./compose/context.ts";
 import type { Core } from "./compose/core.ts";
@@ -49,7 +50,9 @@ export function composeBroker(deps: BrokerDeps): BrokerParts {
     alerts,
     configuration,
   }));
+  const boards = composeBoards(context);
   const storage: Storage = composeStorage(context, {
+    backupDocuments: [boards.backup],
     time,
     health,
     intake: () => ingestion.intake,
@@ -74,6 +77,7 @@ export function composeBroker(deps: BrokerDeps): BrokerParts {
     deletes,
     metrics,
     alerts,
+    boards,
     administration,
   });
   const load = new OwnLoad({

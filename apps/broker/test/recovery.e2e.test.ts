@@ -2,7 +2,7 @@ import { rename, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { Code, createClient } from "@connectrpc/connect";
 import { decodeStateBackup, ringOf } from "@mon/cluster";
-import { AccessRole, AlertService, HostService } from "@mon/proto";
+import { AccessRole, AlertService, BoardService, HostService } from "@mon/proto";
 import { afterAll, beforeAll, describe, expect, it, vi } from "vitest";
 import { BrokerProcess, runBroker } from "../../../tools/harness/broker-process.ts";
 import { startDeployment } from "../../../tools/harness/redis/deployment.ts";
@@ -166,6 +166,7 @@ it("a lost cluster starts again from a backup of its state, on the Redis that it
     await vi.waitFor(() => alerts.applyRules({ name: "mine", text }), waiting);
     const matchers = [{ label: "alertname", type: "=", value: "Mine" }];
     await alerts.createSilence({ silence: { matchers, endsAtMs: BigInt(Date.now() + 86_400_000) } });
+    await createClient(BoardService, lost.transport).createBoard({ name: "Mine" });
     await createClient(HostService, lost.transport).registerHost({ hostId: "db-1" });
     const { token } = await lost.admin.createToken({ role: AccessRole.ADMIN });
     headers = { authorization: `Bearer ${token}` };
@@ -182,7 +183,7 @@ it("a lost cluster starts again from a backup of its state, on the Redis that it
   const recovery = ["--data-dir", dataDir, ...args, "--recover-cluster", file];
   expect(await runBroker(recovery)).toMatchObject({
     code: 0,
-    stdout: expect.stringMatching(/tokens \(1\)\n.*rule files \(1\), silences \(1\)/),
+    stdout: expect.stringMatching(/tokens \(1\)\n.*rule files \(1\), silences \(1\), boards \(1\)/),
   });
   expect((await runBroker([...recovery, "--yes"])).code).toBe(0);
   // What is there is not replaced.
@@ -197,6 +198,8 @@ it("a lost cluster starts again from a backup of its state, on the Redis that it
   await expect(begun.admin.listMembers({})).rejects.toMatchObject({ code: Code.Unauthenticated });
   const { hosts } = await begun.query.listHosts({}, { headers });
   expect(hosts.map(({ hostId }) => hostId)).toEqual(["web-1"]);
+  const { boards } = await createClient(BoardService, begun.transport).listBoards({}, { headers });
+  expect(boards).toMatchObject([{ name: "Mine" }]);
   const alerts = createClient(AlertService, begun.transport);
   expect((await alerts.listSilences({}, { headers })).silences).toMatchObject([
     { matchers: [{ value: "Mine" }] },

@@ -492,6 +492,7 @@ describe("AdminService, health and reflection", { timeout }, () => {
       "mon.v1.HostService",
       "mon.v1.ScalingService",
       "mon.v1.AlertService",
+      "mon.v1.BoardService",
       "mon.v1.PromqlService",
       "mon.v1.MetadataService",
       "mon.v1.UsageService",

@@ -9,8 +9,9 @@ import type { View } from "./view.ts";
 
 /** Shows what a backup holds. */
 export function backupView(file: string, summary: BackupSummary): View {
-  const { header, bytes, partitions, partitionsDamaged, fragments, hosts, startMs, endMs, sha256, damage } =
-    summary;
+  const { bytes, partitions, partitionsDamaged, fragments, hosts, startMs, endMs, sha256, damage } = summary;
+  const { documents, ...header } = summary.header;
+  const included = documents && Object.keys(documents);
   const range =
     startMs === null || endMs === null ? "" : `${formatInstant(startMs)} to ${formatInstant(endMs)}`;
   const store = header.storeId === "" ? header.storeKind : `${header.storeKind} ${header.storeId}`;
@@ -18,6 +19,7 @@ export function backupView(file: string, summary: BackupSummary): View {
     document: {
       file,
       ...header,
+      ...(included && { documents: included }),
       bytes,
       partitions,
       partitionsDamaged,
@@ -39,6 +41,7 @@ export function backupView(file: string, summary: BackupSummary): View {
       ["partitions", String(partitions)],
       ["reports", String(fragments)],
       ["time range", range],
+      ...(included ? [["also includes", included.join(", ")] as const] : []),
       ["sha-256", sha256],
     ],
     notes: [
@@ -56,6 +59,7 @@ export function backupView(file: string, summary: BackupSummary): View {
 export function restoreView(file: string, dryRun: boolean, answer: RestoreResponse): View {
   const { fragmentsPastRetention, hostsPastRetention, partitionsDamaged } = answer;
   const oldest = Number(answer.keepFromMs);
+  const added = Object.entries(answer.added);
   return view({
     document: {
       file,
@@ -69,6 +73,7 @@ export function restoreView(file: string, dryRun: boolean, answer: RestoreRespon
       hostsPastRetention: jsonInteger(hostsPastRetention),
       durability: enumWord(Durability, answer.durability),
       keepFromMs: oldest,
+      ...(added.length > 0 && { added: answer.added }),
     },
     id: file,
     rows: [
@@ -79,6 +84,9 @@ export function restoreView(file: string, dryRun: boolean, answer: RestoreRespon
       ],
       ["past retention", `${fragmentsPastRetention} reports before ${formatInstant(oldest)}, left out`],
       ["hosts", `${answer.hosts}, ${hostsPastRetention} left out`],
+      ...added.map(
+        ([name, count]) => [printable(name), `${count} ${dryRun ? "would be added" : "added"}`] as const,
+      ),
       ["durability", dryRun ? "none: nothing was written" : enumWord(Durability, answer.durability)],
     ],
     notes:

@@ -3,7 +3,7 @@
  * Nothing here knows of files: bytes go in and come out as async iterables.
  *
  * The bytes are a preamble ("MONBAK" and a version, 8 bytes) and frames: type (1 byte), length of the payload (4 bytes,
- * big-endian), payload, CRC-32 (4 bytes) of these and of the checksum before. In this order: a header (JSON), fragments
+ * big-endian), payload, CRC-32 (4 bytes) of these and of the checksum before. In this order: a header (JSON; it may carry named documents), fragments
  * partition by partition (packed by zstd, 256 KiB at a time; the last of a partition has their number and the sum of
  * their ids), hosts (JSON, packed), and a trailer (JSON) with all counts and a SHA-256 of everything before it.
  *

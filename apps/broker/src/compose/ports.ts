@@ -1,6 +1,7 @@
 import type { AlertNode } from "@mon/alert-node";
 import { CallerPorts, httpRoutes } from "@mon/server";
 import type { Administration } from "./administration.ts";
+import type { Boards } from "./boards.ts";
 import type { Context } from "./context.ts";
 import type { Core } from "./core.ts";
 import type { Deletes } from "./deletes.ts";
@@ -14,6 +15,7 @@ interface PortsDeps extends Core {
   readonly deletes: Deletes;
   readonly metrics: Metrics;
   readonly alerts: AlertNode;
+  readonly boards: Boards;
   readonly administration: Administration;
 }
 
@@ -26,6 +28,7 @@ export function composePorts(context: Context, deps: PortsDeps): CallerPorts {
     services: {
       ...protocols.services,
       ...queries.services,
+      ...deps.boards.services,
       ...administration.services,
       adminByGrpc: { ...administration.services.adminByGrpc, ...deps.deletes.service },
       imports: { ...protocols.services.imports, countSamples: queries.countSamples },

@@ -4,7 +4,7 @@ import { type QuerySource, StoreSource } from "@mon/query";
 import { WatchHub } from "@mon/rpc";
 import { ReportAges } from "@mon/server";
 import type { Fragment } from "@mon/store";
-import { StoreNode } from "@mon/store-node";
+import { type BackupDocument, StoreNode } from "@mon/store-node";
 import { budgetsOf, intakeRules } from "../intake-options.ts";
 import type { Context } from "./context.ts";
 import type { Health } from "./health.ts";
@@ -30,13 +30,14 @@ export interface Storage {
 interface StorageDeps {
   readonly time: Time;
   readonly health: Health;
+  readonly backupDocuments: readonly BackupDocument[];
   readonly intake: () => Intake;
   readonly isConfigSettled: () => boolean;
 }
 
 export function composeStorage(
   context: Context,
-  { time, health, intake, isConfigSettled }: StorageDeps,
+  { time, health, backupDocuments, intake, isConfigSettled }: StorageDeps,
 ): Storage {
   const { config, inForce, identity, created, migrations, store, cluster, member, clock, logger } = context;
   const { knownClock, clockCheck, clockProblem } = time;
@@ -96,6 +97,7 @@ export function composeStorage(
     draining,
     logger,
     restoreTarget: replication && member && new member.OwnersTarget(replication),
+    backupDocuments,
     writeTo: (other) => intake().writeTo(other),
     take: (fragments) => intake().take(fragments),
     isRefusing: () => refusal() !== undefined,

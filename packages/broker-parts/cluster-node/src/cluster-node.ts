@@ -30,8 +30,10 @@ import type { ChunkVersion, Fragment, WriteFate } from "@mon/store";
 import { AgreedLog, type AgreedPart } from "./agreement/agreed-log.ts";
 import {
   type AgreedAlerts,
+  type AgreedBoards,
   type AgreedVersions,
   agreedAlerts,
+  agreedBoards,
   agreedVersions,
 } from "./agreement/agreed-views.ts";
 import { agreedChunkVersion, agreedDirectoryFormat } from "./agreement/agreement.ts";
@@ -335,6 +337,11 @@ export class ClusterNode {
   /** Where a member says which alerts it has. @throws {ConnectError} as {@link peer} */
   alertPeerOf(nodeId: string): Client<typeof AlertPeerService> {
     return this.peer(nodeId).client(AlertPeerService);
+  }
+
+  /** The boards of the console, as {@link state}. */
+  get boards(): AgreedBoards {
+    return agreedBoards(this.#log, this.#stopped.signal);
   }
 
   /** The versions of the configuration, as {@link state}. */

@@ -3,7 +3,12 @@ import { describe, expect, it, vi } from "vitest";
 import { TestCluster } from "../../../../tools/harness/test-cluster.ts";
 import { waiting } from "../../../../tools/harness/waiting.ts";
 import { Agreement } from "../src/agreement/agreement.ts";
-import { everyPart, type PartOutcome, type ReplicatedPart } from "../src/agreement/replicated-parts.ts";
+import {
+  everyPart,
+  type PartOutcome,
+  type ReplicatedPart,
+  replicatedParts,
+} from "../src/agreement/replicated-parts.ts";
 
 /** Notes that members agree on. */
 class Notes implements FSM<PartOutcome> {
@@ -111,6 +116,40 @@ describe("a part that came later", { timeout: 300_000 }, () => {
     await b.stop();
     const again = await cluster.start("b", { parts });
     await vi.waitFor(() => expect(again.part(notes).machine.texts).toEqual(["one"]), waiting);
+    expect(cluster.failures).toEqual([]);
+  });
+});
+
+describe("boards", { timeout: 300_000 }, () => {
+  it("wait for the upgrade of the last member, and then accept one of two concurrent updates", async () => {
+    await using cluster = await TestCluster.create("shared");
+    const a = await cluster.start("a");
+    const older = await cluster.start("b", { parts: everyPart.slice(0, replicatedParts.boards.number - 1) });
+    await vi.waitFor(
+      () => expect([a.state.commandVersion, a.state.ring.members.length]).toEqual([7, 2]),
+      waiting,
+    );
+    const create = { atMs: 1, change: { type: "create", content: { name: "Shop", charts: [] } } } as const;
+    await expect(a.boards.propose(create)).rejects.toThrow(
+      "[aborted] not all brokers know this change: upgrade b",
+    );
+    await vi.waitFor(() => expect(older.stateHash()).toBe(a.stateHash()), waiting);
+
+    await older.stop();
+    const b = await cluster.start("b");
+    await vi.waitFor(() => b.boards.propose(create), waiting);
+    expect(b.boards.state.boards).toMatchObject([{ name: "Shop", revision: 1 }]);
+    const results = await Promise.allSettled(
+      [a, b].map(({ boards }, index) => {
+        const content = { name: "Shop", charts: [{ title: "", query: `vector(${index})` }] };
+        return boards.propose({ atMs: 2, change: { type: "update", name: "Shop", revision: 1, content } });
+      }),
+    );
+    expect(
+      results.flatMap((result) => (result.status === "rejected" ? [result.reason.message] : [])),
+    ).toEqual([expect.stringContaining('[aborted] the board "Shop" has revision 2, not 1')]);
+    await Promise.all([a.boards.catchUp(), b.boards.catchUp()]);
+    expect(b.boards.state).toEqual(a.boards.state);
     expect(cluster.failures).toEqual([]);
   });
 });

@@ -4,6 +4,10 @@
  * @packageDocumentation
  */
 export { AccessControl } from "./access/access-control.ts";
+export { BoardBackup } from "./boards/board-backup.ts";
+export { BoardFile } from "./boards/board-file.ts";
+export { createBoardService } from "./boards/board-service.ts";
+export type { BoardStore } from "./boards/board-store.ts";
 export { ClockCheck } from "./clock/clock-check.ts";
 export { ClockWatch } from "./clock/clock-watch.ts";
 export { Senders } from "./clock/senders.ts";

@@ -3,6 +3,8 @@
  *
  * @packageDocumentation
  */
+
+export type { BackupDocument } from "./backup-documents.ts";
 export { type CreatedStore, createStore } from "./create-store.ts";
 export { scrapeBytesMax } from "./host-memory.ts";
 export { Migrations } from "./migrations.ts";

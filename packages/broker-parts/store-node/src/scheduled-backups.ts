@@ -5,6 +5,7 @@ import type { MetricStore } from "@mon/store";
 import { createBackup } from "@mon/store/backup";
 import { Counter, Gauge, type Registry } from "prom-client";
 import type { BackupDirectory } from "./backup-directory.ts";
+import { type BackupDocument, saveDocuments } from "./backup-documents.ts";
 
 /** When backups are made, and how many are kept. */
 export interface BackupSchedule {
@@ -16,6 +17,8 @@ export interface BackupSchedule {
 /** What scheduled backups work with. */
 export interface ScheduledBackupsDeps {
   readonly store: MetricStore;
+  /** What backups include in addition to the store. */
+  readonly documents?: readonly BackupDocument[] | undefined;
   readonly directory: BackupDirectory;
   /** Until {@link ScheduledBackups.configure}. */
   readonly schedule: BackupSchedule;
@@ -177,13 +180,14 @@ export class ScheduledBackups {
   }
 
   async *#pieces(createdAtMs: number): AsyncGenerator<Uint8Array> {
-    const { store, storeId, brokerId, monVersion } = this.#deps;
+    const { store, storeId, documents, brokerId, monVersion } = this.#deps;
     const { signal } = this.#stopped;
     for await (const piece of createBackup(store, {
       createdAtMs,
       monVersion,
       storeId: storeId(),
       brokerId,
+      documents: saveDocuments(documents),
       signal,
     })) {
       yield piece;

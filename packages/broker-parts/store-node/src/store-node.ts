@@ -9,6 +9,7 @@ import type { Fragment, MetricStore, Partition, WriteFate } from "@mon/store";
 import type { RestoreTarget } from "@mon/store/backup";
 import type { Registry } from "prom-client";
 import { BackupDirectory } from "./backup-directory.ts";
+import type { BackupDocument } from "./backup-documents.ts";
 import type { CreatedStore } from "./create-store.ts";
 import { GraceNode, type PendingMessage } from "./grace/grace-node.ts";
 import type { GraceCluster, PeerGate } from "./grace/grace-peers.ts";
@@ -36,6 +37,8 @@ export interface StoreNodeDeps {
   readonly migrations: Migrations | undefined;
   /** What backups are restored into, where that is not the store. */
   readonly restoreTarget: RestoreTarget | undefined;
+  /** What backups include in addition to the store. */
+  readonly backupDocuments?: readonly BackupDocument[] | undefined;
   /** Has reports written to another store. Resolves when none is being written to the one before. */
   readonly writeTo: (store: Pick<MetricStore, "write">) => Promise<void>;
   /** Stores reports that were queued. */
@@ -152,6 +155,7 @@ export class StoreNode {
         identity: deps.identity,
         store: this.store,
         target: deps.restoreTarget ?? this.store,
+        documents: deps.backupDocuments,
         storeId: () => this.#inUse.storeId(),
         retention: () => this.retention,
         clock,
@@ -314,6 +318,7 @@ export class StoreNode {
     return new ScheduledBackups({
       store: this.store,
       storeId: () => this.#inUse.storeId(),
+      documents: this.#deps.backupDocuments,
       schedule,
       clock,
       logger,

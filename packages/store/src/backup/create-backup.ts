@@ -11,7 +11,7 @@ import { type BackupCounts, type BackupHeader, BackupTally } from "./summary.ts"
 export type BackupSource = Pick<MetricStore, "kind" | "partitions" | "exportPartition" | "hosts">;
 
 /** How a backup is made. */
-export interface CreateBackupOptions extends Pick<BackupHeader, "createdAtMs" | "monVersion"> {
+export interface CreateBackupOptions extends Pick<BackupHeader, "createdAtMs" | "monVersion" | "documents"> {
   readonly storeId?: string;
   readonly brokerId?: string;
   /** Ends the backup with the signal's reason. */
@@ -43,7 +43,7 @@ export async function* createBackup(
   store: BackupSource,
   options: CreateBackupOptions,
 ): AsyncGenerator<Uint8Array, BackupCounts, void> {
-  const { createdAtMs, monVersion, storeId = "", brokerId = "", signal, onProgress } = options;
+  const { createdAtMs, monVersion, storeId = "", brokerId = "", documents, signal, onProgress } = options;
   const tally = new BackupTally();
   const digest = createHash("sha256").update(preamble);
   let checksum = firstChecksum;
@@ -57,7 +57,7 @@ export async function* createBackup(
   };
 
   yield preamble.slice();
-  const header = { createdAtMs, monVersion, storeKind: store.kind, storeId, brokerId };
+  const header = { createdAtMs, monVersion, storeKind: store.kind, storeId, brokerId, documents };
   yield frame(frameType.header, encodeDocument(header));
   for await (const partition of store.partitions()) {
     for await (const block of blocksOf(store, partition, tally))

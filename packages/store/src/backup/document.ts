@@ -26,15 +26,16 @@ export function encodeDocument(
 
 /** @throws {BackupError} */
 export function decodeHeader(bytes: Uint8Array, offset: number): BackupHeader {
-  const { createdAtMs, monVersion, storeKind, storeId, brokerId } = fieldsOf(bytes, offset);
+  const { createdAtMs, monVersion, storeKind, storeId, brokerId, documents } = fieldsOf(bytes, offset);
   const isHeader =
     typeof createdAtMs === "number" &&
     typeof monVersion === "string" &&
     typeof storeKind === "string" &&
     typeof storeId === "string" &&
-    typeof brokerId === "string";
+    typeof brokerId === "string" &&
+    (documents === undefined || isStringRecord(documents));
   if (!isHeader) throw invalidAt(offset, "a header", "another document");
-  return { createdAtMs, monVersion, storeKind, storeId, brokerId };
+  return { createdAtMs, monVersion, storeKind, storeId, brokerId, ...(documents && { documents }) };
 }
 
 /** @throws {BackupError} */
@@ -62,12 +63,14 @@ export function decodeTrailer(bytes: Uint8Array, offset: number): TrailerDocumen
 function isHost(value: unknown): value is HostDocument {
   if (typeof value !== "object" || value === null) return false;
   const { hostId, lastSeenMs, metadata } = value as Readonly<Record<string, unknown>>;
+  return typeof hostId === "string" && typeof lastSeenMs === "number" && isStringRecord(metadata);
+}
+
+function isStringRecord(value: unknown): value is Readonly<Record<string, string>> {
   return (
-    typeof hostId === "string" &&
-    typeof lastSeenMs === "number" &&
-    typeof metadata === "object" &&
-    metadata !== null &&
-    Object.values(metadata).every((text) => typeof text === "string")
+    typeof value === "object" &&
+    value !== null &&
+    Object.values(value).every((text) => typeof text === "string")
   );
 }
 

@@ -10,6 +10,8 @@ export interface BackupHeader {
   readonly storeId: string;
   /** The broker whose store it was; empty when there was none. */
   readonly brokerId: string;
+  /** State from outside the store by name, such as a broker's boards. This library carries it without reading it. */
+  readonly documents?: Readonly<Record<string, string>> | undefined;
 }
 
 /** What a backup holds. */

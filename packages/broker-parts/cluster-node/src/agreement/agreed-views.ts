@@ -1,4 +1,6 @@
+import { Code, ConnectError } from "@connectrpc/connect";
 import type { AlertsChange, AlertsFsm } from "@mon/alerts/agreed";
+import type { BoardsCommand, BoardsState } from "@mon/boards";
 import type { VersionsCommand, VersionsState } from "@mon/config/versions";
 import type { AgreedLog } from "./agreed-log.ts";
 import { answered } from "./answered.ts";
@@ -18,6 +20,13 @@ export interface AgreedVersions {
   catchUp(): Promise<void>;
   propose(command: VersionsCommand): Promise<void>;
   subscribe(listener: () => void): void;
+}
+
+/** The boards that the members agree on. The methods throw `ConnectError`s. */
+export interface AgreedBoards {
+  readonly state: BoardsState;
+  catchUp(): Promise<void>;
+  propose(command: BoardsCommand): Promise<void>;
 }
 
 const proposeTimeoutMs = 10_000;
@@ -45,5 +54,23 @@ export function agreedVersions(log: AgreedLog, signal: AbortSignal): AgreedVersi
     catchUp: () => answered(async () => void (await log.read({ signal }))),
     propose: (command) => answered(() => part.propose(command, { signal })),
     subscribe: (listener) => part.subscribe(listener),
+  };
+}
+
+/** @param signal - ends the calls that wait for the cluster */
+export function agreedBoards(log: AgreedLog, signal: AbortSignal): AgreedBoards {
+  const part = log.part(replicatedParts.boards);
+  return {
+    get state() {
+      return part.machine.state;
+    },
+    catchUp: () => answered(async () => void (await log.read({ signal }))),
+    propose: (command) =>
+      answered(() =>
+        part.propose(command, { signal }).catch((error: unknown) => {
+          // Callers check a command before they propose it, so a refusal means that a concurrent change came first.
+          throw error instanceof RangeError ? new ConnectError(error.message, Code.Aborted) : error;
+        }),
+      ),
   };
 }

@@ -1,4 +1,5 @@
 import { type AlertsCommand, AlertsFsm, encodeAlertsCommand } from "@mon/alerts/agreed";
+import { type BoardsCommand, BoardsFsm, encodeBoardsCommand } from "@mon/boards";
 import { encodeVersionsCommand, type VersionsCommand, VersionsFsm } from "@mon/config/versions";
 import { encodeHostsCommand, type HostsCommand, HostsFsm } from "@mon/hostmgr/hosts";
 import { encodeScalingCommand, type ScalingCommand, ScalingFsm } from "@mon/hostmgr/scaling";
@@ -31,13 +32,14 @@ export interface ReplicatedPart<Machine extends FSM<PartOutcome>, Command, Chang
 
 /**
  * What members agree on in addition to the cluster itself, which has number 0: its state says which versions they know. A new part is a
- * new entry, with the next number and the next version of commands, which is 8. A part that is no longer used keeps its entry.
+ * new entry, with the next number and the next version of commands, which is 9. A part that is no longer used keeps its entry.
  */
 export const replicatedParts: {
   readonly hosts: ReplicatedPart<HostsFsm, HostsCommand, readonly string[]>;
   readonly scaling: ReplicatedPart<ScalingFsm, ScalingCommand>;
   readonly alerts: ReplicatedPart<AlertsFsm, AlertsCommand, undefined>;
   readonly config: ReplicatedPart<VersionsFsm, VersionsCommand, undefined>;
+  readonly boards: ReplicatedPart<BoardsFsm, BoardsCommand>;
 } = {
   hosts: {
     number: 1,
@@ -62,6 +64,12 @@ export const replicatedParts: {
     since: 4,
     create: (changed) => new VersionsFsm(() => changed(undefined)),
     encode: encodeVersionsCommand,
+  },
+  boards: {
+    number: 5,
+    since: 8,
+    create: () => new BoardsFsm(),
+    encode: encodeBoardsCommand,
   },
 };
 

@@ -169,11 +169,12 @@ function summaryOf({ agreement, conf, last, atMs, hasAllParts }: RecoverableStat
   const { rules, silences } = agreement.machineOf(replicatedParts.alerts);
   const hosts = agreement.machineOf(replicatedParts.hosts);
   const { settings } = newestOf(agreement.machineOf(replicatedParts.config).state);
+  const { boards } = agreement.machineOf(replicatedParts.boards).state;
   const lines = [
     `cluster ${state.clusterId}`,
     `up to:  ${what}${when}${doubt}`,
     `stays:  ${nodeId}, alone, with the whole ring; its parameters; tokens (${state.tokens.size})`,
-    `stays:  changed settings (${Object.keys(settings).length}), hosts (${hosts.size}), rule files (${rules.size}), silences (${silences.length})`,
+    `stays:  changed settings (${Object.keys(settings).length}), hosts (${hosts.size}), rule files (${rules.size}), silences (${silences.length}), boards (${boards.length})`,
     ...(hasAllParts
       ? []
       : ["lost:   registered hosts, applied rules and silences, which an earlier release did not back up"]),

@@ -4,6 +4,7 @@ import type { ConnectRouter, ServiceImpl } from "@connectrpc/connect";
 import {
   AdminService,
   AlertService,
+  BoardService,
   EnrollService,
   ExportService,
   HostService,
@@ -46,6 +47,7 @@ export interface CallerServices {
   readonly hosts: Handlers<typeof HostService>;
   readonly scaling: Handlers<typeof ScalingService>;
   readonly alerts: Handlers<typeof AlertService>;
+  readonly boards?: Handlers<typeof BoardService>;
   readonly admin: Handlers<typeof AdminService>;
   /** Operators' calls that only the gRPC port answers: they stream, or their messages are large. */
   readonly adminByGrpc: Handlers<typeof AdminService>;
@@ -117,6 +119,7 @@ const services = [
   HostService,
   ScalingService,
   AlertService,
+  BoardService,
   PromqlService,
   MetadataService,
   UsageService,
@@ -129,6 +132,7 @@ const smallServices = [
   HostService,
   ScalingService,
   AlertService,
+  BoardService,
   AdminService,
 ];
 /** Backups are compressed already. */
@@ -283,7 +287,7 @@ function httpLimits(limits: CallerLimits): RpcLimits {
 /** What both ports answer. */
 function addServices(
   router: ConnectRouter,
-  { monitor, query, promql, metadata, usage, hosts, scaling, alerts }: CallerServices,
+  { monitor, query, promql, metadata, usage, hosts, scaling, alerts, boards }: CallerServices,
 ): void {
   router.service(MonitorService, monitor.typed);
   router.service(QueryService, query);
@@ -293,6 +297,7 @@ function addServices(
   router.service(HostService, hosts);
   router.service(ScalingService, scaling);
   router.service(AlertService, alerts);
+  if (boards !== undefined) router.service(BoardService, boards);
 }
 
 /** What the gRPC port answers. */

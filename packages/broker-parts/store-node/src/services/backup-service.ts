@@ -12,6 +12,7 @@ import {
   type RestoreTarget,
   restoreBackup,
 } from "@mon/store/backup";
+import { type BackupDocument, restoreDocuments, saveDocuments } from "../backup-documents.ts";
 import type { Retention } from "../retention.ts";
 
 /** What the calls work with. */
@@ -21,6 +22,8 @@ export interface BackupDeps {
   readonly store: MetricStore;
   /** What is restored into. */
   readonly target: RestoreTarget;
+  /** What backups include in addition to the store. */
+  readonly documents?: readonly BackupDocument[] | undefined;
   /** What names the store's content; empty when nothing does. */
   readonly storeId: () => string;
   /** How long the store keeps data; what is older is not restored. */
@@ -66,7 +69,7 @@ export function createBackupService(
 }
 
 async function* piecesOf(
-  { identity, store, storeId, clock, logger, draining }: BackupDeps,
+  { identity, store, storeId, documents, clock, logger, draining }: BackupDeps,
   context: HandlerContext,
 ) {
   let counts: BackupCounts | undefined;
@@ -76,6 +79,7 @@ async function* piecesOf(
     monVersion: identity.version,
     storeId: storeId(),
     brokerId: identity.brokerId,
+    documents: saveDocuments(documents),
     signal: AbortSignal.any([context.signal, draining]),
     onProgress: (now) => {
       counts = now;
@@ -102,7 +106,7 @@ function progressOf(counts: BackupCounts | undefined) {
 }
 
 async function restored(
-  { target, retention, clock, logger, draining }: BackupDeps,
+  { target, documents = [], retention, clock, logger, draining }: BackupDeps,
   requests: AsyncIterable<RestoreRequest>,
   context: HandlerContext,
 ) {
@@ -119,7 +123,8 @@ async function restored(
     signal: AbortSignal.any([context.signal, draining]),
   });
   const { header, ...counts } = result;
-  if (!dryRun) logger.info({ ...counts, createdAtMs: header.createdAtMs }, "restored a backup");
+  const added = await restoreDocuments(documents, header.documents ?? {}, { dryRun });
+  if (!dryRun) logger.info({ ...counts, added, createdAtMs: header.createdAtMs }, "restored a backup");
   return {
     partitions: BigInt(result.partitions),
     fragments: BigInt(result.fragments),
@@ -130,6 +135,7 @@ async function restored(
     bytes: BigInt(result.bytes),
     durability: durabilityMessage(result.durability),
     keepFromMs: BigInt(keepFromMs),
+    added,
   };
 }
 

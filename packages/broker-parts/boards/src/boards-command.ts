@@ -1,0 +1,58 @@
+import { Buffer } from "node:buffer";
+import { z } from "zod";
+import { type BoardContent, contentSchema } from "./board.ts";
+
+/** A change of one board. `name` and `revision` identify the version that the author has seen. */
+export type BoardsChange =
+  | { readonly type: "create"; readonly content: BoardContent }
+  /** Replaces the charts, and renames the board if the content has another name. */
+  | {
+      readonly type: "update";
+      readonly name: string;
+      readonly revision: number;
+      readonly content: BoardContent;
+    }
+  | { readonly type: "delete"; readonly name: string; readonly revision: number };
+
+/** A change with its time. */
+export interface BoardsCommand {
+  /** The proposer's time, in milliseconds since the Unix epoch. */
+  readonly atMs: number;
+  readonly change: BoardsChange;
+}
+
+const commandVersion = 1;
+
+const base = { name: z.string(), revision: z.int() };
+const commandSchema = z.object({
+  atMs: z.int(),
+  change: z.discriminatedUnion("type", [
+    z.object({ type: z.literal("create"), content: contentSchema }),
+    z.object({ type: z.literal("update"), ...base, content: contentSchema }),
+    z.object({ type: z.literal("delete"), ...base }),
+  ]),
+});
+
+/** Returns the bytes of a command in the Raft log. */
+export function encodeBoardsCommand({ atMs, change }: BoardsCommand): Uint8Array {
+  return Buffer.from(JSON.stringify({ version: commandVersion, atMs, change }));
+}
+
+/**
+ * @returns the command, or undefined if the bytes are malformed
+ * @throws {Error} for a command of a newer version, because skipping it would make members diverge
+ */
+export function decodeBoardsCommand(bytes: Uint8Array): BoardsCommand | undefined {
+  let json: { readonly version?: unknown };
+  try {
+    json = Object(JSON.parse(Buffer.from(bytes).toString()));
+  } catch {
+    return undefined;
+  }
+  if (typeof json.version === "number" && json.version > commandVersion) {
+    throw new Error(
+      `a newer broker wrote a command of version ${json.version}, and this one reads ${commandVersion}: upgrade this broker`,
+    );
+  }
+  return commandSchema.safeParse(json).data;
+}
