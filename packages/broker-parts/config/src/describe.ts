@@ -40,13 +40,19 @@ export function describeSchema<C>(schema: Schema<C>): KeyDescription[] {
 /**
  * A Markdown table of every key of a schema. Variables are not in it, since their names follow from the keys'. Keys
  * that may change in a running program are marked "Live".
+ *
+ * @param columns - additional columns by title, which are placed before the description
  */
-export function renderMarkdown<C>(schema: Schema<C>): string {
-  const header = ["Key", "Default", "Allowed", "What it does"];
+export function renderMarkdown<C>(
+  schema: Schema<C>,
+  columns: Readonly<Record<string, (key: KeyDescription) => string>> = {},
+): string {
+  const header = ["Key", "Default", "Allowed", ...Object.keys(columns), "What it does"];
   const rows = describeSchema(schema).map((key) => [
     key.flag === undefined ? `\`${key.path}\`` : `\`${key.path}\`, \`${key.flag}\``,
     key.default,
     allowedValues(key),
+    ...Object.values(columns).map((cellOf) => cellOf(key)),
     [key.description, !key.restart && "**Live.**", key.secret && "Secret."].filter(Boolean).join(" "),
   ]);
   return [header, header.map(() => "---"), ...rows].map(tableRow).join("");

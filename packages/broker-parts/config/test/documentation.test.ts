@@ -1,6 +1,7 @@
 import { readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { brokerSchema, describeSchema, renderMarkdown } from "@mon/config";
+import { homeOf } from "@mon/config/versions";
 import { expect, test } from "vitest";
 import { loadYaml } from "./broker-config.ts";
 
@@ -9,7 +10,10 @@ const pagePath = fileURLToPath(new URL("../../../../docs/configuration.md", impo
 test("docs/configuration.md has the table of the schema as it is", async () => {
   const page = readFileSync(pagePath, "utf8");
   const [, before, after] = /^(.*<!-- keys: begin [^\n]*\n).*(<!-- keys: end -->\n)$/s.exec(page) ?? [];
-  await expect(`${before}${renderMarkdown(brokerSchema)}${after}`).toMatchFileSnapshot(pagePath);
+  const table = renderMarkdown(brokerSchema, {
+    "`config set`": ({ path }) => (homeOf(path) === "node" ? "no" : "yes"),
+  });
+  await expect(`${before}${table}${after}`).toMatchFileSnapshot(pagePath);
 });
 
 test("the file in docs/configuration.md is one that loads", () => {

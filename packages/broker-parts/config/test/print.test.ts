@@ -182,7 +182,7 @@ describe("the example", () => {
 
   test("explains a key above it", () => {
     expect(example).toMatch(
-      /\n {2}# Port of HTTP, [^:]*: any free one\. Takes an integer[\s#\w.]*\n {2}#httpPort: 7480\n/,
+      /\n {2}# The HTTP port, [^:]*free[\s#]+port\.[\s#]+Takes[\s#]+an[\s#]+integer[\s#\w.]*\n {2}#httpPort: 7480\n/,
     );
   });
 });

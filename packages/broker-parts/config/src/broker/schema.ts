@@ -42,14 +42,14 @@ export const brokerSchema: Schema<BrokerConfig> = defineSchema<BrokerConfig>({
         supplied: "the machine's host name",
         flag: "--node-id <name>",
         restart: true,
-        description: "This broker's name in the cluster. Never give two brokers the same.",
+        description: "Name of this broker in the cluster. It must be unique.",
       },
     ),
     dataDir: key(path, {
       default: "./data",
       flag: "--data-dir <path>",
       restart: true,
-      description: "Directory of all that this broker stores. Only one broker can use it at a time.",
+      description: "Directory for everything that this broker stores. Only one broker can use it at a time.",
     }),
     listen: listenKeys,
     insecure: key(boolean(), {
@@ -72,7 +72,7 @@ export const brokerSchema: Schema<BrokerConfig> = defineSchema<BrokerConfig>({
         default: "info",
         flag: "--log-level <level>",
         restart: false,
-        description: "Least severe messages that are logged.",
+        description: "Minimum severity of the messages that are logged.",
       }),
     },
     shutdown: {

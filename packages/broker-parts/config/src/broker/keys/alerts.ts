@@ -19,27 +19,27 @@ export const alertsKeys: Keys<AlertsConfig> = {
     default: [],
     restart: false,
     description:
-      "Rule files of Prometheus, read again when they change. `*` stands for any characters. Give all brokers of a cluster the same.",
+      "Prometheus rule files, which are reloaded when they change. Paths may contain `*`. Give all brokers the same files.",
   }),
   starterRules: key(boolean(), {
     default: true,
     restart: false,
-    description: "Evaluates the rules that come with the broker, on hosts, on itself and on its cluster.",
+    description: "Evaluates the built-in alerting rules for hosts, the broker and its cluster.",
   }),
   everyMs: key(duration({ min: second, max: day }), {
     default: 15 * second,
     restart: false,
-    description: "How often rules are evaluated whose group has no `interval`.",
+    description: "Evaluation interval of rule groups that have no `interval`.",
   }),
   externalUrl: key(httpUrlText, {
     optional: "messages have no link",
     restart: false,
-    description: "Where people reach the page, for links in messages and `{{ externalURL }}`.",
+    description: "URL at which users reach the console, for links in messages and `{{ externalURL }}`.",
   }),
   log: key(boolean(), {
     default: true,
     restart: false,
-    description: "Writes alerts that begin and end to the log.",
+    description: "Logs alerts when they fire and resolve.",
   }),
   alertmanagers: key(
     list(
@@ -64,18 +64,19 @@ export const alertsKeys: Keys<AlertsConfig> = {
     {
       default: ["alertname"],
       restart: false,
-      description: "Alerts with the same values of these labels share a message, except to Alertmanagers.",
+      description:
+        "Alerts with the same values of these labels are sent in one message. This does not apply to Alertmanagers.",
     },
   ),
   groupWaitMs: key(duration({ min: 0, max: day }), {
     default: 30 * second,
     restart: false,
-    description: "How long a first message waits for further alerts.",
+    description: "How long the first message of a group waits for more alerts.",
   }),
   groupIntervalMs: key(duration({ min: 0, max: day }), {
     default: 5 * minute,
     restart: false,
-    description: "Shortest time between two messages about changes.",
+    description: "Minimum time between two messages about changes in a group.",
   }),
   repeatIntervalMs: key(duration({ min: minute, max: 30 * day }), {
     default: 4 * 60 * minute,

@@ -11,25 +11,25 @@ export const hostsKeys: Keys<BrokerConfig["hosts"]> = {
   file: key(path, {
     optional: "none",
     restart: true,
-    description: "YAML or JSON file with further hosts, read again when it changes.",
+    description: "YAML or JSON file that lists hosts to watch. It is reloaded when it changes.",
   }),
   ranges: key(list(range, { of: "ranges of addresses", itemsMax: 256 }), {
     default: [],
     restart: false,
     description:
-      "Only these addresses are checked and scanned; by default all but loopback. Link-local addresses never are.",
+      "The only address ranges that checks and scans may connect to. By default all addresses except loopback are allowed. Link-local addresses never are.",
   }),
   checks: key(list(hostCheckRule, { of: "host checks", itemsMax: 1_000 }), {
     default: [],
     restart: false,
     description:
-      "Checks of hosts besides heartbeats: `{ hosts, checkId, kind }` with what the kind needs, where `hosts` takes `*` and `?`. Give all brokers the same.",
+      "Health checks in addition to heartbeats: `{ hosts, checkId, kind }` and the fields of that kind, where `hosts` may contain `*` and `?`. Use the same value on all brokers.",
   }),
   scriptFolders: key(list(folder, { of: "folders", itemsMax: 16 }), {
     default: [],
     restart: true,
     description:
-      "Folders with the programs that checks of the kind `script` may run, as the broker's user. By default none.",
+      "Folders with the programs that `script` checks may run, as the broker's user. By default no script may run.",
   }),
   shortLivedMs: key(duration({ min: 0, max: 7 * day }), {
     default: 10 * minute,
@@ -41,7 +41,7 @@ export const hostsKeys: Keys<BrokerConfig["hosts"]> = {
     ranges: key(list(range, { of: "ranges of addresses", itemsMax: 256 }), {
       default: [],
       restart: false,
-      description: "Ranges that are regularly scanned for agents. Give all brokers of a cluster the same.",
+      description: "Address ranges that are regularly scanned for agents. Use the same value on all brokers.",
     }),
     excludes: key(list(range, { of: "ranges of addresses", itemsMax: 256 }), {
       default: [],
@@ -51,7 +51,7 @@ export const hostsKeys: Keys<BrokerConfig["hosts"]> = {
     port: key(integer({ min: 1, max: 65_535 }), {
       default: 7_410,
       restart: false,
-      description: "Port that scans look for, `mon-agent --listen`.",
+      description: "Port that scans connect to, as set with `mon-agent --listen`.",
     }),
     intervalMs: key(duration({ min: minute, max: 30 * day }), {
       default: hour,
@@ -61,7 +61,8 @@ export const hostsKeys: Keys<BrokerConfig["hosts"]> = {
     probesPerSecond: key(integer({ min: 1, max: 100_000 }), {
       default: 500,
       restart: false,
-      description: "Most connections a second that a scan opens, unless its request names another number.",
+      description:
+        "Maximum number of connections that a scan opens per second, unless its request sets another rate.",
     }),
   },
   multicast: {
@@ -88,7 +89,8 @@ export const hostsKeys: Keys<BrokerConfig["hosts"]> = {
     interfaces: key(list(ownAddress, { of: "addresses", itemsMax: 64 }), {
       default: [],
       restart: true,
-      description: "This machine's addresses for beacons; by default all but loopback.",
+      description:
+        "Local addresses on which beacons are sent and received. By default all except loopback are used.",
     }),
   },
 };

@@ -10,38 +10,41 @@ export const intakeKeys: Keys<BrokerConfig["intake"]> = {
   batchReportsMax: key(integer({ min: 1, max: 100_000 }), {
     default: 500,
     restart: false,
-    description: "Most reports in one write to the store.",
+    description: "Maximum number of reports in one write to the store.",
   }),
   batchBytesMax: key(bytes({ min: 4 * KiB, max: 64 * MiB }), {
     default: MiB,
     restart: false,
-    description: "Most bytes in one write. A larger report is written alone.",
+    description: "Maximum size of one write to the store. A larger report is written alone.",
   }),
   flushesInFlightMax: key(integer({ min: 1, max: 64 }), {
     default: 2,
     restart: false,
-    description: "Most writes at a time. What arrives meanwhile makes the next batch.",
+    description:
+      "Maximum number of concurrent writes to the store. Reports that arrive meanwhile form the next batch.",
   }),
   lingerMs: key(duration({ min: 0, max: minute }), {
     default: 0,
     restart: false,
-    description: "How long a batch waits for more reports, which delays each acknowledgement. 0: not at all.",
+    description:
+      "How long a batch waits for more reports before it is written. This delays each acknowledgement.",
   }),
   flushTimeoutMs: key(duration({ min: 100, max: 5 * minute }), {
     default: 5 * second,
     restart: false,
     description:
-      "How long a report may wait for its write, and a write take, before callers are asked to retry.",
+      "How long a report may wait for its write, and how long the write may take, before the sender is asked to retry.",
   }),
   bytesInFlightMax: key(bytes({ min: 0, max: 1_024 * GiB }), {
     default: 0,
     restart: false,
-    description: "Most bytes received and not yet stored, over all connections; 0: a quarter of the heap.",
+    description:
+      "Maximum size of the reports that are received but not yet stored, over all connections. 0 means a quarter of the heap.",
   }),
   aheadMs: key(duration({ min: 0, max: day }), {
     default: 10 * minute,
     restart: false,
-    description: "How far a report's time may be ahead of the broker's clock.",
+    description: "How far a report's timestamp may be ahead of the broker's clock.",
   }),
   names: key(oneOf("translate", "reject"), {
     default: "translate",
@@ -59,7 +62,7 @@ export const intakeKeys: Keys<BrokerConfig["intake"]> = {
     default: [],
     restart: false,
     description:
-      'Units that translated names end with: `{ metric, unit }`, where `metric` takes `*` and `?`, and `unit` is `By`, `s`, `"1"` or the like. Those of OpenTelemetry\'s system metrics are known.',
+      'Units to append to translated names: `{ metric, unit }`, where `metric` may contain `*` and `?`, and `unit` is a UCUM unit such as `By`, `s` or `"1"`. The units of OpenTelemetry\'s system metrics are built in.',
   }),
   nan: key(policy, {
     default: "reject",
@@ -74,13 +77,13 @@ export const intakeKeys: Keys<BrokerConfig["intake"]> = {
   dedupBytesMax: key(bytes({ min: 64 * KiB, max: 16 * GiB }), {
     default: 32 * MiB,
     restart: true,
-    description: "Memory to recognise repeated reports. With less, more of them reach the store.",
+    description: "Memory for recognising repeated reports. With less, more duplicates reach the store.",
   }),
   ranges: key(list(rangeRule, { of: "range rules", itemsMax: 1_000 }), {
     default: [],
     restart: false,
     description:
-      "Valid values of metrics: `{ metric, min, max, action }`, where `metric` takes `*` and `?`. Other samples are dropped or marked as outliers, by `action`: `drop` or `mark`.",
+      "Valid ranges of values: `{ metric, min, max, action }`, where `metric` may contain `*` and `?`. A sample outside its range is dropped (`action: drop`) or marked as an outlier (`action: mark`).",
   }),
 };
 
@@ -96,6 +99,6 @@ export const otlpKeys: Keys<NonNullable<BrokerConfig["otlp"]>> = {
     default: [],
     restart: false,
     description:
-      "The values between which exponential histograms have buckets: `{ metric, min, max }`, where `metric` is the name as sent and takes `*` and `?`. By default the range follows from the unit.",
+      "Ranges in which exponential histograms get buckets: `{ metric, min, max }`, where `metric` is the name as sent and may contain `*` and `?`. The default range depends on the unit.",
   }),
 };

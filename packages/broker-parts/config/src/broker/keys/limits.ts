@@ -9,65 +9,65 @@ export const limitsKeys: Keys<BrokerConfig["limits"]> = {
   messageBytesMax: key(bytes({ min: KiB, max: 64 * MiB }), {
     default: 4 * MiB,
     restart: false,
-    description: "Largest message, after decompression. Remote write and OTLP accept 32 MiB.",
+    description: "Maximum size of a message after decompression. Remote write and OTLP accept 32 MiB.",
   }),
   samplesPerMessageMax: key(integer({ min: 1, max: 1_000_000 }), {
     default: 10_000,
     restart: false,
-    description: "Most samples in a message.",
+    description: "Maximum number of samples in a message.",
   }),
   seriesPerHostMax: key(integer({ min: 1, max: 10_000_000 }), {
     default: 50_000,
     restart: false,
     description:
-      "Most active series of a host. Samples of further ones are rejected. A series has ended after a stale marker or 4 hours without a sample; including ended series, a host may have 10 times as many.",
+      "Maximum number of active series of a host. Samples of additional series are rejected. A series ends with a stale marker or after 4 hours without a sample. Including ended series, a host may have 10 times as many.",
   }),
   seriesPerSourceMax: key(integer({ min: 1, max: 10_000_000 }), {
     default: 1_000_000,
     restart: false,
     description:
-      "The same for series with a label `instance`, as remote write and OTLP have them: one exporter may speak for a whole cluster.",
+      "Replaces `limits.seriesPerHostMax` for series with an `instance` label, such as those of remote write and OTLP, because one exporter may report for a whole cluster.",
   }),
   labelsMax: key(integer({ min: 1, max: 256 }), {
     default: 32,
     restart: false,
-    description: "Most labels of a series.",
+    description: "Maximum number of labels of a series.",
   }),
   nameBytesMax: key(bytes({ min: 16, max: 64 * KiB }), {
     default: KiB,
     restart: false,
-    description: "Longest name of a metric or label.",
+    description: "Maximum length of a metric name or label name.",
   }),
   labelValueBytesMax: key(bytes({ min: 16, max: 64 * KiB }), {
     default: 2 * KiB,
     restart: false,
-    description: "Longest value of a label.",
+    description: "Maximum length of a label value.",
   }),
   streamsPerConnectionMax: key(integer({ min: 1, max: 10_000 }), {
     default: 64,
     restart: false,
-    description: "Most streams at a time on a connection.",
+    description: "Maximum number of concurrent streams on one connection.",
   }),
   connectionsPerAddressMax: key(integer({ min: 1, max: 100_000 }), {
     default: 200,
     restart: false,
-    description: "Most connections from an address.",
+    description: "Maximum number of connections from one IP address.",
   }),
   connectionsMax: key(integer({ min: 1, max: 1_000_000 }), {
     default: 4_096,
     restart: false,
-    description: "Most connections in all.",
+    description: "Maximum number of connections in total.",
   }),
   connectionBytesInFlightMax: key(bytes({ min: 64 * KiB, max: GiB }), {
     default: 8 * MiB,
     restart: false,
     description:
-      "Most bytes received from a connection and not yet stored. Then the broker stops reading from it.",
+      "Maximum size of the reports that are received from one connection but not yet stored. At this limit the broker stops reading from the connection.",
   }),
   httpBodyBytesMax: key(bytes({ min: KiB, max: 32 * MiB }), {
     default: 256 * KiB,
     restart: false,
-    description: "Largest request body on the HTTP port.",
+    description: "Maximum size of a request body on the HTTP port.",
   }),
 };
 
@@ -76,13 +76,13 @@ export const queryKeys: Keys<BrokerConfig["query"]> = {
   samplesMax: key(integer({ min: 1_000, max: 10_000_000_000 }), {
     default: 50_000_000,
     restart: false,
-    description: "Most samples that a query may read.",
+    description: "Maximum number of samples that a query may read.",
   }),
   concurrencyMax: key(integer({ min: 1, max: 256 }), {
     default: 8,
     restart: false,
     description:
-      "Most queries at a time. Up to 1,024 more wait until their timeout. Rules do not wait for them.",
+      "Maximum number of concurrent queries. Up to 1,024 more wait until their timeout. Rules do not wait for them.",
   }),
   timeoutMs: key(duration({ min: 100, max: 10 * minute }), {
     default: 30 * second,
@@ -92,6 +92,6 @@ export const queryKeys: Keys<BrokerConfig["query"]> = {
   cacheBytesMax: key(bytes({ min: 0, max: GiB }), {
     default: 64 * MiB,
     restart: false,
-    description: "Results of range queries that are kept for the next ones; 0 keeps none.",
+    description: "Size of the cache for results of range queries. 0 turns it off.",
   }),
 };

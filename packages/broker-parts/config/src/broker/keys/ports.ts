@@ -13,35 +13,36 @@ export const listenKeys: Keys<BrokerConfig["listen"]> = {
     flag: "--listen <address>",
     restart: true,
     description:
-      "Address of the gRPC and the HTTP port. Beyond loopback it needs `tls` and a token or certificates, or `insecure: true`.",
+      "Address that the gRPC and HTTP ports listen on. Any address other than loopback needs `tls` with a token or client certificates, or `insecure: true`.",
   }),
   grpcPort: key(port, {
     default: 7_400,
     flag: "--grpc-port <port>",
     restart: true,
-    description: "Port of gRPC, for agents and queries; 0: any free one.",
+    description: "The gRPC port, for agents and queries. 0 picks a free port.",
   }),
   httpPort: key(port, {
     default: 7_480,
     flag: "--http-port <port>",
     restart: true,
-    description: "Port of HTTP, for the page, health and metrics; 0: any free one.",
+    description:
+      "The HTTP port, for the console, the Prometheus API, health checks and metrics. 0 picks a free port.",
   }),
   otlpGrpcPort: key(port, {
     optional: "none",
     restart: true,
-    description: "Further port for OTLP by gRPC, usually 4317.",
+    description: "Additional port for OTLP over gRPC, usually 4317.",
   }),
   otlpHttpPort: key(port, {
     optional: "none",
     restart: true,
-    description: "The same by HTTP, usually 4318.",
+    description: "Additional port for OTLP over HTTP, usually 4318.",
   }),
   hostNames: key(list(hostNameOrWildcard, { of: "host names", itemsMax: 64 }), {
     default: [],
     restart: false,
     description:
-      "Further names that the HTTP port answers to, such as a proxy's: `mon.example.org`, `*.mon.svc.cluster.local`. Others get 421.",
+      "Additional host names that the HTTP port accepts, such as that of a proxy: `mon.example.org`, `*.mon.svc.cluster.local`. Requests for other names get status 421.",
   }),
 };
 
@@ -60,7 +61,8 @@ export const tlsKeys: Keys<BrokerConfig["tls"]> = {
   clientCaFile: key(path, {
     optional: "no client certificates",
     restart: true,
-    description: "Authorities that sign callers' certificates. Callers without a certificate need a token.",
+    description:
+      "CA certificates for verifying client certificates. Clients without a certificate need a token.",
   }),
 };
 
@@ -77,17 +79,17 @@ export const accessKeys: Keys<BrokerConfig["access"]> = {
       restart: true,
       secret: true,
       description:
-        "An admin's token that this broker always accepts; `monctl tls init` makes one. All brokers of a cluster that it forms accept it too.",
+        "An admin token that this broker always accepts; `monctl tls init` creates one. If this broker forms a cluster, all members accept it too.",
     },
   ),
   tokenLifetimeMs: key(duration({ min: 0, max: 36_500 * day }), {
     default: 0,
     restart: false,
-    description: "Longest lifetime of new tokens, and that of those made without one; 0: unlimited.",
+    description: "Maximum and default lifetime of new tokens. 0 means unlimited.",
   }),
   joinTokenLifetimeMs: key(duration({ min: minute, max: 7 * day }), {
     default: hour,
     restart: false,
-    description: "Lifetime of join tokens that are made without one.",
+    description: "Default lifetime of join tokens.",
   }),
 };

@@ -115,7 +115,7 @@ export const receiversKeys: Keys<ReceiversConfig> = {
   webhook: {
     url: webhookUrl(
       "no webhook",
-      "Gets messages as POST requests, with the body that Alertmanager's webhooks have.",
+      "URL that receives messages as POST requests, in the format of Alertmanager's webhooks.",
     ),
     secret: key(
       text({
@@ -134,7 +134,7 @@ export const receiversKeys: Keys<ReceiversConfig> = {
     bodyFile: key(path, {
       optional: "Alertmanager's body",
       restart: false,
-      description: "A template for another body, with the fields of Alertmanager's templates.",
+      description: "Template for a custom request body, with the fields of Alertmanager's templates.",
     }),
   },
   dingtalk: signedBotKeys("DingTalk"),
@@ -151,25 +151,25 @@ export const receiversKeys: Keys<ReceiversConfig> = {
       {
         optional: "no e-mail",
         restart: false,
-        description: "The mail server that messages go to; `smtps` is TLS from the beginning.",
+        description: "Mail server for notifications. `smtps` uses implicit TLS.",
       },
     ),
     username: key(text({ what: "a user name", lengthMax: 256 }), {
       optional: "none",
       restart: false,
-      description: "The user at the mail server.",
+      description: "User name for the mail server.",
     }),
     password: key(text({ what: "a password", lengthMax: 1_024 }), {
       optional: "none",
       restart: false,
       secret: true,
-      description: "The password of that user.",
+      description: "Password for the mail server.",
     }),
     from: key(address, { optional: "no e-mail", restart: false, description: "The sender of the messages." }),
     to: key(text({ what: "e-mail addresses, separated by commas,", lengthMax: 4_096 }), {
       optional: "no e-mail",
       restart: false,
-      description: "Who gets the messages.",
+      description: "The recipients of the messages.",
     }),
     allowCleartextPassword: key(boolean(), {
       default: false,

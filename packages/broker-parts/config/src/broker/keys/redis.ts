@@ -17,13 +17,13 @@ export const redisKeys: Keys<BrokerConfig["store"]["redis"]> = {
     {
       optional: "none",
       restart: true,
-      description: "A single server. This and all below need `store.kind: redis`.",
+      description: "URL of a single Redis server. All `store.redis` keys need `store.kind: redis`.",
     },
   ),
   sentinels: key(redisAddresses("sentinels"), {
     optional: "none",
     restart: true,
-    description: "Sentinels that know the primary, best several. Needs `store.redis.masterName`.",
+    description: "Sentinels to ask for the primary; list several. Needs `store.redis.masterName`.",
   }),
   masterName: key(text({ what: "a name", lengthMax: 128 }), {
     optional: "none",
@@ -33,7 +33,7 @@ export const redisKeys: Keys<BrokerConfig["store"]["redis"]> = {
   nodes: key(redisAddresses("nodes of a Redis Cluster"), {
     optional: "none",
     restart: true,
-    description: "Some nodes of a Redis Cluster, best several.",
+    description: "Seed nodes of a Redis Cluster; list several.",
   }),
   username: key(text({ what: "a user", lengthMax: 256 }), {
     optional: "the default user",
@@ -44,7 +44,7 @@ export const redisKeys: Keys<BrokerConfig["store"]["redis"]> = {
     optional: "no password",
     restart: true,
     secret: true,
-    description: "Password of that user, or of the server.",
+    description: "Password of `store.redis.username`, or of the server.",
   }),
   sentinelUsername: key(text({ what: "a user", lengthMax: 256 }), {
     optional: "the default user",
@@ -62,12 +62,12 @@ export const redisKeys: Keys<BrokerConfig["store"]["redis"]> = {
       default: false,
       restart: true,
       description:
-        "Encrypts connections to servers and sentinels. A `rediss://` URL or a file below does so too.",
+        "Uses TLS for connections to servers and sentinels. A `rediss://` URL or any file in `store.redis.tls` also turns it on.",
     }),
     caFile: key(path, {
       optional: "those of Node.js",
       restart: true,
-      description: "Authorities that sign the servers' certificates.",
+      description: "CA certificates for verifying the servers.",
     }),
     certFile: key(path, {
       optional: "no certificate",
@@ -94,7 +94,7 @@ export const redisKeys: Keys<BrokerConfig["store"]["redis"]> = {
     {
       default: "monitor",
       restart: true,
-      description: "Prefix of all keys. Another prefix is another store on the same servers.",
+      description: "Prefix of all keys. Different prefixes give separate stores on the same servers.",
     },
   ),
   layout: key(oneOf("packed", "plain"), {
@@ -107,30 +107,30 @@ export const redisKeys: Keys<BrokerConfig["store"]["redis"]> = {
     default: hour,
     restart: true,
     description:
-      "Reports of a host in this time share a key; must divide an hour. 1 ms makes a key for each instant, which takes more memory and CPU. Packed layout only.",
+      "Time span of a host's reports that share one key. It must divide an hour. 1 ms makes a key for each timestamp, which takes more memory and CPU. Packed layout only.",
   }),
   connectionsPerNode: key(integer({ min: 1, max: 64 }), {
     default: 1,
     restart: true,
     description:
-      "Connections to each server for writes, and as many for reads. The plain layout always has one of each.",
+      "Number of write connections to each server. As many are opened for reads. The plain layout always has one of each.",
   }),
   commandTimeoutMs: key(duration({ min: 2 * second, max: 10 * minute }), {
     default: 5 * second,
     restart: true,
     description:
-      "How long a server may take to answer before the connection is closed. Set more for a server that takes seconds to fork.",
+      "How long a server may take to respond before the connection is closed. Raise it for a server that takes seconds to fork.",
   }),
   copies: key(integer({ min: 1, max: 64 }), {
     default: 1,
     restart: true,
     description:
-      "Servers, the primary included, that must have a report before it is acknowledged (WAIT). While fewer answer, reports are refused.",
+      "Number of servers, including the primary, that must have a report before it is acknowledged (WAIT). While fewer respond, reports are refused.",
   }),
   hostRetentionMs: key(retention, {
     default: 30 * day,
     restart: false,
-    description: "How long a host stays known after its newest data.",
+    description: "How long a host stays listed after its newest sample.",
   }),
   queueRetentionMs: key(duration({ min: hour, max: 7 * day }), {
     default: hour,
@@ -140,6 +140,6 @@ export const redisKeys: Keys<BrokerConfig["store"]["redis"]> = {
   cleanIntervalMs: key(duration({ min: minute, max: 7 * day }), {
     default: 10 * minute,
     restart: false,
-    description: "How often one broker removes what Redis has not expired by itself.",
+    description: "How often one broker removes the data that Redis has not expired by itself.",
   }),
 };

@@ -40,19 +40,19 @@ export const scalingKeys: Keys<ScalingConfig> = {
     default: "process",
     restart: true,
     description:
-      "How a cluster adds and removes brokers: as processes on this machine, by requests to a webhook, or by a StatefulSet's replicas. The leader's settings count, so give all brokers the same.",
+      "How a cluster adds and removes brokers: as processes on this machine, by requests to a webhook, or by changing a StatefulSet's replicas. The leader's settings apply, so use the same on all brokers.",
   }),
   everyMs: key(duration({ min: 100, max: 10 * minute }), {
     default: 15 * second,
     restart: false,
-    description: "How often the number of brokers is decided.",
+    description: "How often the leader computes the desired number of brokers.",
   }),
   minBrokers: key(brokers, {
     default: 3,
     restart: false,
-    description: "Fewest brokers.",
+    description: "Minimum number of brokers.",
   }),
-  maxBrokers: key(brokers, { default: 9, restart: false, description: "Most brokers." }),
+  maxBrokers: key(brokers, { default: 9, restart: false, description: "Maximum number of brokers." }),
   targetCpuPercent: key(percent, {
     default: 70,
     restart: false,
@@ -66,13 +66,13 @@ export const scalingKeys: Keys<ScalingConfig> = {
   targetConnections: key(integer({ min: 1, max: 1_000_000 }), {
     default: 5_000,
     restart: false,
-    description: "Target for the mean number of agents' connections to a broker.",
+    description: "Target for the mean number of agent connections per broker.",
   }),
   ackP95Ms: key(duration({ min: 1, max: 10 * minute }), {
     default: 200,
     restart: false,
     description:
-      "A broker is added if one report in twenty, at any broker, waits longer for its acknowledgement.",
+      "A broker is added when the 95th percentile of acknowledgement latency exceeds this on any broker.",
   }),
   tolerancePercent: key(integer({ min: 0, max: 50 }), {
     default: 10,
@@ -87,27 +87,28 @@ export const scalingKeys: Keys<ScalingConfig> = {
   outWindowMs: key(span, {
     default: 30 * second,
     restart: false,
-    description: "Brokers are added when they were needed for all of this time.",
+    description: "Brokers are added only if they were needed throughout this period.",
   }),
   inWindowMs: key(span, {
     default: 5 * minute,
     restart: false,
-    description: "A broker is removed when it was not needed for all of this time.",
+    description: "A broker is removed only if it was not needed throughout this period.",
   }),
   outStepBrokers: key(brokers, {
     default: 2,
     restart: false,
-    description: "Most brokers added in `scaling.outPeriodMs`.",
+    description: "Maximum number of brokers added per `scaling.outPeriodMs`.",
   }),
   outStepPercent: key(integer({ min: 0, max: 1_000 }), {
     default: 50,
     restart: false,
-    description: "The same in percent of the brokers there were; the larger number counts.",
+    description:
+      "Maximum growth per `scaling.outPeriodMs`, in percent of the brokers. The larger of this and `scaling.outStepBrokers` applies.",
   }),
   outPeriodMs: key(span, {
     default: minute,
     restart: false,
-    description: "Period of the two limits above.",
+    description: "Period for `scaling.outStepBrokers` and `scaling.outStepPercent`.",
   }),
   inPeriodMs: key(span, {
     default: 5 * minute,
@@ -117,13 +118,13 @@ export const scalingKeys: Keys<ScalingConfig> = {
   inAfterOutMs: key(span, {
     default: 10 * minute,
     restart: false,
-    description: "How long after an addition no broker is removed, unless the number is set by hand.",
+    description: "How long after adding a broker none is removed, unless the number is set manually.",
   }),
   provisionTimeoutMs: key(duration({ min: second, max: day }), {
     default: 5 * minute,
     restart: false,
     description:
-      "How long a new broker may take to get its share before it is replaced. For rented machines use 15 minutes.",
+      "How long a new broker may take to receive its share of the data before it is replaced. For cloud machines, use 15 minutes.",
   }),
   drainTimeoutMs: key(duration({ min: second, max: 7 * day }), {
     default: 10 * minute,
@@ -134,12 +135,12 @@ export const scalingKeys: Keys<ScalingConfig> = {
   attemptsMax: key(integer({ min: 1, max: 100 }), {
     default: 3,
     restart: false,
-    description: "How often adding a broker is tried.",
+    description: "Maximum number of attempts to add a broker.",
   }),
   retryDelayMs: key(duration({ min: 0, max: day }), {
     default: 30 * second,
     restart: false,
-    description: "Wait before the second attempt; it doubles for each further one.",
+    description: "Delay before the second attempt to add a broker. It doubles for each further attempt.",
   }),
   pollMs: key(duration({ min: 50, max: 10 * minute }), {
     default: 5 * second,
@@ -151,7 +152,7 @@ export const scalingKeys: Keys<ScalingConfig> = {
       optional: "no scaling",
       restart: true,
       description:
-        "For the provider `process`: data and logs of the new brokers. All brokers must be on this machine and have the same value.",
+        "For the provider `process`: directory for the data and logs of new brokers. All brokers must run on this machine and have the same value.",
     }),
   },
   webhook: {
@@ -166,14 +167,15 @@ export const scalingKeys: Keys<ScalingConfig> = {
         optional: "none",
         restart: true,
         secret: true,
-        description: "For the provider `webhook`: receives signed requests to add and remove brokers.",
+        description:
+          "For the provider `webhook`: URL that receives signed requests to add and remove brokers.",
       },
     ),
     secret: key(text({ what: "a secret of at least 32 characters,", lengthMax: 1_024, accepts: isSecret }), {
       optional: "none",
       restart: true,
       secret: true,
-      description: "Secret that these requests are signed with.",
+      description: "Key for signing the requests to `scaling.webhook.url`.",
     }),
   },
   kubernetes: {

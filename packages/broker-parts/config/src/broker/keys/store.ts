@@ -12,34 +12,34 @@ const levelKeys: Keys<BrokerConfig["store"]["level"]> = {
     default: 32 * MiB,
     restart: true,
     description:
-      "Reports in the journal and in memory before they are flushed to segments, up to twice as many. A start reads them again.",
+      "Amount of reports that triggers a flush of the journal to segments. Up to twice as much is held in the journal and in memory, and is replayed at startup.",
   }),
   generationAgeMs: key(duration({ min: second, max: day }), {
     default: 30 * minute,
     restart: true,
-    description: "Reports are flushed at this age even if they are few.",
+    description: "Age at which reports are flushed to segments, however few they are.",
   }),
   writeBufferBytes: key(bytes({ min: MiB, max: 32 * MiB }), {
     default: 16 * MiB,
     restart: true,
-    description: "Bytes written before LevelDB makes a table file. More writes faster and starts slower.",
+    description: "Size of LevelDB's write buffer. A larger one makes writes faster and startup slower.",
   }),
   cacheBytes: key(bytes({ min: MiB, max: GiB }), {
     default: 64 * MiB,
     restart: true,
-    description: "Cache for reads, outside the JavaScript heap.",
+    description: "Size of the read cache, which is outside the JavaScript heap.",
   }),
   openCheckBytes: key(bytes({ min: 0, max: 1_024 * GiB }), {
     default: 64 * MiB,
     restart: true,
     description:
-      "Chunks, not yet converted to segments, that a start verifies. The rest is verified a minute later in the background.",
+      "Amount of chunks not yet converted to segments that is verified at startup. The rest is verified in the background a minute later.",
   }),
   compression: key(boolean(), {
     default: false,
     restart: true,
     description:
-      "Compresses LevelDB's tables, which have series, last values and metadata. Segments are always compressed.",
+      "Compresses LevelDB's tables, which hold series names, last values and metadata. Segments are always compressed.",
   }),
 };
 
@@ -61,7 +61,7 @@ export const storeKeys: Keys<BrokerConfig["store"]> = {
     default: [],
     restart: false,
     description:
-      "Other ages for some hosts: `{ hosts, retentionMs, hostRetentionMs }`, where `hosts` takes `*` and `?`. The first rule that matches counts. Only with Redis.",
+      "Retention for particular hosts: `{ hosts, retentionMs, hostRetentionMs }`, where `hosts` may contain `*` and `?`. The first matching rule applies. Redis only.",
   }),
   retentionGraceMs: key(duration({ min: 0, max: 365 * day }), {
     default: day,
@@ -74,17 +74,17 @@ export const storeKeys: Keys<BrokerConfig["store"]> = {
       default: 0,
       restart: false,
       description:
-        "How often the broker backs up its store, at least a minute; 0: never. Where brokers share a store, set it on one of them.",
+        "Interval of scheduled backups, at least a minute. 0 turns them off. If brokers share a store, set it on only one of them.",
     }),
     keep: key(integer({ min: 1, max: 10_000 }), {
       default: 7,
       restart: false,
-      description: "Backups that are kept; the oldest is deleted when a new one is complete.",
+      description: "Number of scheduled backups to keep. The oldest is deleted when a new one is complete.",
     }),
     directory: key(path, {
       optional: "`backups` in `dataDir`",
       restart: true,
-      description: "Where backups go, best on another disk.",
+      description: "Directory for scheduled backups, preferably on another disk.",
     }),
   },
   level: levelKeys,
