@@ -1,7 +1,7 @@
 import { type Condition, textOf } from "../matcher/matcher.ts";
 import type { Label, Series } from "../sample/sample.ts";
 import { BitSet } from "./bit-set.ts";
-import { countOf, itemsOf, type Postings, withoutPostings, withPosting } from "./postings.ts";
+import { countOf, hasPosting, itemsOf, type Postings, withoutPostings, withPosting } from "./postings.ts";
 import { type InTurns, lookSteps, type StepBudget } from "./turns.ts";
 
 /** A value that a label has in some series, and those series. */
@@ -160,7 +160,15 @@ export class LabelIndex {
     source: SeriesSource,
     budget: StepBudget,
   ): InTurns<Int32Array> {
-    const distinct = this.#valuesOf(condition.label)?.size ?? 0;
+    const values = this.#valuesOf(condition.label);
+    const only = onlyValueOf(condition);
+    if (only !== undefined && numbers.length <= fewSeries) {
+      const postings = values?.get(only)?.series;
+      const kept = postings === undefined ? none : numbers.filter((number) => hasPosting(postings, number));
+      if (budget.isOver(numbers.length)) yield;
+      return kept;
+    }
+    const distinct = values?.size ?? 0;
     if (numbers.length <= (condition.size > 0 ? distinct : fewSeries)) {
       const kept: number[] = [];
       for (const number of numbers) {
@@ -172,8 +180,8 @@ export class LabelIndex {
       return Int32Array.from(kept);
     }
     const matchesAbsent = condition.test("");
-    const values = yield* this.#valuesWhere(condition, !matchesAbsent, budget);
-    return yield* split(numbers, yield* unionOf(values, source, budget), !matchesAbsent, budget);
+    const listed = yield* this.#valuesWhere(condition, !matchesAbsent, budget);
+    return yield* split(numbers, yield* unionOf(listed, source, budget), !matchesAbsent, budget);
   }
 
   /** The values of a condition's label that match it, or those that do not. */
@@ -198,6 +206,13 @@ export class LabelIndex {
 
 /** Up to so many series are looked at one by one rather than joined with the lists of a condition's values. */
 const fewSeries = 4_096;
+
+/** Returns the value of a condition of the form `label="value"`, unless it is empty and so also matches series without the label. */
+function onlyValueOf({ literals, isNegated }: Condition): string | undefined {
+  if (literals?.size !== 1 || isNegated) return undefined;
+  const [value] = literals;
+  return value === "" ? undefined : value;
+}
 
 /** What finds few series for little work comes first. */
 function costOf(condition: Condition): number {
