@@ -16,8 +16,8 @@ function encode(reply: Reply): Buffer {
   return Buffer.concat([Buffer.from(`*${reply.length}\r\n`), ...reply.map(encode)]);
 }
 
-function parse(pieces: readonly Buffer[]): Reply[] {
-  const parser = new ReplyParser(limits);
+function parse(pieces: readonly Buffer[], mayShare = false): Reply[] {
+  const parser = new ReplyParser(limits, () => mayShare);
   const replies: Reply[] = [];
   for (const piece of pieces) parser.push(piece, (reply) => replies.push(reply));
   return replies;
@@ -51,8 +51,16 @@ test("replies come out as they went in, wherever the stream is cut", () => {
       const places = [0, ...cuts.filter((cut) => cut < bytes.length).sort((a, b) => a - b), bytes.length];
       const pieces = places.slice(1).map((end, i) => bytes.subarray(places[i], end));
       expect(parse(pieces)).toEqual(expected);
+      expect(parse(pieces, true)).toEqual(expected);
     }),
   );
+});
+
+test("a bulk string shares the received bytes only when that is allowed", () => {
+  const received = encode(new Uint8Array(100));
+  const bufferOf = (mayShare: boolean) => (parse([received], mayShare)[0] as Uint8Array).buffer;
+  expect(bufferOf(true)).toBe(received.buffer);
+  expect(bufferOf(false)).not.toBe(received.buffer);
 });
 
 test("a reply cut into single bytes is read once it is whole", () => {

@@ -90,7 +90,8 @@ export async function askEach(
   });
 }
 
-function answerOf(replies: readonly Reply[]): Answer {
+/** Turns an error reply into the failure of its question. */
+export function answerOf(replies: readonly Reply[]): Answer {
   const refusal = replies.find((reply) => reply instanceof ReplyError);
   if (refusal === undefined) return { replies };
   return { error: new StoreError("STORE_UNAVAILABLE", `redis refused a read: ${refusal.message}`) };

@@ -65,8 +65,10 @@ async function fetchHeaders(
       found.push({ ...cached[i], place });
       continue;
     }
-    const header = headers[next++];
-    if (!(header instanceof Uint8Array)) return undefined;
+    const reply = headers[next++];
+    if (!(reply instanceof Uint8Array)) return undefined;
+    // Headers and columns are cached, so they must not be views of a receive buffer.
+    const header = reply.slice();
     const columns = new Map<number, Uint8Array>();
     try {
       found.push({ place, chunk: chunkFrom(header, columns), header, columns });
@@ -101,7 +103,8 @@ async function fetchColumns(
   const incomplete: ChunkPlace[] = [];
   for (const [i, { place, columns, indices }] of asked.entries()) {
     const values = valuesOf(replies[i]);
-    for (const [j, value] of values.entries()) if (value !== undefined) columns.set(indices[j]!, value);
+    for (const [j, value] of values.entries())
+      if (value !== undefined) columns.set(indices[j]!, value.slice());
     if (values.includes(undefined)) incomplete.push(place);
   }
   return await areStored(link, incomplete);

@@ -1,8 +1,8 @@
 import type { KeySpace } from "../keys/key-space.ts";
 import { slotOf } from "../servers/slot.ts";
-import type { CommandWriter } from "../wire/command-writer.ts";
+import { CommandWriter } from "../wire/command-writer.ts";
 import type { Reply } from "../wire/reply.ts";
-import { ask } from "./ask.ts";
+import { answerOf } from "./ask.ts";
 import type { BucketDeps } from "./stored-fragments.ts";
 
 /** Sends the read commands of one host. */
@@ -39,12 +39,16 @@ export class HostLink {
     encode: (commands: CommandWriter, item: Item) => void,
   ): Promise<readonly Reply[]> {
     if (items.length === 0) return [];
-    const encodeAll = (commands: CommandWriter): void => {
-      for (const item of items) encode(commands, item);
-    };
-    const question = { slot: this.slot, encode: encodeAll };
-    const [replies] = await ask(this.#deps.servers, [question], { signal: this.#signal });
-    return replies!;
+    const signal = this.#signal;
+    signal?.throwIfAborted();
+    const commands = new CommandWriter();
+    for (const item of items) encode(commands, item);
+    const batch = { slot: this.slot, count: commands.commands, commands: commands.take() };
+    const outcome = (await this.#deps.servers.read([batch], signal && { signal }))[0]!;
+    const answer = outcome.error === undefined ? answerOf(outcome.replies) : outcome;
+    if (answer.error === undefined) return answer.replies;
+    signal?.throwIfAborted();
+    throw answer.error;
   }
 }
 

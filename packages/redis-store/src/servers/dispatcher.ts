@@ -96,7 +96,8 @@ export class Dispatcher {
     const commands = joined(members, copies > 1 ? this.#waitFor(copies) : undefined);
     let exchange: Awaited<ReturnType<ServerLinks["exchange"]>>;
     try {
-      exchange = await server.exchange(lane, commands, count);
+      const isTransient = members.every((batch) => batch.isTransient === true);
+      exchange = await server.exchange(lane, commands, count, isTransient);
     } catch (error) {
       // An exchange throws nothing else.
       for (const i of indices) outcomes[i] = { error: error as ServerError };

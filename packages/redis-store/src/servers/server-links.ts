@@ -96,7 +96,7 @@ export class ServerLinks {
    *
    * @throws {ServerError} refused before anything was sent, or in doubt when the link broke
    */
-  async exchange(lane: Lane, commands: Uint8Array, count: number): Promise<Exchange> {
+  async exchange(lane: Lane, commands: Uint8Array, count: number, isTransient = false): Promise<Exchange> {
     const { link, incarnation } = lane;
     if (link === undefined)
       throw this.#refusal("disconnected", "is not connected", lane.waitMs(), lane.failure);
@@ -110,7 +110,7 @@ export class ServerLinks {
       throw this.#refusal("broken-circuit", "has failed too often", this.#breaker.waitMs(nowMs));
     this.#inFlightBytes += bytes;
     try {
-      const replies = await link.send(commands, count);
+      const replies = await link.send(commands, count, isTransient);
       if (replies.some(isOutage)) this.#breaker.failed(performance.now());
       else this.#breaker.succeeded();
       return { replies, incarnation };

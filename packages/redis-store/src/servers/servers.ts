@@ -21,6 +21,8 @@ export interface SlotBatch {
   readonly count: number;
   /** Servers that must have it before it counts as done, the primary among them; 1, which asks nothing of replicas. */
   readonly copies?: number;
+  /** Set when the caller copies what it keeps of the replies. They may then be views of a receive buffer, which saves an allocation each. */
+  readonly isTransient?: boolean;
 }
 
 /** A batch that was done. */

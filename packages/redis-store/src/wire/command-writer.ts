@@ -1,5 +1,7 @@
 /** Most writers hold a command or two, and a query makes thousands of them. */
 const firstBytes = 256;
+/** Up to this length, as that of a command's name or a field, a loop writes a string faster than `Buffer.write`. */
+const shortTextLength = 24;
 
 /**
  * Encodes commands in RESP2 into one growing buffer. A command is {@link begin} followed by as many arguments as it said;
@@ -66,7 +68,9 @@ export class CommandWriter {
   text(argument: string): this {
     this.#reserve(argument.length + 20);
     this.#head(argument.length);
-    this.#length += this.#bytes.write(argument, this.#length, "latin1");
+    if (argument.length > shortTextLength) this.#bytes.write(argument, this.#length, "latin1");
+    else for (let i = 0; i < argument.length; i++) this.#bytes[this.#length + i] = argument.charCodeAt(i);
+    this.#length += argument.length;
     this.#lineEnd();
     return this;
   }

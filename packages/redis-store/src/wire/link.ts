@@ -60,6 +60,7 @@ export class LinkError extends Error {
 interface Flight {
   readonly replies: Reply[];
   readonly count: number;
+  readonly isTransient: boolean;
   readonly sentAtMs: number;
   readonly resolve: (replies: readonly Reply[]) => void;
   readonly reject: (error: LinkError) => void;
@@ -105,7 +106,10 @@ export class Link {
     this.#socket = socket;
     this.address = address;
     this.#options = options;
-    this.#parser = new ReplyParser({ bulkBytesMax: options.bulkBytesMax, elementsMax });
+    this.#parser = new ReplyParser(
+      { bulkBytesMax: options.bulkBytesMax, elementsMax },
+      () => this.#flights[this.#head]?.isTransient === true,
+    );
     this.ended = new Promise((resolve) => {
       this.#resolveEnded = resolve;
     });
@@ -162,12 +166,13 @@ export class Link {
    *
    * @param commands - not to be changed until the promise has settled
    * @param count - how many commands they are; at least 1
+   * @param isTransient - whether the caller soon drops the replies, which may then be views of a larger buffer
    * @throws {LinkError} LINK_CLOSED, LINK_TIMEOUT: nothing is known of what became of them
    */
-  send(commands: Uint8Array, count: number): Promise<readonly Reply[]> {
+  send(commands: Uint8Array, count: number, isTransient = false): Promise<readonly Reply[]> {
     if (this.#end !== undefined) return Promise.reject(this.#end);
     return new Promise((resolve, reject) => {
-      this.#flights.push({ replies: [], count, sentAtMs: performance.now(), resolve, reject });
+      this.#flights.push({ replies: [], count, isTransient, sentAtMs: performance.now(), resolve, reject });
       this.#socket.write(commands);
       this.#timer ??= this.#watch(this.#options.replyTimeoutMs);
     });

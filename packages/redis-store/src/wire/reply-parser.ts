@@ -19,6 +19,8 @@ const depthMax = 8;
 /** The longest line: an error message, a number, a length. */
 const lineBytesMax = 64 * 1024;
 
+const shortLineBytes = 16;
+
 /** Up to this length, as that of a hash's fields, a loop copies a bulk string faster than a view can be made. */
 const shortBulkBytes = 64;
 
@@ -47,6 +49,7 @@ const lineFeed = 0x0a;
  */
 export class ReplyParser {
   readonly #limits: ReplyLimits;
+  readonly #mayShare: () => boolean;
   #rest: Buffer = Buffer.alloc(0);
   #position = 0;
   /** Pieces that wait for the bulk string or line they belong to, and how many bytes they are to be looked at again. */
@@ -55,7 +58,9 @@ export class ReplyParser {
   #neededBytes = 0;
   readonly #arrays: OpenArray[] = [];
 
-  constructor(limits: ReplyLimits) {
+  /** @param mayShare - whether bulk strings of the current reply may be views of the received bytes instead of copies */
+  constructor(limits: ReplyLimits, mayShare: () => boolean = () => false) {
+    this.#mayShare = mayShare;
     this.#limits = limits;
   }
 
@@ -95,7 +100,7 @@ export class ReplyParser {
     const rest = this.#rest;
     if (this.#position >= rest.length) return undefined;
     const type = rest[this.#position];
-    const end = rest.indexOf(lineFeed, this.#position);
+    const end = this.#lineEnd();
     if (end < 0) {
       if (rest.length - this.#position > lineBytesMax)
         throw new ProtocolError(`a line of the reply is longer than ${lineBytesMax} bytes`);
@@ -120,6 +125,14 @@ export class ReplyParser {
       default:
         throw this.#unexpected(this.#position);
     }
+  }
+
+  /** Finds the next line feed, or returns -1. Most lines are a few bytes, for which a loop is faster than `indexOf`. */
+  #lineEnd(): number {
+    const rest = this.#rest;
+    const near = Math.min(this.#position + shortLineBytes, rest.length);
+    for (let at = this.#position; at < near; at++) if (rest[at] === lineFeed) return at;
+    return rest.indexOf(lineFeed, near);
   }
 
   #line(start: number, end: number): string {
@@ -150,9 +163,10 @@ export class ReplyParser {
     }
     if (this.#rest[end] !== carriageReturn || this.#rest[end + 1] !== lineFeed) throw this.#unexpected(end);
     this.#position = end + 2;
-    // A copy: a view would keep all that came with it alive.
-    if (length > shortBulkBytes) return new Uint8Array(this.#rest.subarray(body, end));
     const rest = this.#rest;
+    if (this.#mayShare()) return new Uint8Array(rest.buffer, rest.byteOffset + body, length);
+    // A view would keep all bytes that arrived with it in memory.
+    if (length > shortBulkBytes) return new Uint8Array(rest.subarray(body, end));
     const bytes = new Uint8Array(length);
     for (let i = 0; i < length; i++) bytes[i] = rest[body + i]!;
     return bytes;
