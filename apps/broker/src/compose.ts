@@ -10,6 +10,7 @@ import { composeConfiguration } from "./compose/configuration.ts";
 import { type BrokerDeps, createContext } from "./compose/context.ts";
 import type { Core } from "./compose/core.ts";
 import { composeDeletes, type Deletes } from "./compose/deletes.ts";
+import { composeFleet } from "./compose/fleet.ts";
 import { composeHealth, type Health } from "./compose/health.ts";
 import { composeHosts } from "./compose/hosts.ts";
 import { composeIngestion, type Ingestion } from "./compose/ingestion.ts";
@@ -79,6 +80,7 @@ export function composeBroker(deps: BrokerDeps): BrokerParts {
     alerts,
     boards,
     administration,
+    fleet: composeFleet(hosts, queries, configuration),
   });
   const load = new OwnLoad({
     ackLatency: ingestion.telemetry.ackLatency,

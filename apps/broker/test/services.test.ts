@@ -490,6 +490,7 @@ describe("AdminService, health and reflection", { timeout }, () => {
       "mon.v1.QueryService",
       "mon.v1.AdminService",
       "mon.v1.HostService",
+      "mon.v1.FleetService",
       "mon.v1.ScalingService",
       "mon.v1.AlertService",
       "mon.v1.BoardService",

@@ -140,7 +140,7 @@ export type {
 export { HostMonitor, type HostMonitorStats } from "./registry/host-monitor.ts";
 export type { HostMonitorDeps, HostMonitorOptions } from "./registry/host-monitor-options.ts";
 export { type HostOrder, type HostPage, type HostQuery, pageOf } from "./registry/host-page.ts";
-export { strongerKind } from "./registry/host-profile.ts";
+export { isHistoryOnly, strongerKind } from "./registry/host-profile.ts";
 export { type HostRecord, recordOf } from "./registry/host-record.ts";
 export { HostRegistry, type HostRegistryOptions, type RegistryTransition } from "./registry/host-registry.ts";
 export { HostShare, type OwnerOf, type ShareChange } from "./registry/host-share.ts";

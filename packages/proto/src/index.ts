@@ -18,6 +18,7 @@ export * from "./gen/mon/v1/enroll_pb.ts";
 export * from "./gen/mon/v1/enroll_peer_pb.ts";
 export * from "./gen/mon/v1/export_pb.ts";
 export * from "./gen/mon/v1/finding_pb.ts";
+export * from "./gen/mon/v1/fleet_pb.ts";
 export * from "./gen/mon/v1/flush_pb.ts";
 export * from "./gen/mon/v1/host_pb.ts";
 export * from "./gen/mon/v1/host_peer_pb.ts";

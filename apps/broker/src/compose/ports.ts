@@ -5,6 +5,7 @@ import type { Boards } from "./boards.ts";
 import type { Context } from "./context.ts";
 import type { Core } from "./core.ts";
 import type { Deletes } from "./deletes.ts";
+import type { Fleet } from "./fleet.ts";
 import type { Metrics } from "./metrics.ts";
 import type { Protocols } from "./protocols.ts";
 import type { Queries } from "./queries.ts";
@@ -17,6 +18,7 @@ interface PortsDeps extends Core {
   readonly alerts: AlertNode;
   readonly boards: Boards;
   readonly administration: Administration;
+  readonly fleet: Fleet;
 }
 
 /** Creates the gRPC and HTTP ports, with the services and routes of all areas. */
@@ -33,6 +35,7 @@ export function composePorts(context: Context, deps: PortsDeps): CallerPorts {
       adminByGrpc: { ...administration.services.adminByGrpc, ...deps.deletes.service },
       imports: { ...protocols.services.imports, countSamples: queries.countSamples },
       hosts: hosts.node.service,
+      fleet: deps.fleet,
       alerts: alerts.service,
     },
     routes: {

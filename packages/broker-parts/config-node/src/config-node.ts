@@ -91,6 +91,13 @@ export class ConfigNode {
     return this.#reconciler.isSettled;
   }
 
+  /** When each version was made and which keys it changed, the oldest first. */
+  get history(): { readonly version: number; readonly atMs: number; readonly keys: readonly string[] }[] {
+    return this.#log.state.versions
+      .filter(({ number }) => number > 0)
+      .map(({ number, atMs, changes }) => ({ version: number, atMs, keys: changes.map(({ key }) => key) }));
+  }
+
   get facts(): ConfigFacts {
     const { local, now } = this.#deps;
     const { state } = this.#log;

@@ -14,6 +14,7 @@ import type { Registry } from "prom-client";
 import { AgentVerifier } from "./agent-verifier.ts";
 import { AllowedAddresses } from "./allowed-addresses.ts";
 import { Discovery } from "./discovery.ts";
+import { createFleetService, type FleetHandlers, type FleetSources } from "./fleet/fleet-service.ts";
 import type { HostCluster } from "./host-cluster.ts";
 import { HostHistoryReader } from "./host-history-reader.ts";
 import { HostHistoryWriter } from "./host-history-writer.ts";
@@ -35,8 +36,8 @@ export interface HostNodeDeps {
   /** Where a standalone broker keeps its hosts, and beside it their rhythms; undefined to keep them in memory. */
   readonly file: string | undefined;
   readonly store: Pick<MetricStore, "hosts">;
-  /** Stores the history of the hosts. */
-  readonly intake: () => Pick<Intake, "submit">;
+  /** Stores the history of the hosts, and knows what it has rejected. */
+  readonly intake: () => Pick<Intake, "submit" | "rejected">;
   readonly source: QuerySource;
   /** The time of a host's last heartbeat to this broker; 0 without any. */
   readonly liveness: { lastHeartbeatMs(hostId: string): number };
@@ -52,6 +53,7 @@ export class HostNode {
   readonly discovery: Discovery;
   readonly service: ServiceImpl<typeof HostService>;
   readonly routes: Routes;
+  readonly #deps: HostNodeDeps;
   readonly #history: HostHistoryWriter;
   #config: Pick<BrokerConfig, "hosts" | "agents">;
 
@@ -59,6 +61,7 @@ export class HostNode {
   constructor(deps: HostNodeDeps) {
     const { config, version, cluster, store, source, liveness, clock, draining, logger } = deps;
     const { nodeId } = config;
+    this.#deps = deps;
     this.#config = config;
     const addresses = new AllowedAddresses(config.hosts.ranges, config.hosts.scriptFolders);
     const agents = new AgentVerifier({
@@ -81,6 +84,7 @@ export class HostNode {
       addresses,
       agents,
       history: this.#history,
+      rejected: () => deps.intake().rejected,
       clock,
       logger,
       own: new OwnHosts({ file: deps.file, logger }),
@@ -106,7 +110,7 @@ export class HostNode {
       draining,
       history: new HostHistoryReader({
         source,
-        brokers: () => [...(cluster?.state.members.keys() ?? [nodeId])],
+        brokers: () => this.#brokerIds(),
         now: () => clock.now(),
       }),
     });
@@ -134,6 +138,23 @@ export class HostNode {
     this.#config = { hosts, agents };
   }
 
+  /** Creates the handlers of `mon.v1.FleetService`, which also need parts that are created after this one. */
+  fleetService(sources: FleetSources): FleetHandlers {
+    const { config, source, clock } = this.#deps;
+    const { watch } = this;
+    return createFleetService({
+      ...sources,
+      nodeId: config.nodeId,
+      source,
+      brokers: () => this.#brokerIds(),
+      hosts: () => watch.hosts,
+      outages: () => watch.silence.outages,
+      alarms: () => watch.guards.alarms(),
+      rejections: watch.rejections,
+      now: () => clock.now(),
+    });
+  }
+
   addMetrics(registry: Registry): void {
     addHostMetrics(registry, this.watch);
     this.discovery.addMetrics(registry);
@@ -153,5 +174,10 @@ export class HostNode {
   async stop(): Promise<void> {
     await this.discovery.stop();
     await this.watch.stop();
+  }
+
+  #brokerIds(): string[] {
+    const { cluster, config } = this.#deps;
+    return [...(cluster?.state.members.keys() ?? [config.nodeId])];
   }
 }

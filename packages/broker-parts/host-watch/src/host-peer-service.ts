@@ -1,6 +1,7 @@
 import { Code, ConnectError, type HandlerContext, type ServiceImpl } from "@connectrpc/connect";
 import type { Host } from "@mon/hostmgr/hosts";
 import { type HostPeerService, HostState } from "@mon/proto";
+import type { Rejections } from "./fleet/rejections.ts";
 import type { HostEvent, HostEventOutcome } from "./host-event.ts";
 import { activityMessage, eventOf, hostAnswer, outcomeMessage } from "./host-event-message.ts";
 import type { HostGuards } from "./host-guards.ts";
@@ -16,6 +17,7 @@ export interface HostPeerServiceDeps {
   /** Whether a host is alive; undefined when this broker cannot tell. */
   readonly look: (key: string, signal: AbortSignal) => Promise<boolean | undefined>;
   readonly guards: Pick<HostGuards, "ownAlarm" | "forceOwn">;
+  readonly rejections: Pick<Rejections, "own">;
   readonly now: () => number;
 }
 
@@ -26,7 +28,7 @@ const lookMs = 5_000;
 
 /** `mon.v1.HostPeerService`. */
 export function createHostPeerService(deps: HostPeerServiceDeps): ServiceImpl<typeof HostPeerService> {
-  const { nodeId: brokerId, assertMember, apply, host, look, guards, now } = deps;
+  const { nodeId: brokerId, assertMember, apply, host, look, guards, rejections, now } = deps;
   return {
     tellOfHosts({ nodeId, words, timeMs }, context) {
       assertMember(context, nodeId);
@@ -70,6 +72,11 @@ export function createHostPeerService(deps: HostPeerServiceDeps): ServiceImpl<ty
       assertMember(context, nodeId);
       const { alarm, hostsDown } = guards.forceOwn();
       return { hostsDown: BigInt(hostsDown), ...(alarm !== undefined && { alarm: alarmMessage(alarm) }) };
+    },
+
+    listOwnRejections({ nodeId, hostId }, context) {
+      assertMember(context, nodeId);
+      return { groups: rejections.own(hostId) };
     },
   };
 }

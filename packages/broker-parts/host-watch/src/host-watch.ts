@@ -13,6 +13,7 @@ import {
   type HostQuery,
   type HostSighting,
   type HostSource,
+  isHistoryOnly,
   type Maintenance,
   outagesOf,
   type WatchOptions,
@@ -25,6 +26,7 @@ import type { Fragment, MetricStore } from "@mon/store";
 import type { AgentVerifier } from "./agent-verifier.ts";
 import type { AllowedAddresses } from "./allowed-addresses.ts";
 import { CheckRules } from "./check-rules.ts";
+import { Rejections, type RejectionsDeps } from "./fleet/rejections.ts";
 import { isHistoryId } from "./history-ids.ts";
 import type { HostCluster, MemberGate } from "./host-cluster.ts";
 import { applyHostEvent, type HostEvent, type HostEventOutcome } from "./host-event.ts";
@@ -62,6 +64,8 @@ export interface HostWatchDeps {
   readonly agents: Pick<AgentVerifier, "verify">;
   /** Stores results of checks and changes of state. */
   readonly history: Pick<HostHistoryWriter, "checked" | "changed">;
+  /** What this broker has rejected recently. */
+  readonly rejected: RejectionsDeps["log"];
   /** How often hosts send heartbeats. */
   readonly heartbeatMs: number;
   /** The time of a host's last heartbeat to this broker; 0 without any. */
@@ -97,6 +101,7 @@ const importedPerCommand = 500;
  */
 export class HostWatch {
   readonly guards: HostGuards;
+  readonly rejections: Rejections;
   readonly #deps: HostWatchDeps;
   readonly #monitor: HostMonitor;
   readonly #peers: HostPeers | undefined;
@@ -171,20 +176,23 @@ export class HostWatch {
       monotonicNow: () => monotonicNow(clock),
       hasPeers: cluster !== undefined,
       hostsMax: heardHostsMax(),
-      seen: (hostId, kind) => this.#sight(hostId, { kind }),
+      seen: (hostId, kind, oldLabels) => {
+        this.#sight(hostId, { kind });
+        if (oldLabels !== undefined) this.#sawOldLabels(hostId, oldLabels);
+      },
       unnamed: (id) => this.#dropUnnamed(id),
       sawLabels: (key, labels) => this.#owners.post({ key, is: "seriesLabels", labels }),
       sawIdentity: (key, identity) => this.#owners.post({ key, is: "identity", identity }),
       heard: (key, report) => this.#owners.post({ key, is: "report", report }),
     });
-    this.guards = new HostGuards({
+    const brokers = {
       nodeId,
-      own: this.#monitor,
-      logger,
       others: () => this.#peers?.others ?? [],
       // Without a cluster there are no other brokers.
-      peerOf: (id) => cluster!.hostPeerOf(id),
-    });
+      peerOf: (id: string) => cluster!.hostPeerOf(id),
+    };
+    this.guards = new HostGuards({ ...brokers, own: this.#monitor, logger });
+    this.rejections = new Rejections({ ...brokers, log: deps.rejected });
     this.#listed =
       file === undefined
         ? undefined
@@ -396,6 +404,7 @@ export class HostWatch {
       host: (key) => this.#monitor.host(key),
       look: (key, signal) => this.#look(key, signal),
       guards: this.guards,
+      rejections: this.rejections,
     });
     router.service(HostPeerService, service, { readMaxBytes: peerMessageBytesMax });
   }
@@ -476,6 +485,12 @@ export class HostWatch {
     const atMs = this.#deps.clock.now();
     const leaseMs = shown.kind === "history" ? historyLeaseMs : reportLeaseMs;
     this.note({ source: "report", hostId, ...shown, leaseMs, atMs });
+  }
+
+  /** Old samples give labels only to a host that has no others, so that an import does not change those of a live host. */
+  #sawOldLabels(key: string, labels: ReadonlyMap<string, string>): void {
+    const host = this.#monitor.host(key);
+    if (host === undefined || isHistoryOnly(host)) this.#owners.post({ key, is: "seriesLabels", labels });
   }
 
   /** Older brokers watched the names of jobs and senders as hosts. Such a host would go down now, so it is removed. */

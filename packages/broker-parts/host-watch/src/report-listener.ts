@@ -21,8 +21,8 @@ export interface ReportListenerDeps {
   readonly hasPeers: boolean;
   /** The number of hosts that are remembered. Above it, the one that was heard first is forgotten. */
   readonly hostsMax: number;
-  /** Called when a host is seen: twice a minute, and when its kind changes. */
-  readonly seen: (hostId: string, kind: HostKind) => void;
+  /** Called when a host is seen: twice a minute, and when its kind changes. A host with only old samples comes with their labels. */
+  readonly seen: (hostId: string, kind: HostKind, oldLabels?: ReadonlyMap<string, string>) => void;
   /** Called twice a minute for an id that is the name of a job or of a sender, and not of a host. */
   readonly unnamed: (id: string) => void;
   /** Called with each report for the broker that watches the host. */
@@ -111,7 +111,7 @@ export class ReportListener {
       const sign = lifeSignOf(bytes);
       if (sign !== "alive" && sign !== "derived" && sign !== "unnamed") continue;
       host.notedMs = monotonicMs;
-      if (sign !== "unnamed") this.#deps.seen(hostId, "history");
+      if (sign !== "unnamed") this.#seeHistory(host, bytes);
     }
   }
 
@@ -146,11 +146,15 @@ export class ReportListener {
     } else if (sign !== "failed" && sign !== "none" && monotonicMs - host.notedMs >= sightingEveryMs) {
       host.notedMs = monotonicMs;
       if (sign === "unnamed") this.#deps.unnamed(hostId);
-      else this.#deps.seen(hostId, "history");
+      else this.#seeHistory(host, bytes);
     }
     // The owner gets old reports, too: they may be the backlog of a host that it watches.
     if (sign === "alive" && advance(host, timestampMs, atMs, monotonicMs))
       this.#heard(host, atMs, delayMs, monotonicMs);
+  }
+
+  #seeHistory({ hostId, kind }: HeardHost, bytes: Uint8Array): void {
+    this.#deps.seen(hostId, "history", kind === "history" ? inspect(bytes)?.labels : undefined);
   }
 
   #see(host: HeardHost, shown: HostKind, monotonicMs: number): void {

@@ -256,3 +256,16 @@ describe("localhost", () => {
     expect(node.watch.silence.mixed).toEqual([]);
   });
 });
+
+it("takes labels from old samples until the host reports live, and not afterwards", async () => {
+  const node = await startedOn(undefined);
+  const old = (): Fragment[] => [reportOf("db-1", { node_load1: 1 }, { region: "eu" }, 60 * minute)];
+  await pass(node, intervalMs, old);
+  expect(await labelsOf(node, "db-1")).toEqual({ region: "eu" });
+
+  const live = (): Fragment[] => [reportOf("db-1", { node_load1: 1 }, { region: "us", role: "db" })];
+  await pass(node, minute, live);
+  node.watch.receivedHistory(old());
+  await pass(node, intervalMs, live);
+  expect(await labelsOf(node, "db-1")).toEqual({ region: "us", role: "db" });
+});

@@ -13,6 +13,7 @@ import { assertIntegers } from "./integer-bounds.ts";
 import { LimitedSeriesLog } from "./limited-series.ts";
 import type { Outcome } from "./outcome.ts";
 import type { PlainReport } from "./plain-report.ts";
+import { RejectionLog } from "./rejection-log.ts";
 import { defaultRules, type IntakeRules, resolveRules } from "./rules.ts";
 import { storedOf } from "./stored-fragments.ts";
 import { type FateListener, Submission } from "./submission.ts";
@@ -115,6 +116,8 @@ export class Intake {
   readonly #queuedRepeats: Deduplicator;
   /** The series that were recently rejected for a series limit. */
   readonly limited: LimitedSeriesLog = new LimitedSeriesLog(() => monotonicNow(this.#clock));
+  /** What was recently rejected of the reports that {@link counters} count. */
+  readonly rejected: RejectionLog = new RejectionLog(() => this.#clock.now());
   readonly #layoutBytesMax: number;
   readonly #judge: TimeJudge | undefined;
   readonly #received: ((fragments: readonly Fragment[]) => void) | undefined;
@@ -350,7 +353,10 @@ export class Intake {
       const submission = new Submission(
         batch,
         (outcome) => {
-          if (isCounted) countOutcome(this.counters, batch, outcome);
+          if (isCounted) {
+            countOutcome(this.counters, batch, outcome);
+            this.rejected.add(outcome.rejections);
+          }
           if (counters !== undefined) countOutcome(counters, batch, outcome);
           // What was refused may still be in use.
           if (outcome.refusals.length === 0) reader.release(batch);

@@ -28,6 +28,8 @@ export { RefusedNames } from "./ports/refused-names.ts";
 export type { TlsFiles } from "./ports/server-tls.ts";
 export { Readiness } from "./readiness.ts";
 export { createAdminService } from "./services/admin-service.ts";
+export { createFleetResources } from "./services/fleet-resources.ts";
+export { guardedQuery } from "./services/guarded-query.ts";
 export { createHostLookup } from "./services/host-lookup.ts";
 export { Liveness } from "./services/liveness.ts";
 export { MetadataWriter } from "./services/metadata-writer.ts";

@@ -140,7 +140,12 @@ it("gives the same values for the metrics of the agent, the Collector and node_e
   );
   const lastSeenMs = BigInt(nowMs - 10_000);
   expect(await resourcesAt(nowMs)).toEqual(
-    ["agent", "collector", "node"].map((hostId) => ({ hostId, lastSeenMs, ...near })),
+    ["agent", "collector", "node"].map((hostId) => ({
+      ...(hostId === "node" && { mountPoint: "/" }),
+      hostId,
+      lastSeenMs,
+      ...near,
+    })),
   );
 });
 

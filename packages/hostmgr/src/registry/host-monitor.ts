@@ -250,7 +250,10 @@ export class HostMonitor {
   /** Records the labels that all series of one report share. @returns whether this broker watches the host */
   sawLabels(key: string, labels: ReadonlyMap<string, string>): boolean {
     if (!this.isMine(key)) return false;
-    const shared = this.#evidence.addLabels(key, labels, this.#clock.monotonicNow());
+    const host = this.host(key);
+    // The labels of old samples must not narrow those of the host's first live reports.
+    const isOld = host !== undefined && isHistoryOnly(host);
+    const shared = isOld ? labels : this.#evidence.addLabels(key, labels, this.#clock.monotonicNow());
     this.#registry.setSharedLabels(key, shared);
     this.#writer.touched(key);
     return true;

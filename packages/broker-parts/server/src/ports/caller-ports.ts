@@ -7,6 +7,7 @@ import {
   BoardService,
   EnrollService,
   ExportService,
+  FleetService,
   HostService,
   ImportService,
   MetadataService,
@@ -45,6 +46,7 @@ export interface CallerServices {
   readonly export?: Handlers<typeof ExportService>;
   readonly usage?: Handlers<typeof UsageService>;
   readonly hosts: Handlers<typeof HostService>;
+  readonly fleet?: Handlers<typeof FleetService>;
   readonly scaling: Handlers<typeof ScalingService>;
   readonly alerts: Handlers<typeof AlertService>;
   readonly boards?: Handlers<typeof BoardService>;
@@ -117,6 +119,7 @@ const services = [
   QueryService,
   AdminService,
   HostService,
+  FleetService,
   ScalingService,
   AlertService,
   BoardService,
@@ -130,6 +133,7 @@ const smallServices = [
   QueryService,
   PromqlService,
   HostService,
+  FleetService,
   ScalingService,
   AlertService,
   BoardService,
@@ -287,7 +291,7 @@ function httpLimits(limits: CallerLimits): RpcLimits {
 /** What both ports answer. */
 function addServices(
   router: ConnectRouter,
-  { monitor, query, promql, metadata, usage, hosts, scaling, alerts, boards }: CallerServices,
+  { monitor, query, promql, metadata, usage, hosts, fleet, scaling, alerts, boards }: CallerServices,
 ): void {
   router.service(MonitorService, monitor.typed);
   router.service(QueryService, query);
@@ -295,6 +299,7 @@ function addServices(
   if (metadata !== undefined) router.service(MetadataService, metadata);
   if (usage !== undefined) router.service(UsageService, usage);
   router.service(HostService, hosts);
+  if (fleet !== undefined) router.service(FleetService, fleet);
   router.service(ScalingService, scaling);
   router.service(AlertService, alerts);
   if (boards !== undefined) router.service(BoardService, boards);

@@ -9,15 +9,17 @@ import {
 } from "@mon/promql";
 import { hostResourceQueries } from "@mon/promql/host-resources";
 import { QueryError, type QueryView, queryLatest } from "@mon/query";
-import { type Series, selectSamples } from "@mon/store";
+import { type Series, selectSamples, type TimeRange } from "@mon/store";
 
 /** The current use of a host's resources. A value is absent when the host has no metric for it. */
 export interface HostResources {
   readonly hostId: string;
-  readonly lastSeenMs: bigint;
+  lastSeenMs: bigint;
   cpu?: number;
   memory?: number;
   disk?: number;
+  /** Of the fullest file system. */
+  mountPoint?: string;
   network?: number;
   load?: number;
 }
@@ -27,19 +29,36 @@ export interface HostResourcesRequest {
   readonly nowMs: number;
   readonly samplesMax: number;
   readonly signal: AbortSignal;
+  /** Asks for the means over this range instead of the last values. */
+  readonly range?: TimeRange | undefined;
+  /** Default true. */
+  readonly withNetwork?: boolean;
 }
 
 /** Gets the host's id, which PromQL does not show otherwise. */
 const hostLabel = "mon_host_id";
-const { cpu, memory, disk, network, load } = hostResourceQueries();
-/** Where two programs report for one host, or it has several file systems, the highest value counts. */
-const queries = [
-  ["cpu", cpu],
-  ["memory", memory],
-  ["disk", disk],
-  ["network", `sum without (direction) (${network})`],
-  ["load", load],
-] as const;
+const mountPointLabels = ["mountpoint", "system_filesystem_mountpoint"];
+/** A mean is taken of this many evaluations. */
+const meanSteps = 20;
+/** Stored history may have longer intervals than live data, and a rate needs two samples. */
+const meanRateRange = "15m";
+
+type Resource = "cpu" | "memory" | "disk" | "network" | "load";
+
+function queriesOf({ range, withNetwork = true }: HostResourcesRequest): (readonly [Resource, string])[] {
+  const { cpu, memory, disk, network, load } = hostResourceQueries(range && { rateRange: meanRateRange });
+  const queries: (readonly [Resource, string])[] = [
+    ["cpu", cpu],
+    ["memory", memory],
+    ["disk", disk],
+    ["load", load],
+  ];
+  if (withNetwork) queries.push(["network", `sum without (direction) (${network})`]);
+  if (range === undefined) return queries;
+  const rangeMs = range.endMs - range.startMs;
+  const stepMs = Math.ceil(rangeMs / meanSteps);
+  return queries.map(([name, query]) => [name, `avg_over_time((${query})[${rangeMs}ms:${stepMs}ms])`]);
+}
 
 /**
  * Evaluates the definitions of CPU, memory, disk, network and load for some hosts.
@@ -51,25 +70,27 @@ export async function queryHostResources(
   view: QueryView,
   request: HostResourcesRequest,
 ): Promise<HostResources[]> {
-  const { hostIds, nowMs, samplesMax, signal } = request;
+  const { hostIds, nowMs, samplesMax, signal, range } = request;
   const source = new HostsSource(view, hostIds);
   const hosts = new Map<string, HostResources>();
-  for (const [name, query] of queries) {
-    const result = await queryInstant(source, `max by (${hostLabel}) (${query})`, nowMs, {
-      samplesMax,
-      signal,
-    }).catch(throwQueryError);
+  for (const [name, query] of queriesOf(request)) {
+    const result = await queryInstant(source, query, range?.endMs ?? nowMs, { samplesMax, signal }).catch(
+      throwQueryError,
+    );
     for (const { labels, value } of result.type === "vector" ? result.samples : []) {
-      if (!Number.isFinite(value)) continue;
       const hostId = labels.get(hostLabel);
-      hosts.set(hostId, {
-        ...hosts.get(hostId),
-        hostId,
-        lastSeenMs: BigInt(source.lastSeenMs.get(hostId) ?? 0),
-        [name]: value,
-      });
+      const known = hosts.get(hostId);
+      // Where two programs report for one host, or it has several file systems, the highest value counts.
+      if (!Number.isFinite(value) || value <= (known?.[name] ?? Number.NEGATIVE_INFINITY)) continue;
+      const host = known ?? { hostId, lastSeenMs: 0n };
+      host[name] = value;
+      const mountPoint =
+        name === "disk" ? mountPointLabels.map((label) => labels.get(label)).find(Boolean) : "";
+      if (mountPoint) host.mountPoint = mountPoint;
+      hosts.set(hostId, host);
     }
   }
+  for (const host of hosts.values()) host.lastSeenMs = BigInt(source.lastSeenMs.get(host.hostId) ?? 0);
   return [...hosts.values()].sort((a, b) => (a.hostId < b.hostId ? -1 : 1));
 }
 

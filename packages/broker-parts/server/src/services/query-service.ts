@@ -9,17 +9,11 @@ import {
   type QueryService,
   SeriesValuesSchema,
 } from "@mon/proto";
-import {
-  type Aggregation,
-  listMetrics,
-  QueryError,
-  queryLatest,
-  queryRange,
-  type SeriesSlice,
-} from "@mon/query";
+import { type Aggregation, listMetrics, queryLatest, queryRange, type SeriesSlice } from "@mon/query";
 import { ConcurrencyLimiter, matchersOf, stopping } from "@mon/rpc";
-import { hostsWithoutRuleIds, type Matcher, StoreError } from "@mon/store";
+import { hostsWithoutRuleIds, type Matcher } from "@mon/store";
 import { completeness } from "./completeness.ts";
+import { callError, guardedQuery } from "./guarded-query.ts";
 import { latestAnswer } from "./latest-answer.ts";
 import { ownIdsRequest } from "./own-ids.ts";
 import type { QueryDeps } from "./query-deps.ts";
@@ -56,7 +50,7 @@ export function createQueryService(deps: QueryDeps): ServiceImpl<typeof QuerySer
 
     async queryLatest(request, context) {
       const view = source.view();
-      const { hosts, next } = await guarded(deps, context, (signal) =>
+      const { hosts, next } = await guardedQuery(deps, context.signal, (signal) =>
         queryLatest(
           view,
           {
@@ -106,7 +100,7 @@ export function createQueryService(deps: QueryDeps): ServiceImpl<typeof QuerySer
 
     async listMetrics(request, context) {
       const view = source.view();
-      const { metrics, truncated } = await guarded(deps, context, (signal) =>
+      const { metrics, truncated } = await guardedQuery(deps, context.signal, (signal) =>
         listMetrics(view, selection(request), { signal }),
       );
       return {
@@ -124,7 +118,7 @@ export function createQueryService(deps: QueryDeps): ServiceImpl<typeof QuerySer
       // The PromQL engine is loaded with the first query, so that a broker starts faster.
       const { queryHostResources } = await import("../prometheus-api/engine.ts");
       const view = source.view();
-      const hosts = await guarded(deps, context, (signal) =>
+      const hosts = await guardedQuery(deps, context.signal, (signal) =>
         queryHostResources(view, { hostIds, nowMs: deps.clock.now(), samplesMax: deps.samplesMax, signal }),
       );
       return { hosts, ...completeness(deps, view.missing) };
@@ -202,45 +196,6 @@ async function* answerRange(deps: QueryDeps, request: QueryRangeRequest, context
   } finally {
     leave();
   }
-}
-
-/** Runs a query under the limits of concurrency and time. */
-async function guarded<T>(
-  deps: QueryDeps,
-  context: HandlerContext,
-  run: (signal: AbortSignal) => Promise<T>,
-): Promise<T> {
-  const signal = AbortSignal.any([context.signal, AbortSignal.timeout(deps.timeoutMs)]);
-  const leave = await deps.limiter.wait(signal);
-  try {
-    return await run(signal);
-  } catch (error) {
-    throw callError(error, deps.timeoutMs);
-  } finally {
-    leave();
-  }
-}
-
-/** Converts an error for the caller. */
-function callError(error: unknown, timeoutMs = 0): unknown {
-  if (error instanceof QueryError) {
-    switch (error.code) {
-      case "QUERY_INVALID":
-        return new ConnectError(error.message, Code.InvalidArgument, undefined, undefined, error);
-      case "QUERY_TOO_LARGE":
-        return new ConnectError(error.message, Code.ResourceExhausted, undefined, undefined, error);
-      case "QUERY_CANCELLED":
-        if (error.cause instanceof DOMException && error.cause.name === "TimeoutError") {
-          return new ConnectError(`the query did not finish within ${timeoutMs} ms`, Code.DeadlineExceeded);
-        }
-        return new ConnectError("cancelled", Code.Canceled, undefined, undefined, error);
-    }
-  }
-  if (error instanceof StoreError) {
-    const code = error.code === "STORE_MATCHER_INVALID" ? Code.InvalidArgument : Code.Unavailable;
-    return new ConnectError(error.message, code, undefined, undefined, error);
-  }
-  return error;
 }
 
 interface SelectionMessage {

@@ -1,0 +1,109 @@
+import { isDeepStrictEqual } from "node:util";
+import type { MessageInitShape } from "@bufbuild/protobuf";
+import type { Host, Outage } from "@mon/hostmgr/hosts";
+import type { FleetHostsSchema } from "@mon/proto";
+import { hostSources, hostStates, maintenanceMessage } from "../host-message.ts";
+import { isUnhealthy } from "./host-episodes.ts";
+
+type FleetHosts = MessageInitShape<typeof FleetHostsSchema>;
+
+/** What a snapshot is taken of. */
+export interface FleetSnapshotDeps {
+  readonly nodeId: string;
+  readonly hosts: () => Iterable<Host>;
+  readonly outages: () => readonly Outage[];
+  readonly now: () => number;
+}
+
+/** Callers within this time share a snapshot, in milliseconds. */
+const sharedMs = 1_000;
+const textLengthMax = 16_000_000;
+
+/** The columns of all hosts, with a version that changes only when they do. */
+export class FleetSnapshot {
+  readonly #deps: FleetSnapshotDeps;
+  #last: { readonly takenMs: number; readonly version: string; readonly hosts: FleetHosts } | undefined;
+
+  constructor(deps: FleetSnapshotDeps) {
+    this.#deps = deps;
+  }
+
+  /** O(hosts) once a second. */
+  current(): { readonly version: string; readonly hosts: FleetHosts } {
+    const { nodeId, hosts: all, outages, now } = this.#deps;
+    const takenMs = now();
+    const last = this.#last;
+    if (last !== undefined && Math.abs(takenMs - last.takenMs) < sharedMs) return last;
+    const hosts = fleetColumns([...all()], outages());
+    const isSame = last !== undefined && isDeepStrictEqual(hosts, last.hosts);
+    this.#last = { takenMs, hosts, version: isSame ? last.version : `${nodeId}/${takenMs}` };
+    return this.#last;
+  }
+}
+
+/** Unhealthy hosts come first, so that a list that is cut at `lengthMax` characters has them. */
+export function fleetColumns(
+  all: readonly Host[],
+  outages: readonly Outage[],
+  lengthMax: number = textLengthMax,
+): FleetHosts {
+  const reasons = new Dictionary<string>();
+  const labelSets = new Dictionary<Host["labels"]>();
+  const rows: { readonly host: Host; readonly reason: number; readonly labelSet: number }[] = [];
+  const isFirst = ({ state }: Host): boolean => isUnhealthy(state);
+  let length = 0;
+  for (const host of [...all.filter(isFirst), ...all.filter((each) => !isFirst(each))]) {
+    if (length + labelSets.length > lengthMax) break;
+    length += host.addresses.reduce((sum, address) => sum + address.length, host.key.length);
+    const reason = host.transitions.at(-1)?.reason ?? "";
+    const labelSet = labelSets.indexOf(labelsKey(host.labels), host.labels);
+    rows.push({ host, reason: reasons.indexOf(reason, reason), labelSet });
+  }
+  const hosts = rows.map(({ host }) => host);
+  return {
+    total: all.length,
+    keys: hosts.map(({ key }) => key),
+    states: hosts.map(({ state }) => hostStates.valueOf(state)),
+    sinceMs: hosts.map(({ sinceMs }) => BigInt(sinceMs)),
+    reasonIndexes: rows.map(({ reason }) => reason),
+    labelSetIndexes: rows.map(({ labelSet }) => labelSet),
+    addresses: hosts.map(({ addresses }) => addresses.join(" ")),
+    sourceMasks: hosts.map(sourceMask),
+    reasons: reasons.values,
+    labelSets: labelSets.values.map((labels) => ({ values: Object.fromEntries(labels) })),
+    maintenance: Object.fromEntries(
+      hosts.flatMap(({ key, maintenance }) => (maintenance ? [[key, maintenanceMessage(maintenance)]] : [])),
+    ),
+    outages: outages.map(({ sinceMs, hosts: keys, common }) => ({
+      sinceMs: BigInt(sinceMs),
+      keys: [...keys],
+      common,
+    })),
+  };
+}
+
+function sourceMask({ sources }: Host): number {
+  let mask = 0;
+  for (const source of sources.keys()) mask |= 1 << hostSources.valueOf(source);
+  return mask;
+}
+
+function labelsKey(labels: Host["labels"]): string {
+  return JSON.stringify([...labels]);
+}
+
+/** Numbers distinct values in the order in which they first appear. */
+class Dictionary<Value> {
+  readonly values: Value[] = [];
+  /** The total length of the keys. */
+  length = 0;
+  readonly #indexes = new Map<string, number>();
+
+  indexOf(key: string, value: Value): number {
+    const known = this.#indexes.get(key);
+    if (known !== undefined) return known;
+    this.#indexes.set(key, this.values.length);
+    this.length += key.length;
+    return this.values.push(value) - 1;
+  }
+}

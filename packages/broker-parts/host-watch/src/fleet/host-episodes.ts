@@ -1,0 +1,105 @@
+import { setImmediate as nextTurn } from "node:timers/promises";
+import type { Host, HostState } from "@mon/hostmgr/hosts";
+import { type QueryView, queryRange } from "@mon/query";
+import { isHistoryId } from "../history-ids.ts";
+import { hostStates } from "../host-message.ts";
+
+/** An uninterrupted period in which a host was degraded, suspect or down. */
+export interface HostEpisode {
+  readonly key: string;
+  /** The worst state in the period. */
+  readonly state: HostState;
+  readonly startMs: number;
+  /** Undefined while it lasts. */
+  readonly endMs: number | undefined;
+}
+
+/** A change of a host's state. */
+export interface StateChange {
+  readonly atMs: number;
+  readonly to: HostState;
+}
+
+/** A range of time, in milliseconds since the Unix epoch. */
+interface Range {
+  readonly startMs: number;
+  readonly endMs: number;
+}
+
+/** From bad to worst. */
+const unhealthy: readonly HostState[] = ["degraded", "suspect", "down"];
+/** An episode that began longer before a range, and has ended since, is not found. */
+const lookBackMs = 604_800_000;
+
+export function isUnhealthy(state: HostState): boolean {
+  return unhealthy.includes(state);
+}
+
+/**
+ * Reads the changes of state that the brokers have stored, from a week before `startMs` until `endMs`.
+ *
+ * @returns by the key of the host, in no order
+ */
+export async function readStateChanges(
+  view: QueryView,
+  request: Range & { readonly brokerIds: readonly string[]; readonly signal: AbortSignal },
+): Promise<Map<string, StateChange[]>> {
+  const { startMs, endMs, brokerIds, signal } = request;
+  const query = { name: "mon_host_state", startMs: Math.max(0, startMs - lookBackMs), endMs, stepMs: 0 };
+  const changes = new Map<string, StateChange[]>();
+  for await (const slices of queryRange(view, query, { signal, breathe: nextTurn })) {
+    for (const { hostId, series, timestampsMs, values } of slices) {
+      const key = series.labels.find(({ name }) => name === "host")?.value;
+      // Any sender may use this name, but only brokers know the states.
+      if (key === undefined || !(brokerIds.includes(hostId) || isHistoryId(hostId))) continue;
+      const ofHost = changes.get(key) ?? [];
+      changes.set(key, ofHost);
+      for (const [index, atMs] of timestampsMs.entries()) {
+        const to = hostStates.nameOf(values[index]!);
+        if (to !== undefined) ofHost.push({ atMs, to });
+      }
+    }
+  }
+  return changes;
+}
+
+/**
+ * The episodes that overlap a range, the latest first.
+ *
+ * @param stored - the changes until now, which lack those of the last seconds
+ * @param hosts - the hosts as they are now
+ */
+export function episodesIn(
+  { startMs, endMs }: Range,
+  stored: ReadonlyMap<string, readonly StateChange[]>,
+  hosts: Iterable<Pick<Host, "key" | "state" | "sinceMs">>,
+): HostEpisode[] {
+  const present = new Map(
+    Array.from(hosts, ({ key, state, sinceMs }) => [key, { atMs: sinceMs, to: state }]),
+  );
+  return [...new Set([...stored.keys(), ...present.keys()])]
+    .flatMap((key) => {
+      const changes = (stored.get(key) ?? []).toSorted((a, b) => a.atMs - b.atMs);
+      // A host that was removed has no final change, so its last episode ends with its last change.
+      const last = present.get(key) ?? { atMs: changes.at(-1)?.atMs ?? 0, to: "forgotten" };
+      return episodesOf(key, [...changes, last]);
+    })
+    .filter((episode) => episode.startMs <= endMs && (episode.endMs ?? endMs) >= startMs)
+    .sort((a, b) => b.startMs - a.startMs || (a.key < b.key ? -1 : 1));
+}
+
+function episodesOf(key: string, changes: readonly StateChange[]): HostEpisode[] {
+  const episodes: HostEpisode[] = [];
+  let open: HostEpisode | undefined;
+  for (const { atMs, to } of changes) {
+    if (isUnhealthy(to)) {
+      const isWorse = open === undefined || unhealthy.indexOf(to) > unhealthy.indexOf(open.state);
+      if (isWorse)
+        open = { key, state: to, startMs: Math.min(open?.startMs ?? atMs, atMs), endMs: undefined };
+    } else if (open !== undefined) {
+      episodes.push({ ...open, endMs: Math.max(atMs, open.startMs) });
+      open = undefined;
+    }
+  }
+  return open === undefined ? episodes : [...episodes, open];
+}

@@ -1,0 +1,57 @@
+import { create } from "@bufbuild/protobuf";
+import type { HostState } from "@mon/hostmgr/hosts";
+import { ListOwnRejectionsResponseSchema, Reason } from "@mon/proto";
+import { describe, expect, it } from "vitest";
+import { episodesIn } from "../src/fleet/host-episodes.ts";
+import { Rejections } from "../src/fleet/rejections.ts";
+
+describe("the episodes of a host", () => {
+  const range = { startMs: 100, endMs: 200 };
+  const episodes = (changes: Record<number, HostState>, present?: readonly [HostState, number]) =>
+    episodesIn(
+      range,
+      new Map([["a", Object.entries(changes).map(([atMs, to]) => ({ atMs: Number(atMs), to }))]]),
+      present === undefined ? [] : [{ key: "a", state: present[0], sinceMs: present[1] }],
+    ).map(({ state, startMs, endMs }) => [state, startMs, endMs]);
+
+  it("last from the first unhealthy state to the next healthy one, and have the worst state", () => {
+    const changes = { 110: "suspect", 120: "down", 130: "degraded", 140: "healthy", 150: "suspect" } as const;
+    expect(episodes(changes, ["healthy", 160])).toEqual([
+      ["suspect", 150, 160],
+      ["down", 110, 140],
+    ]);
+  });
+
+  it("are listed if they overlap the range", () => {
+    const changes = { 10: "down", 20: "healthy", 90: "down", 210: "healthy", 220: "down" } as const;
+    expect(episodes(changes, ["down", 220])).toEqual([["down", 90, 210]]);
+  });
+
+  it("include the present state before it is stored", () => {
+    expect(episodes({}, ["down", 50])).toEqual([["down", 50, undefined]]);
+  });
+
+  it("end when the host was removed", () => {
+    expect(episodes({ 110: "suspect", 120: "down" })).toEqual([["down", 110, 120]]);
+  });
+});
+
+it("adds up the rejections of all brokers, and names those that do not answer", async () => {
+  const group = { hostId: "a", name: "x" };
+  const other = { ...group, reason: Reason.VALUE_NAN, count: 3n, firstMs: 20n, lastMs: 40n, message: "new" };
+  const rejections = new Rejections({
+    nodeId: "b1",
+    log: () => ({
+      recent: () => [{ ...group, reason: "value_nan", count: 2, firstMs: 10, lastMs: 30, message: "old" }],
+    }),
+    others: () => ["b2", "b3"],
+    peerOf(id) {
+      if (id === "b3") throw new Error("unavailable");
+      return { listOwnRejections: async () => create(ListOwnRejectionsResponseSchema, { groups: [other] }) };
+    },
+  });
+  expect(await rejections.list("a")).toMatchObject({
+    groups: [{ count: 5n, firstMs: 10n, lastMs: 40n, message: "new" }],
+    silentBrokerIds: ["b3"],
+  });
+});
