@@ -1,4 +1,4 @@
-import { replayRules } from "@mon/alerts";
+import { replayRules, replayStepMs } from "@mon/alerts";
 import { Labels } from "@mon/promql";
 import { BrokerSource } from "./broker-source.ts";
 import type { Context } from "./context.ts";
@@ -11,8 +11,6 @@ import { formatDuration, formatInstant } from "./time.ts";
 import type { View } from "./view.ts";
 
 const minuteMs = 60_000;
-/** Evaluations of a rule; over longer ranges they are further apart than a minute. */
-const stepsMax = 20_000;
 
 /** What the rules of some files would have raised on a broker's data. */
 export async function replayView(
@@ -26,7 +24,7 @@ export async function replayView(
   const startMs = parseInstant(since, context.now(), "--since", note);
   const endMs = parseInstant(until, context.now(), "--until", note);
   if (startMs >= endMs) throw new MonctlError("MONCTL_USAGE", "expected --since to be before --until");
-  const stepMs = minuteMs * Math.ceil((endMs - startMs) / stepsMax / minuteMs);
+  const stepMs = replayStepMs(startMs, endMs);
   const source = new BrokerSource(await context.broker(), context);
   const rules = await replayRules(groups, source, {
     range: { startMs, endMs, stepMs },

@@ -4,14 +4,22 @@
  *
  * @packageDocumentation
  */
-export type { Alert } from "./evaluate/alert.ts";
-export { alertSeriesNames } from "./evaluate/alert-series.ts";
+export { type Alert, fingerprintOf } from "./evaluate/alert.ts";
+export { alertSeries, alertSeriesNames } from "./evaluate/alert-series.ts";
 export { GroupEvaluator } from "./evaluate/group-evaluator.ts";
 export { RemovedRules, type RemovedRulesDeps } from "./evaluate/removed-rules.ts";
 export type { RuleEvaluatorDeps, RuleStatus } from "./evaluate/rule-evaluator.ts";
+export { canProduce } from "./evaluate/rule-identity.ts";
 export { queryVector, type RuleAnswer, type RuleSample, type RuleStore } from "./evaluate/rule-store.ts";
+export {
+  type AlertHistory,
+  type AlertHistoryRequest,
+  type AlertPeriod,
+  readAlertHistory,
+} from "./history/alert-history.ts";
 export { MemoryRuleStore } from "./memory-rule-store.ts";
 export { AlertFeed } from "./notify/alert-feed.ts";
+export { alertListUrl, alertUrl } from "./notify/alert-url.ts";
 export {
   type GroupingOptions,
   type Notification,
@@ -25,7 +33,15 @@ export {
   webhookMessage,
 } from "./notify/webhook-message.ts";
 export { WebhookTemplate } from "./notify/webhook-template.ts";
-export { type Firing, type ReplayedRule, type ReplayOptions, replayRules } from "./replay/replay-rules.ts";
+export {
+  type Firing,
+  type ReplayedRule,
+  type ReplayOptions,
+  type ReplayProgress,
+  replayRules,
+  replayStepMs,
+  replaySteps,
+} from "./replay/replay-rules.ts";
 export {
   type AlertExpectation,
   type InputSeries,
@@ -37,6 +53,7 @@ export {
 export { type RuleTestFailure, runRuleTest } from "./rule-test/run-rule-test.ts";
 export type { AlertingRule, NamedText, RecordingRule, Rule, RuleGroup } from "./rules/rule.ts";
 export { parseRuleFile, type RuleFile } from "./rules/rule-file.ts";
+export { type Threshold, type WatchedQuery, watchedQuery } from "./rules/watched-query.ts";
 export type { Problem } from "./rules/yaml-file.ts";
 export { starterRules } from "./starter-rules.ts";
 export type { TemplateSettings } from "./template/alert-template.ts";

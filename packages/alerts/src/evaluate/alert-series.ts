@@ -2,7 +2,8 @@ import type { Labels, SelectRequest } from "@mon/promql";
 import type { Alert } from "./alert.ts";
 import type { RuleSample, RuleStore } from "./rule-store.ts";
 
-const series = {
+/** The names of the series that store the state of an alert. */
+export const alertSeries = {
   /** Prometheus's: 1, with the state as `alertstate`. */
   state: "ALERTS",
   /** Prometheus's: since when the series is there that the alert is about, in seconds since the Unix epoch. */
@@ -16,7 +17,7 @@ const series = {
   notified: "mon_alert_notified_seconds",
 } as const;
 
-export const alertSeriesNames: ReadonlySet<string> = new Set(Object.values(series));
+export const alertSeriesNames: ReadonlySet<string> = new Set(Object.values(alertSeries));
 
 /** The series that an alert has in the store, from which another process goes on. */
 export function samplesOfAlert(alert: Alert): RuleSample[] {
@@ -25,12 +26,12 @@ export function samplesOfAlert(alert: Alert): RuleSample[] {
     labels: labels.with("__name__", name),
     value,
   });
-  const notified = notifiedAtMs === undefined ? [] : [sample(series.notified, notifiedAtMs / 1_000)];
+  const notified = notifiedAtMs === undefined ? [] : [sample(alertSeries.notified, notifiedAtMs / 1_000)];
   if (state === "resolved") return notified;
   return [
-    { labels: labels.with("__name__", series.state).with("alertstate", state), value: 1 },
-    sample(series.active, activeAtMs / 1_000),
-    ...(keepFiringSinceMs === undefined ? [] : [sample(series.kept, keepFiringSinceMs / 1_000)]),
+    { labels: labels.with("__name__", alertSeries.state).with("alertstate", state), value: 1 },
+    sample(alertSeries.active, activeAtMs / 1_000),
+    ...(keepFiringSinceMs === undefined ? [] : [sample(alertSeries.kept, keepFiringSinceMs / 1_000)]),
     ...notified,
   ];
 }
@@ -96,7 +97,7 @@ export async function readNotifiedAlerts(
   afterMs: number,
   untilMs: number,
 ): Promise<StoredAlert[]> {
-  const matchers = [{ label: "__name__", type: "=", value: series.notified }] as const;
+  const matchers = [{ label: "__name__", type: "=", value: alertSeries.notified }] as const;
   const found = await readParts(store, { matchers, afterMs, untilMs, lastOnly: true });
   return found.map((parts) => ({ alert: notifiedAlert(parts), writtenAtMs: parts.writtenAtMs }));
 }
@@ -127,9 +128,9 @@ async function readParts(store: Pick<RuleStore, "select">, request: SelectReques
       found.set(labels.key, parts);
       parts.writtenAtMs = Math.max(parts.writtenAtMs, timestampsMs[last]!);
       const name = stored.get("__name__");
-      if (name === series.active) parts.activeAtMs = Math.round(values[last]! * 1_000);
-      else if (name === series.kept) parts.keptSinceMs = Math.round(values[last]! * 1_000);
-      else if (name === series.notified) parts.notifiedAtMs = Math.round(values[last]! * 1_000);
+      if (name === alertSeries.active) parts.activeAtMs = Math.round(values[last]! * 1_000);
+      else if (name === alertSeries.kept) parts.keptSinceMs = Math.round(values[last]! * 1_000);
+      else if (name === alertSeries.notified) parts.notifiedAtMs = Math.round(values[last]! * 1_000);
       // Where one process wrote that it is pending and another that it fires, it fires.
       else if (parts.state !== "firing")
         parts.state = stored.get("alertstate") === "firing" ? "firing" : "pending";

@@ -21,18 +21,19 @@ export interface Alert {
   readonly notifiedAtMs: number | undefined;
 }
 
-const prime = 0x100_0000_01b3n;
-const basis = 0xcbf2_9ce4_8422_2325n;
-const separator = Buffer.of(0xff);
-
 /** An alert's id from its labels, the same that Alertmanager gives it: 16 hexadecimal digits. */
 export function fingerprintOf(labels: Labels): string {
-  // FNV-1a over names and values.
-  let hash = basis;
+  // This is the 64-bit FNV-1a hash in two halves, because BigInt is too slow for lists of alerts. Its prime is 2^40 + 0x1b3.
+  let [high, low] = [0xcbf2_9ce4, 0x8422_2325];
+  const add = (byte: number): void => {
+    const mixed = (low ^ byte) >>> 0;
+    const product = mixed * 0x1b3;
+    high = (Math.imul(high, 0x1b3) + (mixed << 8) + Math.floor(product / 2 ** 32)) >>> 0;
+    low = product >>> 0;
+  };
   for (const text of [...labels].flat()) {
-    for (const byte of Buffer.concat([Buffer.from(text), separator])) {
-      hash = BigInt.asUintN(64, (hash ^ BigInt(byte)) * prime);
-    }
+    for (const byte of Buffer.from(text)) add(byte);
+    add(0xff);
   }
-  return hash.toString(16).padStart(16, "0");
+  return [high, low].map((half) => half.toString(16).padStart(8, "0")).join("");
 }

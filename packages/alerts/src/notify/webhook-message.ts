@@ -1,5 +1,6 @@
 import type { Labels } from "@mon/promql";
 import { type Alert, fingerprintOf } from "../evaluate/alert.ts";
+import { alertUrl } from "./alert-url.ts";
 import { commonLabels, type Notification } from "./notification-groups.ts";
 
 /** An alert as Alertmanager's webhooks have it. */
@@ -11,6 +12,7 @@ export interface WebhookAlert {
   readonly startsAt: string;
   /** RFC 3339; year 1 while it fires. */
   readonly endsAt: string;
+  /** The alert's page; empty without an external URL. */
   readonly generatorURL: string;
   readonly fingerprint: string;
 }
@@ -57,7 +59,7 @@ function webhookAlert(alert: Alert, externalUrl: string): WebhookAlert {
     annotations: Object.fromEntries(annotations),
     startsAt: new Date(activeAtMs).toISOString(),
     endsAt: resolvedAtMs === undefined ? "0001-01-01T00:00:00Z" : new Date(resolvedAtMs).toISOString(),
-    generatorURL: externalUrl,
+    generatorURL: alertUrl(externalUrl, alert),
     fingerprint: fingerprintOf(labels),
   };
 }

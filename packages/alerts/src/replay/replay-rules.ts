@@ -1,11 +1,10 @@
-import { type Labels, type QueryOptions, type QueryRange, queryRange, type SeriesSource } from "@mon/promql";
+import type { Labels, QueryOptions, QueryRange, SeriesSource } from "@mon/promql";
 import type { Alert } from "../evaluate/alert.ts";
-import { alertSeriesNames } from "../evaluate/alert-series.ts";
 import { GroupEvaluator } from "../evaluate/group-evaluator.ts";
-import type { RuleAnswer, RuleStore } from "../evaluate/rule-store.ts";
 import { MemoryRuleStore } from "../memory-rule-store.ts";
 import type { RuleGroup } from "../rules/rule.ts";
 import type { TemplateSettings } from "../template/alert-template.ts";
+import { ReplayStore } from "./replay-store.ts";
 
 /** A time in which an alert fired. */
 export interface Firing {
@@ -31,8 +30,27 @@ export interface ReplayedRule {
 export interface ReplayOptions {
   readonly range: QueryRange;
   readonly settings: TemplateSettings;
-  /** Of each rule's query over the whole range. */
+  /** Of each range query. One that exceeds its limit of samples is repeated for half of its range. */
   readonly query?: QueryOptions;
+  /** The most evaluations that one range query covers. Fewer take less memory and report progress sooner. Default: all. */
+  readonly sliceSteps?: number;
+}
+
+/** How far a replay has come. */
+export interface ReplayProgress {
+  /** The instant that was evaluated last. */
+  readonly atMs: number;
+  /** The rule that is being replayed. Its list of firings changes with later steps. */
+  readonly rule: ReplayedRule;
+}
+
+const minuteMs = 60_000;
+/** Evaluations of a rule; over longer ranges they are further apart than a minute. */
+const stepsMax = 20_000;
+
+/** The time between the evaluations of a replay: a minute, or more for a range of over 13 days. */
+export function replayStepMs(startMs: number, endMs: number): number {
+  return minuteMs * Math.max(1, Math.ceil((endMs - startMs) / stepsMax / minuteMs));
 }
 
 /**
@@ -44,31 +62,45 @@ export interface ReplayOptions {
 export async function replayRules(
   groups: readonly RuleGroup[],
   source: SeriesSource,
-  { range, settings, query = {} }: ReplayOptions,
+  options: ReplayOptions,
 ): Promise<ReplayedRule[]> {
-  const recorded = new MemoryRuleStore();
+  const { endMs, stepMs } = options.range;
   const replayed: ReplayedRule[] = [];
+  for await (const { atMs, rule } of replaySteps(groups, source, options))
+    if (atMs + stepMs > endMs) replayed.push(rule);
+  return replayed;
+}
+
+/** Does the work of {@link replayRules}, and yields after each evaluation of an alerting rule. The caller may stop at any step. */
+export async function* replaySteps(
+  groups: readonly RuleGroup[],
+  source: SeriesSource,
+  { range, settings, query = {}, sliceSteps = Number.POSITIVE_INFINITY }: ReplayOptions,
+): AsyncGenerator<ReplayProgress> {
+  const recorded = new MemoryRuleStore();
   const recordedNames = new Set(
     groups.flatMap(({ rules }) => rules.flatMap((rule) => (rule.kind === "recording" ? [rule.name] : []))),
   );
   const known = new RecordedSource(recorded, recordedNames, source);
+  const breathing = query.breathe && { breathe: query.breathe };
   for (const group of groups) {
     for (const rule of group.rules) {
-      // Each rule goes through the whole range before the next, so that its query is evaluated once.
-      const store = new ReplayStore({ source: known, recorded, range, query });
+      // Each rule goes through the whole range before the next, so that range queries can answer for it.
+      const store = new ReplayStore({ source: known, recorded, range, sliceSteps, query });
       const alone = { ...group, queryOffsetMs: 0, rules: [rule] };
-      const evaluator = new GroupEvaluator(alone, { store, settings, monotonicNow: () => 0 });
+      const evaluator = new GroupEvaluator(alone, { store, settings, monotonicNow: () => 0, ...breathing });
       const firings = new Firings();
+      let lastError = "";
       for (let atMs = range.startMs; atMs <= range.endMs; atMs += range.stepMs) {
         await evaluator.evaluate(atMs);
-        firings.note(evaluator.alerts, atMs);
+        const status = evaluator.rules[0]!;
+        firings.note(status.alerts, atMs);
+        lastError = status.lastError || lastError;
+        if (rule.kind === "alerting")
+          yield { atMs, rule: { group: group.name, name: rule.name, firings: firings.all, lastError } };
       }
-      const { lastError } = evaluator.rules[0]!;
-      if (rule.kind === "alerting")
-        replayed.push({ group: group.name, name: rule.name, firings: firings.all, lastError });
     }
   }
-  return replayed;
 }
 
 /** Follows the alerts of a rule. */
@@ -109,58 +141,5 @@ class RecordedSource implements SeriesSource {
       const others = batch.filter(({ labels }) => !this.#names.has(labels.get("__name__")));
       if (others.length > 0) yield others;
     }
-  }
-}
-
-interface ReplayStoreDeps {
-  readonly source: SeriesSource;
-  readonly recorded: MemoryRuleStore;
-  readonly range: QueryRange;
-  readonly query: QueryOptions;
-}
-
-/** Evaluates a query over the whole range when it is first asked, and answers for each instant from that. */
-class ReplayStore implements RuleStore {
-  readonly #deps: ReplayStoreDeps;
-  readonly #answers = new Map<string, Promise<ReadonlyMap<number, RuleAnswer["samples"]>>>();
-
-  constructor(deps: ReplayStoreDeps) {
-    this.#deps = deps;
-  }
-
-  async query(query: string, atMs: number): Promise<RuleAnswer> {
-    let answer = this.#answers.get(query);
-    if (answer === undefined) {
-      answer = this.#evaluate(query);
-      this.#answers.set(query, answer);
-    }
-    // One range query answers for all instants, and does not tell at which of them it read nothing.
-    return { samples: (await answer).get(atMs) ?? [], missing: [], hasData: true };
-  }
-
-  select(request: Parameters<SeriesSource["select"]>[0]): ReturnType<SeriesSource["select"]> {
-    return this.#deps.source.select(request);
-  }
-
-  async write(samples: Parameters<RuleStore["write"]>[0], timestampMs: number): Promise<void> {
-    // The states of alerts are not kept: over a long range they would fill the memory.
-    await this.#deps.recorded.write(
-      samples.filter(({ labels }) => !alertSeriesNames.has(labels.get("__name__"))),
-      timestampMs,
-    );
-  }
-
-  async #evaluate(query: string): Promise<ReadonlyMap<number, RuleAnswer["samples"]>> {
-    const { source, range, query: options } = this.#deps;
-    const answers = new Map<number, { labels: Labels; value: number }[]>();
-    const { series } = await queryRange(source, query, range, options);
-    for (const { labels, timestampsMs, values } of series) {
-      for (const [i, timestampMs] of timestampsMs.entries()) {
-        const samples = answers.get(timestampMs);
-        if (samples === undefined) answers.set(timestampMs, [{ labels, value: values[i]! }]);
-        else samples.push({ labels, value: values[i]! });
-      }
-    }
-    return answers;
   }
 }

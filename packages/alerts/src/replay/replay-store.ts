@@ -1,0 +1,100 @@
+import {
+  PromqlError,
+  type QueryOptions,
+  type QueryRange,
+  queryRange,
+  type SeriesSource,
+  type SeriesValues,
+  type VectorSample,
+} from "@mon/promql";
+import { alertSeriesNames } from "../evaluate/alert-series.ts";
+import type { RuleAnswer, RuleStore } from "../evaluate/rule-store.ts";
+import type { MemoryRuleStore } from "../memory-rule-store.ts";
+
+export interface ReplayStoreDeps {
+  readonly source: SeriesSource;
+  readonly recorded: MemoryRuleStore;
+  readonly range: QueryRange;
+  /** The most evaluations that one range query covers. */
+  readonly sliceSteps: number;
+  readonly query: QueryOptions;
+}
+
+/** Answers the queries of a rule from range queries. The instants must be those of the range, and must not go back. */
+export class ReplayStore implements RuleStore {
+  readonly #deps: ReplayStoreDeps;
+  readonly #queries = new Map<string, SlicedQuery>();
+
+  constructor(deps: ReplayStoreDeps) {
+    this.#deps = deps;
+  }
+
+  async query(query: string, atMs: number): Promise<RuleAnswer> {
+    const sliced = this.#queries.get(query) ?? new SlicedQuery(query, this.#deps);
+    this.#queries.set(query, sliced);
+    // One range query answers for many instants, and does not tell at which of them it read nothing.
+    return { samples: await sliced.samplesAt(atMs), missing: [], hasData: true };
+  }
+
+  select(request: Parameters<SeriesSource["select"]>[0]): ReturnType<SeriesSource["select"]> {
+    return this.#deps.source.select(request);
+  }
+
+  async write(samples: Parameters<RuleStore["write"]>[0], timestampMs: number): Promise<void> {
+    // The states of alerts are not kept: over a long range they would fill the memory.
+    await this.#deps.recorded.write(
+      samples.filter(({ labels }) => !alertSeriesNames.has(labels.get("__name__"))),
+      timestampMs,
+    );
+  }
+}
+
+/** A series of a slice, and the index of its first value that has not been passed. */
+interface Cursor extends SeriesValues {
+  index: number;
+}
+
+/** Evaluates a query one slice of the range at a time. A slice that exceeds the query limits is halved. */
+class SlicedQuery {
+  readonly #query: string;
+  readonly #deps: ReplayStoreDeps;
+  #steps: number;
+  /** After a failure the rejected promise stays, so that the query is not tried again at each instant. */
+  #slice: Promise<Cursor[]> = Promise.resolve([]);
+  #sliceEndMs = Number.NEGATIVE_INFINITY;
+
+  constructor(query: string, deps: ReplayStoreDeps) {
+    this.#query = query;
+    this.#deps = deps;
+    this.#steps = deps.sliceSteps;
+  }
+
+  async samplesAt(atMs: number): Promise<VectorSample[]> {
+    if (atMs > this.#sliceEndMs) this.#slice = this.#evaluateFrom(atMs);
+    const samples: VectorSample[] = [];
+    for (const cursor of await this.#slice) {
+      const { labels, timestampsMs, values } = cursor;
+      while (cursor.index < timestampsMs.length && timestampsMs[cursor.index]! < atMs) cursor.index++;
+      if (timestampsMs[cursor.index] === atMs) samples.push({ labels, value: values[cursor.index]! });
+    }
+    return samples;
+  }
+
+  async #evaluateFrom(startMs: number): Promise<Cursor[]> {
+    const { source, range, query: options } = this.#deps;
+    const { stepMs } = range;
+    this.#steps = Math.min(this.#steps, Math.floor((range.endMs - startMs) / stepMs) + 1);
+    const endMs = startMs + (this.#steps - 1) * stepMs;
+    this.#sliceEndMs = Number.POSITIVE_INFINITY;
+    try {
+      const { series } = await queryRange(source, this.#query, { startMs, endMs, stepMs }, options);
+      this.#sliceEndMs = endMs;
+      return series.map((one) => ({ ...one, index: 0 }));
+    } catch (error) {
+      const isTooLarge = error instanceof PromqlError && error.code === "PROMQL_TOO_LARGE";
+      if (!isTooLarge || this.#steps === 1) throw error;
+      this.#steps = Math.ceil(this.#steps / 2);
+      return await this.#evaluateFrom(startMs);
+    }
+  }
+}
