@@ -68,7 +68,7 @@ export function composeBroker(deps: BrokerDeps): BrokerParts {
   const deletes = composeDeletes(context, core, queries);
   const portNames = new Map<number, string>();
   const metrics = composeMetrics(context, { ...core, protocols, queries, portNames });
-  const alerts = composeAlerts(context, core, metrics);
+  const alerts = composeAlerts(context, { ...core, queries, metrics, portNames });
   const configuration = composeConfiguration(context, { ...core, metrics, configurable: () => parts });
   const administration = composeAdministration(context, { ...core, queries, alerts, configuration });
   const ports = composePorts(context, {

@@ -1,15 +1,23 @@
 import { existsSync } from "node:fs";
+import { isIPv6 } from "node:net";
 import { AlertNode } from "@mon/alert-node";
 import { openSeries } from "@mon/server/prometheus-api";
 import type { Context } from "./context.ts";
 import type { Core } from "./core.ts";
 import type { Metrics } from "./metrics.ts";
+import type { Queries } from "./queries.ts";
+
+interface AlertsDeps extends Core {
+  readonly queries: Queries;
+  readonly metrics: Metrics;
+  readonly portNames: ReadonlyMap<number, string>;
+}
 
 /** Creates what evaluates rules and sends notifications. */
-export function composeAlerts(context: Context, core: Core, metrics: Metrics): AlertNode {
+export function composeAlerts(context: Context, deps: AlertsDeps): AlertNode {
   const { config, cluster, clock, logger, fileOf } = context;
-  const { time, health, storage, hosts } = core;
-  const { intake, foreign, keepsNames } = core.ingestion;
+  const { time, health, storage, hosts, queries, metrics, portNames } = deps;
+  const { intake, foreign, keepsNames } = deps.ingestion;
   return new AlertNode({
     config,
     cluster,
@@ -22,9 +30,24 @@ export function composeAlerts(context: Context, core: Core, metrics: Metrics): A
     isRestart: existsSync(fileOf("clock.json") ?? ""),
     keepsNames,
     series: () => openSeries(storage.source),
+    queryLimits: queries.deps,
+    pageUrl: () => pageUrl(context, portNames),
     hostStates: () => hosts.node.watch.upByKey(),
     mutedHosts: () => hosts.node.watch.mutedKeys(),
     senders: () => hosts.liveness.senders(clock.now()),
     submit: intake.forProtocol(foreign.rules, false).submit,
   });
+}
+
+/** The address at which other machines most likely reach this broker's page; undefined until the port is open. */
+function pageUrl(
+  { config, hostNames, tls }: Context,
+  portNames: AlertsDeps["portNames"],
+): string | undefined {
+  const [port] = [...portNames].find(([, name]) => name === "http") ?? [];
+  const { address } = config.listen;
+  const isWildcard = address === "0.0.0.0" || address === "::";
+  const host = isWildcard ? (config.cluster.advertisedHost ?? hostNames[0]) : address;
+  if (port === undefined || host === undefined) return undefined;
+  return `${tls === undefined ? "http" : "https"}://${isIPv6(host) ? `[${host}]` : host}:${port}`;
 }

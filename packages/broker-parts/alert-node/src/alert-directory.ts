@@ -4,7 +4,7 @@ import type { AlertCluster } from "./alert-cluster.ts";
 import type { DeliveryMessage } from "./delivery-messages.ts";
 import type { DeliveryProblem, LabelFilter } from "./notifiers/delivery-log.ts";
 
-type GroupMessage = MessageInitShape<typeof RuleGroupSchema>;
+export type GroupMessage = MessageInitShape<typeof RuleGroupSchema>;
 
 /** A problem of one broker with the notifications to one receiver. */
 export interface BrokerDeliveryProblem extends DeliveryProblem {
@@ -30,6 +30,8 @@ const timeoutMs = 3_000;
 export interface AlertsRequest {
   /** Selects the deliveries. */
   readonly deliveryLabels?: LabelFilter;
+  /** Whether an alert must have no other labels than these. */
+  readonly exactLabels?: boolean;
   /** Whether a broker that has just started loads its rules now, in order to list them. */
   readonly loadRules?: boolean;
 }

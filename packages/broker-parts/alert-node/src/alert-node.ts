@@ -24,6 +24,8 @@ import { deliveryMessage } from "./delivery-messages.ts";
 import { type FiringAlert, firingAlertsOf } from "./firing-alerts.ts";
 import { GroupOwners } from "./group-owners.ts";
 import type { HostStates } from "./host-states.ts";
+import type { QueryLimits } from "./inspect/limited-read.ts";
+import { hasLabels } from "./notifiers/delivery-log.ts";
 import type { Receivers } from "./notifiers/receivers.ts";
 import type { Recorder } from "./recorder.ts";
 import type { Senders } from "./sender-series.ts";
@@ -45,6 +47,10 @@ export interface AlertNodeDeps extends Pick<StoredRuleStoreDeps, "series" | "sub
   readonly mutedHosts?: () => Iterable<string>;
   /** Of the hosts whose heartbeats come to this broker. */
   readonly senders: Senders;
+  /** The limits that reads of the alert history and replays share with queries. Default: those of `config`, without a queue. */
+  readonly queryLimits?: QueryLimits;
+  /** The address of this broker's page, for links while `alerts.externalUrl` is not set. Default: none. */
+  readonly pageUrl?: () => string | undefined;
   readonly clock: Clock;
   /** Aborted when the broker begins to stop. */
   readonly draining: AbortSignal;
@@ -101,6 +107,9 @@ export class AlertNode {
       receivers: () => this.#loadReceivers(),
       problems: () => this.problems,
       alertmanagers: () => this.#config.alertmanagers,
+      reads: { series: deps.series, limits: deps.queryLimits ?? deps.config.query, draining: deps.draining },
+      brokerIds: () => [deps.config.nodeId, ...(deps.cluster?.state.members.keys() ?? [])],
+      externalUrl: () => this.#inForce().externalUrl ?? "",
     });
     const answering =
       (endpoint: "alerts" | "rules"): Route =>
@@ -148,7 +157,7 @@ export class AlertNode {
     if (isDeepStrictEqual(config.alerts, this.#config)) return;
     checkAlertsConfig(config);
     this.#config = config.alerts;
-    (this.#engine ?? this.#receivers)?.configure(config.alerts);
+    (this.#engine ?? this.#receivers)?.configure(this.#inForce());
     this.#recorder?.setInterval(config.alerts.everyMs);
     if (this.#waiting !== undefined) this.#evaluateLater(this.#waiting.startedAtMs);
   }
@@ -163,12 +172,17 @@ export class AlertNode {
   /** Adds what other brokers ask to the peer port. */
   peerRoutes(router: ConnectRouter, gate: MemberGate): void {
     router.service(AlertPeerService, {
-      getOwnAlerts: async ({ nodeId, deliveryLabels, loadRules }, context) => {
+      getOwnAlerts: async ({ nodeId, ...request }, context) => {
         gate.assertMember(context, nodeId);
-        const { groups, deliveries, deliveryProblems } = await this.#ownAlerts({ deliveryLabels, loadRules });
+        const { groups, deliveries, deliveryProblems } = await this.#ownAlerts(request);
         return { groups: [...groups], deliveries: [...deliveries], deliveryProblems: [...deliveryProblems] };
       },
     });
+  }
+
+  /** The configuration, with this broker's own address as the default of the external URL. */
+  #inForce(): AlertsConfig {
+    return { ...this.#config, externalUrl: this.#config.externalUrl ?? this.#deps.pageUrl?.() };
   }
 
   /** How long after the start rules are evaluated. */
@@ -244,7 +258,7 @@ export class AlertNode {
     });
     this.#engine = new AlertEngine({
       nodeId,
-      config: this.#config,
+      config: this.#inForce(),
       metrics,
       isOwn,
       clock,
@@ -267,7 +281,7 @@ export class AlertNode {
     const { Receivers } = await import("./loaded-later.ts");
     const senders = (): number =>
       [...(cluster?.state.members.values() ?? [])].filter(({ state }) => state === "active").length;
-    this.#receivers ??= new Receivers(this.#config, { nodeId: config.nodeId, senders, clock, logger });
+    this.#receivers ??= new Receivers(this.#inForce(), { nodeId: config.nodeId, senders, clock, logger });
     return this.#receivers;
   }
 
@@ -276,15 +290,16 @@ export class AlertNode {
     return await collectAlerts(config.nodeId, this.#ownAlerts(request), cluster, request);
   }
 
-  async #ownAlerts({ deliveryLabels = {}, loadRules }: AlertsRequest): Promise<OwnAlerts> {
+  async #ownAlerts({ deliveryLabels = {}, exactLabels, loadRules }: AlertsRequest): Promise<OwnAlerts> {
     const hasStarted = this.#waiting !== undefined || this.#loading !== undefined;
     if (hasStarted && (loadRules || this.#deps.isRestart))
       await Promise.race([this.#loaded(), delay(loadMsMax, undefined, { ref: false })]);
     const brokerId = this.#deps.config.nodeId;
     const deliveries = this.#receivers?.deliveries(deliveryLabels) ?? [];
+    const isWanted = hasLabels(deliveryLabels, exactLabels);
     return {
       groups: this.#engine?.groups ?? [],
-      deliveries: deliveries.map((delivery) => deliveryMessage(delivery, brokerId, deliveryLabels)),
+      deliveries: deliveries.map((delivery) => deliveryMessage(delivery, brokerId, isWanted)),
       deliveryProblems: (this.#receivers?.problems ?? []).map((problem) => ({ ...problem, brokerId })),
     };
   }

@@ -1,13 +1,12 @@
 import { randomUUID } from "node:crypto";
-import type { MessageInitShape } from "@bufbuild/protobuf";
 import { Code, ConnectError, type ServiceImpl } from "@connectrpc/connect";
-import type { Silence } from "@mon/alerts/agreed";
-import type { AlertService, SilenceSchema } from "@mon/proto";
-import type { Matcher } from "@mon/store";
+import type { AlertService } from "@mon/proto";
 import type { AlertsRequest, AllAlerts } from "./alert-directory.ts";
 import { deliveryMessage, selectDeliveries } from "./delivery-messages.ts";
+import type { ReadLimits } from "./inspect/limited-read.ts";
 import type { Receivers } from "./notifiers/receivers.ts";
 import { refusing } from "./refusing.ts";
+import { matchersFrom, silenceMessage } from "./silence-message.ts";
 import { Silences, type SilencesDeps } from "./silences.ts";
 
 /** What the service works with. */
@@ -17,31 +16,57 @@ export interface AlertServiceDeps extends SilencesDeps {
   readonly receivers: () => Promise<Pick<Receivers, "names" | "sendTest">>;
   /** What is wrong with this broker's rules. */
   readonly problems: () => readonly string[];
+  readonly reads: ReadLimits;
+  /** The ids of all brokers of the cluster. */
+  readonly brokerIds: () => readonly string[];
+  readonly externalUrl: () => string;
 }
 
 /** How long a test waits for receivers when the caller has set no deadline. */
 const testTimeoutMs = 30_000;
 
+/** The engine is loaded only by brokers that need it. */
+const loadedLater = () => import("./loaded-later.ts");
+
 /** `mon.v1.AlertService`. */
-export function createAlertService({
-  nodeId,
-  all,
-  receivers,
-  problems,
-  agreement,
-  alertmanagers,
-  now,
-}: AlertServiceDeps): ServiceImpl<typeof AlertService> {
+export function createAlertService(deps: AlertServiceDeps): ServiceImpl<typeof AlertService> {
+  const { nodeId, all, receivers, problems, agreement, alertmanagers, now } = deps;
   const silences = new Silences({ agreement, alertmanagers, now });
   return {
     async listRuleGroups() {
       const { groups, missingBrokerIds } = await all({ loadRules: true });
-      return { groups: [...groups], missingBrokerIds: [...missingBrokerIds], problems: [...problems()] };
+      const { identifiedGroups } = await loadedLater();
+      return {
+        groups: identifiedGroups(groups),
+        missingBrokerIds: [...missingBrokerIds],
+        problems: [...problems()],
+      };
+    },
+
+    async listAlertHistory(request, { signal }) {
+      return await (await loadedLater()).listAlertHistory(deps, request, signal);
+    },
+
+    async getAlert(request, { signal }) {
+      return await (await loadedLater()).getAlert(deps, request, signal);
+    },
+
+    async *replayRule(request, { signal }) {
+      yield* (await loadedLater()).replayRule(deps, request, signal);
+    },
+
+    async previewSilence({ matchers }) {
+      return (await loadedLater()).previewSilence(await all({ loadRules: true }), matchersFrom(matchers));
     },
 
     async listDeliveries(request) {
-      const { deliveries, missingBrokerIds } = await all({ deliveryLabels: request.labels });
-      return { deliveries: selectDeliveries(deliveries, request), missingBrokerIds: [...missingBrokerIds] };
+      const { labels: deliveryLabels, exactLabels } = request;
+      const { deliveries, missingBrokerIds } = await all({ deliveryLabels, exactLabels });
+      return {
+        deliveries: selectDeliveries(deliveries, request),
+        missingBrokerIds: [...missingBrokerIds],
+        receivers: [...(await receivers()).names],
+      };
     },
 
     async sendTestNotification({ receiver }, context) {
@@ -68,7 +93,7 @@ export function createAlertService({
         id: randomUUID(),
         createdBy,
         comment,
-        matchers: matchers.map(({ label, type, value }) => ({ label, type: type as Matcher["type"], value })),
+        matchers: matchersFrom(matchers),
         startsAtMs: Number(startsAtMs) || now(),
         endsAtMs: Number(endsAtMs),
       });
@@ -81,8 +106,7 @@ export function createAlertService({
     },
 
     async applyRules({ name, text }) {
-      // The engine is loaded only by brokers that need it.
-      const { parseRuleFile } = await import("./loaded-later.ts");
+      const { parseRuleFile } = await loadedLater();
       const { problems: found } = parseRuleFile(text);
       if (found.length > 0) {
         const lines = found.map(({ line, column, message }) => `${name}:${line}:${column}: ${message}`);
@@ -96,23 +120,5 @@ export function createAlertService({
       await refusing(Code.NotFound, () => agreement.propose({ type: "removeRules", name }));
       return {};
     },
-  };
-}
-
-function silenceMessage({
-  id,
-  matchers,
-  startsAtMs,
-  endsAtMs,
-  createdBy,
-  comment,
-}: Silence): MessageInitShape<typeof SilenceSchema> {
-  return {
-    id,
-    createdBy,
-    comment,
-    matchers: matchers.map(({ label, type, value }) => ({ label, type, value })),
-    startsAtMs: BigInt(startsAtMs),
-    endsAtMs: BigInt(endsAtMs),
   };
 }

@@ -1,20 +1,19 @@
 import type { MessageInitShape } from "@bufbuild/protobuf";
 import type { DeliverySchema, ListDeliveriesRequest } from "@mon/proto";
-import { hasLabels, type LabelFilter } from "./notifiers/delivery-log.ts";
 import type { Delivery } from "./notifiers/receiver.ts";
 
 export type DeliveryMessage = MessageInitShape<typeof DeliverySchema>;
 
 const alertNamesMax = 20;
 
-/** @param filter - selects the alerts that are named and counted */
+/** @param isWanted - selects the alerts that are named and counted */
 export function deliveryMessage(
   delivery: Delivery,
   brokerId: string,
-  filter: LabelFilter = {},
+  isWanted: (alert: Delivery["alerts"][number]) => boolean = () => true,
 ): DeliveryMessage {
   const { atMs, receiver, summary, delivered, partial, answer, test } = delivery;
-  const alerts = delivery.alerts.filter(hasLabels(filter));
+  const alerts = delivery.alerts.filter(isWanted);
   const resolvedCount = alerts.filter(({ state }) => state === "resolved").length;
   return {
     atMs: BigInt(atMs),

@@ -1,9 +1,8 @@
-import { HostNames } from "@mon/intake";
-import type { Labels, SelectRequest, SeriesSamples } from "@mon/promql";
+import type { SelectRequest, SeriesSamples } from "@mon/promql";
+import { hostIdOf } from "./host-id.ts";
 import type { StoredSeries } from "./shared-reads.ts";
 
 const mutedName = "mon_target_muted";
-const names = new HostNames();
 
 /**
  * Gives rules the series `mon_target_muted`: a copy of `up` for each target of a muted host. With it a rule on `up` leaves a dead
@@ -34,9 +33,4 @@ export function withMutedTargets(
       ? selectMuted(request)
       : source.select(request);
   return { source: { select }, missing };
-}
-
-/** The host of a target, as remote write chooses it. */
-function hostIdOf(labels: Labels): string {
-  return names.idOf(labels.get("host_name") || labels.get("host_id") || labels.get("instance"));
 }

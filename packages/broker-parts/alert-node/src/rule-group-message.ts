@@ -43,7 +43,8 @@ export function ruleMessage(
   };
 }
 
-function alertMessage(alert: Alert, silenced: boolean): MessageInitShape<typeof AlertSchema> {
+/** An alert as the API has it. */
+export function alertMessage(alert: Alert, silenced: boolean): MessageInitShape<typeof AlertSchema> {
   const { labels, annotations, state, value, activeAtMs, firedAtMs, keepFiringSinceMs, resolvedAtMs } = alert;
   return {
     value,

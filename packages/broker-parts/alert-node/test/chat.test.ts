@@ -1,3 +1,4 @@
+import { fingerprintOf } from "@mon/alerts";
 import { describe, expect, it } from "vitest";
 import { firing, resolved, startMockService, TestReceivers } from "./support/test-receivers.ts";
 
@@ -63,20 +64,21 @@ describe.each(services)(
       });
     }
 
-    it("says whether an alert fires or is resolved, and names the host", async () => {
-      using mock = await start({ externalUrl: "http://127.0.0.1:7480" });
+    it("says whether an alert fires or is resolved, names the host, and links to its page", async () => {
+      using mock = await start({ externalUrl: "http://127.0.0.1:7480/mon" });
+      const link = `http://127.0.0.1:7480/mon/#/alerts/${fingerprintOf(db7.labels)}?at=1700000000000`;
       expect(await mock.test.notify([db7])).toMatchObject([{ receiver: name, delivered: true }]);
       await mock.test.notify([resolved(db7)]);
       expect(mock.requests.map(({ body }) => textOf(body).split("\n"))).toEqual([
         [
           "[FIRING] HostDown: 1 firing",
           "firing: db-7: no reports (severity=critical; since 2023-11-14 22:13:20 UTC)",
-          "http://127.0.0.1:7480",
+          link,
         ],
         [
           "[RESOLVED] HostDown: 1 resolved",
           "resolved: db-7: no reports (severity=critical; ended 2023-11-14 22:14:20 UTC)",
-          "http://127.0.0.1:7480",
+          link,
         ],
       ]);
     });
@@ -123,12 +125,13 @@ describe.each(services)(
     it.each(["磁盘已满😀", '"&<\\'])(
       "keeps to the size limit with summaries of %s, and counts the other alerts",
       async (text) => {
-        using mock = await start();
+        using mock = await start({ externalUrl: "http://127.0.0.1:7480" });
         await mock.test.notify(manyHosts(300, text.repeat(500)));
         const { body } = mock.requests[0]!;
         const shown = textOf(body).match(/^firing: /gm)!.length;
         expect([fits(body), textOf(body).isWellFormed()]).toEqual([true, true]);
         expect(textOf(body)).toContain(`and ${300 - shown} more`);
+        expect(textOf(body).split("\n").at(-1)).toBe("http://127.0.0.1:7480/#/alerts");
       },
     );
   },

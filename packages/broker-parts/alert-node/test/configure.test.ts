@@ -95,7 +95,9 @@ describe("while an alert fires, a node takes", () => {
       commonAnnotations: { link: externalUrl },
     });
     await test.until(() =>
-      expect(test.bodies("am/api/v2/alerts").at(-1)).toMatchObject([{ generatorURL: externalUrl }]),
+      expect(test.bodies("am/api/v2/alerts").at(-1)).toMatchObject([
+        { generatorURL: expect.stringMatching(`^${externalUrl}/#/alerts/[0-9a-f]{16}`) },
+      ]),
     );
   });
 

@@ -40,7 +40,7 @@ it("sends a message with a line for each alert", async () => {
   const [message] = server.messages;
   expect(message).toMatch(/^Subject: HostDown: 1 firing$/m);
   expect(message).toMatch(/^To: ann@example.org, bob@example.org$/m);
-  expect(message).toContain("firing: db-7 is down\n\nhttps://mon.example.org");
+  expect(message).toContain("firing: db-7 is down\nhttps://mon.example.org/#/alerts/");
 });
 
 describe("a server without TLS", () => {

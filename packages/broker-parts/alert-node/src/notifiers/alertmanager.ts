@@ -1,4 +1,4 @@
-import { type Alert, AlertFeed } from "@mon/alerts";
+import { type Alert, AlertFeed, alertUrl } from "@mon/alerts";
 import { Backoff } from "@mon/base";
 import type { AlertsConfig } from "@mon/config";
 import { callAlertmanager } from "./alertmanager-api.ts";
@@ -82,7 +82,7 @@ export class Alertmanager implements Receiver {
       annotations: Object.fromEntries(annotations),
       startsAt: new Date(activeAtMs).toISOString(),
       endsAt: new Date(resolvedAtMs ?? nowMs + validMs).toISOString(),
-      generatorURL: this.#externalUrl,
+      generatorURL: alertUrl(this.#externalUrl, { labels, activeAtMs }),
     }));
     const { status } = await callAlertmanager(this.#url, {
       method: "POST",

@@ -100,10 +100,15 @@ export class DeliveryLog {
   }
 }
 
-/** Returns the test of a {@link LabelFilter}. */
-export function hasLabels(filter: LabelFilter): (alert: Delivery["alerts"][number]) => boolean {
+/** Returns the test of a {@link LabelFilter}. @param isExact - whether an alert must have no other labels */
+export function hasLabels(
+  filter: LabelFilter,
+  isExact = false,
+): (alert: Delivery["alerts"][number]) => boolean {
   const wanted = Object.entries(filter);
-  return ({ labels }) => wanted.every(([name, value]) => labels.get(name) === value);
+  return ({ labels }) =>
+    wanted.every(([name, value]) => labels.get(name) === value) &&
+    (!isExact || [...labels].length === wanted.length);
 }
 
 /** Whether all recipients got a message. */

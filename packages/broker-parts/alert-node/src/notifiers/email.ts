@@ -1,6 +1,6 @@
 import { once } from "node:events";
 import type { ConnectionOptions } from "node:tls";
-import { notificationText } from "@mon/alerts";
+import { alertUrl, notificationText } from "@mon/alerts";
 import type { AlertsConfig } from "@mon/config";
 import { readPem } from "@mon/runtime";
 import { redact } from "./redaction.ts";
@@ -29,7 +29,9 @@ export function createEmail(config: EmailConfig, server: string, externalUrl: st
     async (notification, signal) => {
       const { createTransport } = await import("nodemailer");
       const { title, lines } = notificationText(notification);
-      const text = [...lines, ...(externalUrl === "" ? [] : ["", externalUrl])].join("\n");
+      const linked = (line: string, i: number): string =>
+        `${line}\n${alertUrl(externalUrl, notification.alerts[i]!)}`;
+      const text = externalUrl === "" ? lines.join("\n") : lines.map(linked).join("\n\n");
       const envelope = recipients && { envelope: { from, to: recipients } };
       const transport = createTransport(transportOptions(config, server));
       const sent = new AbortController();

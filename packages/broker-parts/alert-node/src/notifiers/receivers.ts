@@ -1,4 +1,4 @@
-import { type Alert, notificationText } from "@mon/alerts";
+import { type Alert, alertUrl, notificationText } from "@mon/alerts";
 import type { AlertsConfig } from "@mon/config";
 import type { Logger } from "@mon/runtime";
 import { Alertmanager } from "./alertmanager.ts";
@@ -16,6 +16,8 @@ export interface ReceiversDeps extends GroupedReceiverDeps {
   readonly nodeId: string;
   readonly logger: Logger;
 }
+
+const loggedAlertsMax = 20;
 
 /** A receiver that is configured. */
 interface Active {
@@ -177,16 +179,18 @@ function receiversOf(config: AlertsConfig, deps: ReceiversDeps): Map<string, () 
       name: "e-mail",
       sendOf: ({ email, externalUrl = "" }) => createEmail(email, email.server!, externalUrl),
     });
-  if (config.log) addGrouped({ name: "log", sendOf: () => createLog(deps.logger) });
+  if (config.log)
+    addGrouped({ name: "log", sendOf: ({ externalUrl = "" }) => createLog(deps.logger, externalUrl) });
   return receivers;
 }
 
-function createLog(logger: Logger): SendMessage {
+function createLog(logger: Logger, externalUrl: string): SendMessage {
   return async (notification) => {
     const { title, lines } = notificationText(notification);
-    const alerts = lines.slice(0, 20);
-    if (notification.status === "firing") logger.warn({ alerts }, title);
-    else logger.info({ alerts }, title);
+    const links = notification.alerts.slice(0, loggedAlertsMax).map((alert) => alertUrl(externalUrl, alert));
+    const fields = { alerts: lines.slice(0, loggedAlertsMax), ...(externalUrl !== "" && { links }) };
+    if (notification.status === "firing") logger.warn(fields, title);
+    else logger.info(fields, title);
     return { answer: "logged" };
   };
 }

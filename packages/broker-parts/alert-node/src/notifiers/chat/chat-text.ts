@@ -1,4 +1,4 @@
-import type { Alert, Notification } from "@mon/alerts";
+import { type Alert, alertListUrl, alertUrl, type Notification } from "@mon/alerts";
 import type { ChatService } from "./chat-service.ts";
 
 /** Limits of the parts of a message. With them the title and one alert always fit into the smallest message. */
@@ -8,6 +8,8 @@ const labelsBytesMax = 160;
 const linkBytesMax = 256;
 /** Reserved for the line that counts the alerts that do not fit. */
 const omittedBytes = 64;
+/** The number of alerts that get a link of their own. More links would crowd out the other alerts. */
+const linkedAlertsMax = 5;
 
 /** The labels that name a host, in order of preference. */
 const hostLabels = ["instance", "host", "hostname", "node"];
@@ -20,11 +22,14 @@ export interface ChatTextOptions {
 }
 
 /**
- * Writes a message as plain text: a title, a line for each alert, and a link. Alerts that exceed the service's size limit are counted.
+ * Writes a message as plain text: a title, and a line for each alert with a link to its page. Alerts that exceed the service's size
+ * limit are counted. If some alerts have no link, the last line links to the list of all.
  *
  *     [FIRING] HostDown: 1 firing, 1 resolved
  *     firing: db-7: no reports for 2m (severity=critical; since 2026-11-23 17:26:00 UTC)
+ *     https://mon.example.org/#/alerts/5f0c1e9a7b3d2c41?at=1795454760000
  *     resolved: db-8: no reports for 2m (severity=critical; ended 2026-11-23 17:31:00 UTC)
+ *     https://mon.example.org/#/alerts/0d27b6f4c19e8a53?at=1795454760000
  */
 export function chatText(
   notification: Notification,
@@ -35,16 +40,20 @@ export function chatText(
   const names = new Set(alerts.map(({ labels }) => labels.get("alertname") || "alert"));
   const title = titleOf(notification, names.size === 1 ? [...names][0]! : "alerts");
   const lines = [service.escape(keyword === undefined ? title : `${keyword} ${title}`)];
-  const link = externalUrl === "" || bytesOf(externalUrl) > linkBytesMax ? [] : [service.escape(externalUrl)];
-  let freeBytes = service.textBytesMax - omittedBytes - bytesOf([...lines, ...link].join("\n"));
-  for (const alert of alerts) {
-    const line = service.escape(lineOf(alert, names.size > 1));
+  const linkTo = (url: string): string[] =>
+    url === "" || bytesOf(url) > linkBytesMax ? [] : [service.escape(url)];
+  const listLink = linkTo(alertListUrl(externalUrl));
+  let freeBytes = service.textBytesMax - omittedBytes - bytesOf([...lines, ...listLink].join("\n"));
+  for (const [i, alert] of alerts.entries()) {
+    const link = i < linkedAlertsMax ? linkTo(alertUrl(externalUrl, alert)) : [];
+    const line = [service.escape(lineOf(alert, names.size > 1)), ...link].join("\n");
     freeBytes -= bytesOf(line);
     if (freeBytes < 0) break;
     lines.push(line);
   }
   const omitted = alerts.length - (lines.length - 1);
-  return [...lines, ...(omitted > 0 ? [`and ${omitted} more: monctl alert ls`] : []), ...link].join("\n");
+  if (omitted > 0) lines.push(`and ${omitted} more: monctl alert ls`);
+  return [...lines, ...(omitted > 0 || alerts.length > linkedAlertsMax ? listLink : [])].join("\n");
 }
 
 function titleOf({ status, alerts }: Notification, name: string): string {

@@ -32,7 +32,7 @@ export const alertsKeys: Keys<AlertsConfig> = {
     description: "Evaluation interval of rule groups that have no `interval`.",
   }),
   externalUrl: key(httpUrlText, {
-    optional: "messages have no link",
+    optional: "the broker's own address",
     restart: false,
     description: "URL at which users reach the console, for links in messages and `{{ externalURL }}`.",
   }),

@@ -10,7 +10,7 @@ import type { Message, UnknownEnum } from "@bufbuild/protobuf";
  * Describes the file mon/v1/alert.proto.
  */
 export const file_mon_v1_alert: GenFile = /*@__PURE__*/
-  fileDesc("ChJtb24vdjEvYWxlcnQucHJvdG8SBm1vbi52MSLvAgoFQWxlcnQSKQoGbGFiZWxzGAEgAygLMhkubW9uLnYxLkFsZXJ0LkxhYmVsc0VudHJ5EjMKC2Fubm90YXRpb25zGAIgAygLMh4ubW9uLnYxLkFsZXJ0LkFubm90YXRpb25zRW50cnkSIQoFc3RhdGUYAyABKA4yEi5tb24udjEuQWxlcnRTdGF0ZRINCgV2YWx1ZRgEIAEoARIUCgxhY3RpdmVfYXRfbXMYBSABKAMSEwoLZmlyZWRfYXRfbXMYBiABKAMSHAoUa2VlcF9maXJpbmdfc2luY2VfbXMYByABKAMSFgoOcmVzb2x2ZWRfYXRfbXMYCCABKAMSEAoIc2lsZW5jZWQYCSABKAgaLQoLTGFiZWxzRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ARoyChBBbm5vdGF0aW9uc0VudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCToCOAEisAMKCUFsZXJ0UnVsZRIeCgRraW5kGAEgASgOMhAubW9uLnYxLlJ1bGVLaW5kEgwKBG5hbWUYAiABKAkSDQoFcXVlcnkYAyABKAkSDgoGZm9yX21zGAQgASgDEhoKEmtlZXBfZmlyaW5nX2Zvcl9tcxgFIAEoAxItCgZsYWJlbHMYBiADKAsyHS5tb24udjEuQWxlcnRSdWxlLkxhYmVsc0VudHJ5EjcKC2Fubm90YXRpb25zGAcgAygLMiIubW9uLnYxLkFsZXJ0UnVsZS5Bbm5vdGF0aW9uc0VudHJ5Eg4KBmhlYWx0aBgIIAEoCRISCgpsYXN0X2Vycm9yGAkgASgJEhcKD2V2YWx1YXRlZF9hdF9tcxgKIAEoAxITCgtkdXJhdGlvbl9tcxgLIAEoARIdCgZhbGVydHMYDCADKAsyDS5tb24udjEuQWxlcnQaLQoLTGFiZWxzRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ARoyChBBbm5vdGF0aW9uc0VudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCToCOAEigAEKCVJ1bGVHcm91cBIMCgRuYW1lGAEgASgJEgwKBGZpbGUYAiABKAkSEwoLaW50ZXJ2YWxfbXMYAyABKAMSDQoFbGltaXQYBCABKA0SIAoFcnVsZXMYBSADKAsyES5tb24udjEuQWxlcnRSdWxlEhEKCWJyb2tlcl9pZBgGIAEoCSIXChVMaXN0UnVsZUdyb3Vwc1JlcXVlc3QiaQoWTGlzdFJ1bGVHcm91cHNSZXNwb25zZRIhCgZncm91cHMYASADKAsyES5tb24udjEuUnVsZUdyb3VwEhoKEm1pc3NpbmdfYnJva2VyX2lkcxgCIAMoCRIQCghwcm9ibGVtcxgDIAMoCSI8Cg5TaWxlbmNlTWF0Y2hlchINCgVsYWJlbBgBIAEoCRIMCgR0eXBlGAIgASgJEg0KBXZhbHVlGAMgASgJIo4BCgdTaWxlbmNlEgoKAmlkGAEgASgJEigKCG1hdGNoZXJzGAIgAygLMhYubW9uLnYxLlNpbGVuY2VNYXRjaGVyEhQKDHN0YXJ0c19hdF9tcxgDIAEoAxISCgplbmRzX2F0X21zGAQgASgDEhIKCmNyZWF0ZWRfYnkYBSABKAkSDwoHY29tbWVudBgGIAEoCSIVChNMaXN0U2lsZW5jZXNSZXF1ZXN0IksKFExpc3RTaWxlbmNlc1Jlc3BvbnNlEiEKCHNpbGVuY2VzGAEgAygLMg8ubW9uLnYxLlNpbGVuY2USEAoIcHJvYmxlbXMYAiADKAkiOAoUQ3JlYXRlU2lsZW5jZVJlcXVlc3QSIAoHc2lsZW5jZRgBIAEoCzIPLm1vbi52MS5TaWxlbmNlIksKFUNyZWF0ZVNpbGVuY2VSZXNwb25zZRIgCgdzaWxlbmNlGAEgASgLMg8ubW9uLnYxLlNpbGVuY2USEAoIcHJvYmxlbXMYAiADKAkiHwoRRW5kU2lsZW5jZVJlcXVlc3QSCgoCaWQYASABKAkiSAoSRW5kU2lsZW5jZVJlc3BvbnNlEiAKB3NpbGVuY2UYASABKAsyDy5tb24udjEuU2lsZW5jZRIQCghwcm9ibGVtcxgCIAMoCSIvChFBcHBseVJ1bGVzUmVxdWVzdBIMCgRuYW1lGAEgASgJEgwKBHRleHQYAiABKAkiFAoSQXBwbHlSdWxlc1Jlc3BvbnNlIiIKElJlbW92ZVJ1bGVzUmVxdWVzdBIMCgRuYW1lGAEgASgJIhUKE1JlbW92ZVJ1bGVzUmVzcG9uc2Ui1AEKCERlbGl2ZXJ5Eg0KBWF0X21zGAEgASgDEhAKCHJlY2VpdmVyGAIgASgJEg8KB3N1bW1hcnkYAyABKAkSEQoJZGVsaXZlcmVkGAQgASgIEg4KBmFuc3dlchgFIAEoCRIRCglicm9rZXJfaWQYBiABKAkSDwoHcGFydGlhbBgHIAEoCBIMCgR0ZXN0GAggASgIEhMKC2FsZXJ0X25hbWVzGAkgAygJEhQKDGZpcmluZ19jb3VudBgKIAEoDRIWCg5yZXNvbHZlZF9jb3VudBgLIAEoDSK3AQoVTGlzdERlbGl2ZXJpZXNSZXF1ZXN0EjkKBmxhYmVscxgBIAMoCzIpLm1vbi52MS5MaXN0RGVsaXZlcmllc1JlcXVlc3QuTGFiZWxzRW50cnkSEAoIcmVjZWl2ZXIYAiABKAkSEwoLZmFpbGVkX29ubHkYAyABKAgSDQoFbGltaXQYBCABKA0aLQoLTGFiZWxzRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ASJaChZMaXN0RGVsaXZlcmllc1Jlc3BvbnNlEiQKCmRlbGl2ZXJpZXMYASADKAsyEC5tb24udjEuRGVsaXZlcnkSGgoSbWlzc2luZ19icm9rZXJfaWRzGAIgAygJIi8KG1NlbmRUZXN0Tm90aWZpY2F0aW9uUmVxdWVzdBIQCghyZWNlaXZlchgBIAEoCSJEChxTZW5kVGVzdE5vdGlmaWNhdGlvblJlc3BvbnNlEiQKCmRlbGl2ZXJpZXMYASADKAsyEC5tb24udjEuRGVsaXZlcnkqdAoKQWxlcnRTdGF0ZRIbChdBTEVSVF9TVEFURV9VTlNQRUNJRklFRBAAEhcKE0FMRVJUX1NUQVRFX1BFTkRJTkcQARIWChJBTEVSVF9TVEFURV9GSVJJTkcQAhIYChRBTEVSVF9TVEFURV9SRVNPTFZFRBADKlYKCFJ1bGVLaW5kEhkKFVJVTEVfS0lORF9VTlNQRUNJRklFRBAAEhYKElJVTEVfS0lORF9BTEVSVElORxABEhcKE1JVTEVfS0lORF9SRUNPUkRJTkcQAjL+BAoMQWxlcnRTZXJ2aWNlEk8KDkxpc3RSdWxlR3JvdXBzEh0ubW9uLnYxLkxpc3RSdWxlR3JvdXBzUmVxdWVzdBoeLm1vbi52MS5MaXN0UnVsZUdyb3Vwc1Jlc3BvbnNlEkkKDExpc3RTaWxlbmNlcxIbLm1vbi52MS5MaXN0U2lsZW5jZXNSZXF1ZXN0GhwubW9uLnYxLkxpc3RTaWxlbmNlc1Jlc3BvbnNlEkwKDUNyZWF0ZVNpbGVuY2USHC5tb24udjEuQ3JlYXRlU2lsZW5jZVJlcXVlc3QaHS5tb24udjEuQ3JlYXRlU2lsZW5jZVJlc3BvbnNlEkMKCkVuZFNpbGVuY2USGS5tb24udjEuRW5kU2lsZW5jZVJlcXVlc3QaGi5tb24udjEuRW5kU2lsZW5jZVJlc3BvbnNlEkMKCkFwcGx5UnVsZXMSGS5tb24udjEuQXBwbHlSdWxlc1JlcXVlc3QaGi5tb24udjEuQXBwbHlSdWxlc1Jlc3BvbnNlEkYKC1JlbW92ZVJ1bGVzEhoubW9uLnYxLlJlbW92ZVJ1bGVzUmVxdWVzdBobLm1vbi52MS5SZW1vdmVSdWxlc1Jlc3BvbnNlEk8KDkxpc3REZWxpdmVyaWVzEh0ubW9uLnYxLkxpc3REZWxpdmVyaWVzUmVxdWVzdBoeLm1vbi52MS5MaXN0RGVsaXZlcmllc1Jlc3BvbnNlEmEKFFNlbmRUZXN0Tm90aWZpY2F0aW9uEiMubW9uLnYxLlNlbmRUZXN0Tm90aWZpY2F0aW9uUmVxdWVzdBokLm1vbi52MS5TZW5kVGVzdE5vdGlmaWNhdGlvblJlc3BvbnNlYgZwcm90bzM");
+  fileDesc("ChJtb24vdjEvYWxlcnQucHJvdG8SBm1vbi52MSKVAwoFQWxlcnQSKQoGbGFiZWxzGAEgAygLMhkubW9uLnYxLkFsZXJ0LkxhYmVsc0VudHJ5EjMKC2Fubm90YXRpb25zGAIgAygLMh4ubW9uLnYxLkFsZXJ0LkFubm90YXRpb25zRW50cnkSIQoFc3RhdGUYAyABKA4yEi5tb24udjEuQWxlcnRTdGF0ZRINCgV2YWx1ZRgEIAEoARIUCgxhY3RpdmVfYXRfbXMYBSABKAMSEwoLZmlyZWRfYXRfbXMYBiABKAMSHAoUa2VlcF9maXJpbmdfc2luY2VfbXMYByABKAMSFgoOcmVzb2x2ZWRfYXRfbXMYCCABKAMSEAoIc2lsZW5jZWQYCSABKAgSEwoLZmluZ2VycHJpbnQYCiABKAkSDwoHaG9zdF9pZBgLIAEoCRotCgtMYWJlbHNFbnRyeRILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAk6AjgBGjIKEEFubm90YXRpb25zRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ASKwAwoJQWxlcnRSdWxlEh4KBGtpbmQYASABKA4yEC5tb24udjEuUnVsZUtpbmQSDAoEbmFtZRgCIAEoCRINCgVxdWVyeRgDIAEoCRIOCgZmb3JfbXMYBCABKAMSGgoSa2VlcF9maXJpbmdfZm9yX21zGAUgASgDEi0KBmxhYmVscxgGIAMoCzIdLm1vbi52MS5BbGVydFJ1bGUuTGFiZWxzRW50cnkSNwoLYW5ub3RhdGlvbnMYByADKAsyIi5tb24udjEuQWxlcnRSdWxlLkFubm90YXRpb25zRW50cnkSDgoGaGVhbHRoGAggASgJEhIKCmxhc3RfZXJyb3IYCSABKAkSFwoPZXZhbHVhdGVkX2F0X21zGAogASgDEhMKC2R1cmF0aW9uX21zGAsgASgBEh0KBmFsZXJ0cxgMIAMoCzINLm1vbi52MS5BbGVydBotCgtMYWJlbHNFbnRyeRILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAk6AjgBGjIKEEFubm90YXRpb25zRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ASKAAQoJUnVsZUdyb3VwEgwKBG5hbWUYASABKAkSDAoEZmlsZRgCIAEoCRITCgtpbnRlcnZhbF9tcxgDIAEoAxINCgVsaW1pdBgEIAEoDRIgCgVydWxlcxgFIAMoCzIRLm1vbi52MS5BbGVydFJ1bGUSEQoJYnJva2VyX2lkGAYgASgJIhcKFUxpc3RSdWxlR3JvdXBzUmVxdWVzdCJpChZMaXN0UnVsZUdyb3Vwc1Jlc3BvbnNlEiEKBmdyb3VwcxgBIAMoCzIRLm1vbi52MS5SdWxlR3JvdXASGgoSbWlzc2luZ19icm9rZXJfaWRzGAIgAygJEhAKCHByb2JsZW1zGAMgAygJIjwKDlNpbGVuY2VNYXRjaGVyEg0KBWxhYmVsGAEgASgJEgwKBHR5cGUYAiABKAkSDQoFdmFsdWUYAyABKAkijgEKB1NpbGVuY2USCgoCaWQYASABKAkSKAoIbWF0Y2hlcnMYAiADKAsyFi5tb24udjEuU2lsZW5jZU1hdGNoZXISFAoMc3RhcnRzX2F0X21zGAMgASgDEhIKCmVuZHNfYXRfbXMYBCABKAMSEgoKY3JlYXRlZF9ieRgFIAEoCRIPCgdjb21tZW50GAYgASgJIhUKE0xpc3RTaWxlbmNlc1JlcXVlc3QiSwoUTGlzdFNpbGVuY2VzUmVzcG9uc2USIQoIc2lsZW5jZXMYASADKAsyDy5tb24udjEuU2lsZW5jZRIQCghwcm9ibGVtcxgCIAMoCSI4ChRDcmVhdGVTaWxlbmNlUmVxdWVzdBIgCgdzaWxlbmNlGAEgASgLMg8ubW9uLnYxLlNpbGVuY2UiSwoVQ3JlYXRlU2lsZW5jZVJlc3BvbnNlEiAKB3NpbGVuY2UYASABKAsyDy5tb24udjEuU2lsZW5jZRIQCghwcm9ibGVtcxgCIAMoCSIfChFFbmRTaWxlbmNlUmVxdWVzdBIKCgJpZBgBIAEoCSJIChJFbmRTaWxlbmNlUmVzcG9uc2USIAoHc2lsZW5jZRgBIAEoCzIPLm1vbi52MS5TaWxlbmNlEhAKCHByb2JsZW1zGAIgAygJIi8KEUFwcGx5UnVsZXNSZXF1ZXN0EgwKBG5hbWUYASABKAkSDAoEdGV4dBgCIAEoCSIUChJBcHBseVJ1bGVzUmVzcG9uc2UiIgoSUmVtb3ZlUnVsZXNSZXF1ZXN0EgwKBG5hbWUYASABKAkiFQoTUmVtb3ZlUnVsZXNSZXNwb25zZSLUAQoIRGVsaXZlcnkSDQoFYXRfbXMYASABKAMSEAoIcmVjZWl2ZXIYAiABKAkSDwoHc3VtbWFyeRgDIAEoCRIRCglkZWxpdmVyZWQYBCABKAgSDgoGYW5zd2VyGAUgASgJEhEKCWJyb2tlcl9pZBgGIAEoCRIPCgdwYXJ0aWFsGAcgASgIEgwKBHRlc3QYCCABKAgSEwoLYWxlcnRfbmFtZXMYCSADKAkSFAoMZmlyaW5nX2NvdW50GAogASgNEhYKDnJlc29sdmVkX2NvdW50GAsgASgNIs0BChVMaXN0RGVsaXZlcmllc1JlcXVlc3QSOQoGbGFiZWxzGAEgAygLMikubW9uLnYxLkxpc3REZWxpdmVyaWVzUmVxdWVzdC5MYWJlbHNFbnRyeRIQCghyZWNlaXZlchgCIAEoCRITCgtmYWlsZWRfb25seRgDIAEoCBINCgVsaW1pdBgEIAEoDRIUCgxleGFjdF9sYWJlbHMYBSABKAgaLQoLTGFiZWxzRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ASJtChZMaXN0RGVsaXZlcmllc1Jlc3BvbnNlEiQKCmRlbGl2ZXJpZXMYASADKAsyEC5tb24udjEuRGVsaXZlcnkSGgoSbWlzc2luZ19icm9rZXJfaWRzGAIgAygJEhEKCXJlY2VpdmVycxgDIAMoCSIvChtTZW5kVGVzdE5vdGlmaWNhdGlvblJlcXVlc3QSEAoIcmVjZWl2ZXIYASABKAkiRAocU2VuZFRlc3ROb3RpZmljYXRpb25SZXNwb25zZRIkCgpkZWxpdmVyaWVzGAEgAygLMhAubW9uLnYxLkRlbGl2ZXJ5Im4KC0FsZXJ0UGVyaW9kEhQKDGFjdGl2ZV9hdF9tcxgBIAEoAxITCgtmaXJlZF9hdF9tcxgCIAEoAxIOCgZlbmRfbXMYAyABKAMSDAoEb3BlbhgEIAEoCBIWCg5ub3RpZmllZF9hdF9tcxgFIAEoAyK7AQoMQWxlcnRIaXN0b3J5EhMKC2ZpbmdlcnByaW50GAEgASgJEjAKBmxhYmVscxgCIAMoCzIgLm1vbi52MS5BbGVydEhpc3RvcnkuTGFiZWxzRW50cnkSDwoHaG9zdF9pZBgDIAEoCRIkCgdwZXJpb2RzGAQgAygLMhMubW9uLnYxLkFsZXJ0UGVyaW9kGi0KC0xhYmVsc0VudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCToCOAEiTAoXTGlzdEFsZXJ0SGlzdG9yeVJlcXVlc3QSEAoIc3RhcnRfbXMYASABKAMSDgoGZW5kX21zGAIgASgDEg8KB2hvc3RfaWQYAyABKAkiagoYTGlzdEFsZXJ0SGlzdG9yeVJlc3BvbnNlEiQKBmFsZXJ0cxgBIAMoCzIULm1vbi52MS5BbGVydEhpc3RvcnkSFwoPb21pdHRlZF9wZXJpb2RzGAIgASgNEg8KB21pc3NpbmcYAyADKAkiNQoPR2V0QWxlcnRSZXF1ZXN0EhMKC2ZpbmdlcnByaW50GAEgASgJEg0KBWF0X21zGAIgASgDIk8KDkFsZXJ0VGhyZXNob2xkEhAKCG9wZXJhdG9yGAEgASgJEhIKBXZhbHVlGAIgASgBSACIAQESDQoFcXVlcnkYAyABKAlCCAoGX3ZhbHVlIu8BChBHZXRBbGVydFJlc3BvbnNlEhwKBWFsZXJ0GAEgASgLMg0ubW9uLnYxLkFsZXJ0EiAKBWdyb3VwGAIgASgLMhEubW9uLnYxLlJ1bGVHcm91cBIkCgdwZXJpb2RzGAMgAygLMhMubW9uLnYxLkFsZXJ0UGVyaW9kEhUKDXdhdGNoZWRfcXVlcnkYBCABKAkSKgoKdGhyZXNob2xkcxgFIAMoCzIWLm1vbi52MS5BbGVydFRocmVzaG9sZBIhCghzaWxlbmNlcxgGIAMoCzIPLm1vbi52MS5TaWxlbmNlEg8KB21pc3NpbmcYByADKAkiVgoRUmVwbGF5UnVsZVJlcXVlc3QSHwoEcnVsZRgBIAEoCzIRLm1vbi52MS5BbGVydFJ1bGUSEAoIc3RhcnRfbXMYAiABKAMSDgoGZW5kX21zGAMgASgDIo4BChJSZXBsYXlSdWxlUmVzcG9uc2USDQoFYXRfbXMYASABKAMSDwoHc3RlcF9tcxgCIAEoAxIMCgRkb25lGAMgASgIEiQKBmFsZXJ0cxgEIAMoCzIULm1vbi52MS5BbGVydEhpc3RvcnkSEwoLc3RvcF9yZWFzb24YBSABKAkSDwoHbWlzc2luZxgGIAMoCSJBChVQcmV2aWV3U2lsZW5jZVJlcXVlc3QSKAoIbWF0Y2hlcnMYASADKAsyFi5tb24udjEuU2lsZW5jZU1hdGNoZXIiYgoWUHJldmlld1NpbGVuY2VSZXNwb25zZRIdCgZhbGVydHMYASADKAsyDS5tb24udjEuQWxlcnQSDQoFY291bnQYAiABKA0SGgoSbWlzc2luZ19icm9rZXJfaWRzGAMgAygJKnQKCkFsZXJ0U3RhdGUSGwoXQUxFUlRfU1RBVEVfVU5TUEVDSUZJRUQQABIXChNBTEVSVF9TVEFURV9QRU5ESU5HEAESFgoSQUxFUlRfU1RBVEVfRklSSU5HEAISGAoUQUxFUlRfU1RBVEVfUkVTT0xWRUQQAypWCghSdWxlS2luZBIZChVSVUxFX0tJTkRfVU5TUEVDSUZJRUQQABIWChJSVUxFX0tJTkRfQUxFUlRJTkcQARIXChNSVUxFX0tJTkRfUkVDT1JESU5HEAIyrAcKDEFsZXJ0U2VydmljZRJPCg5MaXN0UnVsZUdyb3VwcxIdLm1vbi52MS5MaXN0UnVsZUdyb3Vwc1JlcXVlc3QaHi5tb24udjEuTGlzdFJ1bGVHcm91cHNSZXNwb25zZRJVChBMaXN0QWxlcnRIaXN0b3J5Eh8ubW9uLnYxLkxpc3RBbGVydEhpc3RvcnlSZXF1ZXN0GiAubW9uLnYxLkxpc3RBbGVydEhpc3RvcnlSZXNwb25zZRI9CghHZXRBbGVydBIXLm1vbi52MS5HZXRBbGVydFJlcXVlc3QaGC5tb24udjEuR2V0QWxlcnRSZXNwb25zZRJFCgpSZXBsYXlSdWxlEhkubW9uLnYxLlJlcGxheVJ1bGVSZXF1ZXN0GhoubW9uLnYxLlJlcGxheVJ1bGVSZXNwb25zZTABEk8KDlByZXZpZXdTaWxlbmNlEh0ubW9uLnYxLlByZXZpZXdTaWxlbmNlUmVxdWVzdBoeLm1vbi52MS5QcmV2aWV3U2lsZW5jZVJlc3BvbnNlEkkKDExpc3RTaWxlbmNlcxIbLm1vbi52MS5MaXN0U2lsZW5jZXNSZXF1ZXN0GhwubW9uLnYxLkxpc3RTaWxlbmNlc1Jlc3BvbnNlEkwKDUNyZWF0ZVNpbGVuY2USHC5tb24udjEuQ3JlYXRlU2lsZW5jZVJlcXVlc3QaHS5tb24udjEuQ3JlYXRlU2lsZW5jZVJlc3BvbnNlEkMKCkVuZFNpbGVuY2USGS5tb24udjEuRW5kU2lsZW5jZVJlcXVlc3QaGi5tb24udjEuRW5kU2lsZW5jZVJlc3BvbnNlEkMKCkFwcGx5UnVsZXMSGS5tb24udjEuQXBwbHlSdWxlc1JlcXVlc3QaGi5tb24udjEuQXBwbHlSdWxlc1Jlc3BvbnNlEkYKC1JlbW92ZVJ1bGVzEhoubW9uLnYxLlJlbW92ZVJ1bGVzUmVxdWVzdBobLm1vbi52MS5SZW1vdmVSdWxlc1Jlc3BvbnNlEk8KDkxpc3REZWxpdmVyaWVzEh0ubW9uLnYxLkxpc3REZWxpdmVyaWVzUmVxdWVzdBoeLm1vbi52MS5MaXN0RGVsaXZlcmllc1Jlc3BvbnNlEmEKFFNlbmRUZXN0Tm90aWZpY2F0aW9uEiMubW9uLnYxLlNlbmRUZXN0Tm90aWZpY2F0aW9uUmVxdWVzdBokLm1vbi52MS5TZW5kVGVzdE5vdGlmaWNhdGlvblJlc3BvbnNlYgZwcm90bzM");
 
 /**
  * An alert.
@@ -80,6 +80,20 @@ export type Alert = Message<"mon.v1.Alert"> & {
    * @generated from field: bool silenced = 9;
    */
   silenced: boolean;
+
+  /**
+   * The hash of its labels, as Alertmanager computes it: 16 hexadecimal digits.
+   *
+   * @generated from field: string fingerprint = 10;
+   */
+  fingerprint: string;
+
+  /**
+   * The id of the host that its labels name; empty when they name none.
+   *
+   * @generated from field: string host_id = 11;
+   */
+  hostId: string;
 };
 
 /**
@@ -728,6 +742,13 @@ export type ListDeliveriesRequest = Message<"mon.v1.ListDeliveriesRequest"> & {
    * @generated from field: uint32 limit = 4;
    */
   limit: number;
+
+  /**
+   * Whether the alert must have no other labels than `labels`.
+   *
+   * @generated from field: bool exact_labels = 5;
+   */
+  exactLabels: boolean;
 };
 
 /**
@@ -756,6 +777,13 @@ export type ListDeliveriesResponse = Message<"mon.v1.ListDeliveriesResponse"> & 
    * @generated from field: repeated string missing_broker_ids = 2;
    */
   missingBrokerIds: string[];
+
+  /**
+   * The receivers that the called broker has now.
+   *
+   * @generated from field: repeated string receivers = 3;
+   */
+  receivers: string[];
 };
 
 /**
@@ -806,6 +834,441 @@ export type SendTestNotificationResponse = Message<"mon.v1.SendTestNotificationR
  */
 export const SendTestNotificationResponseSchema: GenMessage<SendTestNotificationResponse> = /*@__PURE__*/
   messageDesc(file_mon_v1_alert, 21);
+
+/**
+ * A time in which an alert was pending or firing without interruption. All times are in milliseconds since the Unix epoch.
+ *
+ * @generated from message mon.v1.AlertPeriod
+ */
+export type AlertPeriod = Message<"mon.v1.AlertPeriod"> & {
+  /**
+   * Since when the condition held.
+   *
+   * @generated from field: int64 active_at_ms = 1;
+   */
+  activeAtMs: bigint;
+
+  /**
+   * Since when the alert fired; 0 if it stayed pending. It is `active_at_ms` if the alert was firing at the start of the range.
+   *
+   * @generated from field: int64 fired_at_ms = 2;
+   */
+  firedAtMs: bigint;
+
+  /**
+   * When the alert ended or, of an open period, when it was last seen.
+   *
+   * @generated from field: int64 end_ms = 3;
+   */
+  endMs: bigint;
+
+  /**
+   * Whether the alert was still active at the end of the range.
+   *
+   * @generated from field: bool open = 4;
+   */
+  open: boolean;
+
+  /**
+   * When all receivers had accepted that it fires; 0 if they never did.
+   *
+   * @generated from field: int64 notified_at_ms = 5;
+   */
+  notifiedAtMs: bigint;
+};
+
+/**
+ * Describes the message mon.v1.AlertPeriod.
+ * Use `create(AlertPeriodSchema)` to create a new message.
+ */
+export const AlertPeriodSchema: GenMessage<AlertPeriod> = /*@__PURE__*/
+  messageDesc(file_mon_v1_alert, 22);
+
+/**
+ * The periods of one alert.
+ *
+ * @generated from message mon.v1.AlertHistory
+ */
+export type AlertHistory = Message<"mon.v1.AlertHistory"> & {
+  /**
+   * As in `Alert`.
+   *
+   * @generated from field: string fingerprint = 1;
+   */
+  fingerprint: string;
+
+  /**
+   * The labels.
+   *
+   * @generated from field: map<string, string> labels = 2;
+   */
+  labels: { [key: string]: string };
+
+  /**
+   * As in `Alert`.
+   *
+   * @generated from field: string host_id = 3;
+   */
+  hostId: string;
+
+  /**
+   * The oldest first.
+   *
+   * @generated from field: repeated mon.v1.AlertPeriod periods = 4;
+   */
+  periods: AlertPeriod[];
+};
+
+/**
+ * Describes the message mon.v1.AlertHistory.
+ * Use `create(AlertHistorySchema)` to create a new message.
+ */
+export const AlertHistorySchema: GenMessage<AlertHistory> = /*@__PURE__*/
+  messageDesc(file_mon_v1_alert, 23);
+
+/**
+ * A request for the alerts of a range of time.
+ *
+ * @generated from message mon.v1.ListAlertHistoryRequest
+ */
+export type ListAlertHistoryRequest = Message<"mon.v1.ListAlertHistoryRequest"> & {
+  /**
+   * The start, in milliseconds since the Unix epoch.
+   *
+   * @generated from field: int64 start_ms = 1;
+   */
+  startMs: bigint;
+
+  /**
+   * The end, in milliseconds since the Unix epoch; 0 for now.
+   *
+   * @generated from field: int64 end_ms = 2;
+   */
+  endMs: bigint;
+
+  /**
+   * Only the alerts of this host; empty for all.
+   *
+   * @generated from field: string host_id = 3;
+   */
+  hostId: string;
+};
+
+/**
+ * Describes the message mon.v1.ListAlertHistoryRequest.
+ * Use `create(ListAlertHistoryRequestSchema)` to create a new message.
+ */
+export const ListAlertHistoryRequestSchema: GenMessage<ListAlertHistoryRequest> = /*@__PURE__*/
+  messageDesc(file_mon_v1_alert, 24);
+
+/**
+ * The alerts of a range of time.
+ *
+ * @generated from message mon.v1.ListAlertHistoryResponse
+ */
+export type ListAlertHistoryResponse = Message<"mon.v1.ListAlertHistoryResponse"> & {
+  /**
+   * With the periods in which they fired. The alert that fired last is first.
+   *
+   * @generated from field: repeated mon.v1.AlertHistory alerts = 1;
+   */
+  alerts: AlertHistory[];
+
+  /**
+   * The number of periods that are left out, because the response has only the 5,000 that began last.
+   *
+   * @generated from field: uint32 omitted_periods = 2;
+   */
+  omittedPeriods: number;
+
+  /**
+   * What could not be read, for people.
+   *
+   * @generated from field: repeated string missing = 3;
+   */
+  missing: string[];
+};
+
+/**
+ * Describes the message mon.v1.ListAlertHistoryResponse.
+ * Use `create(ListAlertHistoryResponseSchema)` to create a new message.
+ */
+export const ListAlertHistoryResponseSchema: GenMessage<ListAlertHistoryResponse> = /*@__PURE__*/
+  messageDesc(file_mon_v1_alert, 25);
+
+/**
+ * A request for one alert.
+ *
+ * @generated from message mon.v1.GetAlertRequest
+ */
+export type GetAlertRequest = Message<"mon.v1.GetAlertRequest"> & {
+  /**
+   * As in `Alert`.
+   *
+   * @generated from field: string fingerprint = 1;
+   */
+  fingerprint: string;
+
+  /**
+   * A time in the period of interest, in milliseconds since the Unix epoch; 0 for the latest period.
+   *
+   * @generated from field: int64 at_ms = 2;
+   */
+  atMs: bigint;
+};
+
+/**
+ * Describes the message mon.v1.GetAlertRequest.
+ * Use `create(GetAlertRequestSchema)` to create a new message.
+ */
+export const GetAlertRequestSchema: GenMessage<GetAlertRequest> = /*@__PURE__*/
+  messageDesc(file_mon_v1_alert, 26);
+
+/**
+ * What a rule compares the value of an alert with.
+ *
+ * @generated from message mon.v1.AlertThreshold
+ */
+export type AlertThreshold = Message<"mon.v1.AlertThreshold"> & {
+  /**
+   * The comparison that raises the alert, such as ">".
+   *
+   * @generated from field: string operator = 1;
+   */
+  operator: string;
+
+  /**
+   * The threshold, if it is a constant.
+   *
+   * @generated from field: optional double value = 2;
+   */
+  value?: number | undefined;
+
+  /**
+   * The threshold as PromQL.
+   *
+   * @generated from field: string query = 3;
+   */
+  query: string;
+};
+
+/**
+ * Describes the message mon.v1.AlertThreshold.
+ * Use `create(AlertThresholdSchema)` to create a new message.
+ */
+export const AlertThresholdSchema: GenMessage<AlertThreshold> = /*@__PURE__*/
+  messageDesc(file_mon_v1_alert, 27);
+
+/**
+ * One alert.
+ *
+ * @generated from message mon.v1.GetAlertResponse
+ */
+export type GetAlertResponse = Message<"mon.v1.GetAlertResponse"> & {
+  /**
+   * The alert in the requested period. For a period that has ended, the rule is evaluated again at the time when the alert fired, for
+   * the annotations and the value. The value is NaN if the rule no longer returns the alert at that time.
+   *
+   * @generated from field: mon.v1.Alert alert = 1;
+   */
+  alert?: Alert | undefined;
+
+  /**
+   * Its group, with only its rule and without alerts; absent when there is no such rule now.
+   *
+   * @generated from field: mon.v1.RuleGroup group = 2;
+   */
+  group?: RuleGroup | undefined;
+
+  /**
+   * Its periods within a week of the requested one, the oldest first; at most 1,000.
+   *
+   * @generated from field: repeated mon.v1.AlertPeriod periods = 3;
+   */
+  periods: AlertPeriod[];
+
+  /**
+   * The rule's query without its comparison. It may also return other series than the alert's.
+   *
+   * @generated from field: string watched_query = 4;
+   */
+  watchedQuery: string;
+
+  /**
+   * What the rule compares that value with.
+   *
+   * @generated from field: repeated mon.v1.AlertThreshold thresholds = 5;
+   */
+  thresholds: AlertThreshold[];
+
+  /**
+   * The brokers' silences that match it, also those that ended within the last day.
+   *
+   * @generated from field: repeated mon.v1.Silence silences = 6;
+   */
+  silences: Silence[];
+
+  /**
+   * What could not be read, for people.
+   *
+   * @generated from field: repeated string missing = 7;
+   */
+  missing: string[];
+};
+
+/**
+ * Describes the message mon.v1.GetAlertResponse.
+ * Use `create(GetAlertResponseSchema)` to create a new message.
+ */
+export const GetAlertResponseSchema: GenMessage<GetAlertResponse> = /*@__PURE__*/
+  messageDesc(file_mon_v1_alert, 28);
+
+/**
+ * A request to evaluate a rule on stored data.
+ *
+ * @generated from message mon.v1.ReplayRuleRequest
+ */
+export type ReplayRuleRequest = Message<"mon.v1.ReplayRuleRequest"> & {
+  /**
+   * The name, query, durations and labels of an alerting rule. It need not be one of the brokers' rules.
+   *
+   * @generated from field: mon.v1.AlertRule rule = 1;
+   */
+  rule?: AlertRule | undefined;
+
+  /**
+   * The start, in milliseconds since the Unix epoch.
+   *
+   * @generated from field: int64 start_ms = 2;
+   */
+  startMs: bigint;
+
+  /**
+   * The end, in milliseconds since the Unix epoch; 0 for now.
+   *
+   * @generated from field: int64 end_ms = 3;
+   */
+  endMs: bigint;
+};
+
+/**
+ * Describes the message mon.v1.ReplayRuleRequest.
+ * Use `create(ReplayRuleRequestSchema)` to create a new message.
+ */
+export const ReplayRuleRequestSchema: GenMessage<ReplayRuleRequest> = /*@__PURE__*/
+  messageDesc(file_mon_v1_alert, 29);
+
+/**
+ * The progress of a replay. The last message has the result.
+ *
+ * @generated from message mon.v1.ReplayRuleResponse
+ */
+export type ReplayRuleResponse = Message<"mon.v1.ReplayRuleResponse"> & {
+  /**
+   * The time that has been evaluated last, in milliseconds since the Unix epoch.
+   *
+   * @generated from field: int64 at_ms = 1;
+   */
+  atMs: bigint;
+
+  /**
+   * The time between evaluations, in milliseconds.
+   *
+   * @generated from field: int64 step_ms = 2;
+   */
+  stepMs: bigint;
+
+  /**
+   * Whether this is the last message.
+   *
+   * @generated from field: bool done = 3;
+   */
+  done: boolean;
+
+  /**
+   * The alerts that would have fired, in the order in which they first did. A period's `active_at_ms` is its `fired_at_ms`.
+   *
+   * @generated from field: repeated mon.v1.AlertHistory alerts = 4;
+   */
+  alerts: AlertHistory[];
+
+  /**
+   * Why the replay stopped at `at_ms`, before the end of the range, for people; empty when it reached the end.
+   *
+   * @generated from field: string stop_reason = 5;
+   */
+  stopReason: string;
+
+  /**
+   * What could not be read, for people.
+   *
+   * @generated from field: repeated string missing = 6;
+   */
+  missing: string[];
+};
+
+/**
+ * Describes the message mon.v1.ReplayRuleResponse.
+ * Use `create(ReplayRuleResponseSchema)` to create a new message.
+ */
+export const ReplayRuleResponseSchema: GenMessage<ReplayRuleResponse> = /*@__PURE__*/
+  messageDesc(file_mon_v1_alert, 30);
+
+/**
+ * A request for the alerts that a silence would match.
+ *
+ * @generated from message mon.v1.PreviewSilenceRequest
+ */
+export type PreviewSilenceRequest = Message<"mon.v1.PreviewSilenceRequest"> & {
+  /**
+   * All must match. At least one.
+   *
+   * @generated from field: repeated mon.v1.SilenceMatcher matchers = 1;
+   */
+  matchers: SilenceMatcher[];
+};
+
+/**
+ * Describes the message mon.v1.PreviewSilenceRequest.
+ * Use `create(PreviewSilenceRequestSchema)` to create a new message.
+ */
+export const PreviewSilenceRequestSchema: GenMessage<PreviewSilenceRequest> = /*@__PURE__*/
+  messageDesc(file_mon_v1_alert, 31);
+
+/**
+ * The alerts that a silence would match.
+ *
+ * @generated from message mon.v1.PreviewSilenceResponse
+ */
+export type PreviewSilenceResponse = Message<"mon.v1.PreviewSilenceResponse"> & {
+  /**
+   * At most 100.
+   *
+   * @generated from field: repeated mon.v1.Alert alerts = 1;
+   */
+  alerts: Alert[];
+
+  /**
+   * The number of all matching alerts.
+   *
+   * @generated from field: uint32 count = 2;
+   */
+  count: number;
+
+  /**
+   * Brokers that did not answer; their alerts are missing.
+   *
+   * @generated from field: repeated string missing_broker_ids = 3;
+   */
+  missingBrokerIds: string[];
+};
+
+/**
+ * Describes the message mon.v1.PreviewSilenceResponse.
+ * Use `create(PreviewSilenceResponseSchema)` to create a new message.
+ */
+export const PreviewSilenceResponseSchema: GenMessage<PreviewSilenceResponse> = /*@__PURE__*/
+  messageDesc(file_mon_v1_alert, 32);
 
 /**
  * The state of an alert.
@@ -911,6 +1374,47 @@ export const AlertService: GenService<{
     methodKind: "unary";
     input: typeof ListRuleGroupsRequestSchema;
     output: typeof ListRuleGroupsResponseSchema;
+  },
+  /**
+   * The alerts that fired in a range of time, from the series in which rules store them. It has the limits of a query.
+   *
+   * @generated from rpc mon.v1.AlertService.ListAlertHistory
+   */
+  listAlertHistory: {
+    methodKind: "unary";
+    input: typeof ListAlertHistoryRequestSchema;
+    output: typeof ListAlertHistoryResponseSchema;
+  },
+  /**
+   * One alert with its rule and its history, also after it has resolved. `NOT_FOUND` when no such alert is active or stored.
+   *
+   * @generated from rpc mon.v1.AlertService.GetAlert
+   */
+  getAlert: {
+    methodKind: "unary";
+    input: typeof GetAlertRequestSchema;
+    output: typeof GetAlertResponseSchema;
+  },
+  /**
+   * Evaluates an alerting rule on stored data, and reports what it would have raised. Nothing is stored or sent. It has the limits of a
+   * query. `INVALID_ARGUMENT` for a query or a template that does not parse.
+   *
+   * @generated from rpc mon.v1.AlertService.ReplayRule
+   */
+  replayRule: {
+    methodKind: "server_streaming";
+    input: typeof ReplayRuleRequestSchema;
+    output: typeof ReplayRuleResponseSchema;
+  },
+  /**
+   * The pending and firing alerts that a silence would match. `INVALID_ARGUMENT` for an invalid matcher.
+   *
+   * @generated from rpc mon.v1.AlertService.PreviewSilence
+   */
+  previewSilence: {
+    methodKind: "unary";
+    input: typeof PreviewSilenceRequestSchema;
+    output: typeof PreviewSilenceResponseSchema;
   },
   /**
    * Silences that are in force or to come, and those that ended within the last day; also those of the Alertmanagers.

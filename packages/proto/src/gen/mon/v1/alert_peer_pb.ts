@@ -12,7 +12,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file mon/v1/alert_peer.proto.
  */
 export const file_mon_v1_alert_peer: GenFile = /*@__PURE__*/
-  fileDesc("Chdtb24vdjEvYWxlcnRfcGVlci5wcm90bxIGbW9uLnYxIrsBChNHZXRPd25BbGVydHNSZXF1ZXN0Eg8KB25vZGVfaWQYASABKAkSSAoPZGVsaXZlcnlfbGFiZWxzGAIgAygLMi8ubW9uLnYxLkdldE93bkFsZXJ0c1JlcXVlc3QuRGVsaXZlcnlMYWJlbHNFbnRyeRISCgpsb2FkX3J1bGVzGAMgASgIGjUKE0RlbGl2ZXJ5TGFiZWxzRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ASKTAQoUR2V0T3duQWxlcnRzUmVzcG9uc2USIQoGZ3JvdXBzGAEgAygLMhEubW9uLnYxLlJ1bGVHcm91cBIkCgpkZWxpdmVyaWVzGAIgAygLMhAubW9uLnYxLkRlbGl2ZXJ5EjIKEWRlbGl2ZXJ5X3Byb2JsZW1zGAMgAygLMhcubW9uLnYxLkRlbGl2ZXJ5UHJvYmxlbSJWCg9EZWxpdmVyeVByb2JsZW0SDwoHc3VtbWFyeRgBIAEoCRIPCgdvbmdvaW5nGAIgASgIEhEKCWJyb2tlcl9pZBgDIAEoCRIOCgZhbnN3ZXIYBCABKAkyXQoQQWxlcnRQZWVyU2VydmljZRJJCgxHZXRPd25BbGVydHMSGy5tb24udjEuR2V0T3duQWxlcnRzUmVxdWVzdBocLm1vbi52MS5HZXRPd25BbGVydHNSZXNwb25zZWIGcHJvdG8z", [file_mon_v1_alert]);
+  fileDesc("Chdtb24vdjEvYWxlcnRfcGVlci5wcm90bxIGbW9uLnYxItEBChNHZXRPd25BbGVydHNSZXF1ZXN0Eg8KB25vZGVfaWQYASABKAkSSAoPZGVsaXZlcnlfbGFiZWxzGAIgAygLMi8ubW9uLnYxLkdldE93bkFsZXJ0c1JlcXVlc3QuRGVsaXZlcnlMYWJlbHNFbnRyeRISCgpsb2FkX3J1bGVzGAMgASgIEhQKDGV4YWN0X2xhYmVscxgEIAEoCBo1ChNEZWxpdmVyeUxhYmVsc0VudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCToCOAEikwEKFEdldE93bkFsZXJ0c1Jlc3BvbnNlEiEKBmdyb3VwcxgBIAMoCzIRLm1vbi52MS5SdWxlR3JvdXASJAoKZGVsaXZlcmllcxgCIAMoCzIQLm1vbi52MS5EZWxpdmVyeRIyChFkZWxpdmVyeV9wcm9ibGVtcxgDIAMoCzIXLm1vbi52MS5EZWxpdmVyeVByb2JsZW0iVgoPRGVsaXZlcnlQcm9ibGVtEg8KB3N1bW1hcnkYASABKAkSDwoHb25nb2luZxgCIAEoCBIRCglicm9rZXJfaWQYAyABKAkSDgoGYW5zd2VyGAQgASgJMl0KEEFsZXJ0UGVlclNlcnZpY2USSQoMR2V0T3duQWxlcnRzEhsubW9uLnYxLkdldE93bkFsZXJ0c1JlcXVlc3QaHC5tb24udjEuR2V0T3duQWxlcnRzUmVzcG9uc2ViBnByb3RvMw", [file_mon_v1_alert]);
 
 /**
  * A request for the receiver's groups.
@@ -40,6 +40,13 @@ export type GetOwnAlertsRequest = Message<"mon.v1.GetOwnAlertsRequest"> & {
    * @generated from field: bool load_rules = 3;
    */
   loadRules: boolean;
+
+  /**
+   * As `ListDeliveriesRequest.exact_labels`.
+   *
+   * @generated from field: bool exact_labels = 4;
+   */
+  exactLabels: boolean;
 };
 
 /**

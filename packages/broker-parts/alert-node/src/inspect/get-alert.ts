@@ -1,0 +1,68 @@
+import type { MessageInitShape } from "@bufbuild/protobuf";
+import { Code, ConnectError } from "@connectrpc/connect";
+import { fingerprintOf, watchedQuery } from "@mon/alerts";
+import type { GetAlertRequest, GetAlertResponseSchema } from "@mon/proto";
+import type { AlertAgreement } from "../agreement.ts";
+import type { AlertsRequest, AllAlerts } from "../alert-directory.ts";
+import { testAlert } from "../notifiers/test-alert.ts";
+import { alertMessage } from "../rule-group-message.ts";
+import { silenceMessage } from "../silence-message.ts";
+import { alertingRuleFrom, type FindAlertDeps, findAlert } from "./find-alert.ts";
+import { periodMessage } from "./history-message.ts";
+import { identifiedGroups, matcherOf } from "./present-alerts.ts";
+
+/** What {@link getAlert} works with. */
+export interface GetAlertDeps extends FindAlertDeps {
+  readonly all: (request: AlertsRequest) => Promise<AllAlerts>;
+  readonly agreement: AlertAgreement;
+  /** The ids of all brokers of the cluster. */
+  readonly brokerIds: () => readonly string[];
+}
+
+const periodsMax = 1_000;
+
+/** Answers `AlertService.GetAlert`. */
+export async function getAlert(
+  deps: GetAlertDeps,
+  request: GetAlertRequest,
+  gone: AbortSignal,
+): Promise<MessageInitShape<typeof GetAlertResponseSchema>> {
+  const { fingerprint } = request;
+  if (!/^[0-9a-f]{16}$/.test(fingerprint)) {
+    const message = `expected fingerprint to be 16 hexadecimal digits, got ${JSON.stringify(fingerprint.slice(0, 40))}`;
+    throw new ConnectError(message, Code.InvalidArgument);
+  }
+  const nowMs = deps.now();
+  const atMs = request.atMs > 0n ? Math.min(Number(request.atMs), nowMs) : nowMs;
+  // The link in a test notification leads here too.
+  const tests = deps.brokerIds().map((id) => testAlert(id, atMs));
+  const test = tests.find(({ labels }) => fingerprintOf(labels) === fingerprint);
+  if (test !== undefined)
+    return {
+      alert: { ...alertMessage({ ...test, state: "resolved", resolvedAtMs: atMs }, false), fingerprint },
+    };
+
+  const { groups, missingBrokerIds } = await deps.all({ loadRules: true });
+  const rules = identifiedGroups(groups).flatMap((group) => group.rules.map((rule) => ({ group, rule })));
+  const { alert, labels, placed, periods, missing } = await findAlert(
+    deps,
+    { rules, fingerprint, atMs },
+    gone,
+  );
+  const watched = placed && watchedQuery(alertingRuleFrom(placed.rule), labels);
+  const silences = deps.agreement.machine.silences.filter(({ matchers }) =>
+    matcherOf(matchers)(Object.fromEntries(labels)),
+  );
+  return {
+    alert,
+    ...(placed && { group: { ...placed.group, rules: [{ ...placed.rule, alerts: [] }] } }),
+    periods: periods.slice(-periodsMax).map(periodMessage),
+    watchedQuery: watched?.query ?? "",
+    thresholds: (watched?.thresholds ?? []).map(({ value, ...rest }) => ({
+      ...rest,
+      ...(value !== undefined && { value }),
+    })),
+    silences: silences.map(silenceMessage),
+    missing: [...missingBrokerIds.map((id) => `broker ${id} does not answer`), ...missing],
+  };
+}

@@ -1,0 +1,28 @@
+import type { MessageInitShape } from "@bufbuild/protobuf";
+import type { Silence } from "@mon/alerts/agreed";
+import type { SilenceMatcher, SilenceSchema } from "@mon/proto";
+import type { Matcher } from "@mon/store";
+
+/** A silence as the API has it. */
+export function silenceMessage({
+  id,
+  matchers,
+  startsAtMs,
+  endsAtMs,
+  createdBy,
+  comment,
+}: Silence): MessageInitShape<typeof SilenceSchema> {
+  return {
+    id,
+    createdBy,
+    comment,
+    matchers: matchers.map(({ label, type, value }) => ({ label, type, value })),
+    startsAtMs: BigInt(startsAtMs),
+    endsAtMs: BigInt(endsAtMs),
+  };
+}
+
+/** The matchers of a request. Their types are validated when they are compiled. */
+export function matchersFrom(matchers: readonly SilenceMatcher[]): Matcher[] {
+  return matchers.map(({ label, type, value }) => ({ label, type: type as Matcher["type"], value }));
+}
