@@ -4,7 +4,7 @@ import { expect, it } from "vitest";
 import { lineStyle, lineStyles } from "../src/charts/palette.ts";
 import { choiceAfterClick, ownChoice } from "../src/hosts/choice.ts";
 import { type HostRow, hostRow } from "../src/hosts/host.ts";
-import { HOSTS_MAX } from "../src/page/page-state.ts";
+import { HOSTS_MAX } from "../src/hosts/page-state.ts";
 
 const asOfMs = 1_700_000_000_000;
 

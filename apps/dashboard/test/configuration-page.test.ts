@@ -2,6 +2,7 @@ import { AccessRole } from "@mon/proto";
 import type { Page } from "playwright-core";
 import { afterAll, afterEach, beforeAll, expect, it } from "vitest";
 import { BrokerProcess } from "../../../tools/harness/broker-process.ts";
+import { routeOf } from "./support/inspection.ts";
 import { buildPage } from "./support/page-build.ts";
 import { Visitor } from "./support/visitor.ts";
 
@@ -42,11 +43,11 @@ async function settingOf(key: string): Promise<[value: string, source: string]> 
 }
 
 it("finds, checks, sets, confirms, unsets and rolls back keys", { timeout: 120_000 }, async () => {
-  const page = await visitor.open(broker.httpUrl);
+  const page = await visitor.open(broker.httpUrl, "#/settings");
   await click(page, "Show keys and history");
   await page.getByLabel("Search keys").fill("limits labelsmax");
   await expect.poll(() => page.locator(".config-keys tbody tr").count(), { timeout: 15_000 }).toBe(1);
-  expect(new URL(page.url()).hash).toBe("#config=yes");
+  expect(routeOf(page)).toBe("#/settings/configuration");
 
   await edit(page, "limits.labelsMax", "64");
   await click(page, "Check only");
@@ -102,9 +103,9 @@ it("asks a reader for an admin's token", { timeout: 120_000 }, async () => {
   const reader = await broker.admin.createToken({ role: AccessRole.READER }, { headers });
   const page = await visitor.open(broker.httpUrl, "#config=yes");
   await page.getByPlaceholder("mon_…").fill(reader.token);
-  await click(page, "Show it");
+  await click(page, "Sign in");
   await shows(page, "code", "monctl token create admin");
   await page.getByPlaceholder("mon_…").fill(admin.token);
-  await click(page, "Show it");
+  await click(page, "Sign in");
   await shows(page, ".config-keys tr", "store.retentionMs");
 });

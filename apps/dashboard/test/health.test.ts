@@ -10,7 +10,7 @@ import {
 import { describe, expect, it } from "vitest";
 import type { Fleet } from "../src/hosts/fleet.ts";
 import { pointFromStatus, withPoint } from "../src/intake/intake-history.ts";
-import { type HealthInputs, healthOf } from "../src/page/health.ts";
+import { type HealthInputs, healthOf } from "../src/overview/health.ts";
 
 const status = (change: Parameters<typeof create<typeof StatusResponseSchema>>[1] = {}): StatusResponse =>
   create(StatusResponseSchema, {

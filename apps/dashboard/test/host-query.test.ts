@@ -1,7 +1,7 @@
 import { HostOrder, HostSource, HostState } from "@mon/proto";
 import { expect, it } from "vitest";
 import { isFiltered, queryOf, sortAfterClick } from "../src/hosts/host-query.ts";
-import { INITIAL_STATE } from "../src/page/page-state.ts";
+import { INITIAL_STATE } from "../src/hosts/page-state.ts";
 
 it("what the page's state says of hosts is what the broker is asked for", () => {
   const filter = {

@@ -4,7 +4,7 @@ import { describe, expect, it } from "vitest";
 import { Broker } from "../src/api/broker.ts";
 import { HostChanges } from "../src/hosts/host-changes.ts";
 import { HostTable } from "../src/hosts/host-table.ts";
-import { INITIAL_STATE } from "../src/page/page-state.ts";
+import { INITIAL_STATE } from "../src/hosts/page-state.ts";
 
 const { signal } = new AbortController();
 

@@ -7,6 +7,7 @@ import { HostState, ScanState, type WatchedHost } from "@mon/proto";
 import type { Locator, Page } from "playwright-core";
 import { afterAll, afterEach, beforeAll, expect, it, onTestFinished, vi } from "vitest";
 import { BrokerProcess } from "../../../tools/harness/broker-process.ts";
+import { routeOf } from "./support/inspection.ts";
 import { buildPage } from "./support/page-build.ts";
 import { Visitor } from "./support/visitor.ts";
 
@@ -50,10 +51,9 @@ afterAll(async () => {
 afterEach(async () => expect(await visitor.leave()).toEqual([]));
 
 const host = (page: Page, id: string): Locator => page.locator(`[id="host-${id}"]`);
-const hash = (page: Page): string => new URL(page.url()).hash;
 
 it("shows ten thousand hosts a page at a time, and its URL leads to the same page", async () => {
-  const page = await visitor.open(broker.httpUrl);
+  const page = await visitor.open(broker.httpUrl, "#/hosts");
   // The broker is one more, once it reports what it has found.
   await page.locator("#hosts .count", { hasText: /^10,00\d$/ }).waitFor();
   expect(await page.locator(".rows [role=row]").count()).toBe(50);
@@ -61,22 +61,22 @@ it("shows ten thousand hosts a page at a time, and its URL leads to the same pag
   await host(page, "node-00050").waitFor();
   expect(await host(page, "node-00049").count()).toBe(0);
 
-  const other = await visitor.open(broker.httpUrl, hash(page));
+  const other = await visitor.open(broker.httpUrl, routeOf(page));
   await host(other, "node-00099").waitFor();
   expect(await host(other, "node-00049").count()).toBe(0);
   await page.getByRole("button", { name: "Previous" }).click();
   await host(page, "node-00000").waitFor();
-  expect(hash(page)).toBe("");
+  expect(routeOf(page)).toBe("#/hosts");
 });
 
 it("filters by label, text and state, which are in its URL", async () => {
-  const page = await visitor.open(broker.httpUrl);
+  const page = await visitor.open(broker.httpUrl, "#/hosts");
   await page.getByRole("searchbox").fill("env=test node-012");
   await page.locator("#hosts .count", { hasText: /^10 of 10,00\d$/ }).waitFor();
   await page.getByRole("checkbox", { name: "registered" }).check({ force: true });
   await page.getByRole("combobox", { name: "Known by" }).selectOption("file");
-  expect(hash(page)).toBe("#q=env%3Dtest+node-012&state=registered&source=file");
-  const other = await visitor.open(broker.httpUrl, hash(page));
+  expect(routeOf(page)).toBe("#/hosts?q=env%3Dtest+node-012&state=registered&source=file");
+  const other = await visitor.open(broker.httpUrl, routeOf(page));
   await host(other, "node-01290").waitFor();
   expect(await other.locator(".rows [role=row]").count()).toBe(10);
 
@@ -89,10 +89,10 @@ it("filters by label, text and state, which are in its URL", async () => {
 it("says how a host is, since when and why", async () => {
   await broker.monitor.register({ hostId: "web-1" });
   await broker.monitor.heartbeat({ hostId: "web-1" });
-  const page = await visitor.open(broker.httpUrl, "#q=web-1");
+  const page = await visitor.open(broker.httpUrl, "#/hosts?q=web-1");
   await host(page, "web-1").getByText("its heartbeat comes").waitFor();
   await page.getByRole("button", { name: "Details of web-1" }).click();
-  expect(hash(page)).toBe("#q=web-1&open=web-1");
+  expect(routeOf(page)).toBe("#/hosts?q=web-1&open=web-1");
   const { transitions } = await broker.hosts.getHost({ key: "web-1" });
   expect(transitions.map(({ reason }) => reason)).toContain("its heartbeat comes");
   const rows = page.getByRole("region", { name: "Changes of its state" }).locator("tbody tr");
@@ -111,7 +111,7 @@ it.runIf(process.env.MON_TEST === "full")(
   async () => {
     await using quiet = await BrokerProcess.start({ args: ["--set", 'hosts.ranges=["127.0.0.1"]'] });
     const asked: string[] = [];
-    const page = await visitor.open(quiet.httpUrl);
+    const page = await visitor.open(quiet.httpUrl, "#/hosts");
     page.on("request", (request) => asked.push(new URL(request.url()).pathname.split("/").at(-1)!));
     await quiet.hosts.registerHost({ hostId: "web-1" });
     await host(page, "web-1").getByText("nothing is known of its health").waitFor();
@@ -137,14 +137,14 @@ it("shows a bar for each of a host's last checks, and what they said", async () 
     { timeout: 30_000 },
   );
   const count = checked.strip.length;
-  const page = await visitor.open(broker.httpUrl, `#q=${checked.key}&open=${checked.key}`);
+  const page = await visitor.open(broker.httpUrl, `#/hosts?q=${checked.key}&open=${checked.key}`);
   const strip = host(page, checked.key).getByRole("img", { name: `0 of ${count} check` });
   expect((await strip.locator(".good").getAttribute("d"))?.match(/M/g)).toHaveLength(count);
   await page.locator("#host").getByText(`${checked.addresses[0]} accepts connections`).waitFor();
 });
 
 it("is worked by the keyboard: into a host and out of it", async () => {
-  const page = await visitor.open(broker.httpUrl, "#q=node-00007");
+  const page = await visitor.open(broker.httpUrl, "#/hosts?q=node-00007");
   await host(page, "node-00007").waitFor();
   await page.getByRole("grid").focus();
   await page.keyboard.press("ArrowRight");
@@ -155,7 +155,7 @@ it("is worked by the keyboard: into a host and out of it", async () => {
 
 it("shows how far a scan is, and whom it turned down and why", async () => {
   const { scan } = await broker.hosts.startScan({ ranges: ["127.7.0.0/20"], port, probesPerSecond: 20 });
-  const page = await visitor.open(broker.httpUrl);
+  const page = await visitor.open(broker.httpUrl, "#/hosts");
   const card = page.locator(".scan", { hasText: "127.7.0.0/20" });
   await card.getByText(/Turned down: \d+ no agents/).waitFor();
   const [first] = (await broker.hosts.listScans({})).scans;

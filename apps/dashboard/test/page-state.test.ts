@@ -1,6 +1,6 @@
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { HOSTS_MAX, hashFromState, INITIAL_STATE, stateFromHash } from "../src/page/page-state.ts";
+import { HOSTS_MAX, hashFromState, INITIAL_STATE, stateFromHash } from "../src/hosts/page-state.ts";
 
 const seed = process.env.SEED === undefined ? {} : { seed: Number(process.env.SEED) };
 

@@ -7,7 +7,7 @@ import {
   formatValue,
   type Unit,
   unitOfMetric,
-} from "../src/common/unit.ts";
+} from "../src/i18n/unit.ts";
 
 const seed = process.env.SEED === undefined ? {} : { seed: Number(process.env.SEED) };
 /** Figures as they print, with plain spaces. */

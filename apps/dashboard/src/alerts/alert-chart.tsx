@@ -1,7 +1,7 @@
 import type { VNode } from "preact";
 import { useAnswer } from "../api/use-answer.ts";
 import { HistoryChart } from "../charts/history-chart.tsx";
-import { usePageTools } from "../page/page-context.ts";
+import { usePageTools } from "../shell/page-context.ts";
 import { pointsOf, withoutThreshold } from "./alert-history.ts";
 import type { FiringAlert } from "./alerts.ts";
 

@@ -1,5 +1,5 @@
 import { type Alert, type AlertRule, AlertState, type ListRuleGroupsResponse } from "@mon/proto";
-import type { HealthLevel } from "../common/health-level.ts";
+import type { HealthLevel } from "../ui/health-level.ts";
 
 /** An alert that fires, as the page shows it. */
 export interface FiringAlert {

@@ -2,8 +2,8 @@ import type { VNode } from "preact";
 import { useAnswer } from "../api/use-answer.ts";
 import { formatInstant } from "../common/freshness.ts";
 import { Missing } from "../common/missing.tsx";
-import { formatCount } from "../common/unit.ts";
-import { usePageTools } from "../page/page-context.ts";
+import { formatCount } from "../i18n/unit.ts";
+import { usePageTools } from "../shell/page-context.ts";
 
 /** Silences that are listed; further ones are counted. */
 const SHOWN_MAX = 50;

@@ -1,6 +1,5 @@
 import type { MessageInitShape } from "@bufbuild/protobuf";
 import { type Client, createClient, type Transport } from "@connectrpc/connect";
-import { createConnectTransport } from "@connectrpc/connect-web";
 import {
   AdminService,
   Aggregation,
@@ -30,7 +29,6 @@ import {
   type ScalingDecision,
   ScalingService,
   type SeriesValues,
-  type StatusResponse,
   type WatchHostsResponse,
 } from "@mon/proto";
 import type { PromqlSeries } from "../alerts/alert-history.ts";
@@ -38,12 +36,8 @@ import { pieceOfPromql } from "../charts/frame.ts";
 import type { Grid } from "../charts/step.ts";
 import { type Vital, vitalQuery } from "../charts/vital.ts";
 import type { ConfigDraft } from "../configuration/config-draft.ts";
-import type { AccessToken } from "./access-token.ts";
-import { bearing } from "./bearing.ts";
 import { intervalOfSeries } from "./rhythm.ts";
 
-/** A question that has no answer after this long is given up, in milliseconds. */
-const CALL_TIMEOUT_MS = 10_000;
 /** A change of the configuration waits for all brokers twice. */
 const CHANGE_TIMEOUT_MS = 60_000;
 /** Hosts that need a look and are named, at most. */
@@ -125,11 +119,6 @@ export class Broker {
     this.#hosts = createClient(HostService, transport);
     this.#query = createClient(QueryService, transport);
     this.#scaling = createClient(ScalingService, transport);
-  }
-
-  /** How the broker is. */
-  status(signal: AbortSignal): Promise<StatusResponse> {
-    return this.#admin.status({}, { signal });
   }
 
   /** All rules and their alerts. */
@@ -363,21 +352,4 @@ export class Broker {
 function missing(answer: { partial: boolean; missing: string[] }): readonly string[] {
   if (!answer.partial) return [];
   return answer.missing.length > 0 ? answer.missing : ["the broker did not say what"];
-}
-
-/** The broker at an origin, by Connect over HTTP. @param token - shown with each question while there is one */
-export function brokerAt(origin: string, token: AccessToken): Broker {
-  return new Broker(
-    createConnectTransport({
-      baseUrl: origin,
-      useBinaryFormat: true,
-      defaultTimeoutMs: CALL_TIMEOUT_MS,
-      interceptors: [bearing(token)],
-    }),
-    (path, signal) =>
-      fetch(origin + path, {
-        signal,
-        headers: token.text === null ? {} : { authorization: `Bearer ${token.text}` },
-      }),
-  );
 }

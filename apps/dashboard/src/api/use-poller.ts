@@ -1,4 +1,5 @@
 import { useEffect, useRef } from "preact/hooks";
+import { usePageTools } from "../shell/page-context.ts";
 import { browserDeps, Poller } from "./poller.ts";
 
 /**
@@ -13,12 +14,16 @@ export function usePoller(
   task: (signal: AbortSignal) => Promise<void>,
   intervalMs: () => number,
 ): void {
+  const { scheduler } = usePageTools().connection;
   const latest = useRef({ task, intervalMs });
   latest.current = { task, intervalMs };
   useEffect(() => {
     if (key === null) return;
     const poller = new Poller(
-      { task: (signal) => latest.current.task(signal), intervalMs: () => latest.current.intervalMs() },
+      {
+        task: (signal) => latest.current.task(signal).finally(() => scheduler.deprioritise(signal)),
+        intervalMs: () => latest.current.intervalMs(),
+      },
       browserDeps,
     );
     poller.start();

@@ -1,7 +1,7 @@
 import type { VNode } from "preact";
 import { useMemo, useState } from "preact/hooks";
 import { Missing } from "../common/missing.tsx";
-import { formatValue, type Unit } from "../common/unit.ts";
+import { formatValue, type Unit } from "../i18n/unit.ts";
 import { frameOfSeries, gridSeconds, summarise } from "./frame.ts";
 import { lineTitle } from "./line-title.ts";
 import { lineStyles } from "./palette.ts";

@@ -1,8 +1,8 @@
 import { Kind, type Metric } from "@mon/proto";
 import type { VNode } from "preact";
-import { Icon } from "../common/icon.tsx";
-import { unitOfMetric } from "../common/unit.ts";
-import type { PageState } from "../page/page-state.ts";
+import type { PageState } from "../hosts/page-state.ts";
+import { unitOfMetric } from "../i18n/unit.ts";
+import { Icon } from "../ui/icon.tsx";
 import { ChartCard, type ChartSubject } from "./chart-card.tsx";
 import { lineStyle } from "./palette.ts";
 import { RANGES } from "./step.ts";

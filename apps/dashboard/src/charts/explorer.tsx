@@ -2,7 +2,7 @@ import type { Metric } from "@mon/proto";
 import type { VNode } from "preact";
 import { useMemo, useState } from "preact/hooks";
 import { Missing } from "../common/missing.tsx";
-import { formatDuration, formatValue, type Unit } from "../common/unit.ts";
+import { formatDuration, formatValue, type Unit } from "../i18n/unit.ts";
 import { type ChartsProps, subjectOfMetric } from "./charts.tsx";
 import { type Frame, frameOfSeries, gridSeconds, LINES_MAX, summarise } from "./frame.ts";
 import { lineTitle } from "./line-title.ts";

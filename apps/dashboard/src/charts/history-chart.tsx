@@ -1,6 +1,6 @@
 import type { VNode } from "preact";
 import { useMemo, useState } from "preact/hooks";
-import { formatValue, type Unit } from "../common/unit.ts";
+import { formatValue, type Unit } from "../i18n/unit.ts";
 import type { FrameValue } from "./frame.ts";
 import { lineStyle } from "./palette.ts";
 import { Plot } from "./plot.tsx";

@@ -1,8 +1,8 @@
 import { Kind, type Metric } from "@mon/proto";
 import type { VNode } from "preact";
 import { useEffect, useMemo, useRef, useState } from "preact/hooks";
-import { Icon } from "../common/icon.tsx";
-import { formatCount } from "../common/unit.ts";
+import { formatCount } from "../i18n/unit.ts";
+import { Icon } from "../ui/icon.tsx";
 import { searchMetrics } from "./metric-search.ts";
 
 interface MetricPickerProps {

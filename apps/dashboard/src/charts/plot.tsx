@@ -1,8 +1,8 @@
 import type { VNode } from "preact";
 import { useEffect, useRef } from "preact/hooks";
 import uPlot from "uplot";
-import { formatTicks, isBinary, type Unit } from "../common/unit.ts";
-import { usePageTools } from "../page/page-context.ts";
+import { formatTicks, isBinary, type Unit } from "../i18n/unit.ts";
+import { usePageTools } from "../shell/page-context.ts";
 import type { FrameValue } from "./frame.ts";
 import type { LineStyle } from "./palette.ts";
 import { formatClock } from "./time-axis.ts";

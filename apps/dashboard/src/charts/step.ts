@@ -1,3 +1,5 @@
+import type { Interval } from "../time/time-range.ts";
+
 /** A span of time that ends now. */
 export interface Range {
   readonly id: RangeId;
@@ -62,6 +64,36 @@ export function chooseStep({ rangeMs, widthPx, intervalMs, rate }: StepOptions):
 export function gridUntil(nowMs: number, rangeMs: number, stepMs: number): Grid {
   const endMs = Math.floor(nowMs / stepMs) * stepMs;
   return { startMs: endMs - Math.floor(rangeMs / stepMs) * stepMs, endMs, stepMs };
+}
+
+/**
+ * Returns at most about `pointsMax` steps within an interval, up to the present. They lie on multiples of the step, so that lines do
+ * not tremble as time passes.
+ */
+export function gridOver({ startMs, endMs }: Interval, pointsMax: number, nowMs: number): Grid {
+  const wantedMs = (endMs - startMs) / pointsMax;
+  const stepMs = STEPS_MS.find((each) => each >= wantedMs) ?? Math.ceil(wantedMs / 3_600_000) * 3_600_000;
+  const firstMs = Math.ceil(startMs / stepMs) * stepMs;
+  const lastMs = Math.floor(Math.min(endMs, nowMs) / stepMs) * stepMs;
+  return { startMs: firstMs, endMs: Math.max(firstMs, lastMs), stepMs };
+}
+
+/** The durations with which a query is written for a chart. */
+export interface QueryWindow {
+  readonly stepMs: number;
+  /** The step as a PromQL duration. */
+  readonly step: string;
+  /** A PromQL duration for `rate`: a sixth of the range, from 1 to 10 minutes, and at least two steps. */
+  readonly rateWindow: string;
+}
+
+export function windowOf({ startMs, endMs }: Interval, stepMs: number): QueryWindow {
+  const minutes = Math.min(10, Math.max(1, Math.round((endMs - startMs) / 360_000)));
+  return {
+    stepMs,
+    step: `${stepMs / 1_000}s`,
+    rateWindow: `${Math.max(minutes, Math.ceil(stepMs / 30_000))}m`,
+  };
 }
 
 /** How long to wait before a chart is asked for again: half a step, between 2 s and 30 s. */

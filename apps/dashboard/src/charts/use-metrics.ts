@@ -1,7 +1,7 @@
 import type { Metric } from "@mon/proto";
 import { useState } from "preact/hooks";
 import { usePoller } from "../api/use-poller.ts";
-import { usePageTools } from "../page/page-context.ts";
+import { usePageTools } from "../shell/page-context.ts";
 
 /** Metrics of the chosen hosts; null while they are not known. Asked for every ten seconds, sooner while there are none. */
 export function useMetrics(hosts: readonly string[]): readonly Metric[] | null {

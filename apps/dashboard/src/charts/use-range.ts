@@ -2,7 +2,7 @@ import { ConnectError } from "@connectrpc/connect";
 import type { SeriesValues } from "@mon/proto";
 import { useRef, useState } from "preact/hooks";
 import { usePoller } from "../api/use-poller.ts";
-import { usePageTools } from "../page/page-context.ts";
+import { usePageTools } from "../shell/page-context.ts";
 import { chooseStep, type Grid, gridUntil, refreshMs } from "./step.ts";
 import type { Vital } from "./vital.ts";
 

@@ -1,5 +1,5 @@
 import type { VNode } from "preact";
-import { formatValue, type Unit } from "../common/unit.ts";
+import { formatValue, type Unit } from "../i18n/unit.ts";
 import { type Frame, gridSeconds } from "./frame.ts";
 import { lineTitle } from "./line-title.ts";
 import { formatClock } from "./time-axis.ts";

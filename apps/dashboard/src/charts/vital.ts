@@ -1,5 +1,5 @@
 import { hostResourceQueries } from "@mon/promql/host-resources";
-import type { Unit } from "../common/unit.ts";
+import type { Unit } from "../i18n/unit.ts";
 
 /** Label names with their values. */
 export type Labels = ReadonlyMap<string, string>;

@@ -1,7 +1,7 @@
 import type { CopyProgress, GetRingResponse } from "@mon/proto";
 import type { VNode } from "preact";
 import { Columns } from "../common/columns.tsx";
-import { formatCount, formatDuration, formatValue } from "../common/unit.ts";
+import { formatCount, formatDuration, formatValue } from "../i18n/unit.ts";
 
 /** What is being handed over, how far it is, and what waits. */
 export function HandOver({ ring }: { ring: GetRingResponse }): VNode {

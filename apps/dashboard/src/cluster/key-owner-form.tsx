@@ -2,7 +2,7 @@ import type { HashRing } from "@mon/hashring";
 import type { VNode } from "preact";
 import { useEffect, useState } from "preact/hooks";
 import { formatInstant } from "../common/freshness.ts";
-import { usePageTools } from "../page/page-context.ts";
+import { usePageTools } from "../shell/page-context.ts";
 import { type KeyOwner, keyOwner } from "./key-owner.ts";
 
 interface KeyOwnerFormProps {

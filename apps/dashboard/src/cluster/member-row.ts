@@ -1,7 +1,7 @@
 import { type ClusterMember, MemberState, PeerHealth } from "@mon/proto";
 import type { ClusterAnswer } from "../api/broker.ts";
-import type { HealthLevel } from "../common/health-level.ts";
-import { formatDuration } from "../common/unit.ts";
+import { formatDuration } from "../i18n/unit.ts";
+import type { HealthLevel } from "../ui/health-level.ts";
 
 /** A broker of the cluster, as the table shows it. */
 export interface MemberRow {

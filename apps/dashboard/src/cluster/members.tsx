@@ -1,9 +1,9 @@
 import type { VNode } from "preact";
 import { Ago } from "../common/ago.tsx";
-import type { HealthLevel } from "../common/health-level.ts";
-import { Icon, type IconName } from "../common/icon.tsx";
-import { formatCount, formatValue } from "../common/unit.ts";
-import { usePageTools } from "../page/page-context.ts";
+import { formatCount, formatValue } from "../i18n/unit.ts";
+import { usePageTools } from "../shell/page-context.ts";
+import type { HealthLevel } from "../ui/health-level.ts";
+import { Icon, type IconName } from "../ui/icon.tsx";
 import type { MemberRow } from "./member-row.ts";
 import { formatShare } from "./ring-picture.tsx";
 

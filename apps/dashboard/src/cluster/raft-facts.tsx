@@ -2,7 +2,7 @@ import type { GetRaftStatusResponse } from "@mon/proto";
 import type { VNode } from "preact";
 import { Fact, Facts } from "../common/facts.tsx";
 import { formatAge } from "../common/freshness.ts";
-import { usePageTools } from "../page/page-context.ts";
+import { usePageTools } from "../shell/page-context.ts";
 import type { ClusterPoint } from "./cluster-history.ts";
 
 interface RaftFactsProps {

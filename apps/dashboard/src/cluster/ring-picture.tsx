@@ -2,7 +2,7 @@ import type { HashRing } from "@mon/hashring";
 import type { RingState } from "@mon/proto";
 import type { VNode } from "preact";
 import { useMemo, useState } from "preact/hooks";
-import { formatCount, formatDuration, formatValue } from "../common/unit.ts";
+import { formatCount, formatDuration, formatValue } from "../i18n/unit.ts";
 import { pathsOf, pointAt } from "./ring-path.ts";
 
 interface RingPictureProps {

@@ -1,7 +1,7 @@
 import { type ScalingReason, scalingReasonText } from "@mon/hostmgr/scaling";
 import type { ScalingDecision, ScalingProposal } from "@mon/proto";
-import { formatValue, type Unit } from "../common/unit.ts";
-import { plural } from "../page/health.ts";
+import { formatValue, type Unit } from "../i18n/unit.ts";
+import { plural } from "../overview/health.ts";
 
 /** Why a decision came out as it did, as a sentence. */
 export function whyOf({ wanted, desired, reasons }: ScalingDecision): string {

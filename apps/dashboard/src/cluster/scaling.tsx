@@ -5,8 +5,8 @@ import { useAnswer } from "../api/use-answer.ts";
 import { HistoryChart } from "../charts/history-chart.tsx";
 import { Ago } from "../common/ago.tsx";
 import { Columns } from "../common/columns.tsx";
-import { formatDuration } from "../common/unit.ts";
-import { usePageTools } from "../page/page-context.ts";
+import { formatDuration } from "../i18n/unit.ts";
+import { usePageTools } from "../shell/page-context.ts";
 import { signalText, whyOf } from "./scaling-decision.ts";
 
 /** The broker asks its provider what runs, which may be an API that counts its callers. */

@@ -2,8 +2,8 @@ import { useState } from "preact/hooks";
 import type { ClusterAnswer } from "../api/broker.ts";
 import { usePoller } from "../api/use-poller.ts";
 import { withPoint } from "../intake/intake-history.ts";
-import { usePageTools } from "../page/page-context.ts";
-import { STATUS_INTERVAL_MS } from "../page/use-status.ts";
+import { usePageTools } from "../shell/page-context.ts";
+import { STATUS_INTERVAL_MS } from "../shell/use-status.ts";
 import { type ClusterPoint, pointFromRaft } from "./cluster-history.ts";
 
 /** What the page knows of the cluster. */

@@ -1,4 +1,4 @@
-import { formatDuration } from "./unit.ts";
+import { formatDuration } from "../i18n/unit.ts";
 
 /** How recent a host's newest data is. */
 export type Freshness = "fresh" | "stale" | "silent" | "never";

@@ -1,5 +1,5 @@
 import type { VNode } from "preact";
-import { Icon } from "./icon.tsx";
+import { Icon } from "../ui/icon.tsx";
 
 interface MissingProps {
   /** What is incomplete, at the start of a sentence. */

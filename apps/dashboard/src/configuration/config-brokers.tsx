@@ -1,7 +1,7 @@
 import type { BrokerConfigStatus, ConfigDisagreement, GetConfigStatusResponse } from "@mon/proto";
 import type { VNode } from "preact";
 import { Columns } from "../common/columns.tsx";
-import { Icon } from "../common/icon.tsx";
+import { Icon } from "../ui/icon.tsx";
 
 /** Which version each broker has, which need a restart, and where their own settings disagree. */
 export function ConfigBrokers({ status }: { readonly status: GetConfigStatusResponse }): VNode {

@@ -2,7 +2,7 @@ import type { GetConfigResponse } from "@mon/proto";
 import type { VNode } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
 import type { ConfigChangeOptions } from "../api/broker.ts";
-import { Icon } from "../common/icon.tsx";
+import { Icon } from "../ui/icon.tsx";
 import { type ConfigDraft, withEdit } from "./config-draft.ts";
 
 const CONFIRM_MINUTES = [1, 5, 15, 60];

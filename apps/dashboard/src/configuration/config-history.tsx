@@ -1,7 +1,7 @@
 import type { ConfigVersion } from "@mon/proto";
 import type { VNode } from "preact";
 import { Ago } from "../common/ago.tsx";
-import { usePageTools } from "../page/page-context.ts";
+import { usePageTools } from "../shell/page-context.ts";
 import { changeText } from "./config-notice.ts";
 
 interface ConfigHistoryProps {

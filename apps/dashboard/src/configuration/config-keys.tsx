@@ -2,7 +2,7 @@ import type { ConfigKey, GetConfigResponse } from "@mon/proto";
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";
 import { Columns } from "../common/columns.tsx";
-import { Icon } from "../common/icon.tsx";
+import { Icon } from "../ui/icon.tsx";
 
 interface ConfigKeysProps {
   readonly config: GetConfigResponse;

@@ -1,12 +1,11 @@
 import { Code } from "@connectrpc/connect";
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";
-import type { AccessToken } from "../api/access-token.ts";
 import type { ConfigChangeOptions } from "../api/broker.ts";
-import { Icon } from "../common/icon.tsx";
-import { formatDuration } from "../common/unit.ts";
-import { usePageTools } from "../page/page-context.ts";
-import { TokenForm } from "../page/token-form.tsx";
+import { formatDuration } from "../i18n/unit.ts";
+import { usePageTools } from "../shell/page-context.ts";
+import { TokenForm } from "../shell/token-form.tsx";
+import { Icon } from "../ui/icon.tsx";
 import { ConfigBrokers } from "./config-brokers.tsx";
 import { type ConfigDraft, withEdit } from "./config-draft.ts";
 import { ConfigForm } from "./config-form.tsx";
@@ -16,13 +15,12 @@ import { type ConfigNotice, failureNotice, outcomeNotice } from "./config-notice
 import { useConfig } from "./use-config.ts";
 
 interface ConfigurationProps {
-  readonly token: AccessToken;
   readonly isOpen: boolean;
   readonly onToggle: () => void;
 }
 
 /** The configuration of the cluster. Only admins may read it, so the page asks for it only while it is open. */
-export function Configuration({ token, isOpen, onToggle }: ConfigurationProps): VNode {
+export function Configuration({ isOpen, onToggle }: ConfigurationProps): VNode {
   return (
     <section id="configuration" aria-labelledby="configuration-title">
       <div class="section-head">
@@ -31,19 +29,19 @@ export function Configuration({ token, isOpen, onToggle }: ConfigurationProps): 
           {isOpen ? "Hide" : "Show keys and history"}
         </button>
       </div>
-      {isOpen && <OpenConfiguration token={token} />}
+      {isOpen && <OpenConfiguration />}
     </section>
   );
 }
 
-function OpenConfiguration({ token }: { token: AccessToken }): VNode {
+function OpenConfiguration(): VNode {
   const { broker, clock } = usePageTools();
   const { answer, failure, refresh } = useConfig();
   const [draft, setDraft] = useState<ConfigDraft | null>(null);
   const [notice, setNotice] = useState<ConfigNotice | null>(null);
   const [isBusy, setBusy] = useState(false);
   if (failure?.code === Code.PermissionDenied)
-    return <TokenForm token={token} reason={failure.rawMessage} needed="admin" />;
+    return <TokenForm reason={failure.rawMessage} needed="admin" />;
   if (answer === null) return <p class="card nothing">{failure?.rawMessage ?? "Asking the broker…"}</p>;
   const { config, status, versions } = answer;
 

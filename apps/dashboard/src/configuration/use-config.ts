@@ -2,7 +2,7 @@ import { Code, ConnectError } from "@connectrpc/connect";
 import { useState } from "preact/hooks";
 import type { ConfigAnswer } from "../api/broker.ts";
 import { usePoller } from "../api/use-poller.ts";
-import { usePageTools } from "../page/page-context.ts";
+import { usePageTools } from "../shell/page-context.ts";
 
 /** Each broker of the cluster is asked for its status. */
 const INTERVAL_MS = 3_000;

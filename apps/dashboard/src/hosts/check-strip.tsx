@@ -1,8 +1,8 @@
 import { type CheckPoint, CheckStatus } from "@mon/proto";
 import type { VNode } from "preact";
 import { formatAge } from "../common/freshness.ts";
-import type { HealthLevel } from "../common/health-level.ts";
-import { plural } from "../page/health.ts";
+import { plural } from "../overview/health.ts";
+import type { HealthLevel } from "../ui/health-level.ts";
 
 /** How the result of a check is shown. */
 export interface CheckFace {

@@ -1,6 +1,6 @@
-import { HOSTS_MAX } from "../page/page-state.ts";
 import type { HostRow } from "./host.ts";
 import { isHostId } from "./host-id.ts";
+import { HOSTS_MAX } from "./page-state.ts";
 
 /** The most hosts that the page chooses by itself: enough to compare, few enough to read. */
 const OWN_CHOICE_MAX = 4;

@@ -1,7 +1,7 @@
 import { ConnectError } from "@connectrpc/connect";
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";
-import { usePageTools } from "../page/page-context.ts";
+import { usePageTools } from "../shell/page-context.ts";
 
 /** Calls down the hosts that brokers hold back because very many look down at once; shown while they do. */
 export function ForceDown(): VNode {

@@ -13,13 +13,13 @@ import { Ago } from "../common/ago.tsx";
 import { Columns } from "../common/columns.tsx";
 import { Fact } from "../common/facts.tsx";
 import { formatAge, formatInstant } from "../common/freshness.ts";
-import { Icon } from "../common/icon.tsx";
-import { formatDuration, formatValue } from "../common/unit.ts";
-import { usePageTools } from "../page/page-context.ts";
-import type { PageState } from "../page/page-state.ts";
+import { formatDuration, formatValue } from "../i18n/unit.ts";
+import { usePageTools } from "../shell/page-context.ts";
+import { Icon } from "../ui/icon.tsx";
 import { CheckStrip, checksText, faceOfCheck } from "./check-strip.tsx";
 import { HOST_SOURCES } from "./host-source.ts";
 import { faceOfState } from "./host-state.ts";
+import type { PageState } from "./page-state.ts";
 
 interface HostCardProps {
   /** Its id, or its address in brackets. */

@@ -1,6 +1,6 @@
 import type { VNode } from "preact";
-import { Icon } from "../common/icon.tsx";
-import { formatCount } from "../common/unit.ts";
+import { formatCount } from "../i18n/unit.ts";
+import { Icon } from "../ui/icon.tsx";
 import type { Fleet } from "./fleet.ts";
 import type { HostFilter } from "./host-query.ts";
 import { HOST_SOURCES } from "./host-source.ts";

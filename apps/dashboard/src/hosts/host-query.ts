@@ -1,8 +1,8 @@
 import type { MessageInitShape } from "@bufbuild/protobuf";
 import { type FindHostsRequestSchema, HostOrder } from "@mon/proto";
-import type { PageState, SortColumn } from "../page/page-state.ts";
 import { HOST_SOURCES } from "./host-source.ts";
 import { HOST_STATES } from "./host-state.ts";
+import type { PageState, SortColumn } from "./page-state.ts";
 
 /** The part of the page's state that selects the hosts of the table. */
 export type HostFilter = Pick<PageState, "search" | "states" | "source" | "maintained" | "sort" | "after">;

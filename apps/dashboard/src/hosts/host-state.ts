@@ -1,5 +1,5 @@
 import { HostState } from "@mon/proto";
-import type { HealthLevel } from "../common/health-level.ts";
+import type { HealthLevel } from "../ui/health-level.ts";
 
 /** How a state is shown. */
 export interface HostStateFace {

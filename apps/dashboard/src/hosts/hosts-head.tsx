@@ -1,7 +1,7 @@
 import type { VNode } from "preact";
-import { Icon } from "../common/icon.tsx";
-import type { Sort, SortColumn } from "../page/page-state.ts";
+import { Icon } from "../ui/icon.tsx";
 import { sortAfterClick } from "./host-query.ts";
+import type { Sort, SortColumn } from "./page-state.ts";
 
 interface Column {
   readonly id: string;

@@ -1,11 +1,10 @@
 import type { VNode } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
 import { formatInstant } from "../common/freshness.ts";
-import { Icon } from "../common/icon.tsx";
 import { Missing } from "../common/missing.tsx";
-import { plural } from "../page/health.ts";
-import { usePageTools } from "../page/page-context.ts";
-import { HOSTS_MAX, INITIAL_STATE, type PageState } from "../page/page-state.ts";
+import { plural } from "../overview/health.ts";
+import { usePageTools } from "../shell/page-context.ts";
+import { Icon } from "../ui/icon.tsx";
 import { choiceAfterClick } from "./choice.ts";
 import type { Fleet } from "./fleet.ts";
 import { gridAction } from "./grid-key.ts";
@@ -15,6 +14,7 @@ import { HostPager } from "./host-pager.tsx";
 import { type HostFilter, isFiltered } from "./host-query.ts";
 import type { HostPage } from "./host-table.ts";
 import { HostsHead } from "./hosts-head.tsx";
+import { HOSTS_MAX, INITIAL_STATE, type PageState } from "./page-state.ts";
 
 interface HostsProps {
   readonly page: HostPage;
@@ -37,18 +37,6 @@ export function Hosts({ page, fleet, state, change, chosen, outdated }: HostsPro
   const { rows } = page;
   const active = rows.findIndex((row) => row.id === activeId);
   const nowMs = clock.now();
-
-  useEffect(() => {
-    const slash = (event: KeyboardEvent): void => {
-      const typing = event.target instanceof HTMLElement && event.target.closest("input, textarea, select");
-      if (event.key !== "/" || typing || event.ctrlKey || event.metaKey || event.altKey) return;
-      event.preventDefault();
-      search.current?.focus();
-      search.current?.select();
-    };
-    addEventListener("keydown", slash);
-    return () => removeEventListener("keydown", slash);
-  }, []);
 
   // Each page is read from its beginning.
   useEffect(() => grid.current?.scrollTo({ top: 0 }), [state.after]);

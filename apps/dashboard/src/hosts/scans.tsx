@@ -1,9 +1,9 @@
 import { type HostScan, ScanState } from "@mon/proto";
 import type { VNode } from "preact";
 import { useAnswer } from "../api/use-answer.ts";
-import { formatCount, formatDuration } from "../common/unit.ts";
-import { plural } from "../page/health.ts";
-import { usePageTools } from "../page/page-context.ts";
+import { formatCount, formatDuration } from "../i18n/unit.ts";
+import { plural } from "../overview/health.ts";
+import { usePageTools } from "../shell/page-context.ts";
 
 /** A scan that is over is shown for so long. */
 const SHOWN_MS = 600_000;

@@ -1,6 +1,6 @@
 import { browserDeps } from "../api/poller.ts";
 import { usePoller } from "../api/use-poller.ts";
-import { usePageTools } from "../page/page-context.ts";
+import { usePageTools } from "../shell/page-context.ts";
 
 /** How long after a stream has ended the next one begins, in milliseconds. */
 const AGAIN_MS = 5_000;

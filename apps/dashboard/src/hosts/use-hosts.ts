@@ -1,7 +1,7 @@
 import { Code, ConnectError } from "@connectrpc/connect";
 import { useMemo, useState } from "preact/hooks";
 import { usePoller } from "../api/use-poller.ts";
-import { usePageTools } from "../page/page-context.ts";
+import { usePageTools } from "../shell/page-context.ts";
 import type { HostFilter } from "./host-query.ts";
 import { type HostPage, HostTable } from "./host-table.ts";
 

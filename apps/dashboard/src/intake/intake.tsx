@@ -2,7 +2,7 @@ import { Durability, type StatusResponse } from "@mon/proto";
 import type { VNode } from "preact";
 import { HistoryChart } from "../charts/history-chart.tsx";
 import { Fact, Facts } from "../common/facts.tsx";
-import { formatCount, formatDuration, formatValue } from "../common/unit.ts";
+import { formatCount, formatDuration, formatValue } from "../i18n/unit.ts";
 import type { IntakePoint } from "./intake-history.ts";
 import { Rejections } from "./rejections.tsx";
 

@@ -1,7 +1,7 @@
 import type { ReasonCount } from "@mon/proto";
 import type { VNode } from "preact";
-import { Icon } from "../common/icon.tsx";
-import { formatCount } from "../common/unit.ts";
+import { formatCount } from "../i18n/unit.ts";
+import { Icon } from "../ui/icon.tsx";
 import { type IntakePoint, recentRejections } from "./intake-history.ts";
 import { adviceFor } from "./rejection.ts";
 

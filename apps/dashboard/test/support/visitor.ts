@@ -43,7 +43,12 @@ export class Visitor {
 
   /** Opens the page of a broker. @param hash - its state, with the `#` */
   async open(origin: string, hash = "", options: BrowserContextOptions = {}): Promise<Page> {
-    const context = await this.#browser.newContext({ viewport: { width: 1440, height: 900 }, ...options });
+    const context = await this.#browser.newContext({
+      viewport: { width: 1440, height: 900 },
+      locale: "en-US",
+      timezoneId: "UTC",
+      ...options,
+    });
     const page = await context.newPage();
     // A busy machine may take many seconds to draw a frame.
     page.setDefaultTimeout(60_000);
@@ -54,10 +59,16 @@ export class Visitor {
         this.complaints.push(message.text());
     });
     page.on("request", (request) => {
-      if (new URL(request.url()).origin !== origin) this.complaints.push(`asked ${request.url()}`);
+      if (new URL(request.url()).origin !== new URL(origin).origin)
+        this.complaints.push(`asked ${request.url()}`);
     });
     await page.goto(`${origin}/${hash}`);
     return page;
+  }
+
+  /** Drops the complaints that a test has caused on purpose, such as the errors that browsers log for refused requests. */
+  excuse(pattern: RegExp): void {
+    this.complaints = this.complaints.filter((text) => !pattern.test(text));
   }
 
   /** Closes all pages. @returns what they complained of */

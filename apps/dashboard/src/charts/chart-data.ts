@@ -1,0 +1,114 @@
+import type { ResultSeries } from "../api/promql.ts";
+import type { Interval } from "../time/time-range.ts";
+import { type LineStyle, lineStyle } from "./palette.ts";
+import type { Grid } from "./step.ts";
+
+/** The value of a line at one timestamp. The line is interrupted at `null`, and drawn across `undefined`. */
+export type ChartValue = number | null | undefined;
+
+export interface ChartLine {
+  readonly name: string;
+  /** One value for each of the chart's timestamps. */
+  readonly values: readonly ChartValue[];
+  /** The name of the line with which this one is compared. It is drawn faint and dashed in that line's colour. */
+  readonly comparedWith?: string;
+}
+
+export interface ChartData {
+  /** Ascending timestamps. */
+  readonly timesMs: readonly number[];
+  readonly lines: readonly ChartLine[];
+  /** The extent of the time axis. The default is from the first to the last timestamp. */
+  readonly interval?: Interval;
+}
+
+export interface StyledLine extends ChartLine {
+  readonly style: LineStyle;
+}
+
+export type Statistics = Readonly<Record<"last" | "min" | "mean" | "max", number | undefined>>;
+
+export function statisticsOf(values: readonly ChartValue[]): Statistics {
+  const numbers = values.filter((value) => typeof value === "number");
+  if (numbers.length === 0) return { last: undefined, min: undefined, mean: undefined, max: undefined };
+  return {
+    last: numbers.at(-1),
+    min: numbers.reduce((a, b) => Math.min(a, b)),
+    mean: numbers.reduce((a, b) => a + b) / numbers.length,
+    max: numbers.reduce((a, b) => Math.max(a, b)),
+  };
+}
+
+/** Gives each line a style. Of more than `linesMax` lines, those with the highest peaks remain, with their comparisons. */
+export function styledLines(lines: readonly ChartLine[], linesMax: number): StyledLine[] {
+  let own = lines.filter(({ comparedWith }) => comparedWith === undefined);
+  const names = new Set(own.map(({ name }) => name));
+  if (own.length > linesMax) {
+    const peaks = own.map((line) => ({ line, peak: statisticsOf(line.values).max ?? -Number.MAX_VALUE }));
+    const kept = new Set(
+      peaks
+        .sort((a, b) => b.peak - a.peak)
+        .slice(0, linesMax)
+        .map(({ line }) => line),
+    );
+    own = own.filter((line) => kept.has(line));
+  }
+  const compared = (line: ChartLine, index: number): StyledLine => ({
+    ...line,
+    style: { ...lineStyle(index), dash: [4, 4] },
+  });
+  // A series that existed only in the earlier period has no line to follow.
+  const orphans = lines.filter(({ comparedWith }) => comparedWith !== undefined && !names.has(comparedWith));
+  return [
+    ...own.flatMap((line, index) => [
+      { ...line, style: lineStyle(index) },
+      ...lines.filter(({ comparedWith }) => comparedWith === line.name).map((each) => compared(each, index)),
+    ]),
+    ...orphans.slice(0, linesMax - own.length).map((line, index) => compared(line, own.length + index)),
+  ];
+}
+
+/** Returns the timestamps of a grid. */
+export function timesOf({ startMs, endMs, stepMs }: Grid): number[] {
+  return Array.from(
+    { length: Math.floor((endMs - startMs) / stepMs) + 1 },
+    (_, index) => startMs + index * stepMs,
+  );
+}
+
+/** Places the samples of a series on a grid. Steps without a finite value are gaps. */
+export function valuesOn(grid: Grid, { timesMs, values }: ResultSeries): ChartValue[] {
+  const placed: ChartValue[] = timesOf(grid).map(() => null);
+  for (const [at, timeMs] of timesMs.entries()) {
+    const index = Math.round((timeMs - grid.startMs) / grid.stepMs);
+    if (index >= 0 && index < placed.length && Number.isFinite(values[at])) placed[index] = values[at];
+  }
+  return placed;
+}
+
+/** Returns a function that names a series by the values of the labels that tell it apart from the others. */
+export function seriesNamer(
+  all: readonly ResultSeries[],
+  fallback: string,
+): (labels: ResultSeries["labels"]) => string {
+  const names = [...new Set(all.flatMap(({ labels }) => Object.keys(labels)))];
+  const rank = (name: string): number => -["__name__", "instance", "__host__"].indexOf(name);
+  const distinct = (chosen: readonly string[]): number =>
+    new Set(all.map(({ labels }) => JSON.stringify(chosen.map((name) => labels[name])))).size;
+  // A label is left out if it adds nothing to those before it, as a host's region adds nothing to its name.
+  const telling: string[] = [];
+  let groups = 1;
+  for (const name of names.sort((a, b) => rank(a) - rank(b) || a.localeCompare(b))) {
+    const next = distinct([...telling, name]);
+    if (next > groups) telling.push(name);
+    groups = next;
+  }
+  return (labels) => telling.flatMap((name) => labels[name] ?? []).join(" · ") || fallback;
+}
+
+/** Returns the index of the timestamp that is nearest to `atMs`. */
+export function nearestIndex(timesMs: readonly number[], atMs: number): number {
+  const after = timesMs.findIndex((timeMs) => timeMs >= atMs);
+  if (after === -1) return timesMs.length - 1;
+  return after > 0 && atMs - timesMs[after - 1]! < timesMs[after]! - atMs ? after - 1 : after;
+}

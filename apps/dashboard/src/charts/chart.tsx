@@ -1,0 +1,120 @@
+import type { ConnectError } from "@connectrpc/connect";
+import type { ComponentChildren, VNode } from "preact";
+import { useMemo, useState } from "preact/hooks";
+import { useMessages } from "../i18n/language.ts";
+import { useFormat } from "../i18n/use-format.ts";
+import { useTimeRange } from "../time/use-time-range.ts";
+import { ErrorState, Loading, PartialResult, RefreshError } from "../ui/states.tsx";
+import { type ChartData, type StyledLine, statisticsOf, styledLines } from "./chart-data.ts";
+import { ChartLegend } from "./chart-legend.tsx";
+import { ChartPlot } from "./chart-plot.tsx";
+import { ChartValues } from "./chart-values.tsx";
+import { messages } from "./messages.ts";
+import type { PlotModel, PlotStyle } from "./plot-options.ts";
+
+/** How a chart looks, wherever its data comes from. */
+export interface ChartAppearance extends PlotStyle {
+  readonly title: string;
+  /** The height of the drawing. The default is 180 px. */
+  readonly heightPx?: number;
+  /** The default is a list, or for a single line its last value beside the title. */
+  readonly legend?: "list" | "table" | "none";
+  /** Of more lines, only the highest are drawn. The default is 24. */
+  readonly linesMax?: number;
+  /** Whether the chart has no card and no visible title, for use within another card. */
+  readonly isBare?: boolean;
+  /** Buttons beside the title. */
+  readonly actions?: ComponentChildren;
+  /** The series selector to which "What changed?" is limited. */
+  readonly match?: string | undefined;
+}
+
+interface ChartProps extends ChartAppearance {
+  /** Undefined while it is loading. Keep its identity between renders, or the chart is redrawn. */
+  readonly data: ChartData | undefined;
+  /** Whether `data` is about to be replaced. */
+  readonly isLoading?: boolean;
+  readonly error?: ConnectError | undefined;
+  readonly onRetry?: () => void;
+  /** Why the data may be incomplete. */
+  readonly warnings?: readonly string[] | undefined;
+}
+
+/** Lines over time, with a legend, a tooltip, and a selection that offers "Zoom" and "What changed?". */
+export function Chart(props: ChartProps): VNode {
+  const { title, data, error, unit = "none", heightPx = 180, linesMax = 24, isBare = false, legend } = props;
+  const t = useMessages(messages);
+  const format = useFormat();
+  const { zone } = useTimeRange();
+  const [chosen, setChosen] = useState<string | null>(null);
+  const [highlighted, setHighlighted] = useState<StyledLine | null>(null);
+
+  const lines = useMemo(() => styledLines(data?.lines ?? [], linesMax), [data, linesMax]);
+  const isolated = lines.some((line) => (line.comparedWith ?? line.name) === chosen) ? chosen : null;
+  const shown = useMemo(
+    () => lines.filter((line) => isolated === null || (line.comparedWith ?? line.name) === isolated),
+    [lines, isolated],
+  );
+  const timesMs = data?.timesMs ?? [];
+  const lastMs = timesMs.at(-1) ?? 0;
+  const interval = data?.interval ?? { startMs: Math.min(timesMs[0] ?? 0, lastMs - 1_000), endMs: lastMs };
+  const model: PlotModel = { ...props, timesMs, lines: shown, interval, format, zone };
+  const values = useMemo(() => <ChartValues title={title} model={model} />, [title, shown, format, unit]);
+
+  const hasValues = lines.some((line) => line.values.some((value) => typeof value === "number"));
+  const hasHeadline = legend === undefined && lines.length === 1 && !isBare;
+  const last = hasHeadline ? statisticsOf(lines[0]!.values).last : undefined;
+  const total = data?.lines.filter(({ comparedWith }) => comparedWith === undefined).length ?? 0;
+  return (
+    <figure
+      class={isBare ? "ui-chart is-bare" : "ui-chart ui-card"}
+      aria-label={title}
+      aria-busy={props.isLoading}
+    >
+      {!isBare && (
+        <div class="ui-chart-head">
+          <h2 title={title}>{title}</h2>
+          {last !== undefined && <data value={last}>{format.value(last, unit)}</data>}
+          {props.actions}
+        </div>
+      )}
+      {hasValues ? (
+        <>
+          <ChartPlot
+            title={title}
+            model={model}
+            heightPx={heightPx}
+            match={props.match}
+            highlighted={
+              highlighted !== null && shown.includes(highlighted) ? shown.indexOf(highlighted) : null
+            }
+          />
+          {legend !== "none" && !hasHeadline && (
+            <ChartLegend
+              lines={lines}
+              unit={unit}
+              isTable={legend === "table"}
+              isolated={isolated}
+              onIsolate={setChosen}
+              onHighlight={setHighlighted}
+            />
+          )}
+          {total > linesMax && <p class="ui-chart-note">{t.omitted(linesMax, total)}</p>}
+          {values}
+        </>
+      ) : (
+        <div class="ui-chart-blank" style={{ minHeight: `${heightPx}px` }}>
+          {data !== undefined ? (
+            t.noData
+          ) : error === undefined ? (
+            <Loading />
+          ) : (
+            <ErrorState error={error} onRetry={props.onRetry} />
+          )}
+        </div>
+      )}
+      {data !== undefined && error !== undefined && <RefreshError error={error} />}
+      <PartialResult warnings={props.warnings ?? []} />
+    </figure>
+  );
+}

@@ -1,0 +1,52 @@
+import { AlertService, type FindHostsResponse, HostService, type ListRuleGroupsResponse } from "@mon/proto";
+import { type ComponentChildren, createContext, type VNode } from "preact";
+import { useContext } from "preact/hooks";
+import type { Query } from "../api/use-query.ts";
+import { useRpc } from "../api/use-rpc.ts";
+import { type StatusView, useStatus } from "./use-status.ts";
+
+const INTERVAL_MS = 5_000;
+
+const StatusContext = createContext<StatusView | null>(null);
+const RulesContext = createContext<Query<ListRuleGroupsResponse> | null>(null);
+const HostCountsContext = createContext<Query<FindHostsResponse> | null>(null);
+
+/** Polls what the navigation needs on every view, and shares the responses so that views need not request them again. */
+export function BrokerStateProvider({ children }: { children: ComponentChildren }): VNode {
+  const status = useStatus();
+  const isAdmitted = status.refusal === null;
+  const options = { intervalMs: INTERVAL_MS };
+  const rules = useRpc(AlertService.method.listRuleGroups, isAdmitted ? {} : null, options);
+  const hosts = useRpc(
+    HostService.method.findHosts,
+    isAdmitted ? { isInMaintenance: false, pageSize: 1 } : null,
+    options,
+  );
+  return (
+    <StatusContext.Provider value={status}>
+      <RulesContext.Provider value={rules}>
+        <HostCountsContext.Provider value={hosts}>{children}</HostCountsContext.Provider>
+      </RulesContext.Provider>
+    </StatusContext.Provider>
+  );
+}
+
+function provided<T>(value: T | null): T {
+  if (value === null) throw new Error("this component needs a BrokerStateProvider around it");
+  return value;
+}
+
+/** Returns the broker's status, which is refreshed every two seconds. */
+export function useBrokerStatus(): StatusView {
+  return provided(useContext(StatusContext));
+}
+
+/** Returns all rules with their alerts. Reload it after a change, so that the navigation follows at once. */
+export function useRuleGroups(): Query<ListRuleGroupsResponse> {
+  return provided(useContext(RulesContext));
+}
+
+/** Returns the number of hosts in each state, without hosts in maintenance. */
+export function useHostCounts(): Query<FindHostsResponse> {
+  return provided(useContext(HostCountsContext));
+}

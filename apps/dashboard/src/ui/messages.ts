@@ -1,0 +1,38 @@
+import type { Catalogue } from "../i18n/language.ts";
+
+const en = {
+  close: "Close",
+  cancel: "Cancel",
+  copy: "Copy",
+  copied: "Copied",
+  copyFailed: "The browser does not allow copying. Select the text and copy it by hand.",
+  loading: "Loading…",
+  failed: "Could not be loaded",
+  refreshFailed: "Could not be refreshed",
+  actionFailed: "The request failed",
+  retry: "Try again",
+  partial: "The result may be incomplete",
+  newTab: "(opens in a new tab)",
+  breadcrumbs: "Breadcrumbs",
+  nothing: "Nothing to show",
+};
+
+export const messages: Catalogue<typeof en> = {
+  en,
+  zh: {
+    close: "关闭",
+    cancel: "取消",
+    copy: "复制",
+    copied: "已复制",
+    copyFailed: "浏览器不允许自动复制，请选中文本后手动复制。",
+    loading: "加载中…",
+    failed: "加载失败",
+    refreshFailed: "刷新失败",
+    actionFailed: "请求失败",
+    retry: "重试",
+    partial: "结果可能不完整",
+    newTab: "（在新标签页中打开）",
+    breadcrumbs: "面包屑导航",
+    nothing: "暂无数据",
+  },
+};

@@ -1,0 +1,168 @@
+import { mkdtemp, rm } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { PeerHealth, ScalingPause } from "@mon/proto";
+import type { Locator, Page } from "playwright-core";
+import { afterAll, beforeAll, describe, expect, it, vi } from "vitest";
+import { BrokerProcess } from "../../../tools/harness/broker-process.ts";
+import { handingOverRoutes } from "./support/handing-over-routes.ts";
+import { figureOf } from "./support/inspection.ts";
+import { PAGE_DIR, setUpSite } from "./support/site.ts";
+import { StandInBroker } from "./support/stand-in-broker.ts";
+
+const site = setUpSite({ hasFleet: false });
+
+it("says that a single broker is alone", async () => {
+  const page = await site.open("#/cluster");
+  await page.getByText("This broker is alone.").waitFor();
+});
+
+describe("a cluster of three brokers", () => {
+  const brokers: BrokerProcess[] = [];
+  let scaled: string;
+  const member = (page: Page, nodeId: string): Locator => page.locator(`[id="member-${nodeId}"]`);
+
+  beforeAll(async () => {
+    scaled = await mkdtemp(join(tmpdir(), "mon-scaled-"));
+    const scaling = { "process.directory": scaled, everyMs: "250ms", maxBrokers: 3 };
+    const flags = Object.entries(scaling).flatMap(([key, value]) => ["--set", `scaling.${key}=${value}`]);
+    for (const nodeId of ["n1", "n2", "n3"]) {
+      const seed = brokers[0];
+      const begin = seed === undefined ? ["--bootstrap"] : ["--join", `127.0.0.1:${seed.peerPort}`];
+      brokers.push(
+        await BrokerProcess.start({ args: ["--node-id", nodeId, "--peer-port", "0", ...begin, ...flags] }),
+      );
+    }
+    const settled = async (): Promise<void> => {
+      for (const { admin } of brokers) {
+        const { ring, pending, uncleared } = await admin.getRing({});
+        expect([ring?.members.length, pending, uncleared]).toEqual([3, undefined, []]);
+        expect((await admin.getRaftStatus({})).voters).toHaveLength(3);
+      }
+    };
+    await vi.waitFor(settled, { timeout: 60_000, interval: 100 });
+  }, 90_000);
+
+  afterAll(async () => {
+    for (const each of brokers) await each[Symbol.asyncDispose]();
+    await rm(scaled, { recursive: true, force: true });
+  });
+
+  it("is shown with the shares, the parts in Raft and the heartbeats that the brokers tell", async () => {
+    const [first] = brokers;
+    const { ring } = await first!.admin.getRing({});
+    const { leaderId } = await first!.admin.listMembers({});
+    const leader = brokers[Number(leaderId.slice(1)) - 1]!;
+    const page = await site.visitor.open(leader.httpUrl, "#/cluster");
+    await member(page, "n3").waitFor();
+    for (const { nodeId, share } of ring!.members) {
+      expect(await figureOf(page.locator(".shares li", { hasText: nodeId }).locator("data"))).toBe(share);
+      expect(await page.locator(".ring path.arcs").count()).toBe(3);
+      // On a busy machine a member may be suspect for a moment.
+      const cell = (index: number) =>
+        expect.poll(() => member(page, nodeId).locator("td").nth(index).textContent(), { message: nodeId });
+      await cell(3).toBe(nodeId === leaderId ? "leads" : "votes");
+      await cell(1).toMatch(nodeId === leaderId ? /answers here/ : /ago$/);
+    }
+    const behind = (): Promise<(string | null)[]> =>
+      page
+        .locator(".members td:nth-child(6) data")
+        .evaluateAll((cells) => cells.map((cell) => cell.getAttribute("value")));
+    await expect.poll(behind).toEqual(["0", "0", "0"]);
+    await page.getByText("No data is being handed over.").waitFor();
+  });
+
+  it("says whose a key is, and there its reports are", async () => {
+    const hosts = async (): Promise<number[]> => {
+      const answers = await Promise.all(brokers.map(({ admin }) => admin.status({})));
+      return answers.map(({ store }) => Number(store?.hosts));
+    };
+    /** How long the first broker has not heard from the most silent member. */
+    const silentMs = async (): Promise<number> => {
+      const { members } = await brokers[0]!.admin.listMembers({ stale: true });
+      if (members.some(({ health }) => health === PeerHealth.SUSPECT || health === PeerHealth.DOWN))
+        return Number.POSITIVE_INFINITY;
+      return Math.max(...members.map((each) => Number(each.silentMs ?? 0)));
+    };
+    const page = await site.visitor.open(brokers[0]!.httpUrl, "#/cluster");
+    for (let key = 1, seen = 0; seen < 3; key++) {
+      const hostId = `key-${key}`;
+      const before = await hosts();
+      const askedMs = performance.now();
+      const silentBeforeMs = await silentMs();
+      await brokers[0]!.monitor.push({
+        reports: [{ hostId, timestampMs: BigInt(Date.now()), samples: [{ name: "up", value: 1 }] }],
+      });
+      // Another broker stores the report when an owner has been silent for over a second, as on a busy machine.
+      const mayBeReplaced = silentBeforeMs + performance.now() - askedMs > 1_000;
+      const holders = (await hosts()).flatMap((count, i) => (count > before[i]! ? `n${i + 1}` : []));
+      // The brokers' own series, or a late copy of an earlier key, may have added a host to the third broker.
+      if (mayBeReplaced || holders.length > 2) continue;
+      seen++;
+      await page.getByRole("textbox", { name: "Host id" }).fill(hostId);
+      const named = await page.locator(".owner .holder").allTextContents();
+      expect(named.map((text) => text.replace("then", "").trim()).sort()).toEqual(holders);
+      expect(await page.locator(".needle").count()).toBe(1);
+    }
+  });
+
+  it("explains each decision about the number of brokers", async () => {
+    const { httpUrl: origin, scaling } = brokers[0]!;
+    await scaling.setBrokers({ brokers: 3 });
+    const told = await vi.waitFor(
+      async () => {
+        const { decisions } = await scaling.listScalingDecisions({});
+        expect(decisions[0]?.reasons).toContain("Manual");
+        return decisions;
+      },
+      { timeout: 30_000 },
+    );
+    await scaling.pauseScaling({ pause: ScalingPause.ALL });
+    const page = await site.visitor.open(origin, "#/cluster");
+    const card = page.locator(".decisions");
+    await card.getByText("3 brokers, set manually, by process. Paused: none is added or removed.").waitFor();
+    for (const { atMs, proposals } of told) {
+      const time = page.locator(`time[datetime="${new Date(Number(atMs)).toISOString()}"]`);
+      const row = await card.locator("tr", { has: time }).textContent();
+      expect(row?.match(/aimed at|not known/g)).toHaveLength(proposals.length);
+    }
+    await card.locator("tr", { hasText: "The number was set manually." }).first().waitFor();
+    expect(await figureOf(page.locator(".chart", { hasText: "Brokers wanted" }).locator("data"))).toBe(3);
+  });
+
+  it("fits windows from 390 to 1440 px wide, light and dark", async () => {
+    const page = await site.visitor.open(brokers[0]!.httpUrl, "#/cluster");
+    await member(page, "n3").waitFor();
+    for (const width of [390, 900, 1024, 1440]) {
+      await page.setViewportSize({ width, height: 900 });
+      for (const colorScheme of ["light", "dark"] as const) {
+        await page.emulateMedia({ colorScheme });
+        const beyond = (): Promise<number> =>
+          page.evaluate(() => document.documentElement.scrollWidth - window.innerWidth);
+        await expect.poll(beyond, { message: `${width} px, ${colorScheme}` }).toBeLessThanOrEqual(0);
+      }
+    }
+  });
+
+  it("says that a member is gone", async () => {
+    const page = await site.visitor.open(brokers[0]!.httpUrl, "#/cluster");
+    await member(page, "n3").waitFor();
+    await brokers[2]!.kill();
+    await member(page, "n3").getByText("silent for").waitFor();
+  });
+});
+
+describe("a cluster in which data is handed over", () => {
+  it("says to whom, how much of it has come, how fast, how long it takes still, and what waits", async () => {
+    await using leader = new StandInBroker(PAGE_DIR, handingOverRoutes);
+    const page = await site.visitor.open(await leader.start(), "#/cluster");
+    const handOver = page.locator(".hand-over");
+    await handOver
+      .getByText("The ring changes to epoch 5. What is theirs there has yet to come to mon-4.")
+      .waitFor();
+    const cells = await handOver.locator("tbody tr").locator("th, td").allTextContents();
+    expect(cells).toEqual(["mon-4", "1,200 of 4,000", "", "12\u00a0MiB", "1\u00a0MiB/s", "29\u00a0s"]);
+    expect(await handOver.getByText("Waits for this: remove mon-2.").count()).toBe(1);
+    expect(await page.locator("[id='member-mon-4'] td").nth(2).textContent(), "no share yet").toBe("–");
+  });
+});
