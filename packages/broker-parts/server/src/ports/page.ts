@@ -1,3 +1,4 @@
+import { createHash } from "node:crypto";
 import { readdir, readFile } from "node:fs/promises";
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { extname, join, relative, sep } from "node:path";
@@ -20,6 +21,16 @@ interface Asset {
   readonly contentType: string;
   /** The names of built assets contain a hash, so they can be cached for ever. */
   readonly isImmutable: boolean;
+  /** The hashes by which the content security policy allows the inline scripts of an HTML file. */
+  readonly scriptHashes: readonly string[];
+}
+
+function scriptHashesOf(html: string): string[] {
+  // Browsers normalise line breaks before they hash a script.
+  const scripts = html.replaceAll("\r\n", "\n").matchAll(/<script>(.*?)<\/script>/gs);
+  return [...scripts].map(
+    ([, script = ""]) => `'sha256-${createHash("sha256").update(script).digest("base64")}'`,
+  );
 }
 
 /** The web page: its files are read once and kept in memory, so a request can reach no other file. */
@@ -43,8 +54,10 @@ export class Page {
       if (!entry.isFile()) continue;
       const file = join(entry.parentPath, entry.name);
       const path = `/${relative(directory, file).split(sep).join("/")}`;
+      const body = await readFile(file);
       assets.set(path, {
-        body: await readFile(file),
+        body,
+        scriptHashes: extname(file) === ".html" ? scriptHashesOf(body.toString()) : [],
         contentType: contentTypes[extname(file)] ?? "application/octet-stream",
         isImmutable: path.startsWith("/assets/"),
       });
@@ -56,6 +69,12 @@ export class Page {
   serve(path: string, request: IncomingMessage, response: ServerResponse): boolean {
     const asset = this.#assets.get(path === "/" ? "/index.html" : path);
     if (asset === undefined) return false;
+    const policy = response.getHeader("content-security-policy");
+    if (policy !== undefined && asset.scriptHashes.length > 0)
+      response.setHeader(
+        "content-security-policy",
+        `${policy}; script-src 'self' ${asset.scriptHashes.join(" ")}`,
+      );
     response.writeHead(200, {
       "content-type": asset.contentType,
       "content-length": asset.body.length,
