@@ -2,6 +2,7 @@ import type { VNode } from "preact";
 import { type Language, LOCALES, useLanguage, useMessages } from "../i18n/language.ts";
 import { TimePicker } from "../time/time-picker.tsx";
 import { Button, IconButton } from "../ui/button.tsx";
+import { CommandPalette } from "./command-palette.tsx";
 import { CopyLink } from "./copy-link.tsx";
 import { messages } from "./messages.ts";
 import { nextChoice, type ThemeChoice } from "./theme.ts";
@@ -19,6 +20,7 @@ export function TopBar({ themeChoice, onThemeChoice, onLanguage }: Preferences):
   const other = useLanguage() === "en" ? "zh" : "en";
   return (
     <div class="shell-bar">
+      <CommandPalette />
       <TimePicker />
       <div class="shell-tools">
         <CopyLink />
