@@ -39,7 +39,7 @@ const en = {
   copyByHand: "The browser does not allow copying. Copy this link by hand.",
   theme: (name: string): string => `Theme: ${name}`,
   themes: { auto: "system", light: "light", dark: "dark" },
-  language: "Language",
+  language: "Switch language",
   stale: "Stale data.",
   staleDetail: (duration: string, time: string): string =>
     `The broker last responded ${duration} ago, at ${time}. The page keeps trying.`,
@@ -103,7 +103,7 @@ export const messages: Catalogue<typeof en> = {
     copyByHand: "浏览器不允许自动复制，请手动复制此链接。",
     theme: (name) => `主题：${name}`,
     themes: { auto: "跟随系统", light: "浅色", dark: "深色" },
-    language: "语言",
+    language: "切换语言",
     stale: "数据已过期。",
     staleDetail: (duration, time) => `Broker 上次响应是在 ${duration}前（${time}），正在重试。`,
     noAnswer: "无响应",

@@ -1,7 +1,7 @@
 import type { VNode } from "preact";
-import { type Language, LOCALES, useLanguage, useMessages } from "../i18n/language.ts";
+import { type Language, useLanguage, useMessages } from "../i18n/language.ts";
 import { TimePicker } from "../time/time-picker.tsx";
-import { Button, IconButton } from "../ui/button.tsx";
+import { IconButton } from "../ui/button.tsx";
 import { CommandPalette } from "./command-palette.tsx";
 import { CopyLink } from "./copy-link.tsx";
 import { messages } from "./messages.ts";
@@ -24,9 +24,11 @@ export function TopBar({ themeChoice, onThemeChoice, onLanguage }: Preferences):
       <TimePicker />
       <div class="shell-tools">
         <CopyLink />
-        <Button variant="quiet" lang={LOCALES[other]} title={t.language} onClick={() => onLanguage(other)}>
-          {other === "zh" ? "中文" : "English"}
-        </Button>
+        <IconButton
+          icon="language"
+          label={`${t.language}: ${other === "zh" ? "简体中文" : "English"}`}
+          onClick={() => onLanguage(other)}
+        />
         <IconButton
           icon={themeChoice}
           label={t.theme(t.themes[themeChoice])}

@@ -48,8 +48,8 @@ export function VirtualTable<Row>(props: VirtualTableProps<Row>): VNode {
   }, [resetKey]);
   if (count === 0) return props.empty ?? <EmptyState />;
 
-  // biome-ignore lint/a11y/noAriaHiddenOnFocusable: a spacer row cannot be focused
   const spacer = (rows: number): VNode => (
+    // biome-ignore lint/a11y/noAriaHiddenOnFocusable: a spacer row cannot be focused
     <tr aria-hidden="true" style={{ height: `${rows * rowHeightPx}px` }} />
   );
   return (
