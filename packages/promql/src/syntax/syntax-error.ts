@@ -1,5 +1,5 @@
+import { closestNames } from "@mon/base";
 import { invalidAt, type PromqlError } from "../errors.ts";
-import { nearest } from "./nearest.ts";
 import { nativeHistogramFunctions, signatures } from "./signatures.ts";
 
 /** Levels that an expression may have: it is walked recursively, and the grammar's parser gives up at some 300 operators. */
@@ -119,7 +119,7 @@ export function unknownFunction(
     );
   }
   if (youngerFunctions.has(name.text)) return youngerError(text, { ...name, text: `${name.text}()` });
-  const similar = nearest(name.text, signatures.keys());
+  const [similar] = closestNames(name.text, signatures.keys());
   return invalidAt(
     text,
     name.offset,

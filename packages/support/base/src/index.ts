@@ -7,6 +7,7 @@
 export { Backoff, type BackoffOptions, backoffMs, fullJitter, type Random } from "./backoff.ts";
 export { BufferPool, type BufferPoolOptions } from "./buffer-pool.ts";
 export { type Clock, monotonicNow, type Timer } from "./clock.ts";
+export { closestNames } from "./closest-names.ts";
 export { copyBytes, copyWords, Memory } from "./copy-bytes.ts";
 export { type DurationOptions, durationUnits, parseDuration } from "./duration.ts";
 export { freeBuffer, freeIfWhole } from "./free-buffer.ts";

@@ -1,14 +1,15 @@
-/** The word most like a mistyped one; undefined when none is alike. */
-export function nearest(word: string, candidates: Iterable<string>): string | undefined {
-  let best: string | undefined;
-  let least = Math.max(1, Math.floor(word.length / 3)) + 1;
-  for (const candidate of candidates) {
-    const distance = editDistance(word.toLowerCase(), candidate, least);
-    if (distance >= least) continue;
-    best = candidate;
-    least = distance;
-  }
-  return best;
+/** Returns up to `limit` candidates that a misspelt name may stand for, the most similar first. Case is ignored. */
+export function closestNames(name: string, candidates: Iterable<string>, limit = 3): string[] {
+  const wanted = name.toLowerCase();
+  const tooFar = Math.max(1, Math.floor(name.length / 3)) + 1;
+  return Array.from(candidates, (candidate) => ({
+    candidate,
+    distance: editDistance(wanted, candidate.toLowerCase(), tooFar),
+  }))
+    .filter(({ distance }) => distance < tooFar)
+    .sort((a, b) => a.distance - b.distance)
+    .slice(0, limit)
+    .map(({ candidate }) => candidate);
 }
 
 /** Characters to insert, remove, replace or swap to make one word of another; at least `limit` when it is that or more. */
