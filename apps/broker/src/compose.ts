@@ -70,7 +70,13 @@ export function composeBroker(deps: BrokerDeps): BrokerParts {
   const metrics = composeMetrics(context, { ...core, protocols, queries, portNames });
   const alerts = composeAlerts(context, { ...core, queries, metrics, portNames });
   const configuration = composeConfiguration(context, { ...core, metrics, configurable: () => parts });
-  const administration = composeAdministration(context, { ...core, queries, alerts, configuration });
+  const administration = composeAdministration(context, {
+    ...core,
+    queries,
+    alerts,
+    configuration,
+    portNames,
+  });
   const ports = composePorts(context, {
     ...core,
     protocols,

@@ -1,8 +1,9 @@
+import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { Code, createClient, type Interceptor } from "@connectrpc/connect";
 import { createGrpcTransport } from "@connectrpc/connect-node";
 import { type Audience, audiences } from "@mon/cluster";
-import { AccessRole, AdminService, MonitorService, QueryService, Reason } from "@mon/proto";
+import { AccessRole, AccessService, AdminService, MonitorService, QueryService, Reason } from "@mon/proto";
 import { Health } from "@mon/proto/grpc";
 import { afterAll, beforeAll, describe, expect, it, vi } from "vitest";
 import { AsyncQueue } from "../../../tools/harness/async-queue.ts";
@@ -47,6 +48,7 @@ function clients(shown: Shown | { token: string }, from = broker) {
   };
   const transport = createGrpcTransport({ baseUrl: from.grpcUrl, interceptors: [bearing] });
   return {
+    access: createClient(AccessService, transport),
     admin: createClient(AdminService, transport),
     monitor: createClient(MonitorService, transport),
     query: createClient(QueryService, transport),
@@ -155,6 +157,25 @@ describe("at port 7480", { timeout }, () => {
     expect(JSON.parse(text).tokens).toHaveLength(4);
     for (const token of tokens.values())
       expect(text).not.toContain(token.slice("mon_0123456789abcdef_".length));
+  });
+});
+
+describe("a caller", { timeout }, () => {
+  it.each([
+    ["none", [false, false, false]],
+    ["metrics", [false, false, false]],
+    ["agent", [false, true, false]],
+    ["reader", [true, false, false]],
+    ["admin", [true, true, true]],
+  ] as const)("learns whether it may read, write and administer: %s", async (shown, expected) => {
+    const { isOpen, mayRead, mayWrite, mayAdminister } = await clients(shown).access.getCaller({});
+    expect([isOpen, mayRead, mayWrite, mayAdminister]).toEqual([false, ...expected]);
+  });
+
+  it("learns where the broker listens", async () => {
+    const { grpcPort, httpPort } = broker;
+    const expected = { hosts: ["127.0.0.1"], isLoopback: true, grpcPort, httpPort, hasTls: false };
+    expect(await clients("reader").access.getEndpoints({})).toMatchObject(expected);
   });
 });
 
@@ -311,7 +332,7 @@ describe("a broker on loopback", { timeout }, () => {
     await other[Symbol.asyncDispose]();
   });
 
-  it("that is alone has no tokens but the one of its configuration", async () => {
+  it("that is alone accepts the token of its configuration, which can make others", async () => {
     const token = `mon_0123456789abcdef_${"x".repeat(43)}`;
     await using other = await BrokerProcess.start({
       args: ["--set", "store.kind=memory", "--set", `access.adminToken=${token}`],
@@ -319,9 +340,52 @@ describe("a broker on loopback", { timeout }, () => {
     await expect(other.admin.status({})).rejects.toMatchObject({ code: Code.Unauthenticated });
     const { admin } = clients({ token }, other);
     await admin.status({});
-    await expect(admin.createToken({ role: AccessRole.ADMIN })).rejects.toMatchObject({
-      code: Code.FailedPrecondition,
+    await clients(await admin.createToken({ role: AccessRole.READER }), other).admin.status({});
+  });
+
+  it("that is alone keeps its tokens over a restart, and when it forms a cluster", async () => {
+    await using temp = await TempDirectory.create();
+    const dataDir = join(temp.path, "data");
+    const unauthenticated = { code: Code.Unauthenticated };
+    await using first = await BrokerProcess.start({ dataDir });
+    expect(await clients("none", first).access.getCaller({})).toMatchObject({
+      isOpen: true,
+      mayAdminister: true,
     });
+    const made = await first.admin.createToken({ role: AccessRole.ADMIN });
+    const { admin } = clients(made, first);
+    const reader = await admin.createToken({ role: AccessRole.READER, note: "Grafana", ttlMs: 86_400_000n });
+    const revoked = await admin.createToken({ role: AccessRole.READER });
+    await expect(admin.revokeToken({ id: revoked.token })).rejects.toMatchObject({
+      code: Code.InvalidArgument,
+    });
+    await admin.revokeToken({ id: revoked.info!.id });
+    const { tokens: listed } = await admin.listTokens({});
+    expect(listed.filter(({ lastUsedAtMs }) => lastUsedAtMs > 0n).map(({ id }) => id)).toEqual([
+      made.info!.id,
+    ]);
+    await first.kill();
+    for (const { token } of [made, revoked])
+      expect(first.stdout + readFileSync(join(dataDir, "tokens.json"))).not.toContain(token.slice(-43));
+
+    for (const args of [[], ["--bootstrap", "--peer-port", "0"]]) {
+      await using next = await BrokerProcess.start({ dataDir, args });
+      const { tokens: kept } = await vi.waitFor(() => clients(made, next).admin.listTokens({}), waiting);
+      expect(kept).toHaveLength(2);
+      expect(kept).toContainEqual(reader.info);
+      await clients(reader, next).query.listHosts({});
+      await expect(next.query.listHosts({})).rejects.toMatchObject(unauthenticated);
+      await expect(clients(revoked, next).query.listHosts({})).rejects.toMatchObject(unauthenticated);
+      await next.stop();
+    }
+  });
+
+  it("does not start with open ports when its tokens cannot be read", async () => {
+    await using temp = await TempDirectory.create();
+    writeFileSync(join(temp.path, "tokens.json"), '{"format":1,"tokens":[{"id":"x"}]}');
+    await expect(BrokerProcess.start({ dataDir: temp.path })).rejects.toThrow(
+      /cannot read .*tokens\.json: tokens\.0\.id/,
+    );
   });
 });
 
@@ -374,6 +438,7 @@ it("the log has a line for each action of an admin and for refusals, and no toke
       audit: "action",
       who: "anonymous",
       operation: "mon.v1.AdminService/CreateToken",
+      request: { id: id("admin"), role: "admin", hostPattern: "*", note: "" },
     }),
   );
   for (const token of tokens.values())

@@ -486,6 +486,7 @@ describe("AdminService, health and reflection", { timeout }, () => {
     expect(
       services.case === "listServicesResponse" && services.value.service.map(({ name }) => name),
     ).toEqual([
+      "mon.v1.AccessService",
       "mon.v1.MonitorService",
       "mon.v1.QueryService",
       "mon.v1.AdminService",

@@ -2,6 +2,7 @@ import type { SecureClientSessionOptions } from "node:http2";
 import { type CallOptions, type Client, createClient, type Interceptor } from "@connectrpc/connect";
 import { createGrpcTransport } from "@connectrpc/connect-node";
 import {
+  AccessService,
   AdminService,
   AlertService,
   EnrollService,
@@ -22,6 +23,7 @@ import { traceInterceptor } from "./trace.ts";
 
 /** A connection to a broker's gRPC port. */
 export interface Broker {
+  readonly access: Client<typeof AccessService>;
   readonly admin: Client<typeof AdminService>;
   readonly query: Client<typeof QueryService>;
   readonly promql: Client<typeof PromqlService>;
@@ -84,6 +86,7 @@ export async function connectBroker(
     ],
   });
   return {
+    access: createClient(AccessService, transport),
     admin: createClient(AdminService, transport),
     query: createClient(QueryService, transport),
     promql: createClient(PromqlService, transport),

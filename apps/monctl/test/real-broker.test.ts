@@ -7,6 +7,7 @@ import { TestAuthority } from "../../../tools/harness/certificate.ts";
 import { startDeployment } from "../../../tools/harness/redis/deployment.ts";
 import { redisSettings } from "../../../tools/harness/redis/settings.ts";
 import { monctl } from "./support/monctl.ts";
+import { runToEnd } from "./support/run.ts";
 
 /** Several starts of Node, on a machine that is busy with other tests. */
 const timeout = 300_000;
@@ -159,4 +160,19 @@ it("lists no job as a host, and finds hosts by the labels of their series", { ti
   expect(await listed()).toBe("x-eu\nx-telegraf\n");
   expect(await listed("--all")).toBe("x-eu\nx-job\nx-telegraf\n");
   expect(await listed("--label", "region=eu")).toBe("x-eu\n");
+});
+
+// It closes the ports of the source, so it is the last test.
+it("names the senders that the first token cuts off, and asks on a terminal", { timeout }, async () => {
+  const create = ["token", "create", "admin", "--broker", source.address];
+  const terminal = { inputTerminal: true, errorTerminal: true };
+  const declined = await runToEnd(create, { ...terminal, stdin: "n\n" });
+  expect(declined.stderr).toMatch(/refuses callers without one, .* web-0, .*no token was created/s);
+  expect((await source.admin.listTokens({})).tokens).toEqual([]);
+
+  const env = { MON_TOKEN: (await runToEnd(create, { ...terminal, stdin: "y\n" })).stdout.trim() };
+  const second = await runToEnd(create, { ...terminal, env });
+  expect(second).toMatchObject({ code: 0, stderr: expect.not.stringContaining("first token") });
+  const listed = await runToEnd(["token", "list", "--json", "--broker", source.address], { env });
+  expect(JSON.parse(listed.stdout).tokens).toHaveLength(2);
 });

@@ -5,6 +5,7 @@
  *
  * @packageDocumentation
  */
+export * from "./gen/mon/v1/access_pb.ts";
 export * from "./gen/mon/v1/admin_pb.ts";
 export * from "./gen/mon/v1/alert_pb.ts";
 export * from "./gen/mon/v1/alert_peer_pb.ts";

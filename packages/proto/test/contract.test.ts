@@ -132,6 +132,8 @@ describe("services", () => {
       "grpc.health.v1.Health/Watch server_streaming",
       "grpc.reflection.v1.ServerReflection/ServerReflectionInfo bidi_streaming",
       "grpc.reflection.v1alpha.ServerReflection/ServerReflectionInfo bidi_streaming",
+      "mon.v1.AccessService/GetCaller unary",
+      "mon.v1.AccessService/GetEndpoints unary",
       "mon.v1.AdminService/AbortHandOver unary",
       "mon.v1.AdminService/ApplyRetention unary",
       "mon.v1.AdminService/Backup server_streaming",

@@ -1,3 +1,4 @@
+import { hostname, networkInterfaces } from "node:os";
 import type { AlertNode } from "@mon/alert-node";
 import {
   createClusterService,
@@ -5,11 +6,12 @@ import {
   createScalingService,
   createTokenService,
   Enrolment,
+  StandaloneTokens,
 } from "@mon/cluster-node";
 import type { Scaling } from "@mon/cluster-node/member";
 import { type BrokerConfig, isLoopback } from "@mon/config";
 import type { ConfigNode } from "@mon/config-node";
-import { AccessControl, type CallerServices, createAdminService } from "@mon/server";
+import { AccessControl, type CallerServices, createAccessService, createAdminService } from "@mon/server";
 import { memoryBoundsBytes } from "../memory.ts";
 import type { Context } from "./context.ts";
 import type { Core } from "./core.ts";
@@ -21,21 +23,25 @@ export interface Administration {
   readonly enrolment: Enrolment;
   /** Undefined for a standalone broker. */
   readonly scaling: Scaling | undefined;
-  readonly services: Pick<CallerServices, "admin" | "adminByGrpc" | "enroll" | "scaling">;
+  readonly services: Pick<CallerServices, "access" | "admin" | "adminByGrpc" | "enroll" | "scaling">;
 }
 
 interface AdministrationDeps extends Core {
   readonly queries: Queries;
   readonly alerts: AlertNode;
   readonly configuration: ConfigNode;
+  /** The names of the open ports, by number. */
+  readonly portNames: ReadonlyMap<number, string>;
 }
 
 export function composeAdministration(context: Context, deps: AdministrationDeps): Administration {
   const { config, inForce, cluster, member, authority, scalingProvider, audit, clock, logger } = context;
   const { storeNode } = deps.storage;
   const now = (): number => clock.now();
+  const standalone = StandaloneTokens.open(config);
   const access = new AccessControl({
     cluster,
+    standalone,
     audit,
     now,
     adminToken: config.access.adminToken,
@@ -49,6 +55,7 @@ export function composeAdministration(context: Context, deps: AdministrationDeps
     enrolment,
     scaling,
     services: {
+      access: createCallerAccess(context, access, deps.portNames),
       admin: {
         ...createBrokerAdmin(context, deps),
         ...storeNode.migrationService,
@@ -56,6 +63,8 @@ export function composeAdministration(context: Context, deps: AdministrationDeps
         ...createClusterService(cluster),
         ...createTokenService({
           cluster,
+          standalone,
+          lastUseOf: (tokenId) => access.lastUseOf(tokenId),
           enrolment,
           lifetimes: () => inForce.config.access,
           isOpen: () => access.isOpen,
@@ -68,6 +77,33 @@ export function composeAdministration(context: Context, deps: AdministrationDeps
       scaling: createScalingService({ config, cluster, scaling }),
     },
   };
+}
+
+/** Creates the calls that tell a caller its permissions and this broker's addresses. */
+function createCallerAccess(
+  { config, tls, peerTls }: Context,
+  access: AccessControl,
+  portNames: ReadonlyMap<number, string>,
+): ReturnType<typeof createAccessService> {
+  const portOf = (name: string): number => [...portNames].find(([, each]) => each === name)?.[0] ?? 0;
+  return createAccessService({
+    access,
+    listener: () => ({
+      address: config.listen.address,
+      grpcPort: portOf("grpc"),
+      httpPort: portOf("http"),
+      machineHosts: [config.cluster.advertisedHost ?? [], externalAddresses(), hostname()].flat(),
+      certificate: tls?.cert,
+      authorities: [peerTls?.ca ?? [], tls?.clientCa ?? []].flat(),
+    }),
+  });
+}
+
+function externalAddresses(): string[] {
+  return Object.values(networkInterfaces())
+    .flatMap((addresses) => addresses ?? [])
+    .filter(({ internal, family }) => !internal && family === "IPv4")
+    .map(({ address }) => address);
 }
 
 /** Creates the calls about this broker itself, such as its status. */

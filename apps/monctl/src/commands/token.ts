@@ -2,6 +2,7 @@ import { X509Certificate } from "node:crypto";
 import { AccessRole, type AccessTokenInfo, type JoinTokenInfo, type ListTokensResponse } from "@mon/proto";
 import { Argument, type Command } from "commander";
 import { type Choose, commonFormats, showOnce } from "../context.ts";
+import { confirmFirstToken } from "../first-token.ts";
 import { examples } from "../help.ts";
 import { enumWord, jsonInteger } from "../json.ts";
 import { formatTable } from "../table.ts";
@@ -38,11 +39,14 @@ function addCreate(token: Command, choose: Choose): void {
   token
     .command("create")
     .summary("make a token")
-    .description("Makes a token and prints it. It is not shown again: the cluster keeps a hash of it.")
+    .description(
+      "Makes a token and prints it. It is not shown again: the broker keeps a hash of it. Before the first token it names the hosts that will be refused from then on, and on a terminal it asks.",
+    )
     .addArgument(new Argument("<role>", "what its bearer may do").choices(Object.keys(roles)))
     .option("--hosts <pattern>", "the hosts that an agent may report for, with * for any characters", "*")
     .option("--ttl <duration>", "how long it is valid (default: forever)")
     .option("--note <text>", "what it is for", "")
+    .option("--yes", "do not ask before the first token")
     .addHelpText(
       "after",
       examples(
@@ -50,11 +54,13 @@ function addCreate(token: Command, choose: Choose): void {
         "monctl token create agent --hosts 'web-*' --ttl 90d --note 'rack 7'",
       ),
     )
-    .action((role: string, options: { hosts: string; ttl?: string; note: string }) =>
+    .action((role: string, options: { hosts: string; ttl?: string; note: string; yes?: boolean }) =>
       choose(commonFormats, (context) =>
         showOnce(context, async () => {
           const ttlMs = ttlOf(options.ttl);
-          const { admin, call } = await context.broker();
+          const broker = await context.broker();
+          const { admin, call } = broker;
+          if (role === "admin" && !options.yes) await confirmFirstToken(context, broker);
           const { token: text, info } = await admin.createToken(
             { role: roles[role]!, hostPattern: options.hosts, ttlMs, note: options.note },
             call,

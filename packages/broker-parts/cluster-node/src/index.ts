@@ -6,6 +6,7 @@
 
 export { createEnrollPeerService, createEnrollService } from "./access/enroll-service.ts";
 export { Enrolment } from "./access/enrolment.ts";
+export { StandaloneTokens } from "./access/standalone-tokens.ts";
 export { createTokenService } from "./access/token-service.ts";
 export { ClusterStartError } from "./joining/cluster-start-error.ts";
 export { configuredRing } from "./joining/configured-ring.ts";

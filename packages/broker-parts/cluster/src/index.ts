@@ -96,6 +96,7 @@ export { recoveredState, type Survivor } from "./state/recovery.ts";
 export { ClusterRefusal, type RefusalCode } from "./state/refusal.ts";
 export { assertNotRemoved, type BrokerCertificate, removalOf, removedCertificate } from "./state/removal.ts";
 export { decodeStateBackup, encodeStateBackup, type StateBackup } from "./state/state-backup.ts";
+export { addToken, revokeToken, type TokenState } from "./state/tokens.ts";
 export { announcedVersion, softwareVersion } from "./state/version.ts";
 export {
   defaultVoterOptions,

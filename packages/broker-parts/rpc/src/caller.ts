@@ -6,6 +6,7 @@ import {
   everyHost,
   hostRefusal,
   type Principal,
+  type Role,
 } from "@mon/cluster";
 import type { AuditEntry, AuditLog } from "./audit-log.ts";
 
@@ -64,6 +65,11 @@ export class Caller {
   /** `token:<id>`, `certificate:<name>`, `broker:<node>`, or `anonymous`; never a secret. */
   get name(): string {
     return this.#entry.who;
+  }
+
+  /** Undefined for a caller without credentials. */
+  get role(): Role | undefined {
+    return this.#principal?.role;
   }
 
   /** Why the call was refused, or may not go on; undefined while it may. Check it with each message. */

@@ -4,6 +4,7 @@
  * @packageDocumentation
  */
 export { AccessControl } from "./access/access-control.ts";
+export { createAccessService } from "./access/access-service.ts";
 export { BoardBackup } from "./boards/board-backup.ts";
 export { BoardFile } from "./boards/board-file.ts";
 export { createBoardService } from "./boards/board-service.ts";

@@ -5,15 +5,18 @@ import {
   createToken,
   everyHost,
   type JoinToken,
+  type TokenState,
   tokenIdBytes,
   tokenSecretBytes,
 } from "@mon/cluster";
 import type { BrokerConfig } from "@mon/config";
 import { AccessRole, type AdminService } from "@mon/proto";
+import { connectionKey } from "@mon/rpc";
 import { answered } from "../agreement/answered.ts";
 import type { ClusterNode } from "../cluster-node.ts";
 import { memberOf } from "../members/cluster-service.ts";
 import type { Enrolment } from "./enrolment.ts";
+import type { StandaloneTokens, TokenCommand } from "./standalone-tokens.ts";
 
 /** The methods of `mon.v1.AdminService` that are about tokens. */
 type TokenService = Pick<
@@ -23,8 +26,12 @@ type TokenService = Pick<
 
 /** What the service works with. */
 export interface TokenServiceDeps {
-  /** Undefined for a broker that is alone, which refuses all of it: tokens are what brokers agree on. */
+  /** Undefined for a standalone broker. */
   readonly cluster: ClusterNode | undefined;
+  /** Has the tokens when there is no cluster. Without both, all calls are refused. */
+  readonly standalone?: StandaloneTokens;
+  /** Returns when this broker last accepted a token, in milliseconds since the Unix epoch. */
+  readonly lastUseOf?: (tokenId: string) => number | undefined;
   /** Whether callers need no token, because there is none yet. */
   readonly isOpen: () => boolean;
   readonly enrolment: Pick<Enrolment, "findSigner">;
@@ -51,17 +58,30 @@ const roleMessages: Readonly<Record<AccessToken["role"], AccessRole>> = {
 const joinTtlMsMax = 7 * 86_400_000;
 /** The longest that a token holds, but for those without end: a century, milliseconds. */
 const ttlMsMax = 36_500 * 86_400_000;
+const noteLengthMax = 200;
+
+/** Where tokens are kept. */
+interface TokenStore {
+  read(): Promise<TokenState>;
+  propose(command: TokenCommand): Promise<unknown>;
+}
 
 /** The tokens of callers and of brokers that are to join. */
 export function createTokenService({
   cluster,
+  standalone,
+  lastUseOf,
   isOpen,
   enrolment,
   lifetimes,
   now,
 }: TokenServiceDeps): TokenService {
+  const store = (): TokenStore =>
+    cluster === undefined && standalone !== undefined
+      ? { read: async () => standalone.state, propose: async (command) => standalone.apply(command) }
+      : memberOf(cluster);
   return {
-    async createToken({ role: wanted, hostPattern, ttlMs, note }) {
+    async createToken({ role: wanted, hostPattern, ttlMs, note }, { values }) {
       const role = roles[wanted];
       if (role === undefined) {
         throw new ConnectError(
@@ -69,7 +89,11 @@ export function createTokenService({
           Code.InvalidArgument,
         );
       }
-      const node = memberOf(cluster);
+      if (note.length > noteLengthMax) {
+        const reason = `note: expected at most ${noteLengthMax} characters, got ${note.length}`;
+        throw new ConnectError(reason, Code.InvalidArgument);
+      }
+      const tokens = store();
       if (isOpen() && role !== "admin") {
         throw new ConnectError(
           "the first token has to be an admin's: from then on callers need a token",
@@ -82,22 +106,32 @@ export function createTokenService({
       const ends = lifetimeMs === 0 ? {} : { expiresAtMs: atMs + lifetimeMs };
       const { text, id, secretHash } = createToken("mon", randomBytes(tokenIdBytes + tokenSecretBytes));
       const grant = { role, hostPattern: hostPattern || everyHost, note, ...ends };
-      await answered(() => node.propose({ kind: "addToken", id, secretHash, ...grant, atMs }));
+      values.get(connectionKey).caller?.describe({ id, ...grant });
+      await answered(() => tokens.propose({ kind: "addToken", id, secretHash, ...grant, atMs }));
       return { token: text, info: tokenMessage(id, { secretHash, ...grant, createdAtMs: atMs }) };
     },
 
     async listTokens() {
-      const { tokens, joinTokens } = await answered(() => memberOf(cluster).read());
+      const { tokens, joinTokens } = await answered(() => store().read());
       return {
-        tokens: sorted(tokens).map(([id, token]) => tokenMessage(id, token)),
+        tokens: sorted(tokens).map(([id, token]) => ({
+          ...tokenMessage(id, token),
+          lastUsedAtMs: BigInt(lastUseOf?.(id) ?? 0),
+        })),
         joinTokens: sorted(joinTokens)
           .filter(([, { expiresAtMs }]) => expiresAtMs > now())
           .map(([id, token]) => joinTokenMessage(id, token)),
       };
     },
 
-    async revokeToken({ id }) {
-      await answered(() => memberOf(cluster).propose({ kind: "revokeToken", id, atMs: now() }));
+    async revokeToken({ id }, { values }) {
+      // A whole token, given by mistake for its id, must not reach the log or the response.
+      if (id.startsWith("mon")) {
+        const reason = "id: expected the 16 digits between the underscores of a token, got a whole token";
+        throw new ConnectError(reason, Code.InvalidArgument);
+      }
+      values.get(connectionKey).caller?.describe({ id });
+      await answered(() => store().propose({ kind: "revokeToken", id, atMs: now() }));
       return {};
     },
 

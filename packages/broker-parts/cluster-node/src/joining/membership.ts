@@ -18,6 +18,7 @@ import type { BrokerConfig } from "@mon/config";
 import { defaults as ringDefaults } from "@mon/hashring";
 import { type CallOptions, RaftError } from "@mon/raft";
 import type { Logger } from "@mon/runtime";
+import { StandaloneTokens } from "../access/standalone-tokens.ts";
 import type { AgreedLog } from "../agreement/agreed-log.ts";
 import { ClusterStartError, refusedStart } from "./cluster-start-error.ts";
 import type { IdentityFile } from "./identity-file.ts";
@@ -26,7 +27,7 @@ import { type Attempt, retry } from "./retry.ts";
 
 /** What {@link Membership} works with. */
 export interface MembershipDeps {
-  readonly config: Pick<BrokerConfig, "access" | "cluster">;
+  readonly config: Pick<BrokerConfig, "access" | "cluster" | "dataDir" | "store">;
   readonly identity: IdentityFile;
   readonly scope: StoreScope;
   /** What this broker reports of itself. */
@@ -103,6 +104,7 @@ export class Membership {
     }
     logger.info({ clusterId }, "formed a cluster");
     await this.#shareAdminToken();
+    await this.#shareStandaloneTokens();
   }
 
   /**
@@ -188,6 +190,13 @@ export class Membership {
     const note = `access.adminToken of ${identity.identity.nodeId}`;
     const grant = { role: "admin", hostPattern: everyHost, note } as const;
     await propose({ kind: "addToken", ...token, ...grant, atMs: Date.now() });
+  }
+
+  /** Adds the tokens that this broker had before it formed the cluster, so that their callers keep working. */
+  async #shareStandaloneTokens(): Promise<void> {
+    const { config, propose } = this.#deps;
+    for (const [id, { createdAtMs, ...token }] of StandaloneTokens.open(config).state.tokens)
+      if (!this.#state.tokens.has(id)) await propose({ kind: "addToken", id, ...token, atMs: createdAtMs });
   }
 
   async #tryToEnter(): Promise<Attempt<void>> {

@@ -78,6 +78,8 @@ export const audiences: ReadonlyMap<string, Audience> = new Map<string, Audience
   ["mon.v1.ExportService/Export", readers],
   ["mon.v1.UsageService/GetUsage", readers],
   ["mon.v1.ChangeService/FindChanges", readers],
+  ["mon.v1.AccessService/GetCaller", "anyone"],
+  ["mon.v1.AccessService/GetEndpoints", readers],
   ["mon.v1.AdminService/Status", readers],
   ["mon.v1.AdminService/Backup", admins],
   ["mon.v1.AdminService/Restore", admins],

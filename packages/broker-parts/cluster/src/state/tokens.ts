@@ -3,6 +3,9 @@ import { type ClusterState, type JoinToken, tokensMax } from "./cluster-state.ts
 import type { CommandOf } from "./command.ts";
 import { ClusterRefusal } from "./refusal.ts";
 
+/** The part of the state that has the tokens. A standalone broker has only this part. */
+export type TokenState = Pick<ClusterState, "tokens" | "joinTokens" | "isGuarded">;
+
 /** Adds a token with which one broker gets a certificate, and drops expired ones. */
 export function addJoinToken(state: ClusterState, command: CommandOf<"addJoinToken">): ClusterState {
   const { id, secretHash, expiresAtMs, nodeId, atMs } = command;
@@ -26,7 +29,7 @@ export function useJoinToken(state: ClusterState, command: CommandOf<"useJoinTok
 }
 
 /** Adds a token for callers. */
-export function addToken(state: ClusterState, command: CommandOf<"addToken">): ClusterState {
+export function addToken<State extends TokenState>(state: State, command: CommandOf<"addToken">): State {
   const { id, secretHash, role, hostPattern, expiresAtMs, note, atMs } = command;
   try {
     assertGrant({ role, hostPattern });
@@ -40,7 +43,7 @@ export function addToken(state: ClusterState, command: CommandOf<"addToken">): C
 }
 
 /** Removes a token, also one of a broker that has not joined yet. */
-export function revokeToken(state: ClusterState, { id }: CommandOf<"revokeToken">): ClusterState {
+export function revokeToken<State extends TokenState>(state: State, { id }: CommandOf<"revokeToken">): State {
   const tokens = new Map(state.tokens);
   const joinTokens = new Map(state.joinTokens);
   const isKnown = [tokens.delete(id), joinTokens.delete(id)].includes(true);

@@ -10,6 +10,7 @@ import {
   GuessLimiter,
   type Principal,
   readToken,
+  type TokenState,
 } from "@mon/cluster";
 import { type AuditLog, Caller, type CallerDeps, socketOf } from "@mon/rpc";
 
@@ -17,6 +18,8 @@ import { type AuditLog, Caller, type CallerDeps, socketOf } from "@mon/rpc";
 export interface AccessControlDeps {
   /** The state that the cluster has agreed on; undefined for a single broker. */
   readonly cluster: { readonly state: ClusterState; readonly knowsTokens: boolean } | undefined;
+  /** The tokens that were made while the broker was in no cluster. A member does not accept them, but its ports stay closed. */
+  readonly standalone?: { readonly state: TokenState };
   /** A token from the configuration that always has the role admin. */
   readonly adminToken: string | undefined;
   /** Whether callers need credentials even while there are no tokens. */
@@ -46,7 +49,9 @@ export class AccessControl {
   readonly #callers: CallerDeps;
   readonly #connections = new WeakMap<object, KnownConnection>();
   readonly #own: Tokens;
-  #clusters: Tokens = noTokens;
+  /** By token id, for tokens that exist. */
+  readonly #lastUses = new Map<string, number>();
+  #made: Tokens = noTokens;
   #all: Tokens;
 
   constructor(deps: AccessControlDeps) {
@@ -59,7 +64,14 @@ export class AccessControl {
       isOpen: () => this.isOpen,
       guesses: new GuessLimiter(),
     });
-    this.#callers = { access: this.#access, audit: deps.audit, now: deps.now };
+    // Every call is checked again before it runs, and a stream with each message.
+    const recheck: Access["recheck"] = (principal, nowMs) => {
+      const refusal = this.#access.recheck(principal, nowMs);
+      if (refusal === undefined && principal.tokenId !== undefined)
+        this.#lastUses.set(principal.tokenId, nowMs);
+      return refusal;
+    };
+    this.#callers = { access: { recheck }, audit: deps.audit, now: deps.now };
   }
 
   /**
@@ -67,8 +79,18 @@ export class AccessControl {
    * configured as insecure.
    */
   get isOpen(): boolean {
-    const { isGuarded, cluster } = this.#deps;
-    return !isGuarded && (cluster === undefined || (cluster.knowsTokens && !cluster.state.isGuarded));
+    const { isGuarded, standalone, cluster } = this.#deps;
+    return this.knowsTokens && !(isGuarded || standalone?.state.isGuarded || cluster?.state.isGuarded);
+  }
+
+  /** False while a member has not read the tokens of its cluster yet. */
+  get knowsTokens(): boolean {
+    return this.#deps.cluster?.knowsTokens ?? true;
+  }
+
+  /** Returns when a token was last accepted, in milliseconds since the Unix epoch; undefined if it was not since the start. */
+  lastUseOf(tokenId: string): number | undefined {
+    return this.#lastUses.get(tokenId);
   }
 
   /**
@@ -97,14 +119,13 @@ export class AccessControl {
   }
 
   #tokens(): Tokens | undefined {
-    const { cluster } = this.#deps;
-    if (cluster === undefined) return this.#own;
-    if (!cluster.knowsTokens) return undefined;
-    const { state } = cluster;
+    if (!this.knowsTokens) return undefined;
+    const made = (this.#deps.cluster ?? this.#deps.standalone)?.state.tokens ?? noTokens;
     // The map is immutable: the state gets a new one for each change.
-    if (state.tokens !== this.#clusters) {
-      this.#clusters = state.tokens;
-      this.#all = this.#own.size === 0 ? state.tokens : new Map([...state.tokens, ...this.#own]);
+    if (made !== this.#made) {
+      this.#made = made;
+      this.#all = this.#own.size === 0 ? made : new Map([...made, ...this.#own]);
+      for (const id of this.#lastUses.keys()) if (!this.#all.has(id)) this.#lastUses.delete(id);
     }
     return this.#all;
   }

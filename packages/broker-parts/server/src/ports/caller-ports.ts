@@ -2,6 +2,7 @@ import { isDeepStrictEqual } from "node:util";
 import type { DescMethodBiDiStreaming, DescMethodUnary, DescService } from "@bufbuild/protobuf";
 import type { ConnectRouter, ServiceImpl } from "@connectrpc/connect";
 import {
+  AccessService,
   AdminService,
   AlertService,
   BoardService,
@@ -45,6 +46,7 @@ export interface CallerServices {
   /** Only the gRPC port answers it. The HTTP port has `/api/v1/export`. */
   readonly export?: Handlers<typeof ExportService>;
   readonly usage?: Handlers<typeof UsageService>;
+  readonly access?: Handlers<typeof AccessService>;
   readonly hosts: Handlers<typeof HostService>;
   readonly fleet?: Handlers<typeof FleetService>;
   readonly scaling: Handlers<typeof ScalingService>;
@@ -115,6 +117,7 @@ const twinOfPush: DescMethodUnary<typeof PushBatchSchema, typeof MonitorService.
 
 /** Services that both ports have, and that gRPC health knows by name. */
 const services = [
+  AccessService,
   MonitorService,
   QueryService,
   AdminService,
@@ -129,6 +132,7 @@ const services = [
 ];
 /** Those whose messages are small: over HTTP a body has its own limit for them. */
 const smallServices = [
+  AccessService,
   UsageService,
   QueryService,
   PromqlService,
@@ -291,7 +295,7 @@ function httpLimits(limits: CallerLimits): RpcLimits {
 /** What both ports answer. */
 function addServices(
   router: ConnectRouter,
-  { monitor, query, promql, metadata, usage, hosts, fleet, scaling, alerts, boards }: CallerServices,
+  { monitor, query, promql, metadata, usage, hosts, access, fleet, scaling, alerts, boards }: CallerServices,
 ): void {
   router.service(MonitorService, monitor.typed);
   router.service(QueryService, query);
@@ -300,6 +304,7 @@ function addServices(
   if (usage !== undefined) router.service(UsageService, usage);
   router.service(HostService, hosts);
   if (fleet !== undefined) router.service(FleetService, fleet);
+  if (access !== undefined) router.service(AccessService, access);
   router.service(ScalingService, scaling);
   router.service(AlertService, alerts);
   if (boards !== undefined) router.service(BoardService, boards);

@@ -1,0 +1,39 @@
+import { Code, ConnectError } from "@connectrpc/connect";
+import type { Broker } from "./broker.ts";
+import { confirmed } from "./confirm.ts";
+import type { Context } from "./context.ts";
+import { MonctlError } from "./errors.ts";
+import { printable } from "./text.ts";
+
+/** A host that has reported within this time counts as sending, in milliseconds. */
+const sendingMs = 600_000;
+const namedHostsMax = 5;
+
+/**
+ * Names the hosts that the first token of an open broker cuts off, and asks on a terminal. It does nothing for any other token.
+ *
+ * @throws {MonctlError} MONCTL_CONFLICT when the answer is no
+ */
+export async function confirmFirstToken(context: Context, broker: Broker): Promise<void> {
+  if (!(await isOpen(broker))) return;
+  const { hosts, nextPageToken } = await broker.query.listHosts({ pageSize: 10_000 }, broker.call);
+  const sending = hosts.filter(({ lastSeenMs }) => context.now() - Number(lastSeenMs) < sendingMs);
+  if (sending.length === 0) return;
+  const names = sending.slice(0, namedHostsMax).map(({ hostId }) => printable(hostId));
+  const count = `${nextPageToken === "" ? "" : "at least "}${sending.length}`;
+  const warning =
+    `this is the first token: from now on the broker refuses callers without one, also the hosts that are sending (${count}): ` +
+    `${names.join(", ")}${sending.length > names.length ? ", …" : ""}. Give them a token of monctl token create agent`;
+  if (!(await confirmed(context, warning, "create it?")))
+    throw new MonctlError("MONCTL_CONFLICT", "no token was created");
+}
+
+async function isOpen({ access, call }: Broker): Promise<boolean> {
+  try {
+    return (await access.getCaller({}, call)).isOpen;
+  } catch (error) {
+    // Earlier releases do not have the method.
+    if (ConnectError.from(error).code === Code.Unimplemented) return false;
+    throw error;
+  }
+}
