@@ -81,7 +81,8 @@ export function PromqlChart(props: PromqlChartProps): VNode {
   );
 }
 
-function chartData(
+/** Converts the result of a range query, and the series that it is compared with, to the lines of a chart. */
+export function chartData(
   { series, grid, interval }: RangeResult,
   earlier: readonly ResultSeries[],
   nameOf: (labels: ResultSeries["labels"]) => string,

@@ -1,23 +1,38 @@
 import type { VNode } from "preact";
-import { Explorer } from "../charts/explorer.tsx";
-import { useMetrics } from "../charts/use-metrics.ts";
-import { ownChoice } from "../hosts/choice.ts";
-import { useHosts } from "../hosts/use-hosts.ts";
-import { usePageState } from "../hosts/use-page-state.ts";
+import { BoardList } from "../boards/board-list.tsx";
+import { BoardPage } from "../boards/board-page.tsx";
 import { useMessages } from "../i18n/language.ts";
-import { messages } from "../shell/messages.ts";
+import { NotFound } from "../shell/not-found.tsx";
+import { useRoute } from "../shell/router.ts";
+import { ButtonLink } from "../ui/button.tsx";
 import { PageHeader } from "../ui/page-header.tsx";
+import { Tabs } from "../ui/tabs.tsx";
+import { messages } from "./messages.ts";
+import { QueryPage } from "./query-page.tsx";
+import "./explore.css";
 
-/** The view at `#/explore`. */
+/** The views at `#/explore`, `#/explore/boards` and `#/explore/boards/<name>`. */
 export function ExploreView(): VNode {
-  const [state, change] = usePageState();
-  const page = useHosts(state, () => {});
-  const hosts = state.hosts.length > 0 ? state.hosts : ownChoice([], page?.rows ?? []);
-  const metrics = useMetrics(hosts);
+  const t = useMessages(messages);
+  const [, section, board, ...rest] = useRoute().segments;
+  if ((section !== undefined && section !== "boards") || rest.length > 0) return <NotFound />;
+  if (board !== undefined) return <BoardPage key={board} name={board} />;
+  const tabs = [
+    { to: "/explore", label: t.queryTab },
+    { to: "/explore/boards", label: t.boards },
+  ];
   return (
     <>
-      <PageHeader title={useMessages(messages).views.explore} />
-      {hosts.length > 0 && <Explorer state={state} change={change} hosts={hosts} metrics={metrics} />}
+      <PageHeader
+        title={t.explore}
+        actions={
+          <ButtonLink icon="changes" to="/changes">
+            {t.whatChanged}
+          </ButtonLink>
+        }
+      />
+      <Tabs label={t.explore} tabs={tabs} current={section === undefined ? "/explore" : "/explore/boards"} />
+      {section === undefined ? <QueryPage /> : <BoardList />}
     </>
   );
 }

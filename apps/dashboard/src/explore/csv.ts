@@ -1,0 +1,21 @@
+/** A number that is not finite, and an absent value, become an empty cell. */
+export type CsvCell = string | number | null | undefined;
+
+/** Writes rows as RFC 4180 specifies. A string that a spreadsheet would run as a formula gets a leading apostrophe. */
+export function csvOf(rows: readonly (readonly CsvCell[])[]): string {
+  return rows.map((row) => `${row.map(cellText).join(",")}\r\n`).join("");
+}
+
+function cellText(cell: CsvCell): string {
+  if (typeof cell !== "string") return Number.isFinite(cell) ? String(cell) : "";
+  const text = /^(?:\s*[=+\-@]|[\t\r])/.test(cell) ? `'${cell}` : cell;
+  // Spreadsheets in some locales split cells at semicolons.
+  return /[",;\t\r\n]/.test(text) ? `"${text.replaceAll('"', '""')}"` : text;
+}
+
+/** Makes the browser save a CSV file. Without the byte order mark, Excel would not read it as UTF-8. */
+export function downloadCsv(name: string, text: string): void {
+  const href = URL.createObjectURL(new Blob(["\ufeff", text], { type: "text/csv" }));
+  Object.assign(document.createElement("a"), { href, download: `${name}.csv` }).click();
+  setTimeout(() => URL.revokeObjectURL(href), 60_000);
+}

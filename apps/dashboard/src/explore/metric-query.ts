@@ -1,0 +1,67 @@
+import type { CatalogueMetric, MetricType } from "./metric-catalogue.ts";
+
+/** How the series of a metric are combined. `each` shows them all. */
+export type Combination = "each" | "sum" | "avg" | "max" | "min" | "count" | "p50" | "p95" | "p99" | "mean";
+
+/** The combinations of each type. The first is the default for a breakdown. */
+export const COMBINATIONS: Readonly<Record<MetricType, readonly [Combination, ...Combination[]]>> = {
+  counter: ["sum", "avg", "max", "min", "each"],
+  gauge: ["avg", "sum", "max", "min", "each"],
+  histogram: ["p95", "p50", "p99"],
+  summary: ["mean"],
+  info: ["count", "each"],
+};
+
+/** Up to this many series, a metric without a breakdown shows each one. Rates add up to a useful total, and most gauges do not. */
+const SEPARATE_SERIES_MAX: Partial<Record<MetricType, number>> = { counter: 10, gauge: 500 };
+
+/** What the user has chosen for a metric. */
+export interface MetricChoice {
+  /** The labels of the breakdown. */
+  readonly by: readonly string[];
+  /** A combination that the type does not have means the default. */
+  readonly combination: string | null;
+  /** Limits the query to these hosts, unless it is empty. */
+  readonly hosts: readonly string[];
+}
+
+export function combinationOf({ type, series }: CatalogueMetric, choice: MetricChoice): Combination {
+  const isBrokenDown = choice.by.length > 0;
+  const chosen = COMBINATIONS[type].find((each) => each === choice.combination);
+  if (chosen !== undefined && !(chosen === "each" && isBrokenDown)) return chosen;
+  const isFew = (choice.hosts.length || series) <= (SEPARATE_SERIES_MAX[type] ?? 0);
+  return isFew && !isBrokenDown ? "each" : COMBINATIONS[type][0];
+}
+
+/** Writes the PromQL for a metric. @param rateWindow - a PromQL duration */
+export function metricQuery(metric: CatalogueMetric, choice: MetricChoice, rateWindow: string): string {
+  const rate = (name: string): string => `rate(${selectorOf(name, choice.hosts)}[${rateWindow}])`;
+  const aggregate = (operator: string, body: string, labels = choice.by): string =>
+    labels.length === 0
+      ? `${operator}(${body})`
+      : `${operator} by (${labels.map(labelText).join(", ")}) (${body})`;
+  const combination = combinationOf(metric, choice);
+  if (metric.type === "histogram") {
+    const quantile = Number(combination.slice(1)) / 100;
+    return `histogram_quantile(${quantile}, ${aggregate("sum", rate(metric.name), ["le", ...choice.by])})`;
+  }
+  if (metric.type === "summary")
+    return ["sum", "count"].map((part) => aggregate("sum", rate(`${metric.family}_${part}`))).join(" / ");
+  const values = metric.type === "counter" ? rate(metric.name) : selectorOf(metric.name, choice.hosts);
+  return combination === "each" ? values : aggregate(combination, values);
+}
+
+function selectorOf(name: string, hosts: readonly string[]): string {
+  const isPlain = /^[a-zA-Z_:][\w:]*$/.test(name);
+  // The `instance` of a scraped host is its id with a port.
+  const pattern = `(${hosts.map((host) => host.replace(/[^\w-]/g, "\\$&")).join("|")})(:[0-9]+)?`;
+  const matchers = [
+    ...(isPlain ? [] : [JSON.stringify(name)]),
+    ...(hosts.length === 0 ? [] : [`instance=~${JSON.stringify(pattern)}`]),
+  ];
+  return `${isPlain ? name : ""}${matchers.length === 0 ? "" : `{${matchers.join(", ")}}`}`;
+}
+
+function labelText(label: string): string {
+  return /^[a-zA-Z_]\w*$/.test(label) ? label : JSON.stringify(label);
+}

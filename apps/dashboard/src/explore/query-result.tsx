@@ -1,0 +1,143 @@
+import type { ComponentChildren, VNode } from "preact";
+import { useMemo } from "preact/hooks";
+import { useInstantPromql, useRangePromql } from "../api/use-promql.ts";
+import { PinButton } from "../boards/pin-button.tsx";
+import { Chart } from "../charts/chart.tsx";
+import { seriesNamer } from "../charts/chart-data.ts";
+import { chartData } from "../charts/promql-chart.tsx";
+import { useMessages } from "../i18n/language.ts";
+import { useFormat } from "../i18n/use-format.ts";
+import { useRoute } from "../shell/router.ts";
+import { Button } from "../ui/button.tsx";
+import { Checkbox, TextField } from "../ui/fields.tsx";
+import { Loaded, PartialResult } from "../ui/states.tsx";
+import { Segmented } from "../ui/tabs.tsx";
+import { csvOf, downloadCsv } from "./csv.ts";
+import { messages } from "./messages.ts";
+import { metricsInQuery, unitOfQuery } from "./query-outline.ts";
+import { DAY_MS, type Figure, filterSeries, labelNamesOf, resultRows, stepRows } from "./result-rows.ts";
+import { ResultTable } from "./result-table.tsx";
+
+const FIGURES: readonly Figure[] = ["value", "min", "mean", "max"];
+const COMPARED_FIGURES: readonly Figure[] = [...FIGURES, "earlierMean"];
+
+interface QueryResultProps {
+  readonly query: string;
+  readonly title: string;
+  /** Shown above a result without series. */
+  readonly emptyHint: ComponentChildren;
+}
+
+/** The result of a query as a chart or a table. The URL has the view, the comparison and the filter. */
+export function QueryResult({ query, title, emptyHint }: QueryResultProps): VNode {
+  const t = useMessages(messages);
+  const format = useFormat();
+  const { params, setParams } = useRoute();
+  const view = params.get("view") === "table" ? "table" : "chart";
+  const isCompared = params.get("compare") === "1d";
+  const filter = params.get("series") ?? "";
+  const unit = unitOfQuery(query);
+  const figures = isCompared ? COMPARED_FIGURES : FIGURES;
+
+  const current = useRangePromql(query);
+  const before = useRangePromql(isCompared ? query : null, { offsetMs: DAY_MS });
+  const atEnd = useInstantPromql(view === "table" ? query : null);
+  const range = useMemo(() => filterSeries(current.data?.series ?? [], filter), [current.data, filter]);
+  const earlier = useMemo(() => filterSeries(before.data?.series ?? [], filter), [before.data, filter]);
+  const rows = useMemo(
+    () =>
+      view === "table"
+        ? resultRows({ range, earlier, instant: filterSeries(atEnd.data?.series ?? [], filter) })
+        : [],
+    [view, range, earlier, atEnd.data],
+  );
+  const data = useMemo(() => {
+    if (current.data === undefined || view === "table") return undefined;
+    const nameOf = seriesNamer([...current.data.series, ...earlier], title);
+    return chartData({ ...current.data, series: range }, earlier, nameOf, t.yesterday);
+  }, [view, range, earlier, title, t]);
+  const warnings = [...new Set([current, before, atEnd].flatMap((result) => result.data?.warnings ?? []))];
+  const error = current.error ?? before.error ?? atEnd.error;
+
+  const download = (): void => {
+    const names = labelNamesOf(rows);
+    const table = [
+      [...names, ...figures.map((figure) => t.figures[figure])],
+      ...rows.map((row) => [
+        ...names.map((name) => row.labels[name]),
+        ...figures.map((figure) => row[figure]),
+      ]),
+    ];
+    const text = csvOf(view === "table" ? table : stepRows(current.data!.grid, range, earlier));
+    downloadCsv(metricsInQuery(query)[0] ?? "query", text);
+  };
+  return (
+    <>
+      {current.data?.series.length === 0 && emptyHint}
+      <section class="ui-card explore-result" aria-label={t.result}>
+        <div class="explore-toolbar">
+          <Segmented
+            label={t.view}
+            value={view}
+            options={[
+              { value: "chart", label: t.chart },
+              { value: "table", label: t.table },
+            ]}
+            onValue={(value) => setParams({ view: value === "chart" ? null : value })}
+          />
+          <Checkbox
+            label={t.compare}
+            checked={isCompared}
+            onChecked={(on) => setParams({ compare: on ? "1d" : null })}
+          />
+          <TextField
+            type="search"
+            label={t.filter}
+            isLabelHidden
+            placeholder={t.filter}
+            value={filter}
+            onValue={(series) => setParams({ series })}
+          />
+          <div class="ui-row">
+            <Button icon="download" disabled={range.length === 0} onClick={download}>
+              {t.csv}
+            </Button>
+            <PinButton chart={{ title, query }} disabled={current.data === undefined} />
+          </div>
+        </div>
+        {view === "chart" ? (
+          <Chart
+            title={title}
+            data={data}
+            unit={unit}
+            isBare
+            heightPx={300}
+            legend="table"
+            fromZero={unit.endsWith("/s") || unit === "per second"}
+            error={error}
+            onRetry={current.reload}
+            warnings={warnings}
+          />
+        ) : (
+          <Loaded query={{ ...current, error, data: atEnd.isLoading ? undefined : current.data }}>
+            {() => (
+              <>
+                <PartialResult warnings={warnings} />
+                <ResultTable rows={rows} figures={figures} unit={unit} />
+              </>
+            )}
+          </Loaded>
+        )}
+        {current.data !== undefined && (
+          <p class="explore-footnote muted">
+            {t.resolution(
+              format.count(view === "table" ? rows.length : range.length),
+              format.duration(current.data.grid.stepMs),
+            )}
+            {before.data?.series.length === 0 && ` · ${t.noYesterday}`}
+          </p>
+        )}
+      </section>
+    </>
+  );
+}

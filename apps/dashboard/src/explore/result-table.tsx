@@ -1,0 +1,94 @@
+import type { VNode } from "preact";
+import { useMemo, useState } from "preact/hooks";
+import { useMessages } from "../i18n/language.ts";
+import type { Unit } from "../i18n/unit.ts";
+import { useFormat } from "../i18n/use-format.ts";
+import { Button } from "../ui/button.tsx";
+import { EmptyState } from "../ui/states.tsx";
+import { type Column, Table, type TableSort } from "../ui/table.tsx";
+import { messages } from "./messages.ts";
+import { type Figure, labelNamesOf, type ResultRow } from "./result-rows.ts";
+
+const PAGE_SIZE = 50;
+
+interface ResultTableProps {
+  readonly rows: readonly ResultRow[];
+  readonly figures: readonly Figure[];
+  readonly unit: Unit;
+}
+
+/** The series of a result with their labels and figures, the highest value first. */
+export function ResultTable({ rows, figures, unit }: ResultTableProps): VNode {
+  const t = useMessages(messages);
+  const format = useFormat();
+  const [sort, setSort] = useState<TableSort>({ column: "value", isDescending: true });
+  const [shown, setShown] = useState(PAGE_SIZE);
+  const sorted = useMemo(() => sortRows(rows, figures, sort), [rows, figures, sort]);
+  const hasOneMetric = new Set(rows.map(({ labels }) => labels.__name__)).size === 1;
+  const columns: Column<ResultRow>[] = [
+    ...labelNamesOf(rows)
+      .filter((name) => name !== "__name__" || !hasOneMetric)
+      .map(
+        (name): Column<ResultRow> => ({
+          id: `label:${name}`,
+          title: name === "__name__" ? t.metric : name,
+          sorts: "ascending",
+          cell: ({ labels }) => (
+            <span class="explore-label" title={labels[name]}>
+              {labels[name]}
+            </span>
+          ),
+        }),
+      ),
+    ...figures.map(
+      (id): Column<ResultRow> => ({
+        id,
+        title: t.figures[id],
+        isNumeric: true,
+        sorts: "descending",
+        cell: (row) => (
+          <data value={row[id]} title={row[id]?.toString()}>
+            {format.value(row[id], unit)}
+          </data>
+        ),
+      }),
+    ),
+  ];
+  return (
+    <>
+      <Table
+        label={t.result}
+        columns={columns}
+        rows={sorted.slice(0, shown)}
+        rowKey={({ key }) => key}
+        sort={sort}
+        onSort={setSort}
+        empty={<EmptyState title={t.noSeries} />}
+      />
+      {rows.length > shown && (
+        <div class="explore-toolbar">
+          <Button onClick={() => setShown(shown + 4 * PAGE_SIZE)}>{t.showMore}</Button>
+        </div>
+      )}
+    </>
+  );
+}
+
+/** Rows without the figure come last in both directions. */
+function sortRows(
+  rows: readonly ResultRow[],
+  figures: readonly Figure[],
+  { column, isDescending }: TableSort,
+): ResultRow[] {
+  const sign = isDescending ? -1 : 1;
+  const figure = figures.find((each) => each === column);
+  const label = column.slice("label:".length);
+  const collator = new Intl.Collator("en", { numeric: true });
+  return [...rows].sort((a, b) => {
+    if (figure === undefined) return sign * collator.compare(a.labels[label] ?? "", b.labels[label] ?? "");
+    const [left, right] = [a[figure], b[figure]];
+    if (left === undefined || right === undefined)
+      return Number(left === undefined) - Number(right === undefined);
+    return sign * (left - right);
+  });
+}
