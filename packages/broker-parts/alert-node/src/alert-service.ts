@@ -1,6 +1,7 @@
 import { randomUUID } from "node:crypto";
-import { Code, ConnectError, type ServiceImpl } from "@connectrpc/connect";
+import { Code, ConnectError, type HandlerContext, type ServiceImpl } from "@connectrpc/connect";
 import type { AlertService } from "@mon/proto";
+import { connectionKey } from "@mon/rpc";
 import type { AlertsRequest, AllAlerts } from "./alert-directory.ts";
 import { deliveryMessage, selectDeliveries } from "./delivery-messages.ts";
 import type { ReadLimits } from "./inspect/limited-read.ts";
@@ -27,6 +28,11 @@ const testTimeoutMs = 30_000;
 
 /** The engine is loaded only by brokers that need it. */
 const loadedLater = () => import("./loaded-later.ts");
+
+/** Adds what was asked to the audit line of a call. */
+function audit({ values }: HandlerContext, asked: Readonly<Record<string, unknown>>): void {
+  values.get(connectionKey).caller?.describe(asked);
+}
 
 /** `mon.v1.AlertService`. */
 export function createAlertService(deps: AlertServiceDeps): ServiceImpl<typeof AlertService> {
@@ -70,6 +76,7 @@ export function createAlertService(deps: AlertServiceDeps): ServiceImpl<typeof A
     },
 
     async sendTestNotification({ receiver }, context) {
+      audit(context, { receiver });
       const own = await receivers();
       const names = own.names.filter((name) => receiver === "" || name === receiver);
       if (names.length === 0) {
@@ -87,10 +94,13 @@ export function createAlertService(deps: AlertServiceDeps): ServiceImpl<typeof A
       return { silences: listed.value.map(silenceMessage), problems: listed.problems };
     },
 
-    async createSilence({ silence }) {
+    async createSilence({ silence }, context) {
       const { matchers = [], startsAtMs = 0n, endsAtMs = 0n, createdBy = "", comment = "" } = silence ?? {};
+      const id = randomUUID();
+      const conditions = matchers.map(({ label, type, value }) => `${label}${type}${value}`);
+      audit(context, { id, matchers: conditions, endsAtMs: Number(endsAtMs), comment });
       const created = await silences.create({
-        id: randomUUID(),
+        id,
         createdBy,
         comment,
         matchers: matchersFrom(matchers),
@@ -100,7 +110,8 @@ export function createAlertService(deps: AlertServiceDeps): ServiceImpl<typeof A
       return { silence: silenceMessage(created.value), problems: created.problems };
     },
 
-    async endSilence({ id }) {
+    async endSilence({ id }, context) {
+      audit(context, { id });
       const ended = await silences.end(id);
       return { silence: ended.value ? silenceMessage(ended.value) : { id }, problems: ended.problems };
     },
