@@ -1,37 +1,83 @@
+import type { Alert, GetAlertResponse } from "@mon/proto";
 import type { VNode } from "preact";
-import { useAnswer } from "../api/use-answer.ts";
-import { HistoryChart } from "../charts/history-chart.tsx";
+import { useMemo } from "preact/hooks";
+import { type RangeResult, useRangePromql } from "../api/use-promql.ts";
+import { Chart } from "../charts/chart.tsx";
+import { type ChartLine, timesOf, valuesOn } from "../charts/chart-data.ts";
+import type { Band } from "../charts/plot-options.ts";
+import { useMessages } from "../i18n/language.ts";
+import { useFormat } from "../i18n/use-format.ts";
 import { usePageTools } from "../shell/page-context.ts";
-import { pointsOf, withoutThreshold } from "./alert-history.ts";
-import type { FiringAlert } from "./alerts.ts";
+import { useTimeRange } from "../time/use-time-range.ts";
+import { Button } from "../ui/button.tsx";
+import { unitOfRule } from "./alert-row.ts";
+import { messages } from "./messages.ts";
+import { surroundingsOf } from "./period.ts";
 
-const SPAN_MS = 3_600_000;
-const STEP_MS = 30_000;
-
-/** The value that an alert watches, over the last hour. */
-export function AlertChart({ alert: { query, labels } }: { readonly alert: FiringAlert }): VNode {
-  const { broker, clock } = usePageTools();
-  const watched = withoutThreshold(query);
-  const ask = async (signal: AbortSignal) => {
-    const endMs = Math.round(clock.now());
-    try {
-      const series = await broker.promql(
-        watched,
-        { startMs: endMs - SPAN_MS, endMs, stepMs: STEP_MS },
-        signal,
-      );
-      return pointsOf(series, labels);
-    } catch (error) {
-      return `No chart: ${error instanceof Error ? error.message : error}.`;
-    }
-  };
-  const answer = useAnswer(watched, ask, STEP_MS) ?? "Loading …";
-  if (typeof answer === "string") return <p class="muted">{answer}</p>;
-  if (answer.length === 0) return <p class="muted">No stored values in the last hour.</p>;
-  const lines = [
-    { name: "last hour", value: ({ value }: { value: number }) => (Number.isFinite(value) ? value : null) },
-  ];
+/** The value that an alert's rule watches, with its thresholds and the times in which the alert was pending and firing. */
+export function AlertChart({ found, alert }: { found: GetAlertResponse; alert: Alert }): VNode {
+  const t = useMessages(messages);
+  const format = useFormat();
+  const time = useTimeRange();
+  const { clock } = usePageTools();
+  const rule = found.group!.rules[0]!;
+  const unit = unitOfRule(rule);
+  const varying = found.thresholds.find(({ value }) => value === undefined);
+  const watched = useRangePromql(found.watchedQuery, { keepsPrevious: true });
+  const limit = useRangePromql(varying?.query ?? null, { keepsPrevious: true });
+  const data = useMemo(() => {
+    if (watched.data === undefined) return undefined;
+    const { grid, interval } = watched.data;
+    // The alert has the labels of its series, except those that its rule overwrites.
+    const lineOf = (name: string, result: RangeResult | undefined): ChartLine[] =>
+      (result?.series ?? [])
+        .filter(({ labels }) =>
+          Object.entries(labels).every(
+            ([label, value]) => label === "__name__" || label in rule.labels || alert.labels[label] === value,
+          ),
+        )
+        .slice(0, 1)
+        .map((series) => ({ name, values: valuesOn(grid, series) }));
+    const lines = [
+      ...lineOf(alert.labels.instance ?? t.value, watched.data),
+      ...lineOf(t.page.threshold, limit.data),
+    ];
+    return { timesMs: timesOf(grid), lines, interval };
+  }, [watched.data, limit.data, t]);
+  const thresholds = found.thresholds.flatMap(({ operator, value }) =>
+    value === undefined ? [] : [{ value, label: `${operator} ${format.value(value, unit)}` }],
+  );
+  const bands = found.periods.flatMap(({ activeAtMs, firedAtMs, endMs }): Band[] => [
+    {
+      startMs: Number(activeAtMs),
+      endMs: Number(firedAtMs || endMs),
+      tone: "warning",
+      label: t.states.pending,
+    },
+    { startMs: Number(firedAtMs || endMs), endMs: Number(endMs), tone: "bad", label: t.states.firing },
+  ]);
   return (
-    <HistoryChart title={watched} unit="none" points={answer} lines={lines} gapS={STEP_MS / 1_000 + 1} />
+    <Chart
+      title={t.page.chart}
+      heightPx={220}
+      unit={unit}
+      data={data}
+      thresholds={thresholds}
+      bands={bands.filter(({ startMs, endMs }) => startMs < endMs)}
+      isLoading={watched.isLoading}
+      error={watched.error ?? limit.error}
+      onRetry={watched.reload}
+      warnings={watched.data?.warnings}
+      actions={
+        <Button
+          isSmall
+          variant="quiet"
+          icon="zoomIn"
+          onClick={() => time.setRange(surroundingsOf(alert, clock.now()))}
+        >
+          {t.page.zoom}
+        </Button>
+      }
+    />
   );
 }

@@ -1,149 +1,151 @@
-import { ConnectError } from "@connectrpc/connect";
 import type { VNode } from "preact";
-import { useState } from "preact/hooks";
-import { Ago } from "../common/ago.tsx";
-import { Missing } from "../common/missing.tsx";
-import { formatCount, formatValue } from "../i18n/unit.ts";
-import { usePageTools } from "../shell/page-context.ts";
-import { Icon } from "../ui/icon.tsx";
-import { AlertChart } from "./alert-chart.tsx";
-import type { Alerts, FiringAlert } from "./alerts.ts";
-import { SilenceList } from "./silence-list.tsx";
+import { useMessages } from "../i18n/language.ts";
+import { usePermissions } from "../shell/permissions.ts";
+import { useRoute } from "../shell/router.ts";
+import { Button, ButtonLink } from "../ui/button.tsx";
+import { Card } from "../ui/card.tsx";
+import { SelectField, TextField } from "../ui/fields.tsx";
+import { EmptyState, Loaded, PartialResult } from "../ui/states.tsx";
+import { Segmented } from "../ui/tabs.tsx";
+import { type AlertLabels, type AlertRow, matchesSearch, SEVERITIES, STATES } from "./alert-row.ts";
+import { SeverityBadge } from "./alert-status.tsx";
+import { AlertTable } from "./alert-table.tsx";
+import { messages } from "./messages.ts";
+import { useShowMore } from "./show-more.tsx";
+import { useSilenceDialog } from "./silence-dialog.tsx";
+import { type AlertRows, useAlertRows } from "./use-alert-rows.ts";
 
-/** Alerts that are listed; further ones are counted. */
-const SHOWN_MAX = 50;
-const SILENCES = [
-  ["1 hour", 3_600_000],
-  ["12 hours", 43_200_000],
-  ["1 day", 86_400_000],
-  ["1 week", 604_800_000],
-] as const;
-
-/** The alerts that fire, each with a way to silence it, and the silences; nothing while none does. */
-export function AlertList({ alerts: { firing, missing } }: { readonly alerts: Alerts }): VNode | null {
-  const [problem, setProblem] = useState("");
-  const { broker } = usePageTools();
-  if (firing.length === 0) return null;
-  const showOutcome = async (change: Promise<readonly string[]>): Promise<void> => {
-    const problems = await change.catch((error) => [ConnectError.from(error).rawMessage]);
-    setProblem(problems.length === 0 ? "" : `The broker says: ${problems.join("; ")}.`);
-  };
-  const more = firing.length - SHOWN_MAX;
-  return (
-    <section id="alerts" aria-labelledby="alerts-title">
-      <div class="section-head">
-        <h2 id="alerts-title">Alerts</h2>
-        <span class="count">{formatCount(firing.length)} firing</span>
-        <span role="status">{problem}</span>
-      </div>
-      <Missing of="The list" missing={missing} />
-      {/* biome-ignore lint/a11y/noNoninteractiveTabindex: it scrolls, and the keyboard must get there */}
-      <div class="card alerts" tabIndex={0} role="region" aria-label="Alerts that fire">
-        <table>
-          <thead>
-            <tr>
-              <th scope="col">Severity</th>
-              <th scope="col">Alert</th>
-              <th scope="col">Since</th>
-              <th scope="col" class="number">
-                Value
-              </th>
-              <th scope="col">Labels</th>
-              <th scope="col">Silence</th>
-            </tr>
-          </thead>
-          <tbody>
-            {firing.slice(0, SHOWN_MAX).map((alert) => (
-              <AlertRow key={JSON.stringify(alert.labels)} alert={alert} onChange={showOutcome} />
-            ))}
-          </tbody>
-        </table>
-        {more > 0 && <p class="nothing">{formatCount(more)} more.</p>}
-      </div>
-      <SilenceList onEnd={(id) => void showOutcome(broker.endSilence(id))} />
-    </section>
-  );
+/** The list at `#/alerts?q=&state=&severity=&group=`. */
+export function AlertList(): VNode {
+  return <Loaded query={useAlertRows()}>{(data) => <FilteredAlerts {...data} />}</Loaded>;
 }
 
-interface AlertRowProps {
-  readonly alert: FiringAlert;
-  /** Gets the call that makes a silence. */
-  readonly onChange: (change: Promise<readonly string[]>) => Promise<void>;
-}
-
-function AlertRow({ alert, onChange }: AlertRowProps): VNode {
-  const { name, severity, level, summary, sinceMs, value, labels, isSilenced, runbookUrl } = alert;
-  const { broker, clock } = usePageTools();
-  const [hasChart, setHasChart] = useState(false);
-  const others = Object.entries(labels).filter(([label]) => label !== "alertname" && label !== "severity");
-  const silence = async (select: HTMLSelectElement): Promise<void> => {
-    const forMs = Number(select.value);
-    select.value = "";
-    await onChange(broker.silence(labels, clock.now() + forMs));
-  };
-  const row = (
-    <tr class={isSilenced ? "muted" : ""}>
-      <td class={level}>
-        <span>
-          <Icon name={level} /> {severity || "none given"}
-        </span>
-      </td>
-      <th scope="row">
-        {runbookUrl === "" ? (
-          name
-        ) : (
-          <a href={runbookUrl} target="_blank" rel="noreferrer" title="What to do">
-            {name}
-          </a>
-        )}
-        {summary !== "" && <small>{summary}</small>}
-      </th>
-      <td>
-        <Ago atMs={sinceMs} nowMs={clock.now()} />
-      </td>
-      <td class="number">
-        <button
-          type="button"
-          aria-expanded={hasChart}
-          title="Its last hour"
-          onClick={() => setHasChart(!hasChart)}
-        >
-          {Number.isNaN(value) ? "–" : formatValue(value, "none")}
-        </button>
-      </td>
-      <td>
-        {others.map(([label, text]) => (
-          <code key={label}>
-            {label}={text}
-          </code>
-        ))}
-      </td>
-      <td>
-        {isSilenced ? (
-          "silenced"
-        ) : (
-          <select aria-label={`Silence ${name}`} onChange={(event) => void silence(event.currentTarget)}>
-            <option value="">for …</option>
-            {SILENCES.map(([title, forMs]) => (
-              <option key={title} value={forMs}>
-                {title}
-              </option>
-            ))}
-          </select>
-        )}
-      </td>
-    </tr>
+function FilteredAlerts({ rows, warnings }: AlertRows): VNode {
+  const t = useMessages(messages);
+  const { params, setParams } = useRoute();
+  const [onSilence, dialog] = useSilenceDialog();
+  const search = params.get("q") ?? "";
+  const state = STATES.find((each) => each === params.get("state")) ?? "";
+  const severity = SEVERITIES.find((each) => each === params.get("severity")) ?? "";
+  const groupBy = params.get("group") ?? "alertname";
+  const found = rows.filter(
+    (row) => (severity === "" || row.severity === severity) && matchesSearch(row, search),
   );
+  const inState = (wanted: string): AlertRow[] =>
+    found.filter((row) => wanted === "" || row.state === wanted);
+  const groups = new Map<string, AlertRow[]>();
+  for (const row of inState(state)) {
+    const key = Object.hasOwn(row.labels, groupBy) ? row.labels[groupBy]! : "";
+    if (groups.get(key)?.push(row) === undefined) groups.set(key, [row]);
+  }
+  const [shown, more] = useShowMore([...groups], 20);
+  const labelNames = new Set([groupBy, ...rows.flatMap(({ labels }) => Object.keys(labels))]);
+  labelNames.delete("alertname");
   return (
     <>
-      {row}
-      {hasChart && (
-        <tr>
-          <td colSpan={6}>
-            <AlertChart alert={alert} />
-          </td>
-        </tr>
+      <div class="ui-row alert-filters">
+        <TextField
+          type="search"
+          isLabelHidden
+          label={t.list.search}
+          placeholder={t.list.searchHint}
+          value={search}
+          onValue={(q) => setParams({ q })}
+        />
+        <Segmented
+          label={t.state}
+          value={state}
+          options={["" as const, ...STATES].map((value) => ({
+            value,
+            label: `${value === "" ? t.all : t.states[value]} ${inState(value).length}`,
+          }))}
+          onValue={(value) => setParams({ state: value })}
+        />
+        <SelectField
+          isLabelHidden
+          label={t.severity}
+          value={severity}
+          options={[
+            { value: "", label: t.list.anySeverity },
+            ...SEVERITIES.map((value) => ({ value, label: t.severities[value] })),
+          ]}
+          onValue={(value) => setParams({ severity: value })}
+        />
+        <SelectField
+          isLabelHidden
+          label={t.list.groupBy}
+          value={groupBy}
+          options={[
+            { value: "alertname", label: t.list.byRule },
+            ...[...labelNames].sort().map((value) => ({ value, label: t.list.byLabel(value) })),
+          ]}
+          onValue={(value) => setParams({ group: value === "alertname" ? null : value })}
+        />
+      </div>
+      <PartialResult warnings={warnings} />
+      {shown.map(([key, own]) => (
+        <AlertGroup key={`${groupBy} ${key}`} label={groupBy} value={key} rows={own} onSilence={onSilence} />
+      ))}
+      {more}
+      {groups.size === 0 && (
+        <Card>
+          {rows.length === 0 ? (
+            <EmptyState
+              icon="good"
+              title={t.list.none}
+              action={<ButtonLink to="/alerts/rules">{t.list.seeRules}</ButtonLink>}
+            >
+              {t.list.noneDetail}
+            </EmptyState>
+          ) : (
+            <EmptyState
+              icon="search"
+              title={t.list.noMatch}
+              action={
+                <Button onClick={() => setParams({ q: null, state: null, severity: null })}>
+                  {t.clearFilters}
+                </Button>
+              }
+            />
+          )}
+        </Card>
       )}
+      {dialog}
     </>
+  );
+}
+
+interface AlertGroupProps {
+  /** The label by which the alerts are grouped, and the value that these have. */
+  readonly label: string;
+  readonly value: string;
+  readonly rows: readonly AlertRow[];
+  readonly onSilence: (labels: AlertLabels) => void;
+}
+
+function AlertGroup({ label, value, rows, onSilence }: AlertGroupProps): VNode {
+  const t = useMessages(messages);
+  const { mayAdminister } = usePermissions();
+  const isRule = label === "alertname";
+  const title = value === "" ? t.list.withoutLabel(label) : isRule ? value : `${label}=${value}`;
+  const count = (state: string): number => rows.filter((row) => row.state === state).length;
+  const counts = STATES.filter((state) => count(state) > 0).map((state) =>
+    t.list.count(count(state), t.states[state]),
+  );
+  const description = (
+    <span class="ui-row">
+      {isRule && <SeverityBadge labels={rows[0]!.labels} />}
+      {counts.join(" · ")}
+    </span>
+  );
+  const silenceAll = mayAdminister && value !== "" && count("firing") + count("pending") > 1 && (
+    <Button isSmall variant="quiet" icon="silenced" onClick={() => onSilence({ [label]: value })}>
+      {t.silence.all}
+    </Button>
+  );
+  return (
+    <Card isFlush class="alert-group" title={title} description={description} actions={silenceAll}>
+      <AlertTable label={title} rows={rows} common={isRule ? "name" : undefined} onSilence={onSilence} />
+    </Card>
   );
 }
