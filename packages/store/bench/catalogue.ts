@@ -11,7 +11,7 @@ const rounds = Number(options.rounds);
 const seriesPerHost = 100;
 const t0 = 1_767_225_600_000;
 
-/** How the series of hosts differ: not at all, or by a label whose value each host has for itself. */
+/** Whether all hosts have the same series, or each host has its own values of one label. */
 type Fleet = "shared" | "distinct";
 
 function hostIdAt(i: number): string {
@@ -127,7 +127,7 @@ for (const fleet of ["shared", "distinct"] as const) {
       `${name.padEnd(28)} ${String(found).padStart(8)} series  index ${indexMs.toFixed(2).padStart(8)} ms  scan ${scanMs.toFixed(2).padStart(8)} ms  ratio ${(indexMs / scanMs).toFixed(4)}`,
     );
   }
-  // Half of the hosts were seen in it.
+  // Half of the hosts were last seen in this range.
   const range = { startMs: t0 + hostCount / 2, endMs: t0 + hostCount };
   const inRangeMs = medianMs(() =>
     countOf(selectSeries(catalogue, { matchers: queries["name = text"]!, range })),

@@ -20,7 +20,7 @@ interface Recording {
 /** A column of the recording. */
 export interface RecordedColumn extends SeriesColumn {
   readonly by: RecordedSeries["by"];
-  /** What kind of measurement it is. */
+  /** The class of metric, by which the results are grouped. */
   readonly metricClass: MetricClass;
 }
 

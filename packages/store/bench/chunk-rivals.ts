@@ -3,7 +3,7 @@ import { ByteWriter } from "../src/bytes/byte-writer.ts";
 import { writeXor } from "../src/chunk/xor.ts";
 import { encodeChunk, joinChunk, type SeriesColumn } from "../src/index.ts";
 
-/** A way to store columns, by the bytes it takes, instants in and names out. */
+/** An encoding to compare chunks with. Its size includes the timestamps and excludes the series names. */
 export interface Rival {
   readonly name: string;
   readonly bytes: (columns: readonly SeriesColumn[]) => number;
@@ -13,12 +13,12 @@ const zstdOptions = {
   params: { [constants.ZSTD_c_compressionLevel]: 19, [constants.ZSTD_c_windowLog]: 24 },
 };
 
-/** A column as it lies in memory. */
+/** The uncompressed bytes of a column. */
 function raw(values: Float64Array): Uint8Array {
   return new Uint8Array(values.buffer, values.byteOffset, values.byteLength);
 }
 
-/** The distinct sets of instants: general compressors get them once, as chunks do. */
+/** Returns the distinct sets of timestamps. General compressors get each set once, as chunks do. */
 function instantSets(columns: readonly SeriesColumn[]): Float64Array[] {
   const sets = new Map(columns.map(({ timestampsMs }) => [timestampsMs.join(), timestampsMs]));
   return [...sets.values()];
@@ -31,7 +31,7 @@ function eachBy(compress: (bytes: Uint8Array) => Uint8Array): Rival["bytes"] {
   };
 }
 
-/** Without names, which the catalogue has: two bytes a series remain of them. */
+/** The size of a chunk without names, which the catalogue stores. Two bytes per series remain of the series list. */
 function chunkBytes(columns: readonly SeriesColumn[], effort: "fast" | "small"): number {
   const nameless = columns.map((column) => ({
     ...column,
@@ -40,7 +40,7 @@ function chunkBytes(columns: readonly SeriesColumn[], effort: "fast" | "small"):
   return joinChunk(encodeChunk(nameless, { effort })).length;
 }
 
-/** Gorilla's instants, for each column its own: §4.1.1, with milliseconds in place of seconds. */
+/** The bits that Gorilla (§4.1.1) needs for one column's timestamps, with milliseconds in place of seconds. */
 function gorillaInstantBits(timestampsMs: Float64Array): number {
   let bits = 64;
   let last = 0;

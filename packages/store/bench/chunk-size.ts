@@ -1,4 +1,4 @@
-/** Bytes a sample of recorded readings, in chunks and in other ways: prints tables and writes them to chunk-size.txt. */
+/** Compares the bytes per sample of chunks and other encodings on recorded data. It prints tables and writes chunk-size.txt. */
 import { writeFileSync } from "node:fs";
 import { cut, metricClasses, type RecordedColumn, readRecording } from "./chunk-recording.ts";
 import { rivals } from "./chunk-rivals.ts";
@@ -8,7 +8,7 @@ const instants = Math.min(...columns.map(({ values }) => values.length));
 const varying = columns.filter(({ metricClass }) => metricClass !== "constant");
 const byAgent = columns.filter(({ by }) => by === "agent");
 
-/** Cuts columns into chunks of so many instants, `stride` readings apart. */
+/** Cuts columns into chunks of `count` timestamps, `stride` readings apart. */
 function chunksOf(given: readonly RecordedColumn[], count: number, stride = 1): RecordedColumn[][] {
   const span = count * stride;
   return Array.from({ length: Math.floor(instants / span) }, (_, i) => cut(given, i * span, count, stride));

@@ -11,7 +11,7 @@ import { cut, type RecordedColumn, readRecording } from "./chunk-recording.ts";
 const { positionals } = parseArgs({ allowPositionals: true });
 const filter = new RegExp(positionals[0] ?? "");
 const rounds = 15;
-/** Each round of a case goes on for so long, so that the clock does not matter. */
+/** The duration of one round. It is long enough that the clock's resolution does not matter. */
 const roundMs = 50;
 
 const { about, columns } = readRecording();
@@ -29,7 +29,7 @@ const corpora: Readonly<Record<string, SeriesColumn[][]>> = {
   "20x6": chunksOf(twenty, 6, 100),
 };
 
-/** What the cases compute goes here, so that no compiler can leave the work out. */
+/** Receives the results, so that the compiler cannot optimize the work away. */
 let sink = 0;
 
 interface Case {
@@ -39,7 +39,7 @@ interface Case {
   run(): void;
 }
 
-/** Samples as arrays of numbers. What JSON cannot say, such as NaN, is not in the recording. */
+/** Encodes samples as JSON arrays. The recording has no values that JSON cannot represent, such as NaN. */
 function toJson(chunk: readonly SeriesColumn[]): string {
   return JSON.stringify(
     chunk.map(({ series, timestampsMs, values, flags }) => ({
@@ -118,7 +118,7 @@ function casesOf(corpus: string, chunks: readonly SeriesColumn[][]): Case[] {
   ].filter(({ name }) => name === "memcpy" || filter.test(name));
 }
 
-/** CPU nanoseconds a sample, of this process: what others do on the machine counts less than by the clock. */
+/** Returns the CPU nanoseconds per sample. CPU time depends less on other load than wall-clock time does. */
 function measure({ run, samples }: Case): number {
   const start = process.cpuUsage();
   const deadline = performance.now() + roundMs;

@@ -2,7 +2,7 @@ import { create, toBinary } from "@bufbuild/protobuf";
 import { type Report, ReportSchema } from "@mon/proto";
 import type { Sample } from "../src/index.ts";
 
-/** Reports of 20 metrics as an agent sends them, one for each value; names, labels and order are the same in all. */
+/** Returns the 20 samples of an agent's report. Only the values depend on the argument. */
 export function createSamples(value: number): Sample[] {
   const plain = [
     "system_memory_usage_bytes",
@@ -38,7 +38,7 @@ export function createSamples(value: number): Sample[] {
   );
 }
 
-/** The same as a message of protobuf-es, without host and time: it encodes to a fragment's bytes. */
+/** Returns the samples as a protobuf-es message without host and time, which encodes to a fragment's bytes. */
 export function createMessage(samples: readonly Sample[]): Report {
   return create(ReportSchema, {
     samples: samples.map(({ name, value, kind, labels }) => ({

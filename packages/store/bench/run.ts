@@ -18,12 +18,12 @@ const rounds = values.quick ? 1 : 15;
 /** A case: what it does once for each fragment. */
 interface Case {
   readonly name: string;
-  /** Passes over all fragments a round. */
+  /** The number of passes over all fragments in one round. */
   readonly passes: number;
   run(): void;
 }
 
-/** What the cases compute goes here, so that no compiler can leave the work out. */
+/** Receives the results, so that the compiler cannot optimize the work away. */
 let sink = 0;
 let timestampMs = 1_767_225_600_000;
 

@@ -1,11 +1,12 @@
 /**
- * Backups of a store: bytes that any `MetricStore` can be written to and restored from, checked as they are read.
- * Nothing here knows of files: bytes go in and come out as async iterables.
+ * Backup and restore for any `MetricStore`. A backup is verified while it is read. This module does no file I/O: it takes and
+ * returns bytes as async iterables.
  *
- * The bytes are a preamble ("MONBAK" and a version, 8 bytes) and frames: type (1 byte), length of the payload (4 bytes,
- * big-endian), payload, CRC-32 (4 bytes) of these and of the checksum before. In this order: a header (JSON; it may carry named documents), fragments
- * partition by partition (packed by zstd, 256 KiB at a time; the last of a partition has their number and the sum of
- * their ids), hosts (JSON, packed), and a trailer (JSON) with all counts and a SHA-256 of everything before it.
+ * A backup consists of a preamble ("MONBAK" and a version, 8 bytes) and frames. A frame has a type (1 byte), the payload length
+ * (4 bytes, big-endian), the payload, and a CRC-32 (4 bytes) of these and of the previous checksum. The frames come in this
+ * order: a header (JSON, which may carry named documents), the fragments partition by partition (compressed with zstd,
+ * 256 KiB at a time; a partition's last frame has their count and the sum of their ids), the hosts (compressed JSON), and a
+ * trailer (JSON) with all counts and a SHA-256 of everything before it.
  *
  * @packageDocumentation
  */

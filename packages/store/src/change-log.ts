@@ -1,20 +1,20 @@
-/** Length of a stretch whose changes are counted together, in milliseconds. */
+/** Changes are tracked in time buckets (stretches) of this length, in milliseconds. */
 const stretchMs = 300_000;
-/** Stretches that are told apart, 57 days of them; beyond it all count as changed. */
+/** The maximum number of buckets, which cover 57 days. Above it, everything counts as changed. */
 const stretchesMax = 16_384;
 
 /**
- * When what a store gives for some instants changed last: what was made of its samples stays right until then. Changes are
- * numbered.
+ * Tracks which time ranges of a store have changed, so that cached query results can be invalidated. Each change has a sequence
+ * number.
  */
 export class ChangeLog {
   /** The number of the last change. */
   last = 0;
-  /** Of the last change of everything. */
+  /** The number of the last change that may have affected all samples. */
   #lastOfAll = 0;
   readonly #lastOfStretch = new Map<number, number>();
 
-  /** Notes that samples of these instants have come or gone: before that is acknowledged, and when reads may show it. */
+  /** Records that samples were added or removed. Call it after reads can see the change, and before it is acknowledged. */
   note(samples: Iterable<{ readonly timestampMs: number }>): void {
     const change = ++this.last;
     let noted = Number.NaN;
@@ -33,7 +33,7 @@ export class ChangeLog {
     this.#lastOfStretch.clear();
   }
 
-  /** An instant of each stretch in which something has changed after a change; undefined when anything may have. O(stretches). */
+  /** Returns the start of each bucket that was modified after a given change; undefined if any may have been. O(buckets). */
   changedAfter(change: number): number[] | undefined {
     if (this.#lastOfAll > change) return undefined;
     const timestampsMs: number[] = [];
@@ -43,9 +43,9 @@ export class ChangeLog {
   }
 
   /**
-   * The first instant in a range from which on something may have changed after a change; infinite when nothing has. O(stretches).
+   * Returns the first timestamp in a range whose samples may have been modified after a given change, or infinity. O(buckets).
    *
-   * @param change - as {@link ChangeLog.last} was
+   * @param change - an earlier value of {@link ChangeLog.last}
    */
   firstChangedAfter(change: number, startMs: number, endMs: number): number {
     if (this.#lastOfAll > change) return startMs;

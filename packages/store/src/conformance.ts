@@ -1,5 +1,5 @@
 /**
- * What every `MetricStore` must do, as a Vitest suite. Call {@link storeConformance} in a test file of the store.
+ * The contract of `MetricStore` as a Vitest suite. Call {@link storeConformance} in a test file of the store.
  *
  * @packageDocumentation
  */

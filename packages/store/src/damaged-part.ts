@@ -6,8 +6,8 @@ export interface DamagedPart {
   readonly name: string;
   /** Its partitions start in this range. */
   readonly range: TimeRange;
-  /** Stores what can still be read of it again. Checksums and pieces leave the part out from then on, and reads still name the loss. */
+  /** Stores its readable data again. Afterwards checksums and pieces exclude the part, but reads still report the loss. */
   salvage(): Promise<void>;
-  /** Deletes it, so that reads no longer name the loss. */
+  /** Deletes the part, so that reads no longer report the loss. */
   discard(): Promise<void>;
 }

@@ -1,10 +1,10 @@
-/** What went wrong, for programs. */
+/** The machine-readable cause of a {@link StoreError}. */
 export type StoreErrorCode =
-  /** Bytes that should be a canonical fragment are not. Not retryable. */
+  /** The bytes are not a canonical fragment. Not retryable. */
   | "STORE_FRAGMENT_INVALID"
-  /** Bytes that should be a chunk, or a column of one, are not, or do not pass their checksum. Not retryable. */
+  /** A chunk or one of its columns is malformed or fails its checksum. Not retryable. */
   | "STORE_CHUNK_INVALID"
-  /** A matcher has an unknown type or a regular expression that RE2 does not take. Not retryable. */
+  /** A matcher has an unknown type, or a regular expression that RE2 rejects. Not retryable. */
   | "STORE_MATCHER_INVALID"
   /** The store is not open. Retryable once it is. */
   | "STORE_NOT_OPEN"
@@ -14,9 +14,9 @@ export type StoreErrorCode =
   | "STORE_UNUSABLE"
   /** What is stored was written by another version. Not retryable. */
   | "STORE_VERSION_UNKNOWN"
-  /** The medium failed or is full. Retryable: the store reopens itself. */
+  /** The disk or server has failed or is full. Retryable: the store reopens itself. */
   | "STORE_UNAVAILABLE"
-  /** Bytes that should be a backup are not, are cut short, or have changed. Not retryable. */
+  /** The input is not a backup, or is truncated or damaged. Not retryable. */
   | "STORE_BACKUP_INVALID"
   /** What was read back is not what was written. Not retryable. */
   | "STORE_CORRUPT";
@@ -31,7 +31,7 @@ export class StoreError extends Error {
     this.code = code;
   }
 
-  /** An error of another copy of this package is known by its code: npm installs two where versions differ. */
+  /** Makes `instanceof` recognise errors from other copies of this package, which npm installs when versions differ. */
   static override [Symbol.hasInstance](error: unknown): boolean {
     return this === StoreError
       ? error instanceof Error && "code" in error && String(error.code).startsWith("STORE_")

@@ -36,25 +36,24 @@ import {
   type WriteFate,
 } from "./store.ts";
 
-/** Fragments of one block, by id and instant. */
+/** Fragments of one block, by id and timestamp. */
 type Block = Map<string, Fragment>;
 
 const stored = { status: "stored", durability: "memory", copies: 1 } satisfies WriteFate;
 
-/** How a store in memory is set up. */
 export interface MemoryStoreOptions extends CatalogueOptions {
-  /** Lets others run while many series are looked at; by default only callers that wait for promises are. */
+  /** Yields to the event loop during long searches. The default lets only other promise callbacks run. */
   readonly breathe?: () => Promise<void>;
   /**
-   * The clock, milliseconds since the Unix epoch. It dates metadata, never samples; without one hosts that have nothing else are
-   * never trimmed.
+   * The clock, in milliseconds since the Unix epoch. It dates metadata, never samples. Without it, hosts that have only
+   * metadata are never trimmed.
    */
   readonly now?: () => number;
 }
 
 /**
- * A store in memory: for tests, and the slow obvious oracle that other stores are compared with. It keeps everything
- * until it is trimmed; its user bounds what is written.
+ * An in-memory store for tests, and the simple reference that other stores are compared with. It keeps everything until it is
+ * trimmed, so the caller must limit what is written.
  */
 export class MemoryStore implements MetricStore {
   readonly kind = "memory";
@@ -134,7 +133,7 @@ export class MemoryStore implements MetricStore {
   async *read(request: ReadRequest): AsyncIterable<ColumnSlice> {
     this.#assertOpen();
     const blocks = this.#hosts.get(request.hostId);
-    // Its ends may be no numbers.
+    // The negation also catches NaN.
     if (blocks === undefined || !(request.startMs <= request.endMs)) return;
     const builder = new ColumnBuilder(request.wants ?? (() => true));
     for (const start of [...blocks.keys()].sort((a, b) => a - b)) {
@@ -155,7 +154,7 @@ export class MemoryStore implements MetricStore {
     }
   }
 
-  /** What a builder has, if it has anything. */
+  /** Yields the builder's columns as a slice, unless it is empty. */
   *#slice(builder: ColumnBuilder, startMs: number, endMs: number): Generator<ColumnSlice> {
     const columns = builder.take();
     const { conflicts } = builder;
@@ -190,7 +189,7 @@ export class MemoryStore implements MetricStore {
     this.changes.noteAll();
     for (const [hostId, blocks] of this.#hosts) {
       for (const [start, block] of blocks) {
-        // Nothing ends before NaN.
+        // The negation keeps everything if `beforeMs` is NaN.
         if (!(start + blockMs <= beforeMs)) continue;
         for (const fragment of block.values()) this.#bytes -= fragment.bytes.length;
         blocks.delete(start);
@@ -226,7 +225,7 @@ export class MemoryStore implements MetricStore {
     if (host.series.size === 0 && filter.removesHost(hostId, host.metadata)) this.#catalogue.forget([hostId]);
   }
 
-  /** Packs nothing: fragments are kept as they came, so that others can be compared with them. */
+  /** Does nothing: this store keeps fragments unchanged, so that other stores can be compared with it. */
   async pack(): Promise<PackResult> {
     this.#assertOpen();
     return { blocks: 0, bytesBefore: 0, bytesAfter: 0 };
@@ -269,14 +268,14 @@ export class MemoryStore implements MetricStore {
     return { fragments: count, durability: "memory" };
   }
 
-  /** All of a partition, by instant: fragments, as nothing is packed here. */
+  /** Yields the pieces of a partition in order of time. They are all fragments, since this store does not pack. */
   async *pieces(partition: Partition): AsyncIterable<Piece> {
     for await (const { hostId: _, ...named } of this.exportPartition(partition))
       yield { kind: "fragment", ...named };
   }
 
   /**
-   * Stores pieces of a partition, whatever the host's limit of series; of a chunk, the fragments that it holds.
+   * Stores pieces of a partition without applying the series limit. A chunk is converted into fragments.
    *
    * @throws {StoreError} STORE_FRAGMENT_INVALID, STORE_CHUNK_INVALID
    */

@@ -1,16 +1,16 @@
 import type { HostEntry, HostsRequest } from "./store.ts";
 
-/** Begins the host ids under which brokers store what alert rules give. These are no hosts, and lists of hosts leave them out. */
+/** The prefix of the host ids under which brokers store the results of alert rules. Host lists omit these pseudo-hosts. */
 export const ruleHostPrefix = "mon-rules.hosts-";
 
 const hourMs = 3_600_000;
 const baseLength = `${ruleHostPrefix}0000-00-00T00-0`.length;
 
 /**
- * The id that continues a base id of rules during one hour. Series that come and go with hosts are stored under these, so that
- * those that have ended leave memory with their id: every store, Redis included, evicts whole hosts only. In the order of ids they follow their base id, the oldest first.
+ * Returns the host id under which a base id of rules stores its series during one hour. Stores, including Redis, evict only
+ * whole hosts, so rotating the id lets ended series leave memory. These ids sort after their base id, oldest first.
  *
- * @param begunMs - when the writer last changed to new ids before the hour was over; each tenth of an hour has its own
+ * @param begunMs - when the writer last rotated its ids before the end of an hour; each tenth of an hour has its own id
  */
 export function hourlyRuleHostId(baseId: string, atMs: number, begunMs = 0): string {
   const startMs = Math.floor(atMs / hourMs) * hourMs;
@@ -19,12 +19,12 @@ export function hourlyRuleHostId(baseId: string, atMs: number, begunMs = 0): str
   return `${baseId}.hosts-${hour}-${tenth}`;
 }
 
-/** The base id that an id of {@link hourlyRuleHostId} continues, or is; undefined for the id of a host. */
+/** Returns the base id of a base id or of an {@link hourlyRuleHostId}; undefined for the id of a real host. */
 export function baseRuleHostId(hostId: string): string | undefined {
   return hostId.startsWith(ruleHostPrefix) ? hostId.slice(0, baseLength) : undefined;
 }
 
-/** A page of hosts without the ids of rules, which would else fill whole pages: they all follow each other. */
+/** Returns a page of hosts without the ids of rules. These are contiguous in the sort order, and could fill whole pages. */
 export async function hostsWithoutRuleIds(
   store: { hosts(request: HostsRequest): Promise<readonly HostEntry[]> },
   request: HostsRequest,

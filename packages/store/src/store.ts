@@ -8,29 +8,29 @@ import type { Sample, Series } from "./sample/sample.ts";
 import type { TimeRange } from "./sample/time-range.ts";
 
 /**
- * How safe a copy is; each value includes the promises of those before it. `queued`: in a queue, on its way to a store, and
- * not in answers yet; a store itself never returns it. `memory`: lost with the store's process. `process`: survives the store's
- * process, not its machine. `fsync`: on stable storage.
+ * The durability of a copy, from weakest to strongest. `queued` data is in a queue on its way to a store and is not readable
+ * yet; a store itself never returns this value. `memory` is lost with the store's process. `process` survives the store's
+ * process, but not its machine. `fsync` is on stable storage.
  */
 export type Durability = "queued" | "memory" | "process" | "fsync";
 
 /**
  * The result of writing one fragment.
  *
- * A host may have so many active series (`maxSeriesPerHost`), and 10 times as many including those that have ended. A series
- * has ended when its last value is a stale marker from before the fragment's timestamp, or is more than 4 hours older.
- * Beyond that the samples of series that it has go on being stored,
- * and those of new ones are refused: `refusedSamples` are their places in the fragment's bytes, from 0, rising. It is
- * absent, never empty, when no sample was refused for that. What is left of such a fragment is stored as a fragment of
- * its own, of another id; writing the whole again stores nothing more, unless the host has room by then.
+ * A host may have `maxSeriesPerHost` active series, and 10 times as many including those that have ended. A series has ended
+ * when its last value is a stale marker from before the fragment's timestamp, or is more than 4 hours older.
+ *
+ * Above the limit, samples of known series are still stored, and samples of new series are refused. `refusedSamples` has their
+ * ascending indexes in the fragment, and is absent, never empty, if none was refused. The rest is stored as a new fragment with
+ * a different id. Writing the original again stores nothing more, unless the host has room by then.
  */
 export type WriteFate =
-  /** It is stored, now or before, but for the samples refused, in `copies` copies of at least `durability`. */
+  /** The fragment, except for refused samples, is stored in `copies` copies with at least this durability, now or earlier. */
   | {
       readonly status: "stored";
       readonly durability: Durability;
       readonly copies: number;
-      /** Samples of series beyond the host's limit: never all of them. */
+      /** The samples whose series exceed the host's limit. These are never all samples. */
       readonly refusedSamples?: readonly number[];
     }
   /** It may or may not be stored; write it again after `retryDelayMs`. */
@@ -39,18 +39,18 @@ export type WriteFate =
   | {
       readonly status: "rejected";
       readonly reason: string;
-      /** All samples, when each is of a series beyond the host's limit; absent when the bytes are no fragment. */
+      /** Lists all samples if all their series exceed the host's limit. It is absent if the fragment is invalid. */
       readonly refusedSamples?: readonly number[];
     };
 
-/** Which series are meant. All conditions must hold. */
+/** Selects series. All conditions must hold. */
 export interface SeriesSelector {
   /** Hosts by id; absent for all. */
   readonly hostIds?: readonly string[];
   readonly matchers?: readonly Matcher[];
-  /** Only series that may have samples in this range. A store may name more of them, never fewer. */
+  /** Selects only series that may have samples in this range. A store may return additional series, but never omits one. */
   readonly range?: TimeRange;
-  /** Ends the search with the signal's reason, also while it has found nothing yet. */
+  /** Aborts the search with the signal's reason, even before the first result. */
   readonly signal?: AbortSignal;
 }
 
@@ -63,47 +63,53 @@ export interface HostSeries {
 /** What to read of one host. */
 export interface ReadRequest extends TimeRange {
   readonly hostId: string;
-  /** Which series; absent for all. Must not change its mind. */
+  /** Selects series; by default all are read. It must always return the same result for the same series. */
   readonly wants?: (series: Series) => boolean;
   /**
-   * How old the answer may be, in milliseconds: a store with copies that lag behind may answer from one of these. Absent, or
-   * 0, for what is newest.
+   * The maximum staleness of the result in milliseconds, which allows a store to read from a lagging replica. If it is absent
+   * or 0, the newest data is read.
    */
   readonly ageMsMax?: number;
-  /** Ends the read with the signal's reason. */
+  /** Aborts the read with the signal's reason. */
   readonly signal?: AbortSignal;
 }
 
-/** Samples that a slice of a read may hold, but for those of its last instant: bounds what a reader holds at a time. */
+/** The maximum number of samples in a slice, not counting those of its last timestamp. It bounds a reader's memory. */
 export const sliceSamplesMax = 262_144;
 
-/** A stretch of an answer. Slices of one read do not overlap and rise in time. */
+/** One time range of a read's result. The slices of a read are in time order and do not overlap. */
 export interface ColumnSlice extends TimeRange {
   /** Series that have samples in this slice. */
   readonly columns: readonly SeriesColumn[];
-  /** Instants at which fragments disagreed on a series. */
+  /** Timestamps at which fragments disagreed on a series. */
   readonly conflicts: number;
-  /** What is missing from this slice and why, as text; empty when it is whole. */
+  /** Describes what is missing from this slice and why; empty if the slice is complete. */
   readonly missing: readonly string[];
-  /** How old it may be, in milliseconds, where {@link ReadRequest.ageMsMax} let it; absent when it is what was newest. */
+  /** The maximum staleness of the slice in milliseconds, if {@link ReadRequest.ageMsMax} was used; absent for the newest data. */
   readonly ageMs?: number;
 }
 
 /** Which samples to read, of any number of hosts. */
 export interface SampleSelector extends SeriesSelector {
   readonly range: TimeRange;
-  /** Lets the store leave out samples; one that ignores it is right, too. */
+  /** Allows the store to pre-aggregate samples. A store may ignore it. */
   readonly reduction?: Reduction | undefined;
-  /** Selects blocks that are read from another copy. A store that could reduce such a block may name it in `reduced` only. */
+  /**
+   * Selects the blocks that the caller reads from another copy. If the store could reduce such a block, it may list it in
+   * `reduced` and omit its samples.
+   */
   readonly omits?: ((block: Partition) => boolean) | undefined;
 }
 
-/** What a host has of what was selected. */
+/** The selected samples of one host. */
 export interface HostRuns {
   readonly hostId: string;
-  /** Those that have samples in the range, each once and whole. */
+  /** One complete run for each series that has samples in the range. */
   readonly runs: readonly SeriesRun[];
-  /** Of a store that keeps copies: the blocks that it may have reduced. Only equal ones can be folded with those of another. */
+  /**
+   * The blocks that may have been reduced, if the store is one of several copies. A reduced block can be merged only with the
+   * same block from another copy.
+   */
   readonly reduced?: readonly ReducedBlock[] | undefined;
   /** What is missing and why, as text; empty when nothing is. */
   readonly missing: readonly string[];
@@ -111,9 +117,9 @@ export interface HostRuns {
 
 /** The series of most hosts, counted by label. */
 export interface LabelCounts {
-  /** No two of its series have the same labels in PromQL. It is the caller's. */
+  /** No two counted series have the same labels in PromQL. The caller owns the tally. */
   readonly tally: LabelTally;
-  /** The hosts that are not counted, because their series may have the labels of others. Those of rules are among them. */
+  /** The hosts that are not counted, because their series may duplicate those of other hosts. They include the ids of rules. */
   readonly otherHostIds: readonly string[];
 }
 
@@ -123,7 +129,7 @@ export interface UsageSelector extends Omit<SeriesSelector, "range"> {
   readonly atMs: number;
 }
 
-/** What a series costs. A store may judge the two days by whole blocks or files. */
+/** The resource usage of a series. A store may determine `hasToday` and `hasYesterday` from whole blocks or files. */
 export interface SeriesUsage {
   readonly series: Series;
   /** The size of all its samples in the store, estimated. */
@@ -154,7 +160,7 @@ export interface LatestSample extends Sample {
 /** The last values of one host. */
 export interface HostLatest {
   readonly hostId: string;
-  /** The host's newest instant. */
+  /** The host's newest timestamp. */
   readonly lastSeenMs: number;
   /** One for each series, by series key. */
   readonly samples: readonly LatestSample[];
@@ -166,9 +172,9 @@ export interface HostsRequest {
   readonly prefix?: string;
   /** Only ids after this one. */
   readonly after?: string;
-  /** At most so many; at least 1. */
+  /** The maximum number of hosts; at least 1. */
   readonly limit: number;
-  /** A store may leave out hosts whose newest instant is before this one. */
+  /** A store may leave out hosts whose newest timestamp is before this one. */
   readonly seenSinceMs?: number;
   /** A store may leave out hosts that have no series that matches. */
   readonly matchers?: readonly Matcher[];
@@ -177,7 +183,7 @@ export interface HostsRequest {
 /** A host that has data or metadata. */
 export interface HostEntry {
   readonly hostId: string;
-  /** Its newest instant; 0 when it has metadata only. */
+  /** Its newest timestamp; 0 when it has metadata only. */
   readonly lastSeenMs: number;
   readonly series: number;
   readonly metadata: Readonly<Record<string, string>>;
@@ -213,7 +219,7 @@ export interface ImportReceipt {
 
 /** What a trim removed. */
 export interface TrimResult {
-  /** Everything before this instant is gone. */
+  /** Everything before this timestamp is gone. */
   readonly beforeMs: number;
   readonly hostsRemoved: number;
   readonly seriesRemoved: number;
@@ -232,15 +238,15 @@ export interface Deletion {
 export interface PackResult {
   /** Blocks packed, or packed again. */
   readonly blocks: number;
-  /** What they took before, in bytes as the store counts them. */
+  /** Their size before packing, in bytes as the store counts them. */
   readonly bytesBefore: number;
-  /** What they take now. */
+  /** Their size after packing. */
   readonly bytesAfter: number;
 }
 
 /** Limits that can be changed while a store is open. */
 export interface StoreLimits {
-  /** Active series that a host may have before new ones are refused; at least 1. Those that it has stay, were they more. */
+  /** The number of active series above which a host's new series are refused; at least 1. Lowering it removes no series. */
   readonly maxSeriesPerHost?: number;
   /** The same for series with a label `instance`, which one exporter may have for a whole cluster. */
   readonly maxSeriesPerSource?: number;
@@ -248,9 +254,9 @@ export interface StoreLimits {
 
 /** Options of a verification. */
 export interface VerifyOptions {
-  /** Bytes read in a second at most, so that others have the disk too; 8 MiB by default. */
+  /** The read rate limit, which leaves disk bandwidth for other work. Default 8 MiB. */
   readonly bytesPerSecondMax?: number;
-  /** Ends it with the signal's reason. */
+  /** Aborts the verification with the signal's reason. */
   readonly signal?: AbortSignal;
 }
 
@@ -258,7 +264,7 @@ export interface VerifyOptions {
 export interface VerifyResult {
   /** Bytes whose checksums were verified. */
   readonly bytes: number;
-  /** What it found damaged, as text; reads name it from then on. */
+  /** Describes the damage that was found. Later reads report it too. */
   readonly damage: readonly string[];
 }
 
@@ -267,19 +273,19 @@ export interface StoreStats {
   readonly hosts: number;
   readonly series: number;
   /**
-   * Active series that hosts have beyond their limit: by an import, a lower limit, ended series that resumed, or writers that did
-   * not know of each other (R28).
+   * The number of active series above the hosts' limits. An import, a lowered limit, resumed series or concurrent writers can
+   * cause them (R28).
    */
   readonly seriesOverLimit: number;
   /** Bytes on disk or in memory, estimated. */
   readonly bytes: number;
-  /** Instants at which fragments were seen to disagree, since the store was opened. */
+  /** Timestamps at which fragments were seen to disagree, since the store was opened. */
   readonly conflicts: number;
   /** What is damaged, as text; empty when nothing is. */
   readonly damage: readonly string[];
-  /** What about the set-up puts data at risk, as text; absent when nothing does. */
+  /** Warnings about settings that put data at risk; absent if there are none. */
   readonly warnings?: readonly string[];
-  /** Why writes are refused now, as text; absent when they are taken. */
+  /** The reason why writes are currently refused; absent while they are accepted. */
   readonly unavailable?: string;
   /** Absent in a store that does not keep its samples in segments. */
   readonly segments?: {
@@ -299,11 +305,12 @@ export interface StoreStats {
 }
 
 /**
- * A store of metric samples, as brokers use one. Fragments are content-addressed: writing is blind, repeating changes
- * nothing, and readers fold (R4), so that every store gives the same answer whatever the order of arrival.
+ * A store of metric samples. Fragments are content-addressed, so a write needs no prior read and is idempotent. Readers fold
+ * conflicting values (R4), so every store returns the same result regardless of arrival order.
  *
- * Life: `new` → `open()` → in use → `close()`. Calls outside throw {@link StoreError} `STORE_NOT_OPEN`. All methods may
- * be called concurrently. A fragment is in the answers of every read that begins after its write has resolved.
+ * The lifecycle is `new` → `open()` → in use → `close()`. Calls on a store that is not open throw {@link StoreError}
+ * `STORE_NOT_OPEN`. All methods may be called concurrently. Every read that starts after a write has resolved sees its
+ * fragments.
  */
 export interface MetricStore extends AsyncDisposable {
   /** Names the kind of store in logs and metrics: "memory", "level", "redis". */
@@ -312,7 +319,8 @@ export interface MetricStore extends AsyncDisposable {
   readonly durability: Durability;
 
   /**
-   * When samples that reads give have changed. Another object says that anything may have. Absent when others write to the same data.
+   * Tracks which time ranges have changed. If the object is replaced, anything may have changed. It is absent if other
+   * processes write to the same data.
    */
   readonly changes?: ChangeLog | undefined;
   /** Whether {@link MetricStore.select} finds the last values of some series with less work than {@link MetricStore.latest}. */
@@ -324,24 +332,24 @@ export interface MetricStore extends AsyncDisposable {
   close(): Promise<void>;
 
   /**
-   * Writes fragments. Does not reject when one of them fails: its {@link WriteFate} says so. One whose time is no whole
-   * millisecond that a `Date` can hold is rejected, as is one whose bytes are not canonical.
+   * Writes fragments. The promise does not reject if one of them fails; its {@link WriteFate} reports that. A fragment is
+   * rejected if its bytes are not canonical, or its timestamp is not a whole millisecond that a `Date` can hold.
    *
    * @param fragments - not used after the promise has settled, nor are their bytes
-   * @returns one fate for each fragment, in order
+   * @returns one result for each fragment, in order
    */
   write(fragments: readonly Fragment[]): Promise<readonly WriteFate[]>;
 
   /** The series that match, host by host in order of id. @throws {StoreError} STORE_MATCHER_INVALID */
   series(selector: SeriesSelector): AsyncIterable<HostSeries>;
   /**
-   * The samples of one host, in slices of at most {@link sliceSamplesMax} samples, plus those of the last instant. The
+   * The samples of one host, in slices of at most {@link sliceSamplesMax} samples, plus those of the last timestamp. The
    * store reads as slices are asked for, and frees what it holds when the reader stops.
    */
   read(request: ReadRequest): AsyncIterable<ColumnSlice>;
   /**
-   * The samples of all series that match, host by host, each host whole. For many hosts it takes a fraction of what a
-   * {@link MetricStore.read} of each does. Absent where it would not: `selectSamples` gives the same from any store.
+   * Yields the samples of all matching series, with one complete result for each host. For many hosts this is much cheaper than
+   * a {@link MetricStore.read} of each. A store that gains nothing omits the method; `selectSamples` works with any store.
    *
    * @throws {StoreError} STORE_MATCHER_INVALID
    */
@@ -354,9 +362,9 @@ export interface MetricStore extends AsyncDisposable {
    */
   usage?(selector: UsageSelector): AsyncIterable<HostUsage>;
   /**
-   * The last values of hosts, in the order asked; hosts without data are left out. Answered from a kept index.
+   * Returns the last values of hosts from an index, in the given order. Hosts without data are omitted.
    *
-   * @param matchers - what the caller goes by: series may be left out that do not match, and hosts that have none that does
+   * @param matchers - a hint: the store may omit series that do not match, and hosts without a matching series
    */
   latest(hostIds: readonly string[], matchers?: CompiledMatchers): Promise<readonly HostLatest[]>;
   /** Hosts by id. */
@@ -369,8 +377,8 @@ export interface MetricStore extends AsyncDisposable {
   setMetadata(hostId: string, metadata: Readonly<Record<string, string>>): Promise<void>;
 
   /**
-   * Removes whole blocks that end at or before `beforeMs`, and series and hosts whose last sample is before it. A host that
-   * has metadata only goes when that was set last before it, or, where data expires by itself, when it expires.
+   * Removes whole blocks that end at or before `beforeMs`, and series and hosts whose last sample is older. A host that has
+   * only metadata is removed if the metadata is older or, in a store that expires data by itself, when it expires.
    */
   trim(beforeMs: number): Promise<TrimResult>;
   /**
@@ -384,9 +392,9 @@ export interface MetricStore extends AsyncDisposable {
   /** Drops what this process has cached about the series of hosts, after another process has deleted from the same data. */
   forgetSeries?(): void;
   /**
-   * Packs blocks that ended at or before `closedBeforeMs`. What is read does not change. A block that gained nothing
-   * stays as it is and is not counted; a store that gains nothing by packing answers zeros. Calls may overlap with each
-   * other and with everything else.
+   * Packs the blocks that ended at or before `closedBeforeMs`, which does not change what reads return. A block that would not
+   * shrink is left unchanged and is not counted. A store that does not pack returns zeros. Calls may overlap with each other
+   * and with all other methods.
    *
    * @throws {StoreError} STORE_UNAVAILABLE; what was packed by then stays packed
    */
@@ -394,28 +402,28 @@ export interface MetricStore extends AsyncDisposable {
   /** Partitions that have data, in no given order. */
   partitions(): AsyncIterable<Partition>;
   /**
-   * Fragments that hold all of a partition, by instant. A packed block's are made from its columns: they are not
-   * those that were written, but a store that imports them reads the same.
+   * Yields the content of a partition as fragments, in time order. The fragments of a packed block are rebuilt from its
+   * columns. They may differ from those that were written, but hold the same samples.
    *
-   * @throws {StoreError} STORE_CORRUPT, naming what is missing, after all that can be read, when some cannot
+   * @throws {StoreError} STORE_CORRUPT if a part is unreadable, after yielding everything else; the message names the loss
    */
   exportPartition(partition: Partition): AsyncIterable<Fragment>;
-  /** Writes fragments of a partition, whatever the host's limit of series. Rejects unless all are stored whole. */
+  /** Writes fragments of a partition without applying the series limit. It rejects unless all are stored completely. */
   importPartition(partition: Partition, fragments: AsyncIterable<Fragment>): Promise<ImportReceipt>;
 
   stats(): Promise<StoreStats>;
   /**
-   * Sets limits for what comes from now on; those not named stay as they are. It is not kept: a store that is opened again
-   * has those that it is made with.
+   * Changes the limits for later writes. Omitted limits keep their values. The change is not persisted, so a new store object
+   * starts with the limits of its options.
    *
    * @throws {RangeError} when one is out of range, and then nothing has changed
    */
   configure(limits: StoreLimits): void;
   /**
-   * Verifies the checksums of all that is stored, slowly, beside everything else; one at a time, and a second call shares
-   * the first's. Absent where the store's medium does that, or has none.
+   * Verifies the checksums of all stored data at a limited rate, while the store stays in use. A concurrent call shares the
+   * running verification. The method is absent if the underlying storage verifies itself or has no checksums.
    *
-   * @throws {StoreError} STORE_UNAVAILABLE when it cannot go on
+   * @throws {StoreError} STORE_UNAVAILABLE if the verification cannot continue
    */
   verify?(options?: VerifyOptions): Promise<VerifyResult>;
 }

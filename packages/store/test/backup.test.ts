@@ -63,12 +63,12 @@ async function bytesOf(pieces: AsyncIterable<Uint8Array>): Promise<Uint8Array> {
   return Buffer.concat(parts);
 }
 
-/** Bytes in pieces of so many. */
+/** Yields bytes in pieces of `size`. */
 async function* pieces(bytes: Uint8Array, size = bytes.length): AsyncGenerator<Uint8Array> {
   for (let at = 0; at < bytes.length; at += size) yield bytes.subarray(at, at + size);
 }
 
-/** All that a store answers, values as bits. */
+/** Returns a snapshot of a store's content, with values as bits. */
 async function answersOf(store: MetricStore): Promise<unknown> {
   const hosts = await store.hosts({ limit: 10_000 });
   const points: Record<string, string[]> = {};
@@ -90,7 +90,7 @@ async function answersOf(store: MetricStore): Promise<unknown> {
   };
 }
 
-/** What an error says of where and what, or undefined when there is none. */
+/** Returns the error of reading a backup, or undefined if it is valid. */
 async function failureOf(bytes: Uint8Array): Promise<BackupError | undefined> {
   try {
     await verifyBackup(pieces(bytes));
@@ -139,7 +139,7 @@ describe("a backup", () => {
           const restored = await restoreBackup(target, pieces(backup, pieceBytes), everything);
           const before = await answersOf(target);
           expect(before).toEqual(await answersOf(source));
-          // Again: what is there already changes nothing.
+          // Restoring again changes nothing.
           expect(await restoreBackup(target, pieces(backup), everything)).toEqual(restored);
           expect(await answersOf(target)).toEqual(before);
         },
@@ -301,7 +301,7 @@ describe("a backup", () => {
 
 describe("a restore", () => {
   it("takes a backup that the first release made (R6)", async () => {
-    // What `smallStore` held, by version 1 of the format.
+    // The fixture is a backup of `smallStore` in version 1 of the format.
     const backup = await readFile(new URL("fixtures/version-1.backup", import.meta.url));
     const target = await storeOf();
     await restoreBackup(target, [backup], everything);
@@ -363,7 +363,7 @@ describe("a restore", () => {
     const values: number[] = [];
     for await (const { columns } of target.read({ hostId: "web-1", startMs: t0, endMs: t0 }))
       for (const column of columns) values.push(...column.values);
-    // Both reports of that instant are there; readers fold them (R4).
+    // Both reports of that timestamp are there; readers fold them (R4).
     expect(values).toEqual([0.9, 7]);
   });
 
@@ -430,7 +430,7 @@ describe("a restore", () => {
 });
 
 describe("bytes that match their checksums and are no backup all the same", () => {
-  /** A frame as a forger has it. */
+  /** The type and payload of a frame, from which a forged backup with valid checksums is built. */
   type Forged = readonly [type: FrameType, payload: Uint8Array];
 
   function bytesOfFrames(frames: readonly Forged[]): Uint8Array {
@@ -447,7 +447,7 @@ describe("bytes that match their checksums and are no backup all the same", () =
   function framesOf(backup: Uint8Array): Forged[] {
     const offsets = [...frameOffsets(backup), backup.length];
     return offsets.slice(0, -1).map((start, i) => {
-      // What encodeFrame made has one of its types.
+      // `encodeFrame` wrote this byte, so it is a valid type.
       return [backup[start] as FrameType, backup.subarray(start + 5, offsets[i + 1]! - 4)];
     });
   }

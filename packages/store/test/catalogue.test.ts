@@ -15,14 +15,14 @@ import {
 import { arbitraryBits, arbitraryEdits, valueOfBits } from "./support/arbitrary-samples.ts";
 import { check, nightly } from "./support/check.ts";
 
-/** A host of the model: every fragment since the last trim that it outlived, folded at each question. */
+/** A host in the model: all its fragments that survived the last trim, which are folded for each query. */
 interface ModelHost {
   lastSeenMs: number;
   readonly latest: Map<string, LatestSample>;
   readonly kinds: Map<string, Kind>;
 }
 
-/** A catalogue written for its meaning alone. */
+/** A naive reference implementation of the catalogue. */
 class Model {
   readonly hosts = new Map<string, ModelHost>();
 
@@ -71,7 +71,7 @@ class Model {
   }
 }
 
-/** Twelve programs a host, more than shapes are remembered, whose reports share series. */
+/** Twelve programs per host, with overlapping series. That is more than the catalogue keeps series lists. */
 const programs = Array.from({ length: 12 }, (_, program) => [
   "shared",
   `own_${program}`,
@@ -206,7 +206,8 @@ describe("a catalogue", () => {
       if (part.unfinished !== undefined) removed.unfinished++;
       if (isDone) break;
       expect(catalogue.hostIds()).toHaveLength(catalogue.hosts);
-      // One that is gone comes again, one that is to go comes to life, one that loses series has them again, one is new.
+      // During the trim, a removed host returns, a host that is due for removal reports, another regains dropped series, and a
+      // new host appears.
       observe(part.hosts[0] ?? "h1", 11, namesOf(0, 2));
       observe(`h${hosts - 3 * removed.parts}`, 11, namesOf(1, 2));
       observe([...part.series.keys()].at(-1)!, 12, namesOf(0, 4));
@@ -240,7 +241,7 @@ describe("a catalogue", () => {
     catalogue.evict(left);
     const { evictions } = catalogue;
     catalogue.evict(left);
-    // Queries under way would start again.
+    // A change of this counter would restart running queries.
     expect(catalogue.evictions).toBe(evictions);
     for (const part of parts) expect(part.hosts).toEqual([]);
     expect([catalogue.hostsInMemory, catalogue.hosts]).toEqual([0, left.length]);
@@ -303,12 +304,12 @@ describe("a catalogue", () => {
     expectValue(1);
     observed(2, 2);
     expectValue(2);
-    // Two of one instant are folded.
+    // Two fragments with the same timestamp are folded.
     observed(2, 3);
     expectValue(3);
     observed(3, -0);
     expectValue(-0);
-    // Other bytes of the same series: a zero is left out.
+    // A value of 0 is omitted, so the same series gets another layout.
     observed(4, 0);
     expectValue(0);
     observed(5, 4);

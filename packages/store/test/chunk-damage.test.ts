@@ -17,7 +17,7 @@ import { check } from "./support/check.ts";
 const isFull = process.env.MON_TEST === "full";
 const startMs = 1_767_225_600_000;
 
-/** Chunks that together use every way to write instants, names, values and marks. */
+/** Chunks that together use every way to write timestamps, names, values and marks. */
 function chunkOf(length: number, effort: "fast" | "small"): EncodedChunk {
   const columns = Object.entries(shapes).map(([shape, make], i): SeriesColumn => {
     const from = i % 4 === 3 && length > 2 ? 1 : 0;
@@ -72,7 +72,7 @@ describe("a damaged chunk is named and never read as data", () => {
     const random = new Random(bytes.length);
     const flipped = bytes.slice();
     for (let at = 0; at < bytes.length; at++) {
-      // One bit; in the long run also all bits, and something else.
+      // Flip one bit. The full mode also flips all bits, and a random mask.
       const masks = [1 << random.below(8), 0xff, 1 + random.below(254)];
       for (const mask of isFull ? masks : masks.slice(0, 1)) {
         flipped[at] = bytes[at]! ^ mask;
@@ -137,7 +137,7 @@ describe("a damaged chunk is named and never read as data", () => {
 });
 
 describe("a forged chunk, whose checksums are right", () => {
-  /** Seals a header again after its body was edited. */
+  /** Recomputes the checksum of a header after its body was edited. */
   function resealed(header: Uint8Array): Uint8Array {
     const sealed = header.slice();
     if (sealed.length > 5)
@@ -145,7 +145,7 @@ describe("a forged chunk, whose checksums are right", () => {
     return sealed;
   }
 
-  /** A header that has `column`, of 128 bytes or more, for another that is as long or nearly so. */
+  /** Returns a header in which a column of at least 128 bytes is replaced by `column`, which has about the same size. */
   function headerWith({ header, columns }: EncodedChunk, index: number, column: Uint8Array): Uint8Array {
     const forged = header.slice();
     // A column's size, here of two bytes, comes before its checksum.
@@ -199,7 +199,7 @@ describe("a forged chunk, whose checksums are right", () => {
       }),
       isFull ? 100_000 : 500,
     );
-    // Some of them are columns, so that decoders were reached.
+    // Some inputs are valid columns, which shows that the test reaches the decoders.
     expect(outcomes.read).toBeGreaterThan(0);
   });
 
@@ -219,7 +219,7 @@ describe("a forged chunk, whose checksums are right", () => {
         const column = encoded.columns[index]!.subarray(0, cut);
         const shorter = Chunk.of(headerWith(encoded, index, column), () => column);
         if (cut < length) expect(codeOf(() => shorter.column(index))).toBe("STORE_CHUNK_INVALID");
-        // All but the last few samples, which the cut leaves too few bytes for as well.
+        // The range omits the last few samples, but the truncated column is too short for it too.
         const range = { startMs: 0, endMs: startMs + 298_000 };
         if (cut < length - 64) expect(codeOf(() => shorter.column(index, range))).toBe("STORE_CHUNK_INVALID");
       }
@@ -236,7 +236,7 @@ describe("a forged chunk, whose checksums are right", () => {
       },
     ]);
     const read = (...codeLengths: number[]): string | undefined => {
-      // Prefixed, of order 1, the first 0; then the lengths of codes, and codes that are all 0.
+      // A prefix-coded column of order 1 that starts at 0, followed by the code lengths and by codes that are all 0.
       const column = new Uint8Array(128);
       column.set([6, 0x10, 0, codeLengths.length, ...codeLengths]);
       const chunk = Chunk.of(headerWith(encoded, 0, column), () => column);
@@ -246,7 +246,7 @@ describe("a forged chunk, whose checksums are right", () => {
     expect(read(0x11, 0x01)).toBe("STORE_CHUNK_INVALID");
     expect(read(0x21, 0x22)).toBe("STORE_CHUNK_INVALID");
     expect(read(0x0c)).toBe("STORE_CHUNK_INVALID");
-    // Of 63 residuals a run of 32 zeros may be some, one of 64 not.
+    // With 63 residuals, a run of 32 zeros is valid and a run of 64 is not.
     const zeroLengths = Array<number>(8).fill(0xf0);
     expect(read(...zeroLengths, 0x50, 0x01)).toBeUndefined();
     expect(read(...zeroLengths, 0x60, 0x01)).toBe("STORE_CHUNK_INVALID");
@@ -254,7 +254,7 @@ describe("a forged chunk, whose checksums are right", () => {
 
   it("may not share more of a text than there is, nor name a text that there is not", () => {
     const { header } = chunkOf(1, "fast");
-    // The last of the texts: its mark, how much it shares, its size, and two digits.
+    // Replaces the last string: its marker byte, the shared prefix length, its size, and two digits.
     const forgedText = (...bytes: number[]): string | undefined => {
       const forged = header.slice();
       forged.set(bytes, forged.length - bytes.length);

@@ -19,7 +19,7 @@ function columnOf(samples: Part, kind: Kind = 1): SeriesColumn {
   };
 }
 
-/** Columns whose instants meet often, or hardly ever, or not at all. */
+/** Columns whose timestamps collide often, rarely or never. */
 const arbitraryParts: fc.Arbitrary<SeriesColumn[]> = fc.constantFrom(6, 60, 6_000).chain((span) =>
   fc.array(
     fc
@@ -43,7 +43,7 @@ const arbitraryParts: fc.Arbitrary<SeriesColumn[]> = fc.constantFrom(6, 60, 6_00
   ),
 );
 
-/** R4, slowly: all samples of an instant in a list, the greatest of each, and whether any two differ. */
+/** A naive implementation of R4: it lists the samples of each timestamp, takes the greatest, and counts conflicts. */
 function naiveMerge(parts: readonly SeriesColumn[]): { column: SeriesColumn; conflicts: number } {
   const instants = new Map<number, { bits: bigint; flags: number }[]>();
   for (const { timestampsMs, values, flags } of parts) {

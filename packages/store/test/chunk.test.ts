@@ -11,7 +11,7 @@ const isFull = process.env.MON_TEST === "full";
 const efforts = ["fast", "small"] as const;
 const startMs = 1_767_225_600_000;
 
-/** A column of one second's interval. */
+/** A column with one sample per second. */
 function columnOf(name: string, bits: readonly bigint[], flags = new Uint32Array(bits.length)): SeriesColumn {
   return {
     series: { name, labels: [], kind: Kind.gauge },
@@ -126,7 +126,7 @@ describe("a chunk", () => {
       base,
       { ...base, name: "n" },
       { ...base, kind: Kind.counter },
-      // As a fragment of a newer version may have it.
+      // A fragment of a newer version may have such kinds.
       { ...base, kind: 3 as Kind },
       { ...base, kind: 0xffffffff as Kind },
       { ...base, labels: [label("a", "b"), label("c", "e")] },

@@ -5,7 +5,7 @@ import { compareSamples, encodeSamples, type Sample, type SeriesColumn, seriesKe
 import { arbitraryBits, valueOfBits } from "./support/arbitrary-samples.ts";
 import { check } from "./support/check.ts";
 
-/** Reports of few series at few instants, so that they meet. */
+/** Reports with few series and few timestamps, so that they collide. */
 const arbitraryReport = fc.record({
   timestampMs: fc.nat(4),
   samples: fc.uniqueArray(
@@ -84,7 +84,7 @@ describe("a column builder", () => {
             merged.set(key, { key, points: [...(merged.get(key)?.points ?? []), ...points] });
         };
         for (const [i, { timestampMs, samples }] of inOrder.entries()) {
-          // A slice ends between two instants.
+          // A slice ends between two timestamps.
           if (cuts[i] && timestampMs !== inOrder[i - 1]?.timestampMs) take();
           builder.add(timestampMs, encodeSamples(samples));
         }

@@ -14,7 +14,7 @@ interface Verdict {
   readonly holds: boolean;
 }
 
-// This file runs itself once more, in a Vitest of its own whose failures are what is looked for.
+// This file runs itself again in a child Vitest, and checks which tests fail there.
 if (process.env.MON_BROKEN_STORES === "true") defineSuites();
 else describe("the conformance suite", defineChecks);
 
@@ -54,7 +54,7 @@ function defineChecks(): void {
   });
 }
 
-/** For each broken store the claim that must notice, and all of these for the one that keeps the contract. */
+/** Selects the tests to run: for each broken store the one that must fail, and all of those for the correct store. */
 function claimsToRun(): string {
   return Object.entries(brokenStores)
     .map(([name, { claim }]) => `^(${name}|MemoryStore) keeps .* ${claim.replaceAll(/[^\w ]/g, "\\$&")}$`)

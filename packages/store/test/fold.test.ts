@@ -24,7 +24,7 @@ function compareByRule(a: Candidate, b: Candidate): number {
     const magnitude = bits & 0x7fffffffffffffffn;
     const isNegative = bits !== magnitude;
     const isNumber = magnitude <= 0x7ff0000000000000n;
-    // totalOrder is the order of the magnitudes, turned round below zero, with -0 before +0.
+    // totalOrder sorts by magnitude, reversed for negative numbers, with -0 before +0.
     return [isNumber ? 1n : 0n, isNegative ? -magnitude - 1n : magnitude, bits, BigInt(flags)];
   };
   const keyOfB = key(b);

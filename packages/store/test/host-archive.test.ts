@@ -14,7 +14,7 @@ const hostCount = 1_000;
 const breathe = async (): Promise<void> => {};
 
 let catalogue: Catalogue;
-/** What was read, by host: its series alone, or all of it. */
+/** The hosts of which only the series were read, and those that were read completely. */
 let looked: string[];
 let read: string[];
 let archive: HostArchive;

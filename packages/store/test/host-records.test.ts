@@ -1,7 +1,7 @@
 import { HostRecords, hostHash } from "@mon/store/driver";
 import { expect, it } from "vitest";
 
-/** Two ids whose hashes have the same place. */
+/** Returns two ids whose hashes collide in the cache. */
 function twins(): [string, string] {
   const places = new Map<number, string>();
   for (let i = 0; ; i++) {

@@ -24,7 +24,7 @@ function revalued(samples: readonly Sample[]): fc.Arbitrary<Sample[]> {
   );
 }
 
-/** What is not the value of samples: whether there is one, and all else. */
+/** Returns everything about the samples except their values, including whether each value is present. */
 function frameOf(bytes: Uint8Array): unknown {
   return decodeSamples(bytes).map(({ name, labels, kind, flags, value }) => [
     name,
@@ -54,7 +54,7 @@ describe("a layout", () => {
         try {
           frame = frameOf(other);
         } catch {
-          // No fragment; the decoder throws for nothing else.
+          // The decoder throws only for bytes that are not a fragment.
           frame = "none";
         }
         const expected = JSON.stringify(frame) === JSON.stringify(frameOf(bytes));
@@ -80,7 +80,7 @@ describe("a layout", () => {
       wordBuffer.put(new Uint8Array(4_000).fill(0xff));
       wordBuffer.put(view);
       expect([layout.fits(view), layout.covers(wordBuffer)]).toEqual([true, true]);
-      // Bytes that go on after them are others.
+      // A longer input does not match, even with the same prefix.
       wordBuffer.put(buffer.subarray(offset, offset + bytes.length + 1));
       expect(layout.covers(wordBuffer)).toBe(false);
     }
@@ -155,7 +155,7 @@ describe("a catalogue that is told layouts", () => {
         expect(catalogue.host("h")!.seriesLists).toHaveLength(1);
       }
     }
-    // Eight layouts of a shape are known by themselves: bytes that come with one are not looked at any more.
+    // A series list remembers eight layouts. A fragment that comes with one of them is not compared again.
     const layouts = values.map((pair) => new Layout(report(1, pair).bytes));
     for (const [i, layout] of layouts.entries()) catalogue.observe(report(100 + i, values[i]!, layout));
     for (const layout of layouts) {

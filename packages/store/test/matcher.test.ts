@@ -126,7 +126,7 @@ describe("matchers", () => {
   });
 
   it("refuse a type that is none", () => {
-    // A caller without types may send it.
+    // A JavaScript caller can pass any string.
     const type = "<" as MatchType;
     expect(() => matches("mode", type, "a")).toThrow(
       expect.objectContaining({
@@ -158,7 +158,7 @@ describe("matchers", () => {
       labels: [{ name: "x", value: `${"a".repeat(length)}!` }],
     });
     const compiled = compileMatchers([{ label: "x", type: "=~", value: "(a+)+|(a|a)*|(a*)*b" }]);
-    // Backtracking takes 2^2048 steps: it would not come back.
+    // A backtracking engine would take 2^2048 steps here.
     expect(compiled.matchesSeries(of(2_048))).toBe(false);
   });
 });

@@ -38,7 +38,7 @@ it("answers a window that covers a chunk of version 2 from its header", () => {
   for (const keep of ["ends", "min", "max", "sum"] as const)
     expect(read(withoutColumns, 0, { keep })).toEqual(read(older, 0, { keep }));
   expect(() => read(withoutColumns, 0, { keep: "counter" })).toThrow("checksum");
-  // What the sum cannot hold is beside it.
+  // The rounding error of the sum is in the other entry.
   expect(read(withoutColumns, 2, { keep: "sum" })[1]).toEqual([expect.closeTo(165.29, 2), 1e30]);
   expect(read(Chunk.parse(joined), 1, { keep: "max" })[1]).toEqual([...columns[1]!.values]);
 });

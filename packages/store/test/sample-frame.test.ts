@@ -6,7 +6,7 @@ import { decodeSamples, encodeSamples, Kind, type Sample } from "../src/index.ts
 const seed = process.env.SEED === undefined ? {} : { seed: Number(process.env.SEED) };
 
 const sample = fc.record({
-  // Long ones, too: the size of a sample takes one byte more when it has a value.
+  // Include long names, for which adding a value makes the sample's length prefix one byte longer.
   name: fc.string({ minLength: 1, maxLength: 130 }),
   labels: fc.constantFrom([], [{ name: "a", value: "b" }]),
   value: fc.oneof(fc.constantFrom(0, -0, Number.NaN), fc.double()),
@@ -15,7 +15,7 @@ const sample = fc.record({
 });
 const samples = fc.uniqueArray(sample, { maxLength: 20, selector: ({ name }) => name });
 
-/** Which samples have a value, and these, as a frame takes them. */
+/** Returns the presence bitmap and the values, in the form that `SampleFrame.fill` takes. */
 function valuesOf(all: readonly Sample[], bytes: Uint8Array): Uint8Array {
   const layout = new Layout(bytes);
   const presence = new Uint8Array(Math.ceil(all.length / 8));

@@ -47,7 +47,7 @@ function isFragment(bytes: Uint8Array): boolean {
     decodeSamples(bytes);
     return true;
   } catch {
-    // It throws for nothing else; that it does is tested beside it.
+    // The decoder throws only for invalid fragments, which another test verifies.
     return false;
   }
 }
@@ -69,7 +69,7 @@ function variantsOf(samples: readonly Sample[]): fc.Arbitrary<Sample[]> {
   );
 }
 
-/** Whether samples in canonical order are of one shape, as the words of {@link sameShape} have it. */
+/** Whether samples in canonical order have the same series list, by the definition of `haveSameSeries`. */
 function haveOneShape(a: readonly Sample[], b: readonly Sample[]): boolean {
   const seriesList = (samples: readonly Sample[]): string =>
     JSON.stringify(samples.map(({ name, labels, kind }) => [name, labels, kind]));
@@ -132,7 +132,7 @@ describe("a sample reader", () => {
     const reader = new SampleReader();
     check(
       fc.property(fc.oneof(arbitraryBytes, edited), (bytes) => {
-        // What stands behind the fragment in its buffer must never show.
+        // The bytes after the fragment in its buffer must never be read.
         const buffer = new Uint8Array(bytes.length + 64).fill(0x0a);
         buffer.set(bytes, 32);
         const view = buffer.subarray(32, 32 + bytes.length);

@@ -32,7 +32,7 @@ function byIdentity(samples: readonly Sample[]): Map<string, Sample> {
   );
 }
 
-/** The samples, or undefined when the bytes are no fragment. Anything but that refusal is a failure. */
+/** Returns the samples, or undefined if the bytes are not a fragment. Any other error fails the test. */
 function decodeOrRefuse(bytes: Uint8Array): Sample[] | undefined {
   try {
     return decodeSamples(bytes);

@@ -5,7 +5,7 @@ import type { HostRuns, HostSeries, TimeRange } from "../src/index.ts";
 const series = { name: "up", labels: [], kind: 1 } as const;
 const stepMs = 15_000;
 
-/** Reads hosts of one series that has so many samples, from 0 on. */
+/** Reads hosts that each have one series with `samples` samples, starting at time 0. */
 async function select(hosts: number, samples: number, range: TimeRange) {
   const instants = Float64Array.from({ length: samples }, (_, i) => i * stepMs);
   const reads: { hosts: number; samples: number }[] = [];

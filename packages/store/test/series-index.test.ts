@@ -17,7 +17,7 @@ import {
 } from "../src/index.ts";
 import { check, nightly } from "./support/check.ts";
 
-/** Series of hosts by id and key, as a list that is gone through for each question. */
+/** A naive model of the index, which scans the series of all hosts for each query. */
 class Model {
   readonly hosts = new Map<string, Map<string, Series & { lastMs: number }>>();
 
@@ -142,7 +142,7 @@ const step = fc.oneof(
   { weight: 4, arbitrary: fc.record({ ask: selector }) },
 );
 
-/** Series that make a matching one rare, so that the index goes from series to hosts. */
+/** Filler series that make matches rare, so that the search goes from the index's series to their hosts. */
 const crowd = Array.from(
   { length: 300 },
   (_, i): Sample => ({ name: `crowd_${i}`, labels: [], kind: 1, value: 1, flags: 0 }),
@@ -170,7 +170,7 @@ describe("the index of series", () => {
               catalogue.trim(next.trim);
               model.trim(next.trim);
             } else if ("ask" in next) {
-              // A host first seen after the range may be named or not.
+              // A host that was first seen after the range may or may not be listed.
               const asked = { ...next.ask };
               if (asked.range !== undefined) asked.range = { ...asked.range, endMs: 1_000 };
               const found = [...selectSeries(catalogue, asked)];

@@ -3,7 +3,7 @@ import { describe, expect, it } from "vitest";
 import { type Label, seriesKey } from "../src/index.ts";
 import { check, nightly } from "./support/check.ts";
 
-/** Values that try to look like the text around them. */
+/** Values that imitate the syntax of a series key. */
 const hostileValue = fc.oneof(
   fc.constantFrom(
     '"',

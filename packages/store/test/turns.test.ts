@@ -20,7 +20,7 @@ import {
 
 const hosts = 6;
 
-/** Distinct series all, as of containers that come and go. */
+/** Returns a catalogue in which all series are distinct, as with short-lived containers. */
 function catalogueOfMany(seriesOfHost: number): Catalogue {
   const catalogue = new Catalogue();
   for (let host = 0; host < hosts; host++) {
@@ -34,7 +34,7 @@ function catalogueOfMany(seriesOfHost: number): Catalogue {
   return catalogue;
 }
 
-/** Counts looks at series, and the most of them between two breaths. */
+/** Counts accesses to series, and the maximum number between two pauses. */
 class Watch {
   readonly #originals = new Map<string, unknown>();
   #since = 0;
@@ -66,7 +66,7 @@ class Watch {
   };
 }
 
-/** Looks at series between two breaths: a look at one takes several calls, and a part may end a little late. */
+/** The allowed accesses between two pauses. Examining a series takes several calls, and a turn may overrun a little. */
 const looksMax = 2 * turnSteps;
 
 const broad: readonly (readonly [string, SeriesSelector])[] = [
@@ -119,7 +119,7 @@ describe("last values of a host that has many", () => {
     expect(breaths).toBeGreaterThan(1);
     expect(latest[0]!.samples).toHaveLength(expected(catalogue)[0]!.samples.length);
     const known = new Map(expected(catalogue)[0]!.samples.map((sample) => [seriesKey(sample), sample]));
-    // What came last may be missing of some, but none has what it never had.
+    // A series may lack its newest value, but none has a value that was never written.
     for (const sample of latest[0]!.samples) {
       const { timestampMs, value } = known.get(seriesKey(sample))!;
       if (sample.timestampMs === 1_001) expect(value === sample.value || timestampMs > 1_001).toBe(true);
@@ -127,7 +127,7 @@ describe("last values of a host that has many", () => {
     }
   });
 
-  /** Some of its series, each time another list of them, so that older lists are forgotten. */
+  /** Reports a different subset of the host's series each time, so that older series lists are dropped. */
   function report(catalogue: Catalogue, timestampMs: number, value: number): void {
     const { samples } = catalogue.host("host-1")!.latest();
     const some = samples.filter((_, i) => i % 40 === value).map((sample) => ({ ...sample, value }));
@@ -182,7 +182,7 @@ describe("a question that many series have to do with", () => {
         const { generation } = trimmed.table;
         let breaths = 0;
         const breathe = async (): Promise<void> => {
-          // What is left, of two hosts, is so little that numbers are assigned again.
+          // The trim leaves only two hosts, so series numbers are reassigned.
           if (++breaths === breathOfTrim) trimmed.trim(1_004);
         };
         const found = new Map(

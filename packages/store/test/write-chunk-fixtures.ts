@@ -1,4 +1,4 @@
-/** Rewrites fixtures/chunks.json. Bytes that change mean another format, and so another version. */
+/** Rewrites fixtures/chunks.json. If any bytes change, the format has changed and needs a new version. */
 import { writeFileSync } from "node:fs";
 import { makeGoldenChunks } from "./support/golden-chunks.ts";
 

@@ -1,11 +1,11 @@
 import { StoreError } from "../errors.ts";
 
 /**
- * Bytes that should be a backup are not, or not all of one. `code` is `STORE_BACKUP_INVALID`, or
- * `STORE_VERSION_UNKNOWN` for a backup that a newer version wrote.
+ * The input is not a backup, or is truncated or damaged. `code` is `STORE_BACKUP_INVALID`, or `STORE_VERSION_UNKNOWN` for a
+ * backup that a newer version wrote.
  */
 export class BackupError extends StoreError {
-  /** Where the part begins that is wrong, in bytes from the beginning. */
+  /** The byte offset of the invalid part in the backup. */
   readonly offset: number;
 
   constructor(
@@ -18,7 +18,7 @@ export class BackupError extends StoreError {
     this.offset = offset;
   }
 
-  /** As for {@link StoreError}. */
+  /** Recognises errors from other copies of this package, as {@link StoreError} does. */
   static override [Symbol.hasInstance](error: unknown): boolean {
     return this === BackupError
       ? error instanceof StoreError && "offset" in error
@@ -26,7 +26,7 @@ export class BackupError extends StoreError {
   }
 }
 
-/** What a part that is not as it should be is answered with. */
+/** Creates the error for an invalid part of a backup. */
 export function invalidAt(offset: number, expected: string, got: string, cause?: unknown): BackupError {
   const message = `expected ${expected} at byte ${offset} of the backup, got ${got}`;
   return new BackupError("STORE_BACKUP_INVALID", offset, message, cause === undefined ? {} : { cause });

@@ -1,7 +1,7 @@
 /** Bytes in pieces of any size. */
 export type Pieces = AsyncIterable<Uint8Array> | Iterable<Uint8Array>;
 
-/** Takes so many bytes at a time from pieces of any size. Holds the piece at hand, and what was asked for. */
+/** Reads exact byte counts from a stream of pieces of any size. It holds only the current piece and the requested bytes. */
 export class ByteSource {
   readonly #pieces: AsyncIterator<Uint8Array> | Iterator<Uint8Array>;
   #rest: Uint8Array = new Uint8Array(0);
@@ -17,7 +17,7 @@ export class ByteSource {
     return this.#offset;
   }
 
-  /** The next `count` bytes, or the fewer that are left. A view of a piece where they lie in one. */
+  /** Returns the next `count` bytes, or fewer at the end of the stream. Bytes that lie within one piece are not copied. */
   async take(count: number): Promise<Uint8Array> {
     let taken = this.#takeRest(count);
     if (taken.length === count) return taken;

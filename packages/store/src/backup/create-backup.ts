@@ -7,37 +7,37 @@ import { encodeFrame, type FrameType, firstChecksum, frameType, preamble } from 
 import { pack } from "./packed.ts";
 import { type BackupCounts, type BackupHeader, BackupTally } from "./summary.ts";
 
-/** What a backup is made from. */
+/** The methods of a store that a backup needs. */
 export type BackupSource = Pick<MetricStore, "kind" | "partitions" | "exportPartition" | "hosts">;
 
-/** How a backup is made. */
+/** Options of {@link createBackup}. */
 export interface CreateBackupOptions extends Pick<BackupHeader, "createdAtMs" | "monVersion" | "documents"> {
   readonly storeId?: string;
   readonly brokerId?: string;
-  /** Ends the backup with the signal's reason. */
+  /** Aborts the backup with the signal's reason. */
   readonly signal?: AbortSignal;
-  /** Called before each piece with what the backup holds up to and with it. */
+  /** Called before each frame is yielded, with the counts up to and including that frame. */
   readonly onProgress?: (counts: BackupCounts) => void;
 }
 
-/** Bytes of fragments, unpacked, that make a frame: a few milliseconds of work. A larger fragment makes its own. */
+/** Uncompressed fragment bytes per frame, which take a few milliseconds to process. A larger fragment gets its own frame. */
 const blockBytes = 262_144;
 
-/** Hosts whose metadata makes a frame. */
+/** The number of hosts whose metadata goes into one frame. */
 const hostsPerFrame = 500;
 
 /**
- * Backs a store up: the bytes of a file, in pieces that are frames of at most about 256 KiB before compression. Memory
- * is bounded by a frame, whatever the store holds.
+ * Yields a backup of a store frame by frame. A frame has at most about 256 KiB before compression, and only one is held in
+ * memory.
  *
- * Every fragment whose write had resolved before the first piece was asked for is in the backup, unless it is trimmed
- * meanwhile. A fragment that is written while the backup is made is in it whole or not at all, and one that is may be
- * younger than one that is not: each stands for itself, so that is no harm. The store goes on meanwhile.
+ * The store stays in use. The backup contains every fragment whose write had resolved before the first piece was requested,
+ * unless it is trimmed meanwhile. A fragment that is written during the backup is included completely or not at all. An
+ * included fragment may be newer than an omitted one, which is harmless because fragments are independent.
  *
  * A partition that the store cannot read in full (`STORE_CORRUPT`) is backed up as far as it can be read and marked;
  * see {@link BackupCounts.partitionsDamaged}.
  *
- * @throws {StoreError} what the store throws otherwise; bytes that came before are no backup then
+ * @throws {StoreError} any other error of the store; the bytes yielded so far are then not a valid backup
  */
 export async function* createBackup(
   store: BackupSource,
@@ -72,7 +72,7 @@ export async function* createBackup(
   return tally.counts;
 }
 
-/** The blocks of a partition; none when it is gone. */
+/** Yields the encoded blocks of a partition, or none if the partition no longer exists. */
 async function* blocksOf(
   store: BackupSource,
   partition: Partition,

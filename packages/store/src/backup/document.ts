@@ -4,12 +4,12 @@ import type { BackupCounts, BackupHeader } from "./summary.ts";
 /** A host's metadata in a backup. */
 export interface HostDocument {
   readonly hostId: string;
-  /** Its newest instant when the backup was made; 0 when it had metadata only. */
+  /** The host's newest timestamp when the backup was made; 0 if it had only metadata. */
   readonly lastSeenMs: number;
   readonly metadata: Readonly<Record<string, string>>;
 }
 
-/** What the last frame says: the counts, and a checksum of everything before. */
+/** The content of the last frame: the counts, and a checksum of everything before it. */
 export interface TrailerDocument extends BackupCounts {
   readonly sha256: string;
 }
@@ -17,7 +17,7 @@ export interface TrailerDocument extends BackupCounts {
 const textEncoder = new TextEncoder();
 const textDecoder = new TextDecoder("utf-8", { fatal: true });
 
-/** Encodes what a frame says in JSON. */
+/** Encodes the payload of a frame as JSON. */
 export function encodeDocument(
   document: BackupHeader | TrailerDocument | readonly HostDocument[],
 ): Uint8Array {

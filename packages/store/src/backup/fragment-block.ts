@@ -4,13 +4,13 @@ import type { Partition } from "../store.ts";
 import { invalidAt } from "./backup-error.ts";
 import { IdSum } from "./id-sum.ts";
 
-/** How a partition ends: what all of its blocks together hold. */
+/** The totals of a partition, which are stored in its last block. */
 export interface PartitionEnd {
   readonly fragments: number;
   /** Sum of the fragments' ids modulo 2⁶⁴, in two halves of 32 bits. */
   readonly idSumHigh: number;
   readonly idSumLow: number;
-  /** What could not be read of the partition when the backup was made, as text; empty when all was read. */
+  /** Describes what was unreadable in the partition when the backup was made; empty if nothing was. */
   readonly damage: string;
 }
 
@@ -25,11 +25,11 @@ export interface FragmentBlock {
 const textEncoder = new TextEncoder();
 const textDecoder = new TextDecoder("utf-8", { fatal: true });
 
-/** Length of the damage text, in bytes. */
+/** The maximum length of the damage description, in bytes. */
 const damageBytesMax = 1_024;
-/** What the fields of fixed size take, and the two texts of bounded size. */
+/** The maximum size of a block without its fragments: the fixed-size fields, the host id and the damage description. */
 const fixedBytes = 1 + 255 + 8 + 4 + 1 + 4 + 8 + 2 + damageBytesMax;
-/** The most that a fragment takes in addition to its bytes: its offset in the block and its length. */
+/** The maximum overhead of a fragment: the varints for its time offset and its length. */
 const fragmentHeadBytes = 10;
 
 /** Gathers fragments of one partition and encodes them. */
@@ -45,17 +45,17 @@ export class BlockWriter {
     this.#partition = partition;
   }
 
-  /** Bytes gathered for the block at hand. */
+  /** The bytes gathered for the current block. */
   get bytes(): number {
     return this.#size;
   }
 
-  /** Fragments of the partition so far, those of blocks before among them. */
+  /** The number of fragments in the partition so far, including those of earlier blocks. */
   get fragments(): number {
     return this.#fragmentsBefore + this.#fragments;
   }
 
-  /** Takes a fragment in; its bytes are copied. */
+  /** Adds a fragment and copies its bytes. */
   add(fragment: Fragment): void {
     const { timestampMs, bytes } = fragment;
     this.#reserve(fragmentHeadBytes + bytes.length);
@@ -130,7 +130,7 @@ export function decodeFragmentBlock(bytes: Uint8Array, offset: number): Fragment
   try {
     return new BlockReader(bytes).read();
   } catch (cause) {
-    // Reading past the end is a RangeError of the view, and the decoder's is a TypeError.
+    // A truncated block causes a RangeError, and invalid UTF-8 a TypeError.
     throw invalidAt(offset, "fragments of a partition", "other bytes", cause);
   }
 }

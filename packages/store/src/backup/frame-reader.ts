@@ -13,10 +13,10 @@ import {
   preamble,
 } from "./frame.ts";
 
-/** A frame whose checksum is right. */
+/** A frame whose checksum has been verified. */
 export interface Frame {
   readonly type: FrameType;
-  /** Where it begins, in bytes from the beginning of the backup. */
+  /** The frame's byte offset in the backup. */
   readonly offset: number;
   readonly payload: Uint8Array;
 }
@@ -38,7 +38,7 @@ export class FrameReader {
     return this.#source.offset;
   }
 
-  /** Reads what comes before the first frame. @throws {BackupError} */
+  /** Reads and checks the preamble. @throws {BackupError} */
   async begin(): Promise<void> {
     const bytes = await this.#source.take(preamble.length);
     const isBackup =
@@ -53,7 +53,7 @@ export class FrameReader {
     this.#digest.update(bytes);
   }
 
-  /** Reads the next frame. @throws {BackupError} also at the end: a backup ends with its trailer, not before */
+  /** Reads the next frame. @throws {BackupError} also at the end of the input, because a backup must end with a trailer */
   async next(): Promise<Frame> {
     const { offset } = this;
     const head = await this.#source.take(frameHeadBytes);
@@ -70,18 +70,18 @@ export class FrameReader {
       throw invalidAt(offset, "a whole frame", "one that does not match its checksum");
     this.#checksum = checksum;
     if (type !== frameType.trailer) this.#digest.update(head).update(body);
-    // One of those that are known, as was checked.
+    // The type was checked against `frameTypes` above.
     return { type: type as FrameType, offset, payload };
   }
 
-  /** Reads the end of the bytes. @throws {BackupError} when there are more */
+  /** Checks that the input has ended. @throws {BackupError} if more bytes follow */
   async end(): Promise<void> {
     const { offset } = this;
     const more = await this.#source.take(1);
     if (more.length > 0) throw invalidAt(offset, "the end", "more bytes");
   }
 
-  /** SHA-256, in hexadecimal, of everything before the trailer; to be asked for once, after it. */
+  /** Returns the SHA-256 of everything before the trailer, in hexadecimal. Call it once, after the trailer was read. */
   sha256(): string {
     return this.#digest.digest("hex");
   }

@@ -15,22 +15,21 @@ export type FrameType = (typeof frameType)[keyof typeof frameType];
 export const frameHeadBytes = 5;
 export const frameTailBytes = 4;
 
-/** The largest payload: a single fragment of 64 MiB, which no port accepts, fits. */
+/** The maximum payload size. It fits a single fragment of 64 MiB, which is more than any port accepts. */
 export const payloadBytesMax = 68_157_440;
 
-/** The checksum that the first frame builds on. */
+/** The initial value of the first frame's checksum. */
 export const firstChecksum: number = crc32(preamble);
 
-/** A frame's bytes, and its checksum, which the next frame builds on. */
+/** An encoded frame, and its checksum, which is the initial value of the next frame's checksum. */
 export interface EncodedFrame {
   readonly bytes: Uint8Array;
   readonly checksum: number;
 }
 
 /**
- * Encodes a frame: type, length of the payload (32 bits, big-endian), payload, and the CRC-32 of all these, begun with
- * the checksum of the frame before. So a frame that is missing, repeated or in another's place is noticed as one that
- * is damaged is.
+ * Encodes a frame: type, payload length (32 bits, big-endian), payload, and a CRC-32 of these that starts from the previous
+ * frame's checksum. Because the checksums are chained, a missing, repeated or reordered frame is detected like a damaged one.
  */
 export function encodeFrame(type: FrameType, payload: Uint8Array, checksumBefore: number): EncodedFrame {
   const bytes = new Uint8Array(frameHeadBytes + payload.length + frameTailBytes);

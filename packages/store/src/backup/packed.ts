@@ -2,12 +2,12 @@ import { constants, zstdCompressSync, zstdDecompressSync } from "node:zlib";
 import { invalidAt } from "./backup-error.ts";
 import { payloadBytesMax } from "./frame.ts";
 
-/** Bytes before the compressed ones: how many there are unpacked. */
+/** The size of the prefix that holds the uncompressed length. */
 const sizeBytes = 4;
 
-/** Compresses a payload by zstd: its length unpacked (32 bits, big-endian), then a zstd frame. */
+/** Compresses a payload. The result is its uncompressed length (32 bits, big-endian), followed by a zstd frame. */
 export function pack(bytes: Uint8Array): Uint8Array {
-  // Level 3 of 22: on reports of agents higher ones take several times as long for a few percent.
+  // On reports of agents, higher levels take several times as long and save only a few percent.
   const compressed = zstdCompressSync(bytes, { params: { [constants.ZSTD_c_compressionLevel]: 3 } });
   const packed = new Uint8Array(sizeBytes + compressed.length);
   new DataView(packed.buffer).setUint32(0, bytes.length);
@@ -15,7 +15,7 @@ export function pack(bytes: Uint8Array): Uint8Array {
   return packed;
 }
 
-/** Unpacks what {@link pack} made, into bytes that nothing else refers to. @throws {BackupError} */
+/** Decompresses the output of {@link pack} into a new buffer. @throws {BackupError} */
 export function unpack(packed: Uint8Array, offset: number): Uint8Array {
   if (packed.length < sizeBytes) throw invalidAt(offset, "a packed payload", "too few bytes");
   const size = new DataView(packed.buffer, packed.byteOffset).getUint32(0);

@@ -14,22 +14,22 @@ import { type BackupHeader, type BackupSummary, BackupTally } from "./summary.ts
 /** A part of a backup. */
 export type BackupPart =
   | { readonly kind: "header"; readonly header: BackupHeader }
-  /** Some fragments of one partition, each once; views of memory that is theirs alone. */
+  /** Distinct fragments of one partition. Their bytes are views of a buffer that the reader does not reuse. */
   | { readonly kind: "fragments"; readonly partition: Partition; readonly fragments: readonly Fragment[] }
   | { readonly kind: "hosts"; readonly hosts: readonly HostDocument[] };
 
-/** Damaged partitions that are listed with their reason; the rest is counted. */
+/** The maximum number of damaged partitions that are listed with a reason. The others are only counted. */
 const damageMax = 100;
 
-/** What a host's id is made of; nothing else ever gets into a store. */
+/** The syntax of a host id. A backup with any other id is rejected, so that it cannot reach a store. */
 const hostIdPattern = /^[A-Za-z0-9][A-Za-z0-9._-]{0,127}$/;
 
 /**
- * Reads a backup, and checks it as it goes: nothing is given out of a frame whose checksum is wrong, and the iteration
- * ends only at a trailer that agrees with all that came before. Memory is bounded by a frame.
+ * Reads and verifies a backup. It yields nothing from a frame with a wrong checksum, and finishes only at a trailer that
+ * matches the preceding frames. It holds one frame in memory.
  *
  * @param pieces - the bytes of the backup, in pieces of any size; closed when the reading ends early
- * @throws {BackupError} when the bytes are no backup, are cut short, or have changed
+ * @throws {BackupError} if the input is not a backup, or is truncated or damaged
  */
 export async function* readBackup(pieces: Pieces): AsyncGenerator<BackupPart, BackupSummary, void> {
   const frames = new FrameReader(pieces);
@@ -59,13 +59,13 @@ export async function verifyBackup(pieces: Pieces): Promise<BackupSummary> {
   }
 }
 
-/** What comes between header and trailer, and what it adds up to. */
+/** Decodes the frames between header and trailer, and keeps the totals that the trailer must match. */
 class Contents {
   readonly #tally = new BackupTally();
   readonly #damage: string[] = [];
   #fragmentBytes = 0;
   #ids = new IdSum();
-  /** Fragments of the partition at hand. */
+  /** The number of fragments read of the current partition. */
   #fragments = 0;
   #partition: Partition | undefined;
   #hasHosts = false;

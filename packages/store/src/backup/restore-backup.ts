@@ -5,58 +5,57 @@ import type { HostDocument } from "./document.ts";
 import { readBackup } from "./read-backup.ts";
 import type { BackupHeader, BackupSummary } from "./summary.ts";
 
-/** What a backup is restored into. */
+/** The methods of a store that a restore needs. */
 export type RestoreTarget = Pick<MetricStore, "durability" | "importPartition" | "hosts" | "setMetadata">;
 
-/** How a backup is restored. */
+/** Options of {@link restoreBackup}. */
 export interface RestoreBackupOptions {
   /**
-   * What is older is past retention and is not restored, so that nothing rises from the dead (R26). In milliseconds
-   * since the Unix epoch, by the clock that the store is trimmed by.
+   * The retention cutoff, in milliseconds since the Unix epoch, by the clock that trims the store. Older data is skipped, so
+   * that a restore does not bring back expired samples (R26).
    */
   readonly keepFromMs: number;
-  /** The same for a host, where hosts are kept for different times. Default: `keepFromMs` for all. */
+  /** Returns the cutoff for a host, if retention differs between hosts. By default `keepFromMs` applies to all. */
   readonly keepFromMsOf?: (hostId: string) => number;
   /** Reads and counts, and writes nothing. Default false. */
   readonly dryRun?: boolean;
-  /** Ends the restore with the signal's reason. */
+  /** Aborts the restore with the signal's reason. */
   readonly signal?: AbortSignal;
 }
 
 /** The result of a restore. */
 export interface RestoreResult {
   readonly header: BackupHeader;
-  /** Partitions of which something is stored. */
+  /** Partitions of which at least one fragment was restored. */
   readonly partitions: number;
-  /** Fragments that are stored, now or before. */
+  /** Restored fragments, including those that the store already had. */
   readonly fragments: number;
   /** Fragments that were left out because they are past retention. */
   readonly fragmentsPastRetention: number;
-  /** Hosts whose metadata is there, now or before. */
+  /** Hosts whose metadata was restored, including those that the store already had. */
   readonly hosts: number;
-  /** Hosts whose metadata was left out because their newest instant is past retention. */
+  /** Hosts whose metadata was left out because their newest timestamp is past retention. */
   readonly hostsPastRetention: number;
-  /** Partitions of which not everything could be read when the backup was made. */
+  /** Partitions that were partly unreadable when the backup was made. */
   readonly partitionsDamaged: number;
   /** Bytes of the backup. */
   readonly bytes: number;
-  /** Where what was stored is safe. */
+  /** The durability of the restored data. */
   readonly durability: Durability;
 }
 
-/** Imports under way at a time, of a frame each: they share the flushes of a store that commits in groups. */
+/** The maximum number of concurrent imports, of one frame each. Concurrent imports share the store's group commits. */
 const importsMax = 4;
 
 /**
- * Restores a backup into a store that is open, and may be in use. Fragments are content-addressed: those that the store
- * has stay as they are, those that it lacks are added, and none is replaced or removed. Of a host's metadata only keys
- * that the store lacks are set. So a restore can be repeated, also after one that was cut, and changes nothing that is
- * newer than the backup. Memory is bounded by a few frames.
+ * Restores a backup into an open store, which may be in use. Fragments are content-addressed, so the restore only adds those
+ * that the store lacks. Likewise, it sets only the metadata keys that a host lacks. A restore can therefore be repeated, also
+ * after an interruption, and never overwrites newer data. It holds a few frames in memory.
  *
- * Each frame is checked before anything of it is written. When a later one turns out to be damaged, what came before is
- * stored and stays: to know beforehand, read the backup with `verifyBackup`.
+ * Each frame is verified before it is written. If a later frame is damaged, the earlier ones stay stored. To check the whole
+ * backup first, call `verifyBackup`.
  *
- * @throws {BackupError} when the bytes are no backup, are cut short, or have changed
+ * @throws {BackupError} if the input is not a backup, or is truncated or damaged
  * @throws {StoreError} what the store throws; the restore can be repeated
  */
 export async function restoreBackup(
@@ -118,7 +117,7 @@ class Restore {
     };
   }
 
-  /** Begins to store fragments; resolves when there is room for more. @throws what an import before threw */
+  /** Starts to import fragments, and resolves when another import may start. @throws the error of an earlier import */
   async fragments(partition: Partition, all: readonly Fragment[]): Promise<void> {
     const keepFromMs = this.#keepFromMsOf(partition.hostId);
     const kept = all.filter(({ timestampMs }) => timestampMs >= keepFromMs);
@@ -141,7 +140,7 @@ class Restore {
   }
 
   async hosts(hosts: readonly HostDocument[]): Promise<void> {
-    // A host shows up by its metadata alone, so data goes first.
+    // Metadata alone makes a host appear in lists, so its samples are stored first.
     await this.settled();
     for (const { hostId, lastSeenMs, metadata } of hosts) {
       if (lastSeenMs > 0 && lastSeenMs < this.#keepFromMsOf(hostId)) {
@@ -164,7 +163,7 @@ class Restore {
     await Promise.all(this.#open);
   }
 
-  /** Sets what the store does not know of a host. */
+  /** Sets the metadata keys that the store lacks for a host. */
   async #complete(hostId: string, metadata: Readonly<Record<string, string>>): Promise<void> {
     const [first] = await this.#store.hosts({ prefix: hostId, limit: 1 });
     const known = first?.hostId === hostId ? first.metadata : undefined;

@@ -1,14 +1,14 @@
 /** Where and when a backup was made. */
 export interface BackupHeader {
-  /** In milliseconds since the Unix epoch. What was acknowledged before is in the backup. */
+  /** In milliseconds since the Unix epoch. The backup contains every write that was acknowledged before this time. */
   readonly createdAtMs: number;
   /** The version of mon that made it, as semver. */
   readonly monVersion: string;
   /** `MetricStore.kind` of the store. */
   readonly storeKind: string;
-  /** What names the store's content, where it has such a thing; else empty. */
+  /** The id of the store's data; empty if the store has none. */
   readonly storeId: string;
-  /** The broker whose store it was; empty when there was none. */
+  /** The broker that owned the store; empty if there was none. */
   readonly brokerId: string;
   /** State from outside the store by name, such as a broker's boards. This library carries it without reading it. */
   readonly documents?: Readonly<Record<string, string>> | undefined;
@@ -16,26 +16,26 @@ export interface BackupHeader {
 
 /** What a backup holds. */
 export interface BackupCounts {
-  /** Partitions: hours of a host. */
+  /** The number of partitions. A partition is one hour of one host. */
   readonly partitions: number;
-  /** Partitions of which not everything could be read when the backup was made; what could is there. */
+  /** Partitions that were partly unreadable when the backup was made. Their readable fragments are included. */
   readonly partitionsDamaged: number;
   readonly fragments: number;
-  /** Hosts whose metadata is there. */
+  /** Hosts whose metadata is included. */
   readonly hosts: number;
-  /** The oldest and the newest instant, in milliseconds since the Unix epoch; null when there are no fragments. */
+  /** The oldest and the newest timestamp, in milliseconds since the Unix epoch; null when there are no fragments. */
   readonly startMs: number | null;
   readonly endMs: number | null;
 }
 
-/** A backup that was read to its end, and found whole. */
+/** The result of reading and verifying a complete backup. */
 export interface BackupSummary extends BackupCounts {
   readonly header: BackupHeader;
-  /** Bytes in all. */
+  /** The total size of the backup. */
   readonly bytes: number;
-  /** Bytes of fragments, unpacked. */
+  /** The uncompressed size of the fragments. */
   readonly fragmentBytes: number;
-  /** What could not be read when the backup was made, as text: the first hundred. */
+  /** Describes the first hundred damaged partitions. */
   readonly damage: readonly string[];
   /** SHA-256 of everything before the trailer, in hexadecimal. */
   readonly sha256: string;
@@ -61,7 +61,7 @@ export class BackupTally implements BackupCounts {
     if (isDamaged) this.partitionsDamaged++;
   }
 
-  /** The counts now. */
+  /** A snapshot of the counts. */
   get counts(): BackupCounts {
     const { partitions, partitionsDamaged, fragments, hosts, startMs, endMs } = this;
     return { partitions, partitionsDamaged, fragments, hosts, startMs, endMs };

@@ -1,9 +1,9 @@
-/** Bytes of scratch that are kept from one chunk to the next; what grew beyond is given back. */
+/** {@link ByteWriter.clear} releases a buffer that has grown beyond this size. */
 const keptBytesMax = 4 * 1024 * 1024;
 
 const textEncoder = new TextEncoder();
 
-/** Bytes being written, in memory that grows and is used again. */
+/** A growable, reusable output buffer. */
 export class ByteWriter {
   /** What was written is `bytes[0 .. length)`; the array changes when it grows. */
   bytes: Uint8Array = new Uint8Array(4_096);
@@ -15,7 +15,7 @@ export class ByteWriter {
     if (this.bytes.length > keptBytesMax) this.bytes = new Uint8Array(4_096);
   }
 
-  /** Makes room for so many bytes, so that they can be put straight into {@link bytes}. */
+  /** Reserves space for `count` more bytes, which the caller may then write directly into {@link bytes}. */
   reserve(count: number): void {
     const needed = this.length + count;
     if (needed <= this.bytes.length) return;
@@ -37,7 +37,7 @@ export class ByteWriter {
     this.bytes[this.length++] = value >>> 24;
   }
 
-  /** A whole number from 0 to 2^53, seven bits a byte, the lowest first. */
+  /** Writes an integer from 0 to 2^53 as a varint: seven bits per byte, least significant first. */
   varint(value: number): void {
     this.reserve(8);
     const bytes = this.bytes;
@@ -57,7 +57,7 @@ export class ByteWriter {
     this.length = position;
   }
 
-  /** A whole number from -2^52 to 2^52: see `zigzag`. */
+  /** Writes an integer from -2^52 to 2^52 as a zigzag varint. */
   signed(value: number): void {
     this.varint(zigzag(value));
   }
@@ -68,7 +68,7 @@ export class ByteWriter {
     this.length += bytes.length;
   }
 
-  /** Text as UTF-8, without its length. @returns how many bytes it takes */
+  /** Writes a string as UTF-8, without a length prefix. @returns the number of bytes written */
   text(text: string): number {
     const start = this.length;
     this.reserve(3 * text.length);

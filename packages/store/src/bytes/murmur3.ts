@@ -22,7 +22,7 @@ export function murmur3(bytes: Uint8Array): Hash64 {
   return murmur3Of(wordBuffer);
 }
 
-/** Holds bytes during one call only. */
+/** A scratch buffer that all calls share. */
 const wordBuffer = new WordBuffer();
 
 /** {@link murmur3} of a word buffer. Its words are little-endian, as on all machines that Node runs on. */
@@ -103,7 +103,7 @@ export function murmur3Of({ words, length }: WordBuffer): Hash64 {
   return { high: h1 >>> 0, low: h2 >>> 0 };
 }
 
-/** The first bytes of a word; zero for the others. */
+/** Keeps the lowest `bytes` bytes of a word and clears the others. */
 function headOf(word: number, bytes: number): number {
   if (bytes <= 0) return 0;
   return bytes >= 4 ? word : word & ((1 << (8 * bytes)) - 1);

@@ -3,7 +3,7 @@
  * the longest input and keeps that size.
  */
 export class WordBuffer {
-  /** The bytes as 32-bit words of the machine; words beyond `WordBuffer.length` are undefined. */
+  /** The bytes as 32-bit words in native byte order. The content beyond `length` is unspecified. */
   words: Int32Array = new Int32Array(256);
   /** Bytes in use. */
   length = 0;

@@ -1,4 +1,4 @@
-/** A set of whole numbers from 0 to below a bound, a bit for each. */
+/** A set of non-negative integers below a bound, with one bit for each. */
 export class BitSet {
   readonly #words: Uint32Array;
 

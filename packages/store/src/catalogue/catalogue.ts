@@ -24,59 +24,57 @@ import { keySteps, lookSteps, StepBudget, turnSteps } from "./turns.ts";
 /** Series lists remembered for each host. A host that sends more of them costs a decode for each report. */
 const seriesListsPerHost = 8;
 
-/** What a host and a series take in memory, in bytes, roughly. */
+/** The approximate memory use of a host and of a series, in bytes. */
 const hostBytes = 3_000;
 const seriesBytes = 600;
-/** What each host that has a series adds to it: the newest value, and its place in two lists. */
+/** The additional memory for each host that has a series: the newest value, and an entry in two lists. */
 const hostSeriesBytes = 24;
 
 /** The result of observing a fragment. */
 export interface Observation {
-  /** The host's state after it. */
+  /** The host's state after the fragment was recorded. */
   readonly host: HostState;
-  /** Series that are new, or whose kind changed; to be made durable with the fragment. */
+  /** Series that are new or whose kind has changed. The store must persist them with the fragment. */
   readonly newSeries: readonly Series[];
 }
 
-/** What of a fragment may be stored. */
+/** The result of applying the series limits to a fragment. */
 export interface Admission extends Observation {
   /** What to store: the fragment given, or a new one without the samples refused; undefined when none is left. */
   readonly fragment: Fragment | undefined;
-  /** Places, in the bytes given and from 0, of samples whose series would be one too many; rising. */
+  /** The ascending indexes, in the original fragment, of the samples that were refused because of the series limit. */
   readonly refusedSamples: readonly number[];
 }
 
-/** What of a fragment may be stored, series by series. */
+/** The result of {@link Catalogue.admitBySeries}. */
 export interface SlotAdmission extends Omit<Admission, "newSeries"> {
-  /** The samples of `fragment`, if there is one. */
+  /** The dictionary slots of the samples in `fragment`, if there is one. */
   readonly found: SampleSlots;
 }
 
-/** How a catalogue is set up. */
 export interface CatalogueOptions {
   /**
-   * Active series that a host may have before {@link Catalogue.admit} refuses new ones; at least 1. Default 50,000. One series
-   * costs a catalogue from a dozen bytes, when other hosts have it too, to some hundred; the limit bounds what one host
-   * can take.
+   * The number of active series that a host may have before {@link Catalogue.admit} refuses new ones; at least 1. Default
+   * 50,000. This bounds a host's memory: a series takes from a dozen bytes, if other hosts have it too, to a few hundred.
    */
   readonly maxSeriesPerHost?: number;
-  /** The same for series with a label `instance`. Default 1,000,000. */
+  /** The corresponding limit for series with a label `instance`. Default 1,000,000. */
   readonly maxSeriesPerSource?: number;
 }
 
 /** What a part of a trim removed. */
 export interface Trimmed {
-  /** The series keys removed, by host id, none of them perhaps: of each host that has lost last values. */
+  /** The removed series keys by host id. Every host that has lost last values has an entry, which may be empty. */
   readonly series: ReadonlyMap<string, readonly string[]>;
-  /** Hosts that are gone altogether. */
+  /** Hosts that were removed completely. */
   readonly hosts: readonly string[];
-  /** A host of which the next part removes more. */
+  /** A host that is only partly trimmed. The next part continues with it. */
   readonly unfinished?: string | undefined;
 }
 
-/** What dropping a series costs, in steps: its key, and the caller's record of it. */
+/** The cost of dropping a series, in steps: building its key, and updating the caller's record of it. */
 const dropSteps = 2 * keySteps;
-/** Series that one part takes from one host: so many end it. */
+/** The maximum number of series that one part of a trim drops from one host. They use up the part's budget. */
 const droppedPerPart = turnSteps / dropSteps;
 
 const noSeries: readonly Series[] = [];
@@ -93,12 +91,12 @@ const noSamples: readonly number[] = [];
 export class Catalogue {
   /** The series of all hosts in memory. */
   readonly table: SeriesTable = new SeriesTable();
-  /** Hosts whose states are in a store alone; see {@link Catalogue.evict}. */
+  /** Hosts whose state is only in the store, not in memory; see {@link Catalogue.evict}. */
   readonly evicted: EvictedHosts = new EvictedHosts();
   readonly #hosts: Map<string, HostState> = new Map();
-  /** By number; undefined where a host was removed. */
+  /** The hosts by host number; undefined where a host was removed. */
   readonly #numbered: (HostState | undefined)[] = [];
-  /** Numbers of hosts that were removed, for others to have. */
+  /** The numbers of removed hosts, which new hosts reuse. */
   readonly #free: number[] = [];
   readonly #layouts = new Layouts();
   readonly #ordered = new OrderedIds((hostId) => this.#hosts.has(hostId));
@@ -112,7 +110,7 @@ export class Catalogue {
   }
 
   /**
-   * Sets limits for what {@link Catalogue.admit} is asked from now on; those not named stay as they are.
+   * Changes the limits for later calls of {@link Catalogue.admit}. Omitted limits keep their values.
    *
    * @throws {RangeError} when one is out of range
    */
@@ -128,7 +126,7 @@ export class Catalogue {
     this.#limits = limits;
   }
 
-  /** All hosts, in memory or not. */
+  /** The number of hosts, including evicted ones. */
   get hosts(): number {
     return this.#hosts.size + this.evicted.size;
   }
@@ -137,27 +135,29 @@ export class Catalogue {
     return this.#hosts.size;
   }
 
-  /** What those take, in bytes, roughly. */
+  /** The approximate memory use of the hosts in memory, in bytes. */
   get memoryBytes(): number {
     return this.#hosts.size * hostBytes + this.table.size * seriesBytes + this.#series * hostSeriesBytes;
   }
 
-  /** Series of all hosts, counted for each host that has them. */
+  /** The number of series of all hosts. A series that several hosts share counts once for each. */
   get series(): number {
     return this.#series + this.evicted.series;
   }
 
-  /** Those of hosts in memory. */
+  /** As {@link Catalogue.series}, without evicted hosts. */
   get seriesInMemory(): number {
     return this.#series;
   }
 
-  /** Rises when hosts are evicted: a loop over the hosts in memory then has to start again. */
+  /** Increases when hosts are evicted. A paused loop over the hosts in memory must then restart. */
   get evictions(): number {
     return this.#evictions;
   }
 
-  /** Active series that hosts have beyond their limit. O(hosts), and the ended series are counted for those with more in total. */
+  /**
+   * The number of active series above the hosts' limits. O(hosts), plus O(series) for each host whose total is above its limit.
+   */
   get seriesOverLimit(): number {
     let over = this.evicted.seriesOver(this.#limits);
     for (const host of this.#hosts.values()) {
@@ -173,8 +173,8 @@ export class Catalogue {
   }
 
   /**
-   * Ids of hosts in memory, in order of code units; never changed, but replaced when hosts come or go. O(hosts) then, else
-   * O(1).
+   * Returns the ids of the hosts in memory, sorted by code unit. The array is immutable. It is rebuilt in O(hosts) after hosts
+   * were added or removed.
    */
   hostIds(): readonly string[] {
     return this.#ordered.all();
@@ -190,7 +190,7 @@ export class Catalogue {
     return this.table.index.name(name) !== undefined || this.evicted.metrics.has(name);
   }
 
-  /** Hosts by id, each looked up when it is asked for; undefined for those that are not known. */
+  /** Looks up hosts lazily by id, and yields undefined for those that are not in memory. */
   *hostsOf(hostIds: Iterable<string>): Generator<HostState | undefined, void, void> {
     for (const hostId of hostIds) yield this.#hosts.get(hostId);
   }
@@ -200,7 +200,7 @@ export class Catalogue {
     return this.#numbered[number]!;
   }
 
-  /** The host's state, made when there is none. Of one that is evicted it would be another: that is restored before. */
+  /** Returns a host's state, and creates it if necessary. @throws if the host is evicted: the caller must restore it first */
   ensureHost(hostId: string): HostState {
     const known = this.#hosts.get(hostId);
     if (known !== undefined) return known;
@@ -218,12 +218,12 @@ export class Catalogue {
   }
 
   /**
-   * Evicts the states of hosts, which are in a store as they are here. Of each an outline stays, so that it is still listed
-   * and counted; until it is restored nothing is admitted or observed for it. O(hosts + their series).
+   * Evicts hosts from memory. The store must already have their current state. An outline of each host stays, so that it is
+   * still listed and counted. A host must be restored before its fragments are admitted or observed. O(hosts + their series).
    */
   evict(hostIds: Iterable<string>): void {
     const known = [...hostIds].filter((hostId) => this.#hosts.has(hostId));
-    // Who goes through those in memory need not look again.
+    // Leaving `evictions` unchanged spares paused loops a restart.
     if (known.length === 0) return;
     for (const hostId of known) {
       const host = this.#hosts.get(hostId)!;
@@ -234,9 +234,10 @@ export class Catalogue {
   }
 
   /**
-   * Takes back a host that was evicted, when it is. Its series may be others by now, where others write to the store.
+   * Loads an evicted host back into memory, and does nothing for other hosts. Its series may have changed since the eviction if
+   * other processes write to the store.
    *
-   * @param fill - gives the new state all that is stored of it
+   * @param fill - fills the new state from the store
    */
   restore(hostId: string, fill: (host: HostState) => void): void {
     const outline = this.evicted.get(hostId);
@@ -248,17 +249,16 @@ export class Catalogue {
   }
 
   /**
-   * Decides which samples of a fragment may be stored, and records them: all, unless the host has reached its limit of
-   * series, against which those that have ended ({@link HostState.endedSeries}) do not count.
-   * Samples of series that the host already has always pass; new series pass in the order of the fragment while
-   * there is room. A fragment that repeats a series list is not decoded: it costs a comparison of its layout. A fragment over
-   * the limit costs a decode and an encode each time it comes.
+   * Decides which samples of a fragment may be stored, and records them. Samples of series that the host already has always
+   * pass. New series pass in the order of the fragment until the host reaches its series limit, against which ended series
+   * ({@link HostState.endedSeries}) do not count. A fragment that repeats a series list is not decoded and costs only a
+   * comparison of its layout. A fragment above the limit is decoded and encoded again each time.
    *
-   * A series is new when this catalogue does not have it. A store that shares its medium with other writers adds the series
-   * of a host ({@link Catalogue.addSeries}) before it first admits for it; two writers that admit for one host at the same
-   * time may take it beyond its limit, which is counted (R28).
+   * A series is new if this catalogue does not have it. A store that shares its data with other writers must therefore load a
+   * host's series ({@link Catalogue.addSeries}) before it admits the host's first fragment. Two writers that admit for one host
+   * concurrently may exceed its limit, and the excess is counted (R28).
    *
-   * @param last - the host's state as an admission before gave it, which saves looking it up
+   * @param last - the host's state from an earlier admission, which saves a lookup
    * @param kept - see `NewestFragment.update`
    * @throws {StoreError} STORE_FRAGMENT_INVALID, and then nothing has changed
    */
@@ -283,7 +283,7 @@ export class Catalogue {
    * As {@link Catalogue.admit}, for senders that cut their series into other fragments each time: each sample is looked up in the
    * host's dictionary. Only a fragment with a series that is not there is decoded.
    *
-   * @param isLimited - whether the host's limit of series holds
+   * @param isLimited - whether to enforce the host's series limit
    * @throws {StoreError} STORE_FRAGMENT_INVALID, and then nothing has changed
    */
   admitBySeries(fragment: Fragment, isLimited: boolean): SlotAdmission {
@@ -314,7 +314,7 @@ export class Catalogue {
     return { fragment, host, found, refusedSamples };
   }
 
-  /** Places of samples for whose series a host has no room. */
+  /** Returns the indexes of the samples whose series would exceed the host's limit. */
   #beyondLimit(
     host: HostState | undefined,
     samples: readonly Sample[],
@@ -334,7 +334,7 @@ export class Catalogue {
   }
 
   /**
-   * Records a fragment that is stored whatever the limit of series: one that is imported or recovered.
+   * Records a fragment without applying the series limit, for imports and recovery.
    *
    * @throws {StoreError} STORE_FRAGMENT_INVALID, and then nothing has changed
    */
@@ -376,10 +376,10 @@ export class Catalogue {
   }
 
   /**
-   * Adds the newest fragment of a series list, as a store kept it, and those of its series that are missing.
+   * Adds a stored series list to a host, given as its newest fragment, and adds any of its series that the host lacks.
    *
    * @param bytes - canonical; not kept
-   * @returns the series list, which is the host's last
+   * @returns the series list, which is appended to the host's lists
    */
   addSeriesList(host: HostState, timestampMs: number, bytes: Uint8Array): HostSeriesList {
     host.firstSeenMs = Number.NEGATIVE_INFINITY;
@@ -395,8 +395,8 @@ export class Catalogue {
   }
 
   /**
-   * Adds a series, or lowers its kind (R4), as a store that opens has kept it. When the host was first seen is not known
-   * then: a store that knows sets {@link HostState.firstSeenMs} afterwards.
+   * Adds a stored series to a host, or lowers its kind (R4), while a store loads its state. This marks
+   * {@link HostState.firstSeenMs} as unknown; a store that knows the value sets it afterwards.
    *
    * @returns whether anything changed
    */
@@ -410,7 +410,7 @@ export class Catalogue {
   /**
    * Replaces the last values of some series of a host, also by older ones, after samples were deleted. The host stays.
    *
-   * @param lastValues - of those series; one that has none here is removed
+   * @param lastValues - the new last values; a series that has none here is removed
    * @returns the keys of the removed series
    */
   replaceLastValues(
@@ -451,7 +451,7 @@ export class Catalogue {
     return new HostSeriesList(newest, this.#layouts, this.#addAll(host, rest, []));
   }
 
-  /** Does all parts of {@link Catalogue.trimInParts} at once. @returns what they removed */
+  /** Runs {@link Catalogue.trimInParts} to completion without pausing. @returns everything that it removed */
   trim(beforeMs: number): Pick<Trimmed, "hosts" | "series"> {
     const removed = { hosts: [] as string[], series: new Map<string, readonly string[]>() };
     const parts = this.trimInParts(beforeMs);
@@ -466,11 +466,11 @@ export class Catalogue {
   }
 
   /**
-   * Forgets series whose last value is before an instant, hosts that have none left, and hosts that never had any and were
-   * described before it. Each call of `next` does a part of a few milliseconds and returns what it removed. Between two parts
-   * the catalogue is whole, and may change, but no host may be evicted while it is unfinished.
+   * Removes the series whose last value is older than `beforeMs`, the hosts that have no series left, and the hosts without
+   * series whose metadata is older. Each call of `next` works for a few milliseconds and returns what it removed. Between two
+   * parts the catalogue is consistent and may be changed, but a host that is {@link Trimmed.unfinished} must not be evicted.
    *
-   * @param hostIds - looks at these hosts alone; absent for all in memory
+   * @param hostIds - limits the trim to these hosts; by default it covers all hosts in memory
    */
   *trimInParts(beforeMs: number, hostIds?: Iterable<string>): Generator<Trimmed, Trimmed> {
     const budget = new StepBudget();
@@ -505,8 +505,8 @@ export class Catalogue {
   }
 
   /**
-   * Forgets hosts in memory and all that is known of them: for a copy of a catalogue, whose original has dropped them.
-   * O(hosts + series of those forgotten + lists that hold those), all at once.
+   * Removes hosts from memory with all their series, for example after they were removed from the store. It does not pause.
+   * O(hosts + their series + the postings lists of these series).
    */
   forget(hostIds: Iterable<string>): void {
     const removal = new Removal();
@@ -542,12 +542,12 @@ export class Catalogue {
   }
 }
 
-/** What is being removed from a catalogue. */
+/** Collects the series and hosts to remove from a catalogue in one batch. */
 class Removal implements Trimmed {
   readonly series = new Map<string, readonly string[]>();
   readonly hosts: string[] = [];
   unfinished: string | undefined;
-  /** By number of a series the hosts that lose it. */
+  /** By series number, the hosts that lose the series. */
   readonly losers = new Map<number, Postings>();
   count = 0;
 
@@ -560,7 +560,7 @@ class Removal implements Trimmed {
     );
   }
 
-  /** Takes series from a host that has dropped them. */
+  /** Records which series a host has dropped, without their keys. */
   take({ series }: HostState, dropped: readonly number[]): void {
     for (const number of dropped) this.losers.set(number, withPosting(this.losers.get(number), series.host));
     this.count += dropped.length;

@@ -8,7 +8,7 @@ const silenceMsMax = 4 * 3_600_000;
 /** The bits of the NaN with which Prometheus marks the end of a series. */
 const staleMarker = { high: 0x7ff0_0000, low: 2 } as const;
 
-/** Whether a last value ends its series by a time. `high` and `low` are the bits of the value. */
+/** Whether a series with this last value has ended by `atMs`. `high` and `low` are the bits of the value. */
 export function endsSeries(atMs: number, timestampMs: number, high?: number, low?: number): boolean {
   return timestampMs < (high === staleMarker.high && low === staleMarker.low ? atMs : atMs - silenceMsMax);
 }

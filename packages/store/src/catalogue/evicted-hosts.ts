@@ -8,38 +8,38 @@ import { SharedLists } from "./shared-lists.ts";
 /** What a catalogue keeps in memory of a host that it has evicted. */
 export interface HostOutline {
   readonly hostId: string;
-  /** As `HostState` has them. */
+  /** These two are copied from `HostState`. */
   readonly lastSeenMs: number;
   readonly firstSeenMs: number;
-  /** Up to here a trim removes nothing of it: the oldest of its last values, or when it was described if it has none. */
+  /** A trim up to this time removes nothing: the timestamp of the oldest last value or, without series, of the metadata. */
   readonly oldestMs: number;
   readonly series: number;
 }
 
-/** What is counted of a host without series. */
+/** The counts of a host without series. */
 const nothing = new Int32Array(0);
 
-/** Hosts that there is room for before the lists grow. */
+/** The initial capacity of the arrays, in hosts. */
 const capacityMin = 64;
 
 /**
- * Hosts whose states are in a store and not in memory. Each takes some hundred bytes, however many series it has: an id, and a
- * place in lists of numbers.
+ * The hosts whose state is in the store and not in memory. Each takes a few hundred bytes, regardless of its series: its id,
+ * and one index (its place) in several parallel arrays.
  */
 export class EvictedHosts {
-  /** The series of all of them. */
+  /** The series of all evicted hosts, counted by metric. */
   readonly metrics: MetricTally = new MetricTally();
   readonly #places = new Map<string, number>();
   readonly #ordered = new OrderedIds((hostId) => this.#places.has(hostId));
-  /** By place; undefined where a host was taken out. */
+  /** The host ids by place; undefined where a host was removed. */
   readonly #ids: (string | undefined)[] = [];
   readonly #free: number[] = [];
-  /** By place: numbers that {@link metrics} counts a host's series with, each followed by how many. Hosts that are alike share it. */
+  /** By place: the host's share of {@link metrics}, as pairs of a variant number and a count. Similar hosts share the array. */
   readonly #counted: Int32Array[] = [];
   readonly #lists = new SharedLists();
-  /** By place: how many series have a label `instance`, where some have; see {@link SeriesLimits}. */
+  /** By place: how many series have a label `instance`, if any do; see {@link SeriesLimits}. */
   readonly #withInstance = new Map<number, number>();
-  /** By place: how many series had ended when the host was last seen, where some had. */
+  /** By place: how many series had ended when the host was last seen, if any had. */
   readonly #ended = new Map<number, SeriesCounts>();
   #lastSeenMs = new Float64Array(capacityMin);
   #firstSeenMs = new Float64Array(capacityMin);
@@ -51,12 +51,12 @@ export class EvictedHosts {
     return this.#places.size;
   }
 
-  /** Series of all of them, counted for each host that has them. */
+  /** The number of series of all evicted hosts. A series that several hosts share counts once for each. */
   get series(): number {
     return this.#series;
   }
 
-  /** Ids in order; never changed, but replaced when hosts come or go. O(hosts) then, else O(1). */
+  /** Returns the sorted ids. The array is immutable, and is rebuilt in O(hosts) after hosts were added or removed. */
   ids(): readonly string[] {
     return this.#ordered.all();
   }
@@ -81,7 +81,7 @@ export class EvictedHosts {
   }
 
   /**
-   * Adds a host that is not there, and its series.
+   * Adds a host and counts its series. The host must not be present yet.
    *
    * @param ended - how many of the series have ended; by default none
    */
@@ -124,7 +124,7 @@ export class EvictedHosts {
     this.#seriesCounts = grown(this.#seriesCounts, new Uint32Array(capacity));
   }
 
-  /** Sets when a host was described: a host without series is kept until a trim is past that time. */
+  /** Records when a host's metadata was set. A host without series is kept until a trim passes that time. */
   describe(hostId: string, describedMs: number): void {
     const outline = this.get(hostId) ?? {
       hostId,
@@ -137,13 +137,13 @@ export class EvictedHosts {
     this.#put(place, { ...outline, oldestMs: Math.max(outline.lastSeenMs, describedMs) });
   }
 
-  /** Moves a host's last instant forward. */
+  /** Moves a host's last timestamp forward. */
   see(hostId: string, lastSeenMs: number): void {
     const place = this.#places.get(hostId)!;
     this.#lastSeenMs[place] = Math.max(this.#lastSeenMs[place]!, lastSeenMs);
   }
 
-  /** Takes out a host that is there, and the series that it was added with. */
+  /** Removes a host, which must be present, and subtracts its series from the counts. */
   delete(hostId: string): void {
     const place = this.#places.get(hostId)!;
     const counted = this.#counted[place] ?? nothing;
@@ -158,7 +158,7 @@ export class EvictedHosts {
     this.#series -= this.#seriesCounts[place]!;
   }
 
-  /** Whether a host is among them that may have samples in a range, if one is given. */
+  /** Whether a host is evicted and, if a range is given, may have samples in it. */
   isWithin(hostId: string, range: TimeRange | undefined): boolean {
     const place = this.#places.get(hostId);
     return place !== undefined && (range === undefined || this.#overlaps(place, range));
@@ -168,12 +168,12 @@ export class EvictedHosts {
     return this.#lastSeenMs[place]! >= startMs && this.#firstSeenMs[place]! <= endMs;
   }
 
-  /** Ids of those that may have samples in a range, in no order. O(hosts), some nanoseconds each. */
+  /** Returns the unsorted ids of the hosts that may have samples in a range. O(hosts), at a few nanoseconds each. */
   within(range: TimeRange): string[] {
     return this.#idsWhere((place) => this.#overlaps(place, range));
   }
 
-  /** Ids of those of which a trim removes something, in no order. */
+  /** Returns the unsorted ids of the hosts from which a trim up to this time would remove something. */
   before(instantMs: number): string[] {
     return this.#idsWhere((place) => this.#oldestMs[place]! < instantMs);
   }

@@ -6,7 +6,7 @@ import type { HostState } from "./host-state.ts";
 import { SeriesFilter } from "./series-filter.ts";
 import { inTurns, keySteps, StepBudget } from "./turns.ts";
 
-/** The series of a host that is stored, in no order; of kinds that may have changed since. */
+/** The stored series of a host, unsorted. Their kinds may be outdated. */
 export interface StoredSeries {
   readonly hostId: string;
   readonly series: readonly Series[];
@@ -17,20 +17,20 @@ export interface HostArchive {
   /** Reads hosts into a new catalogue; unknown hosts are left out. */
   read(hostIds: readonly string[]): Promise<Catalogue>;
   /**
-   * The series of hosts, each host's when it is asked for: for a small part of what {@link HostArchive.read} costs.
+   * Reads only the series of hosts, lazily for each host. This is much cheaper than {@link HostArchive.read}.
    *
-   * @param texts - hosts are left out that have one of them nowhere in the names and labels of their series
+   * @param texts - a host is omitted unless each of these strings occurs in the names or labels of its series
    */
   seriesOf(hostIds: readonly string[], texts: readonly string[]): Promise<Iterable<StoredSeries>>;
-  /** The metadata of hosts, by id; none for those without. */
+  /** Reads the metadata of hosts, by id. Hosts without metadata have no entry. */
   metadataOf(hostIds: readonly string[]): Promise<ReadonlyMap<string, Readonly<Record<string, string>>>>;
 }
 
-/** Evicted hosts that are read at once, and their series, unless one has more: bounds what a question holds in memory. */
+/** Limits on the evicted hosts that are read in one batch, which bound a query's memory. A larger host is read alone. */
 const hostsPerRead = 256;
 const seriesPerRead = 16_384;
 
-/** Where the hosts end that are read at once, from one of them on. */
+/** Returns the end index of the batch of evicted hosts that starts at `begin`. */
 export function readEnd({ evicted }: Catalogue, hostIds: readonly string[], begin: number): number {
   let series = 0;
   let end = begin;
@@ -42,7 +42,7 @@ export function readEnd({ evicted }: Catalogue, hostIds: readonly string[], begi
   return end;
 }
 
-/** Those of some hosts whose series may match, in their order: others need not be read. */
+/** Filters evicted hosts down to those with a matching series, in their order, so that the others need not be loaded. */
 export async function hostsThatMatch(
   archive: HostArchive,
   hostIds: readonly string[],
@@ -65,7 +65,7 @@ export async function hostsThatMatch(
   return hostIds.filter((hostId) => matching.has(hostId));
 }
 
-/** What stands in the name or a label of each series that matches. */
+/** Returns the strings that every matching series has as its name or as a label value. */
 function textsOf({ onSeries }: CompiledMatchers): readonly string[] {
   return onSeries.flatMap(({ literals, isNegated }) =>
     literals?.size === 1 && !isNegated ? [...literals].filter((text) => text !== "") : [],
@@ -73,11 +73,11 @@ function textsOf({ onSeries }: CompiledMatchers): readonly string[] {
 }
 
 /**
- * The last values of hosts, in their order; those that are not known, or have no data, are left out. Evicted ones are read back
- * for the answer alone. Lets others run each few milliseconds.
+ * Returns the last values of hosts, in the given order, and omits unknown hosts and hosts without data. Evicted hosts are read
+ * for this request only. It yields to the event loop every few milliseconds.
  *
- * @param breathe - resolves when others have run
- * @param matchers - series are left out, too, that a comparison of texts shows not to match, and evicted hosts without one that does
+ * @param breathe - yields to the event loop
+ * @param matchers - omits the series that fail a plain string comparison, and evicted hosts without a matching series
  */
 export async function latestOfHosts(
   catalogue: Catalogue,
@@ -90,7 +90,7 @@ export async function latestOfHosts(
   const filter = SeriesFilter.of(matchers);
   const latest: HostLatest[] = [];
   let readBack: Catalogue | undefined;
-  /** Hosts that were looked for in the archive last. */
+  /** The hosts of the last batch that was read from the archive. */
   let looked = new Set<string>();
   for (let i = 0; i < hostIds.length; ) {
     const hostId = hostIds[i]!;
@@ -109,14 +109,14 @@ export async function latestOfHosts(
     let found: HostLatest | undefined;
     if (host !== undefined && host.series.size > 0) {
       const steps = host.latestSteps(filter);
-      // For most hosts, waiting for a turn would cost more than the work.
+      // For most hosts, the overhead of a generator would exceed the work.
       found =
         steps === undefined
           ? await inTurns(host.latestInTurns(budget, filter), breathe)
           : host.latest(filter);
       if (steps !== undefined && budget.isOver(steps)) await breathe();
     }
-    // It may have been evicted while others ran: then it is looked up once more.
+    // If the host was evicted during a pause, it is looked up again.
     if (host?.isForgotten === true && catalogue.evicted.has(hostId)) continue;
     if (found !== undefined) latest.push(found);
     i++;

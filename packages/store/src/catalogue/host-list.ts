@@ -4,8 +4,8 @@ import type { HostArchive } from "./host-archive.ts";
 import { firstAfter, firstFrom, merged } from "./ordered-ids.ts";
 
 /**
- * A page of the hosts of a catalogue, by id. O(log hosts + page), and O(hosts) once after hosts came. The metadata of those
- * that are evicted is left out: {@link listHostsWhole} has it.
+ * Returns a page of a catalogue's hosts, sorted by id. O(log hosts + page), plus O(hosts) once after hosts were added. Evicted
+ * hosts have empty metadata here; {@link listHostsWhole} loads it.
  *
  * @param skipped - hosts in memory to leave out
  */
@@ -23,7 +23,7 @@ export function listHosts(
       if (isWanted?.(ids[i]!) ?? true) page.push(ids[i]!);
     return page;
   };
-  // Hosts that are gone can be many more than those that report.
+  // Hosts that stopped reporting can far outnumber the active ones.
   const since =
     seenSinceMs === undefined ? undefined : { startMs: seenSinceMs, endMs: Number.MAX_SAFE_INTEGER };
   const isRecent = since && ((hostId: string): boolean => catalogue.evicted.isWithin(hostId, since));
@@ -39,7 +39,7 @@ export function listHosts(
   });
 }
 
-/** As {@link listHosts}, with the metadata of all. */
+/** As {@link listHosts}, but also loads the metadata of evicted hosts. */
 export async function listHostsWhole(
   catalogue: Catalogue,
   request: HostsRequest,

@@ -1,4 +1,4 @@
-/** Records that are found by the hash of an id alone; when more hosts take turns, some are looked up by id. */
+/** The size of the direct-mapped cache of records. After a collision, a record is looked up in the map. */
 const recentLength = 8_192;
 
 /** FNV-1a of a host's id, as {@link Fragment.hostHash} has it. */
@@ -10,8 +10,9 @@ export function hostHash(hostId: string): number {
 }
 
 /**
- * Records of hosts by id. Reports of many hosts come in turn, and each time all that is known of one has left the
- * processor's cache: looking it up costs more than most of what is done with it then, unless the hash is there already.
+ * Records of hosts by id, with a direct-mapped cache in front of the map. With many hosts, a host's map entry has left the CPU
+ * cache by the time of its next report, and the lookup would cost more than processing the report. A precomputed hash avoids
+ * it.
  */
 export class HostRecords<T extends { readonly hostId: string }> {
   readonly #all = new Map<string, T>();
@@ -21,17 +22,17 @@ export class HostRecords<T extends { readonly hostId: string }> {
     return this.#all.size;
   }
 
-  /** All records, the one that was set first first. */
+  /** All records, in insertion order. */
   get all(): IterableIterator<T> {
     return this.#all.values();
   }
 
-  /** The record that was set before all others. */
+  /** The oldest record. */
   get first(): T | undefined {
     return this.#all.values().next().value;
   }
 
-  /** @param hash - of the id, when it is known */
+  /** @param hash - the {@link hostHash} of the id, if the caller has it */
   get(hostId: string, hash?: number): T | undefined {
     if (hash === undefined) return this.#all.get(hostId);
     const place = hash & (recentLength - 1);
@@ -42,7 +43,7 @@ export class HostRecords<T extends { readonly hostId: string }> {
     return known;
   }
 
-  /** Adds a record, in place of the one that its host has. */
+  /** Adds a record, replacing any earlier record of its host. */
   set(record: T): void {
     this.delete(record.hostId);
     this.#all.set(record.hostId, record);

@@ -11,15 +11,15 @@ import { SeriesSet } from "./series-set.ts";
 import type { SeriesTable } from "./series-table.ts";
 import { type InTurns, keySteps, lookSteps, type StepBudget, turnSteps } from "./turns.ts";
 
-/** Last values of so many series are gathered at once. */
+/** The number of series whose last values are gathered without a pause. */
 const seriesAtOnce = 1_024;
-/** What gathering a last value costs, in steps of a turn. */
+/** The cost of gathering one last value, in steps of a {@link StepBudget}. */
 const sampleSteps = 16;
-/** What a host costs however few series it has. */
+/** The fixed cost of a host, in steps. */
 const hostSteps = 32;
-/** The most last values that are sorted by key. */
+/** Up to this many last values are sorted directly. More are put in order by scanning the host's sorted series. */
 const fewSamples = 32;
-/** How often it is tried to gather those of a host in turns, while it changes. */
+/** How often gathering with pauses is attempted on a host that keeps changing. After that it runs without pauses. */
 const attemptsMax = 3;
 /** The ended series of a larger host are counted again only when the timestamp has moved by {@link recountMs}. */
 const alwaysCountedMax = 256;
@@ -27,7 +27,7 @@ const recountMs = 60_000;
 
 /** The newest fragment of a host with one series list, and the numbers of its series. */
 export class HostSeriesList extends NewestFragment {
-  /** In order of the fragment; hosts that run the same program share it. */
+  /** The series numbers in the order of the fragment. Hosts that run the same program share the array. */
   readonly numbers: Int32Array;
 
   constructor(newest: FragmentContent, layouts: Layouts, numbers: Int32Array) {
@@ -36,24 +36,24 @@ export class HostSeriesList extends NewestFragment {
   }
 }
 
-/** What is known of one host. */
+/** The in-memory state of one host: its metadata, its series and their last values. */
 export class HostState {
   readonly hostId: string;
-  /** The newest instant; 0 before the first. */
+  /** The timestamp of the newest sample; 0 before the first. */
   lastSeenMs = 0;
-  /** No sample is older: the oldest instant observed, −∞ once anything was restored whose first instant is unknown. */
+  /** A lower bound on the timestamps of the host's samples. It is −∞ after state with an unknown first timestamp was loaded. */
   firstSeenMs: number = Number.POSITIVE_INFINITY;
   metadata: Readonly<Record<string, string>> = {};
   /** When metadata was set last, by the store's clock; 0 when that is not known. */
   describedMs = 0;
-  /** Whether the catalogue has dropped it: should the host come again, it has another state. */
+  /** Whether the catalogue has dropped this object. If the host returns, it gets a new one. */
   isForgotten = false;
   readonly series: SeriesSet;
   /** Most recently used first. */
   readonly seriesLists: HostSeriesList[] = [];
   /** Last values of series that are in none of the series lists kept, by series key. */
   readonly unlistedLatest: Map<string, LatestSample> = new Map();
-  /** Last values of what was admitted series by series; see `Catalogue.admitBySeries`. */
+  /** The last values of the series that came through `Catalogue.admitBySeries`. */
   dictionary: SeriesDictionary | undefined;
   readonly #table: SeriesTable;
   /** The last result of {@link HostState.endedSeries}. */
@@ -66,14 +66,15 @@ export class HostState {
     this.#table = table;
   }
 
-  /** Sets metadata; what is not named stays as it is. */
+  /** Sets metadata. Other keys keep their values. */
   describe(metadata: Readonly<Record<string, string>>, nowMs: number): void {
     this.metadata = { ...this.metadata, ...metadata };
     this.describedMs = nowMs;
   }
 
   /**
-   * The last value of each series (R19), by series key; of the kind that the series has. O(samples of its series lists).
+   * Returns the last value of each series (R19), sorted by series key, with the kind that the series has on this host.
+   * O(samples of its series lists).
    *
    * @param filter - series that do not pass are left out
    */
@@ -83,7 +84,7 @@ export class HostState {
     return { hostId: this.hostId, lastSeenMs: this.lastSeenMs, samples };
   }
 
-  /** What {@link HostState.latest} costs, in steps of a turn; undefined when that is too long for one. */
+  /** Returns the cost of {@link HostState.latest} in steps; undefined if it is too much to do without a pause. */
   latestSteps(filter?: SeriesFilter): number | undefined {
     const { size } = this.series;
     return size > seriesAtOnce
@@ -91,7 +92,7 @@ export class HostState {
       : hostSteps + size * (filter === undefined ? sampleSteps : lookSteps);
   }
 
-  /** As {@link HostState.latest}, in turns: a host may have tens of thousands of series. */
+  /** As {@link HostState.latest}, but with pauses, because a host may have tens of thousands of series. */
   *latestInTurns(budget: StepBudget, filter?: SeriesFilter): InTurns<HostLatest> {
     const steps = this.latestSteps(filter);
     for (let attempt = 0; steps === undefined && attempt < attemptsMax; attempt++) {
@@ -102,7 +103,7 @@ export class HostState {
     return this.latest(filter);
   }
 
-  /** Undefined when a series list was dropped, or numbers were assigned again meanwhile. */
+  /** Returns undefined if a series list was dropped or series numbers were reassigned during a pause. */
   *#samplesInTurns(
     budget: StepBudget,
     filter: SeriesFilter | undefined,
@@ -117,7 +118,7 @@ export class HostState {
       if (hasChanged()) return undefined;
     }
     for (const seriesList of [...this.seriesLists]) {
-      // Its memory may be used again.
+      // The memory of a dropped list may have been reused.
       if (!this.seriesLists.includes(seriesList)) return undefined;
       this.#addSeriesList(newest, seriesList, filter);
       if (!budget.isOver(seriesList.numbers.length * sampleSteps)) continue;
@@ -138,7 +139,7 @@ export class HostState {
     return inOrderOf(numbers, newest);
   }
 
-  /** Last values in order of their keys, unless going through all series of the host is faster. */
+  /** Sorts a few last values by series key. Returns undefined if scanning the host's sorted series is faster. */
   #fewInOrder(newest: ReadonlyMap<number, LatestSample>): LatestSample[] | undefined {
     if (newest.size > 1 && (newest.size > fewSamples || newest.size * keySteps > this.series.size))
       return undefined;
@@ -205,12 +206,12 @@ export class HostState {
     return Number.isNaN(value) ? { ...sample, nan: { high, low } } : sample;
   }
 
-  /** Numbers of the series whose last value is known and not before an instant; undefined when none is before it. */
+  /** Numbers of the series whose last value is known and not before a timestamp; undefined when none is before it. */
   seenSince(startMs: number): ReadonlySet<number> | undefined {
     return this.#oldestMs >= startMs ? undefined : this.#withValueSince(startMs);
   }
 
-  /** The instant of the oldest last value. */
+  /** The timestamp of the oldest last value. */
   get #oldestMs(): number {
     let oldestMs = this.dictionary?.oldestMs ?? Number.POSITIVE_INFINITY;
     for (const { timestampMs } of this.seriesLists) oldestMs = Math.min(oldestMs, timestampMs);
@@ -230,7 +231,7 @@ export class HostState {
     return fresh;
   }
 
-  /** Numbers of the series whose last value is known and before an instant; undefined when there is none. */
+  /** Numbers of the series whose last value is known and before a timestamp; undefined when there is none. */
   lastSeenBefore(startMs: number): ReadonlySet<number> | undefined {
     const fresh = this.seenSince(startMs);
     if (fresh === undefined) return undefined;
@@ -264,7 +265,7 @@ export class HostState {
     this.dictionary?.visit(visitor);
   }
 
-  /** What stays in memory when the rest does not. */
+  /** Returns the summary that stays in memory when the host is evicted. */
   outline(): HostOutline {
     const { hostId, lastSeenMs, firstSeenMs, series } = this;
     const oldestMs = series.size === 0 ? Math.max(lastSeenMs, this.describedMs) : this.#oldestMs;
@@ -286,9 +287,9 @@ export class HostState {
     return this.series.drop((number) => numbers.has(number));
   }
 
-  /** Forgets last values from before an instant, but not their series. @returns whether there were any */
+  /** Forgets last values from before a timestamp, but not their series. @returns whether there were any */
   forgetValues(beforeMs: number): boolean {
-    // Nothing is before NaN.
+    // The negation keeps everything if `beforeMs` is NaN.
     const seriesLists = this.seriesLists.filter(({ timestampMs }) => !(timestampMs < beforeMs));
     const known = this.seriesLists.length + this.unlistedLatest.size;
     this.seriesLists.splice(0, this.seriesLists.length, ...seriesLists);
@@ -299,14 +300,14 @@ export class HostState {
     return this.seriesLists.length + this.unlistedLatest.size < known || this.dictionary !== dictionary;
   }
 
-  /** Drops series without a last value, at most so many; see `SeriesSet.drop`. */
+  /** Drops up to `max` series that have no last value; see `SeriesSet.drop`. */
   dropUnseen(max: number): number[] {
     this.#ended = undefined;
     const seen = this.#withValueSince(Number.NEGATIVE_INFINITY);
     return this.series.drop((number) => !seen.has(number), max);
   }
 
-  /** Drops a series list, and keeps its last values one by one. */
+  /** Moves the last values of a series list that is being dropped to {@link HostState.unlistedLatest}. */
   dropSeriesList(seriesList: HostSeriesList): void {
     const { numbers, timestampMs } = seriesList;
     seriesList.visit((place, high, low, flags) => {
@@ -334,7 +335,7 @@ export class HostState {
   }
 }
 
-/** The last values of those series in a list that have one. */
+/** Returns the last values in the order of `numbers`, skipping series that have none. */
 function inOrderOf(numbers: Int32Array, newest: ReadonlyMap<number, LatestSample>): LatestSample[] {
   const samples: LatestSample[] = [];
   for (let place = 0; place < numbers.length; place++) {
@@ -344,7 +345,7 @@ function inOrderOf(numbers: Int32Array, newest: ReadonlyMap<number, LatestSample
   return samples;
 }
 
-/** A double and its bits, the lower half first, as every machine that Node runs on has them. */
+/** Two views for converting bits to a double. The low half comes first, since Node runs on little-endian machines. */
 const double = new Float64Array(1);
 const bits = new Uint32Array(double.buffer);
 

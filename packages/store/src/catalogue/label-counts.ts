@@ -8,22 +8,22 @@ import { countOf, itemsOf } from "./postings.ts";
 import { pause } from "./selection.ts";
 import { type InTurns, inTurns, keySteps, StepBudget } from "./turns.ts";
 
-/** What is counted of the hosts that are not in memory. */
+/** The label counts of the evicted hosts. */
 interface EvictedCounts extends LabelCounts {
   /** The values of `instance` that the counted hosts have. */
   readonly instances: ReadonlySet<string>;
 }
 
-/** By list of evicted hosts, which is replaced when one comes or goes. Their series do not change while they are evicted. */
+/** Caches counts by the array of evicted host ids, which is replaced on every change. An evicted host's series do not change. */
 const knownCounts = new WeakMap<readonly string[], EvictedCounts>();
-/** Counts with more label values are not kept: hosts are evicted to save memory. */
+/** Counts with more label values than this are not cached, since the purpose of eviction is to save memory. */
 const keptValuesMax = 100_000;
 
 /**
  * Implements `MetricStore.labelCounts`. Hosts in memory are counted from the lengths of the inverted index's lists.
  * Evicted hosts are read back when they have changed.
  *
- * @param nextTurn - resolves when others have run
+ * @param nextTurn - yields to the event loop
  */
 export async function countLabels(
   catalogue: Catalogue,
@@ -77,7 +77,7 @@ function* countAll(catalogue: Catalogue, evicted: EvictedCounts): InTurns<LabelC
   const { table } = catalogue;
   const tally = new LabelTally();
   const others = otherHosts(catalogue, evicted.instances);
-  // The index lists a series once, however many hosts have it. These series have to count more or less often.
+  // The index lists a series once, however many hosts have it. `extras` corrects that count for shared and excluded series.
   const extras = table.sharedSeries();
   for (const hostId of catalogue.hostIds()) {
     const { series } = catalogue.host(hostId)!;
@@ -113,7 +113,7 @@ function* countAll(catalogue: Catalogue, evicted: EvictedCounts): InTurns<LabelC
   return { tally, otherHostIds: [...others, ...evicted.otherHostIds].sort() };
 }
 
-/** The hosts in memory that are those of rules, or have a value of `instance` that another host has too. */
+/** Returns the hosts in memory that are not counted: those of rules, and those that share a value of `instance` with another. */
 function otherHosts(catalogue: Catalogue, ofEvicted: ReadonlySet<string>): Set<string> {
   const { table } = catalogue;
   const others = new Set(catalogue.hostIds().filter(isOfRules));

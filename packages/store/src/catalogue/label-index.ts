@@ -6,11 +6,11 @@ import { type InTurns, lookSteps, type StepBudget } from "./turns.ts";
 
 /** A value that a label has in some series, and those series. */
 export class LabelValue {
-  /** The one object that stands for the label with this value. */
+  /** The interned label object, which all these series share. */
   readonly label: Label;
   /** A number that identifies the value. */
   readonly symbol: number;
-  /** Numbers of series; undefined until the first is added. */
+  /** The postings list of series numbers; undefined until the first is added. */
   series: Postings | undefined;
 
   constructor(label: Label, symbol: number) {
@@ -18,7 +18,7 @@ export class LabelValue {
     this.symbol = symbol;
   }
 
-  /** @param number - of a series that is not among them yet */
+  /** @param number - a series number that is not in the list yet */
   add(number: number): void {
     this.series = withPosting(this.series, number);
   }
@@ -26,27 +26,27 @@ export class LabelValue {
 
 type Values = Map<string, LabelValue>;
 
-/** The series behind an index, by number. */
+/** Gives an index access to the series by number. */
 export interface SeriesSource {
-  /** Above all numbers of series. */
+  /** An exclusive upper bound on the series numbers. */
   readonly bound: number;
   /** The numbers of all series, ascending. */
   all(): Int32Array;
-  /** Whether it has not been removed. */
+  /** Whether the series still exists. */
   has(number: number): boolean;
   at(number: number): Series;
 }
 
 /**
- * For each name, label and value the series that have it, by number: an inverted index. Conditions are answered by
- * joining lists; an expression runs once for each value of its label at most, never for each series.
+ * An inverted index from metric names and label values to series numbers. It evaluates matchers by intersecting and merging
+ * postings lists, so a regular expression runs at most once for each label value rather than for each series.
  */
 export class LabelIndex {
   readonly #names: Values = new Map();
   readonly #labels: Map<string, Values> = new Map();
   #symbols = 0;
 
-  /** A series' name as the value of `__name__`, made when there is none. */
+  /** Returns the entry for a metric name, as a value of `__name__`, and creates it if necessary. */
   ensureName(name: string): LabelValue {
     return this.#ensure(this.#names, "__name__", name);
   }
@@ -69,7 +69,7 @@ export class LabelIndex {
     return known;
   }
 
-  /** A series' name, or undefined when no series has it. */
+  /** Returns the entry for a metric name; undefined if no series has it. */
   name(name: string): LabelValue | undefined {
     return this.#names.get(name);
   }
@@ -84,7 +84,7 @@ export class LabelIndex {
     for (const values of all) yield* values?.values() ?? [];
   }
 
-  /** Takes out series, from each list that has some of them at once. @param numbers - ascending */
+  /** Removes series from the index, with one pass over each affected postings list. @param numbers - ascending */
   removeAll(numbers: Int32Array, source: SeriesSource): void {
     const removed = new Map<LabelValue, { readonly values: Values; numbers: Postings }>();
     const remove = (values: Values, text: string, number: number): void => {
@@ -107,8 +107,9 @@ export class LabelIndex {
   }
 
   /**
-   * Numbers of the series that meet all conditions, ascending; undefined without conditions: all series do. Numbers must
-   * not become those of others meanwhile; of what else changes the answer has some.
+   * Returns the ascending numbers of the series that meet all conditions, or undefined, meaning all series, if there are no
+   * conditions. Series numbers must not be reassigned during a pause. Other concurrent changes may or may not show in the
+   * result.
    */
   *select(
     conditions: readonly Condition[],
@@ -127,7 +128,7 @@ export class LabelIndex {
     return numbers;
   }
 
-  /** How many series have the one value that a condition asks for; more than any for other conditions. */
+  /** Returns the number of series that match an equality condition, and the maximum integer for other conditions. */
   #listedCount({ label, literals, isNegated }: Condition): number {
     if (literals?.size !== 1 || isNegated) return Number.MAX_SAFE_INTEGER;
     const [value] = literals;
@@ -145,7 +146,7 @@ export class LabelIndex {
         ? all
         : yield* split(all, yield* unionOf(values, source, budget), false, budget);
     }
-    // No series has two values of one label: the union is as long as the lists.
+    // A single postings list needs no union.
     if (values.length === 1)
       return values[0]!.series === undefined ? none : itemsOf(values[0]!.series).slice();
     const union = yield* unionOf(values, source, budget);
@@ -172,7 +173,7 @@ export class LabelIndex {
     if (numbers.length <= (condition.size > 0 ? distinct : fewSeries)) {
       const kept: number[] = [];
       for (const number of numbers) {
-        // It may be removed meanwhile.
+        // The series may have been removed during a pause.
         if (source.has(number) && condition.test(textOf(source.at(number), condition.label)))
           kept.push(number);
         if (budget.isOver(condition.lastCost)) yield;
@@ -184,7 +185,7 @@ export class LabelIndex {
     return yield* split(numbers, yield* unionOf(listed, source, budget), !matchesAbsent, budget);
   }
 
-  /** The values of a condition's label that match it, or those that do not. */
+  /** Returns the values of a condition's label for which its test gives `matching`. */
   *#valuesWhere(condition: Condition, matching: boolean, budget: StepBudget): InTurns<LabelValue[]> {
     const { label, literals, isNegated } = condition;
     const values = this.#valuesOf(label);
@@ -204,7 +205,7 @@ export class LabelIndex {
   }
 }
 
-/** Up to so many series are looked at one by one rather than joined with the lists of a condition's values. */
+/** Up to this many candidates are tested one by one instead of being intersected with a condition's postings lists. */
 const fewSeries = 4_096;
 
 /** Returns the value of a condition of the form `label="value"`, unless it is empty and so also matches series without the label. */
@@ -214,7 +215,7 @@ function onlyValueOf({ literals, isNegated }: Condition): string | undefined {
   return value === "" ? undefined : value;
 }
 
-/** What finds few series for little work comes first. */
+/** Ranks conditions so that the cheap and selective ones are evaluated first. */
 function costOf(condition: Condition): number {
   const lists = condition.literals !== undefined && !condition.isNegated ? 0 : 1;
   return 4 * Number(condition.test("")) + 2 * Number(condition.size > 0) + lists;
@@ -227,7 +228,7 @@ function* unionOf(
 ): InTurns<BitSet> {
   const union = new BitSet(bound);
   for (const { series } of values) {
-    // The last series that had it may have gone meanwhile.
+    // The value's last series may have been removed during a pause.
     if (series === undefined) continue;
     const items = itemsOf(series);
     union.addAll(items);
@@ -236,7 +237,7 @@ function* unionOf(
   return union;
 }
 
-/** The numbers that are in a set, or those that are not. */
+/** Keeps the numbers that are in a set or, if `isWithin` is false, those that are not. */
 function* split(
   numbers: Int32Array,
   set: BitSet,

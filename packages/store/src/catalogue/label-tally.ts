@@ -12,7 +12,7 @@ export interface SeriesCounter {
 export class LabelTally {
   series = 0;
   readonly byLabel: Map<string, Map<string, SeriesCounter>> = new Map();
-  /** By position in a series: the last label there, and its counter. Neighbours in an index differ in few labels. */
+  /** Caches the last label and its counter for each position in a series, since consecutive series differ in few labels. */
   readonly #last: { readonly name: string; readonly value: string; readonly counter: SeriesCounter }[] = [];
 
   /** Counts one stored series. */
@@ -27,7 +27,7 @@ export class LabelTally {
     if (!hasInstance) this.#addAt(1, "instance", hostId);
   }
 
-  /** Counts the series that have a stored label. {@link series} stays as it is. */
+  /** Adds to the count of one label value, without changing the total in {@link series}. */
   addLabel(name: string, value: string, series: number): void {
     if (series > 0) this.#counterOf(name, value).series += series;
   }

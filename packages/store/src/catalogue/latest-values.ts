@@ -3,10 +3,10 @@ import type { HostState } from "./host-state.ts";
 import { inTurns, StepBudget } from "./turns.ts";
 
 /**
- * The last values of hosts, in their order; those that are not known, or have no data, are left out. Lets others run each few
- * milliseconds.
+ * Returns the last values of hosts, in the given order, and omits unknown hosts and hosts without data. It yields to the event
+ * loop every few milliseconds.
  *
- * @param breathe - resolves when others have run
+ * @param breathe - yields to the event loop
  */
 export async function latestInTurns(
   hosts: Iterable<HostState | undefined>,

@@ -7,8 +7,8 @@ import { compiled, type EvictedRun, pause, type Question, selection, seriesReadB
 import { lookSteps, StepBudget } from "./turns.ts";
 
 /**
- * The metrics that the series of a selector belong to, by name. O(distinct series found) when no host, range or matcher
- * on hosts is given, else as `selectSeries`. Of hosts in memory alone.
+ * Lists the metrics of the selected series, sorted by name, for the hosts in memory only. O(distinct series found) if the
+ * selector does not restrict hosts or time; otherwise it costs as much as `selectSeries`.
  *
  * @throws {StoreError} STORE_MATCHER_INVALID
  */
@@ -22,9 +22,9 @@ export function listMetrics(catalogue: Catalogue, selector: SeriesSelector): Met
 }
 
 /**
- * As {@link listMetrics}, but lets others run each few milliseconds; and of all hosts.
+ * As {@link listMetrics}, but includes evicted hosts and yields to the event loop every few milliseconds.
  *
- * @param breathe - resolves when others have run
+ * @param breathe - yields to the event loop
  * @param archive - has the hosts that the catalogue has evicted; absent when it evicts none
  */
 export async function listMetricsInTurns(
@@ -46,15 +46,16 @@ export async function listMetricsInTurns(
   return tally.entries();
 }
 
-/** A series of one or many hosts, or several that are alike. */
+/** A series that stands for `count` series with the same name, kind and label names. */
 interface SharedSeries {
   readonly series: Series;
   readonly count: number;
 }
 
 /**
- * The series in memory that a question means, the hosts that are not, and undefined where others may run; "restart" when numbers were
- * assigned again or hosts evicted, and all starts from the first. Where names alone are asked for nothing is read back.
+ * Yields the selected series in memory, the evicted hosts that must be read, and undefined where the caller should pause. It
+ * yields "restart" and starts over if series numbers were reassigned or hosts were evicted. A selector on metric names alone is
+ * answered without reading evicted hosts.
  */
 function* sharedSeries(
   catalogue: Catalogue,

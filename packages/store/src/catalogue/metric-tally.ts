@@ -5,7 +5,7 @@ import type { InTurns, StepBudget } from "./turns.ts";
 
 /** Series of one metric that have kind and label names in common. */
 interface Variant {
-  /** One of them. */
+  /** A representative series. */
   readonly series: Series;
   readonly number: number;
   count: number;
@@ -13,17 +13,17 @@ interface Variant {
 
 interface Metric {
   readonly variants: Map<string, Variant>;
-  /** Most series of a metric are like the one before. */
+  /** The variant that was used last. Consecutive series of a metric mostly have the same one. */
   last: Variant | undefined;
 }
 
-/** Series counted by metric: those of many hosts take no more room than those of one. */
+/** Counts series by metric. Its size depends on the number of variants, not on the number of hosts. */
 export class MetricTally {
   readonly #metrics = new Map<string, Metric>();
   readonly #numbered = new Map<number, Variant>();
   #lastNumber = 0;
 
-  /** @returns the number of what the series is counted with, for {@link MetricTally.subtract} */
+  /** @returns the number of the series' variant, for {@link MetricTally.subtract} */
   add(series: Series, count: number): number {
     const { name } = series;
     let metric = this.#metrics.get(name);
@@ -49,7 +49,7 @@ export class MetricTally {
     return variant;
   }
 
-  /** Takes back some of the series that were counted with a number. */
+  /** Subtracts from the count of the variant with this number. */
   subtract(number: number, count: number): void {
     const variant = this.#numbered.get(number)!;
     variant.count -= count;
@@ -76,7 +76,7 @@ export class MetricTally {
     for (const { variants } of this.#metrics.values()) yield* variants.values();
   }
 
-  /** Whether any series may match, by its name and the names of its labels: their values are not looked at. */
+  /** Whether any series may match, judging by metric names and label names only. */
   *mayMatch({ onSeries }: CompiledMatchers, budget: StepBudget): InTurns<boolean> {
     if (onSeries.length === 0) return true;
     for (const { series } of this.variants()) {
@@ -92,7 +92,7 @@ export class MetricTally {
     return false;
   }
 
-  /** By name. */
+  /** Returns the metrics, sorted by name. */
   entries(): MetricEntry[] {
     const byName = [...this.#metrics].sort(([a], [b]) => (a < b ? -1 : 1));
     return byName.map(([name, { variants }]) => {

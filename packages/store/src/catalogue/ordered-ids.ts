@@ -1,10 +1,10 @@
-/** Ids in order of code units, as of a set that changes now and then. */
+/** Keeps the ids of a set sorted by code unit, and applies changes lazily. */
 export class OrderedIds {
   readonly #isKnown: (id: string) => boolean;
-  /** All in order, but for those added since. */
+  /** The sorted ids, without those in `#added`. */
   #ordered: readonly string[] = [];
   #added: string[] = [];
-  /** Whether some of those in order, or added, may be gone. */
+  /** Whether `#ordered` or `#added` may contain ids that have left the set. */
   #hasDropped = false;
 
   /** @param isKnown - whether the set has an id now */
@@ -12,17 +12,17 @@ export class OrderedIds {
     this.#isKnown = isKnown;
   }
 
-  /** The set has an id that it had not. */
+  /** Records that an id was added to the set. */
   add(id: string): void {
     this.#added.push(id);
   }
 
-  /** The set has lost ids. */
+  /** Records that ids were removed from the set. */
   drop(): void {
     this.#hasDropped = true;
   }
 
-  /** Never changed, but replaced when ids come or go. O(ids) then, else O(1). */
+  /** Returns the sorted ids. The array is immutable, and is rebuilt in O(ids) after a change. */
   all(): readonly string[] {
     if (this.#hasDropped) {
       const added = new Set(this.#added.filter(this.#isKnown));
@@ -38,7 +38,7 @@ export class OrderedIds {
   }
 }
 
-/** Two lists in order as one. */
+/** Merges two sorted lists. */
 export function merged(a: readonly string[], b: readonly string[]): readonly string[] {
   if (a.length === 0) return b;
   const all: string[] = [];
@@ -51,7 +51,7 @@ export function merged(a: readonly string[], b: readonly string[]): readonly str
   return all;
 }
 
-/** Where the first of some ordered ids is that is not before one. O(log ids). */
+/** Returns the index of the first id that is not less than `id`, by binary search. */
 export function firstFrom(ids: readonly string[], id: string): number {
   let low = 0;
   let high = ids.length;
@@ -63,12 +63,12 @@ export function firstFrom(ids: readonly string[], id: string): number {
   return low;
 }
 
-/** Whether an id is among ordered ones. O(log ids). */
+/** Whether a sorted list contains an id, by binary search. */
 export function includes(ids: readonly string[], id: string): boolean {
   return ids[firstFrom(ids, id)] === id;
 }
 
-/** Where the first of some ordered ids is that is after one. O(log ids). */
+/** Returns the index of the first id that is greater than `id`, by binary search. */
 export function firstAfter(ids: readonly string[], id: string): number {
   const index = firstFrom(ids, id);
   return ids[index] === id ? index + 1 : index;

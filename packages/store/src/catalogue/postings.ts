@@ -1,4 +1,4 @@
-/** Whole numbers in ascending order, none twice. */
+/** A sorted list of distinct integers. */
 export class IntList {
   #items: Int32Array;
   #length: number;
@@ -13,7 +13,7 @@ export class IntList {
     return this.#length;
   }
 
-  /** The numbers; good until the list changes. */
+  /** A view of the numbers, valid until the list changes. */
   get items(): Int32Array {
     return this.#items.subarray(0, this.#length);
   }
@@ -22,7 +22,7 @@ export class IntList {
     return this.#items[this.#place(item)] === item;
   }
 
-  /** Adds a number that is not there: at the end in O(1), amortised, elsewhere in O(length). */
+  /** Adds a number that is not in the list. Appending takes amortised O(1), and inserting O(length). */
   add(item: number): void {
     if (this.#length === this.#items.length) {
       const items = new Int32Array(this.#length + (this.#length >> 1) + 2).fill(beyond, this.#length);
@@ -34,7 +34,7 @@ export class IntList {
     this.#items[place] = item;
   }
 
-  /** Takes out numbers that are there. O(numbers · log length), and one move of what is behind them. @param numbers - ascending */
+  /** Removes numbers, which must be ascending and in the list. O(numbers · log length), plus one move of the later items. */
   removeAll(numbers: Int32Array): void {
     const items = this.#items;
     let end = this.#place(numbers[0]!);
@@ -49,7 +49,7 @@ export class IntList {
     else items.fill(beyond, end);
   }
 
-  /** Where a number is, or would be. */
+  /** Returns the index at which a number is or would be inserted. */
   #place(item: number): number {
     const items = this.#items;
     let high = this.#length;
@@ -64,12 +64,12 @@ export class IntList {
   }
 }
 
-/** Fills unused places, so that no number is found there. */
+/** A sentinel for unused capacity, which equals no valid number. */
 const beyond = 0x7fffffff;
 
 /**
- * Whole numbers in ascending order, at least one: a single one as itself. Of labels such as a container's id most values
- * have one series, and most series of such labels one host, where a list would cost ten times what it holds.
+ * A non-empty postings list: ascending integers, or a plain number if there is only one. With labels such as a container id,
+ * most values have one series and most series one host, and a list object would take ten times the memory.
  */
 export type Postings = number | IntList;
 
@@ -81,12 +81,12 @@ export function hasPosting(postings: Postings, item: number): boolean {
   return typeof postings === "number" ? postings === item : postings.has(item);
 }
 
-/** The numbers; good until they change. */
+/** Returns a view of the numbers, valid until they change. */
 export function itemsOf(postings: Postings): Int32Array {
   return typeof postings === "number" ? Int32Array.of(postings) : postings.items;
 }
 
-/** @param item - not among them yet */
+/** Adds a number that is not in the postings yet. A list is changed in place. */
 export function withPosting(postings: Postings | undefined, item: number): Postings {
   if (postings === undefined) return item;
   if (typeof postings !== "number") {
@@ -96,7 +96,7 @@ export function withPosting(postings: Postings | undefined, item: number): Posti
   return new IntList(postings < item ? Int32Array.of(postings, item) : Int32Array.of(item, postings));
 }
 
-/** What is left without some of them, at least one; undefined when nothing is. Changes a list that is given. */
+/** Removes numbers that are in the postings, and returns undefined if none is left. A list is changed in place. */
 export function withoutPostings(postings: Postings, removed: Postings): Postings | undefined {
   if (typeof postings === "number") return undefined;
   postings.removeAll(itemsOf(removed));

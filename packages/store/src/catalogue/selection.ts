@@ -1,3 +1,9 @@
+/**
+ * Finds the series that match a selector, host by host. The inverted index gives the numbers of the matching series. If there
+ * are few, their hosts are looked up from these numbers; otherwise each host's series are filtered through a bit set. The
+ * search is a generator that pauses regularly, and it copes with trims and evictions that happen during a pause.
+ */
+
 import { type CompiledMatchers, compileMatchers } from "../matcher/matcher.ts";
 import { type Series, seriesKey } from "../sample/sample.ts";
 import type { TimeRange } from "../sample/time-range.ts";
@@ -10,14 +16,13 @@ import { firstAfter, firstFrom, includes } from "./ordered-ids.ts";
 import type { SeriesTable } from "./series-table.ts";
 import { type InTurns, keySteps, lookSteps, StepBudget, sorted } from "./turns.ts";
 
-/** A hit costs so many times what a look at one series of a host does: lists are joined, and what is found is put in order. */
+/** Handling a match from the index, including sorting it, costs this many times as much as scanning one series of a host. */
 const hitCost = 64;
 
 /**
- * The series of a catalogue that a selector means, host by host in order of id, each host's in order of series key.
- * Answered from the index: O(values of the labels in question + series found) when few are found, else O(series of the
- * hosts in question). What comes or goes while hosts are still being asked for may be in the answer or not. Of hosts in memory
- * alone.
+ * Yields the selected series of the hosts in memory, sorted by host id and then by series key. O(values of the matched labels +
+ * series found) if few series match, and otherwise O(series of the selected hosts). Series that are added or removed during the
+ * iteration may or may not be included.
  *
  * @throws {StoreError} STORE_MATCHER_INVALID, before the first host
  */
@@ -28,10 +33,10 @@ export function* selectSeries(catalogue: Catalogue, selector: SeriesSelector): G
 }
 
 /**
- * As {@link selectSeries}, but lets others run each few milliseconds, however many series there are to look at; and of all
- * hosts. Those evicted are read back for the answer, some at a time, when they may have what is meant: O(their series).
+ * As {@link selectSeries}, but includes evicted hosts and yields to the event loop every few milliseconds. Evicted hosts that
+ * may match are read in batches for this request only, in O(their series).
  *
- * @param breathe - resolves when others have run
+ * @param breathe - yields to the event loop
  * @param archive - has the hosts that the catalogue has evicted; absent when it evicts none
  * @throws {StoreError} STORE_MATCHER_INVALID, before the first host
  */
@@ -49,13 +54,13 @@ export async function* selectSeriesInTurns(
   }
 }
 
-/** Lets others run, and ends the work when it was cancelled. */
+/** Yields to the event loop, and then throws if the selector's signal was aborted. */
 export async function pause({ signal }: SeriesSelector, breathe: () => Promise<void>): Promise<void> {
   await breathe();
   signal?.throwIfAborted();
 }
 
-/** The series that a question means of hosts that are not in memory, host by host in order of id. */
+/** Reads evicted hosts from the archive and yields their selected series, in order of host id. */
 export async function* seriesReadBack(
   catalogue: Catalogue,
   evicted: readonly string[],
@@ -79,11 +84,11 @@ export async function* seriesReadBack(
   }
 }
 
-/** A selector as it is answered. */
+/** A selector with its matchers compiled. */
 export interface Question {
   readonly selector: SeriesSelector;
   readonly matchers: CompiledMatchers;
-  /** Hosts that are listed, in order; undefined for all. */
+  /** The sorted ids of the hosts that the selector names; undefined for all hosts. */
   readonly hostIds: readonly string[] | undefined;
 }
 
@@ -98,15 +103,16 @@ export interface EvictedRun {
   readonly evicted: readonly string[];
 }
 
-/** A host, and the numbers of those of its series that may be meant, in order of key unless they are hits. */
+/** A host that may match. `hits` are its matching series, unsorted, if they came from the index; otherwise it is scanned. */
 interface Candidate {
   readonly host: HostState;
   readonly hits: readonly number[] | undefined;
 }
 
 /**
- * The series of each host in memory, the hosts between them that are not, and undefined where others may run. Continues after
- * the last host when numbers are assigned again, or hosts are evicted.
+ * Yields, in order of host id, the series of each host in memory and the runs of evicted hosts between them, and undefined
+ * where the caller should pause. If series numbers are reassigned or hosts are evicted, it searches again and continues after
+ * the last host that it has finished.
  */
 export function* selection(
   catalogue: Catalogue,
@@ -151,18 +157,18 @@ export function* selection(
   }
 }
 
-/** Evicted hosts that come between others in order of id. */
+/** Interleaves the evicted hosts with those in memory, in order of id. */
 class EvictedQueue {
   readonly #hostIds: readonly string[];
   #next: number;
 
-  /** @param after - the last host that is done with */
+  /** @param after - the last host that has been yielded already */
   constructor(hostIds: readonly string[], after: string) {
     this.#hostIds = hostIds;
     this.#next = firstAfter(hostIds, after);
   }
 
-  /** Those before a host, if there are any. The host itself may be among them and in memory by now: it is left out. */
+  /** Yields the evicted hosts before `hostId`, if any. It skips `hostId` itself, which may have been restored meanwhile. */
   *before(hostId: string): Generator<EvictedRun, void> {
     const end = firstFrom(this.#hostIds, hostId);
     yield* this.#upTo(end);
@@ -178,7 +184,7 @@ class EvictedQueue {
   }
 }
 
-/** Evicted hosts that a question names, or all, if they may have what is meant, and samples in its range; in no order. */
+/** Returns the selected evicted hosts that may have matching series and samples in the range, unsorted. */
 function* evictedWithin(
   { evicted }: Catalogue,
   { selector: { range }, matchers, hostIds }: Question,
@@ -189,7 +195,7 @@ function* evictedWithin(
   return hostIds.filter((hostId) => evicted.isWithin(hostId, range));
 }
 
-/** Those of some hosts that conditions on hosts allow, in order. */
+/** Returns the sorted ids that meet the conditions on hosts. */
 function* eligibleIds(
   hostIds: readonly string[],
   { onHost, matchesHost, lastCost }: CompiledMatchers,
@@ -213,7 +219,7 @@ function namedHosts(
   return named === undefined ? undefined : [...new Set(named)].sort();
 }
 
-/** Which hosts may have what a selector means, but for their series. */
+/** Returns a test of a host's id and time range against a selector. It does not look at the host's series. */
 function eligibility(
   { range }: SeriesSelector,
   { matchesHost }: CompiledMatchers,
@@ -270,7 +276,7 @@ function* hostsOf(catalogue: Catalogue, ids: readonly string[]): Generator<Candi
   }
 }
 
-/** The hosts that have series by number, in order of id. */
+/** Returns the hosts that have any of these series, sorted by id. */
 function* candidatesOf(
   catalogue: Catalogue,
   numbers: Int32Array,

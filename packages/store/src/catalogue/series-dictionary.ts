@@ -5,19 +5,19 @@ import { tag } from "../sample/tag.ts";
 import { fieldEnd, isSameBytes, varintEnd } from "../sample/wire-walk.ts";
 import { SharedTexts, spareBytes } from "./shared-texts.ts";
 
-/** The samples of a fragment as slots of a dictionary. Good until the next fragment is looked up, in any dictionary. */
+/** The dictionary slots of a fragment's samples. The arrays are shared, and are valid until the next lookup in any dictionary. */
 export interface SampleSlots {
   readonly dictionary: SeriesDictionary;
   readonly count: number;
-  /** By sample; −1 for a series that has no slot. */
+  /** The slot of each sample; −1 if its series has none. */
   readonly slots: Int32Array;
   /** The bits of the values, the lower half first. */
   readonly words: Int32Array;
-  /** Whether all have a slot, and the fragment is canonical. */
+  /** Whether every sample has a slot and the fragment is canonical. */
   readonly isKnown: boolean;
 }
 
-/** Called with the number of a series and its last value: instant, the two unsigned halves of its bits, and flags. */
+/** Called with the number of a series and its last value: timestamp, the two unsigned halves of its bits, and flags. */
 export type LastValueVisitor = (
   number: number,
   timestampMs: number,
@@ -27,8 +27,8 @@ export type LastValueVisitor = (
 ) => void;
 
 /**
- * The numbers of a slot. `name` and `rest` say where two texts stand: the field with the name, and the fields behind the value.
- * `follows` is 1 when its series comes after that of the slot before in canonical order.
+ * The offsets of a slot's integer fields. `name` and `rest` locate two byte strings in the shared texts: the sample's name
+ * field, and its fields after the value. `follows` is 1 if the series comes after that of the previous slot in canonical order.
  */
 const field = {
   name: 0,
@@ -44,7 +44,7 @@ const field = {
 } as const;
 const fields = 10;
 
-/** New series share their texts with those of so many slots before them. */
+/** New series can share their byte strings with this many preceding slots. */
 const recalledSlotsMax = 2_048;
 
 let foundSlots = new Int32Array(1_024);
@@ -53,20 +53,21 @@ let foundWords = new Int32Array(2 * foundSlots.length);
 let lastFound: { readonly seriesIdentity: object; readonly found: SampleSlots } | undefined;
 
 /**
- * The series of one host by their bytes, and the last value of each, without an object for any. It is for senders whose fragments
- * have no stable layout: Prometheus spreads a scrape over requests as they fill, and each scrape has its host in every series.
+ * Maps the encoded series of one host to slots, and keeps their last values, in typed arrays without an object per series. It
+ * serves senders whose fragments have no stable layout: Prometheus splits a scrape over requests as they fill up, and puts the
+ * host's address into every series.
  *
  * A slot holds a canonical sample without its value. Samples that differ in kind or flags have a slot each.
  */
 export class SeriesDictionary {
   #size = 0;
-  /** The series of a host have few names and few lists of labels between them. */
+  /** The distinct names and label lists. The series of a host repeat few of them. */
   readonly #texts = new SharedTexts();
   #slots = new Int32Array(0);
   #lastMs = new Float64Array(0);
-  /** By slot, see `nameHashOf`. */
+  /** The {@link nameHashOf} of each slot. */
   #nameHashes = new Int32Array(0);
-  /** An open-addressed hash table of slots, one added; 0 for none. Never more than half full. */
+  /** An open-addressing hash table that holds slot + 1, or 0 if empty. It is never more than half full. */
   #table = new Int32Array(2);
 
   get size(): number {
@@ -83,7 +84,7 @@ export class SeriesDictionary {
   }
 
   /**
-   * Writes the sample of a slot, and may overwrite seven bytes behind it.
+   * Writes the sample of a slot, and may overwrite up to seven bytes after it.
    *
    * @param low - the lower half of the value's bits; +0 is left out, as canonical bytes have it
    * @returns where it ends
@@ -111,7 +112,8 @@ export class SeriesDictionary {
   }
 
   /**
-   * Looks up the samples of any bytes. O(bytes); a sample that follows the same one as before costs one comparison.
+   * Looks up the slots of a fragment's samples; the bytes may be invalid. O(bytes). A sample whose slot follows that of the
+   * previous sample costs one comparison and no hashing.
    *
    * @param seriesIdentity - see `Fragment.seriesIdentity`; if the last lookup had the same, only the values are read
    */
@@ -203,7 +205,7 @@ export class SeriesDictionary {
   /**
    * Gives a slot to each sample that was found without one.
    *
-   * @param bytes - canonical, and looked up last
+   * @param bytes - the canonical fragment of the last lookup
    * @param describe - gives the number of a sample's series, and its flags
    */
   add(
@@ -236,7 +238,7 @@ export class SeriesDictionary {
     }
   }
 
-  /** Gives the next slot, for which there is room, to the texts of a sample. */
+  /** Appends a slot for the name and labels of a sample. The caller has reserved the space. */
   #append(view: DataView, name: number, nameEnd: number, rest: number, end: number): number {
     const slot = this.#size++;
     const own = fields * slot;
@@ -270,7 +272,7 @@ export class SeriesDictionary {
     this.#table[place] = slot + 1;
   }
 
-  /** Moves last values forward (R19). @param found - all with a slot */
+  /** Updates the last values with newer ones (R19). Every sample must have a slot. */
   update({ count, slots, words }: SampleSlots, timestampMs: number): void {
     const own = this.#slots;
     const lastMs = this.#lastMs;
@@ -289,7 +291,7 @@ export class SeriesDictionary {
   }
 
   /**
-   * Visits the last values of slots, from one to before another.
+   * Visits the last values of the slots in [`from`, `to`).
    *
    * @param nameHash - leaves out nearly all series that have another name, see `nameHashOf`
    */
@@ -305,14 +307,14 @@ export class SeriesDictionary {
     }
   }
 
-  /** The instant of the oldest last value. O(slots). */
+  /** The timestamp of the oldest last value. O(slots). */
   get oldestMs(): number {
     let oldestMs = Number.POSITIVE_INFINITY;
     for (let slot = 0; slot < this.#size; slot++) oldestMs = Math.min(oldestMs, this.#lastMs[slot]!);
     return oldestMs;
   }
 
-  /** The last values as canonical fragments, in one new buffer that is the caller's; several may have one instant. O(bytes). */
+  /** Yields the last values as canonical fragments in one new buffer. Several may have the same timestamp. O(bytes). */
   *fragments(): Generator<{ readonly timestampMs: number; readonly bytes: Uint8Array }> {
     const own = this.#slots;
     let size = spareBytes;
@@ -330,12 +332,12 @@ export class SeriesDictionary {
     }
   }
 
-  /** Another dictionary without the last values from before an instant; this one when it has none of these. O(bytes). */
+  /** Returns a copy without the last values before `startMs`, or this dictionary if it has none of those. O(bytes). */
   since(startMs: number): SeriesDictionary {
     return this.oldestMs < startMs ? this.#filtered((slot) => this.#lastMs[slot]! >= startMs) : this;
   }
 
-  /** Another dictionary without some series, given by number; this one when it has none of these. O(bytes). */
+  /** Returns a copy without the series with these numbers, or this dictionary if it has none of them. O(bytes). */
   without(numbers: ReadonlySet<number>): SeriesDictionary {
     return this.#filtered((slot) => !numbers.has(this.#slots[fields * slot + field.number]!));
   }
@@ -377,7 +379,7 @@ export function nameHashOf(name: string): number {
   return hashOf(new DataView(buffer), 0, length, 0);
 }
 
-/** `nameHashOf` the field that holds a name. */
+/** Computes {@link nameHashOf} from an encoded name field. */
 function nameFieldHash(view: DataView, start: number, end: number): number {
   let text = start + 2;
   while (text < end && view.getUint8(text - 1) >= 0x80) text++;

@@ -4,21 +4,21 @@ import type { Series } from "../sample/sample.ts";
 import { nameHashOf } from "./series-dictionary.ts";
 import type { SeriesTable } from "./series-table.ts";
 
-/** Lists whose places are remembered; beyond it all are forgotten. */
+/** The size of the cache of {@link SeriesFilter.placesIn}, which is cleared when it is full. */
 const listsMax = 256;
 /** A dictionary is searched once for each metric name, up to this many. */
 const namesMax = 16;
 
-/** The conditions on series that only compare texts. Others take too long for one turn. */
+/** Filters series by the conditions that only compare strings. Regular expressions are ignored, as too slow without pauses. */
 export class SeriesFilter {
   /** The hashes of the only metric names that can match; undefined when the conditions do not list a few. */
   readonly nameHashes: readonly number[] | undefined;
   readonly #conditions: readonly Condition[];
   #table: SeriesTable | undefined;
   #generation = -1;
-  /** By number: 1 for those that pass, 2 for others, 0 where that is not known. */
+  /** Cached results by series number: 1 for passed, 2 for failed, 0 for not tested yet. */
   #known: Uint8Array = new Uint8Array(0);
-  /** By list of numbers, which hosts that run the same program share. */
+  /** Cached results of {@link placesIn}, by list. Hosts that run the same program share their lists. */
   readonly #places = new Map<Int32Array, readonly number[]>();
 
   private constructor(conditions: readonly Condition[]) {
@@ -30,7 +30,7 @@ export class SeriesFilter {
     this.nameHashes = names && Array.from(names, nameHashOf);
   }
 
-  /** Undefined when there is no such condition. */
+  /** Creates a filter, or returns undefined if no condition is a string comparison. */
   static of(matchers: CompiledMatchers | undefined): SeriesFilter | undefined {
     const conditions = matchers?.onSeries.filter(({ size }) => size === 0) ?? [];
     return conditions.length === 0 ? undefined : new SeriesFilter(conditions);
@@ -49,14 +49,14 @@ export class SeriesFilter {
     return true;
   }
 
-  /** As {@link passes}, for series that many hosts have. */
+  /** As {@link passes}, but caches the result, since many hosts may have the series. */
   #passesShared(table: SeriesTable, number: number): boolean {
     if (number >= this.#known.length) this.#grow(number + 1);
     if (this.#known[number] === 0) this.#known[number] = this.passes(table, number) ? 1 : 2;
     return this.#known[number] === 1;
   }
 
-  /** Where in a list of numbers, which never changes, those are that pass. O(1) for a list that was asked for lately. */
+  /** Returns the indexes of the passing series in an immutable list of series numbers. O(1) for a recently used list. */
   placesIn(table: SeriesTable, numbers: Int32Array): readonly number[] {
     this.#follow(table);
     const known = this.#places.get(numbers);
@@ -69,7 +69,7 @@ export class SeriesFilter {
     return places;
   }
 
-  /** Forgets what is known when numbers mean other series. */
+  /** Clears the caches if the table is another one or has reassigned series numbers. */
   #follow(table: SeriesTable): void {
     if (table === this.#table && table.generation === this.#generation) return;
     this.#table = table;

@@ -6,7 +6,7 @@ import { fieldEnd, varintEnd } from "../sample/wire-walk.ts";
 export interface SeriesLimits {
   /** For series of mon's own agents and clients. */
   readonly maxSeriesPerHost: number;
-  /** For series with a label `instance`, as all have that come by Prometheus's or OpenTelemetry's protocols. */
+  /** For series with a label `instance`, which all series from Prometheus and OpenTelemetry have. */
   readonly maxSeriesPerSource: number;
 }
 
@@ -19,7 +19,7 @@ export function hasInstance({ labels }: Pick<Series, "labels">): boolean {
   return labels.some(({ name }) => name === "instance");
 }
 
-/** The name `instance` as a field of a label. */
+/** The encoded name field of the label `instance`. */
 const instanceField = Uint8Array.of(tag.labelName, 8, ...new TextEncoder().encode("instance"));
 
 /** Whether the first sample of a fragment has a label `instance`. O(its labels); any bytes may be given. */
@@ -27,7 +27,7 @@ export function beginsWithInstance(bytes: Uint8Array): boolean {
   return instanceValueField(bytes, 0) >= 0;
 }
 
-/** Where the field with the value of `instance` begins in the sample at `start`; −1 when it has no such label. O(its labels). */
+/** Returns the offset of the value field of `instance` in the sample at `start`; −1 if it has no such label. O(its labels). */
 export function instanceValueField(bytes: Uint8Array, start: number): number {
   const end = fieldEnd(bytes, start);
   let at = fieldEnd(bytes, varintEnd(bytes, start + 1));
@@ -70,7 +70,7 @@ export class SeriesRoom {
     this.#excess = Math.max(0, -ownLeft) + Math.max(0, -withInstanceLeft);
   }
 
-  /** So many series fit, whatever their kinds. */
+  /** The number of new series that certainly fit, with or without a label `instance`. */
   get least(): number {
     return Math.min(this.#own, this.#withInstance);
   }
@@ -80,7 +80,7 @@ export class SeriesRoom {
     return this.#excess;
   }
 
-  /** Takes the room for one new series. @returns whether there was some */
+  /** Reserves room for one new series. @returns whether there was room */
   take(hasInstance: boolean): boolean {
     if ((hasInstance ? this.#withInstance : this.#own) <= 0) return false;
     if (hasInstance) this.#withInstance--;

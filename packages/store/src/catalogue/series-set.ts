@@ -3,23 +3,23 @@ import { hasInstance } from "./series-limits.ts";
 import type { SeriesTable } from "./series-table.ts";
 import { type InTurns, keySteps, type StepBudget, sorted } from "./turns.ts";
 
-/** Lists of so many are put in order at once. */
+/** Lists up to this length are sorted without a pause. */
 const fewNumbers = 1_024;
 
 /**
- * The series of one host: numbers of a table that all hosts share. Hosts with the same series share the list as well,
- * once it has been put in order.
+ * The series of one host, as numbers in the table that all hosts share. Hosts with the same series also share the list, once it
+ * has been sorted.
  */
 export class SeriesSet implements Iterable<Series> {
   readonly #table: SeriesTable;
   /** The host's number. */
   #host: number;
-  /** Those beyond the size are room to grow. Without room once in order, and never written to: others may share it. */
+  /** An unsorted list may have spare capacity. A sorted one has none and is never modified, because other hosts may share it. */
   #numbers: Int32Array = new Int32Array(0);
   #size = 0;
   #withInstance = 0;
   #isOrdered = true;
-  /** Series whose kind is not the table's, by number; hardly ever any. */
+  /** The rare series whose kind on this host differs from that in the table, by number. */
   #otherKinds: Map<number, Series> | undefined;
   #hasMixedKinds = false;
 
@@ -42,12 +42,12 @@ export class SeriesSet implements Iterable<Series> {
     return this.#host;
   }
 
-  /** Whether a series came with several kinds: it has the smallest of them, which some of its fragments do not show. */
+  /** Whether a series was reported with several kinds. It then has the smallest, which differs from that in some fragments. */
   get hasMixedKinds(): boolean {
     return this.#hasMixedKinds;
   }
 
-  /** Those of the host, in no order. O(series). */
+  /** Yields the host's series, unsorted. O(series). */
   *all(): Generator<Series, void> {
     for (let i = 0; i < this.#size; i++) yield this.at(this.#numbers[i]!);
   }
@@ -61,7 +61,7 @@ export class SeriesSet implements Iterable<Series> {
     return number >= 0 && this.#table.hasHost(number, this.#host);
   }
 
-  /** A series of the host, of the kind that it has there. */
+  /** Returns a series with the kind that it has on this host. */
   at(number: number): Series {
     return this.#otherKinds?.get(number) ?? this.#table.at(number);
   }
@@ -126,8 +126,8 @@ export class SeriesSet implements Iterable<Series> {
   }
 
   /**
-   * As {@link SeriesSet.numbers}, in turns, for one host whose list is long. What is added meanwhile is left out; what is
-   * removed may be in it. Undefined when numbers may be those of others since.
+   * As {@link SeriesSet.numbers}, but sorts a long list with pauses. Series that are added meanwhile are missing from the
+   * result, and removed ones may be in it. Returns undefined if series numbers were reassigned.
    */
   *numbersInTurns(budget: StepBudget): InTurns<Int32Array | undefined> {
     if (this.#isOrdered || this.#size <= fewNumbers) {
@@ -143,7 +143,7 @@ export class SeriesSet implements Iterable<Series> {
     if (known !== undefined) return this.numbers();
     const keyed: { number: number; key: string }[] = [];
     for (const number of numbers) {
-      // It may be removed meanwhile.
+      // The series may have been removed during a pause.
       if (table.has(number)) keyed.push({ number, key: seriesKey(table.at(number)) });
       if (!budget.isOver(keySteps)) continue;
       yield;
@@ -171,7 +171,7 @@ export class SeriesSet implements Iterable<Series> {
     for (const number of this.numbers()) yield this.at(number);
   }
 
-  /** Drops series, at most so many. The caller removes the host from the table. @returns those dropped */
+  /** Drops up to `max` series and returns their numbers. The caller must remove the host from them in the table. */
   drop(isStale: (number: number) => boolean, max: number = Number.POSITIVE_INFINITY): number[] {
     const stale: number[] = [];
     const kept = this.#numbers.subarray(0, this.#size).filter((number) => {
@@ -189,7 +189,7 @@ export class SeriesSet implements Iterable<Series> {
     return stale;
   }
 
-  /** Takes the host's number from it, for another to have. It has no series then. */
+  /** Gives up the host number, so that another host can reuse it. The set must be empty. */
   disown(): void {
     this.#host = -1;
   }

@@ -6,31 +6,31 @@ import { SharedLists } from "./shared-lists.ts";
 import type { InTurns, StepBudget } from "./turns.ts";
 
 /**
- * The series of all hosts, each described once, however many hosts have it: name and labels to a number. Of each the
- * hosts that have it are known, by number as well. Numbers of removed series are assigned again only after
+ * Interns the series of all hosts: each distinct name and label set is stored once and gets a number, however many hosts have
+ * it. The table also lists the hosts of each series, by host number. The numbers of removed series are reassigned only after
  * {@link SeriesTable.reuseNumbers}.
  *
- * The kind does not count: a series is described with the kind that it came with first.
+ * The kind is not part of a series' identity. The table stores the kind with which the series was first seen.
  */
 export class SeriesTable {
   readonly index: LabelIndex = new LabelIndex();
-  /** Lists of series in order of their keys, by the same lists in order of number. */
+  /** Maps a list of ascending series numbers to the same numbers sorted by series key. */
   readonly orders: SharedLists = new SharedLists();
-  /** Lists of series in the order of fragments. */
+  /** Interns lists of series numbers in the order of their fragments. */
   readonly lists: SharedLists = new SharedLists();
-  /** By number; undefined where a series was removed. */
+  /** The series by number; undefined where a series was removed. */
   readonly #series: (Series | undefined)[] = [];
   readonly #hosts: (Postings | undefined)[] = [];
-  /** Numbers for new series, the lowest last; of them so many are left. */
+  /** Stack of free series numbers, lowest on top, and its size. */
   #free = new Int32Array(0);
   #freeCount = 0;
   #hashes = new Int32Array(16);
-  /** An open-addressed hash table of numbers, one added; 0 for none. Never more than half full. */
+  /** An open-addressing hash table that holds series number + 1, or 0 if empty. It is never more than half full. */
   #slots = new Int32Array(32);
-  /** By a hash of labels alone: the last new series that had them, unless its number is another's by now. */
+  /** By a hash of the labels: the last new series that had them. An entry may be stale, so it is verified before use. */
   readonly #byLabels = new Int32Array(8_192);
   #size = 0;
-  /** By series the kinds that it has on other hosts than those of its description, and on how many. */
+  /** By series number: the kinds other than the table's that the series has on some hosts, with the number of those hosts. */
   readonly #otherKinds: Map<number, Map<Kind, number>> = new Map();
   #generation = 0;
 
@@ -39,17 +39,17 @@ export class SeriesTable {
     return this.#size;
   }
 
-  /** Above all numbers. */
+  /** An exclusive upper bound on the series numbers. */
   get bound(): number {
     return this.#series.length;
   }
 
-  /** Rises when numbers of removed series may be given to others. */
+  /** Increases whenever the numbers of removed series become available for reuse. */
   get generation(): number {
     return this.#generation;
   }
 
-  /** Whether a number is that of a series, and not of one that was removed. */
+  /** Whether the series with this number exists and has not been removed. */
   has(number: number): boolean {
     return this.#series[number] !== undefined;
   }
@@ -73,7 +73,7 @@ export class SeriesTable {
     for (;;) {
       const generation = this.#generation;
       const numbers = yield* this.index.select(conditions, this, budget);
-      // Numbers may be those of others since, as a trim may do; there are minutes between two.
+      // Retry if a trim has reassigned numbers during a pause. Trims are minutes apart, so the loop ends.
       if (this.#generation === generation) return numbers;
     }
   }
@@ -99,9 +99,9 @@ export class SeriesTable {
     return -1;
   }
 
-  /** The number of a series, assigned now when it has none; the caller then adds a host to it. */
+  /** Returns the number of a series, and assigns one if it is new. The caller must then add a host to it. */
   intern({ name, labels, kind }: Series): number {
-    // A value that is made here has no series yet: neither has one with it, and it gets one below.
+    // This leaves no unused index entries: if one is created here, the series is new and is added to it below.
     const nameValue = this.index.ensureName(name);
     const values = labels.map((label) => this.index.ensureLabel(label));
     const hash = values.reduce(hashed, hashed(0, nameValue));
@@ -117,7 +117,10 @@ export class SeriesTable {
     return number;
   }
 
-  /** The labels of a new series. Most series of a scrape have the same as one shortly before them, and share its list. */
+  /**
+   * Returns the label array for a new series. Most series of a scrape have the same labels as a recent one, and share its
+   * array.
+   */
   #listOf(values: readonly LabelValue[], number: number): readonly Label[] {
     const place = values.reduce(hashed, 0) & (this.#byLabels.length - 1);
     const other = this.#series[this.#byLabels[place]!]?.labels;
@@ -131,7 +134,7 @@ export class SeriesTable {
     return countOf(this.#hosts[number]!);
   }
 
-  /** The hosts that have a series, ascending; good until they change. */
+  /** Returns the ascending numbers of the hosts that have a series. The view is valid until they change. */
   hostsOf(number: number): Int32Array {
     return itemsOf(this.#hosts[number]!);
   }
@@ -183,7 +186,7 @@ export class SeriesTable {
     return kinds.sort((a, b) => a - b)[0]!;
   }
 
-  /** Counts a host that has a series with another kind than its description; −1 when it no longer has. */
+  /** Adds or subtracts a host on which a series has another kind than in the table. */
   countKind(number: number, kind: Kind, change: 1 | -1): void {
     const counts = this.#otherKinds.get(number) ?? new Map<Kind, number>();
     const count = (counts.get(kind) ?? 0) + change;
@@ -194,8 +197,8 @@ export class SeriesTable {
   }
 
   /**
-   * Takes series from hosts, and forgets those that no host has then. O(removed · log lists), and one move in each list
-   * that holds some of them.
+   * Removes series from hosts, and deletes the series that no host has afterwards. O(removed · log lists), plus one move in
+   * each affected postings list.
    *
    * @param removed - by series the hosts that lose it, all of which have it
    */
@@ -214,8 +217,8 @@ export class SeriesTable {
   }
 
   /**
-   * Frees the numbers of removed series for new ones, once the removed are more than the others. O(numbers), lists are not
-   * visited. Code that holds numbers while others run has to check that the {@link generation} is still the same.
+   * Makes the numbers of removed series available for reuse, once they outnumber the live ones. O(numbers). Code that holds
+   * series numbers across a pause must check that the {@link generation} is unchanged.
    */
   reuseNumbers(): void {
     let bound = this.#series.length;
@@ -227,7 +230,7 @@ export class SeriesTable {
     this.#free = new Int32Array(this.#freeCount);
     for (let number = 0, place = this.#freeCount; place > 0; number++)
       if (this.#series[number] === undefined) this.#free[--place] = number;
-    // What they remember of lists is by numbers.
+    // Both caches are keyed by series numbers, which are about to change their meaning.
     this.orders.clear();
     this.lists.clear();
     this.#generation++;
@@ -258,7 +261,7 @@ export class SeriesTable {
     this.#slots[slot] = number + 1;
   }
 
-  /** Empties a number's slot, and moves up those behind it that would not be found any more. */
+  /** Deletes a number from the hash table, and shifts later entries back so that their probe sequences stay unbroken. */
   #unhash(number: number): void {
     const slots = this.#slots;
     let gap = this.#home(this.#hashes[number]!);
@@ -282,7 +285,7 @@ export class SeriesTable {
   }
 }
 
-/** Goes on with a hash of series. */
+/** Mixes a label value into the hash of a series. */
 function hashed(hash: number, { symbol }: LabelValue): number {
   const mixed = Math.imul(hash ^ symbol, 0x9e3779b1);
   return mixed ^ (mixed >>> 15);

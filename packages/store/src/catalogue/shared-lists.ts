@@ -1,24 +1,24 @@
 /**
- * What all lists remembered may weigh; beyond it all are forgotten, and those that have a list keep it for themselves.
- * That is 4 MiB: a host that gains series leaves a list behind each time, and fills any room.
+ * The maximum total weight of the cached lists, about 4 MiB. Above it the cache is cleared, and hosts keep the lists that they
+ * have. The limit is needed because a host that gains series leaves an obsolete list behind each time.
  */
 const weightMax = 524_288;
 
-/** What a list takes: its numbers, and as much as so many for itself. */
+/** A list's weight is its length plus a fixed overhead. */
 function weightOf(list: Int32Array): number {
   return list.length + 64;
 }
 
 /**
- * Lists of whole numbers, and what was made of each, so that hosts with equal lists share both. Programs are few, and
- * their hosts many: it pays to compare.
+ * Caches integer lists and a list derived from each, so that hosts with equal lists share both. Many hosts run the same few
+ * programs, so equal lists are common.
  */
 export class SharedLists {
-  /** By hash; of two lists with one hash the newer is remembered. */
+  /** The entries by hash. After a collision, the newer list replaces the older. */
   readonly #byHash = new Map<number, { readonly list: Int32Array; readonly made: Int32Array }>();
   #weight = 0;
 
-  /** What was made of an equal list, or is made now: as long as the list, and kept as that is. */
+  /** Returns the cached result for an equal list, or calls `make` and caches both. The result must be as long as the list. */
   made(list: Int32Array, make: (list: Int32Array) => Int32Array): Int32Array {
     const hash = hashOf(list);
     const known = this.#byHash.get(hash);
@@ -31,7 +31,7 @@ export class SharedLists {
     return made;
   }
 
-  /** What was made of an equal list; undefined when that is not remembered. */
+  /** Returns the cached result for an equal list, if there is one. */
   find(list: Int32Array): Int32Array | undefined {
     const known = this.#byHash.get(hashOf(list));
     return known !== undefined && isEqual(known.list, list) ? known.made : undefined;

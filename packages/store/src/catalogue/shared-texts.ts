@@ -1,19 +1,19 @@
 import { copyWords } from "@mon/base";
 import { isSameBytes } from "../sample/wire-walk.ts";
 
-/** Words are copied, so that reading and writing go on for some bytes behind a text. */
+/** Padding after the last string. Strings are copied in whole words, which may overrun their end. */
 export const spareBytes = 8;
 
-/** By hash: where a text was seen last, in any store of texts. An entry is only a guess, which is checked. */
+/** By hash: the offset at which a string was last seen, in any instance. An entry is only a hint, and is verified. */
 const guesses = new Int32Array(8_192);
 
-/** Texts as bytes, one after another. A text that was added or {@link SharedTexts.recall}ed a short while ago is mostly not stored again. */
+/** An append-only buffer of byte strings. A string that was recently added or recalled is usually not stored again. */
 export class SharedTexts {
   /** Replaced when it grows. */
   view: DataView = new DataView(new ArrayBuffer(0));
   #length = 0;
 
-  /** @returns where the text stands */
+  /** @returns the offset of the string in {@link view} */
   add(source: DataView, start: number, length: number, hash: number): number {
     const guess = guesses[hash & (guesses.length - 1)]!;
     if (guess + length <= this.#length && isSameBytes(source, start, this.view, guess, length)) return guess;
@@ -30,7 +30,7 @@ export class SharedTexts {
     return at;
   }
 
-  /** Lets {@link SharedTexts.add} find a text that is there. */
+  /** Restores the hint for a stored string, so that {@link SharedTexts.add} finds it. */
   recall(at: number, hash: number): void {
     guesses[hash & (guesses.length - 1)] = at;
   }

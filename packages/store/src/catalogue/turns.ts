@@ -1,25 +1,27 @@
 /**
- * Work that is done in parts: it yields where others may run, and returns what came of it. Each part is of
- * {@link turnSteps} steps at most, and a little.
+ * Cooperative scheduling for long computations, which would otherwise block the event loop. A computation is a generator that
+ * counts its work in steps and pauses (yields) when its budget is used up. The work between two pauses is called a turn.
  */
+
+/** A computation that yields at each pause and returns its result. A turn takes little more than {@link turnSteps} steps. */
 export type InTurns<T> = Generator<undefined, T>;
 
 /**
- * Steps of one part, where a step is a look at a number in a list: of a few milliseconds at most, so that several such
- * callers may follow one another within one turn of the event loop.
+ * The budget of one turn, where a step is the cost of reading one number in a list. A turn takes a few milliseconds at most,
+ * because several computations may run in the same iteration of the event loop.
  */
 export const turnSteps = 65_536;
 
-/** What a look at a series or a value costs, in steps. */
+/** The cost of examining a series or a value, in steps. */
 export const lookSteps = 4;
-/** What a comparison of keys, or making one, costs, in steps. */
+/** The cost of building or comparing a series key, in steps. */
 export const keySteps = 32;
 
-/** Counts steps, and says when it is time to let others run. */
+/** Counts steps, and says when it is time to pause. */
 export class StepBudget {
   #left = turnSteps;
 
-  /** @returns whether a part ends here; the next has begun then */
+  /** Charges some steps. @returns whether the budget is used up; it is then reset for the next turn */
   isOver(steps: number): boolean {
     this.#left -= steps;
     if (this.#left > 0) return false;
@@ -28,7 +30,7 @@ export class StepBudget {
   }
 }
 
-/** Does all parts at once. */
+/** Runs a computation to its end without pausing. */
 export function atOnce<T>(work: InTurns<T>): T {
   for (;;) {
     const { done, value } = work.next();
@@ -36,7 +38,7 @@ export function atOnce<T>(work: InTurns<T>): T {
   }
 }
 
-/** Does the parts one by one. @param breathe - lets others run */
+/** Runs a computation, and awaits `breathe` at each pause. */
 export async function inTurns<T>(work: InTurns<T>, breathe: () => Promise<void>): Promise<T> {
   for (;;) {
     const { done, value } = work.next();
@@ -45,7 +47,7 @@ export async function inTurns<T>(work: InTurns<T>, breathe: () => Promise<void>)
   }
 }
 
-/** Items in an order, as `sort` would have them; the list given is left as it is. */
+/** Returns a sorted copy of the items. It is a merge sort that pauses. */
 export function* sorted<T>(
   items: readonly T[],
   isBefore: (a: T, b: T) => boolean,
@@ -73,5 +75,5 @@ export function* sorted<T>(
   return from;
 }
 
-/** Items that are sorted at once. */
+/** The number of items that are sorted without a pause. */
 const runLength = 1_024;

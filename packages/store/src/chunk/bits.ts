@@ -1,13 +1,13 @@
 import type { ByteWriter } from "../bytes/byte-writer.ts";
 import { chunkInvalid } from "./byte-reader.ts";
 
-/** How many bits a whole number from 0 to 2^53 has. */
+/** How many bits an integer from 0 to 2^53 has. */
 export function bitLength(value: number): number {
   if (value < 0x1_0000_0000) return 32 - Math.clz32(value);
   return 64 - Math.clz32(value / 0x1_0000_0000);
 }
 
-/** Bytes behind the last that may be written to. */
+/** The writer may overwrite this many bytes after its output. */
 export const spareBytes = 3;
 
 /** Writes bits into bytes, the lowest first. The caller reserves the room, and {@link spareBytes} behind it. */
@@ -25,13 +25,13 @@ export class BitWriter {
     this.#heldCount = 0;
   }
 
-  /** The lowest `count` bits of a number that has no others; at most 24. */
+  /** Writes a value that fits in `count` bits, where `count` is at most 24. */
   put(value: number, count: number): void {
     const held = this.#held | (value << this.#heldCount);
     const heldCount = this.#heldCount + count;
     const bytes = this.#bytes;
     const position = this.#position;
-    // Whether they are whole or not: to write them all is cheaper than to find out.
+    // Writing all three bytes is cheaper than checking how many are complete.
     bytes[position] = held;
     bytes[position + 1] = held >>> 8;
     bytes[position + 2] = held >>> 16;
@@ -40,7 +40,7 @@ export class BitWriter {
     this.#heldCount = heldCount & 7;
   }
 
-  /** As {@link put}, at most 53. */
+  /** As {@link put}, for up to 53 bits. */
   putLong(value: number, count: number): void {
     let rest = value;
     let left = count;
@@ -53,7 +53,7 @@ export class BitWriter {
     this.put(rest, left);
   }
 
-  /** As {@link put}, for the 32-bit number in `value`, at most 32. */
+  /** As {@link put}, for up to 32 bits of a 32-bit integer. */
   putWord(value: number, count: number): void {
     if (count <= 16) this.put(value, count);
     else {
@@ -62,24 +62,24 @@ export class BitWriter {
     }
   }
 
-  /** Fills the last byte with zeros and gives the bytes to `out`. */
+  /** Pads the last byte with zeros and updates the length of `out`. */
   end(out: ByteWriter): void {
     if (this.#heldCount > 0) this.#bytes[this.#position++] = this.#held;
     out.length = this.#position;
   }
 }
 
-/** Bytes behind the last that may be looked at before the end is noticed: more than any one number takes. */
+/** Padding after the input, which a reader may touch before it notices the end. It is larger than any single number. */
 const padding = 32;
-/** Bytes of scratch that are kept. */
+/** A scratch buffer above this size is replaced when the next reader is created. */
 const keptBytesMax = 1024 * 1024;
 
 let scratch = new Uint8Array(4_096);
 let scratchView = new DataView(scratch.buffer);
 
 /**
- * Reads what {@link BitWriter} wrote. Hot loops take {@link view} and {@link position} into local variables; a few bytes
- * behind the end can be looked at and are anything, so that the end need be checked only after each number read.
+ * Reads what {@link BitWriter} wrote. Hot loops copy {@link view} and {@link position} into local variables. The input is
+ * padded with arbitrary bytes, so they need to check for the end only after each number.
  */
 export class BitReader {
   readonly view: DataView;
@@ -88,7 +88,7 @@ export class BitReader {
   /** In bits. */
   readonly length: number;
 
-  /** Copies `bytes` to a place that the next reader uses too: one at a time. */
+  /** Copies `bytes` into a shared scratch buffer, so only one reader can be in use at a time. */
   constructor(bytes: Uint8Array) {
     const needed = bytes.length + padding;
     if (needed > scratch.length || scratch.length > keptBytesMax) {
@@ -100,7 +100,7 @@ export class BitReader {
     this.length = 8 * bytes.length;
   }
 
-  /** At most 24 bits. */
+  /** Reads up to 24 bits. */
   take(count: number): number {
     const window = this.view.getUint32(this.position >>> 3, true) >>> (this.position & 7);
     this.position += count;
@@ -108,7 +108,7 @@ export class BitReader {
     return window & ((1 << count) - 1);
   }
 
-  /** At most 53 bits. */
+  /** Reads up to 53 bits. */
   takeLong(count: number): number {
     if (count <= 24) return this.take(count);
     const low = this.take(24);
@@ -117,7 +117,7 @@ export class BitReader {
     return low + (middle + this.take(count - 48) * 0x100_0000) * 0x100_0000;
   }
 
-  /** A 32-bit number of at most 32 bits, as unsigned. */
+  /** Reads up to 32 bits as an unsigned integer. */
   takeWord(count: number): number {
     if (count <= 16) return this.take(count);
     const low = this.take(16);
@@ -131,7 +131,7 @@ export class BitReader {
   }
 }
 
-/** The error that says that bits end too early. */
+/** Creates the error for a truncated bit stream. */
 export function pastEnd(): Error {
   return chunkInvalid("the bits end too early");
 }

@@ -2,18 +2,18 @@ import { StoreError } from "../errors.ts";
 
 const textDecoder = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
 
-/** The error that says that bytes are no chunk, or no longer. */
+/** Creates the error for an invalid or damaged chunk. */
 export function chunkInvalid(reason: string, cause?: unknown): StoreError {
   return new StoreError("STORE_CHUNK_INVALID", reason, cause === undefined ? undefined : { cause });
 }
 
-/** Reads bytes from front to back and never beyond their end. */
+/** A sequential byte reader with bounds checks. */
 export class ByteReader {
   readonly bytes: Uint8Array;
   position: number;
   readonly end: number;
 
-  /** @param bytes - not copied; of which those from `position` to before `end` are read */
+  /** Reads the range [`position`, `end`) of `bytes`, without copying it. */
   constructor(bytes: Uint8Array, position = 0, end: number = bytes.length) {
     this.bytes = bytes;
     this.position = position;
@@ -24,7 +24,7 @@ export class ByteReader {
     return this.end - this.position;
   }
 
-  /** @throws {StoreError} STORE_CHUNK_INVALID at the end, as all that follow */
+  /** @throws {StoreError} STORE_CHUNK_INVALID at the end of the input, like all methods below */
   byte(): number {
     if (this.position >= this.end) throw chunkInvalid("the bytes end too early");
     return this.bytes[this.position++]!;
@@ -35,7 +35,7 @@ export class ByteReader {
     return (low | (this.byte() << 24)) >>> 0;
   }
 
-  /** A whole number from 0 to 2^53. */
+  /** Reads a varint from 0 to 2^53. */
   varint(): number {
     const first = this.byte();
     if (first < 0x80) return first;
@@ -51,12 +51,12 @@ export class ByteReader {
     throw chunkInvalid("a number has more than 53 bits");
   }
 
-  /** A whole number from -2^52 to 2^52. */
+  /** Reads a zigzag varint from -2^52 to 2^52. */
   signed(): number {
     return unzigzag(this.varint());
   }
 
-  /** A number of things of which each takes at least `size` bytes of what is left, so that a loop over them ends. */
+  /** Reads a count of items of at least `size` bytes each, and rejects it if the remaining input cannot hold that many. */
   count(size = 1): number {
     const count = this.varint();
     if (count * size > this.remaining) {
@@ -71,7 +71,7 @@ export class ByteReader {
     return this.bytes.subarray(start, start + count);
   }
 
-  /** Passes over bytes. @returns where they begin */
+  /** Skips bytes. @returns the offset of the first one */
   skip(count: number): number {
     if (count > this.remaining)
       throw chunkInvalid(`the chunk ends early: ${count} more bytes are needed, ${this.remaining} are left`);

@@ -10,28 +10,28 @@ import { readSeriesList, visitSeriesList } from "./series-list.ts";
 import { type ColumnSummary, readSummary } from "./summary.ts";
 import { WrittenTimeSets } from "./written-time-sets.ts";
 
-/** Where a column is. */
+/** The header's entry for a column. */
 interface ColumnEntry {
   readonly setIndex: number;
   readonly size: number;
-  /** Where in the header's body the column lies; -1 when it does not. */
+  /** The offset of an inline column in the header's body; -1 if the column is stored outside the header. */
   readonly inlineAt: number;
-  /** Of a column that does not. */
+  /** The CRC-32 of a column that is stored outside the header. */
   readonly checksum: number;
-  /** Where in the body its summary is, after a byte with its size; -1 when it has none. */
+  /** The offset of the column's summary in the body, after its size byte; -1 if it has none. */
   readonly summaryAt: number;
 }
 
 /**
- * A chunk being read. The header is checked and read at once, instants and columns when they are first asked for.
- * Keeps a view of the bytes it was made of, which must not change.
+ * Reads a chunk. The header is verified and parsed immediately, and timestamps and columns are decoded on demand. The object
+ * keeps a view of its input, which must not change.
  */
 export class Chunk {
-  /** The list of series as it is stored: equal bytes mean equal lists. A view. */
+  /** A view of the encoded series list. Equal bytes mean equal lists. */
   readonly seriesBytes: Uint8Array;
-  /** The first instant of any column. */
+  /** The first timestamp of any column. */
   readonly startMs: number;
-  /** The last instant of any column. */
+  /** The last timestamp of any column. */
   readonly endMs: number;
   /** Samples in all columns. */
   readonly samples: number;
@@ -61,7 +61,7 @@ export class Chunk {
   }
 
   /**
-   * A chunk from one value, as `joinChunk` makes it.
+   * Parses a complete chunk, as `joinChunk` returns it.
    *
    * @throws {StoreError} STORE_CHUNK_INVALID; STORE_VERSION_UNKNOWN when a newer version wrote it
    */
@@ -94,7 +94,7 @@ export class Chunk {
   }
 
   /**
-   * A chunk from its header, and columns that are asked for when they are read; those in the header are not.
+   * Parses a chunk's header. `fetch` supplies a column when it is read, unless the column is inline in the header.
    *
    * @throws {StoreError} STORE_CHUNK_INVALID; STORE_VERSION_UNKNOWN when a newer version wrote it
    */
@@ -109,7 +109,7 @@ export class Chunk {
   }
 
   /**
-   * In the order in which the columns were given. Chunks with equal lists may share one.
+   * The series, in the order of the columns. Chunks with equal lists may share the array.
    *
    * @throws {StoreError} STORE_CHUNK_INVALID, after {@link Chunk.parseLazily} only
    */
@@ -133,10 +133,11 @@ export class Chunk {
   }
 
   /**
-   * The samples of a series, all or those of a range; those after it are not decoded. The arrays are the caller's.
+   * Decodes the samples of a series, optionally only those in a range. Later samples are not decoded. The caller owns the
+   * arrays.
    *
    * @param index - into {@link series}
-   * @throws {StoreError} STORE_CHUNK_INVALID when the column or its instants are not what was written
+   * @throws {StoreError} STORE_CHUNK_INVALID when the column or its timestamps are not what was written
    * @throws {RangeError} when there is no such column
    */
   column(index: number, range?: TimeRange): SeriesColumn {
@@ -151,8 +152,8 @@ export class Chunk {
   /**
    * As {@link column}, without flags, and into the caller's memory.
    *
-   * @param reserve - gives the memory for so many values; not called when there are none
-   * @returns their instants, which are not to be changed: series that have the same ones share them
+   * @param reserve - returns an array for this many values; it is not called if there are none
+   * @returns the timestamps, which must not be modified because several series may share them
    * @throws {StoreError} as {@link column} does
    */
   readInto(index: number, range: TimeRange, reserve: (length: number) => Float64Array): Float64Array {
@@ -208,7 +209,7 @@ export class Chunk {
   }
 }
 
-/** The index of the first instant at or after `ms`. */
+/** The index of the first timestamp at or after `ms`. */
 function firstFrom(instants: Float64Array, ms: number): number {
   let low = 0;
   let high = instants.length;
@@ -220,9 +221,9 @@ function firstFrom(instants: Float64Array, ms: number): number {
   return low;
 }
 
-/** A header whose checksum is right. */
+/** A header whose checksum has been verified. */
 interface Header {
-  /** In bytes, with all that goes before the body. */
+  /** The total size in bytes, including the fields before the body. */
   readonly length: number;
   readonly body: Uint8Array;
   readonly isNegative: boolean;
@@ -241,7 +242,8 @@ function readHeader(bytes: Uint8Array): Header {
   const plainLength = isCompressed ? reader.varint() : 0;
   const content = reader.take(reader.varint());
   const length = reader.position;
-  // All versions have the same frame, and each its own checksum, so that a flipped version is not taken for a newer one.
+  // All versions have the same framing, and the version seeds the checksum. A corrupted version byte is therefore reported as
+  // damage, not as a newer version.
   if (crc32(bytes.subarray(5, length), found) !== checksum) {
     throw chunkInvalid("the header of the chunk is damaged");
   }

@@ -1,21 +1,21 @@
 import { constants } from "node:zlib";
 
-/** How much time encoding may take: `fast` chooses by looking, `small` tries what there is, zstd too. */
+/** The encoding effort: `fast` picks an encoding by heuristics, and `small` tries all of them, including zstd. */
 export type Effort = "fast" | "small";
 
-/** Samples of one column; an hour of milliseconds is less. Bounds what a forged chunk can make its reader allocate. */
+/** The maximum number of samples in a column, more than an hour has milliseconds. It bounds allocations for a forged chunk. */
 export const columnSamplesMax: number = 2 ** 22;
 
 /** How the values of a column are written: the low bits of its first byte. */
 export const method = {
-  /** All the same, a decimal: exponent, mantissa. */
+  /** All values are the same decimal: an exponent and a mantissa follow. */
   constantDecimal: 0,
-  /** All the same: eight bytes. */
+  /** All values are the same: its eight bytes follow. */
   constantBits: 1,
-  /** Eight bytes each. */
+  /** Raw doubles of eight bytes each. */
   bits: 2,
   xor: 3,
-  /** Decimals; their residuals in varints. */
+  /** Decimals, with their residuals as varints. */
   varints: 4,
   packed: 5,
   prefixed: 6,
@@ -24,16 +24,16 @@ export const method = {
 
 /** The other bits of a column's first byte. */
 export const columnFlag = {
-  /** The body is a zstd frame without its magic number, after the length that it has without zstd. */
+  /** The body is the uncompressed length, followed by a zstd frame without its magic number. */
   zstd: 8,
-  /** Marks come before the values. */
+  /** The samples' flags (marks) precede the values. */
   marked: 16,
 } as const;
 
 /** The bits of {@link method} in a column's first byte. */
 export const methodMask = 7;
 
-/** The byte that begins decimals: the exponent in four bits, the order in two, and what follows. */
+/** The fields of the first byte of a decimal column: the exponent (4 bits), the order (2 bits), and two flags. */
 export const decimalsHead = {
   exponentMask: 15,
   orderShift: 4,
@@ -45,7 +45,7 @@ export const decimalsHead = {
 /** What every zstd frame begins with. */
 export const zstdMagic: Uint8Array = Uint8Array.of(0x28, 0xb5, 0x2f, 0xfd);
 
-/** For columns: lengths and checksums are the chunk's own. */
+/** The zstd options for columns. The chunk has its own lengths and checksums, so the frame omits them. */
 export const zstdOptions: { params: Record<number, number> } = {
   params: {
     [constants.ZSTD_c_compressionLevel]: 9,

@@ -1,20 +1,20 @@
 import { Decimals } from "./decimals.ts";
 import { Residuals } from "./residuals.ts";
 
-/** Samples that memory is kept for from one column to the next; longer columns allocate. */
+/** Scratch memory for up to this many samples is reused. Longer columns allocate their own. */
 const keptSamplesMax = 65_536;
 
-/** A column being worked on, as numbers and as bits: JavaScript does not keep a NaN's payload in a number. */
+/** The current column, both as numbers and as bits, because JavaScript does not preserve a NaN's payload in a number. */
 class ColumnScratch {
   values: Float64Array = new Float64Array(64);
-  /** The memory of `values`: two for each, the lower first. */
+  /** A view of `values` with two words for each value, the low one first. */
   words: Uint32Array = new Uint32Array(this.values.buffer);
-  /** The memory of `values`. */
+  /** A view of `values` as bytes. */
   bytes: Uint8Array = new Uint8Array(this.values.buffer);
   decimals: Decimals = new Decimals();
   residuals: Residuals = new Residuals();
 
-  /** Makes room for so many samples, and frees the memory of a longer column before. */
+  /** Makes room for `length` samples, and releases an oversized buffer from an earlier column. */
   hold(length: number): void {
     const capacity = this.values.length;
     if (length <= capacity && capacity <= keptSamplesMax) return;
@@ -26,5 +26,5 @@ class ColumnScratch {
   }
 }
 
-/** One for all: a column is written or read in one go. */
+/** The shared instance. Sharing is safe because a column is written or read synchronously. */
 export const scratch: ColumnScratch = new ColumnScratch();

@@ -4,34 +4,35 @@ import { type ByteReader, chunkInvalid } from "./byte-reader.ts";
 /** The largest power of ten that is tried. */
 const exponentMax = 15;
 
-/** The largest mantissa: the difference of two differences, its sign folded in, still is a whole number of 53 bits. */
+/** The largest mantissa. With it, a zigzag-encoded delta of deltas still fits in 53 bits. */
 const mantissaMax = 2 ** 50;
 
-/** Adding and taking away this rounds a number below 2^51 to a whole one: its last bit is worth 1. */
+/** Adding and subtracting this constant rounds a number below 2^51 to an integer, because the sum's last bit is worth 1. */
 const rounder = 1.5 * 2 ** 52;
 
-// Written out: raising to a power may round.
+// These are literals because exponentiation may round.
 const powersOfTen = Float64Array.of(
   ...[1, 1e1, 1e2, 1e3, 1e4, 1e5, 1e6, 1e7, 1e8, 1e9, 1e10, 1e11, 1e12, 1e13, 1e14, 1e15],
 );
 
 /**
- * Values as whole numbers over a common power of ten: 0.25, 1.5 become 25, 150 over 100. A double is taken for a decimal
- * when dividing the whole number by the power gives it back to the bit; as both are exact doubles and division rounds
- * correctly, it then does so everywhere. What is none (a NaN, a -0, a third) is an exception, kept as it is.
+ * Represents values as integers over a common power of ten: 0.25 and 1.5 become 25 and 150 over 100. A double counts as a
+ * decimal if dividing the integer by the power restores it bit for bit. Both operands are exact and division is correctly
+ * rounded, so every machine gets the same result. Other values, such as NaN, -0 or 1/3, are exceptions and are stored as raw
+ * bits.
  */
 export class Decimals {
   exponent = 0;
-  /** As many as there are values; that of an exception repeats the one before. */
+  /** One mantissa for each value. An exception repeats the previous mantissa. */
   mantissas: Float64Array = new Float64Array(64);
   /** Indices of exceptions, rising. */
   readonly exceptions: number[] = [];
 
   /**
-   * Finds them. O(values), up to {@link exponentMax} times as long for each exception.
+   * Finds the exponent, the mantissas and the exceptions. O(values); an exception costs up to {@link exponentMax} attempts.
    *
-   * @param values - with `words`, the same memory
-   * @returns false when more than `exceptionsMax` of them are no decimals
+   * @param values - a view of the same memory as `words`
+   * @returns false if there are more than `exceptionsMax` exceptions
    */
   find(values: Float64Array, words: Uint32Array, length: number, exceptionsMax: number): boolean {
     if (this.mantissas.length < length) this.mantissas = new Float64Array(2 ** Math.ceil(Math.log2(length)));
@@ -45,7 +46,7 @@ export class Decimals {
       const value = values[i]!;
       let mantissa = value * power + rounder - rounder;
       if (
-        // Most columns are of whole numbers: no need to divide.
+        // Most columns are of integers: no need to divide.
         (power === 1 ? mantissa : mantissa / power) !== value ||
         mantissa > mantissaMax ||
         mantissa < -mantissaMax ||
@@ -86,20 +87,20 @@ export class Decimals {
   }
 }
 
-/** The smallest power of ten, from `from` on, over which a value is a whole number; -1 when there is none. */
+/** The smallest power of ten, from `from` on, over which a value is an integer; -1 when there is none. */
 function exponentOf(value: number, high: number, from: number): number {
   if (value === 0 && high !== 0) return -1;
   for (let exponent = from; exponent <= exponentMax; exponent++) {
     const power = powersOfTen[exponent]!;
     const mantissa = value * power + rounder - rounder;
-    // Also ends with a NaN.
+    // The negated form also returns for NaN.
     if (!(mantissa <= mantissaMax && mantissa >= -mantissaMax)) return -1;
     if (mantissa / power === value) return exponent;
   }
   return -1;
 }
 
-/** Exceptions that were read: where they are and what is there instead. */
+/** The decoded exceptions of a column: their indexes and their bits. */
 export interface Exceptions {
   readonly indices: readonly number[];
   /** Two words for each, the lower first. */
@@ -123,9 +124,9 @@ export function readExceptions(reader: ByteReader, length: number): Exceptions {
 }
 
 /**
- * Values from whole numbers, `mantissas[from .. to)` over a power of ten.
+ * Divides the mantissas in [`from`, `to`) by a power of ten.
  *
- * @param values - gets them from its start on
+ * @param values - receives the results, from index 0
  */
 export function valuesFromMantissas(
   mantissas: Float64Array,

@@ -13,11 +13,14 @@ import { writeColumn } from "./write-column.ts";
 /** How to encode a chunk. */
 export interface EncodeChunkOptions {
   /**
-   * `fast` (the default) looks at each column and chooses; `small` tries everything, zstd too, and keeps what is
-   * smallest, for a multiple of the time.
+   * `fast`, the default, picks each column's encoding by heuristics. `small` tries all encodings, including zstd, and keeps the
+   * smallest result, which takes several times as long.
    */
   readonly effort?: Effort;
-  /** Default 1, which every release reads. Version 2 answers windows that cover it from its header, for some bytes a column. */
+  /**
+   * Default 1, which every release reads. Version 2 adds a short summary of each column to the header, which answers query
+   * windows that cover the whole chunk.
+   */
   readonly version?: ChunkVersion;
 }
 
@@ -26,11 +29,11 @@ export interface EncodedChunk {
   /** The content id (R3), in two halves. */
   readonly idHigh: number;
   readonly idLow: number;
-  /** Series, instants, and columns so small that they are part of the header. */
+  /** Series, timestamps, and columns so small that they are part of the header. */
   readonly header: Uint8Array;
   /** By series, in the order given; empty when the column is in the header. */
   readonly columns: readonly Uint8Array[];
-  /** The header, then the columns: one value that holds all of the chunk, of which the others are views. */
+  /** The whole chunk: the header, followed by the columns. `header` and `columns` are views of it. */
   readonly joined: Uint8Array;
 }
 
@@ -43,13 +46,12 @@ const head = new ByteWriter();
 const zstdOptions = { params: { [constants.ZSTD_c_compressionLevel]: 9 } };
 
 /**
- * Encodes columns of different series of one host as a chunk. Nothing of the input is kept. The same input gives the
- * same chunk; with `small` only under the same zstd, as other versions may make other bytes of the same samples.
- * O(samples).
+ * Encodes the columns of distinct series of one host as a chunk, and keeps no reference to them. The output is deterministic;
+ * with `small` this holds only for the same version of zstd. O(samples).
  *
  * @param columns - at least one, none without samples
  * @throws {RangeError} when there are no columns, or a column is empty, does not rise, has parts of different lengths or
- *   more than 2^22 samples, or the instants span more than 2^50 ms, or names and labels take more than 64 MiB
+ *   more than 2^22 samples, or the timestamps span more than 2^50 ms, or names and labels take more than 64 MiB
  */
 export function encodeChunk(
   columns: readonly SeriesColumn[],
@@ -134,7 +136,7 @@ function assertLengths({ series, timestampsMs, values, flags }: SeriesColumn): v
   );
 }
 
-/** Writes the entry of the column that was written last into the header's body. A small column moves there. @returns whether it has */
+/** Writes the header entry for the last column, and moves a small column into the header. @returns whether it was moved */
 function writeEntry(start: number): boolean {
   const { bytes } = apart;
   const length = apart.length - start;
@@ -149,10 +151,10 @@ function writeEntry(start: number): boolean {
   return true;
 }
 
-/** Bytes that zstd has to save of a header: each reader of the chunk pays for it, as much as for decoding a column or two. */
+/** The header is compressed only if that saves this many bytes. Decompressing it costs each reader as much as a column or two. */
 const savedBytesMin = 256;
 
-/** Puts version, checksum and length before the header's body, and the columns apart behind it. */
+/** Assembles the chunk: version, checksum and length, then the header's body, then the columns that are not inline. */
 function sealHeader(isNegative: boolean, effort: Effort, version: ChunkVersion): Uint8Array {
   const plain = body.bytes.subarray(0, body.length);
   const compressed = effort === "small" ? zstdCompressSync(plain, zstdOptions) : plain;
@@ -174,7 +176,7 @@ function sealHeader(isNegative: boolean, effort: Effort, version: ChunkVersion):
   return sealed;
 }
 
-/** One value of a chunk's parts, as {@link EncodedChunk.joined} is: the header itself when it has all columns. */
+/** Concatenates a chunk's parts, like {@link EncodedChunk.joined}. If all columns are inline, it returns the header itself. */
 export function joinChunk({ header, columns }: Pick<EncodedChunk, "header" | "columns">): Uint8Array {
   let length = header.length;
   for (const part of columns) length += part.length;

@@ -8,15 +8,15 @@ export const newestChunkVersion: ChunkVersion = 2;
 export const headerFlag = {
   /** What follows is compressed by zstd. */
   zstd: 1,
-  /** The first instant is before 1970. */
+  /** The first timestamp is before 1970. */
   negativeStart: 2,
 } as const;
 
 /**
- * Columns up to so long lie in the header, under its checksum: one of their own would cost them four bytes of a few,
- * and fetching one by itself more than fetching it with the header.
+ * Columns up to this size are stored inline in the header and are covered by its checksum. For such small columns, a separate
+ * checksum and a separate fetch would cost too much.
  */
 export const inlineBytesMax = 32;
 
-/** The longest header, without zstd: bounds what a forged one can make its reader allocate. */
+/** The maximum uncompressed size of a header. It bounds allocations for a forged chunk. */
 export const headerBytesMax: number = 64 * 1024 * 1024;

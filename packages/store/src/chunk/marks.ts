@@ -7,7 +7,7 @@ export function hasMarks(flags: Uint32Array): boolean {
   return false;
 }
 
-/** Writes flags as runs of equal ones: outliers come in stretches, if at all. */
+/** Writes flags with run-length encoding, since outliers are rare and come in runs. */
 export function writeMarks(out: ByteWriter, flags: Uint32Array): void {
   for (let i = 0; i < flags.length; ) {
     const start = i;
@@ -18,7 +18,7 @@ export function writeMarks(out: ByteWriter, flags: Uint32Array): void {
   }
 }
 
-/** Reads the flags of a column of `length` samples, and gives those from `from` to before `to`. */
+/** Reads the flags of a column of `length` samples, and returns those in [`from`, `to`). */
 export function readMarks(reader: ByteReader, length: number, from: number, to: number): Uint32Array {
   const flags = new Uint32Array(to - from);
   for (let start = 0; start < length; ) {

@@ -1,10 +1,10 @@
 import type { SeriesColumn } from "../read/columns.ts";
 import { compareBits } from "../sample/fold.ts";
 
-/** A column of several, and how often they disagreed. */
+/** The result of merging columns. */
 export interface MergedColumn {
   readonly column: SeriesColumn;
-  /** Instants at which parts disagreed, each counted once. */
+  /** Timestamps at which parts disagreed, each counted once. */
   readonly conflicts: number;
 }
 
@@ -19,9 +19,9 @@ interface Cursor {
 }
 
 /**
- * Folds columns of one series (R4): the samples of all, of several at one instant the greatest, and the smallest kind.
- * Parts may overlap in any way. The result is the same for any order of parts.
- * O(samples × log(parts)); stretches where one part is alone are copied whole.
+ * Merges columns of one series (R4). The result has the samples of all parts, the greatest value where several have the same
+ * timestamp, and the smallest kind. Parts may overlap in any way, and their order does not matter. O(samples × log(parts));
+ * ranges that only one part covers are copied in bulk.
  *
  * @param parts - at least one; not kept, and copied even when there is only one
  * @throws {RangeError} when there are none
@@ -33,7 +33,7 @@ export function mergeColumns(parts: readonly SeriesColumn[]): MergedColumn {
 
 class Merge {
   readonly #series: SeriesColumn["series"];
-  /** A binary heap: the cursor with the smallest instant comes first. */
+  /** A binary heap: the cursor with the smallest timestamp comes first. */
   readonly #heap: Cursor[];
   readonly #timestampsMs: Float64Array;
   readonly #values: Float64Array;
@@ -41,7 +41,7 @@ class Merge {
   readonly #flags: Uint32Array;
   #length = 0;
   #conflicts = 0;
-  /** Where the last conflict is, so that an instant counts once however many parts disagree. */
+  /** Where the last conflict is, so that a timestamp counts once however many parts disagree. */
   #conflictIndex = -1;
 
   constructor(parts: readonly SeriesColumn[]) {
@@ -84,13 +84,13 @@ class Merge {
     };
   }
 
-  /** The end of the stretch that the top has to itself; at least one sample. */
+  /** Returns the end of the run of samples that the top cursor has before any other cursor. The run has at least one sample. */
   #runEnd({ timestampsMs, position }: Cursor): number {
     const heap = this.#heap;
     let next = Number.POSITIVE_INFINITY;
     if (heap.length > 1) next = instantOf(heap[1]!);
     if (heap.length > 2) next = Math.min(next, instantOf(heap[2]!));
-    // In growing strides, then by halves: parts either take turns, or one is alone for long.
+    // Galloping search: runs are either very short, when parts interleave, or very long.
     let low = position + 1;
     let stride = 1;
     while (low + stride <= timestampsMs.length && timestampsMs[low + stride - 1]! < next) {
@@ -152,7 +152,7 @@ class Merge {
     this.#conflicts++;
   }
 
-  /** Lets a cursor sink to where no smaller one is below it. */
+  /** Sifts a cursor down to restore the heap order. */
   #sink(from: number): void {
     const heap = this.#heap;
     let at = from;
@@ -171,7 +171,7 @@ class Merge {
 }
 
 function cursorOf({ timestampsMs, values, flags }: SeriesColumn): Cursor {
-  // A view of words must begin at a multiple of four, which that of doubles does.
+  // A Uint32Array must be aligned to four bytes, which a Float64Array always is.
   const words = new Uint32Array(values.buffer, values.byteOffset, 2 * values.length);
   return { timestampsMs, values, words, flags, position: 0 };
 }

@@ -2,8 +2,8 @@ import type { ByteWriter } from "../bytes/byte-writer.ts";
 import type { ByteReader } from "./byte-reader.ts";
 
 /**
- * Writes doubles byte by byte of their bits, all highest bytes first, then all second ones and so on. Signs, exponents
- * and first digits repeat where the rest is noise: together they are what zstd can make small.
+ * Writes doubles as byte planes: the highest byte of every value, then the second byte of every value, and so on. This groups
+ * the signs, exponents and leading digits, which repeat even in noisy data, so that zstd can compress them.
  *
  * @param bytes - eight for each double, the lowest first
  */
@@ -14,7 +14,7 @@ export function writePlanes(out: ByteWriter, bytes: Uint8Array, length: number):
   }
 }
 
-/** Reads the first `count` of doubles. */
+/** Reads the first `count` of `length` doubles. */
 export function readPlanes(reader: ByteReader, bytes: Uint8Array, length: number, count: number): void {
   const planes = reader.take(8 * length);
   for (let plane = 7; plane >= 0; plane--) {

@@ -1,28 +1,28 @@
 import type { ByteWriter } from "../bytes/byte-writer.ts";
 import { type ByteReader, chunkInvalid } from "./byte-reader.ts";
 
-/** The longest code, in bits: a table of 2^11 entries decodes any in one look. */
+/** The maximum code length in bits. A table of 2^11 entries then decodes any code with one lookup. */
 export const codeLengthMax = 11;
 
-/** A canonical Huffman code, made from counts or read; rebuilt for each column in the same memory. */
+/** A canonical Huffman code over symbols called classes. It is built from counts or read, and is reused for each column. */
 export class PrefixCode {
   readonly #classCount: number;
-  /** By class, how often it occurs: what a code is made of. */
+  /** The frequency of each class, from which the code is built. */
   readonly counts: Uint32Array;
-  /** By class: its code, the bit that is written first lowest, × 16 + its length. */
+  /** By class: code × 16 + length. The code's first bit is the lowest. */
   readonly codes: Uint16Array;
-  /** By the next bits: class × 16 + length of its code; 0 where no code begins so. */
+  /** The decoding table, indexed by the next input bits: class × 16 + code length, or 0 if no code starts with these bits. */
   readonly table: Uint16Array = new Uint16Array(1 << codeLengthMax);
-  /** By class, in bits; 0 when it does not occur. */
+  /** The code length of each class in bits; 0 if the class does not occur. */
   readonly #lengths: Uint8Array;
-  /** Lengths as they are written: up to the last that is used; a 0 and a nibble n stand for n + 1 zeros. */
+  /** The serialized code lengths, up to the last used class. A 0 followed by a nibble n stands for n + 1 zeros. */
   readonly #nibbles: Uint8Array;
   #nibbleCount = 0;
   /** Work space: counts and classes, sorted. */
   readonly #order: Float64Array;
   /** Work space: counts, then depths. */
   readonly #weights: Float64Array;
-  /** Work space: by length, one further, first how many codes have it, then the code that is next. */
+  /** Work space: first the number of codes of length n at index n + 1, then the next code of length n at index n. */
   readonly #next = new Uint16Array(codeLengthMax + 2);
 
   /** @param classCount - at most 256 */
@@ -36,7 +36,7 @@ export class PrefixCode {
     this.#weights = new Float64Array(classCount);
   }
 
-  /** Makes the code of {@link counts}, but for {@link codes}. @returns how many bits the code's table and all codes take */
+  /** Computes the code lengths from {@link counts}. @returns the size in bits of the code table and all encoded classes */
   make(): number {
     this.#makeLengths();
     this.#makeNibbles();
@@ -45,7 +45,7 @@ export class PrefixCode {
     return bits;
   }
 
-  /** Writes the code that was made, and makes its {@link codes}. */
+  /** Writes the code lengths, and fills {@link codes}. */
   write(out: ByteWriter): void {
     this.#makeCodes(this.#classCount);
     out.byte(Math.ceil(this.#nibbleCount / 2));
@@ -56,7 +56,7 @@ export class PrefixCode {
   /**
    * Reads a code and fills its {@link table} as far as its longest code needs.
    *
-   * @returns the mask of bits that are an index into it
+   * @returns the bit mask for indexing the table
    * @throws {StoreError} STORE_CHUNK_INVALID
    */
   read(reader: ByteReader): number {
@@ -78,7 +78,7 @@ export class PrefixCode {
     return mask;
   }
 
-  /** Gives each class that occurs a length: Huffman's, then cut to the longest allowed. */
+  /** Computes Huffman code lengths for the classes that occur, limited to {@link codeLengthMax}. */
   #makeLengths(): void {
     const { counts } = this;
     const lengths = this.#lengths;
@@ -95,8 +95,8 @@ export class PrefixCode {
     }
     for (let i = 0; i < used; i++) weights[i] = Math.floor(sorted[i]! / 256);
     depthsInPlace(weights, used);
-    // Depths fall as counts rise. Cut to the longest they may take more than there is of the code space; then the rarest
-    // that are shorter get longer, until it fits.
+    // Clamping the depths may oversubscribe the code space (Kraft's inequality). In that case, lengthen the codes of the rarest
+    // classes until it fits.
     let space = 0;
     for (let i = 0; i < used; i++) {
       weights[i] = Math.min(weights[i]!, codeLengthMax);
@@ -127,7 +127,7 @@ export class PrefixCode {
         i += run;
       }
     }
-    // Looked at as the other half of the last byte.
+    // This pads the last byte if the count is odd.
     nibbles[count] = 0;
     this.#nibbleCount = count;
   }
@@ -154,7 +154,7 @@ export class PrefixCode {
     return Math.min(found, this.#classCount);
   }
 
-  /** Makes canonical codes, in order of length, then class. @returns false when the lengths are no code */
+  /** Assigns canonical codes, by length and then by class. @returns false if the lengths do not form a prefix code */
   #makeCodes(classCount: number): boolean {
     const lengths = this.#lengths;
     const next = this.#next;
@@ -180,7 +180,7 @@ function nibbleAt(bytes: Uint8Array, index: number): number {
   return (bytes[index >>> 1]! >>> ((index & 1) << 2)) & 15;
 }
 
-/** By code of the greatest length: its bits in the opposite order. */
+/** A bit-reversal table for codes of the maximum length. */
 const mirrored = new Uint16Array(1 << codeLengthMax);
 for (let i = 1; i < mirrored.length; i++)
   mirrored[i] = (mirrored[i >>> 1]! >>> 1) | ((i & 1) << (codeLengthMax - 1));
@@ -190,12 +190,12 @@ function reversed(code: number, length: number): number {
 }
 
 /**
- * Turns weights, rising, at least two, into the depths of Huffman's tree.
+ * Replaces at least two ascending weights by the depths of their leaves in a Huffman tree.
  *
  * @see Moffat and Katajainen, "In-place calculation of minimum-redundancy codes", 1995
  */
 function depthsInPlace(weights: Float64Array, count: number): void {
-  // Weights become parents: each new node is the two lightest of leaves and nodes that have no parent yet.
+  // First pass: each new node joins the two lightest leaves or nodes without a parent. Weights become parent indexes.
   let leaf = 0;
   let root = 0;
   for (let next = 0; next < count - 1; next++) {
@@ -208,10 +208,10 @@ function depthsInPlace(weights: Float64Array, count: number): void {
     }
     weights[next] = sum;
   }
-  // Parents become depths of nodes.
+  // Second pass: parent indexes become the depths of the inner nodes.
   weights[count - 2] = 0;
   for (let next = count - 3; next >= 0; next--) weights[next] = weights[weights[next]!]! + 1;
-  // Depths of nodes become depths of leaves.
+  // Third pass: the depths of the inner nodes give the depths of the leaves.
   let available = 1;
   let depth = 0;
   let node = count - 2;

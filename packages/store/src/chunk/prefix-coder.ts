@@ -1,14 +1,15 @@
+/**
+ * Encodes residuals with a Huffman code over classes of numbers, as DEFLATE does for lengths, so that common values take few
+ * bits. Each small number is its own class. Larger numbers are classed by their bit length and their second-highest bit, and
+ * their other bits follow the code. Runs of zeros have classes too, so a series that rarely changes takes almost no space.
+ */
+
 import type { ByteWriter } from "../bytes/byte-writer.ts";
 import { BitReader, BitWriter, bitLength, pastEnd } from "./bits.ts";
 import { type ByteReader, chunkInvalid } from "./byte-reader.ts";
 import { codeLengthMax, PrefixCode } from "./prefix-code.ts";
 
-/**
- * Residuals in a code made for them. What is common in measurements should take few bits, so that there is a Huffman
- * code over classes of numbers, as DEFLATE has for lengths. Numbers below {@link literals} are classes of their own;
- * a larger one shares a class with half of those that are as long, and the rest of its bits follow the code. A run of
- * zeros is a class too, so that what hardly ever changes costs next to nothing.
- */
+/** Each number below this one is its own class. */
 const literals = 32;
 const literalBits = 5;
 /** Classes of larger numbers: two for each length from 6 to 54 bits. */
@@ -24,14 +25,14 @@ const bitWriter = new BitWriter();
 const powersOfTwo = new Float64Array(54).fill(1);
 for (let i = 1; i < powersOfTwo.length; i++) powersOfTwo[i] = 2 * powersOfTwo[i - 1]!;
 
-/** Tokens that memory is kept for. */
+/** The token buffers are reused up to this capacity. */
 const keptTokensMax = 65_536;
 
-/** The residuals at hand as tokens, of which each gets one code. */
+/** The number of tokens in the current column. A token is a residual or a run of zeros, and gets one code. */
 let tokenCount = 0;
-/** By token. */
+/** The class of each token. */
 let classes = new Uint8Array(256);
-/** By token: the number, or how many zeros. */
+/** The value of each token: the residual, or the length of the run of zeros. */
 let amounts = new Float64Array(256);
 
 /** How many bits follow the code of a number of a class. */
@@ -39,11 +40,11 @@ function extraBitsOf(rangeClass: number): number {
   return ((rangeClass - literals) >>> 1) + literalBits - 1;
 }
 
-/** A window has 25 bits, of which a code takes at most 11. */
+/** The decoder reads a window of 25 bits, of which a code takes at most 11. */
 const windowExtraBitsMax = 14;
-/** Classes whose numbers are read from the window of their code, all in one way: which comes next cannot be foreseen. */
+/** The classes whose extra bits fit in the window. One branch decodes them all, since the next class is unpredictable. */
 const shortClasses = literals + 2 * (windowExtraBitsMax - literalBits + 2);
-/** By such a class: its least number × 16 + how many bits follow its code. */
+/** For each of these classes: its smallest number × 16 + the number of extra bits. */
 const shortNumbers = Int32Array.from({ length: shortClasses }, (_, found) =>
   found < literals ? found << 4 : ((2 + (found & 1)) << (extraBitsOf(found) + 4)) | extraBitsOf(found),
 );
@@ -57,7 +58,7 @@ export function preparePrefixed(values: Float64Array, length: number): number {
   return Math.ceil((tokenize(values, length) + code.make()) / 8);
 }
 
-/** Finds tokens and counts their classes. @returns how many bits follow codes */
+/** Splits residuals into tokens and counts their classes. @returns the total number of extra bits */
 function tokenize(values: Float64Array, length: number): number {
   if (length > classes.length || classes.length > keptTokensMax) {
     classes = new Uint8Array(Math.max(256, 2 ** Math.ceil(Math.log2(length))));
@@ -83,7 +84,7 @@ function tokenize(values: Float64Array, length: number): number {
     } else if (amount < literals) found = amount;
     else {
       const bits = bitLength(amount);
-      // The second highest bit: tells the halves of those that are as long apart.
+      // The second-highest bit selects one of the two classes for this bit length.
       const half = bits < 32 ? (amount >>> (bits - 2)) & 1 : amount >= 1.5 * powersOfTwo[bits - 1]! ? 1 : 0;
       found = literals + 2 * (bits - literalBits - 1) + half;
       extraBits += bits - 2;
@@ -97,7 +98,7 @@ function tokenize(values: Float64Array, length: number): number {
   return extraBits;
 }
 
-/** Writes the residuals that a code was made for just before, after the code. */
+/** Writes the code table and the residuals of the last call of {@link preparePrefixed}. */
 export function writePrefixed(out: ByteWriter): void {
   code.write(out);
   const { codes } = code;
@@ -115,7 +116,7 @@ export function writePrefixed(out: ByteWriter): void {
     const isRun = found >= runs;
     const extra = isRun ? found - runs + 1 : extraBitsOf(found);
     if (extra <= 24 - codeLengthMax) {
-      // In one go. The highest bits, which the class tells, go.
+      // The code and the extra bits fit in one write. The mask drops the top bits, which the class implies.
       bitWriter.put((entry >>> 4) | ((amount & ((1 << extra) - 1)) << codeLength), codeLength + extra);
       continue;
     }

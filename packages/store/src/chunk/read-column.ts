@@ -17,8 +17,7 @@ export interface ColumnValues {
 }
 
 /**
- * Reads the samples of a column from index `from` to before `to`; what comes after is not decoded.
- * O(`to`).
+ * Reads the samples of a column at the indexes [`from`, `to`). Later samples are not decoded. O(`to`).
  *
  * @param column - reads the column and nothing else
  * @param length - how many the column has in all
@@ -57,10 +56,10 @@ export function readValuesInto(
   return flags;
 }
 
-/** The body of a column without zstd. */
+/** Decompresses the body of a column. */
 function inflated(column: ByteReader, length: number): ByteReader {
   const rawLength = column.varint();
-  // Marks take up to ten bytes each, values nine, an exception eighteen, the rest a few.
+  // A sample takes at most 10 bytes for its flags, 9 for its value and 18 as an exception. The other fields take a few bytes.
   if (rawLength > 64 + 40 * length) {
     throw chunkInvalid(`a body of ${rawLength} bytes is too large for ${length} samples`);
   }
@@ -127,7 +126,7 @@ function wordsOf({ buffer, byteOffset, length }: Float64Array): Uint32Array {
   return new Uint32Array(buffer, byteOffset, 2 * length);
 }
 
-/** Copies from the scratch as bytes, not as numbers. */
+/** Copies values from the scratch buffer bit for bit, which preserves NaN payloads. */
 function copyBits(from: number, to: number, values: Float64Array): void {
   values.set(scratch.values.subarray(from, to));
 }

@@ -11,7 +11,7 @@ export function varintsSize(values: Float64Array, length: number): number {
   return size;
 }
 
-/** Writes residuals as varints: for few of them, and for zstd, which sees bytes. */
+/** Writes residuals as varints. This suits short columns, and zstd, which works on whole bytes. */
 export function writeVarints(out: ByteWriter, values: Float64Array, length: number): void {
   out.reserve(8 * length);
   for (let i = 0; i < length; i++) {
@@ -37,7 +37,7 @@ export function packedSize(width: number, length: number): number {
   return 1 + Math.ceil((width * length) / 8);
 }
 
-/** Writes residuals in bits, all as wide as the widest. */
+/** Bit-packs residuals, all with the width of the largest. */
 export function writePacked(out: ByteWriter, values: Float64Array, length: number, width: number): void {
   out.byte(width);
   out.reserve(packedSize(width, length) + spareBytes);

@@ -3,21 +3,21 @@ import { bitLength } from "./bits.ts";
 import { type ByteReader, chunkInvalid, unzigzag } from "./byte-reader.ts";
 
 /**
- * How often differences are taken before whole numbers are written: 0 for numbers that jump about one level, 1 for
- * those that wander, 2 for those that grow steadily.
+ * The order of delta encoding: 0 (offsets from the minimum) for numbers that vary around one level, 1 (deltas) for numbers that
+ * drift, and 2 (deltas of deltas) for numbers that grow steadily.
  */
 export type Order = 0 | 1 | 2;
 
 /**
- * The step of whole numbers: the greatest common divisor of their differences. 4,096 for memory that comes in pages,
- * 0 when all are the same. O(numbers).
+ * Returns the greatest common divisor of the differences between integers: for example, 4,096 for memory that is counted in
+ * pages, or 0 if all are equal. O(numbers).
  */
 export function stepOf(numbers: Float64Array, length: number): number {
   let step = 0;
   for (let i = 1; i < length; i++) {
     const difference = Math.abs(numbers[i]! - numbers[i - 1]!);
     if (difference === 0) continue;
-    // A quotient of numbers below 2^52 is never rounded to a whole number when it is none.
+    // For operands below 2^52, the quotient is an integer only if the division is exact.
     const quotient = difference / step;
     if (step !== 0 && quotient === Math.floor(quotient)) continue;
     step = greatestCommonDivisor(difference, step);
@@ -26,12 +26,13 @@ export function stepOf(numbers: Float64Array, length: number): number {
   return step;
 }
 
-/** Of whole numbers up to 2^53. */
+/** Both arguments must be integers up to 2^53. */
 function greatestCommonDivisor(a: number, b: number): number {
   let larger = a;
   let smaller = b;
   while (smaller !== 0) {
-    // The quotient may be rounded up. Quicker than %, which is a call when numbers are doubles.
+    // This is faster than %, which is a function call for doubles. The quotient may be rounded up, which the next lines
+    // correct.
     const rest = larger - Math.floor(larger / smaller) * smaller;
     larger = smaller;
     smaller = rest < 0 ? rest + larger : rest;
@@ -39,13 +40,15 @@ function greatestCommonDivisor(a: number, b: number): number {
   return larger;
 }
 
-/** How much of a long column is looked at to choose an order, in each of three places. */
+/** To choose the order for a long column, this many values are sampled at its start, middle and end. */
 const sampleLength = 64;
 
-/** Of so many residuals the bits of the sum are counted: a jump spoils one sum, and there are fewer logarithms. */
+/**
+ * Residuals are summed in groups of this size before their bits are counted. An outlier then affects one sum, and it is faster.
+ */
 const groupLength = 8;
 
-/** By order: how many bits such sums take. */
+/** By order: the total bit length of these sums. */
 const bits = new Float64Array(3);
 
 /** The order whose residuals have the fewest bits, judged by a part of a long column. */
@@ -65,7 +68,7 @@ export function cheapestOrder(numbers: Float64Array, length: number): Order {
   return first <= zeroth ? 1 : 0;
 }
 
-/** Adds up how many bits sums of residuals of each order take, of the numbers from `from + 2` to `to`. */
+/** Adds the estimated size of the residuals in [`from` + 2, `to`) to {@link bits}, for each order. */
 function addBits(numbers: Float64Array, from: number, to: number): void {
   let least = numbers[from]!;
   for (let i = from + 1; i < to; i++) if (numbers[i]! < least) least = numbers[i]!;
@@ -94,7 +97,7 @@ function addBits(numbers: Float64Array, from: number, to: number): void {
   bits[2]! += second;
 }
 
-/** Whole numbers as a beginning and differences: what is left is small, not negative, and to be coded. */
+/** Delta-encodes integers as a start value and residuals, which are small and non-negative. */
 export class Residuals {
   order: Order = 1;
   step = 1;
@@ -104,14 +107,14 @@ export class Residuals {
   firstDifference = 0;
   length = 0;
   values: Float64Array = new Float64Array(64);
-  /** The largest of {@link values} that were taken. */
+  /** The largest residual after {@link take}. */
   largest = 0;
 
   /**
-   * Takes differences.
+   * Computes the residuals of some integers.
    *
-   * @param step - of {@link stepOf}, or 1
-   * @param length - of the numbers, at least 1; at least 2 with order 2
+   * @param step - the result of {@link stepOf}, or 1
+   * @param length - the number of integers: at least 1, or 2 with order 2
    */
   take(numbers: Float64Array, length: number, order: Order, step: number): void {
     this.order = order;
@@ -157,12 +160,12 @@ export class Residuals {
     this.largest = largest;
   }
 
-  /** Makes room for so many residuals. */
+  /** Makes room for `length` residuals. */
   hold(length: number): void {
     if (this.values.length < length) this.values = new Float64Array(2 ** Math.ceil(Math.log2(length)));
   }
 
-  /** Writes all but the order and the residuals. @param hasStep - whether the step is written, else it is 1 */
+  /** Writes the start values, preceded by the step if `hasStep` is set. An omitted step is 1. */
   writeHead(out: ByteWriter, hasStep: boolean): void {
     if (hasStep) out.varint(this.step);
     out.signed(this.first);

@@ -3,14 +3,14 @@ import type { Kind, Label, Series } from "../sample/sample.ts";
 import { ByteReader, chunkInvalid } from "./byte-reader.ts";
 import { headerBytesMax } from "./format.ts";
 
-/** Stands for kinds from 3 on, which follow: those of this version are smaller, a newer one's are kept. */
+/** An escape value: a kind of 3 or more follows as a varint. Only a newer version has such kinds, and they are preserved. */
 const otherKind = 3;
 
-/** Which texts are likely to begin alike. */
+/** The roles of strings. Strings with the same role are likely to share a prefix. */
 const role = { name: 0, labelName: 1, labelValue: 2 } as const;
 type Role = (typeof role)[keyof typeof role];
 
-/** Texts being written: each once, as what differs from the new one of its role before; then named by its number. */
+/** Writes each string once, prefix-compressed against the previous new string of its role. Repeats are written as a number. */
 class TextWriter {
   readonly #out: ByteWriter;
   readonly #numbers = new Map<string, number>();
@@ -38,7 +38,7 @@ class TextWriter {
     out.byte(0);
     out.varint(shared);
     const rest = text.slice(shared);
-    // One byte of length is enough but for long texts.
+    // Assume that the length fits in one byte, and rewrite a long string.
     const start = out.length;
     out.byte(0);
     const size = out.text(rest);
@@ -51,7 +51,7 @@ class TextWriter {
   }
 }
 
-/** How many UTF-16 units two texts share, not parting a surrogate pair. */
+/** Returns the length of the common prefix in UTF-16 code units, without splitting a surrogate pair. */
 function sharedPrefix(a: string, b: string): number {
   const length = Math.min(a.length, b.length);
   let i = 0;
@@ -59,10 +59,10 @@ function sharedPrefix(a: string, b: string): number {
   return i > 0 && (b.charCodeAt(i - 1) & 0xfc00) === 0xd800 ? i - 1 : i;
 }
 
-/** Bytes of a list that are kept to be used again. */
+/** The maximum encoded size of a list that is cached. */
 const keptBytesMax = 64 * 1024;
 
-/** The list written last, and how. */
+/** The list that was written last, and its encoding. */
 let lastList: readonly Series[] = [];
 let lastBytes: Uint8Array = new Uint8Array(0);
 
@@ -133,7 +133,7 @@ class TextReader {
       throw chunkInvalid(`a text shares ${shared} characters with one that has only ${last.length}`);
     }
     const text = last.slice(0, shared) + reader.text(reader.varint());
-    // What is shared takes no bytes, so that their number is no bound.
+    // Shared prefixes take no input bytes, so the input size does not bound the total length.
     this.#length += text.length;
     if (this.#length > headerBytesMax) {
       throw chunkInvalid(`the texts have more than ${headerBytesMax} characters`);

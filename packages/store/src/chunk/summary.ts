@@ -3,14 +3,14 @@ import { type ByteReader, chunkInvalid } from "./byte-reader.ts";
 import { readValuesInto } from "./read-column.ts";
 import { writeColumn } from "./write-column.ts";
 
-/** What windows need of finite values, without the values. */
+/** The aggregates of finite values that window functions need. */
 export interface Summary {
   readonly first: number;
   readonly last: number;
   readonly min: number;
   readonly max: number;
   readonly sum: number;
-  /** What rounding has taken from the sum. */
+  /** The rounding error of the sum, to be added to it. */
   readonly rounding: number;
 }
 
@@ -22,7 +22,7 @@ export interface ColumnSummary extends Summary {
   readonly lastMs: number;
 }
 
-/** Summarizes values, from one to before another; undefined when one of them, or their sum, is not finite. */
+/** Summarizes the values in [`start`, `end`). Returns undefined if one of them, or their sum, is not finite. */
 export function summarize(values: Float64Array, start: number, end: number): Summary | undefined {
   const first = values[start]!;
   let min = first;
@@ -45,7 +45,7 @@ const ends = new Float64Array(4);
 const sumBytes = 12;
 const sums = new DataView(new ArrayBuffer(sumBytes));
 
-/** Writes a byte with the size of the summary of a column's values, 0 when they have none, and the summary. */
+/** Writes the summary of a column's values after a size byte, which is 0 if they have no summary. */
 export function writeSummary(out: ByteWriter, values: Float64Array): void {
   const start = out.length;
   out.byte(0);

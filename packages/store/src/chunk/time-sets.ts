@@ -2,18 +2,18 @@ import { ByteWriter } from "../bytes/byte-writer.ts";
 import { columnSamplesMax, type Effort } from "./column-format.ts";
 import { writeColumn } from "./write-column.ts";
 
-/** The instants of a column, rising. */
+/** The timestamps of a column, rising. */
 export type Instants = Float64Array;
 
-/** Sets of one hash that are compared; further ones are kept again, which costs bytes and no time. */
+/** At most this many sets with the same hash are compared. Further sets may be stored twice, which costs space but no time. */
 const candidatesMax = 4;
 
 /**
- * The distinct sets of instants of a chunk's columns. Series of one program are read at the same instants, so that
- * jitter is paid for once and not for each.
+ * The distinct sets of timestamps in a chunk. The series of one program are sampled at the same times, so their timestamps,
+ * with their jitter, are stored once.
  */
 export class TimeSets {
-  /** By index. */
+  /** The sets, by the index that {@link indexOf} returns. */
   readonly sets: Instants[] = [];
   startMs: number = Number.POSITIVE_INFINITY;
   endMs: number = Number.NEGATIVE_INFINITY;
@@ -21,9 +21,9 @@ export class TimeSets {
   #last = 0;
 
   /**
-   * The index of a set, which is kept, not copied.
+   * Returns the index of an equal set, or adds this one without copying it.
    *
-   * @throws {RangeError} when it is empty or too long, or not of whole milliseconds that rise
+   * @throws {RangeError} if the set is empty or too long, or is not strictly increasing whole milliseconds
    */
   indexOf(timestampsMs: Instants): number {
     const last = this.sets[this.#last];
@@ -80,8 +80,8 @@ function assertInstants(timestampsMs: Instants): void {
 const scratch = new ByteWriter();
 
 /**
- * Writes sets as offsets from `startMs`: each either a column like any other or, when all its instants are in the
- * longest set, runs of those that are and are not.
+ * Writes sets of timestamps. Each is either a column of offsets from `startMs` or, if that is smaller, a run-length-encoded
+ * subset of the longest set.
  */
 export function writeTimeSets(
   out: ByteWriter,
@@ -112,7 +112,7 @@ export function writeTimeSets(
   }
 }
 
-/** Writes how many instants of `base` are left out, then taken, in turn. @returns whether `set` is part of `base` */
+/** Writes `set` as alternating counts of skipped and taken timestamps of `base`. @returns false if it is not a subset */
 function writeRuns(out: ByteWriter, base: Instants, set: Instants): boolean {
   let i = 0;
   for (let j = 0; j < set.length; ) {

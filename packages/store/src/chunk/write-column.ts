@@ -10,18 +10,19 @@ import { packedSize, varintsSize, writePacked, writeVarints } from "./residual-c
 import { cheapestOrder, type Order, stepOf } from "./residuals.ts";
 import { writeXor } from "./xor.ts";
 
-/** Bodies shorter than this never gain by zstd. */
+/** zstd never shrinks a body that is shorter than this. */
 const zstdBytesMin = 48;
 
 /** Fewer residuals than this are not worth a prefix code, whose table takes a dozen bytes and some microseconds. */
 const prefixedLengthMin = { fast: 128, small: 48 };
 
-/** Bodies on trial, the smallest so far in `best`. */
+/** Buffers for the encoding that is being tried, and for the smallest one so far. */
 let trial = new ByteWriter();
 let best = new ByteWriter();
 
 /**
- * Writes a column: nothing when all is +0 and unmarked, else a byte that says how, and the body. Every bit is kept.
+ * Writes a column losslessly: a byte that names the encoding, followed by the body. It writes nothing if all values are +0 and
+ * have no flags.
  *
  * @param values - at least one
  * @param flags - as many, or undefined for none
@@ -34,7 +35,7 @@ export function writeColumn(
 ): void {
   const { length } = values;
   scratch.hold(length);
-  // Copied as bytes, not as numbers.
+  // `set` copies bit for bit, which preserves NaN payloads.
   scratch.values.set(values);
   const marks = flags !== undefined && hasMarks(flags) ? flags : undefined;
   if (isConstant(length)) writeConstant(out, marks);
@@ -82,7 +83,7 @@ function writeFast(out: ByteWriter, length: number, marks: Uint32Array | undefin
   writeBits(out, length, marks);
 }
 
-/** Takes the values for decimals and finds their residuals. @returns whether they are */
+/** Converts the values to decimals and computes their residuals. @returns false if too many are not decimals */
 function findDecimals(length: number): boolean {
   const { values, words, decimals, residuals } = scratch;
   if (!decimals.find(values, words, length, exceptionsMax(length))) return false;
@@ -91,12 +92,12 @@ function findDecimals(length: number): boolean {
   return true;
 }
 
-/** How many values may be no decimals in a column of decimals: each takes nine bytes and more. */
+/** The maximum number of exceptions in a decimal column. Each takes at least nine bytes. */
 function exceptionsMax(length: number): number {
   return 1 + (length >>> 4);
 }
 
-/** The coder that makes the residuals at hand smallest. A prefix code, if it is that, is prepared. */
+/** Returns the method that encodes the current residuals in the fewest bytes. If that is a prefix code, it is prepared. */
 function cheapestCoder(effort: Effort): number {
   const { values, length, largest } = scratch.residuals;
   const packed = packedSize(bitLength(largest), length);
@@ -107,7 +108,7 @@ function cheapestCoder(effort: Effort): number {
   return packed < preparePrefixed(values, length) ? method.packed : method.prefixed;
 }
 
-/** Writes the decimals and residuals at hand; a prefix code must be the one just prepared. */
+/** Writes the current decimals and residuals; a prefix code must be the one just prepared. */
 function writeDecimals(out: ByteWriter, chosen: number): void {
   const { words, decimals, residuals } = scratch;
   const hasStep = residuals.step !== 1;
@@ -131,7 +132,7 @@ function writeBits(out: ByteWriter, length: number, marks: Uint32Array | undefin
   out.put(scratch.bytes.subarray(0, 8 * length));
 }
 
-/** Writes a column in every way there is and keeps the smallest. */
+/** Tries every encoding of a column and writes the smallest. */
 function writeSmall(out: ByteWriter, length: number, marks: Uint32Array | undefined): void {
   const { values, words, bytes, decimals, residuals } = scratch;
   best.clear();

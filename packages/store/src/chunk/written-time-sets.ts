@@ -10,10 +10,10 @@ interface WrittenSet {
   readonly bytes: Uint8Array;
 }
 
-/** The sets of a chunk, each read when it is first asked for. */
+/** The stored timestamp sets of a chunk. Each is decoded on first use. */
 export class WrittenTimeSets {
   readonly #written: readonly WrittenSet[];
-  /** The index of the set that others are parts of. */
+  /** The index of the longest set, of which others may be stored as subsets. */
   readonly #longest: number;
   readonly #sets: (Instants | undefined)[] = [];
   readonly #startMs: number;
@@ -26,7 +26,7 @@ export class WrittenTimeSets {
     this.#endMs = endMs;
   }
 
-  /** Reads what `writeTimeSets` wrote, but for the instants. */
+  /** Parses what `writeTimeSets` wrote, without decoding the timestamps. */
   static read(reader: ByteReader, startMs: number, endMs: number): WrittenTimeSets {
     const count = reader.count(2);
     const longest = reader.varint();
@@ -48,7 +48,7 @@ export class WrittenTimeSets {
     return this.#written.length;
   }
 
-  /** How many instants a set has. */
+  /** How many timestamps a set has. */
   lengthOf(index: number): number {
     return this.#written[index]!.length;
   }

@@ -4,12 +4,13 @@ import { type ByteReader, chunkInvalid } from "./byte-reader.ts";
 
 const bitWriter = new BitWriter();
 
-/** Leading zeros that have a name: five bits. */
+/** The largest count of leading zeros that fits in its five-bit field. */
 const leadingMax = 31;
 
 /**
- * Writes doubles as what differs from the one before: a 0 bit when nothing does; else a 1, and either a 0 and the bits
- * in the window of the last that had one, or a 1 and a window of its own (5 bits of leading zeros, 6 of length).
+ * Writes each double as its XOR with the previous one. A 0 bit means that they are equal. Otherwise a 1 bit is followed by
+ * either a 0 and the bits in the previous window, or a 1, a new window (5 bits for leading zeros, 6 for the length) and its
+ * bits.
  *
  * @param words - two for each double, the lower first
  * @see Pelkonen et al., "Gorilla", 2015, §4.1.2
@@ -57,7 +58,7 @@ function trailingZeros(value: number): number {
   return 31 - Math.clz32(value & -value);
 }
 
-/** Reads the first `count` of doubles. */
+/** Reads the first `count` of `length` doubles. */
 export function readXor(reader: ByteReader, words: Uint32Array, length: number, count: number): void {
   const bits = new BitReader(reader.take(reader.remaining));
   let low = bits.takeWord(32);

@@ -15,7 +15,7 @@ import {
   writeTo,
 } from "./subject.ts";
 
-/** What is known of hosts, series and last values. */
+/** Tests of the lists of hosts and series, and of last values. */
 export function catalogueClaims(subject: Subject): void {
   it("lists series by host, and by matchers on host, name and labels", async () => {
     const { store } = subject;
@@ -182,7 +182,7 @@ export function catalogueClaims(subject: Subject): void {
   limitClaims(subject);
 }
 
-/** A report of the series named, all of one value. */
+/** Returns a sample for each letter of `names`, all with the same value. */
 function named(names: string, value: number): Sample[] {
   return [...names].map((name) => gauge(name, value));
 }
@@ -214,7 +214,7 @@ function endedSeriesClaims(subject: Subject, labels: Record<string, string>): vo
     // The stale marker of b leaves room for one series.
     expect(await refusedOf(at(4, "cd"))).toEqual([1]);
     expect(await refusedOf(at(4 + 180, "d"))).toEqual([0]);
-    // After more than four hours c has ended. So would a, but it is in the fragment.
+    // After more than four hours, c has ended. a would have ended too, but this fragment continues it.
     expect(await refusedOf(at(4 + 241, "ade"))).toEqual([2]);
     expect(await store.stats()).toMatchObject({ series: 4, seriesOverLimit: 0 });
     if (subject.canReopen) store = await subject.reopen(store);

@@ -24,12 +24,12 @@ import {
 const hostIds = ["a", "a.b", "a-1", "b"];
 const stepsPerRun = 16;
 
-/** Programs of a host: more than a catalogue remembers shapes of, some with series in common. */
+/** The metric names of a host's programs. There are more programs than a catalogue keeps series lists, and some overlap. */
 const programs: readonly (readonly string[])[] = Array.from({ length: 12 }, (_, i) =>
   i < 6 ? [`m${i}`, `n${i}`] : ["shared", `m${i % 6}`, `own_${i}`],
 );
 
-/** Any interleaving of what a store can be asked. */
+/** Compares a store with `MemoryStore` on random sequences of operations. */
 export function modelClaims(subject: Subject): void {
   const { seed, histories } = subject;
 
@@ -45,14 +45,14 @@ export function modelClaims(subject: Subject): void {
   }, 1_800_000);
 }
 
-/** One run: a store, the model beside it, and what was done to both. */
+/** One random run: the store, the model that it is compared with, and the steps applied to both. */
 class History {
   readonly steps: string[] = [];
   readonly #subject: Subject;
   readonly #random: () => number;
   #store!: MetricStore;
   #model: MemoryStore = new MemoryStore();
-  /** Nothing is written that is older than what was trimmed: brokers have such a window. */
+  /** The trim cutoff. Like a broker, the test writes nothing older. */
   #trimmedMs = t0;
   readonly #written: Fragment[] = [];
 
@@ -149,7 +149,7 @@ class History {
     await this.#model.deleteSamples(deletion);
   }
 
-  /** Goes on with new stores that have imported all there is. */
+  /** Exports everything into new stores, and continues with those. */
   async #move(): Promise<void> {
     this.#note("export all, import into a new store");
     const store = await this.#subject.open();
@@ -218,7 +218,7 @@ class History {
     });
   }
 
-  /** Within four hours of what was trimmed; often one that others have, or where blocks meet. */
+  /** Picks a timestamp within four hours after the trim cutoff, often one that collides with others or is on a block boundary. */
   #instant(): number {
     if (this.#chance(0.3)) return this.#trimmedMs + blockMs * Math.floor(this.#random() * 4);
     const instant = this.#trimmedMs + Math.floor(this.#random() * 4 * blockMs);
@@ -246,7 +246,7 @@ function describe(fragment: Fragment): string {
 
 async function moveAll(from: MetricStore, to: MetricStore): Promise<void> {
   for (const partition of await collect(from.partitions())) {
-    // Read first: a store may import into what it exports from.
+    // Collect the export first, because the source and the target may be the same store.
     const fragments = await collect(from.exportPartition(partition));
     async function* exported(): AsyncIterable<Fragment> {
       yield* fragments;

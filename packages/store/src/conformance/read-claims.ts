@@ -6,7 +6,7 @@ import { Layout } from "../sample/layout.ts";
 import { sliceSamplesMax } from "../store.ts";
 import { collect, everything, gauge, readPoints, report, type Subject, t0, writeTo } from "./subject.ts";
 
-/** Host ids that begin each other, differ in one character, or sort unlike their bytes. */
+/** Host ids that are prefixes of each other, differ in one character, or sort differently as keys. */
 const similarIds = [
   "a",
   "a.b",
@@ -25,7 +25,7 @@ const similarIds = [
   `a${"b".repeat(126)}`,
 ];
 
-/** What is read, and of which host and range. */
+/** Tests that reads return the right host and range. */
 export function readClaims(subject: Subject): void {
   it("includes both ends of a range and nothing beyond", async () => {
     await subject.write(...[0, 1, 2, 3, 4].map((i) => report("h", t0 + i, gauge("a", i))));
@@ -168,7 +168,7 @@ export function readClaims(subject: Subject): void {
   }, 60_000);
 }
 
-/** Writes so many reports of host h, one each step from an instant on, of so many series each. */
+/** Writes `reports` reports of host h with `series` series each, `stepMs` apart. */
 async function writeMany(
   store: Subject["store"],
   startMs: number,
@@ -196,7 +196,7 @@ async function writeMany(
   }
 }
 
-/** Reads all of host h, slice by slice, and holds none. */
+/** Counts all samples of host h without keeping them, and checks the size of each slice. */
 async function countSamples(store: Subject["store"]): Promise<number> {
   let samples = 0;
   let slices = 0;

@@ -7,7 +7,7 @@ import { collect, createRandom, gauge, report, type Subject, t0 } from "./subjec
 
 const minuteMs = 60_000;
 
-/** What functions of a kind take of the entries of a window. */
+/** Returns the values of a window that functions with this kind of reduction depend on. */
 function valuesOf(keep: Reduction["keep"], values: readonly number[]): readonly (number | undefined)[] {
   switch (keep) {
     case "ends":
@@ -21,7 +21,7 @@ function valuesOf(keep: Reduction["keep"], values: readonly number[]): readonly 
   }
 }
 
-/** For each window: its first and last instant, how many samples it has, and what is needed of them. */
+/** Returns for each window its first and last timestamp, its sample count, and the values that the reduction must preserve. */
 function windowsOf(run: SeriesRun, { keep, endMs, stepMs, rangeMs }: Reduction): unknown[] {
   const { timestampsMs, values } = run;
   return Array.from({ length: stepMs === 0 ? 1 : 30 }, (_, i) => {
@@ -33,7 +33,7 @@ function windowsOf(run: SeriesRun, { keep, endMs, stepMs, rangeMs }: Reduction):
   });
 }
 
-/** Selections for windows. */
+/** Tests that reductions do not change the results of window functions. */
 export function reductionClaims(subject: Subject): void {
   it("gives windows the same with a reduction, also in blocks that have late reports", async () => {
     const { store } = subject;

@@ -4,7 +4,7 @@ import { selectSamples } from "../read/select-by-host.ts";
 import { Kind, type Sample, seriesKey } from "../sample/sample.ts";
 import type { MetricStore, ReadRequest, SampleSelector, SeriesSelector } from "../store.ts";
 
-/** What a store is asked to be opened with. */
+/** The options with which the suite opens a store. */
 export interface SetupOptions {
   /** Series that a host may have; absent for the store's own default. */
   readonly maxSeriesPerHost?: number;
@@ -13,21 +13,21 @@ export interface SetupOptions {
 
 /** How the suite gets its stores. */
 export interface StoreFixture {
-  /** Opens a new store that holds nothing, takes samples of any time, and has the right time itself. */
+  /** Opens a new, empty store that accepts samples of any age and has a correct clock. */
   setup(options?: SetupOptions): Promise<MetricStore>;
-  /** Lets go of what a store lay on; called after each test for each store, which is closed by then. */
+  /** Removes a store's files or other resources. It is called for each store after each test, when the store is closed. */
   teardown?(store: MetricStore): Promise<void>;
-  /** Closes a store and opens it again over what it held; absent when it holds nothing once closed. */
+  /** Closes a store and opens it again on the same data. Omit it for a store that is not persistent. */
   reopen?(store: MetricStore): Promise<MetricStore>;
   /** The stores' clock, for claims about the current hour. By default these use an hour that has ended. */
   now?(): number;
-  /** Where the random histories begin; a failure names its own. Default 1. */
+  /** The seed of the first random history. A failure names the seed that reproduces it. Default 1. */
   readonly seed?: number;
-  /** How many random histories are lived through. Default 10; each takes some ten writes and reads all, often. */
+  /** The number of random histories. Default 10. Each makes about ten writes and reads everything several times. */
   readonly histories?: number;
 }
 
-/** The store under test, and those that a test opens besides. */
+/** The store under test, and any other stores that a test opens. */
 export class Subject {
   readonly canReopen: boolean;
   readonly seed: number;
@@ -43,7 +43,7 @@ export class Subject {
     this.histories = fixture.histories ?? 10;
   }
 
-  /** The store that each test has from its beginning. */
+  /** The store that is opened before each test. */
   get store(): MetricStore {
     if (this.#store === undefined) throw new Error("expected to be asked within a test");
     return this.#store;
@@ -57,7 +57,7 @@ export class Subject {
     this.#store = await this.open();
   }
 
-  /** Closes all stores and lets go of them. */
+  /** Closes and tears down all stores. */
   async end(): Promise<void> {
     for (const store of this.#opened) {
       await store.close();
@@ -73,7 +73,7 @@ export class Subject {
     return store;
   }
 
-  /** Opens a store again over what it held; it takes the place of the one before. */
+  /** Reopens a store on the same data. The new object replaces the old one. */
   async reopen(store: MetricStore = this.store): Promise<MetricStore> {
     const reopened = await this.#fixture.reopen!(store);
     this.#opened.delete(store);
@@ -82,13 +82,13 @@ export class Subject {
     return reopened;
   }
 
-  /** Writes fragments at once and demands that each is stored whole at the durability that the store names. */
+  /** Calls {@link writeTo} on the store under test. */
   async write(...fragments: Fragment[]): Promise<void> {
     await writeTo(this.store, fragments);
   }
 }
 
-/** Writes fragments at once and demands that each is stored whole at the durability that the store names. */
+/** Writes fragments in one call, and asserts that each is stored completely with the store's durability. */
 export async function writeTo(store: MetricStore, fragments: readonly Fragment[]): Promise<void> {
   const fates = await store.write(fragments);
   expect(fates).toHaveLength(fragments.length);
@@ -98,7 +98,7 @@ export async function writeTo(store: MetricStore, fragments: readonly Fragment[]
   }
 }
 
-/** An instant to count from: 2026-01-01T00:00:00Z. */
+/** The base timestamp of the tests: 2026-01-01T00:00:00Z. */
 export const t0 = 1_767_225_600_000;
 
 export const everything: { readonly startMs: number; readonly endMs: number } = { startMs: 0, endMs: t0 * 2 };
@@ -206,7 +206,7 @@ export async function readBits(
   return points;
 }
 
-/** What a store selects: by host and series key, instants and the bits of values. */
+/** Selects samples, and returns their timestamps and value bits by host and series key. */
 export async function selectedBits(
   store: MetricStore,
   selector: SampleSelector,
@@ -241,7 +241,7 @@ export async function seriesKeys(
   return Object.fromEntries(found.map(({ hostId, series }) => [hostId, series.map(seriesKey)]));
 }
 
-/** All that a store says of itself and of hosts: equal for stores that hold the same. */
+/** Returns a snapshot of everything that a store exposes. It is equal for stores with the same content. */
 export async function contentsOf(store: MetricStore, hostIds: readonly string[]): Promise<unknown> {
   const reads: Record<string, unknown> = {};
   for (const hostId of hostIds)
@@ -257,7 +257,7 @@ export async function contentsOf(store: MetricStore, hostIds: readonly string[])
   };
 }
 
-/** Numbers from 0 to below 1 that look random and are the same for the same seed. @see mulberry32, T. Ettinger */
+/** Returns a seeded generator of pseudorandom numbers in [0, 1). @see mulberry32, T. Ettinger */
 export function createRandom(seed: number): () => number {
   let state = seed | 0;
   return () => {

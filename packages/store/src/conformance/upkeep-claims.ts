@@ -18,7 +18,7 @@ import {
   t0,
 } from "./subject.ts";
 
-/** Trimming, packing, moving, closing. */
+/** Tests of trimming, packing, export and import, and closing. */
 export function upkeepClaims(subject: Subject): void {
   it("trims whole blocks, and series and hosts whose last sample is older", async () => {
     const { store } = subject;
@@ -95,7 +95,7 @@ export function upkeepClaims(subject: Subject): void {
     expect(await store.pack(Number.NEGATIVE_INFINITY)).toEqual(nothing);
     await store.pack(Number.POSITIVE_INFINITY);
     expect(await store.pack(Number.POSITIVE_INFINITY)).toEqual(nothing);
-    // It may as well refuse that.
+    // A store may either ignore or reject NaN.
     await store.trim(Number.NaN).catch(() => {});
     expect(await store.trim(Number.NEGATIVE_INFINITY)).toMatchObject({ hostsRemoved: 0, seriesRemoved: 0 });
     expect(await contentsOf(store, ["g", "h"])).toEqual(before);

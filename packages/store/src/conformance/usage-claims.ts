@@ -8,7 +8,7 @@ import { collect, gauge, report, type Subject, t0 } from "./subject.ts";
 
 const minuteMs = 60_000;
 
-/** The usage of series. */
+/** Tests of label counts and series usage. */
 export function usageClaims(subject: Subject): void {
   it("counts labels as a list of the series does, except for hosts that may repeat the labels of others", async () => {
     const ruleHostId = `${ruleHostPrefix}0000-00-00T00-0`;

@@ -16,7 +16,7 @@ import {
   t0,
 } from "./subject.ts";
 
-/** What becomes of what is written. */
+/** Tests of writes and their results. */
 export function writeClaims(subject: Subject): void {
   it("says of samples that came, late ones too, or went that they have changed, if it says so at all", async () => {
     const { store } = subject;
@@ -77,7 +77,7 @@ export function writeClaims(subject: Subject): void {
         [sampleOfBits("m", a, 7), sampleOfBits("m", b, 1)],
       ]),
     );
-    // Of each pair once the first comes first and once the second, at instants of their own.
+    // Each pair is written in both orders, at two different timestamps.
     await subject.write(
       ...rivals.flatMap(([a, b], i) => [report("h", t0 + 2 * i, a), report("h", t0 + 2 * i + 1, b)]),
     );

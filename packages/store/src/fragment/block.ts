@@ -4,8 +4,8 @@ import { bucketStart } from "@mon/hashring";
 export const blockMs = 3_600_000;
 
 /**
- * The start of the block of a host that holds an instant (R6): hours, shifted for each host by a hash of its id, so that
- * a block never straddles two owners. Both in milliseconds since the Unix epoch.
+ * Returns the start of the host's block that contains a timestamp (R6), in milliseconds since the Unix epoch. Blocks are hours,
+ * offset for each host by a hash of its id. They match the buckets of the hash ring, so a block never spans two owners.
  */
 export function blockStart(hostId: string, timestampMs: number): number {
   return bucketStart(hostId, timestampMs, blockMs);

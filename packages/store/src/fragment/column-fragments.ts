@@ -4,7 +4,7 @@ import { SampleEncoder, type SampleValue } from "../sample/encode-samples.ts";
 import type { Fragment } from "./fragment.ts";
 
 /**
- * A fragment for each instant of a host's columns, in order: the export of what was packed. O(instants ×
+ * Converts a host's columns back into fragments, one for each timestamp in order, to export packed data. O(timestamps ×
  * columns).
  *
  * @param columns - of different series
@@ -24,7 +24,7 @@ export function* fragmentsOfColumns(hostId: string, columns: readonly SeriesColu
 
 /** Goes through the samples of a column. */
 class Cursor implements SampleValue {
-  /** Of the next sample; ∞ at the end. */
+  /** The timestamp of the next sample; ∞ at the end. */
   timestampMs: number;
   high = 0;
   low = 0;
@@ -41,7 +41,7 @@ class Cursor implements SampleValue {
     this.timestampMs = timestampsMs[0] ?? Number.POSITIVE_INFINITY;
   }
 
-  /** The sample of an instant, if it is the next one: valid until the next call. */
+  /** Consumes the next sample if it has this timestamp. The result is valid until the next call. */
   take(timestampMs: number): SampleValue | undefined {
     if (this.timestampMs !== timestampMs) return undefined;
     const index = this.#next++;

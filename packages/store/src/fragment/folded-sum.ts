@@ -6,12 +6,12 @@ import { type Series, seriesKey } from "../sample/sample.ts";
 
 const encoder = new TextEncoder();
 
-/** Hash of the series (8 bytes), time (8), bits (8) and flags (4), each big-endian. */
+/** The record that is hashed for each sample: series hash (8 bytes), timestamp (8), value (8) and flags (4), all big-endian. */
 const record = new WordBuffer();
 record.put(new Uint8Array(28));
 const view = new DataView(record.words.buffer);
 
-/** The hours of a host are mostly summed one after another, with the same objects as their series. */
+/** Caches series hashes. Consecutive blocks of a host are usually summed with the same series objects. */
 const hashes = new WeakMap<Series, Hash64>();
 
 function hashOf(series: Series): Hash64 {
@@ -24,8 +24,8 @@ function hashOf(series: Series): Hash64 {
 }
 
 /**
- * A checksum of what readers see: the sum modulo 2⁶⁴ of hash(series, time, bits of the folded value, flags) over samples
- * (R26). The same for any order, and for any way in which a store keeps them.
+ * A checksum of the samples that readers see: the sum modulo 2⁶⁴ of hash(series, timestamp, bits of the folded value, flags)
+ * (R26). It depends neither on the order of the samples nor on how a store keeps them.
  */
 export class FoldedSum {
   readonly #sum = new IdSum();
@@ -50,7 +50,7 @@ export class FoldedSum {
     this.samples += timestampsMs.length;
   }
 
-  /** Whether as many samples were added, and to the same sum. */
+  /** Whether both have the same sample count and the same sum. */
   equals(other: FoldedSum): boolean {
     return this.samples === other.samples && this.toString() === other.toString();
   }

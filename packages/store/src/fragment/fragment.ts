@@ -4,14 +4,14 @@ import type { Layout } from "../sample/layout.ts";
 import { Kind, type Label, type Sample } from "../sample/sample.ts";
 
 /**
- * What one program said of one host at one instant: the canonical bytes of its samples, named by their hash (R1 to R3).
- * Writing a fragment twice changes nothing; fragments of one instant converge by set union.
+ * The samples that one program reported for one host at one timestamp, as canonical bytes whose hash is the id (R1 to R3).
+ * Writing a fragment twice changes nothing, and the fragments of one timestamp converge by set union.
  */
 export interface Fragment {
   readonly hostId: string;
   /** {@link hostHash} of the id, when the producer has computed it: it makes looking up the host faster. */
   readonly hostHash?: number | undefined;
-  /** The instant, in whole milliseconds since the Unix epoch. */
+  /** The timestamp, in whole milliseconds since the Unix epoch. */
   readonly timestampMs: number;
   /** First 32 bits of the id; see {@link fragmentId}. */
   readonly idHigh: number;
@@ -28,7 +28,7 @@ export interface Fragment {
   readonly seriesIdentity?: object | undefined;
 }
 
-/** A sample whose labels and kind may also have the form of `@mon/client`: an object, and a word. By default it has neither. */
+/** A sample whose labels may also be an object and whose kind a string, as in `@mon/client`. Both are optional. */
 export interface SampleInput extends Omit<Sample, "labels" | "kind" | "flags"> {
   readonly labels?: readonly Label[] | Readonly<Record<string, string>> | undefined;
   readonly kind?: Kind | keyof typeof Kind | undefined;

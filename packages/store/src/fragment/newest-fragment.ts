@@ -35,7 +35,7 @@ export class NewestFragment {
   #start = 0;
   /** The layout of the last fragment compared, which may be older than the newest. */
   #layout: Layout;
-  /** Serials of layouts that have this series list; the latest replaces the oldest. */
+  /** The serials of the layouts that are known to have this series list, as a ring buffer. */
   readonly #serials: number[];
   #layoutsSeen = 1;
   readonly #shared: Layouts;
@@ -78,12 +78,12 @@ export class NewestFragment {
     }
   }
 
-  /** Whether the values are part of some memory. */
+  /** Whether the values are stored in one of these buffers. */
   isIn(memory: ReadonlySet<ArrayBufferLike>): boolean {
     return memory.has(this.#memory.buffer);
   }
 
-  /** Copies values out of memory that others own. */
+  /** Copies the values out of the borrowed buffer, so that its owner can reuse it. */
   detach(): void {
     const size = 8 * this.#newest.valueOffsets.length;
     const start = this.#memory.byteOffset + this.#start;
@@ -97,11 +97,11 @@ export class NewestFragment {
   }
 
   /**
-   * Updates the newest fragment by one that has the same series list: a newer one replaces it, one of the same instant is
+   * Updates the newest fragment by one that has the same series list: a newer one replaces it, one of the same timestamp is
    * folded with it (R4), an older one changes nothing. O(1) when the layout is known, else a pass over the bytes, without
    * decoding.
    *
-   * @param kept - where the fragment's values stay; absent when they have to be copied
+   * @param kept - where the caller keeps the fragment's values; without it they are copied
    * @returns whether the fragment has this series list
    */
   update(fragment: FragmentContent, kept?: ValueLocation): boolean {
@@ -125,7 +125,7 @@ export class NewestFragment {
     return this.update(fragment, kept);
   }
 
-  /** The layout of a fragment; undefined when its series list is another. */
+  /** Returns the layout of a fragment; undefined if it has a different series list. */
   #layoutOf(fragment: FragmentContent): Layout | undefined {
     if (this.hasLayoutOf(fragment)) return fragment.layout;
     const { bytes, layout } = fragment;
@@ -149,7 +149,7 @@ export class NewestFragment {
   }
 }
 
-/** The values of a fragment, alone. */
+/** Copies only the values of a fragment. */
 function copyOf(bytes: Uint8Array, layout: Layout): DataView {
   const values = new DataView(new ArrayBuffer(8 * layout.valueOffsets.length));
   layout.takeValues(bytes, values, 0);
@@ -162,7 +162,7 @@ function isEqual(a: Uint8Array, b: Uint8Array): boolean {
   return true;
 }
 
-/** Folds two fragments that have one series list and instant: each series keeps the greater value. */
+/** Folds two fragments that have one series list and timestamp: each series keeps the greater value. */
 function folded(a: Uint8Array, b: Uint8Array): Uint8Array {
   const rivals = decodeSamples(b);
   return encodeSamples(
@@ -213,7 +213,7 @@ function flagsStart(bytes: Uint8Array, start: number, end: number): number {
   return position;
 }
 
-/** Whether a run is one flags field as canonical bytes have it: not 0, a minimal varint of 32 bits. */
+/** Whether a byte range is exactly one canonical flags field: a minimal, non-zero varint of up to 32 bits. */
 function isFlags(bytes: Uint8Array, start: number, end: number): boolean {
   const size = end - start - 1;
   if (bytes[start] !== tag.flags || size < 1 || size > 5) return false;

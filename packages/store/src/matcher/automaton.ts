@@ -3,11 +3,11 @@ import type { RE2JS } from "re2js";
 /** An instruction of a compiled expression, as `re2js` has it. */
 interface Instruction {
   readonly op: number;
-  /** The one after it. */
+  /** The index of the next instruction. */
   readonly out: number;
-  /** Of a choice the other one after it, of an assertion what it asserts. */
+  /** The alternative next instruction of a choice, or the conditions of an assertion. */
   readonly arg: number;
-  /** Characters that it takes, or ranges of them. */
+  /** The characters or character ranges that the instruction accepts. */
   readonly runes: ArrayLike<number>;
   matchRune(rune: number): boolean;
 }
@@ -18,18 +18,18 @@ const [firstOfCharacters, oneCharacter, anyCharacter, anyButNewline] = [8, 9, 10
 const [beginsLine, endsLine, beginsText, endsText, isBoundary, isNoBoundary] = [1, 2, 4, 8, 16, 32];
 
 const newline = 10;
-/** Before the first character, and after the last. */
+/** Stands for the position before the first character or after the last. */
 const outside = -1;
 
-/** A program as arrays: what runs for each character of each text must not chase objects. */
+/** A compiled expression as typed arrays, so that the inner loop follows no object pointers. */
 class Program {
   readonly start: number;
   readonly size: number;
   readonly kinds: Uint8Array;
-  /** By instruction the next one that is more than a way to another. */
+  /** The successor of each instruction, skipping captures and no-ops. */
   readonly outs: Uint32Array;
   readonly args: Uint32Array;
-  /** The character that an instruction takes, where it takes one and no other; else {@link outside}. */
+  /** The character of each instruction that accepts exactly one; {@link outside} for the others. */
   readonly characters: Int32Array;
   readonly instructions: readonly Instruction[];
 
@@ -49,7 +49,7 @@ class Program {
     this.characters = Int32Array.from(inst, ({ op, runes }) => (op === oneCharacter ? runes[0]! : outside));
   }
 
-  /** Whether the instruction at an index takes a character. */
+  /** Whether the instruction at an index accepts a character. */
   takes(index: number, character: number): boolean {
     const only = this.characters[index]!;
     if (only !== outside) return only === character;
@@ -64,12 +64,12 @@ function isChoice(kind: number): boolean {
   return kind === choice || kind === choiceOfMatch;
 }
 
-/** States that an automaton is in at one place of a text. */
+/** The set of active states at one position in the input. */
 class States {
-  /** By state the place of which it was added last; so nothing needs to be cleared. */
+  /** By state: the position counter at which it was last added. Advancing the counter empties the set in O(1). */
   readonly #addedAt: Uint32Array;
   #place = 0;
-  /** Those that wait for a character: the first so many. */
+  /** The states that wait for a character, in the first `count` entries. */
   readonly waiting: Uint32Array;
   count = 0;
   isAccepting = false;
@@ -88,7 +88,7 @@ class States {
     this.#place = 1;
   }
 
-  /** @returns whether it was not among them */
+  /** Adds a state. @returns whether it is new */
   note(state: number): boolean {
     if (this.#addedAt[state] === this.#place) return false;
     this.#addedAt[state] = this.#place;
@@ -97,9 +97,9 @@ class States {
 }
 
 /**
- * Runs a compiled expression over texts, all of its alternatives at the same time (Thompson 1968): at most instructions ×
- * characters steps, which it counts. `re2js` itself caches what it finds out, which is as fast as this for most expressions,
- * and takes thirty times as long for those that are made to be slow.
+ * Matches strings by simulating the NFA of a compiled expression (Thompson 1968). A match takes at most instructions ×
+ * characters steps, which are counted so that they can be limited. The matcher of `re2js`, which caches states, is as fast for
+ * most expressions, but takes thirty times as long for adversarial ones.
  */
 export class Automaton {
   readonly #program: Program;
@@ -114,22 +114,22 @@ export class Automaton {
     this.#next = new States(this.size);
   }
 
-  /** Instructions. */
+  /** The number of instructions. */
   get size(): number {
     return this.#program.size;
   }
 
-  /** What the last text took. */
+  /** The number of steps that the last match took. */
   get steps(): number {
     return this.#steps;
   }
 
-  /** Whether the whole of a text matches; undefined when it takes more steps than it may to find out. */
+  /** Whether the whole string matches; undefined if that takes more than `stepsMax` steps. */
   matches(text: string, stepsMax: number): boolean | undefined {
     return this.#run(text, stepsMax, true);
   }
 
-  /** Whether any part of a text matches; undefined when it takes more steps than it may to find out. */
+  /** Whether any substring matches; undefined if that takes more than `stepsMax` steps. */
   finds(text: string, stepsMax: number): boolean | undefined {
     return this.#run(text, stepsMax, false);
   }
@@ -153,7 +153,7 @@ export class Automaton {
     return this.#now.isAccepting;
   }
 
-  /** Takes a character. */
+  /** Advances all active states over one character. */
   #advance(character: number, after: number): void {
     const { waiting, count } = this.#now;
     const next = this.#next;
@@ -168,7 +168,7 @@ export class Automaton {
     this.#now = next;
   }
 
-  /** Adds a state, and all that it leads to without a character. */
+  /** Adds a state and its epsilon closure: all states that it reaches without consuming a character. */
   #add(states: States, state: number, before: number, after: number): void {
     const { kinds, outs, args } = this.#program;
     const stack = this.#stack;
@@ -192,7 +192,7 @@ export class Automaton {
   }
 }
 
-/** What may be asserted between two characters. */
+/** Returns the zero-width assertions that hold between two characters, as a bit mask. */
 function assertionsBetween(before: number, after: number): number {
   return (
     (before === outside ? beginsText | beginsLine : before === newline ? beginsLine : 0) |

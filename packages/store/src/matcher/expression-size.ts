@@ -2,20 +2,20 @@
 const unicodeClassSize = 100;
 
 const repetition = /\{(\d+)(?:,(\d*))?\}/y;
-/** A quotation, a character or a class by its name or number, or a single character. */
+/** Matches a backslash sequence: quoted text, a named or numbered character or class, or a single character. */
 const escapeSequence = /\\(?:Q.*?(?:\\E|$)|[pPx]\{[^}]*\}|[pP].|.|$)/sy;
 const groupHead = /\?(?:P?<[^>]*>|[A-Za-z-]*:?)/y;
 const unicodeClass = /\\[pP]/g;
 
 /**
- * How many instructions an expression compiles to, about, and never much less: counted without compiling it, because
- * counts in braces multiply, and a few characters can stand for a million.
+ * Estimates how many instructions an expression compiles to, and never underestimates by much. It avoids compiling, because
+ * nested repetition counts multiply, and a few characters can expand to a million instructions.
  */
 export function expressionSize(expression: string): number {
-  /** Sizes of what stands before in the groups around. */
+  /** The size so far of each enclosing group. */
   const outer: number[] = [];
   let size = 0;
-  /** Of what a quantifier would repeat. */
+  /** The size of the last item, which a quantifier would repeat. */
   let last = 0;
   const add = (own: number): void => {
     last = own;
@@ -68,7 +68,7 @@ function matchAt(pattern: RegExp, text: string, index: number): RegExpExecArray 
   return pattern.exec(text) ?? undefined;
 }
 
-/** Where a class in brackets ends; a bracket that closes it does not do so in the first place. */
+/** Returns the end of a character class. A `]` at the start of the class is a literal. */
 function endOfClass(expression: string, start: number): number {
   let i = start + 1;
   if (expression[i] === "^") i++;

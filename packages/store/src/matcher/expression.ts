@@ -3,30 +3,30 @@ import { Automaton } from "./automaton.ts";
 import { expressionSize } from "./expression-size.ts";
 
 /**
- * A regular expression of RE2 that must match the whole of a text, taken apart as far as that saves running it: most
- * expressions on labels list names, or give a name's beginning.
+ * An RE2 expression that must match a whole string. Most expressions on labels list names or give a prefix, and these are
+ * evaluated by string comparison, without an automaton.
  */
 export interface Expression {
-  /** All texts that match, when they can be listed. */
+  /** All strings that match, when they can be listed. */
   readonly literals: ReadonlySet<string> | undefined;
-  /** Instructions that {@link Expression.matches} runs; 0 when it compares texts. */
+  /** Instructions that {@link Expression.matches} runs; 0 when it compares strings. */
   readonly size: number;
-  /** What the last text took, in steps of an automaton; 0 when the expression was not run. */
+  /** What the last string took, in steps of an automaton; 0 when the expression was not run. */
   readonly lastSteps: number;
-  /** @throws {RangeError} when the text would take more than {@link expressionLimits.steps} */
+  /** @throws {RangeError} if the match would take more than {@link expressionLimits.steps} */
   matches(text: string): boolean;
 }
 
 /**
- * What expressions may cost, so that none holds up the event loop: compiling so many instructions takes some 20 ms, and
- * so many steps for one text 10 ms. Usual ones have tens of instructions, and take a few steps a character.
+ * Limits that keep an expression from blocking the event loop. At the limits, compiling takes about 20 ms and one match 10 ms.
+ * Typical expressions have tens of instructions and take a few steps per character.
  */
 export const expressionLimits = { instructions: 10_000, steps: 1_000_000 } as const;
 
 /**
- * @param instructionsMax - that it may compile to
- * @throws {RangeError} when that is not enough
- * @throws whatever RE2 does not take is an error of `re2js`
+ * @param instructionsMax - the maximum size of the compiled expression
+ * @throws {RangeError} if the expression is larger
+ * @throws the error of `re2js` for invalid syntax
  */
 export function compileExpression(
   expression: string,
@@ -63,10 +63,10 @@ function assertSize(expression: string, instructionsMax: number): void {
   }
 }
 
-/** Verdicts that are remembered: the same values come again with each report, and in series after series. */
+/** The size of the cache of match results. The same label values recur in every report and in many series. */
 const verdictsMax = 1_024;
 
-/** An expression that has to be run. */
+/** An expression that needs the automaton. */
 class RunExpression implements Expression {
   readonly literals: undefined;
   lastSteps = 0;
@@ -105,10 +105,10 @@ function tooSlow({ size }: Automaton, { length }: string): RangeError {
 }
 
 /**
- * Whether an expression of RE2 matches any part of a text; a dot stands for any character but a line break.
+ * Whether an expression of RE2 matches any part of a string; a dot stands for any character but a line break.
  *
  * @throws {RangeError} for an expression that costs more than `expressionLimits`
- * @throws whatever RE2 does not take is an error of `re2js`
+ * @throws the error of `re2js` for invalid syntax
  */
 export function findsExpression(expression: string, text: string): boolean {
   assertSize(expression, expressionLimits.instructions);
@@ -118,7 +118,7 @@ export function findsExpression(expression: string, text: string): boolean {
   return isFound;
 }
 
-/** One alternative: a text, and what may follow it: nothing, anything, or anything but nothing. */
+/** One alternative of a simple expression: a literal, optionally followed by `.*` or `.+`. */
 interface Branch {
   readonly start: string;
   readonly rest: "" | ".*" | ".+";
@@ -134,7 +134,7 @@ function unescaped(character: string): string | undefined {
   return metacharacters.has(character) ? undefined : character;
 }
 
-/** What a backslash makes of the character after it; undefined when that is more than the character itself. */
+/** Returns the literal that a backslash and this character stand for; undefined for special sequences such as `\d`. */
 function escaped(character: string | undefined): string | undefined {
   return character !== undefined && /[!-/:-@[-^`{-~]/.test(character) ? character : undefined;
 }
@@ -164,7 +164,7 @@ function branchesOf(expression: string): Branch[] | undefined {
   return [...branches, { start, rest }];
 }
 
-/** Anchors at both ends say nothing where the whole text must match. */
+/** Removes the anchors at both ends, which are redundant because the whole string must match. */
 function withoutAnchors(expression: string): string {
   const end = /(?<!\\)\$$/.test(expression) ? expression.length - 1 : expression.length;
   return expression.slice(expression.startsWith("^") ? 1 : 0, end);
@@ -175,14 +175,15 @@ function withoutGroup(expression: string): string {
   return expression.slice(expression.startsWith("(?:") ? 3 : 1, -1);
 }
 
-/** What every text that matches begins with, as far as it is plain to see. */
+/** Returns a literal prefix that every match starts with. It may be shorter than the longest such prefix. */
 function beginningOf(expression: string): string {
-  // A bar may part alternatives that begin otherwise. Inside of a group it does not; brackets and escapes hide groups.
+  // A top-level pipe may separate alternatives with different prefixes. With brackets or escapes, the simple scan for groups
+  // cannot tell whether a pipe is at the top level.
   if (expression.includes("|") && (/[[\\]/.test(expression) || hasBarOutside(expression))) return "";
   const characters = [...expression.replace(/^\^/, "")];
   const end = characters.findIndex((character) => metacharacters.has(character));
   if (end < 0) return characters.join("");
-  // What a quantifier follows may not be there; flags such as (?i) may stand between the two.
+  // A quantifier can make the preceding character optional, even with flags such as (?i) between them.
   const mayBeRepeated =
     "*?{+".includes(characters[end]!) || (characters[end] === "(" && characters[end + 1] === "?");
   return characters.slice(0, mayBeRepeated ? Math.max(0, end - 1) : end).join("");

@@ -14,18 +14,18 @@ export interface Matcher {
   readonly value: string;
 }
 
-/** Bounds on a set of matchers: 64 that a caller gives, and one for the name that it gives apart. */
+/** Limits on a set of matchers. The count allows for 64 from the caller, plus one for a metric name that is given separately. */
 export const matcherLimits = { matchers: 65, valueLength: 4_096 } as const;
 
-/** A matcher ready to be asked. */
+/** A compiled matcher. */
 export interface Condition {
   readonly label: string;
-  /** Texts that decide: those that match, or with {@link Condition.isNegated} those that do not. */
+  /** All strings that match or, with {@link Condition.isNegated}, that do not; undefined if they cannot be listed. */
   readonly literals: ReadonlySet<string> | undefined;
   readonly isNegated: boolean;
   /**
-   * Instructions of the expression that {@link Condition.test} runs, which costs a hundred times what comparing texts does; 0
-   * when it compares texts.
+   * The number of instructions that {@link Condition.test} runs; 0 if it only compares strings, which is a hundred times
+   * cheaper.
    */
   readonly size: number;
   /**
@@ -34,36 +34,35 @@ export interface Condition {
    * @deprecated Use {@link Condition.size}, which is 0 when it does not.
    */
   readonly runs: boolean;
-  /** What the last test cost, where looking at a number in a list costs 1. */
+  /** The cost of the last test, in steps. A step is the cost of reading one number in a list. */
   readonly lastCost: number;
-  /** @throws {StoreError} STORE_MATCHER_INVALID when an expression takes too long for a text */
+  /** @throws {StoreError} STORE_MATCHER_INVALID when an expression takes too long for a string */
   test(text: string): boolean;
 }
 
-/** Matchers ready to be asked. */
+/** A compiled set of matchers, all of which must hold. */
 export interface CompiledMatchers {
-  /** What they were compiled from, for another process to compile. */
+  /** The original matchers, so that another process can compile them too. */
   readonly source?: readonly Matcher[];
-  /** What a host's id must meet. */
+  /** The conditions on the host id. */
   readonly onHost: readonly Condition[];
-  /** What a series must meet; the label `__name__` is its name. */
+  /** The conditions on the series. The label `__name__` is the metric name. */
   readonly onSeries: readonly Condition[];
-  /** What the last answer cost, as {@link Condition.lastCost}: a caller with many questions yields to others by it. */
+  /** The cost of the last call, as in {@link Condition.lastCost}. A caller with many series uses it to decide when to pause. */
   readonly lastCost: number;
   /**
    * Whether a host can have matching series: the conditions on `__host__` hold.
    *
-   * @throws {StoreError} STORE_MATCHER_INVALID when an expression takes too long for a text
+   * @throws {StoreError} STORE_MATCHER_INVALID when an expression takes too long for a string
    */
   matchesHost(hostId: string): boolean;
-  /** Whether a series matches, the conditions on `__host__` apart. @throws as {@link CompiledMatchers.matchesHost} */
+  /** Whether a series matches, ignoring the conditions on `__host__`. @throws as {@link CompiledMatchers.matchesHost} */
   matchesSeries(series: Pick<Series, "name" | "labels">): boolean;
 }
 
 /**
- * Compiles matchers. All of them must hold. Matching is linear in the value's length whatever the expression, because
- * RE2 does not backtrack, and bounded (`expressionLimits`); an expression that is a text, alternatives of texts, or the
- * beginning of one is not run at all.
+ * Compiles matchers, all of which must hold. Matching never backtracks, so it is linear in the length of the value, and
+ * `expressionLimits` bounds it. Expressions that only list literals or prefixes are evaluated by string comparison.
  *
  * @throws {StoreError} STORE_MATCHER_INVALID
  */
@@ -106,7 +105,7 @@ export function compileMatchers(matchers: readonly Matcher[]): CompiledMatchers 
   };
 }
 
-/** What a matcher on a label compares: the name for `__name__`, the empty text for a label that the series lacks. */
+/** What a matcher on a label compares: the name for `__name__`, the empty string for a label that the series lacks. */
 export function textOf(series: Pick<Series, "name" | "labels">, label: string): string {
   if (label === "__name__") return series.name;
   for (const { name, value } of series.labels) if (name === label) return value;
@@ -146,9 +145,9 @@ function conditionOf({ label, type, value }: Matcher, instructionsMax: number): 
   }
 }
 
-/** What comparing texts costs, as {@link Condition.lastCost}. */
+/** What comparing strings costs, as {@link Condition.lastCost}. */
 const comparisonCost = 4;
-/** Steps of an automaton that cost as much as a look at a number in a list. */
+/** The number of automaton steps that count as one step of {@link Condition.lastCost}. */
 const stepsPerCost = 4;
 
 interface ExpressionConditionOptions {
@@ -158,7 +157,7 @@ interface ExpressionConditionOptions {
   readonly instructionsMax: number;
 }
 
-/** A condition that a text matches an expression, or that it does not. */
+/** A condition that a string matches an expression, or that it does not. */
 class ExpressionCondition implements Condition {
   readonly label: string;
   readonly isNegated: boolean;

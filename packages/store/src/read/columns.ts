@@ -3,12 +3,12 @@ import type { Series } from "../sample/sample.ts";
 import { SampleReader } from "../sample/sample-reader.ts";
 
 /**
- * Samples of one series, as columns of equal length. Owned by the reader that got them, who may hand their memory on or
- * free it; columns of one slice may share memory, so that it goes with all of them.
+ * The samples of one series, as arrays of equal length. The reader owns them, and may transfer or free their buffers. The
+ * columns of one slice may share a buffer, so doing that affects all of them.
  */
 export interface SeriesColumn {
   readonly series: Series;
-  /** Rising, no instant twice; whole milliseconds since the Unix epoch. */
+  /** Strictly increasing whole milliseconds since the Unix epoch. */
   readonly timestampsMs: Float64Array;
   /** Bit for bit as written; read NaNs through a view of the buffer, not as numbers, when their payload matters. */
   readonly values: Float64Array;
@@ -16,14 +16,14 @@ export interface SeriesColumn {
   readonly flags: Uint32Array;
 }
 
-/** A growing column. Values are written as bits, the lower half first, as every machine that Node runs on has them. */
+/** A growable column. Values are stored as bits, the low half first, since Node runs on little-endian machines. */
 class Column {
   length = 0;
   #capacity = 16;
   #timestampsMs = new Float64Array(16);
   #values = new Uint32Array(32);
   #flags = new Uint32Array(16);
-  /** Where the last conflict is, so that an instant counts once however many fragments disagree. */
+  /** Where the last conflict is, so that a timestamp counts once however many fragments disagree. */
   #conflictIndex = -1;
 
   push(timestampMs: number, high: number, low: number, flags: number): void {
@@ -37,7 +37,7 @@ class Column {
     return this.length === 0 ? Number.NaN : this.#timestampsMs[this.length - 1]!;
   }
 
-  /** Folds a value into the last one (R4). @returns whether this is the first to disagree at its instant */
+  /** Folds a value into the last sample (R4). @returns whether this is the first conflict at that timestamp */
   foldLast(high: number, low: number, flags: number): boolean {
     const index = this.length - 1;
     const values = this.#values;
@@ -88,7 +88,7 @@ function grown<T extends Float64Array | Uint32Array>(from: T, to: T): T {
 
 /** Turns fragments of one host, added in order of time, into folded columns (R4). */
 export class ColumnBuilder {
-  /** Instants at which fragments disagreed on a series, counted for each series. */
+  /** Timestamps at which fragments disagreed on a series, counted for each series. */
   conflicts = 0;
   /** Samples taken in, before folding. */
   samples = 0;
@@ -102,7 +102,7 @@ export class ColumnBuilder {
   }
 
   /**
-   * Adds a fragment whose instant is not before that of the fragment before.
+   * Adds a fragment whose timestamp is not before that of the fragment before.
    *
    * @throws {StoreError} STORE_FRAGMENT_INVALID
    */
@@ -129,7 +129,7 @@ export class ColumnBuilder {
   }
 }
 
-/** The samples of one series in a range. Nothing in it is to be changed: series may share their instants. */
+/** The samples of one series in a range. Nothing in it is to be changed: series may share their timestamps. */
 export type SeriesRun = Pick<SeriesColumn, "series" | "timestampsMs" | "values"> & {
   /** After a `Reduction`: by entry, how many samples were left out before it. */
   readonly skipped?: Float64Array | undefined;

@@ -5,15 +5,15 @@ import type { SeriesRun } from "./columns.ts";
 
 type Numbers = "timestampsMs" | "values" | "skipped";
 
-/** Numbers that were joined, and what they were joined from. */
+/** A concatenated array, and the parts that it came from. */
 interface Joined {
   readonly parts: readonly SeriesRun[];
   readonly numbers: Float64Array;
 }
 
 /**
- * Joins what was read of a host to a run for each series, by series key. Parts may come in any order; where they overlap
- * they are folded (R4). The numbers are copied; series that have the same instants share them.
+ * Joins the parts of each series of a host into one run. Parts may come in any order, and are folded where they overlap (R4).
+ * The arrays are copied, and series with the same timestamps share one copy.
  */
 export function joinRuns(partsOfSeries: Iterable<readonly SeriesRun[]>): SeriesRun[] {
   const runs: SeriesRun[] = [];
@@ -55,7 +55,7 @@ function isRising(parts: readonly SeriesRun[]): boolean {
   return true;
 }
 
-/** Parts in order of time, those that overlap folded to one. */
+/** Sorts parts by time, and folds overlapping ones into one. */
 function apart(parts: readonly SeriesRun[]): SeriesRun[] {
   const result: SeriesRun[] = [];
   let overlapping: SeriesRun[] = [];
@@ -72,7 +72,7 @@ function apart(parts: readonly SeriesRun[]): SeriesRun[] {
   return result;
 }
 
-/** Whether numbers are the same memory. */
+/** Whether two lists of parts have views of the same memory in the field `which`. */
 function haveSame(a: readonly SeriesRun[], b: readonly SeriesRun[], which: Numbers): boolean {
   if (a.length !== b.length) return false;
   for (let i = 0; i < a.length; i++) {
@@ -85,9 +85,11 @@ function haveSame(a: readonly SeriesRun[], b: readonly SeriesRun[], which: Numbe
   return true;
 }
 
-/** Flags decide between equal values only, so that they are free to carry what was skipped. */
+/**
+ * Folds overlapping parts. The `skipped` counts travel through the merge as flags, which only break ties between equal values.
+ */
 function folded(parts: readonly SeriesRun[]): SeriesRun {
-  // Copies of brokers are mostly equal, but for the newest samples.
+  // The copies on different brokers are usually equal, except for the newest samples.
   const longest = parts.reduce((most, part) => (part.values.length > most.values.length ? part : most));
   if (parts.every((part) => part === longest || beginsWith(longest, part))) return longest;
   const { column } = mergeColumns(
@@ -102,7 +104,7 @@ function folded(parts: readonly SeriesRun[]): SeriesRun {
     : run;
 }
 
-/** Whether the samples of a run are the first of another, bit for bit. */
+/** Whether the second run is a prefix of the first, bit for bit. */
 function beginsWith(run: SeriesRun, { timestampsMs, values }: SeriesRun): boolean {
   const begins = (whole: Float64Array, { buffer, byteOffset, byteLength }: Float64Array): boolean =>
     Buffer.from(buffer, byteOffset, byteLength).equals(

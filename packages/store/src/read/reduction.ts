@@ -1,15 +1,22 @@
+/**
+ * Pre-aggregates samples for window functions such as `rate` and `max_over_time`. The starts and ends of a query's windows
+ * (edges) cut the time axis into cells, and each window consists of whole cells. A cell's samples can therefore be replaced by
+ * two entries that give the function the same result.
+ */
+
 import type { Chunk } from "../chunk/chunk.ts";
 import { type Summary, summarize } from "../chunk/summary.ts";
 import type { TimeRange } from "../sample/time-range.ts";
 import type { SeriesRun } from "./columns.ts";
 
-/** What is needed of the samples between two edges of windows. `counter` is the first and the last, and all where one falls. */
+/** What a function needs from each cell. `counter` keeps the first and the last sample, or all samples if the counter resets. */
 export const reductionKinds = ["ends", "counter", "sum", "min", "max"] as const;
 
 /**
- * Says that samples are read for a function of windows, (end − range, end] for each of some ends. A store may then replace the samples
- * between two edges by two entries, at the first and the last of their instants: their first and last value; twice the least; twice
- * the greatest; or two terms of their sum. The function has the same result on these, but for rounding in sums.
+ * Describes the windows (end − range, end] for which samples are read. A store may then replace the samples between two window
+ * edges by two entries, at their first and last timestamp. Depending on `keep`, these hold the first and last value, the
+ * minimum twice, the maximum twice, or two terms of the sum. The function has the same result on them, except for rounding in
+ * sums.
  */
 export interface Reduction {
   readonly keep: (typeof reductionKinds)[number];
@@ -36,7 +43,7 @@ export type ReducedRun = Omit<SeriesRun, "series">;
 /** With edges closer than this, too few samples lie between them at usual intervals. */
 const cellMsMin = 60_000;
 
-/** A reduction, if it is possible and likely to leave out samples. */
+/** Returns the reduction if it is valid and likely to save samples, and otherwise undefined. */
 export function usefulReduction(reduction: Reduction): Reduction | undefined {
   const { endMs, stepMs, rangeMs } = reduction;
   if (![endMs, stepMs, rangeMs].every(Number.isSafeInteger)) return undefined;
@@ -44,7 +51,7 @@ export function usefulReduction(reduction: Reduction): Reduction | undefined {
   return cellMs >= cellMsMin ? reduction : undefined;
 }
 
-/** How many samples the entries of a run stand for, from one to before another. */
+/** Returns the number of samples that the entries in [`start`, `end`) of a run stand for. */
 export function samplesIn(
   { values, skipped }: Pick<SeriesRun, "values" | "skipped">,
   start = 0,
@@ -55,7 +62,7 @@ export function samplesIn(
   return samples;
 }
 
-/** Reads columns of chunks as a reduction allows. The caller knows that their samples are nowhere else. */
+/** Reads and reduces the columns of chunks. The caller must ensure that no other chunk or fragment overlaps them. */
 export class Reducer {
   readonly #reduction: Reduction;
   #decoded = new Float64Array(0);
@@ -77,7 +84,7 @@ export class Reducer {
   }
 
   /**
-   * The entries of a column within a range: views, which are good until the next call.
+   * Returns the entries of a column within a range, as views that are valid until the next call.
    *
    * @throws {StoreError} STORE_CHUNK_INVALID
    */
@@ -109,7 +116,10 @@ export class Reducer {
     return this.#decoded.subarray(0, length);
   };
 
-  /** @returns whether anything was left out; not with a value that is not finite, since only a copy of the memory keeps a stale marker */
+  /**
+   * @returns whether the samples were reduced. A column with a non-finite value is not, because only a bitwise copy preserves a
+   * stale marker.
+   */
   #reduce(timestampsMs: Float64Array, values: Float64Array): boolean {
     const { keep } = this.#reduction;
     let start = 0;
@@ -132,7 +142,7 @@ export class Reducer {
     return this.#length < values.length;
   }
 
-  /** Where the samples between two edges end. The columns of a chunk mostly share their instants. */
+  /** Returns the end index of each cell. The result is cached, since the columns of a chunk usually share their timestamps. */
   #cellsOf(timestampsMs: Float64Array): readonly number[] {
     if (timestampsMs === this.#cells.timestampsMs) return this.#cells.ends;
     const ends: number[] = [];
@@ -157,7 +167,7 @@ export class Reducer {
     this.#skipped[this.#length++] = skipped;
   }
 
-  /** The first edge of a window at or after an instant. */
+  /** The first edge of a window at or after a timestamp. */
   #edgeFrom(instantMs: number): number {
     const { endMs, stepMs, rangeMs } = this.#reduction;
     if (stepMs === 0) return Number.POSITIVE_INFINITY;
@@ -167,7 +177,7 @@ export class Reducer {
   }
 }
 
-/** How often values fall; NaN when one of them is not finite. */
+/** Counts the decreases between consecutive values. Returns NaN if a value is not finite. */
 function fallsIn(values: Float64Array, start: number, end: number): number {
   let falls = 0;
   let probe = 0;

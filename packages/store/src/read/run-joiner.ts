@@ -2,19 +2,19 @@ import { seriesKey } from "../sample/sample.ts";
 import type { SeriesRun } from "./columns.ts";
 import { joinRuns } from "./join-runs.ts";
 
-/** What is sorted or joined in one turn of the event loop, in samples: a few milliseconds. */
+/** The work between two pauses, in samples. It takes a few milliseconds. */
 const samplesPerTurn = 1_048_576;
-/** What a run costs however short it is, in samples. */
+/** The fixed cost of a run, in samples. */
 const samplesPerRun = 256;
 /** What a series key costs, in samples. */
 const samplesPerKey = 512;
 
-/** Joins the runs of hosts as `joinRuns` does, and lets others run meanwhile: a host may have a million series. */
+/** Joins the runs of hosts as `joinRuns` does, and yields to the event loop meanwhile: a host may have a million series. */
 export class RunJoiner {
   readonly #breathe: () => Promise<void>;
   #work = 0;
 
-  /** @param breathe - resolves when others have run */
+  /** @param breathe - yields to the event loop */
   constructor(breathe: () => Promise<void>) {
     this.#breathe = breathe;
   }

@@ -6,7 +6,7 @@ import { joinRuns } from "./join-runs.ts";
 /** Hosts that are read at the same time, so that the store is never idle. */
 const hostsAtOnce = 8;
 
-/** What a store has of a selection, by its own `select` if it has one. @throws {StoreError} as {@link selectByHost} does */
+/** Selects samples with the store's `select`, or else with {@link selectByHost}. @throws {StoreError} as that does */
 export function selectSamples(
   store: Pick<MetricStore, "series" | "read" | "select">,
   selector: SampleSelector,
@@ -15,8 +15,8 @@ export function selectSamples(
 }
 
 /**
- * What `MetricStore.select` gives, from any store: the hosts that have series that match, each read by itself. Some are read
- * ahead of the one that is used; what is held in memory is theirs.
+ * Implements `MetricStore.select` for any store, by reading each host with matching series separately. It reads a few hosts
+ * ahead, and holds only those in memory.
  *
  * @throws {StoreError} STORE_MATCHER_INVALID; errors of the store pass through
  */
@@ -28,7 +28,7 @@ export async function* selectByHost(
   try {
     for await (const host of store.series(selector)) {
       const read = readRuns(store, host, selector);
-      // It is awaited in its turn.
+      // The promise is awaited later. This prevents an unhandled rejection until then.
       read.catch(() => {});
       ahead.push(read);
       if (ahead.length >= hostsAtOnce) yield await ahead.shift()!;
@@ -39,7 +39,7 @@ export async function* selectByHost(
   }
 }
 
-/** What one read gives of the listed series of a host. @throws what the store does */
+/** Reads the listed series of a host with one call of `read`. Errors of the store pass through. */
 export async function readRuns(
   store: Pick<MetricStore, "read">,
   { hostId, series }: HostSeries,

@@ -5,30 +5,30 @@ import { RunJoiner } from "./run-joiner.ts";
 
 /** Reads several hosts at a time. */
 export interface BatchReader {
-  /** Samples that one read is to give, about. */
+  /** The approximate number of samples that one read should return. */
   readonly samplesPerRead: number;
-  /** Resolves when others have run. */
+  /** Yields to the event loop. */
   readonly breathe: () => Promise<void>;
-  /** How much of a batch a host takes however few samples it has: from 0, not included, to 1. */
+  /** Returns the fixed share of a batch that a host takes regardless of its samples: above 0, and at most 1. */
   shareOf(host: HostSeries): number;
-  /** What hosts have of a range, one answer for each, in their order. */
+  /** Reads a range of several hosts, and returns one result for each, in order. */
   read(hosts: readonly HostSeries[], range: TimeRange): Promise<readonly HostRuns[]>;
 }
 
 /** The times that a `Date` can hold, in milliseconds to either side of the epoch. */
 const instantMsMax = 8.64e15;
 
-/** Samples of a series in a millisecond that are expected before any were read: one each 15 s. */
+/** The initial estimate of samples per series and millisecond: one every 15 s. */
 const firstDensity = 1 / 15_000;
 
-/** By how much one read may lower what is expected: the next may meet samples where this one met none. */
+/** One read may lower the estimate by at most this factor, because the next range may have samples even if this one had none. */
 const densityFallMax = 4;
 
 /**
- * Reads hosts in batches that are sized by what earlier ones gave; a host that has more than a batch may is read in stretches of
- * time. The next batch is read while one is used, so that two are held.
+ * Reads hosts in batches, whose size is estimated from the sample density of earlier reads. A host that exceeds a batch is read
+ * in several time ranges. The next batch is prefetched, so two are held in memory.
  *
- * @throws what `hosts` and the reader do
+ * @throws the errors of `hosts` and of the reader
  */
 export async function* selectInBatches(
   hosts: AsyncIterable<HostSeries>,
@@ -40,7 +40,7 @@ export async function* selectInBatches(
   try {
     for (let batch = await next; batch.done !== true; batch = await next) {
       next = batches.next();
-      // It is awaited in its turn.
+      // The promise is awaited later. This prevents an unhandled rejection until then.
       next.catch(() => {});
       yield* batch.value;
     }
@@ -81,7 +81,7 @@ class Batches {
     if (batch.length > 0) yield await this.#readBatch(batch, series);
   }
 
-  /** How long a stretch of so many series may be. */
+  /** Returns the length of the time range that fills one read with this many series. */
   #lengthMs(series: number): number {
     return Math.ceil(this.#reader.samplesPerRead / (series * this.#density));
   }

@@ -23,7 +23,7 @@ const recentMs = 900_000;
 /** A few timestamps that are close together, such as one scrape each of two exporters, say little about a rate. */
 const coveredMsMin = 60_000;
 const timeMsMax = 8.64e15;
-/** What a store that keeps fragments needs for a sample, without its name and labels. */
+/** The estimated size of a sample in a fragment, without its name and labels. */
 const sampleBytes = 16;
 
 export function usagePeriods(atMs: number): UsagePeriods {
@@ -73,7 +73,7 @@ export class RecentTimestamps {
 }
 
 /**
- * Counts a chunk from its header.
+ * Adds a chunk to the usage figures, from its header alone.
  *
  * @param rows - by column; undefined for series that are not wanted
  */
@@ -95,7 +95,7 @@ export function addChunkUsage(
   }
 }
 
-/** What `MetricStore.usage` gives, from any store. A store without that method has all its selected samples read. */
+/** Calls `MetricStore.usage` or, if the store lacks that method, computes the usage by reading all selected samples. */
 export function selectUsage(
   store: Pick<MetricStore, "series" | "read" | "usage">,
   selector: UsageSelector,

@@ -2,7 +2,8 @@ import { tag } from "./tag.ts";
 import { fieldEnd, varintEnd } from "./wire-walk.ts";
 
 /**
- * Copies a canonical sample with another value. With +0, which canonical bytes leave out, the copy names its series alone.
+ * Copies a canonical sample and replaces its value. Canonical bytes omit +0, so a copy with that value only identifies the
+ * series.
  *
  * @param low - the lower half of the value's bits
  * @returns where the copy ends

@@ -7,9 +7,8 @@ import { varintEnd } from "./wire-walk.ts";
 const textDecoder = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
 
 /**
- * The samples of canonical bytes, in order. Takes what {@link encodeSamples} makes and nothing else: what it returns
- * encodes to the same bytes again. For many fragments of one host use {@link SampleReader}, which makes no objects for
- * series that it has seen.
+ * Decodes a fragment's samples. It accepts only canonical bytes, so {@link encodeSamples} turns the result into the same bytes
+ * again. For many fragments of one host use {@link SampleReader}, which allocates nothing for series that it has seen.
  *
  * @throws {StoreError} STORE_FRAGMENT_INVALID
  */
@@ -26,7 +25,7 @@ export function decodeSamples(bytes: Uint8Array): Sample[] {
   return samples;
 }
 
-/** Where the functions below read, and leave off: returning it would cost an object for each field. */
+/** The read position of the functions below. It is shared because returning it would allocate an object for each field. */
 let position = 0;
 const bits = new DataView(new ArrayBuffer(8));
 
@@ -43,7 +42,7 @@ function readSample(bytes: Uint8Array, end: number, previous: Sample | undefined
     position += 9;
   }
   const labels = readLabels(bytes, end, previous?.labels);
-  // Which kinds there are is for intake to know: a newer one may let more pass.
+  // Intake validates kinds. Any kind is accepted here, because a newer version may have more.
   const kind = readNumber(bytes, end, tag.kind) as Kind;
   const flags = readNumber(bytes, end, tag.flags);
   if (position !== end) throw invalid(position);
@@ -52,7 +51,7 @@ function readSample(bytes: Uint8Array, end: number, previous: Sample | undefined
   return { ...sample, nan: { high: bits.getUint32(4, true), low: bits.getUint32(0, true) } };
 }
 
-/** @param previous - of the sample before, whose objects are used again where they are the same */
+/** @param previous - the labels of the previous sample; equal label objects are reused */
 function readLabels(bytes: Uint8Array, limit: number, previous: readonly Label[] | undefined): Label[] {
   const labels: Label[] = [];
   for (let lastStart = 0, lastEnd = 0; position < limit && bytes[position] === tag.labels; ) {
@@ -74,7 +73,7 @@ function readLabels(bytes: Uint8Array, limit: number, previous: readonly Label[]
   return labels;
 }
 
-/** A text field; empty when another field stands there, since an empty one is left out. */
+/** Reads a string field. Returns "" if the next field is another one, since empty strings are omitted. */
 function readText(bytes: Uint8Array, limit: number, fieldTag: number): string {
   if (position >= limit || bytes[position] !== fieldTag) return "";
   const field = position++;
@@ -85,7 +84,7 @@ function readText(bytes: Uint8Array, limit: number, fieldTag: number): string {
   return decodeText(bytes, start, end);
 }
 
-/** A varint field; 0 when another field stands there, since 0 is left out. */
+/** Reads a varint field. Returns 0 if the next field is another one, since zeros are omitted. */
 function readNumber(bytes: Uint8Array, limit: number, fieldTag: number): number {
   if (position >= limit || bytes[position] !== fieldTag) return 0;
   const field = position++;
@@ -94,9 +93,9 @@ function readNumber(bytes: Uint8Array, limit: number, fieldTag: number): number 
   return value;
 }
 
-/** Texts of ASCII up to so many bytes are remembered. */
+/** ASCII strings up to this length are cached. */
 const shortTextBytes = 64;
-/** By the hash of their bytes. Most texts come again, in one report and in the next: then they cost no memory. */
+/** A cache of decoded strings by the hash of their bytes. Most strings recur within and between reports. */
 const recentTexts = new Array<string>(4_096).fill("");
 
 function decodeText(bytes: Uint8Array, start: number, end: number): string {
@@ -112,7 +111,7 @@ function decodeText(bytes: Uint8Array, start: number, end: number): string {
     if (i === length) return recent;
   }
   const text = decodeUtf8(bytes, start, end);
-  // Other texts have fewer characters than bytes.
+  // Only an ASCII string has as many characters as bytes.
   if (text.length === length) recentTexts[slot] = text;
   return text;
 }
@@ -134,7 +133,7 @@ function readLength(bytes: Uint8Array, limit: number): number {
   return end;
 }
 
-/** A minimal varint of an unsigned 32-bit integer. */
+/** Reads a minimally encoded varint of up to 32 bits. */
 function readVarint(bytes: Uint8Array, limit: number): number {
   const start = position;
   let value = 0;
@@ -142,7 +141,7 @@ function readVarint(bytes: Uint8Array, limit: number): number {
     const byte = bytes[position++]!;
     value |= (byte & 0x7f) << shift;
     if (byte >= 0x80) continue;
-    // Of several bytes the last must not be 0, and a fifth has room for four bits.
+    // The last byte of a multi-byte varint must not be 0, and a fifth byte may hold only four bits.
     if ((byte === 0 && shift > 0) || (shift === 28 && byte > 0x0f)) break;
     return value >>> 0;
   }

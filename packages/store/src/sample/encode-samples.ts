@@ -4,10 +4,10 @@ import type { Sample, Series, ValueBits } from "./sample.ts";
 import { tag } from "./tag.ts";
 
 const textEncoder = new TextEncoder();
-/** What is being encoded. */
+/** A scratch buffer that all calls share. */
 const writer = new ByteWriter();
 
-/** What a sample says of its series at one instant. */
+/** The value and flags of a sample. */
 export interface SampleValue extends ValueBits {
   /** See `Sample.flags`. */
   readonly flags: number;
@@ -19,14 +19,14 @@ interface EncodedLabel {
   readonly value: Uint8Array;
 }
 
-/** A series as it stands in each of its samples. */
+/** The encoded fields that all samples of a series have in common. */
 interface EncodedSeries {
-  /** Among those given. */
+  /** The index of the series in the encoder's input. */
   readonly place: number;
   readonly name: Uint8Array;
   /** Sorted. */
   readonly labels: readonly EncodedLabel[];
-  /** The fields before the value, and those after it but for the flags. */
+  /** The fields before the value, and those between the value and the flags. */
   readonly before: Uint8Array;
   readonly after: Uint8Array;
 }
@@ -47,7 +47,7 @@ export function encodeSamples(samples: readonly Sample[]): Uint8Array {
   });
 }
 
-/** Encodes samples of the same series for one instant after another: what is theirs alone is made into bytes once. */
+/** Encodes the samples of a fixed set of series for many timestamps. Names and labels are encoded only once. */
 export class SampleEncoder {
   readonly #series: readonly EncodedSeries[];
 
@@ -63,7 +63,7 @@ export class SampleEncoder {
   }
 
   /**
-   * The canonical bytes of one instant. O(bytes).
+   * The canonical bytes of one timestamp. O(bytes).
    *
    * @param valueAt - asked once for each series, by its place among those given; undefined when it has no sample
    */
@@ -92,7 +92,7 @@ export class SampleEncoder {
   }
 }
 
-/** Other numbers have no varint, and callers without types leave them out. */
+/** Rejects what is not an unsigned 32-bit integer, including the undefined that a JavaScript caller may pass. */
 function assertWord(field: "flags" | "kind", { name }: Series, value: number): void {
   if (value >>> 0 === value) return;
   throw new RangeError(`expected ${field} of ${name} to be an unsigned 32-bit integer, got ${value}`);

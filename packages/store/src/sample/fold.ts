@@ -1,10 +1,9 @@
 import type { Sample, ValueBits } from "./sample.ts";
 
 /**
- * The order in which values of one series and instant win over each other (R4): numbers over NaN, then IEEE 754
- * totalOrder, then the flags; the greatest wins. Total, so that every store and broker keeps the same value whatever
- * the order of arrival. Works on the bits of doubles, each in two 32-bit halves, because JavaScript does not keep a
- * NaN's payload when it passes one on as a number.
+ * Compares two values of the same series and timestamp, of which the greater wins (R4). Numbers rank above NaN, then IEEE 754
+ * totalOrder decides, then the flags. The order is total, so every store and broker keeps the same value regardless of arrival
+ * order. Values are passed as two 32-bit halves, because JavaScript does not preserve a NaN's payload in a number.
  *
  * @returns negative when `a` loses, positive when it wins, 0 when both are the same to the bit
  */

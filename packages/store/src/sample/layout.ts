@@ -21,11 +21,11 @@ export class Layout {
   readonly valueOffsets: readonly number[];
   /** The bytes with all values 0; read only. */
   readonly blank: Uint8Array;
-  /** The same memory. */
+  /** The memory of `blank` as words. */
   readonly #template: Int32Array;
   /** For each word: ones where bytes are compared, zeros where they belong to a value. */
   readonly #mask: Int32Array;
-  /** Made when it is first asked for. */
+  /** Computed on first use. */
   #places: SamplePlaces | undefined;
 
   /**
@@ -48,7 +48,7 @@ export class Layout {
     }
   }
 
-  /** The samples of a fragment with this layout. */
+  /** The value index and the flags of each sample. */
   get places(): SamplePlaces {
     this.#places ??= samplePlacesOf(this.blank);
     return this.#places;
@@ -59,7 +59,8 @@ export class Layout {
     if (length !== this.length) return false;
     const template = this.#template;
     const mask = this.#mask;
-    // Comparing once for a block is cheaper than at each word. Layouts of hosts that differ in a label differ in the first block.
+    // Testing the difference once per block is cheaper than once per word. Layouts that differ in a host's label already differ
+    // in the first block.
     for (let start = 0; start < template.length; start += blockWords) {
       const end = Math.min(start + blockWords, template.length);
       let difference = 0;
@@ -93,14 +94,14 @@ export class Layout {
     let position = start;
     for (let i = 0; i < offsets.length; i++, position += 8) {
       const from = runStart + offsets[i]!;
-      // Not as a number, which may lose the payload of a NaN.
+      // Copying two words preserves a NaN's payload, which copying a number may not.
       target.setInt32(position, source.getInt32(from, true), true);
       target.setInt32(position + 4, source.getInt32(from + 4, true), true);
     }
     return position;
   }
 
-  /** The fragment whose values {@link takeValues} has copied to `start`. O(bytes). */
+  /** Rebuilds a fragment from the values that {@link takeValues} has copied to `start`. O(bytes). */
   runWith(values: DataView, start: number): Uint8Array {
     const run = this.blank.slice();
     const target = new DataView(run.buffer);
@@ -114,13 +115,13 @@ export class Layout {
   }
 }
 
-/** Holds bytes during one call only. */
+/** A scratch buffer that all calls share. */
 const wordBuffer = new WordBuffer();
 
 let lastMemory: ArrayBufferLike = new ArrayBuffer(0);
 let lastView: DataView = new DataView(lastMemory);
 
-/** A view of all the memory that bytes are part of; the last is kept, for most runs come with others in one message. */
+/** Returns a view of the whole underlying buffer. The last view is cached, because most fragments share a message's buffer. */
 function memoryOf({ buffer }: Uint8Array): DataView {
   if (buffer !== lastMemory) {
     lastMemory = buffer;
@@ -129,7 +130,7 @@ function memoryOf({ buffer }: Uint8Array): DataView {
   return lastView;
 }
 
-/** Where the values of canonical bytes stand. */
+/** Returns the offsets of the values in a canonical fragment. */
 function canonicalValueOffsets(bytes: Uint8Array): number[] {
   const offsets: number[] = [];
   for (let i = 0; i < bytes.length; ) {
@@ -141,9 +142,9 @@ function canonicalValueOffsets(bytes: Uint8Array): number[] {
   return offsets;
 }
 
-/** Layouts kept for each length; beyond it the oldest is dropped, and fragments that have it keep it alive. */
+/** The number of layouts that are cached for each fragment length. Above it, the oldest is evicted. */
 const perLengthMax = 16;
-/** Lengths that are kept, and bytes of their fragments; beyond either all are dropped. A layout takes twice its bytes. */
+/** The cache is cleared above this many distinct lengths or fragment bytes. A layout takes twice the bytes of its fragment. */
 const lengthsMax = 1_024;
 const bytesMax = 2 * 1024 * 1024;
 

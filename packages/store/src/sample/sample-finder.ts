@@ -7,21 +7,21 @@ import { fieldEnd, varintEnd } from "./wire-walk.ts";
 
 /** A wanted sample of a fragment. */
 interface FoundSample {
-  /** What the finder's user calls its series. */
+  /** The series number that `numberOf` returned. */
   readonly number: number;
   readonly kind: Kind;
-  /** Its place among all samples of the fragment. */
+  /** The sample's index in the fragment. */
   readonly place: number;
-  /** Where its value stands in the fragment; −1 when it is left out: +0. */
+  /** The offset of its value in the fragment; −1 for +0, which is omitted. */
   readonly offset: number;
-  /** Where it stands among the values alone, in bytes; −1 likewise. */
+  /** The offset of its value in the output of `Layout.takeValues`; −1 for +0. */
   readonly offsetAlone: number;
 }
 
 /** The wanted samples of a fragment, in its order. */
 export type FoundSamples = readonly FoundSample[];
 
-/** What is wanted. */
+/** The callbacks that select series. */
 export interface SampleFinderDeps {
   /** Whether a series of this name may be wanted. */
   readonly wantsName: (name: string) => boolean;
@@ -29,7 +29,7 @@ export interface SampleFinderDeps {
   readonly numberOf: (series: Series) => number;
 }
 
-/** Series that are remembered; beyond it all are forgotten. */
+/** The caches are cleared when they have more entries than this. */
 const seriesMax = 1_000_000;
 
 /**
@@ -40,9 +40,9 @@ export class SampleFinder {
   readonly #deps: SampleFinderDeps;
   readonly #layouts = new Layouts();
   readonly #found = new WeakMap<Layout, FoundSamples>();
-  /** By the bytes of a name. */
+  /** Whether a name is wanted, keyed by its encoded field. */
   readonly #names = new Map<string, boolean>();
-  /** By all bytes of a sample but its value. */
+  /** The known series, keyed by the bytes of a sample without its value. */
   readonly #series = new Map<string, Pick<FoundSample, "number" | "kind">>();
 
   constructor(deps: SampleFinderDeps) {
@@ -60,7 +60,7 @@ export class SampleFinder {
     return found;
   }
 
-  /** As {@link SampleFinder.find}, for bytes whose layout will not come again. */
+  /** As {@link SampleFinder.find}, but without caching the layout, for fragments whose layout will not recur. */
   findOnce({ buffer, byteOffset, length }: Uint8Array): FoundSamples {
     const bytes = Buffer.from(buffer, byteOffset, length);
     if (this.#series.size + this.#names.size > seriesMax) {

@@ -5,12 +5,12 @@ import { fieldEnd, isZero, varintEnd } from "./wire-walk.ts";
 const valueBytes = 9;
 
 /**
- * What samples of the same series have in common: their canonical bytes, all values and flags 0. With the values of one instant it
- * gives the bytes of a fragment without flags, whichever of them are 0.
+ * A template for fragments with the same series: their canonical bytes with all values and flags 0. Filling in the values of
+ * one timestamp gives a fragment without flags. Unlike a layout, a frame does not depend on which values are 0.
  */
 export class SampleFrame {
   readonly bytes: Uint8Array;
-  /** For each sample: where its fields begin, where its value stands when it has one, and where they end. */
+  /** Three offsets for each sample: the start of its fields, the position for its value, and its end. */
   readonly #places: Uint32Array;
 
   /** @param bytes - canonical, values and flags 0; kept */
@@ -32,9 +32,9 @@ export class SampleFrame {
   /**
    * The canonical bytes of samples that have these values. O(bytes).
    *
-   * @param values - a bit for each sample, set unless its value is 0, the first one the most significant of its byte; then the values
-   * whose bits are set, eight bytes each, as {@link Layout.takeValues} gives them
-   * @returns undefined when there are more or fewer bytes than that
+   * @param values - a bitmap with one bit for each sample, most significant first, which is set unless the value is 0; then the
+   * non-zero values, eight bytes each, as {@link Layout.takeValues} writes them
+   * @returns undefined if the length of `values` does not match its bitmap
    */
   fill(values: Uint8Array): Uint8Array | undefined {
     const places = this.#places;

@@ -1,9 +1,9 @@
 import { tag } from "./tag.ts";
 import { fieldEnd, varintEnd } from "./wire-walk.ts";
 
-/** The samples of canonical bytes, in order, apart from their values. */
+/** For each sample of a fragment, the index of its value and its flags. */
 export interface SamplePlaces {
-  /** Which of the values that the bytes have is theirs; −1 when it is left out: +0. */
+  /** The index among the fragment's stored values; −1 for +0, which is omitted. */
   readonly values: Int32Array;
   readonly flags: Uint32Array;
 }

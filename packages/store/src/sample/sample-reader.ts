@@ -23,7 +23,7 @@ export class SampleReader {
   readonly #names: Uint8Array[] = [];
   readonly #labels: Uint8Array[] = [];
   readonly #slots = new Map<string, number>();
-  /** By slot, one added: the slot that came next last time. The first is for the beginnings of fragments. */
+  /** At index slot + 1: the slot that followed it last time. Index 0 holds the slot that began the last fragment. */
   readonly #followers: number[] = [];
   #bytes: Uint8Array = new Uint8Array(0);
   #view: DataView = new DataView(this.#bytes.buffer);

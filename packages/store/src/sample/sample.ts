@@ -15,8 +15,8 @@ export interface Label {
 }
 
 /**
- * The value of the label `instance` of a series that came without one from another program. PromQL shows it without; to a series that
- * lacks the label it gives the host's id.
+ * The value of `instance` for a series that another program sent without this label. PromQL hides this value. A series that has
+ * no stored `instance` at all is shown with its host's id instead.
  */
 export const noInstance = "(none)";
 
@@ -31,16 +31,16 @@ export interface Series {
 /** One measurement of a series. */
 export interface Sample extends Series {
   readonly value: number;
-  /** The bits of a value that is NaN, when they matter: JavaScript does not keep them in a number. Default NaN's own. */
+  /** The exact bits of a NaN value, which JavaScript does not preserve in a number. By default they are those of `NaN`. */
   readonly nan?: ValueBits;
   /** See {@link SampleFlag}; an unsigned 32-bit integer. */
   readonly flags: number;
 }
 
 /**
- * The key of a series within its host: Prometheus's selector with labels in order, for example
- * `disk_bytes_total{device="sda",direction="read"}`. Equal for equal (name, labels), different otherwise; the kind
- * does not count. Names that could be taken for more than a name are quoted, as values are.
+ * Returns the key of a series within its host, in Prometheus's selector syntax with sorted labels, for example
+ * `disk_bytes_total{device="sda",direction="read"}`. Two keys are equal exactly if names and labels are; the kind is ignored.
+ * Names that contain syntax characters are quoted like values.
  */
 export function seriesKey(series: Pick<Series, "name" | "labels">): string {
   if (series.labels.length === 0) return named(series.name);
@@ -56,7 +56,7 @@ function named(text: string): string {
   return /["={]/.test(text) ? JSON.stringify(text) : text;
 }
 
-/** What JSON writes as it is: ASCII but for quotes, backslashes and control characters. */
+/** Matches strings that JSON does not escape: ASCII without quotes, backslashes and control characters. */
 const plain = /^[ !#-[\]-~]*$/;
 
 function quoted(text: string): string {

@@ -4,8 +4,8 @@ import { commonPrefixLength } from "./wire-walk.ts";
 /**
  * The order of two samples in canonical bytes (R2): by name, then label by label, bytewise. 0 when they are of one series.
  *
- * @param a - the place of one in `bytes`, as a canonical field
- * @param b - the place of the other
+ * @param a - the offset of one sample's field in `bytes`
+ * @param b - the offset of the other
  * @param view - of `bytes`; with it names are compared word by word
  */
 export function compareSeries(bytes: Uint8Array, a: number, b: number, view?: DataView): number {
@@ -31,7 +31,7 @@ export function compareSeries(bytes: Uint8Array, a: number, b: number, view?: Da
   );
 }
 
-/** Bytewise order of two runs. */
+/** Compares two byte ranges lexicographically. */
 export function compareRuns(
   bytes: Uint8Array,
   aStart: number,

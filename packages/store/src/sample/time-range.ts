@@ -1,6 +1,6 @@
 /**
- * A range of time, both ends included, in whole milliseconds since the Unix epoch. One that ends before it starts, or whose
- * ends are no numbers, holds nothing.
+ * A time range that includes both ends, in whole milliseconds since the Unix epoch. It is empty if it ends before it starts, or
+ * if an end is NaN.
  */
 export interface TimeRange {
   readonly startMs: number;

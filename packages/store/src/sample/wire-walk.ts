@@ -1,4 +1,7 @@
-/** Where the length-delimited field at `start` ends; beyond all bytes when it is none, or its length is not minimal. */
+/**
+ * Returns the end of the length-delimited field at `start`, or `bytes.length + 1` if it is truncated or its length is not
+ * minimal.
+ */
 export function fieldEnd(bytes: Uint8Array, start: number): number {
   const beyond = bytes.length + 1;
   let position = start + 1;
@@ -45,14 +48,14 @@ export function isSameBytes(
     const isSameEnd = a.getInt32(aStart + length - 4, true) === b.getInt32(bStart + length - 4, true);
     return isSameEnd && a.getInt32(aStart, true) === b.getInt32(bStart, true);
   }
-  // Compiled code keeps these in registers, and makes no `bigint`.
+  // V8's optimized code keeps these 64-bit values in registers, and allocates no `bigint`.
   const last = length - 8;
   for (let i = 0; i < last; i += 8)
     if (a.getBigInt64(aStart + i, true) !== b.getBigInt64(bStart + i, true)) return false;
   return a.getBigInt64(aStart + last, true) === b.getBigInt64(bStart + last, true);
 }
 
-/** How many bytes two runs in one memory have in common at their beginning, up to `lengthMax`. */
+/** Returns the length of the common prefix of two ranges in one buffer, up to `lengthMax`. */
 export function commonPrefixLength(view: DataView, a: number, b: number, lengthMax: number): number {
   const last = lengthMax - 8;
   let length = 0;

@@ -2,7 +2,7 @@ import fc from "fast-check";
 import type { Kind, SeriesColumn } from "../../src/index.ts";
 import { arbitraryBits, arbitraryFlags, arbitraryKind, edgeBits } from "./arbitrary-samples.ts";
 
-/** Numbers that look random and are the same for the same seed. */
+/** A seeded pseudorandom number generator. */
 export class Random {
   #state: number;
 
@@ -10,7 +10,7 @@ export class Random {
     this.#state = seed | 0;
   }
 
-  /** From 0 to before 1, of 32 bits. @see mulberry32 */
+  /** Returns a number in [0, 1) with 32 random bits. @see mulberry32 */
   next(): number {
     this.#state = (this.#state + 0x6d2b79f5) | 0;
     let mixed = Math.imul(this.#state ^ (this.#state >>> 15), 1 | this.#state);
@@ -18,7 +18,7 @@ export class Random {
     return ((mixed ^ (mixed >>> 14)) >>> 0) / 0x1_0000_0000;
   }
 
-  /** A whole number from 0 to before `end`. */
+  /** Returns an integer in [0, `end`). */
   below(end: number): number {
     return Math.floor(this.next() * end);
   }
@@ -31,13 +31,13 @@ export class Random {
 
 const scratch = new DataView(new ArrayBuffer(8));
 
-/** The bits of a double that is no NaN. */
+/** Returns the bits of a double other than NaN. */
 export function bitsOfNumber(value: number): bigint {
   scratch.setFloat64(0, value);
   return scratch.getBigUint64(0);
 }
 
-/** Doubles with these bits, never passed on as numbers. */
+/** Returns doubles with exactly these bits, including NaN payloads. */
 export function valuesOfBits(bits: readonly bigint[]): Float64Array {
   return new Float64Array(BigUint64Array.from(bits).buffer);
 }
@@ -70,7 +70,7 @@ const counter = series(
   (last, random) => last + random.below(50),
 );
 
-/** Every class of columns that the codec treats in its own way, and those between them. */
+/** Generators for every class of column that the codec encodes differently, and for the boundary cases. */
 export const shapes: Readonly<Record<string, Shape>> = {
   zero: (_, length) => Array(length).fill(0n),
   constant: (random, length) => Array(length).fill(bitsOfNumber(random.below(1e6) / 100)),
@@ -142,7 +142,7 @@ const arbitraryValues: fc.Arbitrary<bigint[]> = fc.oneof(
   { weight: 1, arbitrary: fc.array(arbitraryBits, { minLength: 1, maxLength: 20 }) },
 );
 
-/** Rising instants, regular or not, anywhere in time. */
+/** Rising timestamps, regular or not, anywhere in time. */
 function arbitraryInstants(length: number): fc.Arbitrary<Float64Array> {
   return fc
     .record({
@@ -183,7 +183,7 @@ const arbitraryMarks = (length: number): fc.Arbitrary<Uint32Array> =>
     },
   );
 
-/** A column that lacks some of its samples: it then has instants of its own. */
+/** Removes some samples of a column, so that it needs its own set of timestamps. */
 function thinned(column: SeriesColumn, isKept: (index: number) => boolean): SeriesColumn {
   const kept = [...column.timestampsMs.keys()].filter((index) => index === 0 || isKept(index));
   const bits = bitsOfValues(column.values);
@@ -211,7 +211,7 @@ function arbitrarySeries(
   });
 }
 
-/** Columns of a chunk; most share their instants. */
+/** Columns of a chunk; most share their timestamps. */
 export const arbitraryColumns: fc.Arbitrary<SeriesColumn[]> = fc
   .array(fc.record({ values: arbitraryValues, thinning: fc.option(fc.integer(), { freq: 4 }) }), {
     minLength: 1,

@@ -35,7 +35,7 @@ export function valueOfBits(bits: bigint): Pick<Sample, "value" | "nan"> {
     : { value };
 }
 
-/** Few names, so that samples meet; some beyond ASCII and the basic plane, some long. */
+/** Few distinct names, so that samples collide. Some are long, not ASCII, or outside the basic multilingual plane. */
 const text = fc.oneof(
   { weight: 5, arbitrary: fc.constantFrom("a", "ab", "b", "cpu", "cpu_total", "é", "\u{1f600}", "\uffee") },
   { weight: 2, arbitrary: fc.string({ unit: "binary", maxLength: 6 }) },
@@ -73,7 +73,7 @@ const arbitrarySample: fc.Arbitrary<Sample> = fc
   )
   .map(([sample, bits]) => ({ ...sample, ...valueOfBits(bits) }));
 
-/** An identity that owes nothing to the code under test: labels by name, as JSON. */
+/** A series identity that is independent of the code under test: JSON of the name and the sorted labels. */
 export function identityOf({ name, labels }: Pick<Series, "name" | "labels">): string {
   const pairs = labels.map((label) => [label.name, label.value]);
   return JSON.stringify([name, pairs.sort(([a], [b]) => (a! < b! ? -1 : 1))]);

@@ -19,7 +19,7 @@ import {
   type WriteFate,
 } from "../../src/index.ts";
 
-/** Has room for one fragment an instant. */
+/** Keeps only one fragment for each timestamp. */
 class KeepsLastFragment extends MemoryStore {
   readonly #last = new Map<string, Fragment>();
 
@@ -41,7 +41,7 @@ class KeepsLastFragment extends MemoryStore {
   }
 }
 
-/** Takes what was written last for the latest. */
+/** Returns the most recently written value as the last value, even if it is older. */
 class LatestGoesBack extends MemoryStore {
   readonly #samples = new Map<string, Map<string, LatestSample>>();
 
@@ -65,21 +65,21 @@ class LatestGoesBack extends MemoryStore {
   }
 }
 
-/** Reads whole hosts. */
+/** Ignores the range of a read. */
 class IgnoresRangeEnds extends MemoryStore {
   override read(request: ReadRequest): AsyncIterable<ColumnSlice> {
     return super.read({ ...request, startMs: 0, endMs: Number.MAX_SAFE_INTEGER });
   }
 }
 
-/** Takes the end of a range for excluded. */
+/** Excludes the end of a range. */
 class ExcludesRangeEnd extends MemoryStore {
   override read(request: ReadRequest): AsyncIterable<ColumnSlice> {
     return super.read({ ...request, endMs: request.endMs - 1 });
   }
 }
 
-/** Answers in the order in which blocks lie about. */
+/** Returns slices in the wrong order. */
 class AnswersBackwards extends MemoryStore {
   override async *read(request: ReadRequest): AsyncIterable<ColumnSlice> {
     const slices: ColumnSlice[] = [];
@@ -88,7 +88,7 @@ class AnswersBackwards extends MemoryStore {
   }
 }
 
-/** Loses the marks of samples. */
+/** Loses the flags of samples. */
 class ForgetsFlags extends MemoryStore {
   override write(fragments: readonly Fragment[]): Promise<readonly WriteFate[]> {
     return super.write(
@@ -111,14 +111,14 @@ class AcknowledgesEverything extends MemoryStore {
   }
 }
 
-/** Claims more than it gives. */
+/** Trims more than it was asked to. */
 class TrimsTooMuch extends MemoryStore {
   override trim(beforeMs: number): Promise<TrimResult> {
     return super.trim(beforeMs + blockMs);
   }
 }
 
-/** Exports one fragment a partition. */
+/** Exports only one fragment of each partition. */
 class ExportsInPart extends MemoryStore {
   override async *exportPartition(partition: Partition): AsyncIterable<Fragment> {
     for await (const fragment of super.exportPartition(partition)) {
@@ -135,19 +135,19 @@ class IgnoresMatchers extends MemoryStore {
   }
 }
 
-/** Has its own mind about how many series a host may have. */
+/** Ignores the series limit. */
 class IgnoresSeriesLimit extends MemoryStore {
   constructor(_options?: CatalogueOptions) {
     super();
   }
 }
 
-/** Holds to the limit that it was made with. */
+/** Ignores later changes of the limit. */
 class IgnoresConfiguration extends MemoryStore {
   override configure(): void {}
 }
 
-/** Refuses whole fragments for a series too many. */
+/** Refuses a whole fragment if one series exceeds the limit. */
 class RefusesWholeFragments extends MemoryStore {
   readonly #limit: number;
 
@@ -171,7 +171,7 @@ class RefusesWholeFragments extends MemoryStore {
   }
 }
 
-/** Reads all there is before it answers. */
+/** Returns a whole read as one slice. */
 class AnswersInOneSlice extends MemoryStore {
   override async *read(request: ReadRequest): AsyncIterable<ColumnSlice> {
     const slices = await collect(super.read(request));
@@ -182,7 +182,7 @@ class AnswersInOneSlice extends MemoryStore {
   }
 }
 
-/** Makes one NaN of all. */
+/** Replaces every NaN by the default one. */
 class ForgetsNaNPayloads extends MemoryStore {
   override async *read(request: ReadRequest): AsyncIterable<ColumnSlice> {
     for await (const slice of super.read(request)) {
@@ -195,7 +195,7 @@ class ForgetsNaNPayloads extends MemoryStore {
   }
 }
 
-/** Holds that what was packed is complete. */
+/** Drops late writes to blocks that were packed. */
 class DropsLateFragments extends MemoryStore {
   #packedMs = Number.NEGATIVE_INFINITY;
 
@@ -210,14 +210,14 @@ class DropsLateFragments extends MemoryStore {
   }
 }
 
-/** Does not tell upper case from lower. */
+/** Treats host ids as case-insensitive. */
 class FoldsHostIds extends MemoryStore {
   override read(request: ReadRequest): AsyncIterable<ColumnSlice> {
     return super.read({ ...request, hostId: request.hostId.toLowerCase() });
   }
 }
 
-/** Forgets what it knows of hosts when it trims. */
+/** Forgets the metadata of hosts when it trims. */
 class TrimsMetadata extends MemoryStore {
   override async trim(beforeMs: number): Promise<TrimResult> {
     for (const { hostId, metadata } of await this.hosts({ limit: 100 })) {
@@ -227,7 +227,7 @@ class TrimsMetadata extends MemoryStore {
   }
 }
 
-/** Goes on after it was closed. */
+/** Keeps working after it was closed. */
 class NeverCloses extends MemoryStore {
   override async close(): Promise<void> {}
 }
@@ -236,7 +236,7 @@ class NeverCloses extends MemoryStore {
 export interface BrokenStore {
   readonly Store: new (options?: CatalogueOptions) => MemoryStore;
   readonly claim: string;
-  /** Whether the store says that it can be opened again; it then comes back empty. */
+  /** Whether the fixture offers `reopen`, which then returns an empty store. */
   readonly reopens?: boolean;
 }
 

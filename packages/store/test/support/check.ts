@@ -1,6 +1,6 @@
 import fc from "fast-check";
 
-/** The runs of a slow property: so many nightly, a quarter at each change. */
+/** Returns the number of runs for a slow property: all of them in the full mode, and otherwise a quarter. */
 export function nightly(numRuns: number): number {
   return process.env.MON_TEST === "full" ? numRuns : Math.ceil(numRuns / 4);
 }

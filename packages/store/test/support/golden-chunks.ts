@@ -17,10 +17,10 @@ export interface GoldenColumn {
 export interface GoldenChunk {
   readonly title: string;
   readonly columns: readonly GoldenColumn[];
-  /** What `fast` makes of them, in hexadecimal, and its id. */
+  /** The output of the effort `fast` in hexadecimal, and its id. */
   readonly fast: string;
   readonly id: string;
-  /** What `small` made of them: other versions of zstd may make other bytes, and all must read these. */
+  /** The output of the effort `small`. Other versions of zstd may write other bytes, but all must read these. */
   readonly small: string;
 }
 
@@ -42,7 +42,7 @@ function numbers(...values: readonly number[]): bigint[] {
   return values.map(bitsOfNumber);
 }
 
-/** What the published chunks hold: every way that instants, names, values and marks are written. */
+/** What the published chunks hold: every way that timestamps, names, values and marks are written. */
 const contents: Readonly<Record<string, readonly GoldenColumn[]>> = {
   "one sample": [golden("up", numbers(1), { kind: Kind.gauge })],
   "six instants of a host": [

@@ -94,7 +94,7 @@ const titled: readonly (readonly [title: string, samples: readonly GoldenSample[
   ["lengths of two bytes", [sample("n".repeat(128)), sample("m", { labels: [["x", "v".repeat(300)]] })]],
 ];
 
-/** The fixture, by protobuf-es and exact arithmetic alone. */
+/** Computes the fixture with protobuf-es and exact arithmetic, without the code under test. */
 export function goldenFragments(): GoldenFragment[] {
   return titled.map(([title, samples]) => {
     const bytes = bytesOf(samples);
@@ -104,7 +104,7 @@ export function goldenFragments(): GoldenFragment[] {
   });
 }
 
-/** Stands for a NaN, whose bits protobuf-es does not promise to keep. */
+/** A placeholder for NaN, whose bits protobuf-es may not preserve. */
 const standIn = Math.PI;
 
 function bytesOf(samples: readonly GoldenSample[]): Uint8Array {

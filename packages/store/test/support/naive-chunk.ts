@@ -12,7 +12,7 @@ export function naiveColumn({ series, timestampsMs, values, flags }: SeriesColum
   return JSON.stringify({ name: series.name, labels, kind: series.kind, samples });
 }
 
-/** What a naive codec reads of a range: all of it, then what is not in the range is left out. */
+/** Reads a range naively: it decodes everything, and then filters. */
 export function naiveRange(column: string, { startMs, endMs }: TimeRange): string {
   const { samples, ...series } = JSON.parse(column) as { samples: NaiveSample[] };
   return JSON.stringify({ ...series, samples: samples.filter(([ms]) => ms >= startMs && ms <= endMs) });
