@@ -1,4 +1,4 @@
 import { definePackage } from "../../tools/build/define-package.ts";
 
-// Worker threads begin with files of their own, beside the index.
+// The worker thread has its own entry point, next to the index.
 export default definePackage(["src/index.ts", "src/chunk-worker.ts"]);

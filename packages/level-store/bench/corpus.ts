@@ -3,12 +3,12 @@ import { join } from "node:path";
 import { type Fragment, fragmentFromSamples, type Sample } from "@mon/store";
 import { Layout } from "@mon/store/driver";
 
-/** The first instant of all reports. */
+/** The first timestamp of all reports. */
 export const startMs = 1_767_225_600_000;
 /** How far the reports of a host are apart. */
 export const intervalMs = 15_000;
 
-/** Values that come round again; each sets all metrics of a report. */
+/** The number of distinct reports, which repeat cyclically. */
 const variantCount = 240;
 
 /** Reports of 20 metrics, 545 bytes each, from hosts that take turns; the same for every run. */
@@ -27,7 +27,7 @@ export class Corpus {
     return this.#variants[0]!.bytes.length;
   }
 
-  /** The n-th report; negative numbers are those before the first instant. */
+  /** The n-th report; negative numbers are those before the first timestamp. */
   report(n: number): Fragment {
     const { length } = this.hosts;
     const round = Math.floor(n / length);
@@ -45,7 +45,7 @@ export class Corpus {
   }
 }
 
-/** The same fragments, their bytes parts of one piece of memory, as those of a message are. */
+/** Copies the fragments into one shared buffer, as in a received message. */
 function inOneMessage(fragments: readonly Fragment[]): Fragment[] {
   const message = new Uint8Array(fragments.reduce((sum, { bytes }) => sum + bytes.length, 0));
   let end = 0;
@@ -57,7 +57,7 @@ function inOneMessage(fragments: readonly Fragment[]): Fragment[] {
   });
 }
 
-/** A third each of counters, percentages and measurements of many digits, as machines have them. */
+/** Makes a report with a realistic mix: a third each of counters, percentages and values with many digits. */
 function makeReport(n: number): Fragment {
   const samples = Array.from({ length: 20 }, (_, i): Sample => {
     const labels = i % 5 === 0 ? [{ name: "cpu", value: String(i) }] : [];
@@ -68,7 +68,7 @@ function makeReport(n: number): Fragment {
   return fragmentFromSamples("host", startMs, samples);
 }
 
-/** Works in a directory that goes afterwards. */
+/** Runs `work` in a temporary directory. */
 export async function inDirectory<T>(parent: string, work: (directory: string) => Promise<T>): Promise<T> {
   const directory = mkdtempSync(join(parent, "mon-level-bench-"));
   try {
@@ -81,7 +81,7 @@ export async function inDirectory<T>(parent: string, work: (directory: string) =
 /** What some work took. */
 export interface Cost {
   readonly ms: number;
-  /** Of all threads, in microseconds. */
+  /** The CPU time of all threads, in microseconds. */
   readonly cpuUs: number;
 }
 

@@ -1,7 +1,7 @@
 import { LevelStore } from "@mon/level-store";
 import { type Corpus, inDirectory, measure } from "./corpus.ts";
 
-/** What a report costs a store that has so many, its part of flushing and merging counted. */
+/** The cost per report, including flushes and merges, in a store that already holds `stored` reports. */
 export interface GrowthStage {
   readonly stored: number;
   readonly cpuUs: number;
@@ -12,12 +12,12 @@ export interface GrowthStage {
 }
 
 const batch = 500;
-/** Reports that are measured, as many in each stage: more than the journal holds, so that each flushes on the way. */
+/** The number of reports measured in each stage. It exceeds the journal's size, so each stage includes a flush. */
 const measured = 100_000;
 
 /** Measures the same work in stores that have a thousand reports, ten thousand, and so on up to `storedMax`. */
 export async function growth(corpus: Corpus, parent: string, storedMax: number): Promise<GrowthStage[]> {
-  // The first is not counted: in it code is compiled.
+  // This stage is not counted: it warms up the compiler.
   await stageOf(corpus, parent, 1_000);
   const stages: GrowthStage[] = [];
   for (let stored = 1_000; stored <= storedMax; stored *= 10)
@@ -31,7 +31,7 @@ function stageOf(corpus: Corpus, parent: string, stored: number): Promise<Growth
     await store.open();
     const write = async (first: number, count: number): Promise<void> => {
       for (let n = 0; n < count; n += batch) await store.write(corpus.reports(first + n, batch));
-      // All of it is flushed, what would wait for more otherwise too.
+      // Flush everything, including a generation that is not full.
       await store.pack(Number.MAX_SAFE_INTEGER);
     };
     await write(0, stored);

@@ -6,9 +6,9 @@ import { growth } from "./growth.ts";
 import { dayReads, latestReads } from "./reads.ts";
 import { rawPuts, rawValues, storeWrites, type WriteCase } from "./writes.ts";
 
-// Writes through the store beside raw LevelDB with the same bytes, all synced; then reads, growth and start-up. All in
-// one run: rounds of the writes alternate, so that a busy moment of the machine hits all of them, and each counts by its
-// median round. CPU is that of all threads, that of LevelDB and of the worker among it.
+// Compares synced writes to the store with synced writes of the same bytes to raw LevelDB, and then measures reads, growth and
+// start-up. The rounds of the write cases alternate, so that load on the machine affects them equally, and each case reports
+// its median round. CPU time includes LevelDB's threads and the workers.
 
 const { values, positionals } = parseArgs({
   options: {

@@ -14,7 +14,7 @@ export interface ReadResult {
   readonly unit: string;
 }
 
-/** Runs `work` so many times and tells the rate of the median. */
+/** Runs `work` for some rounds, and returns the median rate. */
 async function rateOf(rounds: number, things: number, work: () => Promise<void>): Promise<number> {
   const rates: number[] = [];
   for (let i = 0; i < rounds; i++) {

@@ -7,7 +7,7 @@ import { type Corpus, type Cost, inDirectory, measure } from "./corpus.ts";
 export interface WriteCase {
   readonly name: string;
   readonly reports: number;
-  /** @returns what it took until all was durable, and all that came of it later */
+  /** @returns the cost until everything was durable, and the total including later background work */
   run(parent: string): Promise<{ accepted: Cost; total: Cost }>;
 }
 
@@ -79,8 +79,8 @@ async function closedSettled(store: LevelStore): Promise<void> {
 }
 
 /**
- * The store: accepted when the journal has it, and in total with the segments that closed generations become. Before and
- * after, a generation is filled in part.
+ * Writes through the store. `accepted` ends when the journal is durable, and `total` also includes flushing the closed
+ * generations. The active generation is partly filled both before and after.
  */
 export function storeWrites(corpus: Corpus, batch: number, reports: number): WriteCase {
   return {
@@ -90,7 +90,7 @@ export function storeWrites(corpus: Corpus, batch: number, reports: number): Wri
       inDirectory(parent, async (directory) => {
         await using store = new LevelStore({ directory, now: Date.now });
         await store.open();
-        // As it is after an hour: series are known, the worker has begun, and the journal's files are used again.
+        // Warm up to the steady state: the series are known, the worker has started, and journal files are being reused.
         for (let n = 0; n < warmUp; n += 500) await store.write(corpus.reports(n - warmUp, 500));
         await closedSettled(store);
         let accepted: Cost | undefined;

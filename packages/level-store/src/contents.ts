@@ -41,7 +41,6 @@ import { Flusher } from "./write/flusher.ts";
 import { Writer } from "./write/writer.ts";
 import { hostOf, type WriterHost } from "./write/writer-host.ts";
 
-/** What the contents of a directory need. */
 export interface ContentsDeps {
   readonly database: Database;
   readonly options: Required<LevelStoreOptions>;
@@ -58,19 +57,20 @@ export interface ContentsDeps {
   readonly onFlushRetry: (error: unknown) => void;
   /** Called when a merge in the background has failed. */
   readonly onMergeRetry: (error: unknown) => void;
-  /** The last record of the journal that was acknowledged, when it was given up. */
+  /** When reopening after a journal failure: the sequence of the last record that was acknowledged. */
   readonly acknowledged: number | undefined;
 }
 
-/** Messages about unreadable data that are kept; more of them say nothing new. */
+/** The maximum number of stored messages about unreadable data. */
 const unreadableMax = 100;
 
 /**
- * What an open directory holds: the journal, which takes what is written; the segments that it is flushed to; chunks in LevelDB
- * that are yet to be converted; and the catalogue in memory.
+ * Connects the parts of an open directory: the journal, which receives writes; the segments that it is flushed to; the chunks
+ * in LevelDB that are not converted yet; and the catalogue in memory.
  *
- * The catalogue observes a fragment when it is added to a record, so that each is decoded once at most. Until the record
- * is durable the catalogue is ahead of the disk; when one fails these contents are given up, and read back.
+ * The catalogue observes a fragment when it is appended to the journal, so each is decoded at most once. The catalogue is
+ * therefore ahead of the disk until the record is durable. If a write fails, this object is discarded and a new one is loaded
+ * from disk.
  */
 export class Contents {
   readonly database: Database;
@@ -79,7 +79,7 @@ export class Contents {
   readonly unreadable: Set<string>;
   readonly journal: Journal;
   readonly writer: Writer;
-  /** What is known of hosts that the catalogue has evicted. */
+  /** Reads the hosts that the catalogue has evicted. */
   readonly stored: StoredHosts;
   readonly segments: SegmentList;
   readonly partitionCache: PartitionCache = new PartitionCache();
@@ -98,7 +98,7 @@ export class Contents {
   readonly #cache: HostCache;
   #losses: readonly Loss[];
   #lastOrdinal: number;
-  /** Work that rearranges stored data runs one at a time, after this. */
+  /** The tail of the queue that runs maintenance tasks (flushes, trims, evictions and removals) one at a time. */
   #maintenance: Promise<unknown> = Promise.resolve();
 
   private constructor(
@@ -218,14 +218,16 @@ export class Contents {
     );
   }
 
-  /** What was found goes on where it ended, unless the journal was given up, or is of an older version. */
+  /**
+   * Builds the head. Writing continues in the last recovered generation, unless the journal had failed or has an older version.
+   */
   #headOf({ generations, isTailOld, journal }: Recovered): Head {
     const isGivenUp = this.#deps.acknowledged !== undefined;
     if (generations.length > 0 && !isGivenUp && !isTailOld) return new Head(generations);
     return new Head([...generations, this.#newGeneration(journal.lastSequence + 1)]);
   }
 
-  /** @param entries - of the generation before, for the next will have as many */
+  /** @param entries - the entry count of the previous generation, as an estimate of the capacity */
   #newGeneration(firstSequence: number, entries?: number): Generation {
     const origin = {
       ordinal: ++this.#lastOrdinal,
@@ -240,7 +242,7 @@ export class Contents {
   static async load(deps: ContentsDeps): Promise<Contents> {
     const { database, options, acknowledged } = deps;
     const files = await JournalFiles.open(database.directory);
-    // As many as two generations are made of, about.
+    // The pool keeps enough buffers for about two generations.
     const buffers = new BufferPool(Math.ceil((2 * options.generationBytes) / bufferBytes) + 2);
     let highWater: HighWaterFile | undefined;
     try {
@@ -263,17 +265,17 @@ export class Contents {
   }
 
   /**
-   * Writes down what was found out on loading, and begins to flush the closed generations of the
-   * journal. The first writes also prove that the directory takes any.
+   * Persists the findings of recovery, and starts to flush the journal's closed generations. These first writes also test
+   * whether the directory is writable.
    *
-   * @throws {StoreError} STORE_UNAVAILABLE when it does not; it can be read all the same
+   * @throws {StoreError} STORE_UNAVAILABLE if it is not; the contents can still be read
    */
   async begin(): Promise<void> {
     const { isNew, version, found, unreadable, generations } = this.#recovered;
     const { tableLosses } = this.database;
     const wasDamaged = found.length > 0 || unreadable.length > 0 || tableLosses.areNew;
     try {
-      // What a process wrote that was killed before it synced is built on from now on.
+      // A killed process may have written records without syncing them. New records must not depend on unsynced ones.
       for (const { file } of generations) await (await file).sync();
       await this.#batches.append((batch) => {
         if (isNew) batch.put(versionKey, encodeVersion(version));
@@ -350,7 +352,7 @@ export class Contents {
   }
 
   #trimLosses(beforeMs: number, batch: Batch): void {
-    // A gap that the next open would look at needs its record still.
+    // A loss record must stay while the next open would still see its gap, or the gap would be reported again.
     const isPast = (loss: Loss): boolean => {
       const isSeen =
         loss.of === "journal"
@@ -428,7 +430,7 @@ export class Contents {
     return await this.merger.remove(partition, async (segments, hide) => {
       const ofSegments = await removeFromSegments(this.partitionCache, segments, partition, names, hide);
       const ofChunks = await fromChunks();
-      // Reports that came since may have been flushed meanwhile.
+      // New reports of the partition may be in the head, or may have been flushed to new segments meanwhile.
       const later =
         inMemory() +
         this.segments.all.filter((one) => hourBitOf(one, partition) !== 0 && !segments.includes(one)).length;
@@ -439,7 +441,7 @@ export class Contents {
     });
   }
 
-  /** Flushes the closed generations, and then the active generation when that is wanted. */
+  /** Flushes the closed generations, and then the active one if `wantsActive` selects it. */
   async #flushGenerations(wantsActive: (generation: Generation) => boolean): Promise<void> {
     const { head } = this.journal;
     await this.#flusher.flushClosed();
@@ -456,8 +458,8 @@ export class Contents {
   }
 
   /**
-   * Takes nothing more and waits for what is under way, whatever becomes of it. The journal stays as it is: reading it
-   * takes less time at the next open than a flush would take now. The database is still open then.
+   * Refuses new work and waits for running work, ignoring its errors. The journal is not flushed, because replaying it at the
+   * next open is faster. The caller closes the database.
    */
   async close(): Promise<void> {
     this.#end.abort(new StoreError("STORE_NOT_OPEN", "the store is closing"));

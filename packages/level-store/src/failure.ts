@@ -18,7 +18,7 @@ function codeOf(code: string, message: string): StoreErrorCode {
     case "EROFS":
       return "STORE_UNUSABLE";
     case "LEVEL_IO_ERROR":
-      // LevelDB misses a file that another of its files names.
+      // LevelDB cannot find a file that its manifest or CURRENT refers to.
       if (message.includes("No such file")) return "STORE_CORRUPT";
       return accessFailure.test(message) ? "STORE_UNUSABLE" : "STORE_UNAVAILABLE";
     default:
@@ -32,7 +32,7 @@ const reasons: Partial<Record<StoreErrorCode, string>> = {
   STORE_UNUSABLE: "the directory cannot be written",
 };
 
-/** What went wrong with a directory, as an error of the store. */
+/** Converts an error of LevelDB or the file system into a {@link StoreError}. */
 export function failureOf(cause: unknown, directory: string): StoreError {
   if (cause instanceof StoreError) return cause;
   if (cause instanceof LevelDbError) return new StoreError("STORE_CORRUPT", cause.message, { cause });
@@ -42,7 +42,7 @@ export function failureOf(cause: unknown, directory: string): StoreError {
   return new StoreError(storeCode, `${directory}: ${reason}: ${message}`, { cause });
 }
 
-/** Why a lock was not had. Whatever is wrong there, no data is damaged by it. */
+/** Converts an error from locking the directory. It never reports corruption, because the lock holds no data. */
 export function lockFailure(cause: unknown, directory: string): StoreError {
   const { code, message } = failureOf(cause, directory);
   return new StoreError(code === "STORE_CORRUPT" ? "STORE_UNAVAILABLE" : code, message, { cause });

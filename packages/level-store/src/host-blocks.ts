@@ -3,18 +3,18 @@ import { maxInstantMs } from "./database/key.ts";
 
 const hostIdPattern = /^[A-Za-z0-9][A-Za-z0-9._-]{0,127}$/;
 
-/** @throws {RangeError} when no host can have that id */
+/** @throws {RangeError} if the string is not a valid host id */
 export function assertHostId(hostId: string): void {
   if (hostIdPattern.test(hostId)) return;
   throw new RangeError(`expected a host id of 1 to 128 of A-Z a-z 0-9 . _ -, got ${JSON.stringify(hostId)}`);
 }
 
-/** Whether a host can have that id. */
+/** Whether a string is a valid host id. */
 export function isHostId(hostId: string): boolean {
   return hostIdPattern.test(hostId);
 }
 
-/** @throws {RangeError} when the timestamp is no integer that a `Date` can hold */
+/** @throws {RangeError} if the timestamp is not an integer that a `Date` can hold */
 export function assertInstant(timestampMs: number): void {
   if (Number.isInteger(timestampMs) && timestampMs <= maxInstantMs && timestampMs >= -maxInstantMs) return;
   throw new RangeError(`expected a timestamp of integer milliseconds, got ${timestampMs}`);
@@ -28,7 +28,7 @@ export class HostBlocks {
     this.#offsetMs = (blockStart(hostId, 0) + blockMs) % blockMs;
   }
 
-  /** The start of the block that holds an instant, as `blockStart` of `@mon/store` gives it. */
+  /** The start of the block that holds a timestamp, as `blockStart` of `@mon/store` gives it. */
   startOf(timestampMs: number): number {
     const remainder = (timestampMs - this.#offsetMs) % blockMs;
     return timestampMs - (remainder < 0 ? remainder + blockMs : remainder);

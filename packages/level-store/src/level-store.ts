@@ -65,9 +65,9 @@ import { verifyContents } from "./verification.ts";
 
 /** Collaborators and options of a level store. */
 export interface LevelStoreDeps {
-  /** Where the data is; made when only its parent is there. One process at a time may have it open. */
+  /** The data directory. It is created if necessary, but its parent must exist. Only one process may have it open. */
   readonly directory: string;
-  /** The clock, milliseconds since the Unix epoch. It dates what is written, never samples. */
+  /** The clock, in milliseconds since the Unix epoch. It dates commits and metadata, never samples. */
   readonly now: () => number;
   readonly logger?: LevelStoreLogger;
   /**
@@ -96,7 +96,7 @@ type State = "new" | "opening" | "open" | "closing" | "closed";
 /** Fragments that an import writes at once. */
 const importFragments = 500;
 
-/** What a verification reads in a second unless told otherwise: a tenth of what a slow disk gives. */
+/** The default read rate of a verification: a tenth of a slow disk's throughput. */
 const verifyBytesPerSecond = 8 * 1024 * 1024;
 
 /**
@@ -104,8 +104,8 @@ const verifyBytesPerSecond = 8 * 1024 * 1024;
  * records, and from there to segment files, which are sorted by series. Everything has a checksum and a sequence number, so that what is lost or
  * damaged is noticed (R12).
  *
- * When the disk fails or is full, writes are answered `retry`, reads go on, and the directory is reopened with back-off
- * until it can be written again.
+ * If the disk fails or is full, writes return `retry` and reads continue. The store reopens the directory with back-off until
+ * it is writable again.
  */
 export class LevelStore implements MetricStore {
   readonly kind = "level";
@@ -119,13 +119,13 @@ export class LevelStore implements MetricStore {
   readonly #directory: StoreDirectory;
   #conflicts = 0;
   #changes = new ChangeLog();
-  /** What {@link #changes} are of. */
+  /** The contents that {@link #changes} refers to. */
   #changesOf: Contents | undefined;
   readonly #size = new DirectorySize(
     () => filesOf(this.#deps.directory),
     () => this.#deps.now(),
   );
-  /** As made with, or configured since. */
+  /** The current limits, from the options or from `configure`. */
   #limits: StoreLimits;
   #verification: Promise<VerifyResult> | undefined;
   /** Aborted when the store is closed. */
@@ -153,7 +153,7 @@ export class LevelStore implements MetricStore {
   }
 
   /**
-   * Identifies the content of the directory; an emptied one gets a new id. It is known from `open` on, after `close` too.
+   * Identifies the directory's data. An emptied directory gets a new id. It is available from `open` on, even after `close`.
    *
    * @throws {StoreError} STORE_NOT_OPEN before `open`
    */
@@ -164,8 +164,8 @@ export class LevelStore implements MetricStore {
   }
 
   /**
-   * Opens the directory, checks that nothing that was acknowledged is missing, and reads the catalogue back. A directory
-   * that can be read but not written is opened all the same: writes are answered `retry` until it can.
+   * Opens the directory, checks that no acknowledged data is missing, and loads the catalogue. A directory that is readable but
+   * not writable opens too, and writes return `retry` until that changes.
    *
    * @throws {StoreError} STORE_LOCKED, STORE_UNUSABLE, STORE_VERSION_UNKNOWN, STORE_CORRUPT, STORE_UNAVAILABLE
    */
@@ -230,7 +230,7 @@ export class LevelStore implements MetricStore {
     }
   }
 
-  /** Another one after the directory was opened again: what was answered `retry` may be there then. */
+  /** The log is replaced when the directory is reopened, because writes that returned `retry` may have become visible. */
   get changes(): ChangeLog {
     const { contents } = this.#directory;
     if (this.#changesOf !== contents) {
@@ -329,8 +329,8 @@ export class LevelStore implements MetricStore {
   }
 
   /**
-   * Hides the samples at once, and all of them or none if the process dies. The next {@link pack} rewrites the segments that have
-   * them. Chunks of the range are converted first.
+   * Hides the samples immediately. The delete is atomic across a crash. Chunks in the range are converted first, and the next
+   * {@link pack} rewrites the affected segments.
    *
    * @param mark - becomes {@link deleteMark}; a second call with the same mark deletes nothing
    * @throws {StoreError} STORE_MATCHER_INVALID; STORE_UNAVAILABLE, also while the directory has to stay in format 2
@@ -383,8 +383,8 @@ export class LevelStore implements MetricStore {
   }
 
   /**
-   * All of a partition, as it goes to other stores of this kind: what segments have as new chunks, unconverted chunks as they are,
-   * and what is in the journal as fragments, by instant.
+   * Yields a partition in the form in which it is copied to other stores: the segments' samples as new chunks, unconverted
+   * chunks as they are, and the journal's samples as fragments in time order.
    *
    * @throws {StoreError} STORE_CORRUPT after all readable pieces, when some are not
    */
@@ -473,7 +473,7 @@ export class LevelStore implements MetricStore {
   }
 
   /**
-   * Stores pieces of a partition, whatever the host's limit of series. Chunks are stored as they are.
+   * Stores pieces of a partition without applying the series limit. Chunks are stored as they are.
    *
    * @throws {StoreError} unless all of them are durable: STORE_UNAVAILABLE; STORE_FRAGMENT_INVALID, STORE_CHUNK_INVALID
    */
@@ -496,11 +496,11 @@ export class LevelStore implements MetricStore {
   }
 
   /**
-   * Removes exactly the pieces named, of those that {@link pieces} gives once the partition is flushed, which is done
-   * first: a fragment that shares its instant with others is not there under its name then, and stays, as does what
-   * was merged with later samples or came since. The catalogue keeps what it knows of their series until it is trimmed.
+   * Flushes a partition, and then removes exactly the named pieces among those that {@link pieces} returns. Samples whose piece
+   * has changed stay, for example because it was merged with other fragments or with later samples, and so do samples that
+   * arrived since. The catalogue keeps the series until they are trimmed.
    *
-   * @returns how many were there, and how many others are left
+   * @returns how many pieces were removed, and how many others are left
    * @throws {StoreError} STORE_UNAVAILABLE; STORE_CORRUPT when not all of the partition can be read
    */
   async removePieces(
@@ -538,10 +538,9 @@ export class LevelStore implements MetricStore {
   }
 
   /**
-   * Verifies the segments, LevelDB's tables and the chunks in them. Opening has verified only so much of the chunks (`openCheckBytes`), and
-   * a disk may damage what was sound: call it after opening, and each day or so. When a table is damaged, what it may have
-   * held is named by reads from then on, and the directory is reopened without it; until then writes are answered `retry`
-   * a moment.
+   * Verifies the segments, LevelDB's tables and the chunks in them. Opening verifies only `openCheckBytes` of the chunks, and a
+   * disk can damage data later, so call it after opening and about once a day. If a table is damaged, reads report the possible
+   * loss from then on, and the directory is reopened without the damaged blocks. Writes return `retry` during the reopening.
    */
   verify(options: VerifyOptions = {}): Promise<VerifyResult> {
     if (this.#verification !== undefined) return this.#verification;
@@ -577,7 +576,7 @@ export class LevelStore implements MetricStore {
     }
   }
 
-  /** @throws {StoreError} what a read that failed is answered with: the directory may have been closed meanwhile */
+  /** Converts the error of a failed operation. If the store was closed meanwhile, it becomes STORE_NOT_OPEN. */
   #readFailure(error: unknown): unknown {
     if (this.#state !== "open") return notOpen(this.#state);
     return failureOf(error, this.#deps.directory);

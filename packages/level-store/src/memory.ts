@@ -1,6 +1,6 @@
 import { freeBuffer, freeIfWhole } from "@mon/base";
 
-/** Less than this is not worth the call. */
+/** Smaller buffers are left to the garbage collector. */
 const freeBytesMin = 1_024;
 
 /** Frees a buffer from LevelDB or from another thread that is no longer needed. */
@@ -8,7 +8,7 @@ export function free(memory: ArrayBufferLike): void {
   if (memory.byteLength >= freeBytesMin) freeBuffer(memory);
 }
 
-/** Frees the memory of bytes that do not share it; shared memory stays. */
+/** Frees the buffer of a byte array if the array covers all of it. */
 export function freeOwn(bytes: Uint8Array): void {
   freeIfWhole(bytes, freeBytesMin);
 }

@@ -1,69 +1,68 @@
-/** How a level store behaves. All sizes in bytes. */
+/** The options of a level store. All sizes are in bytes. */
 export interface LevelStoreOptions {
   /**
-   * Reports in memory and in the journal before they are flushed, 32 MiB; up to twice as much during a flush. It is
-   * also what opening reads. Low values make many small segments.
+   * The size at which the journal is flushed. Default 32 MiB. The journal is also held in memory, up to twice this size during
+   * a flush, and is replayed on opening. Low values make many small segments.
    */
   readonly generationBytes?: number;
   /**
-   * How long reports stay in the journal when few come, 1,800,000 ms; looked at when something is written, and by `pack`. Low
-   * values make many small segments.
+   * The age at which the journal is flushed regardless of its size. Default 30 minutes. Writes and `pack` check it. Low values
+   * make many small segments.
    */
   readonly generationAgeMs?: number;
-  /** A record of the journal, or a batch of LevelDB, that has reached this takes nothing more, 1 MiB. */
+  /** The size at which a journal record or a LevelDB batch is closed. Default 1 MiB. */
   readonly maxBatchBytes?: number;
   /**
-   * Reports that may wait to be written, 16 MiB; a write beyond it is answered `retry` and nothing of it is taken. Too
-   * low, and writers are refused while a slow disk syncs once.
+   * The maximum size of the reports that wait for a sync. Default 16 MiB. Above it, a write stores nothing and returns `retry`.
+   * If it is too low, a single slow sync makes writes fail.
    */
   readonly maxQueuedBytes?: number;
-  /**
-   * Series that a host may have before new ones are refused, 50,000. It bounds what one host can take of memory.
-   */
+  /** The number of active series above which a host's new series are refused. Default 50,000. It bounds a host's memory. */
   readonly maxSeriesPerHost?: number;
-  /** The same for series with a label `instance`, 1,000,000. */
+  /** The corresponding limit for series with a label `instance`. Default 1,000,000. */
   readonly maxSeriesPerSource?: number;
   /**
-   * How long what is known of a host stays in memory after its last report, 3,600,000 ms; looked at by `pack`.
-   * After that it takes some hundred bytes, and is read back when the host reports or is asked for. Low values make hosts
-   * that report seldom cost a read each time. It is at most six minutes while hosts take over a quarter of `hostBytesMax`.
+   * How long a host's state stays in memory after its last report. Default 1 hour; `pack` checks it. An evicted host takes a
+   * few hundred bytes, and is read from disk when it reports or is queried, so low values slow down hosts that report rarely.
+   * It is capped at six minutes while hosts take more than a quarter of `hostBytesMax`.
    */
   readonly hostIdleMs?: number;
   /**
-   * What is known of hosts in memory, roughly, 1 GiB: some 15 KiB for one with 20 series of its own. Beyond it a write waits until
-   * a quarter of them has left, those first that reported longest ago. Too low, and hosts that report are read back each time.
+   * The approximate memory limit for the state of hosts. Default 1 GiB. A host with 20 series of its own takes about 15 KiB.
+   * Above the limit, a write waits until the least recently written quarter of the hosts is evicted. If it is too low, active
+   * hosts are read from disk for each report.
    */
   readonly hostBytesMax?: number;
-  /** Samples in one slice of a read, 200,000; a slice may exceed it by the samples of one instant. */
+  /** The maximum number of samples in one slice of a read, unless one timestamp has more. Default 200,000. */
   readonly maxSliceSamples?: number;
-  /** LevelDB's log and memory table, 16 MiB; up to two of them are in memory, and opening replays one. */
+  /** The size of LevelDB's log and memtable. Default 16 MiB. Up to two memtables are in memory, and opening replays one log. */
   readonly writeBufferBytes?: number;
-  /** The cache of LevelDB's table blocks, 16 MiB. Segments have as much again for their indexes, and half of it for their blocks. */
+  /** The size of LevelDB's block cache. Default 16 MiB. Segments use the same amount for indexes, and half of it for blocks. */
   readonly cacheBytes?: number;
-  /** LevelDB's table files, 4 MiB each. */
+  /** The size of LevelDB's table files. Default 4 MiB. */
   readonly tableFileBytes?: number;
   /**
-   * Bytes of unconverted chunks that opening verifies, 64 MiB, in addition to all that it reads; the rest is left to `verify`. High
-   * values take that much longer to open: some tenth of a second for each 64 MiB.
+   * How many bytes of unconverted chunks opening verifies, in addition to everything that it reads. Default 64 MiB. `verify`
+   * checks the rest. Each 64 MiB add about 0.1 s to opening.
    */
   readonly openCheckBytes?: number;
   /**
-   * Whether LevelDB compresses table blocks with Snappy, false. That makes series, last values and metadata smaller, and
-   * costs processor time at each compaction. It does not apply to segments.
+   * Whether LevelDB compresses table blocks with Snappy. Default false. Compression makes series, last values and metadata
+   * smaller, and costs CPU time in each compaction. It does not apply to segments.
    */
   readonly compression?: boolean;
-  /** The first wait before the directory is reopened after a failure, 250 ms; it doubles with each attempt. */
+  /** The first delay before the directory is reopened after a failure. Default 250 ms. It doubles with each attempt. */
   readonly reopenDelayMsMin?: number;
   /**
-   * The longest wait before the directory is reopened, 5,000 ms. Reopening comes on top: with more than the default writes may
-   * be refused for longer than ten seconds after a full disk has room again.
+   * The longest delay before the directory is reopened. Default 5 s. Reopening takes time too, so with a higher value writes
+   * may be refused for more than ten seconds after a full disk has room again.
    */
   readonly reopenDelayMsMax?: number;
 }
 
 const MiB = 1024 * 1024;
 
-/** What holds where an option is not given. */
+/** The default options. */
 export const defaults: Readonly<Required<LevelStoreOptions>> = Object.freeze({
   generationBytes: 32 * MiB,
   generationAgeMs: 1_800_000,

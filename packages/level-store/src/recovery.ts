@@ -27,7 +27,7 @@ import { rangeOfWindow } from "./segments/format.ts";
 import { SegmentList } from "./segments/segment-list.ts";
 import { hostOf, type WriterHost } from "./write/writer-host.ts";
 
-/** What a directory held when it was opened. */
+/** The state that recovery has read from a directory. */
 export interface Recovered {
   readonly version: Version;
   /** Whether the version is yet to be written. */
@@ -38,22 +38,21 @@ export interface Recovered {
   readonly highWater: HighWater;
   /** All records of the journal up to this sequence are flushed. */
   readonly flushedSequence: number;
-  /** By sequence; what is in the journal and not flushed. */
+  /** The unflushed generations of the journal, in order of sequence. */
   readonly generations: readonly Generation[];
-  /** Whether the file of the last is of an older version. */
+  /** Whether the last generation's file has an older journal format. */
   readonly isTailOld: boolean;
   readonly segments: SegmentList;
   readonly deletes: DeleteRecord;
   readonly hosts: HostRecords<WriterHost>;
   readonly catalogue: Catalogue;
-  /** What is known to be lost: what is on record, and what was found now. */
+  /** The losses that were already recorded, and those that this recovery has found. */
   readonly onRecord: readonly Loss[];
   readonly found: readonly Loss[];
-  /** What else cannot be read, as text. */
+  /** Descriptions of other unreadable data. */
   readonly unreadable: readonly string[];
 }
 
-/** What recovery needs. */
 export interface RecoveryDeps {
   readonly database: Database;
   readonly files: JournalFiles;
@@ -61,19 +60,19 @@ export interface RecoveryDeps {
   readonly nowMs: number;
   readonly limits: StoreLimits;
   readonly cacheBytes: number;
-  /** The last record of the journal that was acknowledged, when the journal was given up. */
+  /** When reopening after a journal failure: the sequence of the last record that was acknowledged. */
   readonly acknowledged: number | undefined;
 }
 
 /** Hosts that are read back at once. */
 const hostsAtOnce = 256;
-/** Messages about unreadable data that are kept; more of them say nothing new. */
+/** The maximum number of stored messages about unreadable data. */
 const unreadableMax = 100;
 
 /**
- * Reads back what a directory holds: checks that all batches of LevelDB and all records of the journal are there, loads an
- * outline of all hosts as of the last flush, and replays the rest of the journal. Hosts that are not in the journal stay on
- * disk. When anything of LevelDB is damaged all hosts are read, and the catalogue is completed from all chunks and segments.
+ * Recovers the state of a directory. It checks that no LevelDB batch and no journal record is missing, loads an outline of each
+ * host as of the last flush, and replays the rest of the journal. Hosts that are not in the journal stay on disk. If LevelDB is
+ * damaged, it loads all hosts and completes the catalogue from all chunks and segments.
  *
  * @throws {StoreError} STORE_VERSION_UNKNOWN, STORE_UNAVAILABLE
  */
@@ -88,7 +87,7 @@ class Recovery {
   readonly #catalogue: Catalogue;
   readonly #hosts = new HostRecords<WriterHost>();
   readonly #unreadable: string[] = [];
-  /** The instants of fragments whose series were defined in a lost record. */
+  /** The timestamps of fragments whose series were defined in a lost record. */
   readonly #undefinedMs = noInstants();
 
   constructor(deps: RecoveryDeps) {
@@ -164,7 +163,7 @@ class Recovery {
     if (this.#unreadable.length < unreadableMax) this.#unreadable.push(reason);
   };
 
-  /** By a scan: with a rebuilt manifest LevelDB's `get` may find an older entry first. */
+  /** Reads a key with a scan, because after a manifest was rebuilt, LevelDB's `get` may return an older entry. */
   async #get(key: Uint8Array): Promise<Uint8Array | undefined> {
     const range = { gte: key, lt: Uint8Array.of(...key, 0) };
     let found: Uint8Array | undefined;
@@ -207,7 +206,7 @@ class Recovery {
       const { series, ended, ...outline } = outlineOf(hostOfKey(key), payload);
       evicted.add({ ...outline, series: series.length }, series, ended);
     }
-    // When that was is not written in older stores: as of now then.
+    // Older stores did not record when metadata was set, so the default is now.
     for await (const [key] of this.#records(space.metadata, "a host's metadata"))
       evicted.describe(hostOfKey(key), this.#deps.nowMs);
     for await (const [key, payload] of this.#records(space.described, "when a host was described")) {
@@ -287,7 +286,7 @@ class Recovery {
             if (beginsWithInstance(bytes)) this.#catalogue.admitBySeries(fragment, false);
             else host.unrecorded.push(...this.#catalogue.observe(fragment).newSeries);
           } catch (error) {
-            // It was checked before it was written.
+            // The fragment was validated before it was written, so an error means damage.
             this.#noteUnreadable(error instanceof Error ? error.message : String(error));
           }
         },

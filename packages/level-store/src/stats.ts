@@ -8,9 +8,9 @@ import type { StoreDirectory } from "./store-directory.ts";
 export interface LevelStoreStats extends StoreStats {
   /** Bytes of reports in memory, which are in the journal and not flushed yet. */
   readonly headBytes: number;
-  /** Parts that they are in: 1, or more during a flush. */
+  /** The number of generations in memory: 1, or more during a flush. */
   readonly generations: number;
-  /** Hosts that all is known of in memory: those that reported lately. */
+  /** The number of hosts that are not evicted. */
   readonly hostsInMemory: number;
 }
 
@@ -37,7 +37,7 @@ export async function statsOf(
 
 async function segmentStatsOf(contents: Contents): Promise<Pick<LevelStoreStats, "segments" | "warnings">> {
   const { database, merger, segments, upgrade } = contents;
-  // The statistics have to be there while the directory is reopened, too.
+  // The statistics must also be available while the directory is being reopened.
   const chunkBytes = merger.hasChunks ? await database.sizeOf(allChunks).catch(() => 0) : 0;
   const { backlog, convertedBytes, hasChunks, pause } = merger;
   return {

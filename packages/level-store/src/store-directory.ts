@@ -9,7 +9,7 @@ import { failureOf } from "./failure.ts";
 import type { LevelStoreOptions } from "./options.ts";
 import type { ChunkMaker } from "./threads/chunk-maker.ts";
 
-/** Logs what the store does by itself; pino's loggers fit. */
+/** A logger for the store's background work. It is compatible with pino. */
 export interface LevelStoreLogger {
   info(facts: object, message: string): void;
   warn(facts: object, message: string): void;
@@ -25,17 +25,17 @@ export interface StoreDirectoryDeps {
   readonly allowedFormat: () => DirectoryFormat;
   readonly retentionMs: () => number;
   readonly options: Required<LevelStoreOptions>;
-  /** As they are now. */
+  /** Returns the current limits. */
   readonly limits: () => StoreLimits;
   /** Aborted when the store closes: then nothing is reopened. */
   readonly closed: AbortSignal;
 }
 
-/** Nothing can be written for now. */
+/** A period in which the store refuses writes. */
 interface Outage {
-  /** What failed first. */
+  /** The message of the error that began the outage. */
   readonly failure: string;
-  /** That, and what the last attempt to reopen met. */
+  /** That message, plus the error of the last attempt to reopen. */
   reason: string;
   /** How long until the next attempt; writers should retry then. */
   retryDelayMs: number;
@@ -44,17 +44,19 @@ interface Outage {
   readonly recovery: Promise<void>;
 }
 
-/** What opening writes besides the log: a manifest, a table's index, the first batch and the first record. */
+/**
+ * The disk space that opening needs in addition to the log: a manifest, a table's index, the first batch and the first record.
+ */
 const reserveBytes = 256 * 1024;
 
 /**
- * The directory of a store. After a failure it is reopened with back-off, until it can be written again; until then it can be read,
- * but for the moments in which it is opened.
+ * Manages the directory of a store. After a failure, it reopens the directory with back-off until it is writable again. Reads
+ * work meanwhile, except during the reopening itself.
  */
 export class StoreDirectory {
   readonly #deps: StoreDirectoryDeps;
   #isOpen = false;
-  /** Names the content that was read last; undefined before. */
+  /** The store id of the contents that were loaded last; undefined before the first open. */
   #storeId: string | undefined;
   /** Undefined while the directory is not open: before `open`, after `close`, and for a moment while it is reopened. */
   #contents: Contents | undefined;
@@ -71,7 +73,7 @@ export class StoreDirectory {
     return this.#contents;
   }
 
-  /** Names the content, from when it was first read on. */
+  /** The id of the directory's data; undefined before the first open. */
   get storeId(): string | undefined {
     return this.#storeId;
   }
@@ -81,7 +83,7 @@ export class StoreDirectory {
     return this.#outage;
   }
 
-  /** What of the data is lost, as text. */
+  /** Descriptions of lost and unreadable data. */
   get damage(): readonly string[] {
     return this.#contents === undefined ? [] : damageOf(this.#contents);
   }
@@ -102,15 +104,15 @@ export class StoreDirectory {
     throw new StoreError("STORE_UNAVAILABLE", this.#outage.reason);
   }
 
-  /** One that can be read and not written is open all the same. @throws {StoreError} as `LevelStore.open` */
+  /** Opens the directory, even if it is only readable. @throws {StoreError} as `LevelStore.open` */
   async open(): Promise<void> {
     this.#contents = await this.#load();
     this.#isOpen = true;
-    // When the disk takes nothing an outage has begun, and the store is open for reading.
+    // If the disk is not writable, an outage has begun and the store is open for reading.
     await this.#contents.begin().catch(() => {});
   }
 
-  /** Ends it, after `closed` was aborted. */
+  /** Closes the directory. The signal `closed` must be aborted first. */
   async close(): Promise<void> {
     await this.#outage?.recovery;
     const contents = this.#contents;
@@ -160,7 +162,7 @@ export class StoreDirectory {
             this.#beginOutage(failure);
         },
       });
-      // They may have been set while the directory was not open.
+      // The limits may have changed while the directory was closed.
       contents.catalogue.configure(limits());
       this.#storeId = contents.storeId;
       const damage = damageOf(contents);
@@ -180,7 +182,7 @@ export class StoreDirectory {
       "writes are refused until the directory can be written again",
     );
     const { reopenDelayMsMin, reopenDelayMsMax } = options;
-    // LevelDB met a table that it cannot read, and would again: reopening would only interrupt the reads.
+    // LevelDB would hit the same unreadable table again, so reopening would only interrupt reads.
     const isLasting = failure.code === "STORE_CORRUPT";
     this.#outage = {
       failure: failure.message,
@@ -209,11 +211,11 @@ export class StoreDirectory {
     }
   }
 
-  /** @returns whether the directory is open and takes writes */
+  /** @returns whether the directory is open and writable */
   async #reopen(): Promise<boolean> {
     const { directory, logger } = this.#deps;
     try {
-      // LevelDB cannot be opened on a full disk, and until it is closed it can at least be read.
+      // LevelDB cannot be opened on a full disk. Without room, it is better to keep the old instance open for reads.
       await this.#assertRoom();
       const former = this.#contents;
       if (former !== undefined) {
@@ -237,7 +239,7 @@ export class StoreDirectory {
     }
   }
 
-  /** Opening writes what the log holds to a table, so it needs as much room again. */
+  /** Opening converts LevelDB's log into a table, so it needs free space of the log's size. */
   async #assertRoom(): Promise<void> {
     const { directory } = this.#deps;
     const files = await filesOf(directory);

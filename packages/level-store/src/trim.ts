@@ -11,7 +11,6 @@ import type { Journal } from "./journal/journal.ts";
 import type { Writer } from "./write/writer.ts";
 import type { WriterHost } from "./write/writer-host.ts";
 
-/** What a trim needs. */
 export interface TrimDeps {
   readonly database: Database;
   readonly catalogue: Catalogue;
@@ -20,7 +19,7 @@ export interface TrimDeps {
   readonly journal: Journal;
   readonly batches: BatchLog;
   readonly writer: Writer;
-  /** Runs one at a time with all else that rearranges what is stored. */
+  /** Runs a task exclusively with all other maintenance tasks. */
   readonly exclusively: <T>(task: () => Promise<T>) => Promise<T>;
   /** Aborts when nothing more is written; its reason is what the trim fails with. */
   readonly signal: AbortSignal;
@@ -28,17 +27,17 @@ export interface TrimDeps {
 
 /** Chunks that are deleted in one step. */
 const chunksPerStep = 1_000;
-/** Hosts that are read back in one step to remove what is too old of them. */
+/** The number of evicted hosts that are loaded and trimmed in one step. */
 const hostsPerStep = 256;
-/** Hosts read back that stay in memory before they are evicted together: each eviction restarts queries under way. */
+/** Loaded hosts are evicted again in batches of this size, because each eviction restarts running queries. */
 const hostsKeptMax = 2_048;
 
 /**
- * Removes what is older than an instant: chunks that are not converted first, then series and hosts. The `Merger`
- * removes it from segments.
+ * Removes expired data from LevelDB and the catalogue: first unconverted chunks, then series and hosts. The `Merger` trims the
+ * segments.
  *
- * That is done in steps, however much there is. Flushing, for which writers wait, and eviction go on between them.
- * After each step what is stored is whole; a crash leaves the rest to the next trim.
+ * The work is done in bounded steps, so that flushes, for which writers wait, and evictions can run between them. The stored
+ * data is consistent after each step. After a crash, the next trim does the rest.
  */
 export class Trim {
   readonly #deps: TrimDeps;
@@ -93,7 +92,7 @@ export class Trim {
     for (let isDone = false; !isDone; ) isDone = await this.#step(() => this.#removeWholeHosts(parts));
   }
 
-  /** Reads hosts back that have something to be removed, some at a time, and evicts them again. */
+  /** Loads the evicted hosts that have expired data in batches, trims them, and evicts them again. */
   async #trimEvictedHosts(): Promise<void> {
     const { catalogue, cache } = this.#deps;
     const hostIds = catalogue.evicted.before(this.#beforeMs);
@@ -112,7 +111,7 @@ export class Trim {
     }
   }
 
-  /** Removes parts until no host is left of which the next one removes more. @returns whether that was the last */
+  /** Removes parts until no host is partly trimmed. @returns whether the trim is complete */
   async #removeWholeHosts(parts: Generator<Trimmed, Trimmed>): Promise<boolean> {
     for (;;) {
       const { isDone, isWhole } = await this.#removePart(parts);
@@ -121,8 +120,8 @@ export class Trim {
   }
 
   /**
-   * Each part is a batch of its own, so that none blocks the event loop for long. Writers wait for it, and go on before the next:
-   * host records must not contain what is not yet durable.
+   * Removes one part in its own batch, so that the event loop is not blocked for long. Writers are paused while the batch is
+   * built, because host records must not contain samples that are not yet durable.
    */
   async #removePart(
     parts: Generator<Trimmed, Trimmed>,
@@ -151,7 +150,7 @@ export class Trim {
       this.#seriesRemoved += keys.length;
       for (const key of keys) batch.delete(catalogueKey(hostId, key));
       const host = catalogue.host(hostId);
-      // Until all of its series are gone the record stays: after a crash the next trim finds by it those that are left.
+      // A partly trimmed host keeps its old record. After a crash, the next trim uses it to find the remaining expired series.
       if (host !== undefined && hostId !== unfinished)
         batch.put(hostKey(space.latest, hostId), encodeHostState(host));
     }

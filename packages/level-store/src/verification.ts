@@ -22,19 +22,18 @@ export interface Verification {
   readonly damage: readonly string[];
 }
 
-/** What a verification needs. */
 export interface VerificationDeps {
   readonly contents: Contents;
-  /** Called with the number of each damaged table, once what it may have held is noted. */
+  /** Called with the number of each damaged table, after its losses were recorded. */
   readonly onSuspect: (number: number) => void;
-  /** Called with the number of bytes read; waits as long as they may take. Rejects to end the verification. */
+  /** Called with the number of bytes read. It waits to limit the rate, or rejects to end the verification. */
   readonly pace: (bytes: number) => Promise<void>;
 }
 
 /**
- * Verifies LevelDB while it is in use: the checksums of its tables, which never change once written, and then the checksum of
- * each chunk. That one is kept by compactions, so it also shows a chunk that LevelDB has copied from a damaged table. What a
- * damaged table may have held is noted, and named by reads, before this resolves.
+ * Verifies an open store: the checksums of LevelDB's tables, which are immutable, then those of the chunks, and then the
+ * segments. A chunk's checksum survives compactions, so it also reveals a chunk that LevelDB has copied from a damaged table.
+ * The losses of a damaged table are recorded, and reported by reads, before this resolves.
  */
 export async function verifyContents({ contents, onSuspect, pace }: VerificationDeps): Promise<Verification> {
   const { database } = contents;
@@ -57,7 +56,7 @@ export async function verifyContents({ contents, onSuspect, pace }: Verification
     onSuspect(table.number);
     isSound = false;
   }
-  // LevelDB had better not read them.
+  // Stop here, because reading a damaged table through LevelDB could abort the process.
   if (!isSound) return { bytes, damage };
   for await (const size of chunkSizes(contents, noteUnreadable)) {
     bytes += size;
@@ -77,7 +76,7 @@ export async function verifyContents({ contents, onSuspect, pace }: Verification
   return { bytes, damage };
 }
 
-/** LevelDB adds to its manifest meanwhile; an end that is not whole is not yet in force. */
+/** Reads the live tables from the manifest. LevelDB may be appending to it, so an incomplete last record is ignored. */
 async function tablesInUse(
   files: LevelDbFiles,
   noteUnreadable: (reason: string) => void,
@@ -87,7 +86,7 @@ async function tablesInUse(
     return [...manifestOf(await files.readFile(name!), `${files.path}/${name}`).tables.values()];
   } catch (error) {
     if (!(error instanceof LevelDbError)) throw error;
-    // It was read when the directory was opened, and will not be until it is reopened.
+    // LevelDB reads the manifest only on opening, so the damage does no harm until the directory is reopened.
     noteUnreadable(error.message);
     return [];
   }
@@ -105,12 +104,12 @@ async function examineIfThere(files: LevelDbFiles, table: TableEntry): Promise<T
   }
 }
 
-/** Chunks that are verified of one snapshot, in bytes: seconds of it, so that it holds on to little that is compacted. */
+/** The chunk bytes that one iterator verifies. That takes seconds, so its snapshot retains little compacted data. */
 const snapshotBytes = 16 * 1024 * 1024;
-/** Chunks between two waits, in bytes. */
+/** The chunk bytes between two calls of `pace`. */
 const stepBytes = 256 * 1024;
 
-/** Verifies chunks, a few bytes of them in a turn. */
+/** Verifies all chunks in small steps, and yields the size of each step. */
 async function* chunkSizes(
   { database }: Contents,
   noteUnreadable: (reason: string) => void,

@@ -3,27 +3,29 @@ import { Worker } from "node:worker_threads";
 
 /** The worker's file is beside this one, from source or built. */
 const isSource = import.meta.url.endsWith(".ts");
-/** Flags that say how this program began would not let a worker begin; those that say what is imported must hold. */
+/**
+ * Workers inherit only `--conditions`, which affects imports. Flags that select the main program would stop them from starting.
+ */
 const execArgv = isSource
   ? ["--conditions=@mon/source"]
   : process.execArgv.filter((flag) => flag.startsWith("--conditions="));
 
 /** What a thread is started with. */
 export interface WorkerStart {
-  /** Whether threads that serve go before it. */
+  /** Whether the thread runs at a lower priority than those that serve requests. */
   readonly isBackground: boolean;
 }
 
 /**
- * The part of a thread's heap for what is new, in MiB. Left to itself it grows to 192 MiB on a machine that has much memory, for
- * garbage that would be collected as well from this.
+ * The size of a thread's young generation, in MiB. On a large machine V8 would grow it to 192 MiB, although a small one
+ * collects the same garbage equally well.
  */
 const youngHeapMiB = 12;
 
 /** Starts a thread of this package. It keeps the process alive until `unref` is called. */
 export function startWorker(start: WorkerStart): Worker {
   const url = new URL(`./chunk-worker.${isSource ? "ts" : "js"}`, import.meta.url);
-  // What is old has V8's limit, half of the memory that the process may have: hosts with very many series need it.
+  // The old generation keeps V8's default limit, half of the process's memory limit. Hosts with very many series need that.
   const resourceLimits = { maxYoungGenerationSizeMb: youngHeapMiB };
   return new Worker(url, { execArgv, workerData: start, resourceLimits });
 }

@@ -3,13 +3,13 @@ import { syncBuiltinESMExports } from "node:module";
 import workerThreads from "node:worker_threads";
 import { onTestFinished } from "vitest";
 
-// Disks that fail or are slow, and threads that cannot start, cannot be had on demand. So Node's own functions are
-// replaced for a while, below everything that is tested.
+// Failing or slow disks and threads that cannot start are not available on demand, so these helpers temporarily replace Node's
+// own functions, below all the code under test.
 
 const { fdatasync } = fs;
 const { Worker } = workerThreads;
 
-/** Makes Node take notice of what was replaced, until the test is over. */
+/** Applies the replacements to ES module imports until the test ends. */
 function untilTestEnds(): void {
   syncBuiltinESMExports();
   onTestFinished(() => {
@@ -43,7 +43,7 @@ export function mendSyncs(): void {
   replaceSync(fdatasync);
 }
 
-/** Holds syncs from now on. @returns what lets all of them go, and later ones too */
+/** Blocks syncs from now on. @returns a function that releases them and lets later ones pass */
 export function holdSyncs(): () => void {
   const held: (() => void)[] = [];
   replaceSync((fd, done) => {
@@ -55,7 +55,7 @@ export function holdSyncs(): () => void {
   };
 }
 
-/** From now on worker threads find no file to begin with. */
+/** Makes worker threads fail to start. */
 export function failWorkers(): void {
   replaceWorker(
     class extends Worker {
@@ -66,7 +66,7 @@ export function failWorkers(): void {
   );
 }
 
-/** Worker threads begin again. */
+/** Lets worker threads start again. */
 export function mendWorkers(): void {
   replaceWorker(Worker);
 }

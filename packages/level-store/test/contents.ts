@@ -4,7 +4,7 @@ import { collect } from "../../../tools/harness/collect.ts";
 
 const layouts: Layout[] = [];
 
-/** The layout of canonical bytes, one for all that have it, as intake gives it. */
+/** Returns the shared layout object for a fragment, as intake does. */
 function layoutOf(bytes: Uint8Array): Layout {
   const known = layouts.find((layout) => layout.fits(bytes));
   if (known !== undefined) return known;
@@ -25,7 +25,7 @@ export function report(hostId: string, timestampMs: number, values: Record<strin
   return { ...fragment, layout: layoutOf(fragment.bytes) };
 }
 
-/** The points of one host: series key, instant and value; with what is said to be missing. */
+/** Reads the points of one host (series key, timestamp and value), and what the store reports as missing. */
 export async function readAll(
   store: MetricStore,
   hostId: string,
@@ -46,7 +46,7 @@ export async function readAll(
 
 export { collect };
 
-/** Everything that a store tells. */
+/** Returns a snapshot of a store's content. */
 export async function contentsOf(store: MetricStore, hostIds: readonly string[]): Promise<object> {
   const partitions = await collect(store.partitions());
   return {

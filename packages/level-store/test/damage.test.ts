@@ -10,7 +10,7 @@ import { copyOf, flushAll, openChunkStore, t0, temporaryDirectory } from "./dire
 const hourMs = 3_600_000;
 const hostIds = ["host-0", "host-1", "host-2"];
 
-/** Repeatable numbers from 0 up to 1. */
+/** Returns a seeded generator of numbers in [0, 1). */
 function numbers(seed: number): () => number {
   let state = seed;
   return () => {
@@ -46,12 +46,12 @@ async function pointsOf(store: LevelStore): Promise<{ points: Set<string>; missi
   return { points, missing };
 }
 
-/** What a directory was made with. */
+/** The content to write into a directory. */
 interface Making {
   readonly options?: LevelStoreOptions;
-  /** Instants whose reports are in chunks. */
+  /** The number of timestamps whose reports are in chunks. */
   readonly inChunks?: number;
-  /** Instants after them whose reports are in the journal. */
+  /** The number of later timestamps whose reports are in the journal. */
   readonly journal?: number;
 }
 
@@ -182,7 +182,7 @@ describe("a damaged journal", () => {
   });
 });
 
-/** Demands that last values are those of what is there. */
+/** Asserts that the last values match the remaining samples. */
 async function expectLastValues(store: LevelStore): Promise<void> {
   for (const latest of await store.latest(hostIds)) {
     const { points } = await readAll(store, latest.hostId);
@@ -232,14 +232,14 @@ describe("a damaged log of LevelDB", () => {
     await cutLog(directory);
     const opened = await openChunkStore(directory);
     const { points, missing } = await pointsOf(opened);
-    // The first stretch was in a file that is used again.
+    // The first reports were in a journal file that has been reused.
     expect(points.size).toBe(6_000);
     expect(missing.join()).toMatch(/records 1 to \d+ of the journal/);
     await expectLastValues(opened);
   });
 });
 
-/** Leaves of LevelDB's log what was written before the first settling. */
+/** Truncates LevelDB's log to what was written before the first flush. */
 async function cutLog(directory: string): Promise<void> {
   const [log] = await filesOf(directory, /\.log$/);
   await writeFile(log!, (await readFile(log!)).subarray(0, 2_000));
@@ -291,7 +291,7 @@ describe("a damaged table", () => {
     const { damage } = await store.stats();
     expect(damage).toEqual([missing[0]]);
 
-    // Found once, and not forgotten: neither by packing nor by the next open.
+    // Neither packing nor reopening forgets the damage.
     await store.pack(t0 + 100 * hourMs);
     expect((await pointsOf(store)).points).toEqual(points);
     await store.close();

@@ -40,7 +40,7 @@ async function pagesOf(sizes: readonly number[], page: "long" | "short"): Promis
 
 it("gives short pages of at most 16 entries, and a large value as a page of its own", async () => {
   expect(await pagesOf(Array(40).fill(10), "short")).toEqual([16, 16, 8]);
-  // So that the step that finds the end is another, and what LevelDB's binding keeps of the last is nothing.
+  // The end is found by a separate, empty step, so LevelDB's binding does not retain the last value.
   expect(await pagesOf([50_000, 80_000], "short")).toEqual([1, 1]);
   expect(await pagesOf([10, 80_000, 10], "short")).toEqual([2, 1]);
 });

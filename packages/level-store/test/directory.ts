@@ -6,17 +6,17 @@ import { ChunkMaker, LevelStore, type LevelStoreDeps } from "@mon/level-store";
 import { onTestFinished } from "vitest";
 import { filesOf } from "../src/database/database.ts";
 
-/** Memory where the system offers it as a file system; for tests that open many stores and care for no disk. */
+/** A memory file system, if there is one, for tests that open many stores and do not depend on a real disk. */
 const memory = existsSync("/dev/shm") ? "/dev/shm" : tmpdir();
 
-/** A directory that goes with the test. */
+/** Creates a directory that is removed when the test ends. */
 export async function temporaryDirectory(): Promise<string> {
   const directory = await mkdtemp(join(memory, "mon-level-store-"));
   onTestFinished(() => rm(directory, { recursive: true, force: true }));
   return directory;
 }
 
-/** An instant to count from: 2026-01-01T00:00:00Z. */
+/** A timestamp to count from: 2026-01-01T00:00:00Z. */
 export const t0 = 1_767_225_600_000;
 
 /** All stores of a test file share the worker threads: starting them takes longer than most tests. */
@@ -36,8 +36,8 @@ export function openChunkStore(directory: string, deps: Partial<LevelStoreDeps> 
 }
 
 /**
- * What a power cut or kill would leave now: a copy of the files, without closing anything. The store may write meanwhile, so the
- * note of what is durable comes first: it must not be ahead of the rest. A copy that overlaps a merge is taken again.
+ * Copies the files of an open store, to simulate a kill or power cut. The store may write meanwhile, so the high-water marks
+ * are copied first: they must not be ahead of the rest. A copy that overlaps a merge is repeated.
  */
 export async function copyOf(directory: string): Promise<string> {
   for (;;) {
@@ -70,6 +70,6 @@ export async function flushAll(store: LevelStore): Promise<void> {
       if (columns.length > 0) break;
     }
   }
-  // What is older must be flushed for a trim, and no block ends so early.
+  // A trim first flushes anything older than its cutoff, and no block ends this early, so nothing is removed.
   await store.trim(firstMs + 1);
 }

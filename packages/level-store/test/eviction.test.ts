@@ -82,7 +82,7 @@ it("answers the same whether hosts are in memory or not", async () => {
   await fc.assert(
     fc.asyncProperty(fc.array(step, { minLength: 2, maxLength: 12 }), async (steps) => {
       let clockMs = t0;
-      // Each look at the clock is a millisecond later: all hosts are idle whenever that is looked at.
+      // Each reading of the clock advances it by a millisecond, so every host is idle at every check.
       const now = (): number => clockMs++;
       const stores = await Promise.all(
         [1, Number.MAX_SAFE_INTEGER].map(async (hostIdleMs) => {

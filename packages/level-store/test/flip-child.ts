@@ -4,17 +4,17 @@ import { setTimeout } from "node:timers/promises";
 import { ChunkMaker, LevelStore, type LevelStoreOptions } from "@mon/level-store";
 import { readAll } from "./contents.ts";
 
-// Flips bytes of a store's files one after another, and says what became of each. A process of its own, since LevelDB may
-// stop the process. Arguments: a JSON of Work. Prints a line of JSON for each flip, before it (`at`) and after it.
+// Flips the bytes of a store's files one at a time, and reports each outcome. It is a separate process because LevelDB may
+// abort. Its argument is a `Work` as JSON. It prints a line of JSON before each flip (`at`) and one after it.
 
 interface Work {
   /** A closed store. */
   readonly directory: string;
   readonly scratch: string;
   readonly hostIds: readonly string[];
-  /** Files whose names, from the directory on, match. */
+  /** A pattern for the relative paths of the files to damage. */
   readonly pattern: string;
-  /** Flips of each file, spread over it; its last bytes always. */
+  /** The number of flips in each file, spread evenly. Its last bytes are always included. */
   readonly flips: number;
   readonly seed: number;
   readonly options: LevelStoreOptions;
@@ -40,7 +40,7 @@ async function pointsOf(store: LevelStore): Promise<Map<string, { points: string
   return found;
 }
 
-/** What becomes of a store, against what was in it before. */
+/** Opens a damaged store, and compares it with its original content. */
 async function outcomeOf(
   directory: string,
   truth: Awaited<ReturnType<typeof pointsOf>> | undefined,

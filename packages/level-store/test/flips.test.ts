@@ -29,11 +29,11 @@ interface Flips {
   readonly pattern: string;
   readonly flips: number;
   readonly compression?: boolean;
-  /** As the option; 0 leaves chunks to `verify`. */
+  /** The store's option of the same name; 0 leaves chunks to `verify`. */
   readonly openCheckBytes?: number;
 }
 
-/** What became of a store one byte of which has another bit, and how often; LevelDB may end the process that looks. */
+/** Flips one bit at a time in a child process, which LevelDB may abort, and counts the outcomes. */
 async function outcomesOf({
   pattern,
   flips,
@@ -72,7 +72,7 @@ async function outcomesOf({
   return outcomes;
 }
 
-// Each: named, with all the rest served; never a wrong value, never a loss in silence, never the end of the process.
+// In every case the damage must be reported and the rest served: no wrong value, no silent loss and no crash.
 const kinds: readonly (readonly [string, Flips, readonly string[]])[] = [
   [
     "a table that opening verifies",

@@ -25,7 +25,7 @@ async function smallDisk(): Promise<string> {
   return directory;
 }
 
-/** A large report; the same bytes at every instant, since making them takes longer than writing them. */
+/** A large report; the same bytes at every timestamp, since making them takes longer than writing them. */
 const large = report(
   "h",
   t0,
@@ -40,7 +40,7 @@ async function fill(store: LevelStore): Promise<number> {
   }
 }
 
-// Mounting needs root; without it a test cannot fill a disk that others use.
+// Mounting a small file system needs root, and a test must not fill a shared disk.
 describe.runIf(isRoot)("on a full disk", () => {
   it("refuses writes, serves reads, and takes writes again by itself once there is room (P7)", async () => {
     const disk = await smallDisk();

@@ -8,7 +8,7 @@ import { copyOf, openStore, t0, temporaryDirectory } from "./directory.ts";
 
 const hourMs = 3_600_000;
 
-/** A directory before and after one record, as its files were then. */
+/** Copies of a directory from before and after one record was written. */
 interface Pair {
   readonly before: string;
   readonly file: string;
@@ -18,7 +18,7 @@ interface Pair {
   readonly pointsAfter: readonly string[];
 }
 
-/** @param rounds - how often the journal was made into chunks before, so that its files are used again */
+/** @param rounds - the number of earlier flushes, which make the journal reuse its files */
 async function pairOf(rounds: number): Promise<Pair> {
   const directory = await temporaryDirectory();
   const store = await openStore(directory);
@@ -47,7 +47,7 @@ async function pairOf(rounds: number): Promise<Pair> {
   throw new Error("expected a record to change a file of the journal");
 }
 
-/** The stretch that the record takes, in steps of what begins a record. */
+/** Returns the byte range of the record, rounded to the record alignment. */
 function stretchOf({ bytesBefore, bytesAfter }: Pair): { start: number; end: number } {
   let start = 0;
   while (start < bytesBefore.length && bytesBefore[start] === bytesAfter[start]) start++;
@@ -56,7 +56,7 @@ function stretchOf({ bytesBefore, bytesAfter }: Pair): { start: number; end: num
   return { start: start & -64, end: (end + 63) & -64 };
 }
 
-/** What may be behind the last byte that reached the disk. */
+/** The possible contents of a file after the last byte that reached the disk. */
 const tails: Readonly<Record<string, (bytes: Buffer, from: number, pair: Pair) => Buffer>> = {
   "nothing more": (bytes, from) => bytes.subarray(0, from),
   zeros: (bytes, from) => Buffer.concat([bytes.subarray(0, from), Buffer.alloc(bytes.length - from)]),
@@ -90,7 +90,7 @@ describe.each([
         expect(points).toEqual(isWhole ? pair.pointsAfter : pair.pointsBefore);
         expect((await store.stats()).damage).toEqual([]);
         if (isWhole) whole++;
-        // It goes on from there.
+        // The store continues writing from there.
         await store.write([report("g", t0, { c: cut })]);
         await store.close();
         const again = await openStore(directory);

@@ -1,6 +1,6 @@
 /**
- * A process that writes until it is killed, from a given number on, a million at least. Prints the number of each report
- * whose write was acknowledged, after the acknowledgement. Meanwhile it packs, and trims reports of an hour long before.
+ * A process that writes numbered reports until it is killed. The first number is an argument and at least a million. It prints
+ * each number after the write is acknowledged. Meanwhile it packs, and trims much older reports.
  */
 import { LevelStore } from "@mon/level-store";
 import { report } from "./contents.ts";
@@ -26,12 +26,12 @@ async function writeOn(): Promise<never> {
       numbers.map((n) => report(`h${n % 3}`, n * 60_000, { n, [`m${n % 50}`]: n })),
     );
     const acked = numbers.filter((_, i) => fates[i]!.status === "stored");
-    // Synchronous: what is printed has left the process, and who reads slowly holds it up.
+    // The write is synchronous, so printed numbers have left the process, and a slow reader slows it down.
     process.stdout.write(`${acked.join("\n")}\n`);
   }
 }
 
-/** Packs what others write. */
+/** Packs continuously while the other loops write. */
 async function packOn(): Promise<never> {
   for (;;) await store.pack(next * 60_000);
 }

@@ -9,7 +9,7 @@ import { openStore, temporaryDirectory } from "./directory.ts";
 const child = fileURLToPath(new URL("kill-child.ts", import.meta.url));
 const kills = process.env.MON_TEST === "full" ? 30 : 3;
 
-/** Lets a process write until it has acknowledged so many reports, kills it, and gives what it acknowledged. */
+/** Lets a process write until it has acknowledged enough reports, kills it, and returns what it acknowledged. */
 async function writeAndKill(
   directory: string,
   first: number,
@@ -31,7 +31,7 @@ async function writeAndKill(
   }
   if (writer.exitCode === null && writer.signalCode === null) await once(writer, "exit");
   expect(writer.signalCode).toBe("SIGKILL");
-  // A number whose line break did not come may be half a number.
+  // A last line without a line break may be a truncated number.
   return ledger.slice(0, ledger.lastIndexOf("\n")).split("\n").map(Number);
 }
 

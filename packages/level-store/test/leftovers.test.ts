@@ -4,7 +4,7 @@ import { afterEach, expect, it, vi } from "vitest";
 import { report } from "./contents.ts";
 import { flushAll, openChunkStore, t0, temporaryDirectory } from "./directory.ts";
 
-// LevelDB's binding keeps iterators, and batches that are filled piece by piece, until the collector finds them.
+// LevelDB's binding retains iterators and chained batches until they are garbage collected.
 
 afterEach(() => {
   vi.restoreAllMocks();
@@ -34,6 +34,6 @@ it("flushes with batches that are gone once they are written", async () => {
   const batches = vi.spyOn(Level.prototype, "batch");
   await flushedStore();
   expect(batches).toHaveBeenCalled();
-  // Without operations it would be one to fill.
+  // A call without operations would create a chained batch.
   expect(batches.mock.calls.filter((operations) => operations.length === 0)).toEqual([]);
 });

@@ -6,10 +6,10 @@ import { expect, it } from "vitest";
 import { openStore, t0, temporaryDirectory } from "./directory.ts";
 
 const blocksAMonth = 30 * 24;
-/** Instants of a block, and series that have a sample at each. */
+/** Timestamps of a block, and series that have a sample at each. */
 const instants = 3_600;
 const names = ["a", "b"];
-/** What the samples of the month take when they are decoded: an instant, a value and flags each. */
+/** What the samples of the month take when they are decoded: a timestamp, a value and flags each. */
 const wholeBytes = blocksAMonth * instants * names.length * (8 + 8 + 4);
 
 /** Two kinds of blocks, by turns: one compresses well, and one does not. */
@@ -40,7 +40,7 @@ it("holds a small part of a month, 100 MB, while that is read slice by slice", a
   await writeMonth(store);
   setFlagsFromString("--expose-gc");
   const collect: () => void = runInNewContext("gc");
-  /** Besides the heap, where columns are; `arrayBuffers` would leave out those that came from another thread. */
+  /** Returns the memory outside the heap, where columns are. `arrayBuffers` would omit those that came from another thread. */
   const heldBytes = (): number => {
     collect();
     return process.memoryUsage().external;

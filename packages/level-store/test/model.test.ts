@@ -14,7 +14,7 @@ type Step =
   | { readonly kind: "delete"; readonly deletion: Deletion }
   | { readonly kind: "pack" | "crash" | "reopen" };
 
-/** Metrics of a few programs, so that shapes repeat, and more shapes than a host's catalogue remembers. */
+/** The metric names of several programs. Series lists repeat, and there are more than the catalogue keeps for a host. */
 const shapes = Array.from({ length: 12 }, (_, i) => (i < 8 ? [`m${i}`] : [`m${i % 8}`, "shared", `n${i}`]));
 
 const fragment = fc

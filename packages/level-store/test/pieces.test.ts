@@ -7,7 +7,7 @@ import { copyOf, flushAll, openChunkStore, openStore, t0, temporaryDirectory } f
 
 const startMs = blockStart("web-1", t0);
 const partition: Partition = { hostId: "web-1", blockStartMs: startMs };
-/** Three instants of the block. */
+/** Three timestamps of the block. */
 const three = [1, 2, 3].map((value) => report("web-1", startMs + value * 1_000, { up: value, down: value }));
 
 async function exported(store: LevelStore): Promise<Fragment[]> {
@@ -30,7 +30,7 @@ async function partitionsOf(store: LevelStore): Promise<Partition[]> {
   return await collect(store.partitions());
 }
 
-/** What is left of {@link three} with so many and no more of them named, and after a crash. */
+/** Removes only the named fragments of {@link three}, and returns what is left, both directly and after a crash. */
 async function removing(store: LevelStore, directory: string, named: readonly Fragment[]) {
   const result = await store.removePieces(partition, named);
   const values = (await exported(store)).map(fragmentId);

@@ -22,7 +22,7 @@ afterEach(async () => {
   for (const mount of mounts) await unmount(mount);
 });
 
-/** Mounts the file system in a file, which has on it what was synced, and of the rest what the system wrote out by itself. */
+/** Mounts a file system image. It has what was synced, plus whatever the kernel wrote back by itself. */
 async function mounted(image: string): Promise<string> {
   const directory = `${image}.mounted`;
   await mkdir(directory);
@@ -58,7 +58,7 @@ class Writing {
     this.#exited = once(this.#process, "exit");
   }
 
-  /** A number whose line break did not come may be half a number. */
+  /** The acknowledged numbers. A last line without a line break may be truncated, and is ignored. */
   get acked(): number[] {
     return this.#ledger.slice(0, this.#ledger.lastIndexOf("\n")).split("\n").map(Number);
   }
@@ -71,7 +71,7 @@ class Writing {
     }
   }
 
-  /** Lets it stand still, with nothing under way in the system either. */
+  /** Stops the process, and waits until it has no I/O in progress. */
   async freeze(): Promise<void> {
     this.#process.kill("SIGSTOP");
     const tasks = `/proc/${this.#process.pid}/task`;
@@ -95,7 +95,7 @@ class Writing {
 
 const sectorBytes = 512;
 
-/** What a disk may make of bytes of one sector that were written and not synced. */
+/** The possible states of a sector that was written but not synced. */
 const fates: Readonly<Record<string, (synced: Buffer, written: Buffer, random: () => number) => Buffer>> = {
   "not there": (synced) => synced,
   "there or not": (synced, written, random) => (random() < 0.5 ? synced : written),
@@ -107,7 +107,7 @@ const fates: Readonly<Record<string, (synced: Buffer, written: Buffer, random: (
   },
 };
 
-/** Lays over the files in `synced` what `live` has beyond that, sector by sector. */
+/** Applies the unsynced changes in `live` to the files in `synced`, sector by sector. */
 async function tear(synced: string, live: string, fate: string, random: () => number): Promise<void> {
   for (const entry of await readdir(synced, { recursive: true, withFileTypes: true })) {
     const path = join(entry.parentPath, entry.name);
@@ -119,7 +119,7 @@ async function tear(synced: string, live: string, fate: string, random: () => nu
     const torn: Buffer[] = [];
     for (let at = 0; at < length; at += sectorBytes) {
       const [old, now] = whole.map((bytes) => bytes.subarray(at, at + sectorBytes)) as [Buffer, Buffer];
-      // What a sector had before the bytes that are new stays: a disk writes it as one.
+      // The bytes before the new ones stay intact, because a disk writes a sector atomically.
       const from = old.findIndex((byte, i) => byte !== now[i]);
       if (from < 0) torn.push(old);
       else torn.push(old.subarray(0, from), fates[fate]!(old.subarray(from), now.subarray(from), random));
@@ -129,7 +129,7 @@ async function tear(synced: string, live: string, fate: string, random: () => nu
   }
 }
 
-// A disk that forgets what was not synced takes a loop device, and that takes root.
+// Simulating a disk that loses unsynced data needs a loop device, which needs root.
 describe.runIf(canMount)("a power cut at any moment of writing, settling, packing and trimming", () => {
   it.each(["chunks", "segments"])(
     "leaves every acknowledged report, whatever becomes of what was not synced (P1): %s",
@@ -170,7 +170,7 @@ describe.runIf(canMount)("a power cut at any moment of writing, settling, packin
           expect(damage.filter((text) => !harmless.test(text))).toEqual([]);
           await store.close();
         }
-        // Not before: it would fill the disk while what it left is looked at.
+        // The writer resumes only now, or it would fill the disk while the copy is being checked.
         writing.goOn();
         await rm(place, { recursive: true });
       }

@@ -66,7 +66,7 @@ describe("series with a label instance", () => {
     const deps = { options: { generationBytes: 20_000 } };
     let store = await openStore(directory, deps);
     for (let step = 0; step < 36; step++) {
-      // Some come late, or for an instant that has values already. Series come and go.
+      // Some come late, or for a timestamp that has values already. Series come and go.
       const atMs = t0 + (step - (random() < 0.2 ? Math.floor(3 * random()) : 0)) * (hourMs / 6);
       const fragments = hostIds.flatMap((hostId) => piecesOf(hostId, atMs, step >> 1, random));
       await Promise.all([store.write(fragments), model.write(fragments)]);

@@ -25,7 +25,7 @@ const hostIds = ["a", "a.b", "b"];
 const always = { startMs: 0, endMs: 2 * t0 };
 const stale = { value: Number.NaN, nan: { high: 0x7ff00000, low: 2 } };
 
-/** A trim flushes the journal when that has something to be trimmed. */
+/** Forces a flush: a trim flushes the journal if it has expired samples. */
 async function flush(store: LevelStore): Promise<void> {
   await store.write([report("expired", 0, { up: 1 })]);
   await store.trim(2 * blockMs);
@@ -264,7 +264,7 @@ describe("a damaged segment", () => {
       expect((await store.verify()).damage, `byte ${at}`).toHaveLength(1);
       await store.close();
     }
-    // A block costs some series, and one copy of the directory costs none.
+    // A damaged block loses some series, and a damaged copy of the directory loses none.
     expect(served).toContain(runs.length);
     expect([...served].some((count) => count > 0 && count < runs.length)).toBe(true);
   });

@@ -67,7 +67,7 @@ it("ends a selection with the signal's reason", async () => {
   await expect(collect(selection)).rejects.toThrow("no longer wanted");
 });
 
-/** By host and series key: the kind, instants and the bits of values. */
+/** By host and series key: the kind, timestamps and the bits of values. */
 function bitsOf(hosts: readonly HostRuns[]) {
   return hosts.map(({ hostId, runs, missing }) => ({
     hostId,

@@ -50,7 +50,7 @@ it("lets writers wait while two generations are full, and keeps its memory bound
     expect(generations).toBeLessThanOrEqual(2);
     most = Math.max(most, headBytes);
   }
-  // Two generations, and what came at once.
+  // The bound is two generations plus one burst of concurrent writes.
   expect(most).toBeLessThan(2 * 5_000 + 20 * 600);
   const counts = await Promise.all(
     ["h0", "h1", "h2"].map(async (h) => (await readAll(store, h)).points.length),
@@ -128,7 +128,7 @@ it("is read the same while it is flushed, by readers that began before (R15)", a
       }
     }
     if (points.length > 200) continue;
-    // Writes over the memory of what is still to be read, if that is used again.
+    // These writes would overwrite the memory that is still being read if it were reused too early.
     for (let i = 0; i < 300; i++) await store.write([wide("x", t0 + i * 1_000, -i)]);
     await store.pack(packAll);
   }
@@ -162,7 +162,7 @@ it("forgets what became of reports of hosts that fell silent", async () => {
     for (let i = 0; i < 10; i++) await store.write([wide(`h${round}`, t0 + (10 * round + i) * 1_000, i)]);
     await store.pack(packAll);
   }
-  // Node says that counting objects is new.
+  // Node warns that `queryObjects` is experimental.
   vi.spyOn(process, "emitWarning").mockReturnValue();
   expect(queryObjects(Generation, { format: "count" })).toBeLessThan(4);
 });
@@ -197,7 +197,7 @@ it("never writes down a last value whose report was lost (R19)", async () => {
   failSyncs();
   expect(await store.write([report("h", t0 + 100, { a: 999 })])).toMatchObject([{ status: "retry" }]);
   mendSyncs();
-  // When this is answered the flush has ended; then last values would be written.
+  // The worker handles requests in order, so the flush has ended after this one. Last values would be written next.
   await collect(maker.recordsOf(new Generation(nothing), t0));
   for (let turn = 0; turn < 1_000; turn++) await setImmediate();
   await attempts.next("writes are taken again");

@@ -17,14 +17,14 @@ it("takes writes while hosts lose series by the thousand, and knows the same whe
   await store.write(hosts.map((hostId) => report(hostId, t0, values(0, 10))));
   await store.write(hosts.map((hostId) => report(hostId, later, values(8, 2))));
   await store.write([report("large", t0, values(0, 3_000)), report("gone", t0, values(0, 3))]);
-  // What is older must be in chunks for a trim: here it is of the catalogue alone.
+  // This trim flushes the old samples, so that the next one works on the catalogue only.
   await store.trim(t0 - 10 * hourMs);
 
   let isDone = false;
   const trimming = store.trim(t0 + 5 * hourMs).finally(() => {
     isDone = true;
   });
-  // Series that go, and come again before or after they went.
+  // Expired series that report again before or after their removal.
   const revived = new Set<string>();
   for (let i = 0; !isDone; i = (i + 7) % hosts.length) {
     revived.add(hosts[i]!);
@@ -50,7 +50,7 @@ it("takes writes while hosts lose series by the thousand, and knows the same whe
 it("settles what is written while thousands of silent hosts are removed", async () => {
   let nowMs = t0;
   const directory = await temporaryDirectory();
-  // Each write fills a generation: after a few, writers wait until one is settled.
+  // Each write fills a generation, so after a few, writers wait for a flush.
   const options = { hostIdleMs: 1, generationBytes: 1 };
   const first = await openStore(directory, { now: () => nowMs });
   const silent = Array.from({ length: 2_000 }, (_, i) => `silent-${i}`);
@@ -76,7 +76,7 @@ it("settles what is written while thousands of silent hosts are removed", async 
   }
   expect(written).toBeGreaterThan(6);
   expect(await trimming).toMatchObject({ hostsRemoved: 1_500, seriesRemoved: 1_500 * 2 + 500 });
-  // What is left of silent hosts does not stay in memory.
+  // The silent hosts that remain are evicted again.
   expect(await store.stats()).toMatchObject({ hosts: 501, series: 501, hostsInMemory: 1 });
 });
 

@@ -8,7 +8,7 @@ import { expect, it } from "vitest";
 import { contentsOf, readAll, report } from "./contents.ts";
 import { openStore, t0, temporaryDirectory } from "./directory.ts";
 
-/** Makes a file of the journal say that it is of version 1, which had all fragments whole. */
+/** Relabels a journal file as version 1, which stored all fragments whole. */
 async function labelVersion1(path: string): Promise<void> {
   const bytes = await readFile(path);
   for (const at of [0, 512]) {

@@ -6,7 +6,7 @@ import { expect, it } from "vitest";
 import { contentsOf, readAll, report } from "./contents.ts";
 import { copyOf, flushAll, openStore, t0, temporaryDirectory } from "./directory.ts";
 
-/** How often a text stands in the journal. */
+/** Counts the occurrences of a string in the journal. */
 async function countIn(directory: string, text: string): Promise<number> {
   return (await readFile(join(directory, "journal", "0"), "latin1")).split(text).length - 1;
 }
@@ -91,7 +91,7 @@ it("keeps last values whose values stood alone in the journal when its memory is
   const store = await openStore(await temporaryDirectory());
   const both = (program: string, first: number): Fragment[] =>
     ["a", "b"].map((hostId, i) => report(`${program}-${hostId}`, t0 + i, { x: first + i, y: -first - i }));
-  // The first of a host is copied: its list of series is new.
+  // A host's first fragment is copied, because its series list is new.
   await store.write(both("quiet", 1));
   await store.write(both("quiet", 3).map((one) => ({ ...one, timestampMs: t0 + 10 })));
   await flushAll(store);

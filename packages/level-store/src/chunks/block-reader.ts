@@ -23,7 +23,7 @@ export interface BlockSource {
   readonly stored?: HostSegments | undefined;
 }
 
-/** The folded columns of a part of a block. */
+/** The folded columns of one time range within a block. */
 export interface Stretch extends TimeRange {
   readonly columns: readonly SeriesColumn[];
   readonly conflicts: number;
@@ -37,13 +37,13 @@ export interface BlockReadOptions {
   readonly onDamage: (reason: string) => void;
 }
 
-/** How many slices are decoded at once: a column of a chunk is read from its beginning each time. */
+/** The number of slices that are decoded together, because each partial read of a chunk's column starts at its beginning. */
 const slicesPerPart = 4;
 /** The size of a sample in a fragment, roughly. */
 const bytesPerSample = 27;
 /** The samples that are decoded between two turns of the event loop: a few milliseconds. */
 const samplesPerTurn = 100_000;
-/** What a series of a chunk and a sample of a fragment cost, in samples of a chunk. */
+/** The cost of one series in a chunk and of one sample in a fragment, relative to one sample in a chunk. */
 const cost = { series: 30, fragmentSample: 4 } as const;
 
 /**
@@ -179,7 +179,7 @@ class ColumnFold {
   }
 }
 
-/** Cuts columns between instants, so that no stretch has more samples than it may. */
+/** Splits columns by time into stretches of at most `maxSamples`. The samples of one timestamp stay together. */
 function* cut(
   columns: readonly SeriesColumn[],
   conflicts: number,
@@ -209,7 +209,7 @@ function samplesOf(columns: readonly SeriesColumn[]): number {
   return samples;
 }
 
-/** The last instant up to which there are at most so many samples; the first instant when it has more. */
+/** Returns the last timestamp up to which there are at most `maxSamples`, or the first timestamp if it alone has more. */
 function cutAfter(columns: readonly SeriesColumn[], maxSamples: number): number {
   let low = Number.POSITIVE_INFINITY;
   let high = Number.NEGATIVE_INFINITY;

@@ -4,14 +4,13 @@ import { getInteger, maxInstantMs, viewOf } from "../database/key.ts";
 import type { HostBlocks } from "../host-blocks.ts";
 import { firstKeyOfBlock } from "./chunk-key.ts";
 
-/** A step of a walk: the block to look at next, and what cannot be read of those that were skipped. */
+/** A step of a walk: the next block to read, and any damage in the range that was skipped. */
 export interface WalkStep {
   /** Undefined at the end of the range. */
   readonly blockStartMs: number | undefined;
   readonly unreadable: string | undefined;
 }
 
-/** What is walked. */
 export interface WalkDeps {
   readonly database: Database;
   readonly snapshot: Snapshot;
@@ -21,15 +20,15 @@ export interface WalkDeps {
 }
 
 /**
- * Goes through the blocks of a host that overlap a range of instants, in order. After a block that was empty,
- * it seeks to the next block that holds anything at all, so that a range of years costs what its data does.
+ * Iterates over a host's blocks in a time range. After an empty block it seeks to the next block with data, so the cost depends
+ * on the amount of data and not on the length of the range.
  */
 export class BlockWalk {
   readonly startMs: number;
   readonly endMs: number;
   readonly #deps: WalkDeps;
 
-  /** The range is clamped to instants that a `Date` can hold. */
+  /** The range is clamped to timestamps that a `Date` can hold. */
   constructor(deps: WalkDeps, startMs: number, endMs: number) {
     this.#deps = deps;
     this.startMs = Math.max(Math.ceil(startMs), -maxInstantMs);
@@ -38,11 +37,11 @@ export class BlockWalk {
 
   /** The block that holds the start of the range; undefined when the range is empty. */
   first(): number | undefined {
-    // Its ends may be no numbers.
+    // The comparison is also false for NaN.
     return this.startMs <= this.endMs ? this.#deps.blocks.startOf(this.startMs) : undefined;
   }
 
-  /** The block after one, or after an empty one the next that may hold something. */
+  /** Returns the following block or, after an empty block, the next one that may have data. */
   async after(blockStartMs: number, wasEmpty: boolean): Promise<WalkStep> {
     const following = blockStartMs + blockMs;
     if (following > this.endMs) return { blockStartMs: undefined, unreadable: undefined };
@@ -57,7 +56,7 @@ export class BlockWalk {
     return { blockStartMs: next > this.endMs ? undefined : next, unreadable };
   }
 
-  /** Blocks of other hosts begin at other offsets; the host's own next one begins then or up to an hour later. */
+  /** Returns the host's first block that starts at or after `foundMs`, which may be the start of another host's block. */
   #ownBlockAt(foundMs: number, following: number): number {
     const own = this.#deps.blocks.startOf(Math.min(foundMs, maxInstantMs));
     return Math.max(own < foundMs ? own + blockMs : own, following);
@@ -69,7 +68,7 @@ export class BlockWalk {
     return index === knownMs.length ? Number.POSITIVE_INFINITY : blocks.startOf(knownMs[index]!);
   }
 
-  /** What LevelDB has to say of a range that looked empty: it skips what it cannot read. */
+  /** Checks whether a range that looked empty is damaged, since LevelDB skips what it cannot read. */
   async #damageIn(range: KeyRange): Promise<string | undefined> {
     const { database, snapshot } = this.#deps;
     let damage: string | undefined;
@@ -83,7 +82,7 @@ export class BlockWalk {
   }
 }
 
-/** The index of the first of rising numbers that is not below another. */
+/** Returns the index of the first of ascending numbers that is at least `least`, by binary search. */
 export function firstFrom(rising: ArrayLike<number>, least: number): number {
   let low = 0;
   let high = rising.length;

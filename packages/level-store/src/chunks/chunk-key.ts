@@ -2,7 +2,7 @@ import { blockMs, type Partition } from "@mon/store";
 import type { KeyRange } from "../database/database.ts";
 import { endOfSpace, getInteger, numberKey, putInteger, singleKey, space, viewOf } from "../database/key.ts";
 
-/** What the key of a chunk says, and that of its note in the space `q`. */
+/** The fields of a chunk's key. The chunk's note in the key space `q`, which marks it as not packed, has the same fields. */
 export interface ChunkKey extends Partition {
   readonly idHigh: number;
   readonly idLow: number;
@@ -11,7 +11,7 @@ export interface ChunkKey extends Partition {
 /** The keys of all chunks. */
 export const allChunks: KeyRange = { gte: singleKey(space.chunk), lt: endOfSpace(space.chunk) };
 
-/** Where the host's id begins, after space and block. */
+/** The offset of the host id, after the key space byte and the block start. */
 const hostOffset = 1 + 8;
 /** Bytes after the host's id: a zero byte and the chunk's id. */
 const tailBytes = 1 + 8;
@@ -27,7 +27,7 @@ export function chunkKey({ hostId, blockStartMs, idHigh, idLow }: ChunkKey, firs
 
 /** The key of the note that a chunk is not packed, from the chunk's own key. */
 export function noteKeyOf(key: Uint8Array): Uint8Array {
-  // Not by `slice`: LevelDB may give a Buffer, whose slices are views.
+  // `slice` would not copy if LevelDB returned a Buffer.
   const note = new Uint8Array(key);
   note[0] = space.unpacked;
   return note;
@@ -41,7 +41,7 @@ function partitionPrefix({ hostId, blockStartMs }: Partition, first: number, roo
   return key;
 }
 
-/** Reads a chunk's key; undefined when the bytes are none. */
+/** Parses a chunk's key. Returns undefined if it is malformed. */
 export function parseChunkKey(key: Uint8Array): ChunkKey | undefined {
   const tail = key.length - tailBytes;
   if (tail <= hostOffset || key[tail] !== 0) return undefined;
@@ -66,7 +66,7 @@ export function isSamePartition(a: Uint8Array, b: Uint8Array): boolean {
 export function partitionRange(partition: Partition, first: number): KeyRange {
   const gte = partitionPrefix(partition, first, 1);
   const lt = gte.slice();
-  // In place of the zero byte after the host id; no id holds so low a character.
+  // This replaces the zero byte after the host id. No id contains a character this low.
   lt[lt.length - 1] = 1;
   return { gte, lt };
 }
@@ -83,7 +83,7 @@ export function firstKeyOfBlock(blockStartMs: number, first: number = space.chun
   return numberKey(first, blockStartMs);
 }
 
-/** The keys of all blocks that ended at or before an instant, which may be infinite; of none when it is no number. */
+/** Returns the key range of all blocks that ended at or before a time, which may be infinite. The range is empty for NaN. */
 export function rangeOfEnded(instantMs: number, first: number): KeyRange {
   const { MIN_SAFE_INTEGER: least, MAX_SAFE_INTEGER: greatest } = Number;
   const startMs = Math.floor(instantMs) - blockMs + 1;

@@ -33,7 +33,8 @@ export async function* selectWithChunks(
   const whole = { ...selector, reduction: undefined, omits: undefined };
   const joiner = new RunJoiner(nextTurn);
   const others = selectSeries(deps, whole);
-  // The first step pins the segments and the head in the turn of the snapshot, so no sample moves between them unseen.
+  // The first `next()` pins the segments and the head synchronously with the snapshot, so no sample can move between them
+  // unseen.
   await using snapshot = deps.database.snapshot();
   try {
     let next = await others.next();
@@ -67,7 +68,7 @@ async function* selectInChunks(
   yield* selectByHost(
     {
       series: deps.listSeries,
-      // The other selection names the losses.
+      // `selectSeries` reports the losses already.
       read: (request) => readView({ ...deps, losses: [] }, view, { ...request, wants: matchesSeries }),
     },
     { ...selector, ...(hostIds && { hostIds }) },
@@ -83,7 +84,7 @@ async function hostsWithChunks(
   const hostIds = new Set<string>();
   const startMs = Math.max(Math.ceil(range.startMs), -maxInstantMs);
   const endMs = Math.min(Math.floor(range.endMs), maxInstantMs);
-  // Its ends may be no numbers.
+  // The negation also catches NaN.
   if (!(startMs <= endMs)) return hostIds;
   const keys = { gte: firstKeyOfBlock(startMs - blockMs + 1), lt: firstKeyOfBlock(endMs + 1) };
   let isDamaged = false;

@@ -1,16 +1,16 @@
-/** Records for LevelDB, one after another, so that they cross threads by handing over a piece of memory or two. */
+/** LevelDB records concatenated in one buffer, so that they can be transferred cheaply between threads. */
 export interface JoinedRecords {
   readonly bytes: Uint8Array<ArrayBuffer>;
-  /** Where each key and each value ends, in turn; behind the bytes in the same memory. */
+  /** The end offsets of keys and values, alternating. They are stored after the bytes, in the same buffer. */
   readonly ends: Uint32Array<ArrayBuffer>;
-  /** Values too large to be copied in one turn, each in its own memory, by their place among keys and values. */
+  /** Values that are too large to copy, each in its own buffer, by their index among the keys and values. */
   readonly apart: ReadonlyMap<number, Uint8Array<ArrayBuffer>>;
 }
 
-/** A value of at least so many bytes stays in its own memory: copying more takes milliseconds. */
+/** A value of this size or more stays in its own buffer, because copying it would take milliseconds. */
 const apartBytesMin = 256 * 1024;
 
-/** Joins keys and values, which are given in turn. Those that stay apart are not to be used by anybody else. */
+/** Concatenates alternating keys and values. The result takes ownership of the large values, which it does not copy. */
 export function joinRecords(parts: readonly Uint8Array[]): JoinedRecords {
   const apart = new Map<number, Uint8Array<ArrayBuffer>>();
   let total = 0;
@@ -40,7 +40,7 @@ function staysApart(part: Uint8Array): part is Uint8Array<ArrayBuffer> {
   );
 }
 
-/** The keys and values of joined records: views. */
+/** Yields views of the keys and values. */
 export function* recordsOf({
   bytes,
   ends,
@@ -54,7 +54,7 @@ export function* recordsOf({
   }
 }
 
-/** The memory to hand over with joined records. */
+/** Returns the buffers to transfer with joined records. */
 export function memoryOf({ bytes, apart }: JoinedRecords): ArrayBuffer[] {
   return [bytes.buffer, ...[...apart.values()].map(({ buffer }) => buffer)];
 }

@@ -10,7 +10,6 @@ import { readBlock } from "./block-reader.ts";
 import { BlockWalk } from "./block-walk.ts";
 import { recordsOfPartition } from "./stored-block.ts";
 
-/** What a read needs. */
 export interface ReadDeps {
   readonly database: Database;
   readonly head: Head;
@@ -28,7 +27,7 @@ export interface HostView {
   readonly segments: readonly Segment[];
 }
 
-/** Messages that one slice lists at most; one more says how many there were. */
+/** The maximum number of messages in a slice's `missing`. One more message counts the rest. */
 const missingLimit = 20;
 
 /**
@@ -36,7 +35,7 @@ const missingLimit = 20;
  * more samples than a slice may. What cannot be read is named in the slice where it would have been.
  */
 export async function* readColumns(deps: ReadDeps, request: ReadRequest): AsyncGenerator<ColumnSlice> {
-  // All three are taken in one turn: samples leave one place only after they have come to the next.
+  // All three are taken synchronously. Samples leave one place only after they have reached the next, so none is missed.
   await using snapshot = deps.database.snapshot();
   using pinned = deps.segments.pin(request);
   const { list, release } = deps.head.fragmentsOf(request.hostId, request.startMs, request.endMs);
@@ -101,7 +100,7 @@ class Slicer {
     this.#deps.noteUnreadable(reason);
   }
 
-  /** Yields the slice that ends at a timestamp, unless it has no samples and lacks none. */
+  /** Yields the slice that ends at a timestamp, unless it has neither samples nor anything missing. */
   *sliceTo(
     endMs: number,
     { columns, conflicts }: Pick<ColumnSlice, "columns" | "conflicts">,

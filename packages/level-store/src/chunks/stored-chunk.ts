@@ -6,16 +6,13 @@ import { parseChunkKey } from "./chunk-key.ts";
 /** A chunk as it is in LevelDB. */
 export interface StoredChunk {
   readonly key: Uint8Array;
-  /** The record, checksum and all. */
+  /** The stored value, including its checksum. */
   readonly value: Uint8Array;
   readonly partition: Partition;
   readonly chunk: Chunk;
 }
 
-/**
- * Chunks of a range of keys, each with its checksum verified. One that does not pass is not given; it is named to
- * `onDamage`.
- */
+/** Yields the chunks in a key range and verifies their checksums. A damaged chunk is skipped and reported to `onDamage`. */
 export async function* scanChunks(
   database: Database,
   range: KeyRange,
@@ -33,7 +30,7 @@ export async function* scanChunks(
   }
 }
 
-/** The chunk of a record; undefined when it is not what was written, which is named to `onDamage`. */
+/** Parses the chunk of a record. If it is damaged, this reports it to `onDamage` and returns undefined. */
 export function storedChunk(
   key: Uint8Array,
   value: Uint8Array,

@@ -7,16 +7,15 @@ import type { Database } from "./database.ts";
 import { numberKey, singleKey, space } from "./key.ts";
 import { putPosition } from "./position.ts";
 
-/** Where the numbering of batches goes on. */
+/** The recovered state from which the numbering of batches continues. */
 export interface BatchPosition {
-  /** The sequence of the last batch that is durable, or lost. */
+  /** The sequence of the last batch that is durable or known to be lost. */
   readonly lastSequence: number;
-  /** The least sequence whose record is kept. */
+  /** The lowest sequence whose sequence record is still kept. */
   readonly baseline: number;
   readonly recent: RecentInstants;
 }
 
-/** What a log of batches needs. */
 export interface BatchLogDeps {
   readonly database: Database;
   readonly highWater: HighWaterFile;
@@ -27,15 +26,15 @@ export interface BatchLogDeps {
   readonly writeBufferBytes: number;
 }
 
-/** A sequence, and the bytes that had been committed when it was. */
+/** A sequence, and the total bytes that had been committed with it. */
 interface Milestone {
   readonly sequence: number;
   readonly committedBytes: number;
 }
 
 /**
- * Commits batches to LevelDB one after another, each synced and numbered. What arrives while one is under way makes the
- * next (group commit).
+ * Commits numbered, synced batches to LevelDB, one at a time. Operations that arrive during a commit form the next batch (group
+ * commit).
  *
  * A batch that fails ends the log: LevelDB refuses all that follows until it is reopened. Batches that wait behind it
  * fail with it, so sequence numbers on disk have no gaps.
@@ -51,7 +50,7 @@ export class BatchLog {
   #committing: Promise<void> | undefined;
   /** Bytes committed since the log was opened. */
   #committedBytes = 0;
-  /** Rising; the first is the newest that is old enough. */
+  /** Candidates for the baseline, ascending. The first is the newest one that LevelDB's log can no longer lose. */
   #milestones: Milestone[];
 
   constructor(deps: BatchLogDeps, position: BatchPosition) {
@@ -64,7 +63,7 @@ export class BatchLog {
     this.#milestones = [{ sequence: position.lastSequence, committedBytes: Number.NEGATIVE_INFINITY }];
   }
 
-  /** The least sequence whose record is kept. */
+  /** The lowest sequence whose sequence record is still kept. */
   get baseline(): number {
     return this.#baseline;
   }
@@ -75,10 +74,10 @@ export class BatchLog {
   }
 
   /**
-   * Adds to a batch. `add` must not await, and what it adds is committed as one.
+   * Calls `add` with the open batch. It must be synchronous, and its operations are committed atomically.
    *
-   * @returns when the batch is durable
-   * @throws {StoreError} STORE_UNAVAILABLE and others when it may not be, now or later
+   * @returns a promise that resolves when the batch is durable
+   * @throws {StoreError} STORE_UNAVAILABLE or another code if the batch may not be durable
    */
   append(add: (batch: Batch) => void): Promise<void> {
     if (this.#failure !== undefined) return Promise.reject(this.#failure);
@@ -123,8 +122,8 @@ export class BatchLog {
   }
 
   /**
-   * Drops sequence records that are not needed any more: LevelDB's log cannot lose their batches once four write buffers
-   * have been written after them, of which it holds two at most.
+   * Deletes the sequence records of batches that can no longer be lost from LevelDB's log. The log holds at most two write
+   * buffers, so a batch is safe once four have been written after it.
    *
    * @param flushedSequence - goes into the position record: everything in the journal up to there is flushed
    */
@@ -137,7 +136,7 @@ export class BatchLog {
     await this.#deps.database.clear(range);
   }
 
-  /** Milestones are kept at some distance, so that there are few of them however often this is called. */
+  /** Adds a milestone only if enough was written since the last one, which keeps the list short. */
   #addMilestone(): void {
     const distance = this.#committedBytes - (this.#milestones.at(-1)?.committedBytes ?? 0);
     if (distance < this.#deps.writeBufferBytes / 16) return;
@@ -151,12 +150,12 @@ export class BatchLog {
     return Math.max(this.#baseline, (safe.at(-1)?.sequence ?? 0) + 1);
   }
 
-  /** Waits for what is under way; never rejects. */
+  /** Waits for running work; never rejects. */
   async idle(): Promise<void> {
     await this.#committing;
   }
 
-  /** Refuses what comes from now on. */
+  /** Makes all later appends fail. */
   end(): void {
     this.#failure ??= new StoreError("STORE_NOT_OPEN", "the store is closing");
   }

@@ -8,7 +8,7 @@ export class Batch {
   readonly sequence: number;
   /** Resolves when the batch is on stable storage, rejects when it may not be. */
   readonly committed: Promise<void>;
-  /** The instants of the samples in it. */
+  /** The time range of the samples in the batch. */
   readonly instants: InstantRange = noInstants();
   bytes = 0;
   readonly #database: Pick<Database, "write">;
@@ -39,7 +39,7 @@ export class Batch {
     this.bytes += key.length;
   }
 
-  /** Widens the range of instants that the batch covers. */
+  /** Widens the range of timestamps that the batch covers. */
   touch(instants: Readonly<InstantRange>): void {
     widen(this.instants, instants);
   }

@@ -1,33 +1,33 @@
 import { type InstantRange, recentCommits } from "../journal/sequence-record.ts";
 import { maxInstantMs } from "./key.ts";
 
-/** What was acknowledged and is not there any more. Kept until the data that it can have held is past retention. */
+/** Describes acknowledged data that is lost. The record is kept until the affected time range is past retention. */
 export interface Loss {
   /**
-   * What was numbered: records of the journal, or batches of LevelDB. What a damaged table of LevelDB held is not numbered;
-   * `what` describes it.
+   * Where the loss is: in numbered records of the journal, in numbered batches of LevelDB, or in a damaged LevelDB table. A
+   * table's loss has no sequences, and `what` describes it.
    */
   readonly of: "journal" | "level" | "table";
   readonly firstSequence: number;
   readonly lastSequence: number;
-  /** When what came before was written; 0 when that is not known. */
+  /** The wall-clock time of the last commit before the gap; 0 if unknown. */
   readonly fromWallMs: number;
-  /** When what came after was written. */
+  /** The wall-clock time of the first commit after the gap. */
   readonly toWallMs: number;
-  /** The instants that may be missing. */
+  /** The time range in which samples may be missing. */
   readonly startMs: number;
   readonly endMs: number;
   /** What was lost, as text, when it is known in more detail. */
   readonly what?: string;
 }
 
-/** A commit beside a gap. */
+/** The commit just before or after a gap. */
 export interface Neighbour {
   readonly wallMs: number;
   readonly recent: Readonly<InstantRange>;
 }
 
-/** A gap in a sequence and what stands beside it. */
+/** A range of missing sequence numbers, with the commits on both sides. */
 export interface Gap {
   readonly firstSequence: number;
   readonly lastSequence: number;
@@ -35,7 +35,7 @@ export interface Gap {
   readonly after: Neighbour;
 }
 
-/** What is known of a gap from the commits before and after it. */
+/** Derives the time range of a loss from the commits before and after its gap. */
 function lossOf(of: "journal" | "level", { firstSequence, lastSequence, before, after }: Gap): Loss {
   const isCovered = lastSequence - firstSequence < recentCommits && after.recent.minMs <= after.recent.maxMs;
   return {
@@ -51,7 +51,7 @@ function lossOf(of: "journal" | "level", { firstSequence, lastSequence, before, 
   };
 }
 
-/** A gap without the numbers that are on record as lost. */
+/** Returns the losses for the parts of a gap that are not recorded yet. */
 export function unrecordedLosses(of: "journal" | "level", gap: Gap, onRecord: readonly Loss[]): Loss[] {
   const known = [...onRecord].sort((a, b) => a.firstSequence - b.firstSequence);
   const found: Loss[] = [];
@@ -82,7 +82,7 @@ export function describeLoss(loss: Loss): string {
   return `${numbered}${where}, written ${since}before ${iso(loss.toWallMs)}, lost; samples ${from} to ${iso(loss.endMs)} may be missing`;
 }
 
-/** Whether what was lost may have held instants of a range, both ends included. */
+/** Whether a loss may affect a time range, both ends included. */
 export function touches(loss: Loss, startMs: number, endMs: number): boolean {
   return loss.startMs <= endMs && loss.endMs >= startMs;
 }

@@ -18,7 +18,7 @@ export interface KeyRange {
   readonly lt: Uint8Array;
 }
 
-/** A LevelDB with binary keys. In Node, `level` is classic-level, whose further methods its own types leave out. */
+/** A LevelDB with binary keys. In Node, `level` is classic-level, but its types omit these methods. */
 type BinaryLevel = Level<Uint8Array, Uint8Array> & {
   compactRange(start: Uint8Array, end: Uint8Array): Promise<void>;
   approximateSize(start: Uint8Array, end: Uint8Array): Promise<number>;
@@ -32,43 +32,41 @@ export type Operation =
   | { readonly type: "put"; readonly key: Uint8Array; readonly value: Uint8Array }
   | { readonly type: "del"; readonly key: Uint8Array };
 
-/** How a scan goes about. */
 export interface ScanOptions {
   readonly snapshot?: Snapshot;
   /** Whether what is read stays in LevelDB's cache; true by default. */
   readonly fillCache?: boolean;
-  /** Called with LevelDB's error after all readable entries were given; without it, the scan throws. */
+  /** Receives LevelDB's corruption error after all readable entries were yielded. Without it, the scan throws. */
   readonly onDamage?: (reason: string) => void;
   /** Default `long`. */
   readonly page?: "long" | "short";
 }
 
-/** What one step of a scan gives at most; `bytes` ends it with the entry that exceeds them. */
+/** The limits of one step of a scan. The entry that exceeds `bytes` is the last of its page. */
 interface Page {
   readonly entries: number;
   readonly bytes: number;
 }
 
 /**
- * A step must not hold up the event loop.
+ * Page sizes for scans. A page must be small enough not to block the event loop.
  *
- * And what a step gave is kept, once more, by LevelDB's binding: until the next step, or, when that was the last, until
- * the collector finds the iterator. Where iterators come by the thousand, as with a scan for each block of each host,
- * what they keep is freed all at once then, by the main thread. So iterators have to be short: room for few entries,
- * and a large value is a step of its own, after which the step that finds the end frees it.
+ * LevelDB's binding also keeps a copy of each page until the next step or, for the last page, until the iterator is garbage
+ * collected. With thousands of iterators, such as one for each block of each host, the main thread would free all these copies
+ * at once. Such scans therefore use short pages: a large value is then a page by itself, and the final, empty step frees it.
  */
 const pages = {
   long: { entries: 1_000, bytes: 256 * 1024 },
   short: { entries: 16, bytes: 8 * 1024 },
 } as const satisfies Record<string, Page>;
 
-/** Keys that are read at a time. When all of them are skipped, a seek follows: it costs about as much. */
+/** The number of keys that {@link Database.hop} reads at a time. If it skips them all, it seeks, which costs about as much. */
 const hopKeys = 64;
 
-/** An open LevelDB directory, locked and examined before. Errors are {@link StoreError}s. */
+/** An open LevelDB directory, which was locked and verified before opening. Errors are {@link StoreError}s. */
 export class Database {
   readonly directory: string;
-  /** What damaged tables held. */
+  /** The losses that damaged tables have caused. */
   readonly tableLosses: TableLosses;
   /** What opening repaired, as text. */
   readonly unreadable: readonly string[];
@@ -95,9 +93,9 @@ export class Database {
   }
 
   /**
-   * Opens a directory, and makes it when only its parent is there.
+   * Opens a directory, and creates it if necessary. Its parent must exist.
    *
-   * @param suspects - numbers of tables to be verified whole
+   * @param suspects - the numbers of tables that must be verified completely
    * @throws {StoreError} STORE_LOCKED, STORE_UNUSABLE, STORE_CORRUPT, STORE_UNAVAILABLE
    */
   static async open(
@@ -138,22 +136,21 @@ export class Database {
     await this.#lock.release();
   }
 
-  /** All of it was verified, and is sound. */
+  /** Records that the whole directory was verified without errors, which resets the count of unclean shutdowns. */
   async verified(): Promise<void> {
     await this.#mark.clear();
   }
 
   /**
-   * Applies operations as one, on stable storage. Their bytes are copied before this returns its promise.
+   * Applies operations atomically and syncs them. Their bytes are copied before this returns its promise.
    *
-   * A batch that is filled piece by piece is one of the binding's own, which keeps all that was put into it until the
-   * collector finds it. This one is gone as soon as it is written.
+   * It uses an array batch, because the binding keeps the contents of a chained batch until it is garbage collected.
    */
   async write(operations: readonly Operation[]): Promise<void> {
     await this.#level.batch([...operations], { sync: true });
   }
 
-  /** The entries of those keys that have one, now or in a snapshot; none when one of them cannot be read, which `onDamage` reports. */
+  /** Reads the entries of the keys that exist, optionally from a snapshot. On corruption it calls `onDamage` and returns none. */
   async entriesOf(
     keys: readonly Uint8Array[],
     onDamage: (reason: string) => void,
@@ -172,16 +169,16 @@ export class Database {
     }
   }
 
-  /** The state of now, to be closed by the caller. */
+  /** Takes a snapshot, which the caller must close. */
   snapshot(): Snapshot {
     return this.#level.snapshot();
   }
 
   /**
-   * Entries of a range in order of key, a page at a time; each is a turn of the event loop.
+   * Yields the entries of a range in key order, one page for each turn of the event loop.
    *
-   * Where LevelDB meets a damaged table block it skips it and reports that at the end, dropping what it had at hand
-   * then. So from there on the scan is done again entry by entry, which gives all that can be read.
+   * LevelDB skips a damaged table block and reports the error only at the end, and the binding then drops the page that it was
+   * filling. So after an error the rest is scanned again entry by entry, which yields everything that is readable.
    *
    */
   async *scan(range: KeyRange, options: ScanOptions = {}): AsyncGenerator<Entry[]> {
@@ -234,7 +231,7 @@ export class Database {
     return (await this.firstKeys(range, 1, snapshot))[0];
   }
 
-  /** The least keys of a range, so many at most; none when there is damage among them. */
+  /** Returns the first `count` keys of a range, or none if LevelDB reports corruption. */
   async firstKeys(range: KeyRange, count: number, snapshot?: Snapshot): Promise<Uint8Array[]> {
     const iterator = this.#level.keys({ ...range, ...(snapshot === undefined ? {} : { snapshot }) });
     try {
@@ -247,7 +244,7 @@ export class Database {
     }
   }
 
-  /** Keys of a range: after each, the least one from what `next` makes of it. Skips few keys by reading, and many by seeking. */
+  /** A skip scan: after yielding a key, it continues at `next(key)`. It reads through short gaps and seeks over long ones. */
   async *hop(
     range: KeyRange,
     next: (key: Uint8Array) => Uint8Array,
@@ -320,11 +317,11 @@ function createLevel(directory: string, options: Required<LevelStoreOptions>): B
   } as never) as BinaryLevel;
 }
 
-/** The files of a directory and of those in it, and their sizes; one that vanishes meanwhile is left out. */
+/** Lists the files under a directory recursively, with their sizes. Files that are deleted meanwhile are omitted. */
 export async function filesOf(directory: string): Promise<{ name: string; bytes: number }[]> {
   const names = await readdir(directory, { recursive: true });
   const files: { name: string; bytes: number }[] = [];
-  // One after another: thousands at once would be ahead of reads and syncs in Node's thread pool.
+  // The calls are sequential, because thousands at once would delay reads and syncs in Node's thread pool.
   for (const name of names) {
     const found = await stat(join(directory, name)).catch((error: NodeJS.ErrnoException) => {
       if (error.code !== "ENOENT") throw error;

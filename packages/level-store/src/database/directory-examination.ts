@@ -21,33 +21,32 @@ import { writeDurably } from "./durable-file.ts";
 import { examineTable, isOfChunks, type TableReport } from "./table-examination.ts";
 import type { TableLosses } from "./table-losses.ts";
 
-/** What an examination needs. */
 export interface DirectoryExaminationDeps {
   readonly directory: string;
   readonly losses: TableLosses;
-  /** Bytes of chunks that are verified at once, in addition to all that opening reads. */
+  /** The number of chunk bytes to verify now, in addition to everything that opening reads. */
   readonly checkBytes: number;
-  /** Numbers of tables that are verified whole, since damage was seen in them. */
+  /** The numbers of tables in which damage was seen. They are verified completely. */
   readonly suspects: ReadonlySet<number>;
 }
 
-/** In Node, `level` is classic-level, whose further functions its own types leave out. */
+/** In Node, `level` is classic-level, but its types omit this function. */
 const leveldb = Level as unknown as { repair(directory: string): Promise<void> };
 
 /** Tables that are examined at once. */
 const tablesAtOnce = 8;
 
 /**
- * Verifies the LevelDB of a directory before it is opened, and takes what is damaged out of use. LevelDB itself would return
- * flipped bits as data, copy them with valid checksums when it compacts, and abort the process over some. The damage of a
- * table is noted first, and the table kept; then a copy without the damaged blocks is written, and a manifest that names the
- * copy replaces the old one atomically.
+ * Verifies a LevelDB directory before it is opened, and removes damaged blocks from use. LevelDB itself would return flipped
+ * bits as data, copy them with valid checksums during a compaction, or abort the process. For a damaged table, the loss is
+ * recorded and the file is preserved first. Then a copy without the damaged blocks is written, and a new manifest that lists
+ * the copy replaces the old one atomically.
  *
- * Verified are CURRENT, MANIFEST, the footer, index and filter of every table, and the entries that opening reads: all except
- * chunks. Of chunks `openCheckBytes` are verified, from the newest tables on. Sequence records protect LevelDB's log.
+ * It verifies CURRENT, MANIFEST, the footer, index and filter of every table, and all entries except chunks. Of the chunks it
+ * verifies `openCheckBytes`, starting with the newest tables. Losses in LevelDB's log are detected by the sequence records.
  *
  * @returns what was repaired, as text
- * @throws {StoreError} STORE_CORRUPT when a table is missing: it may still be put back
+ * @throws {StoreError} STORE_CORRUPT if a table is missing, because the operator may still be able to put it back
  */
 export async function examineDirectory(deps: DirectoryExaminationDeps): Promise<readonly string[]> {
   const { directory } = deps;
@@ -64,7 +63,7 @@ export async function examineDirectory(deps: DirectoryExaminationDeps): Promise<
   return unreadable;
 }
 
-/** The manifest in use; when that is damaged, what can be made of the other files. */
+/** Reads the current manifest. If it or CURRENT is damaged, this recovers a manifest from the other files. */
 async function soundManifest(
   files: LevelDbFiles,
   names: readonly string[],
@@ -93,9 +92,9 @@ async function soundManifest(
 }
 
 /**
- * Has LevelDB make a manifest from its tables and log. Which tables there should be is not known then: that nothing is
- * missing is left to the sequence records. Entries keep their sequence numbers, and of what LevelDB had compacted away and
- * not yet deleted nothing comes back but what reads fold.
+ * Rebuilds the manifest from the tables and the log with LevelDB's repair. The repair cannot notice a missing table, so the
+ * sequence records have to. Entries keep their sequence numbers. Obsolete tables that were not deleted yet can bring back only
+ * duplicates, which reads fold.
  */
 async function rebuiltManifest(
   files: LevelDbFiles,
@@ -114,7 +113,7 @@ async function rebuiltManifest(
   return manifestOf(await files.readFile(name!), join(files.path, name!));
 }
 
-/** LevelDB reads all tables then, and must meet nothing that stops the process. */
+/** Verifies all tables before a repair, which reads them and could abort the process on a damaged one. */
 async function assertReadable(files: LevelDbFiles, names: readonly string[]): Promise<void> {
   for (const name of names) {
     const number = /^(\d+)\.(ldb|sst)$/.exec(name)?.[1];
@@ -133,7 +132,7 @@ async function assertReadable(files: LevelDbFiles, names: readonly string[]): Pr
   }
 }
 
-/** Keeps copies of files in `damaged`. */
+/** Copies files into the folder `damaged`. */
 async function keep(directory: string, names: readonly string[]): Promise<void> {
   await mkdir(join(directory, "damaged"), { recursive: true });
   for (const name of names) {
@@ -171,7 +170,7 @@ async function* examineTables(
   }
 }
 
-/** Writes tables without what is damaged, and then a manifest that names them in place of the damaged ones. */
+/** Writes copies of tables without their damaged blocks, and then a manifest that lists the copies instead. */
 async function replaceTables(
   directory: string,
   manifest: Manifest,

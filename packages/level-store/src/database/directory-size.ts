@@ -1,12 +1,12 @@
-/** How long a size is used at least, and for each file that had to be looked at; milliseconds. */
+/** A measured size is cached for at least this long, or for this long per file if that is more. */
 const ageMsMin = 10_000;
 const ageMsPerFile = 20;
-/** Files that are looked at so quickly that a caller may wait for it. */
+/** Up to this many files, the caller waits for a new measurement. */
 const fewFiles = 100;
 
 /**
- * The bytes of a directory, for callers that ask every second. Ten gigabytes are thousands of files: their size is measured less often,
- * once at a time, and callers get the last one meanwhile.
+ * Caches the size of a directory for callers that ask every second. A large directory has thousands of files, so it is measured
+ * less often and in the background, while callers get the previous size.
  */
 export class DirectorySize {
   readonly #list: () => Promise<readonly { readonly bytes: number }[]>;

@@ -2,7 +2,7 @@ import { open, rename } from "node:fs/promises";
 import { dirname } from "node:path";
 import { syncDirectory } from "@mon/base/node";
 
-/** Writes a file and syncs it, all of it or nothing; another of the same name is replaced. */
+/** Creates or replaces a file atomically and durably. */
 export async function writeDurably(path: string, bytes: Uint8Array): Promise<void> {
   const draft = `${path}.dbtmp`;
   const file = await open(draft, "w");

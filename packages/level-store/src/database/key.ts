@@ -1,4 +1,4 @@
-/** The first byte of every key: what kind of record it names. docs/formats/leveldb.md has all keys. */
+/** The key spaces: the first byte of a key gives the kind of record. docs/formats/leveldb.md lists all keys. */
 export const space = {
   catalogue: 0x63, // c
   damage: 0x64, // d
@@ -16,19 +16,19 @@ export const space = {
   deletes: 0x78, // x
 } as const;
 
-/** The instants that a JavaScript `Date` can hold, in milliseconds to either side of the epoch. */
+/** The timestamps that a JavaScript `Date` can hold, in milliseconds to either side of the epoch. */
 export const maxInstantMs = 8_640_000_000_000_000;
 
 const textEncoder = new TextEncoder();
 const textDecoder = new TextDecoder();
 
-/** Writes a whole number between ±2^53 in eight bytes whose order is that of the numbers. */
+/** Writes an integer between ±2^53 as eight bytes that sort in numeric order. */
 export function putInteger(view: DataView, offset: number, value: number): void {
   view.setUint32(offset, integerHigh(value));
   view.setUint32(offset + 4, value >>> 0);
 }
 
-/** The upper half of a whole number as {@link putInteger} writes it, sign bit flipped. */
+/** The upper half of an integer as {@link putInteger} writes it, sign bit flipped. */
 function integerHigh(value: number): number {
   return (Math.floor(value / 0x1_0000_0000) ^ 0x8000_0000) >>> 0;
 }
@@ -38,7 +38,7 @@ export function getInteger(view: DataView, offset: number): number {
   return (view.getUint32(offset) ^ 0x8000_0000) * 0x1_0000_0000 + view.getUint32(offset + 4);
 }
 
-/** A view of all of some bytes. */
+/** Returns a DataView of the same bytes. */
 export function viewOf(bytes: Uint8Array): DataView {
   return new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
 }
@@ -48,7 +48,7 @@ export function singleKey(first: number): Uint8Array {
   return Uint8Array.of(first);
 }
 
-/** A key made of a number, which orders the space. */
+/** Returns a key that consists of a key space and a number. Such keys sort numerically. */
 export function numberKey(first: number, value: number): Uint8Array {
   const key = new Uint8Array(9);
   key[0] = first;
@@ -56,7 +56,7 @@ export function numberKey(first: number, value: number): Uint8Array {
   return key;
 }
 
-/** The number of a {@link numberKey}; undefined when the key is none. */
+/** Returns the number in a {@link numberKey}; undefined for a key of another length. */
 export function numberOfKey(key: Uint8Array): number | undefined {
   return key.length === 9 ? getInteger(viewOf(key), 1) : undefined;
 }

@@ -2,15 +2,15 @@ import type { Batch } from "./batch.ts";
 import { singleKey, space } from "./key.ts";
 import { jsonOfPayload, jsonPayload } from "./record.ts";
 
-/** Where the store stands: the payload of the `p` record. */
+/** The payload of the `p` record, which says where recovery starts. */
 export interface Position {
-  /** The least sequence of a batch whose record is kept. */
+  /** The lowest sequence of a batch whose sequence record is still kept. */
   readonly baseline: number;
   /** All records of the journal up to this sequence are flushed. */
   readonly settled: number;
 }
 
-/** Where a new store stands. */
+/** The position of a new store. */
 export const startPosition: Position = { baseline: 1, settled: 0 };
 
 export const positionKey: Uint8Array = singleKey(space.position);

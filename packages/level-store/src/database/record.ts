@@ -5,8 +5,8 @@ import { viewOf } from "./key.ts";
 const sealBytes = 4;
 
 /**
- * A value of a payload: its checksum, CRC-32 over the key and the payload, then the payload. A record that was moved to
- * another key does not pass either.
+ * Returns the stored value for a payload: a CRC-32 of the key and the payload, followed by the payload. Because the checksum
+ * covers the key, a corrupted key is detected too.
  */
 export function sealed(key: Uint8Array, payload: Uint8Array): Uint8Array {
   const value = new Uint8Array(sealBytes + payload.length);
@@ -30,7 +30,7 @@ export function jsonPayload(value: unknown): Uint8Array {
   return textEncoder.encode(JSON.stringify(value));
 }
 
-/** What a payload of {@link jsonPayload} holds; the caller knows of what type it is, since the checksum held. */
+/** Parses a payload of {@link jsonPayload}. The type is not validated, since the checksum has been verified. */
 export function jsonOfPayload<T>(payload: Uint8Array): T {
   return JSON.parse(textDecoder.decode(payload)) as T;
 }

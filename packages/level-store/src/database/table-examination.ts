@@ -20,23 +20,23 @@ export interface TableReport {
   readonly table: TableEntry;
   /** The file's name. */
   readonly name: string;
-  /** What of it can be read; empty when nothing can, or when there is nothing wrong and it stays as it is. */
+  /** The blocks to keep if the table has to be rewritten; empty if none is readable. */
   readonly kept: readonly DataBlock[];
-  /** Whether the file is as LevelDB wrote it. */
+  /** Whether no damage was found. */
   readonly isSound: boolean;
-  /** What is damaged, each with the instants that it may have held; of a filter or an index it held none. */
+  /** The damage, with the time range that each part may have held. For a filter or an index, that range is empty. */
   readonly losses: readonly Loss[];
   /** Bytes that were read. */
   readonly bytes: number;
 }
 
-/** Which blocks of entries have to be verified; footer, index and filter always are. */
+/** Chooses the data blocks to verify. The footer, index and filter are always verified. */
 export type BlockChoice = (span: KeySpan, bytes: number) => boolean;
 
 /**
- * Examines a table by the checksums that LevelDB gave it.
+ * Verifies a table with LevelDB's own checksums.
  *
- * @throws what reading throws
+ * @throws I/O errors from reading the file
  */
 export async function examineTable(
   files: LevelDbFiles,
@@ -90,7 +90,7 @@ async function examineBlocks(
   if (problem !== undefined) losses.push(lossOfNothing(`${name}: ${problem}; nothing of it is missing`));
   for (const [index, block] of blocks.entries()) {
     const span = spanOf(table, structure, index);
-    // Where something is wrong with a table nothing of it is taken on trust.
+    // If the table's structure is damaged, all its blocks are verified.
     const isChosen = problem !== undefined || choose(span, block.bytes);
     if (isChosen) bytes += block.bytes;
     if (!isChosen || (await isSoundBlock(file, block, (size) => files.turn(size)))) kept.push(block);
@@ -105,7 +105,7 @@ function lostTable(table: TableEntry, name: string, reason: string): TableReport
   return { table, name, kept: [], isSound: false, losses, bytes: 0 };
 }
 
-/** What a block may have held that has keys of a span. */
+/** Describes the loss of a block from the span of its keys. */
 function lossOf({ from, to }: KeySpan, what: string): Loss {
   const startMs = instantOf(from, -maxInstantMs);
   const endMs = Math.min(instantOf(to, maxInstantMs) + blockMs - 1, maxInstantMs);
@@ -116,7 +116,7 @@ function lossOf({ from, to }: KeySpan, what: string): Loss {
   return tableLoss(`${what}; samples ${since}${until} may be missing`, startMs, endMs);
 }
 
-/** Damage that no sample is lost by. */
+/** Describes damage that has lost no samples. */
 function lossOfNothing(what: string): Loss {
   return tableLoss(what, maxInstantMs, -maxInstantMs);
 }
@@ -125,7 +125,7 @@ export function tableLoss(what: string, startMs: number, endMs: number): Loss {
   return { of: "table", firstSequence: 0, lastSequence: 0, fromWallMs: 0, toWallMs: 0, startMs, endMs, what };
 }
 
-/** The block start that a chunk's key has, which may be cut short; another when it is no chunk's. */
+/** Returns the block start in a chunk's key, which may be truncated, or `otherwise` for a key of another space. */
 function instantOf(key: Uint8Array, otherwise: number): number {
   if (key[0] !== space.chunk) return otherwise;
   const whole = new Uint8Array(9);

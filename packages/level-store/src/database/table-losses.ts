@@ -7,19 +7,19 @@ import { maxInstantMs } from "./key.ts";
 import { jsonOfPayload, jsonPayload, sealed, unseal } from "./record.ts";
 import { tableLoss } from "./table-examination.ts";
 
-/** What a note holds. */
+/** The content of a `.loss` file. */
 interface Note {
   readonly losses: readonly Loss[];
-  /** Whether the catalogue has been completed since, from what there is. */
+  /** Whether the catalogue has been rebuilt from the remaining samples since the loss. */
   readonly isSettled: boolean;
 }
 
 const extension = ".loss";
 
 /**
- * Notes of what damaged tables of LevelDB held, a file for each in the directory `damaged`, beside the table as it was
- * found. A note is durable before the table is taken out of use, so that a crash between the two cannot hide the loss. Kept
- * until the data that was lost is past retention.
+ * Records the losses from damaged LevelDB tables. The folder `damaged` has a note for each, next to a copy of the damaged
+ * table. A note is durable before its table is replaced, so a crash between the two steps cannot hide the loss. It is kept
+ * until the lost data is past retention.
  */
 export class TableLosses {
   readonly #directory: string;
@@ -30,7 +30,7 @@ export class TableLosses {
     this.#notes = notes;
   }
 
-  /** Reads the notes of a store's directory. One that is damaged itself stands for losses of any time before it. */
+  /** Reads the notes in a store's directory. A damaged note counts as a loss of any time before it was written. */
   static async open(storeDirectory: string): Promise<TableLosses> {
     const directory = join(storeDirectory, "damaged");
     const names = await readdir(directory).catch((error: NodeJS.ErrnoException) => {
@@ -54,12 +54,12 @@ export class TableLosses {
     return [...this.#notes.values()].flatMap(({ losses }) => losses);
   }
 
-  /** Whether there are losses since the catalogue was completed last. */
+  /** Whether any loss is newer than the last rebuild of the catalogue. */
   get areNew(): boolean {
     return [...this.#notes.values()].some(({ isSettled }) => !isSettled);
   }
 
-  /** Notes what a table held, and keeps its file as it is now. @param name - the file's, in the store's directory */
+  /** Records a table's losses, and preserves its file. @param name - the file's name in the store's directory */
   async add(name: string, losses: readonly Loss[]): Promise<void> {
     await mkdir(this.#directory, { recursive: true });
     await keepCopy(join(this.#directory, "..", name), join(this.#directory, name));
@@ -79,7 +79,7 @@ export class TableLosses {
     this.#notes.set(name, note);
   }
 
-  /** Forgets what can only have held samples before an instant, but for what is new. */
+  /** Deletes the notes and copies whose losses end before `beforeMs`, unless the catalogue has yet to be rebuilt for them. */
   async trim(beforeMs: number): Promise<void> {
     for (const [name, { losses, isSettled }] of this.#notes) {
       if (!isSettled || losses.some(({ endMs }) => endMs >= beforeMs)) continue;
@@ -99,12 +99,12 @@ function unreadable(name: string, writtenMs: number): Note {
   return { losses: [tableLoss(what, -maxInstantMs, Math.ceil(writtenMs))], isSettled: false };
 }
 
-/** Gives a file a second name, or makes a copy where the file system has no such thing. */
+/** Creates a hard link, or a copy if the file system does not support links. */
 async function keepCopy(from: string, to: string): Promise<void> {
   try {
     await link(from, to);
   } catch (error) {
-    // Of two findings in one table the first has kept it.
+    // An earlier finding in the same table has already preserved it.
     if (error instanceof Error && "code" in error && (error.code === "EEXIST" || error.code === "ENOENT"))
       return;
     await copyFile(from, to, constants.COPYFILE_FICLONE);

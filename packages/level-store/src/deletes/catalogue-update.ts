@@ -21,8 +21,8 @@ export interface CatalogueUpdateDeps extends TrimDeps {
 const hostsPerStep = 64;
 
 /**
- * Gives the series whose last value was deleted their newest remaining sample, and removes those that have none. It goes by the
- * samples that reads return, so it can be repeated at any time.
+ * Updates the series whose last value was deleted: each gets its newest remaining sample, or is removed if it has none. The
+ * update depends only on what reads return, so it is idempotent.
  */
 export async function updateCatalogue(deps: CatalogueUpdateDeps, deletion: Deletion): Promise<void> {
   const { cache, writer, journal, exclusively, signal } = deps;

@@ -13,7 +13,7 @@ export interface DeleterDeps extends CatalogueUpdateDeps {
   readonly upgrade: FormatUpgrade;
   readonly merger: Merger;
   readonly segments: SegmentList;
-  /** Flushes all that the journal has. */
+  /** Flushes the whole journal. */
   readonly flush: () => Promise<void>;
 }
 
@@ -62,7 +62,7 @@ export class Deleter {
     return this.#inTurn(() => this.#finish());
   }
 
-  /** Waits for what is under way, after the signal has aborted. */
+  /** Waits for running work, after the signal has aborted. */
   async idle(): Promise<void> {
     await this.#turn;
   }

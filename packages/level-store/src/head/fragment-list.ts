@@ -2,14 +2,14 @@ import { firstFrom } from "../chunks/block-walk.ts";
 import type { JournalMemory } from "../journal/referenced-samples.ts";
 import { FragmentReader, fragmentAt, placeNumbers } from "../journal/written-fragment.ts";
 
-/** Fragments of one host by instant, and where their bytes stand in memory that threads share. */
+/** The fragments of one host in time order, as locations in the journal's shared buffers. */
 export interface FragmentPlaces extends JournalMemory {
   readonly timestampsMs: Float64Array;
-  /** By fragment {@link placeNumbers}. */
+  /** The location of each fragment, as {@link placeNumbers} consecutive numbers. */
   readonly places: Uint32Array;
 }
 
-/** The places of no fragments: most blocks of a long read have none in memory. */
+/** An empty list, which is shared because most blocks of a long read have no fragments in memory. */
 export const nowhere: FragmentPlaces = {
   timestampsMs: new Float64Array(0),
   buffers: [],
@@ -17,7 +17,7 @@ export const nowhere: FragmentPlaces = {
   places: new Uint32Array(0),
 };
 
-/** Fragments of one host in memory, by instant. */
+/** Fragments of one host in memory, by timestamp. */
 export class FragmentList implements FragmentPlaces {
   readonly timestampsMs: Float64Array;
   readonly buffers: readonly Uint8Array<SharedArrayBuffer>[];
@@ -36,7 +36,7 @@ export class FragmentList implements FragmentPlaces {
     return this.timestampsMs.length;
   }
 
-  /** The bytes of one: perhaps a view. */
+  /** Returns the bytes of a fragment, which may be a view of a journal buffer. */
   bytesAt(index: number): Uint8Array {
     return this.#reader.read(this, this.places[placeNumbers * index]!, fragmentAt(this.places, index));
   }
@@ -45,7 +45,7 @@ export class FragmentList implements FragmentPlaces {
     return fragmentAt(this.places, index).length;
   }
 
-  /** Those of a range, both ends included. It shares memory with this one. */
+  /** Returns the fragments in a range, both ends included, as a view of this list. */
   within(startMs: number, endMs: number): FragmentList {
     const first = firstFrom(this.timestampsMs, startMs);
     const end = firstFrom(this.timestampsMs, endMs + 1);

@@ -126,7 +126,7 @@ export class GenerationIndex {
           if (!wantsTarget(target)) target = -1;
         }
         if (target < 0) continue;
-        // Only kinds are stored there.
+        // The array holds only valid kinds.
         const kind = list.kinds[place] as Kind;
         let index = indexes.get(target * shapeCount + shape);
         if (index === undefined) {
@@ -315,7 +315,7 @@ export class HostIndex {
     for (const { list, first, end } of this.#rowsIn(selection, range, entries)) {
       const { places, series } = selection.lists[list]!;
       for (let i = firstFrom(places, first); i < places.length && places[i]! < end; i++) {
-        // Only kinds are stored there.
+        // The array holds only valid kinds.
         const kind = this.lists[list]!.kinds[places[i]!] as Kind;
         if (kind <= (kinds[series[i]!] ?? kind)) kinds[series[i]!] = kind;
       }

@@ -6,40 +6,40 @@ import { placeNumbers, putPlace, type WrittenFragment } from "../journal/written
 /** Where the next record of a file goes. */
 export interface Tail {
   readonly position: number;
-  /** Where the file's checksums begin. */
+  /** The initial value for the checksums of the file's records. */
   readonly seed: number;
 }
 
-/** Entries that any generation has room for. */
+/** The minimum capacity of a generation, in entries. */
 const entriesMin = 256;
 
-/** Layouts that a generation gives numbers to. */
+/** The maximum number of layouts that a generation numbers. */
 const layoutsMax = 0xffff;
 
-/** A place without entry before it. */
+/** Ends a host's chain of entries. */
 const none = -1;
 
-/** How a generation begins. */
+/** The fields that a new generation starts with. */
 export type GenerationOrigin = Pick<Generation, "ordinal" | "firstSequence" | "file" | "begunMs">;
 
-/** A host as one generation knows it: the newest of its entries. */
+/** A host in one generation, with the index of its newest entry. */
 export interface GenerationHost {
   readonly hostId: string;
   last: number;
 }
 
 /**
- * What one file of the journal holds, in memory: the records' own bytes, and lists of where its fragments stand. An
- * entry is an index into these lists; entries of a host are chained, each naming the one before.
+ * The in-memory copy of one journal file: the bytes of its records, and parallel arrays that locate their fragments. An entry
+ * is an index into these arrays. The entries of a host form a linked list, from the newest to the oldest.
  *
- * Entries are added in the order of writing, so that a list is written from front to back. Bytes never change once they
- * are durable; views of them stay valid until their reader releases them.
+ * Entries are appended in the order of writing. Bytes never change once they are durable, and a reader's views of them stay
+ * valid until it unpins the generation.
  */
 export class Generation {
-  /** Of its file's use. */
+  /** Orders generations, and is stored in the file's header. It increases each time a file is used. */
   readonly ordinal: number;
   readonly firstSequence: number;
-  /** Where its records are; resolved late, so that beginning a generation does not wait for the disk. */
+  /** The journal file. It is a promise, so that starting a generation does not wait for the disk. */
   readonly file: Promise<JournalFile>;
   /** When its first record was written, by the writer's clock. */
   readonly begunMs: number;
@@ -52,30 +52,30 @@ export class Generation {
   lastSequence: number;
   /** Undefined until the first record is written. */
   tail: Tail | undefined;
-  /** Entries, durable or not. */
+  /** The number of entries, durable or not. */
   count = 0;
-  /** Entries whose records are durable: the first so many. */
+  /** The number of durable entries, which are the first ones. */
   durableCount = 0;
-  /** Bytes of entries. */
+  /** The total size of the entries. */
   bytes = 0;
-  /** Those of them that define series. */
+  /** The part of {@link bytes} that series definitions take. */
   definedBytes = 0;
   minMs: number = Number.POSITIVE_INFINITY;
-  /** When the first of its blocks to end does so, and the last. */
+  /** The earliest and the latest end among the blocks that it has samples of. */
   minBlockEndMs: number = Number.POSITIVE_INFINITY;
   maxBlockEndMs: number = Number.NEGATIVE_INFINITY;
   timestampsMs: Float64Array;
-  /** Ordinal of the buffer, and where the fragment stands in it: {@link placeNumbers} for each entry. */
+  /** The location of each entry's fragment, as {@link placeNumbers} consecutive numbers. */
   places: Uint32Array;
   previous: Int32Array;
   /** Numbers of the fragments' layouts within the generation, 0 where it is not known. */
   layouts: Uint16Array;
   #readers = 0;
-  /** To be called when its last reader is done. */
+  /** Called when the last reader unpins the generation. */
   #onUnread: (() => void) | undefined;
   readonly #layoutNumbers = new Map<Layout, number>();
 
-  /** @param entries - that there is room for before its lists grow, which takes milliseconds when they are long */
+  /** @param entries - the initial capacity; growing long arrays later takes milliseconds */
   constructor(origin: GenerationOrigin, entries: number = entriesMin) {
     const capacity = Math.max(entries, entriesMin);
     this.timestampsMs = new Float64Array(capacity);
@@ -87,11 +87,11 @@ export class Generation {
     this.lastSequence = origin.firstSequence - 1;
     this.file = origin.file;
     this.begunMs = origin.begunMs;
-    // Writers that await the file handle it.
+    // Writers that await the file handle the error.
     this.file.catch(() => {});
   }
 
-  /** Counts a reader that has views of its buffers. @returns what ends that; to be called once */
+  /** Registers a reader that has views of the buffers. @returns a function that unpins; call it exactly once */
   pin(): () => void {
     this.#readers++;
     return () => {
@@ -99,19 +99,19 @@ export class Generation {
     };
   }
 
-  /** Calls back once no reader has views of its buffers: at once, or with the last reader. For a generation without new readers. */
+  /** Calls back as soon as no reader has the generation pinned. No new readers may pin it afterwards. */
   whenUnread(callback: () => void): void {
     if (this.#readers === 0) callback();
     else this.#onUnread = callback;
   }
 
-  /** Goes on in another buffer. @param start - the position of its first byte in the file */
+  /** Appends a buffer. @param start - the position of its first byte in the file */
   addBuffer(buffer: RecordBuffer, start: number): void {
     this.buffers.push(buffer);
     this.starts.push(start);
   }
 
-  /** The host of an id, made when it is new. */
+  /** Returns the host with this id, and creates it if necessary. */
   host(hostId: string): GenerationHost {
     let host = this.hosts.get(hostId);
     if (host === undefined) {
@@ -132,7 +132,7 @@ export class Generation {
     return number;
   }
 
-  /** Adds an entry whose fragment stands in the last buffer. */
+  /** Adds an entry whose fragment is in the last buffer. */
   push(
     host: GenerationHost,
     timestampMs: number,
@@ -152,7 +152,7 @@ export class Generation {
     if (blockEndMs > this.maxBlockEndMs) this.maxBlockEndMs = blockEndMs;
   }
 
-  /** Takes the last entry back, which is this host's. */
+  /** Removes the last entry, which must belong to this host. */
   pop(host: GenerationHost): void {
     host.last = this.previous[--this.count]!;
   }
@@ -168,7 +168,7 @@ export class Generation {
   /**
    * Entries of a host within a range, newest first. O(entries of the host).
    *
-   * @param count - only of the first so many, by default of those that are durable
+   * @param count - only entries below this index are yielded; by default, the durable ones
    */
   *entriesOf(
     hostId: string,

@@ -4,16 +4,16 @@ import { fragmentAt, placeNumbers, putPlace } from "../journal/written-fragment.
 import { FragmentList } from "./fragment-list.ts";
 import type { Generation } from "./generation.ts";
 
-/** Fragments of one host that are in memory. Their bytes are good until they are released. */
+/** The fragments of one host in the head. Their bytes are valid until they are released. */
 export interface HeadFragments {
   readonly list: FragmentList;
-  /** To be called once, when nothing of it is needed any more. */
+  /** Unpins the generations. Call it exactly once. */
   release(): void;
 }
 
 /**
- * The generations that are not flushed yet, oldest first: those that are closed, and the last, which takes what is
- * written. What a reader was given stays as it is when a generation leaves, until the reader releases it.
+ * The head holds the generations that are not flushed yet, oldest first. The last one is active and receives writes, and the
+ * others are closed. When a generation is removed, its readers keep a consistent view until they release it.
  */
 export class Head {
   readonly #generations: Generation[];
@@ -31,7 +31,7 @@ export class Head {
     return this.#generations.at(-1)!;
   }
 
-  /** The oldest of those that take nothing more; undefined when there is none. */
+  /** The oldest closed generation, if there is one. */
   get closed(): Generation | undefined {
     return this.#generations.length > 1 ? this.#generations[0] : undefined;
   }
@@ -40,12 +40,12 @@ export class Head {
     return this.#generations.reduce((sum, generation) => sum + generation.bytes, 0);
   }
 
-  /** The earliest instant in it. */
+  /** The earliest timestamp in the head. */
   get minMs(): number {
     return Math.min(...this.#generations.map((generation) => generation.minMs));
   }
 
-  /** Closes the active generation in favour of another. */
+  /** Closes the active generation and makes this one active. */
   begin(generation: Generation): void {
     this.#generations.push(generation);
   }
@@ -62,13 +62,13 @@ export class Head {
   }
 }
 
-/** What was durable in memory at one moment. It stays as it is until it is released. */
+/** A snapshot of the durable entries in the head. It does not change until it is released. */
 class PinnedHead {
   readonly #generations: readonly Generation[];
   readonly #unpin: readonly (() => void)[];
-  /** Of each generation, how many of its entries were durable. */
+  /** The number of durable entries in each generation when the snapshot was taken. */
   readonly #counts: readonly number[];
-  /** Of each generation, where its buffers begin in {@link #buffers}. */
+  /** The index of each generation's first buffer in {@link #buffers}. */
   readonly #firstBuffers: number[] = [];
   readonly #buffers: RecordBuffer["bytes"][] = [];
   readonly #starts: number[] = [];
@@ -103,7 +103,7 @@ class PinnedHead {
 
   #listOf({ generations: owners, entries, timestampsMs }: Found, isSorted: boolean): FragmentList {
     const order = entries.map((_, index) => entries.length - 1 - index);
-    // Stable, so that fragments of one instant stay in the order of writing.
+    // Stable, so that fragments of one timestamp stay in the order of writing.
     if (!isSorted) order.sort((a, b) => timestampsMs[a]! - timestampsMs[b]! || b - a);
     const places = new Uint32Array(placeNumbers * order.length);
     for (const [index, from] of order.entries()) {
@@ -121,7 +121,7 @@ class PinnedHead {
     });
   }
 
-  /** To be called once, when nothing of it is needed any more. */
+  /** Unpins the generations. Call it exactly once. */
   release(): void {
     for (const end of this.#unpin) end();
   }

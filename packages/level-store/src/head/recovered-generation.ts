@@ -22,10 +22,10 @@ export function hostIdsIn({ bytes, records }: FoundFile): string[] {
 }
 
 /**
- * Builds the generation of a journal file that was found at open. Its records are copied, since most of the file may be of an
- * earlier use.
+ * Builds the generation of a journal file during recovery. The records are copied, because most of the file may be left over
+ * from an earlier use.
  *
- * @param observe - called with each fragment, whose bytes may be views of that memory
+ * @param observe - called with each fragment, whose bytes may be a view of the generation's buffers
  * @param onLost - called for each fragment that refers to a record that is damaged
  */
 export function recoverGeneration(
@@ -53,7 +53,7 @@ export function recoverGeneration(
   };
   for (const { start, head: record } of records) {
     const size = recordHeadBytes + record.length;
-    // Records keep their distances, for definitions are found by their position in the file.
+    // Records keep their relative offsets, because series definitions are referenced by their position in the file.
     if (start + size > (memory.starts.at(-1) ?? 0) + (memory.buffers.at(-1)?.length ?? 0)) {
       generation.addBuffer(buffers.take(size), start);
       memory.buffers.push(generation.buffers.at(-1)!.bytes);

@@ -12,7 +12,7 @@ export interface SeriesList {
   readonly flags: Uint32Array | undefined;
   /** Where each sample starts in the bytes. One more entry has their length. */
   readonly starts: Int32Array;
-  /** Where each value is in the bytes, and among the values alone; −1 for +0, which is left out. Undefined when all are. */
+  /** The offset of each value in the whole fragment, and in its values-only form; −1 for +0. Undefined if all values are +0. */
   readonly values: { readonly whole: Int32Array; readonly alone: Int32Array } | undefined;
 }
 
@@ -25,7 +25,7 @@ for (const name of targetLabels)
 export class SeriesLists {
   readonly targetLabels: (readonly Label[])[] = [];
   readonly #shapes: PartNumbers;
-  /** These two are by the bytes of the fields. */
+  /** These two maps are keyed by the encoded fields. */
   readonly #shapeNumbers = new Map<string, number>();
   readonly #targetNumbers = new Map<string, number>();
   #shape = Buffer.alloc(0);

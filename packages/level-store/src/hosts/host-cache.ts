@@ -3,21 +3,20 @@ import type { WriterHost } from "../write/writer-host.ts";
 import { type HostWriterDeps, writeHosts } from "./host-writer.ts";
 import type { StoredHosts } from "./stored-hosts.ts";
 
-/** What keeping hosts in memory needs. */
 export interface HostCacheDeps extends HostWriterDeps {
   readonly stored: StoredHosts;
   readonly now: () => number;
-  /** How long a host stays in memory that nothing is written to. */
+  /** How long a host stays in memory after its last write. */
   readonly hostIdleMs: number;
-  /** What hosts may take in memory, in bytes, roughly. */
+  /** The approximate memory limit for hosts, in bytes. */
   readonly hostBytesMax: number;
-  /** Runs one at a time with all else that removes hosts. */
+  /** Runs a task exclusively with all other tasks that remove hosts. */
   readonly exclusively: <T>(task: () => Promise<T>) => Promise<T>;
   /** Aborts when nothing more is written. */
   readonly signal: AbortSignal;
 }
 
-/** Hosts that are read back, or written down, at once. */
+/** The number of hosts that are loaded or saved in one batch. */
 const hostsAtOnce = 256;
 /** Above this share of the limit, idle hosts are evicted early, so that replaced hosts do not fill the memory. */
 const crowdedShare = 1 / 4;
@@ -25,8 +24,8 @@ const crowdedShare = 1 / 4;
 const crowdedIdleMs = 360_000;
 
 /**
- * Keeps the hosts in memory that are written to. Of those that are silent the catalogue has an outline, and all else is in LevelDB:
- * it is read back before anything is written to them.
+ * Keeps the hosts that are being written to in memory, and evicts idle ones. For an evicted host the catalogue keeps an
+ * outline, and the rest is in LevelDB. The host is loaded again before its next write.
  */
 export class HostCache {
   readonly #deps: HostCacheDeps;
@@ -38,7 +37,7 @@ export class HostCache {
     this.#deps = deps;
   }
 
-  /** The hosts of some fragments, in their order, those that are new left open; undefined when some have to be loaded. */
+  /** Returns each fragment's host, with undefined for new hosts. The whole result is undefined if a host must be loaded first. */
   hostsOf(
     fragments: readonly Pick<Fragment, "hostId" | "hostHash">[],
   ): (WriterHost | undefined)[] | undefined {
@@ -77,14 +76,14 @@ export class HostCache {
     }
   }
 
-  /** Does something with a host that is in memory then, or new. @param task - begins with it before anything else runs */
+  /** Loads a host if it is evicted, and then calls `task` synchronously, before the host can be evicted again. */
   async use<T>(hostId: string, task: () => T | Promise<T>): Promise<T> {
-    // It may be evicted again before this goes on.
+    // The host may be evicted again before this function resumes.
     while (this.#deps.catalogue.evicted.has(hostId)) await this.load([hostId]);
     return task();
   }
 
-  /** Whether hosts take more memory than they may. */
+  /** Whether the hosts exceed the memory limit. */
   get isFull(): boolean {
     return this.#deps.catalogue.memoryBytes > this.#deps.hostBytesMax;
   }
@@ -108,12 +107,12 @@ export class HostCache {
     const isCrowded = catalogue.memoryBytes > crowdedShare * hostBytesMax;
     const idleMs = isCrowded ? Math.min(hostIdleMs, crowdedIdleMs) : hostIdleMs;
     const nowMs = now();
-    // Since before the clock was set to another time, too.
+    // The absolute value also covers a clock that was set back.
     const isIdle = (hostId: string): boolean => Math.abs(nowMs - this.#usedMs(hostId)) >= idleMs;
     return this.#evict(catalogue.hostIds().filter(isIdle));
   }
 
-  /** Evicts those of the hosts that were only read back: all of their records are on disk. */
+  /** Evicts those hosts that were loaded but not written to, and so need not be saved. */
   evictUnused(hostIds: readonly string[]): void {
     const { catalogue, hosts } = this.#deps;
     catalogue.evict(hostIds.filter((hostId) => hosts.get(hostId) === undefined));
@@ -123,7 +122,7 @@ export class HostCache {
     return this.#deps.hosts.get(hostId)?.usedMs ?? Number.MIN_SAFE_INTEGER;
   }
 
-  /** A page at a time: flushing, for which writers wait, goes on between pages. */
+  /** Evicts hosts in batches. Flushes, for which writers wait, can run between two batches. */
   async #evict(hostIds: readonly string[]): Promise<void> {
     const { exclusively, signal } = this.#deps;
     for (let begin = 0; begin < hostIds.length && !signal.aborted; begin += hostsAtOnce)

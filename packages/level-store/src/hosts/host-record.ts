@@ -23,7 +23,7 @@ import { getInteger, hostKey, putInteger, space, viewOf } from "../database/key.
 import { jsonOfPayload, jsonPayload } from "../database/record.ts";
 import { free } from "../memory.ts";
 
-/** Samples of one instant. */
+/** Samples of one timestamp. */
 interface Instant {
   readonly timestampMs: number;
   bytes: Uint8Array;
@@ -31,7 +31,7 @@ interface Instant {
 
 /**
  * The payload of a host's `l` record: when it was last seen, its series lists with their newest fragments, and the other last
- * values by instant. All samples have the kinds of their series, so the series can be read from here alone.
+ * values by timestamp. All samples have the kinds of their series, so the series can be read from here alone.
  */
 export function encodeHostState(host: HostState): Uint8Array {
   const ofItsKind = (sample: Sample): Sample => ({ ...sample, kind: host.series.kindOf(sample) });
@@ -61,7 +61,7 @@ export function encodeHostState(host: HostState): Uint8Array {
   return bytes;
 }
 
-/** Puts what {@link encodeHostState} kept into a catalogue that has nothing of the host's state yet. */
+/** Loads the output of {@link encodeHostState} into a catalogue that has no last values of the host yet. */
 export function restoreHostState(catalogue: Catalogue, hostId: string, payload: Uint8Array): void {
   const host = catalogue.ensureHost(hostId);
   const view = viewOf(payload);
@@ -77,7 +77,7 @@ export function restoreHostState(catalogue: Catalogue, hostId: string, payload: 
   }
 }
 
-/** The outline of a host by what {@link encodeHostState} kept of it, and its series. */
+/** Returns a host's outline and series from the output of {@link encodeHostState}. */
 export function outlineOf(
   hostId: string,
   payload: Uint8Array,
@@ -113,7 +113,7 @@ function setLatest(host: HostState, sample: LatestSample): void {
   host.unlistedLatest.set(seriesKey(sample), sample);
 }
 
-/** Moves a series' last value forward to that of a column. */
+/** Updates a series' last value with the last sample of a column, if that is newer. */
 export function noteLastValues(host: HostState, column: SeriesColumn): void {
   if (column.timestampsMs.length === 0) return;
   const sample = lastSampleOf(column);

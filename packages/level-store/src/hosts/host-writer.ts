@@ -10,7 +10,6 @@ import { free } from "../memory.ts";
 import type { WriterHost } from "../write/writer-host.ts";
 import { catalogueKey, encodeHostState, encodeSeries } from "./host-record.ts";
 
-/** What is written of hosts. */
 export interface HostWriterDeps {
   readonly catalogue: Catalogue;
   readonly hosts: HostRecords<WriterHost>;
@@ -18,22 +17,22 @@ export interface HostWriterDeps {
   readonly batches: BatchLog;
 }
 
-/** What is encoded in one turn; more would hold up the event loop. */
+/** Limits on what is encoded between two pauses, so that the event loop is not blocked. */
 const recordsPerTurn = 256;
 const bytesPerTurn = 256 * 1024;
-/** A batch is handed to LevelDB in one turn, and waits for two syncs. */
+/** Limits on a batch. Handing it to LevelDB blocks the event loop, but each batch costs two syncs. */
 const batchRecords = 1_024;
 const batchBytes = 2 * 1024 * 1024;
 
 /**
- * Writes what is known of hosts: series that have no record yet, and last values. The catalogue is ahead of the journal;
- * so each batch waits until all that it may contain is durable there.
+ * Saves the state of hosts to LevelDB: the series that have no record yet, and the last values. The catalogue is ahead of the
+ * journal, so each batch first waits until the journal is durable.
  */
 export async function writeHosts(deps: HostWriterDeps, hostIds: Iterable<string>): Promise<void> {
   let records: [Uint8Array, Uint8Array][] = [];
   let bytes = 0;
   let turnEnd = bytesPerTurn;
-  /** Hosts, and how often they had changed before they were encoded. */
+  /** The hosts, each with its change counter from before it was encoded. */
   const written: [WriterHost, number][] = [];
   const flush = async (): Promise<void> => {
     const flushed = records;
@@ -74,7 +73,7 @@ function* recordsOf(
   const host = hosts.get(hostId);
   if (host !== undefined) {
     const unrecorded = host.unrecorded;
-    // When the batch fails everything is read back.
+    // Clearing the list early is safe: if the batch fails, the whole store is reloaded from disk.
     host.unrecorded = [];
     for (const series of unrecorded) {
       if (!state.series.has(series)) continue;

@@ -4,7 +4,6 @@ import { hostKey, hostOfKey, space } from "../database/key.ts";
 import { jsonOfPayload, unseal } from "../database/record.ts";
 import { outlineOf, restoreHostState, restoreSeries } from "./host-record.ts";
 
-/** What reading hosts back needs. */
 export interface StoredHostsDeps {
   readonly database: Database;
   readonly now: () => number;
@@ -12,13 +11,13 @@ export interface StoredHostsDeps {
   readonly noteUnreadable: (reason: string) => void;
 }
 
-/** Gives a host's state in a catalogue all that is stored of it. */
+/** Loads a host's stored records into its state in a catalogue. */
 export type Fill = (catalogue: Catalogue, host: HostState) => void;
 
-/** Records of other hosts that a scan passes over before it is cheaper to begin another one at the next host. */
+/** After skipping this many records of other hosts, it is cheaper to start a new scan at the next wanted host. */
 const passedMax = 32;
 
-/** The series of hosts by their `l` records, but for those that lack one of some texts. */
+/** Yields the series in hosts' `l` records, and skips the records that do not contain all of `texts`. */
 function* withTexts(
   latest: ReadonlyMap<string, readonly Uint8Array[]>,
   texts: readonly string[],
@@ -31,7 +30,7 @@ function* withTexts(
   }
 }
 
-/** What LevelDB has of hosts that are not in memory: their series, last values and metadata. */
+/** Reads the series, last values and metadata of evicted hosts from LevelDB. */
 export class StoredHosts implements HostArchive {
   readonly #deps: StoredHostsDeps;
 
@@ -45,13 +44,13 @@ export class StoredHosts implements HostArchive {
     return catalogue;
   }
 
-  /** All of them are beside their last values: one record of a host instead of one for each series. */
+  /** Reads the series from each host's record of last values, which saves reading one record for each series. */
   async seriesOf(hostIds: readonly string[], texts: readonly string[]): Promise<Iterable<StoredSeries>> {
     const latest = await this.#payloadsOf(space.latest, [...new Set(hostIds)].sort());
     return withTexts(latest, texts);
   }
 
-  /** Reads hosts, and leaves to the caller into which catalogue; those of which nothing is stored are left out. */
+  /** Reads hosts, and returns for each a function that loads it into a catalogue. Hosts without records are omitted. */
   async fillsOf(hostIds: readonly string[]): Promise<Map<string, Fill>> {
     const ordered = [...new Set(hostIds)].sort();
     const [series, metadata, described, latest] = await Promise.all(
@@ -71,7 +70,7 @@ export class StoredHosts implements HostArchive {
   #fill(catalogue: Catalogue, host: HostState, records: readonly (readonly Uint8Array[])[]): void {
     const [series = [], [metadata] = [], [described] = [], [latest] = []] = records;
     for (const payload of series) restoreSeries(catalogue, host, payload);
-    // When that was is not written in older stores: as of now then.
+    // Older stores did not record when metadata was set, so the default is now.
     if (metadata !== undefined) host.describe(jsonOfPayload(metadata), this.#deps.now());
     if (described !== undefined) host.describedMs = jsonOfPayload(described);
     if (latest !== undefined) restoreHostState(catalogue, host.hostId, latest);
@@ -85,8 +84,8 @@ export class StoredHosts implements HostArchive {
   }
 
   /**
-   * What a space of records has of hosts. One scan goes from host to host where they stand close together, and starts again where
-   * they do not.
+   * Reads the payloads of some hosts in one key space. One scan covers hosts whose keys are close together, and a new scan
+   * starts after a long gap.
    *
    * @param hostIds - in order, each once
    */
@@ -97,7 +96,7 @@ export class StoredHosts implements HostArchive {
     return found;
   }
 
-  /** @returns where to go on in `hostIds` */
+  /** @returns the index in `hostIds` at which the next scan starts */
   async #scan(
     first: number,
     hostIds: readonly string[],
@@ -105,7 +104,7 @@ export class StoredHosts implements HostArchive {
     found: Map<string, Uint8Array[]>,
   ): Promise<number> {
     const { database, noteUnreadable } = this.#deps;
-    // No id holds so low a character: all records of the last host are before it.
+    // No id contains a character this low, so the bound is just above all records of the last host.
     const range = { gte: hostKey(first, hostIds[begin]!), lt: hostKey(first, `${hostIds.at(-1)!}\u0001`) };
     let next = begin;
     let passed = 0;

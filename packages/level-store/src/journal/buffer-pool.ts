@@ -1,4 +1,4 @@
-/** Memory that journal records are built in. They stay there, as they are in the file; worker threads share it. */
+/** A buffer in which journal records are built. It then serves as the in-memory copy of the file, shared with worker threads. */
 export interface RecordBuffer {
   readonly bytes: Uint8Array<SharedArrayBuffer>;
   readonly view: DataView<SharedArrayBuffer>;
@@ -13,8 +13,8 @@ function createBuffer(size: number): RecordBuffer {
 }
 
 /**
- * Buffers for reuse: fresh memory costs more than all other work on a report, because the system clears each page first.
- * Keeps at most `spareMax`, or as many as came back last; the garbage collector frees the rest.
+ * A pool of record buffers. Fresh memory costs more than all other work on a report, because the kernel zeroes each page. The
+ * pool keeps at most `spareMax` buffers, or the size of the last returned batch if that is larger.
  */
 export class BufferPool {
   readonly #spare: RecordBuffer[] = [];
@@ -24,7 +24,7 @@ export class BufferPool {
     this.#spareMax = spareMax;
   }
 
-  /** A buffer of at least so many bytes; its content is undefined. */
+  /** Returns a buffer of at least `size` bytes with arbitrary content. */
   take(size: number): RecordBuffer {
     if (size > bufferBytes) return createBuffer(Math.ceil(size / 4_096) * 4_096);
     return this.#spare.pop() ?? createBuffer(bufferBytes);

@@ -10,7 +10,7 @@ export interface Mark extends Neighbour {
   readonly sequence: number;
 }
 
-/** The last commits that are known to be durable; absent when there was none. */
+/** The last commit of each log that is known to be durable; absent if there was none. */
 export interface HighWater {
   readonly level?: Mark;
   readonly journal?: Mark;
@@ -45,12 +45,12 @@ function markAt(view: DataView, at: number): Mark | undefined {
   };
 }
 
-/** What was noted last in a directory, as far as it can be read. */
+/** Reads the high-water marks of a directory. A missing or damaged file gives none. */
 export async function readHighWater(directory: string): Promise<HighWater & { readonly isDamaged: boolean }> {
   try {
     const value = await readFile(join(directory, fileName));
     const payload = unseal(key, value);
-    // There are no bytes before the first note.
+    // The file is empty until the first mark is written.
     if (payload === undefined) return { isDamaged: value.length > 0 };
     const view = viewOf(payload);
     const level = markAt(view, 0);
@@ -67,8 +67,8 @@ export async function readHighWater(directory: string): Promise<HighWater & { re
 }
 
 /**
- * How long a note waits for later ones. Each makes the file system's next commit larger, and with it the next sync of the
- * log: at one in 20 ms writing was several times slower on ext4.
+ * Marks are written at most once in this interval. Each write enlarges the file system's next commit and so slows the log's
+ * next sync: with an interval of 20 ms, writing was several times slower on ext4.
  */
 const noteDelayMs = 1_000;
 
@@ -96,13 +96,14 @@ export class HighWaterFile {
     return new HighWaterFile(file, marks);
   }
 
-  /** Notes a commit within {@link noteDelayMs}; of several the last counts. */
+  /** Records a commit. The newest mark is written within {@link noteDelayMs}. */
   note(log: keyof HighWater, mark: Mark): void {
     this.#marks = { ...this.#marks, [log]: mark };
     this.#isPending = true;
     // It does not keep the process alive.
     this.#timer ??= setTimeout(() => {
-      // The commit is durable all the same; only the loss of a log's end would go unnoticed. sync() reports the cause.
+      // The commit is durable anyway. A failure only means that a truncated log would go unnoticed, and sync() reports the
+      // cause.
       this.#write().catch(() => {});
     }, noteDelayMs).unref();
   }

@@ -7,43 +7,43 @@ import { StoreError } from "@mon/store";
 import { viewOf } from "../database/key.ts";
 
 /**
- * The layout of a journal's files that this code writes, and the newest that it reads. In version 1 all fragments were whole, and in
- * version 2 none referred to its series.
+ * The journal format that this code writes, and the newest that it reads. Version 1 stored every fragment whole, version 2
+ * added values-only entries, and version 3 added references to series definitions.
  */
 export const journalVersion = 3;
 
-/** Bytes before the first record: two copies of the head, so that one flipped byte does not cost the file. */
+/** The size of the file header. It has two copies, so that one flipped byte does not lose the whole file. */
 export const fileHeadBytes = 1024;
 const copyOffsets = [0, 512] as const;
 const copyBytes = 48;
 const magic = 0x464a_4f4d;
 
-/** The head of a journal file. */
+/** The header of a journal file. */
 export interface FileHead {
   readonly version: number;
-  /** Rises with each use of a file, and orders files by when their use began. */
+  /** Increases with each use of any file, and so gives the order of the files. */
   readonly ordinal: number;
-  /** The sequence of its first record. Records of files before it that have this number or a greater one are void. */
+  /** The sequence of the file's first record. It invalidates records with this or a higher sequence in earlier files. */
   readonly firstSequence: number;
   /**
-   * Part of every checksum, and new each time that the file is used: what an earlier use left behind does not check, nor
-   * does a report whose content looks like a record.
+   * Random bytes that are part of every checksum, and change with each use of the file. Leftovers of an earlier use therefore
+   * fail their checksums, and so does a report whose content imitates a record.
    */
   readonly salt: Uint8Array;
   readonly createdMs: number;
 }
 
-/** The head of a file that is used from now on. */
+/** Creates the header for a new use of a file. */
 export function newFileHead(ordinal: number, firstSequence: number, createdMs: number): FileHead {
   return { version: journalVersion, ordinal, firstSequence, salt: randomBytes(8), createdMs };
 }
 
-/** Where the checksums of a file's records begin. */
+/** Returns the initial value for the checksums of a file's records. */
 export function seedOf({ salt }: FileHead): number {
   return crc32(salt);
 }
 
-/** Writes a head, both copies, to where a file begins. */
+/** Writes both copies of a header at the start of `bytes`. */
 export function putFileHead(bytes: Uint8Array, head: FileHead): void {
   bytes.fill(0, 0, fileHeadBytes);
   const view = viewOf(bytes);
@@ -59,13 +59,13 @@ export function putFileHead(bytes: Uint8Array, head: FileHead): void {
 }
 
 /**
- * The head of a file; undefined when it has none that can be read.
+ * Parses the header of a file. Returns undefined if neither copy is readable.
  *
  * @throws {StoreError} STORE_VERSION_UNKNOWN
  */
 export function fileHeadOf(bytes: Uint8Array, path: string): FileHead | undefined {
   const heads = copyOffsets.flatMap((at) => headCopyAt(bytes, at, path) ?? []);
-  // After a power cut while a file was being reused, one copy may be of the use before.
+  // After a power cut during the reuse of a file, one copy may still be from the previous use.
   return heads.sort((a, b) => b.ordinal - a.ordinal)[0];
 }
 

@@ -6,8 +6,8 @@ import { JournalFile } from "./journal-file.ts";
 const folder = "journal";
 
 /**
- * The files of a journal. They are numbered as they were made, and used again when what they held is flushed: writing
- * over blocks that a file has costs a third of what making it longer does.
+ * The numbered files of a journal. A file is reused after its content was flushed, because overwriting allocated blocks costs a
+ * third as much as extending a file.
  */
 export class JournalFiles {
   readonly #path: string;
@@ -41,7 +41,7 @@ export class JournalFiles {
     return this.#all;
   }
 
-  /** A file to be used from its beginning. */
+  /** Returns a spare file or a new one, to be written from its start. */
   async acquire(): Promise<JournalFile> {
     const spare = this.#spare.pop();
     if (spare !== undefined) return spare;

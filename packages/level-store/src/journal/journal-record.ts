@@ -6,12 +6,13 @@ import type { InstantRange } from "./sequence-record.ts";
 import { byReference, type WrittenFragment } from "./written-fragment.ts";
 
 /**
- * A record of the journal: a head of {@link recordHeadBytes}, then entries, each of f64 timestamp, u32 length, u8 length
- * of the host's id, u8 padding, the id, so many bytes of padding, and the fragment. Where a fragment before it in the record
- * differs from it in values only, the padding is {@link valuesOnly}; the id is then followed by u32, how far before that place
- * the other fragment begins, and by the values alone. With the padding {@link references} the id is followed by a fragment that
- * refers to its series. Numbers are little-endian. A record begins at a multiple of
- * {@link alignment}, in the file and in memory.
+ * The header of a journal record. A record starts at a multiple of {@link alignment}, both in the file and in memory. It
+ * consists of a header of {@link recordHeadBytes} and its entries. All numbers are little-endian.
+ *
+ * An entry starts with an f64 timestamp, the u32 length of the fragment, the u8 length of the host id, a u8 form, and the host
+ * id. The form determines what follows. Below 8, it is a number of padding bytes, which precede the whole fragment. With
+ * {@link valuesOnly}, an earlier fragment in the record differs only in its values: a u32 gives the distance back to it, and
+ * the values follow. With {@link references}, the fragment refers to series definitions; see `referenced-samples.ts`.
  *
  * | at | head                                                              |
  * | -- | ----------------------------------------------------------------- |
@@ -21,8 +22,8 @@ import { byReference, type WrittenFragment } from "./written-fragment.ts";
  * | 12 | u32 entries                                                       |
  * | 16 | f64 sequence                                                      |
  * | 24 | f64 when it was written                                           |
- * | 32 | f64 first, f64 last instant of it and of the commits before       |
- * | 48 | f64 first, f64 last instant of it                                 |
+ * | 32 | f64 first, f64 last timestamp of it and of the commits before       |
+ * | 48 | f64 first, f64 last timestamp of it                                 |
  */
 export interface RecordHead {
   readonly sequence: number;
@@ -37,13 +38,13 @@ export interface RecordHead {
 export const recordHeadBytes = 64;
 export const alignment = 64;
 const entryHeadBytes = 14;
-/** Padding is less than this: it lets a fragment lie in its word as it did where it came from, which copies faster. */
+/** Padding is shorter than this. It gives a fragment the same word alignment as its source, which makes the copy faster. */
 const paddingMax = 8;
-/** Replaces the padding before values alone. */
+/** The form of an entry that has only values. */
 const valuesOnly = 0xff;
-/** Replaces the padding before a fragment that refers to its series. */
+/** The form of an entry that refers to series definitions. */
 const references = 0xfe;
-/** Before values alone: how far back the fragment begins that has the other bytes. */
+/** The size of the distance from a values-only entry back to the fragment that has its other bytes. */
 const distanceBytes = 4;
 
 const magic = 0x314a_4f4d;
@@ -53,7 +54,7 @@ export function aligned(position: number): number {
   return (position + alignment - 1) & -alignment;
 }
 
-/** Writes the head of the record that stands in `bytes` from `start` on, entries and all. */
+/** Writes the header of the record at `start`, whose entries must already be in place. */
 export function putRecordHead(
   bytes: Uint8Array,
   view: DataView,
@@ -77,7 +78,7 @@ function checksum(bytes: Uint8Array, start: number, length: number, seed: number
   return crc32(bytes.subarray(start + 8, start + recordHeadBytes + length), seed);
 }
 
-/** The head of the record that stands in `bytes` at `start`; undefined when none does whose checksum holds. */
+/** Parses the header of the record at `start`. Returns undefined if there is no record with a valid checksum. */
 export function recordHeadAt(
   bytes: Uint8Array,
   view: DataView,
@@ -98,7 +99,7 @@ export function recordHeadAt(
   };
 }
 
-/** What an entry takes at most. */
+/** Returns the maximum size of an entry. */
 export function entrySizeMax(hostId: string, fragmentBytes: number): number {
   return entryHeadBytes + hostId.length + paddingMax + fragmentBytes;
 }
@@ -111,7 +112,7 @@ export function putEntryHead(
   timestampMs: number,
   length: number,
 ): number {
-  // Read once: strings come in many kinds, which make it a call each time.
+  // The length is read only once, because the access is polymorphic over V8's string representations and therefore slow.
   const idLength = hostId.length;
   view.setFloat64(start, timestampMs, true);
   view.setUint32(start + 8, length, true);
@@ -121,7 +122,7 @@ export function putEntryHead(
   return idStart + idLength;
 }
 
-/** Writes a fragment behind the head of the entry that begins at `start`. @returns where it begins */
+/** Writes a whole fragment after the header of the entry at `start`. @returns the offset of the fragment */
 export function putWhole(
   { bytes }: RecordBuffer,
   start: number,
@@ -136,7 +137,7 @@ export function putWhole(
   return offset;
 }
 
-/** Says that values alone follow, and where the fragment begins that has the other bytes. @returns where they begin */
+/** Marks an entry as values-only, and writes the distance to the fragment at `whole`. @returns the offset for the values */
 export function putReference(
   { bytes, view }: RecordBuffer,
   start: number,
@@ -148,21 +149,21 @@ export function putReference(
   return headEnd + distanceBytes;
 }
 
-/** Says that the fragment of the entry that begins at `start` refers to its series. */
+/** Marks the entry at `start` as one that refers to series definitions. */
 export function markReferences({ bytes }: RecordBuffer, start: number): void {
   bytes[start + 13] = references;
 }
 
-/** An entry of a record, where it stands. */
+/** An entry of a record, and its location. */
 export interface RecordEntry extends WrittenFragment {
   readonly hostId: string;
   readonly timestampMs: number;
 }
 
 /**
- * The entries of the record that stands in `bytes` at `start`, whose checksum holds; offsets are from there.
+ * Yields the entries of the verified record at `start`. Their offsets are relative to `start`.
  *
- * @param layouts - those that are known, for all records
+ * @param layouts - a cache of layouts that all records share
  */
 export function* entriesAt(
   bytes: Uint8Array,

@@ -19,7 +19,7 @@ export interface FoundFile {
   readonly file: JournalFile;
   readonly head: FileHead;
   readonly bytes: Uint8Array;
-  /** By sequence; those that are flushed are left out. */
+  /** The unflushed records, in order of sequence. */
   readonly records: readonly FoundRecord[];
   /** Where the next record would go. */
   readonly end: number;
@@ -27,7 +27,7 @@ export interface FoundFile {
 
 /** What the files of a journal hold. */
 export interface JournalScan {
-  /** By sequence; the last may have no record. */
+  /** The files in order of sequence. The last may have no records. */
   readonly files: readonly FoundFile[];
   /** Gaps that are not yet on record. */
   readonly found: readonly Loss[];
@@ -42,7 +42,7 @@ export interface JournalKnowledge {
   readonly flushed: number;
   readonly onRecord: readonly Loss[];
   readonly highWater: Mark | undefined;
-  /** Records beyond this sequence were never acknowledged, and what is in the files of them does not count. */
+  /** After a journal failure, the last sequence that was acknowledged. Later records in the files are ignored. */
   readonly acknowledged: number | undefined;
 }
 
@@ -53,9 +53,8 @@ interface ReadFile {
 }
 
 /**
- * Reads the files of a journal and checks that all records are there (R12). A record whose checksum does not hold is the
- * torn end of a write that was never acknowledged when no record follows it; else it is damage. Files without records
- * that are still needed are given back.
+ * Reads the journal's files and checks that no record is missing (R12). A record with a bad checksum is a torn, unacknowledged
+ * write if no record follows it, and otherwise damage. Files that have no unflushed records are released for reuse.
  *
  * @throws {StoreError} STORE_VERSION_UNKNOWN
  */
@@ -97,7 +96,7 @@ export async function scanJournal(files: JournalFiles, known: JournalKnowledge):
   };
 }
 
-/** Follows the sequence. */
+/** Tracks the sequence numbers of the records, and collects the gaps. */
 class Scan {
   readonly gaps: Gap[] = [];
   readonly recent = new RecentInstants();
@@ -123,7 +122,7 @@ class Scan {
     this.lastSequence = sequence;
   }
 
-  /** Numbers up to a known loss are not used again. */
+  /** Advances past a known loss, so that its sequence numbers are not reused. */
   skip(sequence: number): void {
     this.lastSequence = Math.max(this.lastSequence, sequence);
   }
@@ -149,7 +148,7 @@ function recordsOf(
   const view = viewOf(bytes);
   const seed = seedOf(fileHead);
   let end = fileHeadBytes;
-  // Where a record does not check, the next is looked for at each place where one may begin.
+  // After an invalid record, the search continues at each aligned offset.
   for (let start = end; start + recordHeadBytes <= bytes.length; ) {
     const head = recordHeadAt(bytes, view, start, seed);
     if (head === undefined || head.sequence >= limit) {

@@ -22,14 +22,13 @@ import { definedBytesAt, putReferences, referencesSizeMax } from "./referenced-s
 import { type InstantRange, noInstants, type RecentInstants } from "./sequence-record.ts";
 import { byReference } from "./written-fragment.ts";
 
-/** Where a journal goes on. */
+/** The recovered state from which a journal continues. */
 export interface JournalPosition {
-  /** The sequence of the last record that is durable, or lost. */
+  /** The sequence of the last record that is durable or known to be lost. */
   readonly lastSequence: number;
   readonly recent: RecentInstants;
 }
 
-/** What a journal needs. */
 export interface JournalDeps {
   readonly directory: string;
   readonly highWater: HighWaterFile;
@@ -45,13 +44,13 @@ interface Commit {
   readonly sequence: number;
   readonly generation: Generation;
   readonly buffer: RecordBuffer;
-  /** Where its bytes begin, the file's head among them when it is the first. */
+  /** The record's offset in the buffer. For the first record of a file, this is the offset of the file header. */
   readonly start: number;
   readonly hasFileHead: boolean;
   readonly entriesStart: number;
   readonly firstEntry: number;
   readonly instants: InstantRange;
-  /** Where the first fragment of each layout begins. */
+  /** The offset of the record's first whole fragment with each layout. */
   readonly wholes: Map<Layout, number>;
   /** Where its entries end. */
   end: number;
@@ -60,12 +59,12 @@ interface Commit {
 }
 
 /**
- * Writes records one after another, each with one write and one sync. What arrives while one is under way makes the next
- * (group commit); with the disk idle it goes at once. Fragments are copied once, to where the record is gathered, and
- * stay there as the head.
+ * The write-ahead log. It commits records one at a time, each with one write and one sync. Fragments that arrive during a
+ * commit form the next record (group commit), and an idle journal commits immediately. Each fragment is copied once, into the
+ * record's buffer, which then serves reads as part of the head.
  *
- * A record that fails ends the journal: a sync that failed must not be tried again. Those that wait behind it fail with
- * it, so the numbers on disk have no gaps.
+ * A failed commit ends the journal, because a failed sync must not be retried. The queued records fail too, so the sequence
+ * numbers on disk have no gaps.
  */
 export class Journal {
   readonly head: Head;
@@ -77,14 +76,14 @@ export class Journal {
   #bufferPosition = Number.POSITIVE_INFINITY;
   #lastSequence: number;
   #begunSequence: number;
-  /** Resolves or rejects with the record that was begun last. */
+  /** Settles with the commit of the newest record. */
   #newest: Promise<void> = Promise.resolve();
   #failure: StoreError | undefined;
   #committing: Promise<void> | undefined;
   #queuedBytes = 0;
-  /** Where the entry begins that was appended last. */
+  /** The offset of the last appended entry, for {@link undo}. */
   #lastStart = 0;
-  /** Its layout, when it is the fragment that others of it refer to. */
+  /** The layout of that entry, if it is the whole fragment that later entries would refer to. */
   #lastWhole: Layout | undefined;
   readonly #kept = { memory: new DataView(new ArrayBuffer(0)) as DataView, start: 0 };
 
@@ -96,7 +95,7 @@ export class Journal {
     this.#begunSequence = position.lastSequence;
   }
 
-  /** Bytes taken and not yet durable. */
+  /** The bytes that are appended and not yet durable. */
   get queuedBytes(): number {
     return this.#queuedBytes;
   }
@@ -111,9 +110,10 @@ export class Journal {
   }
 
   /**
-   * Copies a fragment to the record that is being filled: its values alone when one of its layout is there.
+   * Appends a fragment to the open record. If the record already has a fragment with the same layout, only the values are
+   * copied.
    *
-   * @returns where they are, if alone; good until the next call
+   * @returns the location of the values in that case, valid until the next call
    */
   append(
     host: WriterHost,
@@ -162,7 +162,7 @@ export class Journal {
     this.#extend(commit, end, timestampMs);
   }
 
-  /** Counts the entry that was written behind the end of a record. */
+  /** Updates the totals after an entry was written at the end of a record. */
   #extend(commit: Commit, end: number, timestampMs: number): void {
     commit.generation.bytes += end - commit.end;
     this.#queuedBytes += end - commit.end;
@@ -184,7 +184,7 @@ export class Journal {
     return this.#begin(size);
   }
 
-  /** Begins a record that has room for at least so many bytes of entries. */
+  /** Starts a record with room for at least `size` bytes of entries. */
   #begin(size: number): Commit {
     this.#close();
     const generation = this.head.active;
@@ -193,7 +193,7 @@ export class Journal {
     let buffer = generation.buffers.at(-1);
     if (buffer === undefined || this.#bufferPosition + headBytes + size + alignment > buffer.bytes.length) {
       buffer = this.#deps.buffers.take(headBytes + size + alignment);
-      // Without a record of this process, the file goes on where it was found to end.
+      // If this process has written no record to the generation yet, the file continues at its recovered end.
       const goesOn = Number.isFinite(this.#bufferPosition);
       const position = goesOn ? generation.starts.at(-1)! + this.#bufferPosition : generation.tail?.position;
       generation.addBuffer(buffer, position ?? 0);
@@ -222,14 +222,14 @@ export class Journal {
     return commit;
   }
 
-  /** Takes nothing more into the record that is being filled. */
+  /** Closes the open record to further entries. */
   #close(): void {
     if (this.#open === undefined) return;
     this.#bufferPosition = aligned(this.#open.end);
     this.#open = undefined;
   }
 
-  /** Takes back what was appended last; nothing else was since. */
+  /** Removes the entry of the immediately preceding {@link append}. */
   undo(host: WriterHost): void {
     const commit = this.#open!;
     const { generation } = commit;
@@ -241,14 +241,14 @@ export class Journal {
     if (this.#lastWhole !== undefined) commit.wholes.delete(this.#lastWhole);
   }
 
-  /** Writes what was appended. @returns when all of it is durable @throws {StoreError} when it may not be, now or later */
+  /** Commits everything that was appended, and resolves when it is durable. @throws {StoreError} if it may not be */
   sync(): Promise<void> {
     if (this.#failure !== undefined) return Promise.reject(this.#failure);
     if (this.#queue.length > 0) this.#committing ??= this.#commitAll();
     return this.#newest;
   }
 
-  /** Writes a record of nothing, which proves that the disk takes any. */
+  /** Commits an empty record, to test that the disk is writable. */
   async prove(): Promise<void> {
     if (this.#failure === undefined) this.#begin(0);
     await this.sync();
@@ -326,7 +326,7 @@ export class Journal {
     await this.#committing;
   }
 
-  /** Refuses what comes from now on. */
+  /** Makes all later syncs fail. */
   end(): void {
     this.#failure ??= new StoreError("STORE_NOT_OPEN", "the store is closing");
   }

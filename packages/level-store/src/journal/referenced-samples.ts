@@ -1,17 +1,21 @@
+/**
+ * The journal form for scrapes, whose fragments have no stable layout. Each series is defined once in a file, as a canonical
+ * sample without a value, and fragments refer to these definitions.
+ *
+ * Such a fragment starts with three u32: the number of samples, the size of its new definitions, and the number of runs. Then
+ * come the new definitions, the values (8 bytes each) and the runs. A run refers to consecutive definitions with three u32:
+ * their position in the file, their size and their count.
+ */
+
 import { copySample, fieldEnd, type SampleSlots } from "@mon/store/driver";
 import { firstFrom } from "../chunks/block-walk.ts";
 import { viewOf } from "../database/key.ts";
 import type { RecordBuffer } from "./buffer-pool.ts";
 
-/**
- * A fragment that refers to its series: u32 samples, u32 bytes of definitions, u32 runs; then the definitions, the values (8 bytes
- * each), and the runs. A definition is a canonical sample without a value, and stands once in a file. A run names definitions that
- * follow each other: u32 position in the file, u32 bytes, u32 count.
- */
 const headBytes = 12;
 const runBytes = 12;
 
-/** Positions in two generations differ by a multiple of this. */
+/** When the buffers of several generations are listed together, each generation's positions are offset by a multiple of this. */
 export const generationSpan: number = 2 ** 32;
 
 /** Records in memory. */
@@ -23,15 +27,15 @@ export interface JournalMemory {
 
 /** Samples of a fragment whose definitions follow each other. */
 export interface SampleRun {
-  /** As in {@link JournalMemory.starts}. */
+  /** The position of the run's first definition, in the numbering of {@link JournalMemory.starts}. */
   readonly position: number;
   readonly length: number;
   readonly count: number;
-  /** Where the first value stands in the fragment's buffer. */
+  /** The offset of the run's first value in the fragment's buffer. */
   readonly valuesAt: number;
 }
 
-/** What a fragment takes at most when it refers to its series. */
+/** Returns the maximum size of a fragment in this form. */
 export function referencesSizeMax(fragment: Uint8Array, { count }: SampleSlots): number {
   return headBytes + fragment.length + count * (8 + runBytes);
 }
@@ -40,7 +44,7 @@ export function referencesSizeMax(fragment: Uint8Array, { count }: SampleSlots):
  * Writes a fragment as references, and defines the series that its file does not have yet.
  *
  * @param bufferStart - the position of the buffer's first byte in the file
- * @param positions - by slot, where it is defined, 0 if nowhere; gets the new ones
+ * @param positions - the file position of each slot's definition, or 0; new definitions are added to it
  * @returns where it ends
  */
 export function putReferences(
@@ -81,7 +85,7 @@ export function definedBytesAt(view: DataView, start: number): number {
   return view.getUint32(start + 4, true);
 }
 
-/** Where the fragment ends that begins at `start`. */
+/** Returns the end of the fragment that begins at `start`. */
 export function referencesEnd(view: DataView, start: number): number {
   const valuesBytes = 8 * view.getUint32(start, true);
   return (
@@ -110,7 +114,7 @@ function bufferAt({ starts }: JournalMemory, position: number): number {
   return firstFrom(starts, position + 1) - 1;
 }
 
-/** The definitions of a run, which are a canonical fragment: a view. */
+/** Returns a view of a run's definitions, which form a canonical fragment. */
 export function definitionsOf(
   memory: JournalMemory,
   { position, length }: Pick<SampleRun, "position" | "length">,
@@ -120,7 +124,7 @@ export function definitionsOf(
   return memory.buffers[buffer]!.subarray(start, start + length);
 }
 
-/** The canonical bytes of the fragment that begins at `offset` of a buffer. O(bytes). @param length - of these */
+/** Rebuilds the canonical bytes, of size `length`, of the fragment at `offset` in a buffer. O(bytes). */
 export function fragmentOf(
   memory: JournalMemory,
   buffer: number,

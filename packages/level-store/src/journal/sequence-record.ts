@@ -1,12 +1,12 @@
 import { getInteger, maxInstantMs, putInteger, viewOf } from "../database/key.ts";
 
-/** A range of instants; empty when `minMs` is after `maxMs`. */
+/** A range of timestamps; empty when `minMs` is after `maxMs`. */
 export interface InstantRange {
   minMs: number;
   maxMs: number;
 }
 
-/** The range that holds nothing. */
+/** Returns an empty range. */
 export function noInstants(): InstantRange {
   return { minMs: maxInstantMs, maxMs: -maxInstantMs };
 }
@@ -17,15 +17,15 @@ export function widen(range: InstantRange, other: Readonly<InstantRange>): void 
   if (other.maxMs > range.maxMs) range.maxMs = other.maxMs;
 }
 
-/** What the record of a batch's sequence number holds. */
+/** The record that each LevelDB batch stores under its sequence number. */
 export interface SequenceRecord {
   /** When the batch was made, by the writer's clock. */
   readonly wallMs: number;
-  /** The least sequence whose record is kept. */
+  /** The lowest sequence whose sequence record is still kept. */
   readonly baseline: number;
-  /** Instants of this batch. */
+  /** The time range of this batch's samples. */
   readonly own: Readonly<InstantRange>;
-  /** Instants of this batch and of at least the {@link recentCommits} before it. */
+  /** The time range of the samples of this batch and of at least the {@link recentCommits} before it. */
   readonly recent: Readonly<InstantRange>;
 }
 
@@ -58,15 +58,15 @@ export function decodeSequenceRecord(bytes: Uint8Array): SequenceRecord {
 export const recentCommits = 512;
 
 /**
- * The instants written by the last commits. Each commit repeats them, so that when one is lost the next still has the range
- * of time that it may have held.
+ * Tracks the time range of the samples in recent commits. Each commit stores this range, so after a commit is lost, the next
+ * one still bounds the samples that are missing.
  */
 export class RecentInstants {
   #commits = 0;
   #previous = noInstants();
   #current = noInstants();
 
-  /** Adds a commit and gives the range of it and of those before. */
+  /** Adds a commit, and returns the time range of it and of the recent commits before it. */
   add(instants: Readonly<InstantRange>): InstantRange {
     if (this.#commits++ === recentCommits) {
       this.#commits = 1;

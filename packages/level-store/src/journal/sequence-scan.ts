@@ -15,7 +15,7 @@ export interface SequenceScan {
 
 /** What was known before the scan. */
 export interface SequenceKnowledge {
-  /** As the position record has it; 1 without one. */
+  /** The baseline from the position record; 1 if there is none. */
   readonly baseline: number;
   readonly onRecord: readonly Loss[];
   readonly highWater: Mark | undefined;
@@ -27,7 +27,7 @@ interface Seen extends Neighbour {
   readonly sequence: number;
 }
 
-/** How far numbering goes on beyond records that cannot be read, so that no number is used twice. */
+/** After unreadable records, the numbering skips this many sequences, so that none is used twice. */
 const unreadableStride = 1 << 20;
 
 /** Checks that the batches of a directory are all there (R12). Reads every sequence record. */
@@ -49,7 +49,7 @@ export async function scanSequences(
       const sequence = numberOfKey(key);
       const payload = unseal(key, value);
       if (sequence === undefined || payload === undefined) {
-        // It leaves a gap like one that is gone.
+        // A damaged record leaves a gap, like a missing one.
         unreadable = true;
         continue;
       }
@@ -70,7 +70,7 @@ export async function scanSequences(
     lastSequence = end;
   };
   if (unreadable && gaps.length === 0) {
-    // What cannot be read may be the newest, and then no later batch shows the gap.
+    // The unreadable record may be the newest, in which case no later batch reveals the gap.
     gapTo(lastSequence + unreadableStride, { wallMs: nowMs, recent: noInstants() });
   }
   if (highWater !== undefined && highWater.sequence > lastSequence) gapTo(highWater.sequence, highWater);

@@ -3,22 +3,22 @@ import { viewOf } from "../database/key.ts";
 import { fragmentOf, type JournalMemory } from "./referenced-samples.ts";
 
 /**
- * Where a fragment stands in the memory of a record: whole, or its values alone, when the record has one before it that
- * differs from it in values only (R2 makes all their other bytes the same). Or it refers to its series: see `referenced-samples.ts`.
+ * The location of a fragment in a record buffer. It is stored in one of three forms: whole; as values only, if an earlier
+ * fragment in the record has the same layout (R2 makes their other bytes equal); or as references, see `referenced-samples.ts`.
  */
 export interface WrittenFragment {
-  /** Where it begins, or its values, eight bytes each. */
+  /** The offset of the stored form. */
   readonly offset: number;
-  /** Bytes of the whole fragment. */
+  /** The size of the canonical fragment. */
   readonly length: number;
-  /** Where the whole one begins that has its other bytes: itself, or one before it in the record. Else {@link byReference}. */
+  /** The offset of the whole fragment with the other bytes: its own, or an earlier one's. {@link byReference} for references. */
   readonly whole: number;
 }
 
 /** Stands for {@link WrittenFragment.whole} in a fragment that refers to its series. */
 export const byReference = 0xffff_ffff;
 
-/** Numbers in a list of places for each: the index of a buffer, then those of {@link WrittenFragment}. */
+/** A list of places has this many numbers for each fragment: its buffer's index, and the fields of {@link WrittenFragment}. */
 export const placeNumbers = 4;
 
 export function putPlace(
@@ -43,7 +43,7 @@ export function fragmentAt(places: Uint32Array, index: number): WrittenFragment 
 export class FragmentReader {
   readonly #layouts: Layouts;
 
-  /** @param layouts - those that are known */
+  /** @param layouts - a cache of layouts */
   constructor(layouts: Layouts = new Layouts()) {
     this.#layouts = layouts;
   }

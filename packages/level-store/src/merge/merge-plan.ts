@@ -15,7 +15,7 @@ export interface PlannedMerge<T> {
 
 /** A sample is rewritten at most this often, apart from rewrites that drop removed partitions. */
 export const levelMax = 4;
-/** So many segments of one level are merged into one of the next. */
+/** The number of segments of one level that are merged into one segment of the next. */
 const fanIn = { min: 4, max: 16 } as const;
 /** A window gets no final merge when its largest segment is more than this many times as large as what would be added. */
 const sizeRatioMax = 16;

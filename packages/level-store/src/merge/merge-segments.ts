@@ -34,7 +34,7 @@ export interface MergeJob {
 export interface MergeInput {
   readonly info: SegmentInfo;
   readonly hidden: Hidden;
-  /** Those of the segment's tombstones. */
+  /** The deletions of the segment's tombstones. */
   readonly deletions?: readonly Deletion[];
 }
 
@@ -107,7 +107,7 @@ class Input {
   readonly #tombstones: readonly Tombstone[];
   readonly #skipsDamage: boolean;
   #directory!: Directory;
-  /** These two are by target of the input. A target whose samples are all hidden has the number −1 and no times. */
+  /** Both are indexed by the input's target. A target whose samples are all hidden has the number −1 and no times. */
   #numbers = new Int32Array(0);
   readonly #times: (readonly (BlockTimes | undefined)[] | undefined)[] = [];
   #nextGroup = 0;
@@ -194,14 +194,16 @@ class Input {
   }
 }
 
-/** The timestamps that are remembered between series, in all. Above it they are forgotten, and encoded again when needed. */
+/** The total number of timestamps that are cached between series. Above it, the cache is cleared. */
 const rememberedSamplesMax = 4_000_000;
 
 /** Folds the pages that several inputs have of one block (R4). */
 class PageFolder {
   readonly #bodies = new ByteWriter();
   #memory = memoryOf(this.#bodies.bytes);
-  /** By target and block. The series of a target mostly have the same timestamps, but other targets come between them. */
+  /**
+   * Caches timestamps by target and block. A target's series mostly share them, but are interleaved with other targets' series.
+   */
   readonly #blocks = new Map<number, Map<number, FoldedBlock>>();
   #remembered = 0;
 

@@ -51,9 +51,9 @@ const windowHours = [24, 12, 6, 3, 1] as const;
 const backlogMax = 48;
 /** A segment with more tombstones is rewritten at once. */
 const tombstonesMax = 16;
-/** What a merge holds for each target of an input, and the number of targets that it may always have. */
+/** The memory that a merge needs for each target of an input, and the number of targets that is always allowed. */
 const mergeTargets = { bytes: 1_024, min: 32_768 } as const;
-/** The chunks that one conversion reads. It needs no more spare disk than that. */
+/** The size of the chunks that one conversion step reads. A conversion needs no more spare disk space than that. */
 const convertBytesMin = 8 * 1024 * 1024;
 /** Imported chunks are converted when no others have come for this long, in milliseconds. */
 const quietMs = 2_000;
@@ -71,10 +71,10 @@ export class Merger {
   pause: string | undefined;
   readonly #deps: MergerDeps;
   readonly #cancelled = new Int32Array(new SharedArrayBuffer(4));
-  /** Cancels merges too, and also while a delete waits for its turn. */
+  /** A cancel flag for merges, which is set when the store closes and also while a delete is waiting. */
   readonly #interrupted = new Int32Array(new SharedArrayBuffer(4));
   #deletesWaiting = 0;
-  /** Merges, conversions, trims and removals run one at a time, after this. Flushes do not wait for them. */
+  /** The tail of the queue that runs merges, conversions, trims and removals one at a time. Flushes do not wait for it. */
   #turn: Promise<unknown> = Promise.resolve();
   #background: Promise<void> | undefined;
   /** What was flushed, converted and merged since `pack` returned last. */
@@ -98,7 +98,7 @@ export class Merger {
     return backlogOf(this.#mergeable, this.#targetsMax);
   }
 
-  /** Looks whether LevelDB has chunks, and starts to convert them. */
+  /** Checks whether LevelDB has chunks, and starts to convert them. */
   async begin(): Promise<void> {
     await this.#deps.segments.prepareFolder();
     const [first] = await this.#readChunks(allChunks, 1);
@@ -166,7 +166,7 @@ export class Merger {
   async #work(closedBeforeMs: number): Promise<void> {
     const cursor: ChunkCursor = { ranges: conversionOrder(this.#deps.now()), imports: undefined };
     for (;;) {
-      // Without any work to do, a caller that packs in a loop would never let I/O complete.
+      // Yield even if there is no work, or a caller that packs in a loop would starve I/O.
       await nextTurn();
       const step = await this.#inTurn(() => this.#step(closedBeforeMs, cursor)).catch((error: unknown) => {
         if (!this.#deps.signal.aborted) throw error;
@@ -188,7 +188,7 @@ export class Merger {
   /**
    * Hides the blocks that end at or before a time, and deletes the segments that have no others.
    *
-   * @param trimChunks - runs in the same turn, so that no conversion brings chunks back
+   * @param trimChunks - runs under the same lock, so that no conversion brings trimmed chunks back
    */
   trim<T>(beforeMs: number, trimChunks: () => Promise<T>): Promise<T> {
     return this.#inTurn(async () => {
@@ -212,7 +212,7 @@ export class Merger {
   /**
    * Runs a removal while no segment is merged and no chunk converted.
    *
-   * @param task - gets the segments of now, and a function that durably hides the partition in exactly those
+   * @param task - receives the current segments, and a function that durably hides the partition in exactly those
    */
   remove<T>(
     partition: Partition,
@@ -298,7 +298,7 @@ export class Merger {
     });
   }
 
-  /** Waits for what is under way, after the signal has aborted. */
+  /** Waits for running work, after the signal has aborted. */
   async idle(): Promise<void> {
     await this.#background;
     await this.#turn;
@@ -412,7 +412,7 @@ export class Merger {
     return resultOf(bytesBefore, segments);
   }
 
-  /** Reads whole partitions from the start of a range, until they have a size. */
+  /** Reads whole partitions from the start of a range, until they add up to `bytesMin`. */
   async #readChunks(range: KeyRange, bytesMin: number, onDamage?: () => void): Promise<Entry[]> {
     const { database, noteUnreadable } = this.#deps;
     const options = {
@@ -438,7 +438,8 @@ export class Merger {
   async #add(infos: readonly SegmentInfo[], chunkKeys: readonly Uint8Array[] = []): Promise<void> {
     const { segments, batches } = this.#deps;
     const added = infos.map((info) => segments.create(info));
-    // A reader must see the segments by the time that it misses the chunks. Later batches are written after this one.
+    // The segments must be visible before the chunks disappear. Batches are written in order, so later ones cannot overtake
+    // this.
     segments.replace([], added);
     await batches.append((batch) => {
       for (const segment of added) putSegment(batch, segment);
@@ -470,7 +471,7 @@ export class Merger {
 interface ChunkCursor {
   /** The keys that are left, in the order of their conversion. */
   readonly ranges: KeyRange[];
-  /** The count of imports when the pass began; −1 when chunks may be left behind it. */
+  /** The import counter when the pass began; −1 if the pass may have missed chunks. */
   imports: number | undefined;
 }
 

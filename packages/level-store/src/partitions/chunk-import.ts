@@ -14,7 +14,6 @@ import { encodeUnpacked } from "../write/generation-records.ts";
 import { hostOf, type WriterHost } from "../write/writer-host.ts";
 import { isOnlyInSegments } from "./partition-chunks.ts";
 
-/** What an import of chunks needs. */
 export interface ChunkImportDeps extends HostWriterDeps {
   readonly hosts: HostRecords<WriterHost>;
   readonly cache: HostCache;
@@ -25,8 +24,9 @@ export interface ChunkImportDeps extends HostWriterDeps {
 }
 
 /**
- * Stores chunks of another store as they are. Only series whose last value may be in them are decoded. Each chunk gets a note,
- * so that it is packed with the others of its block, unless it is packed and has its block to itself.
+ * Stores the chunks of another store unchanged, and resolves when they are durable. It decodes only the series whose last value
+ * may be in them. Each chunk gets a note that earlier releases pack it by, unless it is already packed and is alone in its
+ * block.
  *
  * @returns when they are durable
  * @throws {StoreError} STORE_CHUNK_INVALID, and then stores none of them
@@ -43,7 +43,8 @@ export async function importChunks(
     hostOf(deps.hosts, hostId).change(deps.now());
     return chunks.map((chunk) => observe(deps, hostId, chunk)).includes(true);
   });
-  // First: after a crash in between, a series without samples is harmless, and samples without a series are never found.
+  // The series are saved first. After a crash, a series without samples is harmless, but samples without a series are never
+  // found.
   if (isNews) await writeHosts(deps, [hostId]);
   const isFinal =
     pieces.length === 1 && pieces[0]!.kind === "packed" && (await isOnlyInSegments(deps, partition));

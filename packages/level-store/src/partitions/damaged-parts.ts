@@ -3,7 +3,7 @@ import type { DamagedPart } from "@mon/store/driver";
 import type { Contents } from "../contents.ts";
 import type { Window } from "../segments/format.ts";
 
-/** Returns the ranges in which partitions start that may lack samples. */
+/** Returns the time ranges of the block starts of partitions that may lack samples. */
 export function lostRanges({ segments, losses }: Contents): TimeRange[] {
   return [
     ...segments.all.filter(({ isDamaged }) => isDamaged).map(({ info }) => startsIn(info)),

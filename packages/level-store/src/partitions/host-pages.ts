@@ -83,7 +83,7 @@ export class HostPages {
       for (const { group, index } of extents) {
         const source = extentIn(blocks, group.layout, index);
         if (source === undefined) return undefined;
-        // Only kinds are stored there.
+        // The array holds only valid kinds.
         const series = seriesOf(shape, target, group.kinds[index] as Extent["series"]["kind"]);
         keyed.push([seriesKey(series), { ...keep(source), series, hours: group.hours[index]! }]);
       }

@@ -8,11 +8,11 @@ import { HostPages } from "./host-pages.ts";
 
 /** The memory for the pages of the hosts that were exported last. Several peers copy several hosts at a time. */
 const pagesBytesMax = 32 * 1024 * 1024;
-/** Neighbouring hosts share blocks, so they are read together: so many, and so many bytes of the file. */
+/** Neighbouring hosts share blocks, so they are read together, up to this many hosts and bytes of the file. */
 const neighboursMax = { hosts: 8, bytes: 3 * 1024 * 1024 } as const;
-/** The samples after which no further checksums are computed ahead. A peer waits for those of twenty partitions. */
+/** Checksums of later hours are precomputed up to this many samples. A peer waits for twenty checksums at a time. */
 const checksumSamplesMax = 500_000;
-/** What it costs to remember that hosts cannot be loaded. */
+/** The fixed size of a cache entry, which also counts if no host could be loaded. */
 const entryBytes = 1_024;
 
 type Neighbours = ReadonlyMap<string, HostPages>;
@@ -24,7 +24,7 @@ type Neighbours = ReadonlyMap<string, HostPages>;
 export class PartitionCache {
   /** By host and hour of the window; 0 where the checksum has not been computed. */
   readonly #checksums = new WeakMap<Segment, BigUint64Array>();
-  /** By the index of the first of the hosts. */
+  /** The loaded groups of neighbouring hosts, by the index of each group's first host. */
   #pages = new WeakMap<Segment, Map<number, Promise<Neighbours>>>();
   #limit = new FifoCache(pagesBytesMax);
 
@@ -43,7 +43,7 @@ export class PartitionCache {
   /**
    * Returns the checksum of R26 for what some pinned segments have of a partition. The first call computes it for the later hours of the host too.
    *
-   * @param breathe - called after each partition
+   * @param breathe - yields to the event loop after each partition
    */
   async checksum(
     segments: readonly Segment[],

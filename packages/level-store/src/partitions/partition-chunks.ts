@@ -13,7 +13,7 @@ import { decodeUnpacked } from "../write/generation-records.ts";
 /** A chunk of a partition. */
 export interface PartitionChunk {
   readonly entry: Entry;
-  /** Undefined for a large one, which goes as fragments. */
+  /** Undefined for a chunk that is too large for a message, and is sent as fragments instead. */
   readonly piece: Piece | undefined;
 }
 
@@ -28,7 +28,8 @@ export async function chunksOfPartition(
   onDamage: (reason: string) => void,
 ): Promise<PartitionChunk[]> {
   const entries = await entriesOfPartition(database, partition, onDamage, snapshot);
-  // By key: a scan would go on through the deleted notes of all later partitions, until it finds one that is not deleted.
+  // The notes are read by key. A scan would run through the deletion markers of all later partitions until it found a live
+  // note.
   const noteKeys = entries.map(([key]) => noteKeyOf(key));
   const unpacked = new Set<string>();
   for (const [key, value] of await database.entriesOf(noteKeys, onDamage, snapshot)) {

@@ -13,7 +13,6 @@ import { hourBitOf, type Segment, type SegmentList } from "../segments/segment-l
 import type { PartitionCache } from "./partition-cache.ts";
 import { chunksOfPartition, isOnlyInSegments } from "./partition-chunks.ts";
 
-/** What an export needs. */
 export interface ExportDeps {
   readonly database: Database;
   readonly head: Head;
@@ -25,8 +24,8 @@ export interface ExportDeps {
 }
 
 /**
- * Fragments that hold all of a partition, by instant: those in memory as they were written, each once; and for what is in
- * chunks, a new one for each instant.
+ * Yields a partition as fragments in time order: the distinct fragments in the head as they were written, and one new fragment
+ * for each timestamp in chunks and segments.
  */
 export async function* exportPartition(deps: ExportDeps, partition: Partition): AsyncGenerator<Fragment> {
   const view = viewOf(deps, partition);
@@ -43,7 +42,7 @@ export async function* exportPartition(deps: ExportDeps, partition: Partition): 
   }
 }
 
-/** Pieces that hold all of a partition: what segments have as new chunks, its chunks as they are, and what is in memory as it was written. */
+/** Yields a partition as pieces: the segments' samples as new chunks, the stored chunks unchanged, and the head's fragments. */
 export async function* exportPieces(deps: ExportDeps, partition: Partition): AsyncGenerator<Piece> {
   const view = viewOf(deps, partition);
   try {
@@ -116,7 +115,7 @@ function rangeOfBlock({ blockStartMs }: Partition): TimeRange {
   return { startMs: blockStartMs, endMs: blockEnd(blockStartMs) };
 }
 
-/** For what is in chunks and segments, one new fragment for each instant, by instant. */
+/** Converts the samples in chunks and segments to one new fragment for each timestamp, in time order. */
 export async function* exportRecords(
   { maxSliceSamples, onDamage }: Pick<ExportDeps, "maxSliceSamples" | "onDamage">,
   partition: Partition,
@@ -128,7 +127,7 @@ export async function* exportRecords(
   for await (const { columns } of stretches) yield* fragmentsOfColumns(partition.hostId, columns);
 }
 
-/** All of a partition at one moment. */
+/** A snapshot of all places that hold a partition's samples. */
 interface PartitionView {
   readonly snapshot: Snapshot;
   readonly fragments: FragmentList;
@@ -156,10 +155,10 @@ function viewOf({ database, head, segments }: ExportDeps, partition: Partition):
 
 const noFragments = new FragmentList(nowhere);
 
-/** Bytes of fragments after which others run: making them takes milliseconds. */
+/** The export yields to the event loop after this many bytes of fragments, which take milliseconds to build. */
 const turnBytes = 128 * 1024;
 
-/** Both in order of time, those written after those made at the same instant. */
+/** Merges both sequences by time, with pauses. At equal timestamps, the fragments in `made` come first. */
 async function* inOrder(
   written: Iterator<Fragment>,
   made: AsyncIterable<Fragment>,
@@ -184,7 +183,7 @@ async function* merged(written: Iterator<Fragment>, made: AsyncIterable<Fragment
   for (; next.done !== true; next = written.next()) yield next.value;
 }
 
-/** Fragments in memory, each once, with bytes that are the caller's. */
+/** Yields copies of the distinct fragments in a list. */
 function* writtenFragments(hostId: string, fragments: FragmentList): Generator<Fragment> {
   const seen = new Set<string>();
   let instantMs = Number.NaN;

@@ -9,10 +9,10 @@ import { HostBlocks } from "../host-blocks.ts";
 import type { Segment } from "../segments/segment-list.ts";
 import { mergedPartitions, partitionsOfSegments } from "../segments/segment-partitions.ts";
 
-/** After so many entries a walk through memory lets others run. */
+/** The scan of the head yields to the event loop after this many entries. */
 const entriesPerTurn = 50_000;
 
-/** All places that have samples, at one moment. */
+/** A snapshot of all places that hold samples. */
 interface PartitionSources {
   readonly database: Database;
   readonly snapshot: Snapshot;
@@ -21,8 +21,8 @@ interface PartitionSources {
 }
 
 /**
- * Partitions that have data, each once and in the order of `comparePartitions`; when one is given, only those after it. Memory, which
- * has the newest as a rule, is looked through only when its turn comes: O(its entries).
+ * Yields the distinct partitions that have data, in the order of `comparePartitions`, optionally only those after `after`. The
+ * head usually has the newest ones, so it is scanned, in O(entries), only when the iteration reaches its time range.
  */
 export async function* listPartitions(
   sources: PartitionSources,

@@ -11,7 +11,6 @@ import type { PartitionCache } from "./partition-cache.ts";
 import { chunksOfPartition } from "./partition-chunks.ts";
 import { type ExportDeps, exportRecords, piecesInSegments } from "./partition-export.ts";
 
-/** What a removal needs. */
 export interface RemovalDeps extends Omit<ExportDeps, "head" | "segments" | "partitionCache" | "onDamage"> {
   readonly database: Database;
   readonly batches: BatchLog;
@@ -21,13 +20,13 @@ export interface RemovalDeps extends Omit<ExportDeps, "head" | "segments" | "par
 /** The result of a removal. */
 export interface RemovalResult {
   readonly removed: number;
-  /** Pieces that are in chunks still. */
+  /** The number of pieces that remain. */
   readonly left: number;
 }
 
 /**
- * Removes pieces from the chunks of a partition, in one synced batch: chunks that are named whole, and fragments from the
- * others, of which those that are left become a new chunk. Chunks must not change meanwhile.
+ * Removes pieces from a partition's chunks in one synced batch. A named chunk is deleted. Named fragments are cut out of the
+ * other chunks, whose rest becomes a new chunk. The chunks must not change meanwhile.
  *
  * @throws {StoreError} STORE_CORRUPT, and removes nothing, when not all of it can be read
  */
@@ -73,7 +72,7 @@ export async function removeFromChunks(
         batch.delete(key);
         batch.delete(noteKeyOf(key));
       }
-      // After the deletes: what is left may be what one of those chunks was.
+      // The puts follow the deletes, because the new chunk may have the key of a deleted one.
       const made = isCut ? chunkRecords(partition, cut.take(), now()) : [];
       for (const [key, value] of made) batch.putSealed(key, value);
       batch.touch({ minMs: partition.blockStartMs, maxMs: blockEnd(partition.blockStartMs) });
@@ -82,8 +81,8 @@ export async function removeFromChunks(
 }
 
 /**
- * Hides a partition in segments, if all pieces that they give of it are named. Otherwise they have samples that came since, and all
- * of it stays.
+ * Hides a partition in the segments if all of its pieces there are named. Otherwise the segments have newer samples, and the
+ * whole partition stays.
  *
  * @throws {StoreError} STORE_CORRUPT, and removes nothing, when not all of it can be read
  */

@@ -8,12 +8,12 @@ import { blockStartsOf, hoursIn } from "../segments/visibility.ts";
 import { type FoundHost, type FoundSeries, type HostInSegment, Search } from "./search.ts";
 import { type ReadSeries, SeriesReader } from "./series-reader.ts";
 
-/** A piece ends at so many samples or series, which keeps it below the size of a message. */
+/** The maximum samples and series of a piece, which keep it below the size limit of a message. */
 export const pieceMax = { samples: 262_144, series: 2_048 } as const;
 
 /** What some pinned segments have of one host in a range. It serves reads by host, and the export of partitions. */
 export class HostSegments {
-  /** What cannot be read. Reads add to it. */
+  /** Descriptions of unreadable data. Reads add to it. */
   readonly missing: Set<string>;
   /** The starts of the blocks that have samples, ascending. */
   readonly blockStartsMs: readonly number[];
@@ -74,7 +74,7 @@ export class HostSegments {
       for (const one of series) yield ownColumn(one);
   }
 
-  /** Yields a partition as chunks. They depend on its folded samples alone, so brokers that have the same give them the same names. */
+  /** Yields a partition as chunks. They depend only on its folded samples, so brokers with equal samples compute equal ids. */
   async *pieces(block: TimeRange): AsyncGenerator<Piece> {
     let columns: SeriesColumn[] = [];
     let samples = 0;

@@ -5,7 +5,7 @@ import { type SeriesPart, targetLabels } from "../segments/series-parts.ts";
 export class PartFilter {
   /** The only metric names that can match; undefined when the conditions do not list them. */
   readonly names: ReadonlySet<string> | undefined;
-  /** The same for host ids. */
+  /** The only host ids that can match; undefined if the selector does not list them. */
   readonly hostIds: ReadonlySet<string> | undefined;
   /** A label of targets, and its only values that can match; undefined when no condition lists them. */
   readonly targetValues: { readonly label: string; readonly values: ReadonlySet<string> } | undefined;

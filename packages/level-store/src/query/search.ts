@@ -60,14 +60,14 @@ export interface PinnedGeneration {
   readonly entries: number;
 }
 
-/** The work between two turns of the event loop, in looks at an extent: a few milliseconds. */
+/** The work between two turns of the event loop, where examining one extent counts 1. It takes a few milliseconds. */
 const workPerTurn = 200_000;
 /** What indexing a series of the head and testing a shape cost, in the same unit. */
 const indexWork = 50;
 const shapeWork = 8;
 /** A query holds about 60 bytes for each extent that it has found. */
 const extentsMax = 8_000_000;
-/** The indexes of so many groups are loaded at a time. */
+/** The number of group indexes that are loaded at a time. */
 const groupsAtOnce = 32;
 
 /** Finds the series of a selector in segments and in the head, without reading samples. */
@@ -90,7 +90,7 @@ export class Search {
     this.#signal = selector.signal;
   }
 
-  /** Returns the hosts that have something, in order of id. */
+  /** Returns the hosts that have matching series, in order of id. */
   hosts(): FoundHost[] {
     return [...this.#hosts.keys()].sort().map((hostId) => this.#hosts.get(hostId)!);
   }
@@ -114,7 +114,7 @@ export class Search {
       return series;
     };
     for (const extent of extents) {
-      // Only kinds are stored there.
+      // The array holds only valid kinds.
       seriesAt(extent.shape, extent.target, extent.group.kinds[extent.index] as Kind).extents.push(extent);
     }
     for (const [head, { index, host, selection, entries }] of heads.entries()) {
@@ -305,7 +305,7 @@ interface HeadIndex {
   readonly hosts: Map<string, HostIndex>;
 }
 
-/** The index of a generation is shared by all queries, and goes with the generation. */
+/** The index of each generation. All queries share it, and it is garbage collected with the generation. */
 const headIndexes = new WeakMap<Generation, HeadIndex>();
 
 function indexOf(generation: Generation): HeadIndex {

@@ -91,7 +91,7 @@ export async function* selectSeries(deps: SelectDeps, selector: SampleSelector):
     yield { hostId, runs, missing: takeMissing() };
     runs = [];
   }
-  // A loss may be the reason why nothing was found, and only a host can carry it.
+  // A loss may be the reason why nothing was found. Only a host's result has `missing`, so an empty one is yielded.
   const missing = takeMissing();
   if (missing.length > 0) yield { hostId: selector.hostIds?.[0] ?? "", runs: [], missing };
 }
@@ -118,7 +118,7 @@ export function pinView({ segments, head }: SelectDeps, range: TimeRange): View 
 async function searchIn({ segments, generations }: View, selector: RangeSelector): Promise<Search> {
   const search = new Search(selector);
   selector.signal?.throwIfAborted();
-  // Its ends may be no numbers.
+  // The negation also catches NaN.
   if (!(selector.range.startMs <= selector.range.endMs)) return search;
   await search.addSegments(segments);
   for (const generation of generations) await search.addGeneration(generation);

@@ -28,11 +28,11 @@ export interface ReadPart {
   readonly isLast: boolean;
 }
 
-/** A batch of series is loaded with few reads. It ends at so many encoded bytes, or so many extents. */
+/** The limits of a batch of series, which is loaded with few reads. */
 const batchMax = { bytes: 4 * 1024 * 1024, extents: 32_768 } as const;
 /** The samples that are decoded between two turns of the event loop: a few milliseconds. */
 const samplesPerTurn = 400_000;
-/** What a series costs however few samples it has, in samples. */
+/** The fixed cost of a series, in samples. */
 const samplesPerSeries = 200;
 
 /** Reads and decodes the series that a search has found. */
@@ -41,7 +41,7 @@ export class SeriesReader {
   readonly #missing: Set<string>;
   readonly #signal: AbortSignal | undefined;
   readonly #joiner = new PageJoiner(slabAllocator(), slabAllocator());
-  /** The timestamps that were cut to the range last, so that series go on sharing them. */
+  /** Caches the last timestamps that were cut to the range, so that consecutive series still share one array. */
   #cut = {
     whole: new Float64Array(0) as Float64Array,
     from: 0,
@@ -50,7 +50,7 @@ export class SeriesReader {
   };
   #work = 0;
 
-  /** @param missing - gets what cannot be read */
+  /** @param missing - receives descriptions of unreadable data */
   constructor(range: TimeRange, missing: Set<string>, signal?: AbortSignal) {
     this.#range = range;
     this.#missing = missing;

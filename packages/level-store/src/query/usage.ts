@@ -34,7 +34,7 @@ export async function* listUsage(deps: ReadDeps, selector: UsageSelector): Async
   const tally = new UsageTally(periods);
   const missing = new Set(deps.losses.map(describeLoss));
   {
-    // Both are taken in one turn, so no chunk is converted to a segment unseen.
+    // Both are taken synchronously, so no chunk can be converted to a segment in between.
     await using snapshot = deps.database.snapshot();
     using view = pinView(deps, periods.all);
     const filter = new PartFilter(selector);

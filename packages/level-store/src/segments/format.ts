@@ -43,7 +43,7 @@ export interface SegmentSummary {
 /** A checksummed range of a file. */
 export interface Span {
   readonly at: number;
-  /** It includes the checksum. */
+  /** The size, including the checksum. */
   readonly size: number;
 }
 

@@ -101,7 +101,7 @@ export function slabAllocator(): Allocator {
   };
 }
 
-/** Pages of one block come from segments in the order of their making, which is nearly always that of their samples. */
+/** Whether pages are in block order. Pages of one block keep the order of their segments, which is nearly always time order. */
 function areAscending(pages: readonly Page[]): boolean {
   for (let i = 1; i < pages.length; i++)
     if (pages[i]!.times.blockStartMs < pages[i - 1]!.times.blockStartMs) return false;

@@ -4,7 +4,7 @@ import { free } from "../memory.ts";
 import { checksumBytes } from "./format.ts";
 import { memoryOf, type Page, type TimeSet } from "./page.ts";
 
-/** The numbers of a page. Its values end at `end`, and begin where those of the page before it end. */
+/** The offsets of a page's integer fields. Its encoded values run from the previous page's `end` to its own. */
 const field = { shape: 0, target: 1, kind: 2, times: 3, end: 4 } as const;
 const fields = 5;
 
@@ -83,7 +83,7 @@ export class PageTable implements Disposable {
     const numbers = this.#numbers;
     return {
       times: this.#times[numbers[at + field.times]!]!,
-      // Only kinds are stored there.
+      // The array holds only valid kinds.
       kind: numbers[at + field.kind] as Kind,
       memory: this.#memory,
       start: at === 0 ? 0 : numbers[at - fields + field.end]!,

@@ -28,7 +28,7 @@ export interface Encoded {
 
 export interface Page extends Encoded {
   readonly times: TimeSet;
-  /** A series may change its kind from block to block. The pages of an extent have the same. */
+  /** A series may change its kind from block to block, but all pages of an extent have the same kind. */
   readonly kind: Kind;
 }
 
@@ -42,7 +42,7 @@ export class TimeSet {
   readonly count: number;
   /** A column of offsets from the start of the block. */
   readonly encoded: Encoded;
-  /** The number that the segment which is being written has given it; see `SegmentWriter`. */
+  /** The set's number in the segment that is being written; see `SegmentWriter`. */
   writtenAs: number | undefined;
   #timestampsMs: Float64Array | undefined;
 
@@ -117,7 +117,7 @@ export function putEncoded(out: ByteWriter, { memory: { bytes }, start, end }: E
   out.reserve(end - start);
   const target = out.bytes;
   let at = out.length;
-  // Most pages are shorter than the cost of making a view of them.
+  // Most pages are so short that a loop is faster than creating a view for `set`.
   for (let i = start; i < end; i++) target[at++] = bytes[i]!;
   out.length = at;
 }
@@ -142,7 +142,7 @@ export function readPages(
     const body = reader.skip(reader.varint());
     if (block === undefined) continue;
     if (times === undefined) throw new RangeError(`a page refers to the unknown time set ${set}`);
-    // Only kinds are stored there.
+    // The index holds only valid kinds.
     pages.push({ times, kind: kind as Kind, memory, start: body, end: reader.position });
   }
 }

@@ -112,7 +112,7 @@ export class Group {
   readonly shapeCount: number;
   /** By shape: the index of its first extent. One more entry has the number of extents. */
   readonly firstExtents: Uint32Array;
-  /** These three are by extent. `hours` has one bit for each hour from its first to its last page. */
+  /** These three are indexed by extent. `hours` has one bit for each hour from the extent's first to its last page. */
   readonly targets: Uint32Array;
   readonly kinds: Uint32Array;
   readonly hours: Int32Array;
@@ -124,7 +124,8 @@ export class Group {
 
   /** @param storedBytes - the size of the index in the file */
   constructor(index: Buffer, storedBytes = 0) {
-    // A reader that sees both buffers and plain arrays is slower for all of its users.
+    // The Buffer is wrapped, because passing both Buffers and Uint8Arrays would make ByteReader polymorphic and slower
+    // everywhere.
     const reader = new ByteReader(new Uint8Array(index.buffer, index.byteOffset, index.length));
     const dataAt = reader.varint();
     this.shapeCount = reader.count();

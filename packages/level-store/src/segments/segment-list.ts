@@ -25,7 +25,9 @@ export class Segment implements Hidden {
   isDamaged = false;
   /** Whether one copy of the directory is damaged, which loses nothing. */
   hasDamagedTrailer = false;
-  /** Whether another segment has all that can be read of this one. It then only stands for the loss, until that is repaired. */
+  /**
+   * Whether the readable data was copied to another segment. This one then stays only to report the loss until it is repaired.
+   */
   isSalvaged = false;
   /** The number of readers. The file is deleted when the segment has left the list and has none. */
   pins = 0;

@@ -20,10 +20,15 @@ import type { SeriesPart } from "./series-parts.ts";
 
 /** An extent is closed at this size, so that a short range of a dense series does not read all of it. */
 const extentBytesMin = 4_096;
-/** A group is closed between two metrics at the first size, and between two shapes at the second or at `groupBytesMax`. */
+/**
+ * A group is closed between two metrics from `min` extents on, and between two shapes from `max` extents or `groupBytesMax` on.
+ */
 const groupExtents = { min: 256, max: 4_096 } as const;
 const groupBytesMax = 2 * 1024 * 1024;
-/** The shared time sets of a partition. Further sets are stored in their pages, so that a query for one series need not read them. */
+/**
+ * The maximum number of shared time sets in a partition. Further sets are stored in their pages, so a query for one series need
+ * not read them.
+ */
 const sharedSetsMax = 64;
 const writeBytesMin = 256 * 1024;
 
@@ -219,7 +224,7 @@ export class SegmentWriter implements Disposable {
     return [hostId, mask, minMs, maxMs, bytes];
   }
 
-  /** `ExtentLayout` repeats this rule. */
+  /** Closes the block if it is full. `ExtentLayout` applies the same rule to find the blocks again. */
   #endExtent(): void {
     if (this.#out.length - this.#blockStart >= blockBytesMin) this.#endBlock();
   }

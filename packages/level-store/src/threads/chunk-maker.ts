@@ -50,7 +50,7 @@ export class ChunkMaker {
     return run(this.#merging, job, job.kind === "convert" ? memoryOf(job.records) : []);
   }
 
-  /** Waits for what is under way and ends the threads. Idempotent. */
+  /** Waits for running work and ends the threads. Idempotent. */
   async close(): Promise<void> {
     await Promise.all([this.#flushing.close(), this.#merging.close()]);
   }
@@ -68,7 +68,7 @@ async function closedOf(
   wallMs: number,
 ): Promise<{ closed: ClosedGeneration; memory: ArrayBuffer[] }> {
   const { count, hosts } = generation;
-  // Copies of some megabytes take milliseconds each.
+  // Each copy of a few megabytes takes milliseconds, so there are pauses between them.
   const timestampsMs = generation.timestampsMs.slice(0, count);
   await nextTurn();
   const places = generation.places.slice(0, placeNumbers * count);

@@ -21,7 +21,7 @@ export class ChunkThread {
   /**
    * Sends a request after those before it have been answered.
    *
-   * @param transferred - memory of the request that goes with it
+   * @param transferred - buffers of the request that are transferred instead of copied
    * @throws {StoreError} STORE_UNAVAILABLE when the thread cannot start, or dies
    */
   ask(request: WorkerRequest, transferred: ArrayBuffer[] = []): Promise<WorkerAnswer> {
@@ -38,7 +38,7 @@ export class ChunkThread {
     this.#worker ??= this.#begin();
     const pending = Promise.withResolvers<WorkerAnswer>();
     this.#pending = pending;
-    // While it owes an answer the process must not end; else the worker must not keep it alive.
+    // The worker keeps the process alive only while a request is pending.
     this.#worker.ref();
     this.#worker.postMessage(request, transferred);
     return pending.promise;
@@ -68,7 +68,7 @@ export class ChunkThread {
     else pending?.resolve(answer);
   }
 
-  /** Waits for what is under way and ends the thread. Idempotent. */
+  /** Waits for running work and ends the thread. Idempotent. */
   async close(): Promise<void> {
     this.#isClosed = true;
     await this.#turn;
@@ -82,7 +82,7 @@ export class ChunkThread {
   }
 }
 
-/** Why a request to the thread failed. */
+/** Creates the error for a failed request to the thread. */
 export function makerFailure(reason: string): StoreError {
   return new StoreError("STORE_UNAVAILABLE", `the store's worker thread failed: ${reason}`);
 }

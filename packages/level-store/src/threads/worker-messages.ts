@@ -7,7 +7,7 @@ export type WorkerRequest =
   | { readonly kind: "chunks"; readonly generation: ClosedGeneration }
   | { readonly kind: "end" };
 
-/** What it answers: one for each request, but none to `end`. */
+/** Messages from the worker: one response for each request except `end`. */
 export type WorkerAnswer =
   | { readonly kind: "done"; readonly result: JobResult }
   | { readonly kind: "chunks"; readonly batches: readonly RecordBatch[] }

@@ -1,4 +1,4 @@
-/** A burst has ended when what was written in it has grown by less than this share for this long. */
+/** A burst has ended when its total size has grown by less than this share for this long. */
 const quiet = { growth: 0.01, ms: 30_000 } as const;
 
 /** Notices when a burst of writes, such as an import, has ended. The journal need not keep its size then. */
@@ -7,7 +7,7 @@ export class Burst {
   #bytes = 0;
   #grown = { bytes: 0, atMs: 0 };
 
-  /** @param bytesMin - less than this is no burst */
+  /** @param bytesMin - the smallest size that counts as a burst */
   constructor(bytesMin: number) {
     this.#bytesMin = bytesMin;
   }

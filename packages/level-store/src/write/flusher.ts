@@ -12,7 +12,6 @@ import { free } from "../memory.ts";
 import type { Merger } from "../merge/merger.ts";
 import type { ChunkMaker } from "../threads/chunk-maker.ts";
 
-/** What flushing needs. */
 export interface FlusherDeps extends HostWriterDeps {
   readonly files: JournalFiles;
   readonly highWater: HighWaterFile;
@@ -23,7 +22,7 @@ export interface FlusherDeps extends HostWriterDeps {
   /** All records of the journal up to this sequence are flushed already. */
   readonly flushedSequence: number;
   readonly now: () => number;
-  /** Runs one at a time with all else that rearranges what is stored. */
+  /** Runs a task exclusively with all other maintenance tasks. */
   readonly exclusively: <T>(task: () => Promise<T>) => Promise<T>;
   readonly wait: (ms: number, signal: AbortSignal) => Promise<void>;
   /** Called after an attempt that failed and will be repeated. */
@@ -64,13 +63,13 @@ export class Flusher {
     return this.#failure;
   }
 
-  /** Begins when there is a closed generation. */
+  /** Starts flushing if there is a closed generation. */
   begin(): void {
     if (this.#deps.journal.head.closed === undefined) return;
     this.#running ??= this.#run();
   }
 
-  /** Resolves when a generation has left the head, or none will for now. */
+  /** Resolves when the next flush has succeeded or failed, or the flusher has stopped. */
   progress(): Promise<void> {
     return this.#progress.promise;
   }
@@ -134,8 +133,8 @@ export class Flusher {
     journal.head.remove(generation);
     files.release(await generation.file);
     await this.#detach(generation);
-    // Readers that began before have views of it. Left to the garbage collectors it would stay for long: they do not count
-    // memory that threads share, and each thread that saw it has to find out by itself that it needs it no more.
+    // Earlier readers may still have views of the buffers. Returning them to the pool matters, because garbage collectors free
+    // shared memory late: they do not count it, and every thread that has seen it must collect it first.
     generation.whenUnread(() => buffers.give(generation.buffers));
   }
 
@@ -163,7 +162,7 @@ export class Flusher {
     }
   }
 
-  /** Begins nothing more and waits for what is under way, which fails when it needs the worker or the disk. */
+  /** Stops flushing and waits for the running flush, which may fail because the store is closing. */
   async stop(): Promise<void> {
     this.#stop.abort();
     this.#tell();

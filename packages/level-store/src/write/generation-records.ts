@@ -16,7 +16,7 @@ export interface ClosedGeneration extends JournalMemory {
   readonly places: Uint32Array;
   readonly previous: Int32Array;
   readonly layouts: Uint16Array;
-  /** Ids of hosts, one a line: one string crosses threads sooner than thousands. */
+  /** The host ids, one per line. One string is much faster to send to a thread than thousands. */
   readonly hostIds: string;
   /** Their newest entries, in the same order. */
   readonly lasts: Int32Array;
@@ -26,11 +26,11 @@ export interface ClosedGeneration extends JournalMemory {
 
 /** Records for LevelDB. */
 export interface RecordBatch extends JoinedRecords {
-  /** The instants of the samples in it. */
+  /** The time range of the samples in the batch. */
   readonly instants: InstantRange;
 }
 
-/** Bytes that make a batch worth sending. */
+/** The size at which a batch is closed. */
 const batchBytes = 512 * 1024;
 
 /** The series that go into one chunk: a source may have a million. */
@@ -125,7 +125,7 @@ function encodeAll(columns: readonly SeriesColumn[]): EncodedChunk[] {
 
 /** The note of a chunk that is not packed. Earlier releases pack by it, and get such a chunk as a piece of the kind `chunk`. */
 export interface Unpacked {
-  /** Fragments that it was made of; 1 when another store made it, 0 when that packed it. */
+  /** The number of fragments that the chunk was made of. For an imported chunk it is 1, or 0 if the chunk was packed. */
   readonly fragments: number;
   /** When it was made, by the writer's clock. */
   readonly wallMs: number;

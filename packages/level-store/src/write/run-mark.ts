@@ -3,15 +3,15 @@ import { join } from "node:path";
 
 const fileName = "UNCLOSED";
 
-/** After so many uses in a row that were not closed, all of a directory is verified before it is opened. */
+/** After this many consecutive unclean shutdowns, the whole directory is verified before it is opened. */
 const uncleanEndsMax = 2;
 
 /**
- * A file that exists while a directory is in use, so that the next open knows of a use that was not closed. Damage
- * that LevelDB ends the process over, where opening does not look, would end each process that reads the same: after two
- * such ends opening looks at everything.
+ * A marker file that exists while a directory is open, so that the next open can detect an unclean shutdown. Damage in a part
+ * that opening does not verify can make LevelDB abort every process that reads it. To break this crash loop, opening verifies
+ * everything after two unclean shutdowns.
  *
- * It is an aid: it survives a process, and perhaps not a power cut; a disk that does not take it is none the worse.
+ * The marker is best effort: it is not synced, and write errors are ignored.
  */
 export class RunMark {
   readonly #path: string;
@@ -23,7 +23,7 @@ export class RunMark {
     this.#uncleanEnds = uncleanEnds;
   }
 
-  /** Marks a directory that is locked. */
+  /** Creates the marker. The caller holds the directory's lock. */
   static async begin(directory: string): Promise<RunMark> {
     const path = join(directory, fileName);
     const found = await readFile(path, "utf8").catch(() => undefined);
@@ -37,7 +37,7 @@ export class RunMark {
     return this.#uncleanEnds >= uncleanEndsMax;
   }
 
-  /** All has been verified: starts counting from 0. */
+  /** Resets the count after a complete verification. */
   async clear(): Promise<void> {
     if (this.#hasEnded) return;
     this.#uncleanEnds = 0;

@@ -4,30 +4,30 @@ import type { Generation, GenerationHost } from "../head/generation.ts";
 import { assertHostId, HostBlocks } from "../host-blocks.ts";
 import type { WrittenFragment } from "../journal/written-fragment.ts";
 
-/** A host as the writer knows it: its blocks, and its entries in the generation that it was written to last. */
+/** The writer's state for one host: its current block, and its entries in the generation that it was last written to. */
 export class WriterHost {
   readonly hostId: string;
   /** Series that are in the journal and have no `c` record yet. */
   unrecorded: Series[] = [];
   inGeneration: GenerationHost | undefined;
-  /** As the catalogue gave it last. */
+  /** The host's state from the last admission, which saves a lookup in the catalogue. */
   state: HostState | undefined;
   /** When something was written to it last, by the writer's clock. */
   usedMs: number = Number.NEGATIVE_INFINITY;
-  /** How often what is known of it has changed, and how often it had when that was written down last. */
+  /** Counts changes of the host's state. `#storedChanges` is the count that was last saved. */
   #changes = 0;
   #storedChanges = 0;
-  /** Of that generation. The generation itself would stay in memory for as long as a host that fell silent is known. */
+  /** The ordinal of the generation last written to. A reference would keep that generation in memory if the host fell silent. */
   #ordinal: number | undefined;
   readonly #blocks: HostBlocks;
   #blockStartMs = Number.NaN;
   /** The last layout and its number in the generation. */
   #layout: Layout | undefined;
   #layoutNumber = 0;
-  /** Where the file of that generation defines the slots of a dictionary. */
+  /** The position of each dictionary slot's definition in that generation's file. */
   #definitions: { readonly dictionary: SeriesDictionary; readonly positions: Uint32Array } | undefined;
 
-  /** @throws {RangeError} when `hostId` is none */
+  /** @throws {RangeError} if `hostId` is invalid */
   constructor(hostId: string) {
     assertHostId(hostId);
     this.hostId = hostId;
@@ -38,23 +38,23 @@ export class WriterHost {
     return this.#changes;
   }
 
-  /** Whether LevelDB has all that is known of it. */
+  /** Whether the host's current state is saved in LevelDB. */
   get isStored(): boolean {
     return this.#storedChanges === this.#changes;
   }
 
-  /** What is known of it changes now. */
+  /** Records that the host's state is changing. */
   change(nowMs: number): void {
     this.usedMs = nowMs;
     this.#changes++;
   }
 
-  /** What was known after so many changes is durable. */
+  /** Records that the state as of this change count is durable. */
   store(changes: number): void {
     this.#storedChanges = changes;
   }
 
-  /** Adds an entry whose fragment stands in the generation's last buffer. */
+  /** Adds an entry whose fragment is in the generation's last buffer. */
   push(
     generation: Generation,
     timestampMs: number,
@@ -79,7 +79,7 @@ export class WriterHost {
     generation.push(this.inGeneration!, timestampMs, fragment, number, this.#blockStartMs + blockMs);
   }
 
-  /** By slot of its dictionary: the position of the definition in the file that it was pushed to last, or 0. */
+  /** Returns, for each slot of the dictionary, the position of its definition in the current journal file, or 0. */
   definitionsOf(dictionary: SeriesDictionary): Uint32Array {
     const known = this.#definitions?.dictionary === dictionary ? this.#definitions.positions : undefined;
     if (known !== undefined && known.length >= dictionary.size) return known;
@@ -90,7 +90,7 @@ export class WriterHost {
   }
 }
 
-/** The host of an id, made when it is new. @throws {RangeError} when the id is none */
+/** Returns the host with this id, and creates it if necessary. @throws {RangeError} if the id is invalid */
 export function hostOf(hosts: HostRecords<WriterHost>, hostId: string, hash?: number): WriterHost {
   let host = hosts.get(hostId, hash);
   if (host === undefined) {

@@ -9,7 +9,6 @@ import type { Burst } from "./burst.ts";
 import type { Flusher } from "./flusher.ts";
 import { hostOf, type WriterHost } from "./writer-host.ts";
 
-/** What writing needs. */
 export interface WriterDeps {
   readonly catalogue: Catalogue;
   readonly hosts: HostRecords<WriterHost>;
@@ -20,7 +19,7 @@ export interface WriterDeps {
   readonly burst: Burst;
   readonly newGeneration: (firstSequence: number, entries: number) => Generation;
   readonly now: () => number;
-  /** Aborts when nothing more is taken. */
+  /** Aborts when the store stops accepting writes. */
   readonly signal: AbortSignal;
   readonly generationBytes: number;
   readonly generationAgeMs: number;
@@ -29,24 +28,24 @@ export interface WriterDeps {
 
 const stored = Object.freeze({ status: "stored", durability: "fsync", copies: 1 } satisfies WriteFate);
 
-/** Closed generations are as many as files were given up; beyond so many in all, writes wait for a flush. */
+/** Writes wait for a flush above this many generations. Each reopening after a journal failure can leave one more. */
 const generationsMax = 3;
-/** What series add to a generation at most: its file is read whole, and positions in it have 32 bits. */
+/** The most that series definitions may enlarge a generation. Its file is read whole, and positions in it have 32 bits. */
 const definedRoomMax = 2 ** 30;
 
-/** Takes what is written: into the catalogue and the journal when there is room, into the next generation when it is due. */
+/** Adds writes to the catalogue and the journal, applies back-pressure, and starts a new generation when one is full or old. */
 export class Writer {
   readonly #deps: WriterDeps;
-  /** Resolves when writers that were paused may go on. */
+  /** Resolves when paused writers may resume. */
   #paused: Promise<void> | undefined;
-  /** Bytes of writes that wait until there is room. */
+  /** The size of the writes that are waiting for a flush. */
   #waitingBytes = 0;
 
   constructor(deps: WriterDeps) {
     this.#deps = deps;
   }
 
-  /** Lets writers wait. @returns what lets them go on */
+  /** Pauses writers. @returns a function that resumes them */
   pause(): () => void {
     const { promise, resolve } = Promise.withResolvers<void>();
     this.#paused = promise;
@@ -57,16 +56,16 @@ export class Writer {
   }
 
   /**
-   * Writes fragments; what is rejected is answered at once, the rest when it is durable.
+   * Writes fragments, and resolves when the accepted ones are durable.
    *
-   * @param isLimited - whether the host's limit of series holds
+   * @param isLimited - whether to enforce the series limit
    */
   async write(
     fragments: readonly Fragment[],
     isLimited: boolean,
     retry: (reason: string) => WriteFate,
   ): Promise<WriteFate[]> {
-    // Once: what is written to now may need more than that by itself.
+    // Evict only once, because the hosts of this write may exceed the limit by themselves.
     if (this.#deps.cache.isFull) await this.#deps.cache.makeRoom().catch(() => {});
     let refusal = this.#refusal;
     let hosts = this.#hostsFor(fragments);
@@ -90,7 +89,7 @@ export class Writer {
     return fates;
   }
 
-  /** Why nothing is taken now. */
+  /** The reason why writes are currently refused, if they are. */
   get #refusal(): string | undefined {
     const failure = this.#deps.journal.failure ?? this.#deps.batches.failure;
     if (failure !== undefined) return failure.message;
@@ -100,15 +99,15 @@ export class Writer {
     return `${queuedBytes} bytes wait to be written already`;
   }
 
-  /** The hosts of fragments that can be added now, those that are new left open; undefined when they have to wait. */
+  /** Returns each fragment's host, with undefined for new hosts. The whole result is undefined if the write has to wait. */
   #hostsFor(fragments: readonly Fragment[]): (WriterHost | undefined)[] | undefined {
     return this.#paused === undefined && !this.#isFull ? this.#deps.cache.hostsOf(fragments) : undefined;
   }
 
   /**
-   * Waits for a moment, until there is room in memory, or until what is known of the fragments' hosts is there.
+   * Waits for a pause to end, for a flush to free memory, and for the fragments' hosts to be loaded.
    *
-   * @returns why fragments are not taken after all
+   * @returns the reason if the write has to be refused instead
    */
   async #wait(fragments: readonly Fragment[]): Promise<string | undefined> {
     await this.#paused;
@@ -137,8 +136,8 @@ export class Writer {
   }
 
   /**
-   * Each generation defines its series again, and each flush decodes them. So there is room for as many bytes of values besides, some
-   * fifteen scrapes; but for no more than half of what these series take in the catalogue.
+   * Each generation defines its series again, and each flush decodes these definitions. To amortize that, the limit grows by
+   * the definitions plus as many bytes of values (about fifteen scrapes), but by at most half of the catalogue's memory.
    */
   get #isActiveFull(): boolean {
     const { journal, catalogue, generationBytes } = this.#deps;
@@ -152,13 +151,13 @@ export class Writer {
     if (this.#isActiveFull || this.isOld) this.roll();
   }
 
-  /** Whether the active generation has been filled for long, or since before the clock was set to another time. */
+  /** Whether the active generation has reached its maximum age, or the clock has jumped back by that much. */
   get isOld(): boolean {
     const { active } = this.#deps.journal.head;
     return active.count > 0 && Math.abs(this.#deps.now() - active.begunMs) >= this.#deps.generationAgeMs;
   }
 
-  /** Closes the active generation, to be flushed. There is no other that is closed. */
+  /** Closes the active generation and starts to flush it. No other generation may be closed. */
   roll(): void {
     const { journal, newGeneration, flusher } = this.#deps;
     journal.roll(newGeneration(journal.nextSequence, journal.head.active.count));
@@ -200,7 +199,9 @@ export class Writer {
     }
   }
 
-  /** Scrapes have their host in each series and come in any pieces, so that a layout is of no use. */
+  /**
+   * Adds a scrape series by series. Layouts do not help, because each series names its host and scrapes are split arbitrarily.
+   */
   #addBySeries(given: Fragment, host: WriterHost, isLimited: boolean): WriteFate {
     const { catalogue, journal } = this.#deps;
     let admission: SlotAdmission;
