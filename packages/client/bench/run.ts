@@ -1,4 +1,4 @@
-// Reports of 20 samples, until a stand-in for the broker in this process has acknowledged them.
+// Measures how fast reports of 20 samples are acknowledged by a test broker in the same process.
 import { runBenchmark } from "../../../tools/bench/library.ts";
 import { createClient } from "../src/index.ts";
 import { TestBroker } from "../test/broker.ts";

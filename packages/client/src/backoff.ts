@@ -1,27 +1,27 @@
 import { backoffMs, fullJitter, type Random } from "@mon/base";
 
-/** Brokers that are kept of what one told. */
+/** The maximum number of brokers that are kept from a broker's list of members. */
 const learnedMax = 100;
 
 /**
- * Which broker to try next, and after how long.
+ * Chooses the next broker to connect to, and the delay before the attempt.
  *
- * Each client has the brokers in an order of its own, drawn by lot, so that clients with the same list do not all sit on the
- * first. A broker that serves stays the choice until it fails or lets go. After a failure the next of the order is tried, round
- * and round. After a release, such as that of an old connection, the preferred one comes next, or a new random order is drawn: so
- * clients spread over the brokers that there are now, one that was added since among them.
+ * Each client shuffles the brokers, so that clients with the same list do not all connect to the first. It stays with a broker
+ * until the connection fails or is closed gracefully. After a failure it tries the next broker, round-robin. After a graceful
+ * close, for example at the maximum connection age, it moves to the preferred broker or to a random one. Clients therefore
+ * spread over all current brokers, including new ones.
  *
- * The wait is drawn evenly from 0 to a bound that doubles with each full round without success ("full jitter"), so
- * that many clients that lost the same broker do not come back together, and one dead broker of three costs little.
+ * The delay is uniformly random between 0 and a bound that doubles with each full round of failures ("full jitter"). Clients
+ * that lost the same broker do not all return at once, and one dead broker out of three causes little delay.
  *
  * @see https://aws.amazon.com/blogs/architecture/exponential-backoff-and-jitter/
  */
 export class BrokerRotation {
-  /** Those that were given. */
+  /** The configured brokers. */
   readonly #given: readonly string[];
-  /** Those that a broker told of last. */
+  /** The brokers that were last learned from the cluster. */
   #told: readonly string[] = [];
-  /** All of them, in the order of this client. */
+  /** The configured and the learned brokers, in this client's order. */
   #brokers: readonly string[];
   readonly #msMin: number;
   readonly #msMax: number;
@@ -48,7 +48,7 @@ export class BrokerRotation {
     return [...this.#brokers.slice(this.#index + 1), ...this.#brokers.slice(0, this.#index)];
   }
 
-  /** Has one of the {@link others}, which answers, tried next when the current one fails, and soon. */
+  /** Puts a broker that is known to answer next in the order, and resets the back-off. */
   tryNext(broker: string): void {
     this.#brokers = [this.current, broker, ...this.others.filter((other) => other !== broker)];
     this.#index = 0;
@@ -56,10 +56,10 @@ export class BrokerRotation {
   }
 
   /**
-   * Takes notice of which brokers there are, as one of them tells: what was told before holds no more. The current one remains
-   * the choice until it fails or lets go; those that were given are kept whatever is told.
+   * Replaces the learned brokers with a new list from the cluster. The current broker and the configured ones stay in the
+   * rotation even if they are not in the list.
    *
-   * @param brokers - as they were given; of more than 100 the first
+   * @param brokers - URLs in the same form as the configured ones; only the first 100 are used
    */
   learn(brokers: readonly string[]): void {
     const { current } = this;
@@ -70,9 +70,9 @@ export class BrokerRotation {
   }
 
   /**
-   * Says which broker comes next once the current one lets go; undefined for any.
+   * Sets the broker to move to after a graceful close. With undefined, a random one is chosen.
    *
-   * @returns whether it is one of those that are known; lots are drawn where it is not
+   * @returns whether the broker is known; an unknown one counts as undefined
    */
   prefer(broker: string | undefined): boolean {
     const isKnown = broker !== undefined && this.#brokers.includes(broker);
@@ -80,12 +80,12 @@ export class BrokerRotation {
     return isKnown;
   }
 
-  /** The current broker serves: it answered, not only connected. Waits start small again. */
+  /** Resets the back-off. Call it when the broker has answered a batch, not merely accepted the connection. */
   succeed(): void {
     this.#failures = 0;
   }
 
-  /** The current broker let go in good order, or failed; says how many milliseconds to wait before the next attempt. */
+  /** Moves on after a graceful close ("released") or a failure. @returns the delay before the next attempt, in milliseconds */
   retry(why: "released" | "failed"): number {
     const rounds = Math.floor(this.#failures / this.#brokers.length);
     const boundMs = backoffMs(rounds, this.#msMin, this.#msMax);
@@ -99,24 +99,24 @@ export class BrokerRotation {
     return fullJitter(boundMs, this.#random);
   }
 
-  /** One of the brokers that were told of: one that was given may be the same by another name, which would count it twice. */
+  /** Picks a random broker. It prefers the learned list, because a configured one may be an alias and would count twice. */
   #drawn(): string {
     const brokers = this.#told.length > 0 ? this.#told : this.#given;
     return brokers[this.#below(brokers.length)] as string;
   }
 
-  /** In an order drawn by lot, all orders being as likely (Fisher and Yates). */
+  /** Returns a uniformly shuffled copy (Fisher-Yates). */
   #shuffled(brokers: readonly string[]): readonly string[] {
     const shuffled = [...brokers];
     for (let last = shuffled.length - 1; last > 0; last -= 1) {
       const other = this.#below(last + 1);
-      // Both are within the list.
+      // Both indexes are within the list.
       [shuffled[last], shuffled[other]] = [shuffled[other] as string, shuffled[last] as string];
     }
     return shuffled;
   }
 
-  /** A whole number from 0 up to and without `end`. */
+  /** Returns a random integer in [0, `end`). */
   #below(end: number): number {
     return Math.floor(this.#random.next() * end);
   }

@@ -18,12 +18,12 @@ import { type AnySampleInput, type ReportInput, reportBytes } from "./report-byt
 import { type DropReason, type Mark, type PushResult, ReportSession } from "./session.ts";
 import type { Settlement } from "./settlement.ts";
 
-/** The state of a client; it only moves from left to right. */
+/** The state of a client. It advances in this order and never goes back. */
 export type ClientState = "idle" | "running" | "stopping" | "stopped";
 
 /**
- * The events of a client. Listeners are called after the current operation, never within it; one that throws ends the process,
- * as with any event emitter, but cannot corrupt the client's state.
+ * The events of a client. Listeners are called asynchronously, after the current operation. A listener that throws ends the
+ * process, as with any event emitter, but cannot corrupt the client's state.
  */
 export interface MonClientEvents {
   /** A broker is connected. */
@@ -36,7 +36,7 @@ export interface MonClientEvents {
       readonly retryMs: number | undefined;
     },
   ];
-  /** A broker rejected samples or reports permanently. `samples` counts all, `rejections` lists 1,000 at most. */
+  /** A broker rejected samples or reports permanently. The counts are complete, but `rejections` lists at most 1,000. */
   rejected: [
     { readonly samples: number; readonly reports: number; readonly rejections: readonly Rejection[] },
   ];
@@ -147,9 +147,9 @@ export class MonClient extends EventEmitter<MonClientEvents> implements AsyncDis
    * Adds a report to the buffer and returns immediately. The report is encoded before this returns, so the caller may change
    * it afterwards. O(samples), and O(samples × log samples) when they come unsorted.
    *
-   * @returns "buffered"; "displaced" when the buffer was full and this report replaced the oldest waiting ones; "dropped" when
-   *   it is larger than a message, all of the buffer is in flight, or the client is stopped
-   * @throws {TypeError | RangeError} with the invalid field; the report is not counted then
+   * @returns "buffered"; "displaced" if the buffer was full and this report replaced the oldest waiting ones; or "dropped" if
+   * it is larger than a message, the whole buffer is in flight, or the client is stopped
+   * @throws {TypeError | RangeError} naming the invalid field; the report is then not counted
    */
   report(report: ReportInput<AnySampleInput>): PushResult {
     const encoded = reportBytes(report, this.#clock.now());
@@ -178,7 +178,7 @@ export class MonClient extends EventEmitter<MonClientEvents> implements AsyncDis
     if (mark.remaining === 0) return;
     const { promise, resolve, reject } = Promise.withResolvers<void>();
     const waiter: Waiter = { mark, resolve };
-    const onAbort = (): void => reject(abortError(signal as AbortSignal)); // It is listened to, so it is there.
+    const onAbort = (): void => reject(abortError(signal as AbortSignal)); // Only a signal calls this.
     this.#flushes.add(waiter);
     signal?.addEventListener("abort", onAbort, { once: true });
     try {
@@ -209,7 +209,7 @@ export class MonClient extends EventEmitter<MonClientEvents> implements AsyncDis
     this.#presence.add(registration);
     const { promise, resolve, reject } = Promise.withResolvers<RegisterResponse>();
     const waiter: RegistrationWaiter = { hostId, resolve, reject };
-    const onAbort = (): void => reject(abortError(signal as AbortSignal)); // It is listened to, so it is there.
+    const onAbort = (): void => reject(abortError(signal as AbortSignal)); // Only a signal calls this.
     this.#registrations.add(waiter);
     signal?.addEventListener("abort", onAbort, { once: true });
     const broker = this.#broker;
@@ -300,7 +300,7 @@ export class MonClient extends EventEmitter<MonClientEvents> implements AsyncDis
     }
   }
 
-  /** Moves to the first other broker that answers while this one is silent. */
+  /** Probes the other brokers while the current one is silent, and moves to the first that answers. */
   async #lookElsewhere(link: Link, silence: AbortSignal): Promise<void> {
     const { silenceTimeoutMs } = this.#options;
     const options = { ...this.#options, connectTimeoutMs: silenceTimeoutMs };
@@ -424,7 +424,7 @@ export class MonClient extends EventEmitter<MonClientEvents> implements AsyncDis
   }
 
   #tell<K extends "connected" | "disconnected" | "rejected">(name: K, event: MonClientEvents[K][0]): void {
-    // Narrowed to one name, the tuple type of its arguments is what `emit` wants; TypeScript does not see it through K.
+    // TypeScript cannot relate the event type to the arguments of `emit` through the type parameter K.
     queueMicrotask(() => (this.emit as (name: K, event: unknown) => boolean).call(this, name, event));
   }
 }

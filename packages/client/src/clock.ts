@@ -13,12 +13,12 @@ export interface Clock extends Omit<BaseClock, "setTimeout"> {
   setTimeout(fire: () => void, ms: number): Timer;
 }
 
-/** The machine's clock. Its timers keep the process alive: a client that runs has something to do. */
+/** The system clock. Its timers keep the process alive, because a running client may have reports to send. */
 export const systemClock: Clock = {
   now: baseClock.now,
   monotonicNow: baseClock.monotonicNow,
   setTimeout: (fire, ms) => ({ clear: baseClock.setTimeout(fire, ms).cancel }),
 };
 
-/** The engine's generator: good enough to spread reconnects. */
+/** `Math.random`, which is good enough to spread reconnects. */
 export const systemRandom: Random = { next: () => Math.random() };

@@ -11,15 +11,14 @@ import type { Clock, Timer } from "./clock.ts";
 import { ClientError } from "./errors.ts";
 import type { ResolvedOptions } from "./options.ts";
 
-/** An outcome with the 1,000 longest rejections that a broker may list stays well below this. */
+/** The maximum size of a response. An outcome with 1,000 rejections of the maximum length stays well below it. */
 const responseBytesMax = 16 * 1024 * 1024;
 
-/** What a connection needs of the client. */
 export interface ConnectionDeps {
   readonly clock: Clock;
   /** Ends the attempt, or the connection. */
   readonly signal: AbortSignal;
-  /** The broker sent GOAWAY: open streams may finish, new ones belong elsewhere. */
+  /** Called on a graceful GOAWAY. Open streams may finish, but new ones need another connection. */
   readonly onGoAway: () => void;
 }
 
@@ -34,9 +33,9 @@ export interface ConnectionDeps {
 export class BrokerConnection {
   /** Calls over this connection, in the gRPC protocol. */
   readonly transport: Transport;
-  /** The broker's address, in the form of URLs: Connect compares it. */
+  /** The broker's origin. Connect compares it with the transport's base URL. */
   readonly authority: string;
-  /** The `:authority` of calls. Node's own lacks the brackets of an IPv6 address. */
+  /** The `:authority` header of calls. Node's default lacks the brackets of an IPv6 address. */
   readonly #host: string;
   readonly #session: ClientHttp2Session;
   readonly #socket: Socket;
@@ -124,7 +123,7 @@ export class BrokerConnection {
       }
       return new BrokerConnection(broker, { session, socket }, options, deps);
     } catch (error) {
-      session.on("error", () => {}); // Destroying may emit again what was reported already.
+      session.on("error", () => {}); // Destroying the session may emit the same error again.
       session.destroy();
       socket?.destroy();
       throw error;
@@ -136,7 +135,7 @@ export class BrokerConnection {
     }
   }
 
-  /** Whether a broker speaks HTTP/2 in time; the connection is closed again. */
+  /** Probes whether a broker completes an HTTP/2 handshake in time, and closes the connection again. */
   static async isAnswered(broker: string, options: ResolvedOptions, deps: ConnectionDeps): Promise<boolean> {
     try {
       const connection = await BrokerConnection.open(broker, options, deps);
@@ -164,7 +163,8 @@ export class BrokerConnection {
     options: Omit<ClientSessionRequestOptions, "signal">,
   ): Promise<ClientHttp2Stream> {
     return new Promise((resolve) => {
-      // Node would fail the stream on the next tick, which from a timer is before Connect listens: that ends the process.
+      // Node would fail the stream on the next tick. When called from a timer, that is before Connect listens for errors, and
+      // the unhandled error would end the process.
       if (this.#session.closed || this.#session.destroyed)
         throw new ConnectError(
           `${this.authority} accepts no more calls on this connection`,
@@ -184,7 +184,7 @@ export class BrokerConnection {
     await this.#closed;
   }
 
-  /** A session that closed gracefully waits until the broker closes the socket, which some never do. */
+  /** Destroys the socket too, because a gracefully closed session waits for the peer to close it, which some never do. */
   #destroy(reason: ClientError | undefined): void {
     this.#session.destroy(reason);
     this.#socket.destroy();

@@ -16,14 +16,14 @@ type Sent = Readonly<Record<keyof MetricDescription, string>>;
 type Send = (metrics: Sent[]) => Promise<unknown>;
 
 const descriptionsMax = 50_000;
-/** With the longest strings, a call stays below the limit of a message. */
+/** The number of descriptions in one call. Even with the longest strings, the call stays below the message size limit. */
 const perCallMax = 250;
 const resendMs = 600_000;
 
 /** Sends each description to the connected broker once in ten minutes, however often it is added. */
 export class Descriptions {
   readonly #clock: Clock;
-  /** The keys of those that were added since {@link #sinceMs}. */
+  /** The keys of the descriptions that were added since {@link #sinceMs}. */
   readonly #added = new Set<string>();
   #sinceMs = Number.NEGATIVE_INFINITY;
   readonly #waiting = new Map<string, Sent>();

@@ -36,7 +36,7 @@ export class ClientError extends Error {
     this.broker = options.broker;
   }
 
-  /** An error of another copy of this package is known by its code: npm installs two where versions differ. */
+  /** Makes `instanceof` recognise errors from other copies of this package, which npm installs when versions differ. */
   static override [Symbol.hasInstance](error: unknown): boolean {
     return this === ClientError
       ? error instanceof Error && "code" in error && String(error.code).startsWith("CLIENT_")

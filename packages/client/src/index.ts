@@ -1,9 +1,9 @@
 /**
- * Reports metrics to mon brokers: buffers while they are away, streams in numbered batches, fails over.
+ * Reports metrics to mon brokers. The client streams numbered batches, buffers during outages, and fails over.
  *
- * What a program hands over is always in one of four places, and `ledger` says how much is in each: acked, rejected,
- * dropped, or still buffered. Nothing is acked before a broker said that it is stored, or queued where
- * that was asked for, and nothing is given up silently.
+ * Every report is in one of four states, which `ledger` counts: acked, rejected, dropped or buffered. A report is acked only
+ * after a broker has confirmed that it is stored, or queued if the client asked for that. Nothing is dropped without being
+ * counted.
  *
  * @packageDocumentation
  */

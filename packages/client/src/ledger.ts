@@ -4,7 +4,7 @@ export interface Count {
   readonly samples: number;
 }
 
-/** Counters of everything passed to `report`, in one unit: `sent = acked + rejected + dropped + buffered`. */
+/** Counters of either the reports or the samples passed to `report`: `sent = acked + rejected + dropped + buffered`. */
 export interface Tally {
   /** Passed to `report`. */
   readonly sent: number;
@@ -13,8 +13,8 @@ export interface Tally {
   /** Rejected permanently by a broker. A report counts here when none of its samples was stored. */
   readonly rejected: number;
   /**
-   * Dropped by the client: buffer full, too large, or stopped. What was in flight when the client stopped may be stored
-   * nevertheless.
+   * Dropped by the client because the buffer was full, the report was too large, or the client stopped. A report that was in
+   * flight at the stop may still have been stored.
    */
   readonly dropped: number;
   /** In the client's buffer: waiting, in flight, or waiting for a retry. */
@@ -33,7 +33,7 @@ function emptyTally(): MutableTally {
   return { sent: 0, acked: 0, rejected: 0, dropped: 0, buffered: 0 };
 }
 
-/** Counts each report when it arrives and when it leaves; `buffered` is counted, never derived. */
+/** Counts each report when it arrives and when it leaves. `buffered` has its own counter, and is not derived from the others. */
 export class Ledger {
   readonly #reports: MutableTally = emptyTally();
   readonly #samples: MutableTally = emptyTally();

@@ -20,7 +20,6 @@ export interface LinkEnd {
   readonly error?: ClientError;
 }
 
-/** What a link needs of the client. */
 export interface LinkDeps {
   readonly broker: string;
   readonly options: ResolvedOptions;
@@ -30,13 +29,13 @@ export interface LinkDeps {
   readonly signal: AbortSignal;
   readonly onConnected: (connection: BrokerConnection) => void;
   readonly onSettled: (settlement: Settlement) => void;
-  /** The broker is silent; the signal is aborted when it answers again or the link has ended. */
+  /** Called when the broker is silent. The signal is aborted when it answers again or the link ends. */
   readonly onSilent: (signal: AbortSignal) => void;
 }
 
 /**
- * One connection with one `Report` stream: it takes batches from the session as fast as window and transport allow, and
- * returns their outcomes. Batches without an outcome go back to the session when it ends.
+ * One connection with one `Report` stream. It takes batches from the session as fast as the window and the transport allow, and
+ * passes their outcomes back. When the link ends, batches without an outcome are queued again.
  */
 export class Link {
   readonly #deps: LinkDeps;
@@ -166,7 +165,7 @@ export class Link {
     this.#wakeTimer = clock.setTimeout(() => this.wake(), Math.max(1, atMs - monotonicNow(clock)));
   }
 
-  /** One timer that checks the session when it fires, instead of one per batch. */
+  /** Enforces the ack timeout with a single timer that checks the session when it fires, rather than with one timer per batch. */
   #armAckTimer(): void {
     const { broker, options, session, clock } = this.#deps;
     const sinceMs = session.unackedSinceMs ?? monotonicNow(clock);

@@ -7,32 +7,32 @@ export type ClientTls = Pick<
 >;
 
 /**
- * The durability that an ack needs: `stored` waits for the broker's store; `queued` accepts a durable queue before it, which
- * answers sooner while the store is slow. A broker without a queue stores the reports.
+ * The durability that an ack requires. `stored` waits for the broker's store. `queued` also accepts a durable queue in front of
+ * the store, which answers sooner while the store is slow. A broker without a queue always stores the reports.
  */
 export type AckDurability = "stored" | "queued";
 
-/** How a client finds brokers, how much it keeps, and how long it waits. */
+/** The options of a client. */
 export interface ClientOptions {
   /** Addresses of brokers, `http://host:port` (HTTP/2 without TLS) or `https://host:port`; tried in random order. */
   readonly brokers: readonly string[];
   /**
-   * The most reports in the buffer, waiting and in flight together. When it is full, a new report replaces the oldest
-   * waiting one. Default 100,000. A small buffer drops reports in a short outage; a large one costs only memory.
+   * The maximum number of buffered reports, both waiting and in flight. In a full buffer, a new report replaces the oldest
+   * waiting one. Default 100,000. A small buffer drops reports even in a short outage; a large one costs only memory.
    */
   readonly bufferReportsMax?: number;
-  /** The most bytes of encoded reports in the buffer. Default 64 MiB: at 550 B a report, about 120,000. */
+  /** The maximum size of the buffered reports, encoded. Default 64 MiB, which is about 120,000 reports of 550 bytes. */
   readonly bufferBytesMax?: number;
   /**
-   * The most batches without an outcome on the stream. Default 8: with batches of 1 MiB, the 8 MiB that a broker takes
-   * from one connection. 1 waits a round trip and a flush after each batch.
+   * The maximum number of batches in flight. Default 8, which with batches of 1 MiB matches the 8 MiB that a broker accepts
+   * from one connection. With 1, each batch waits for the round trip and the disk sync of the previous one.
    */
   readonly windowBatches?: number;
-  /** The most reports in a batch. Default 100; larger batches save little. */
+  /** The maximum number of reports in a batch. Default 100; larger batches gain little. */
   readonly batchReportsMax?: number;
-  /** The most samples in a batch. Default 10,000, what a broker takes by default; it rejects a batch with more. */
+  /** The maximum number of samples in a batch. Default 10,000, a broker's default limit. A broker rejects larger batches. */
   readonly batchSamplesMax?: number;
-  /** Bytes after which a batch takes no further report. Default 1 MiB. */
+  /** The maximum size of a batch in bytes. A larger report is sent alone. Default 1 MiB. */
   readonly batchBytesMax?: number;
   /**
    * The largest message that a broker takes, in bytes; a report that does not fit in one by itself is dropped as
@@ -46,14 +46,14 @@ export interface ClientOptions {
   readonly lingerMs?: number;
   /** The durability that an ack needs. Default `stored`. */
   readonly durability?: AckDurability;
-  /** How long a broker may take until it speaks HTTP/2, in milliseconds. Default 5,000. */
+  /** The timeout for connecting and completing the HTTP/2 handshake, in milliseconds. Default 5,000. */
   readonly connectTimeoutMs?: number;
-  /** How long batches may be in flight without any outcome until the stream is replaced, in milliseconds. Default 30,000. */
+  /** The stream is replaced if batches are in flight and no outcome arrives for this many milliseconds. Default 30,000. */
   readonly ackTimeoutMs?: number;
   /**
-   * How long a broker that owes an answer may be silent, pings included, until the client tries others, in milliseconds. Default
-   * 800. The client moves to the first broker that answers and stays when none does, so a low value costs connections, not
-   * reports.
+   * If the client is waiting for a broker that sends nothing for this many milliseconds, not even a ping response, it probes
+   * the other brokers. Default 800. It moves to the first one that answers and stays if none does, so a low value costs
+   * connections, not reports.
    */
   readonly silenceTimeoutMs?: number;
   /**
@@ -107,7 +107,7 @@ export const defaults: Omit<ResolvedOptions, "brokers"> = Object.freeze({
   tls: Object.freeze({}),
 });
 
-/** The longest timer that Node keeps; a longer one would fire at once. */
+/** Node's maximum timer delay. A longer timer would fire immediately. */
 const timerMsMax = 0x7fffffff;
 
 const ranges: Readonly<Record<string, readonly [min: number, max: number]>> = {

@@ -4,24 +4,24 @@ import type { ReportRing } from "@mon/proto";
 /** How long a failed broker is avoided, in milliseconds. */
 const shunMs = 600_000;
 
-/** Where the reports of a host belong. */
+/** The broker that owns a host's reports. */
 interface Place {
-  /** The address of their broker; undefined while that is avoided. */
+  /** The broker's address; undefined if it is unknown or is being avoided after a failure. */
   readonly broker: string | undefined;
-  /** How long that is valid, in milliseconds, unless the ring changes. */
+  /** The time until the host's next bucket, when the owner may change, in milliseconds. */
   readonly forMs: number;
 }
 
-/** Finds the broker of a host by the ring that brokers sent last. */
+/** Finds the broker that owns a host, using the hash ring from the last registration. */
 export class Placement {
   /** Addresses of brokers, by id. */
   #brokers: ReadonlyMap<string, string> = new Map();
-  /** Failed brokers, and until when to avoid them, by the monotonic clock. No more than there are brokers. */
+  /** The failed brokers, each with the monotonic time until which it is avoided. Only known brokers are kept. */
   readonly #shunned = new Map<string, number>();
   #ring: HashRing | undefined;
   #told = "";
 
-  /** Applies a broker's answer. @param protocol - of the other brokers: `http:` or `https:` */
+  /** Updates the ring from a registration response. @param protocol - the URL scheme of the brokers: `http:` or `https:` */
   learn(told: ReportRing | undefined, protocol: string): void {
     const { members = [], parameters, epoch } = told?.ring ?? {};
     const addresses = members.map(({ nodeId }, i) => [nodeId, told?.agentAddresses[i] ?? ""] as const);
@@ -48,20 +48,21 @@ export class Placement {
         parameters: { vnodes, hash, seed, shardBucketMs: Number(shardBucketMs), replicationFactor },
       });
     } catch (error) {
-      // A later version may place keys in a way unknown here; any broker accepts reports.
+      // A newer broker may use a placement that this client does not know. That is harmless, since any broker accepts reports.
       if (!(error instanceof RingError || error instanceof RangeError)) throw error;
     }
   }
 
-  /** A broker failed: it is avoided for ten minutes. @param atMs - by the monotonic clock */
+  /** Avoids a failed broker for ten minutes. @param atMs - the monotonic time */
   shun(broker: string, atMs: number): void {
     if ([...this.#brokers.values()].includes(broker)) this.#shunned.set(broker, atMs + shunMs);
   }
 
   /**
-   * The broker of a host's reports from now on; undefined when no ring is known, or each report has another broker. O(1).
+   * Returns the current owner of a host's reports; undefined if no ring is known, or if the ring places each report separately.
+   * O(1).
    *
-   * @param atMs - the same instant by the monotonic clock
+   * @param atMs - `nowMs` by the monotonic clock
    */
   of(hostId: string, nowMs: number, atMs: number = nowMs): Place | undefined {
     const ring = this.#ring;

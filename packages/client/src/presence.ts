@@ -7,7 +7,7 @@ export interface Registration {
   readonly hostId: string;
   /** Name of the program. */
   readonly agentName: string;
-  /** Its version, as semver. */
+  /** The program's version, as semver. */
   readonly agentVersion: string;
   /** Facts about the machine; a broker accepts 32 entries of 1,024 bytes. */
   readonly metadata?: Readonly<Record<string, string>> | undefined;
@@ -19,7 +19,7 @@ export interface PresenceCalls {
   heartbeat(hostId: string): Promise<HeartbeatResponse>;
 }
 
-/** The most hosts that one client registers. */
+/** The maximum number of hosts that one client can register. */
 const registrationsMax = 1_000;
 
 /** The bounds of the heartbeat interval, whatever a broker asks for. */
@@ -32,8 +32,8 @@ interface Host {
 }
 
 /**
- * Registers hosts with the connected broker and sends their heartbeats at the interval that the broker asks for. A failed
- * heartbeat is followed by the next one, a failed registration by that of the next connection.
+ * Registers hosts with the connected broker, and sends their heartbeats at the interval that the broker asks for. A failed
+ * heartbeat is not retried, and a failed registration is repeated on the next connection.
  */
 export class Presence {
   readonly #clock: Clock;
@@ -82,7 +82,7 @@ export class Presence {
     for (const hostId of this.#hosts.keys()) {
       this.announce(hostId).then(
         (response) => response !== undefined && onRegistered(hostId, response),
-        () => {}, // The next connection registers again; the stream itself tells what is wrong with this one.
+        () => {}, // The next connection registers again; the report stream surfaces errors of this one.
       );
     }
   }
@@ -100,7 +100,7 @@ export class Presence {
     const waitMs = Math.min(Math.max(intervalMs, heartbeatMsMin), heartbeatMsMax);
     host.timer?.clear();
     host.timer = this.#clock.setTimeout(() => {
-      calls.heartbeat(host.registration.hostId).catch(() => {}); // The next heartbeat makes it good.
+      calls.heartbeat(host.registration.hostId).catch(() => {}); // The next heartbeat replaces a failed one.
       this.#beat(host, calls, intervalMs);
     }, waitMs);
   }

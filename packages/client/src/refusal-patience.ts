@@ -1,15 +1,15 @@
 import { Backoff, type Random } from "@mon/base";
 import type { Settlement } from "./settlement.ts";
 
-/** How long a broker may refuse everything until another is tried: initially and at most, in milliseconds. */
+/** The initial and the maximum time that a broker may refuse all reports before another is tried, in milliseconds. */
 const patienceMsMin = 2_000;
 const patienceMsMax = 30_000;
 
 /**
  * Decides when to leave a broker that answers but stores nothing, for example because it is partitioned or its clock is wrong.
  *
- * All brokers may be in that state. So each broker gets twice the time of the one before, until one stores something, and a
- * random factor between 1 and 2 keeps clients from moving together.
+ * All brokers may be in that state, so the time doubles with each broker until one stores something. A random factor between 1
+ * and 2 keeps clients from moving at the same time.
  */
 export class RefusalPatience {
   readonly #random: Random;

@@ -18,7 +18,7 @@ export interface SampleInput {
   readonly stale?: boolean | undefined;
 }
 
-/** A sample whose labels and kind may also have the form of `@mon/proto` and `@mon/store`: a list, and a number of `Kind`. */
+/** A sample whose labels may also be a list and whose kind a number, as in `@mon/proto` and `@mon/store`. */
 export interface AnySampleInput extends Pick<SampleInput, "name" | "value" | "stale"> {
   readonly labels?: SampleInput["labels"] | readonly { readonly name: string; readonly value: string }[];
   readonly kind?: SampleInput["kind"] | 0 | 1 | 2;
@@ -132,7 +132,7 @@ function writeSample(writer: BinaryWriter, { sample, kind, labels }: SortableSam
 /** `items` in order: the array itself when it is sorted, which is the common case, else a sorted copy. */
 function sorted<T>(items: readonly T[], compare: (a: T, b: T) => number): readonly T[] {
   for (let index = 1; index < items.length; index += 1) {
-    // Both places are below the length.
+    // Both indexes are below the length.
     if (compare(items[index - 1] as T, items[index] as T) > 0) return items.toSorted(compare);
   }
   return items;
@@ -156,8 +156,8 @@ function compareLabelNames(a: LabelEntry, b: LabelEntry): number {
 }
 
 /**
- * Compares as the UTF-8 bytes of both compare. UTF-16 units compare the same way, except that surrogates, which stand
- * for the code points beyond U+FFFF, come before U+E000 to U+FFFF.
+ * Compares strings by their UTF-8 bytes. That equals UTF-16 order, except that surrogates, which encode code points above
+ * U+FFFF, must be moved after U+E000 to U+FFFF.
  */
 function compareBytewise(a: string, b: string): number {
   if (a === b) return 0;

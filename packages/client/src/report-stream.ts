@@ -5,7 +5,7 @@ import type { BrokerConnection } from "./connection.ts";
 import type { ResolvedOptions } from "./options.ts";
 import type { Batch } from "./session.ts";
 
-/** `MonitorService.Report` with the reports of a request as bytes: the same on the wire, encoded only once. */
+/** `MonitorService.Report` with the reports declared as bytes. The wire format is the same, and reports are not encoded again. */
 const reportMethod: DescMethodBiDiStreaming<typeof ReportBatchSchema, typeof ReportResponseSchema> = {
   ...MonitorService.method.report,
   input: ReportBatchSchema,
@@ -14,7 +14,7 @@ const reportMethod: DescMethodBiDiStreaming<typeof ReportBatchSchema, typeof Rep
 /**
  * Opens the `Report` stream, sends batches and receives outcomes until either side ends it.
  *
- * @param batches - pulled one at a time, the next when the transport has taken the last; its end closes the sending side
+ * @param batches - pulled one at a time, as the transport accepts them; their end half-closes the stream
  * @throws the error of Connect when the stream fails
  */
 export async function* reportStream(
@@ -33,7 +33,7 @@ export async function* reportStream(
   yield* response.message;
 }
 
-/** The value for the request; undefined for the default. */
+/** Maps the option to the request's field. `stored` is the default, so it is left unspecified. */
 const asked = { stored: Durability.UNSPECIFIED, queued: Durability.QUEUED } as const;
 
 async function* requestsOf(

@@ -9,7 +9,7 @@ export interface EncodedReport {
   /** A `mon.v1.Report` on the wire. The session keeps the array and does not change it. */
   readonly bytes: Uint8Array;
   readonly samples: number;
-  /** See `ReportInput.scraped`. It applies to a whole batch, so the reports of a batch agree in it. */
+  /** See `ReportInput.scraped`. The flag applies to a whole batch, so all reports of a batch have the same value. */
   readonly scraped?: boolean | undefined;
 }
 
@@ -45,18 +45,18 @@ export interface SessionOptions {
   readonly lingerMs: number;
 }
 
-/** The largest encoding of a batch around its reports: tag and number, and for each report tag and length. */
+/** The maximum encoding overhead of a batch (tag and sequence number) and of each report in it (tag and length). */
 const batchOverheadBytes = 6;
 const reportOverheadBytes = 6;
 
-/** How long a refused report waits at least and at most, whatever the broker says. */
+/** Bounds on the retry delay that a broker may ask for. */
 const retryDelayMsMin = 10;
 const retryDelayMsMax = 60_000;
 
 const sequenceMax = 0xffff_ffff;
 
 interface Held extends EncodedReport {
-  /** Counts pushed reports; smaller is older. */
+  /** The report's position in the order of pushes. */
   readonly order: number;
   readonly pushedAtMs: number;
 }
@@ -128,7 +128,7 @@ export class ReportSession {
     return this.#underWay.size;
   }
 
-  /** Since when batches are in flight without any outcome; undefined when none is. */
+  /** The time since which batches have been in flight without any outcome arriving; undefined if none is in flight. */
   get unackedSinceMs(): number | undefined {
     return this.#unackedSinceMs;
   }
@@ -185,7 +185,7 @@ export class ReportSession {
     return { result: reports > 0 ? "displaced" : "buffered", dropped: { reports, samples } };
   }
 
-  /** Counts a report that is not buffered. */
+  /** Counts a report that was dropped without entering the buffer. */
   turnAway(samples: number): void {
     this.#ledger.turnAway(samples);
   }
@@ -219,7 +219,7 @@ export class ReportSession {
   /**
    * Applies the outcome of a batch.
    *
-   * @returns what it means, or undefined when no batch with this number is in flight
+   * @returns the settlement, or undefined if no batch with this number is in flight
    */
   settle(sequence: number, outcome: Outcome, nowMs: number): Settlement | undefined {
     const reports = this.#underWay.get(sequence);
@@ -250,7 +250,7 @@ export class ReportSession {
     return settlement;
   }
 
-  /** The stream has ended: everything in flight waits again, in the order of the pushes. */
+  /** Puts all reports in flight back at the front of the queue, in their original order. Call it when the stream has ended. */
   disconnect(): void {
     const reports = [...this.#underWay.values()].flat().sort((a, b) => a.order - b.order);
     this.#underWay.clear();
@@ -381,7 +381,7 @@ export class ReportSession {
     this.#release(held);
   }
 
-  /** Frees the space of a report, and counts it off the marks after it. */
+  /** Frees a report's space in the buffer, and counts it as done for the marks that wait for it. */
   #release(held: Held): void {
     this.#bufferedReports -= 1;
     this.#bufferedBytes -= held.bytes.length;

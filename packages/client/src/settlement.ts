@@ -3,13 +3,13 @@ import type { Count } from "./ledger.ts";
 
 /** What an outcome means for the reports of its batch. */
 export interface Settlement {
-  /** Reports of which something is stored, and the samples stored. */
+  /** The reports of which at least one sample was stored, and the number of stored samples. */
   readonly acked: Count;
-  /** Reports of which nothing will be stored, and the samples rejected, of those reports or of others. */
+  /** The reports that were rejected completely, and the number of rejected samples in all reports. */
   readonly rejected: Count;
   /** Positions in the batch of the reports to send again, ascending. */
   readonly refused: readonly number[];
-  /** Why samples or reports were rejected; none of a refused report, which is sent again. */
+  /** The reasons for the rejections. Those of refused reports are omitted, since these are sent again. */
   readonly rejections: readonly Rejection[];
 }
 
@@ -17,8 +17,8 @@ export interface Settlement {
  * Evaluates an outcome. Whatever it lists neither as rejected nor as refused is stored; positions outside the batch are
  * ignored and a sample that is listed twice counts once, so the parts always add up to the batch.
  *
- * A broker lists at most 1,000 rejections. When it omitted some, its totals tell how much was stored, within the bounds of
- * the list.
+ * A broker lists at most 1,000 rejections. If it omitted some, the counts come from its totals, but never fall below what the
+ * list shows.
  *
  * @param sampleCounts - samples of each report, in the order of the batch
  */

@@ -1,7 +1,6 @@
 import { monotonicNow } from "@mon/base";
 import type { Clock, Timer } from "./clock.ts";
 
-/** What a silence watch works with. */
 export interface SilenceWatchDeps {
   readonly clock: Clock;
   /** How long a broker that owes an answer may be silent, in milliseconds. */
@@ -14,12 +13,12 @@ export interface SilenceWatchDeps {
   readonly onSilent: (signal: AbortSignal) => void;
 }
 
-/** Checks per silence timeout. */
+/** The number of checks within one silence timeout. */
 const looks = 4;
 
 /**
- * Detects a broker that owes an answer and is silent, because its process is suspended or its network is cut: the connection
- * stays open. One that is only slow to store reports still answers the ping that is sent after half of the time.
+ * Detects a broker that has stopped responding while its connection stays open, because its process is suspended or the network
+ * is cut. A broker that is merely slow to store reports still answers the ping that is sent after half of the timeout.
  *
  * There is one timer, and only while an answer is awaited.
  */
@@ -67,7 +66,7 @@ export class SilenceWatch {
     this.#schedule();
     if (this.#silence !== undefined) return;
     const nowMs = monotonicNow(clock);
-    // The broker has half of the time to answer, even when this process was suspended itself.
+    // The broker gets half of the timeout from the ping, even if this process was suspended before sending it.
     if (nowMs - (this.#askedMs ?? this.#heardMs) < timeoutMs / 2) return;
     if (this.#askedMs === undefined) {
       this.#askedMs = nowMs;

@@ -4,7 +4,7 @@ import { expect, test } from "vitest";
 import { BrokerRotation } from "../src/backoff.ts";
 
 const seed = Number(process.env.SEED ?? 20261123);
-/** Waits as long as may be, and leaves brokers in the order that they were given in. */
+/** Gives the longest delays, and keeps the brokers in their configured order. */
 const highest = { next: () => 1 - Number.EPSILON };
 
 /** The generator of Numerical Recipes, chapter 7.1. */
@@ -57,7 +57,7 @@ test("clients with the same list spread at start, after a broker failed, and ove
     { length: 9_000 },
     () => new BrokerRotation(["a", "b", "c"], 100, 30_000, random),
   );
-  // Six standard deviations of what lots give to one of two brokers, and to one of more a little more.
+  // Six standard deviations of a broker's share among two, which is slightly more than needed among more brokers.
   const tolerance = 6 * Math.sqrt(rotations.length / 4);
   const expectEven = (brokers: readonly string[]): void => {
     const counts = countsOf(rotations);
@@ -69,7 +69,7 @@ test("clients with the same list spread at start, after a broker failed, and ove
   expectEven(["a", "b", "c"]);
   for (const rotation of rotations) if (rotation.current === "a") rotation.retry("failed");
   expectEven(["b", "c"]);
-  // They go by another name than what was given, and still count once.
+  // The learned names differ from the configured ones, and each broker still counts once.
   for (const rotation of rotations) rotation.learn(["a:1", "b:1", "c:1", "d:1"]);
   expectEven(["b", "c"]);
   for (const rotation of rotations) rotation.retry("released");
@@ -124,7 +124,7 @@ test("brokers that one tells of are tried, too, and are forgotten when none tell
     });
   rotation.learn(["b", "c", "d"]);
   expect(round(5)).toEqual(["a", "b", "c", "d", "a"]);
-  // The one at hand stays the choice although it is told of no more.
+  // The current broker stays selected although it is no longer in the learned list.
   round(2);
   expect(rotation.current).toBe("d");
   rotation.learn(["a"]);

@@ -14,7 +14,7 @@ import {
 } from "@mon/proto";
 import type { TestCertificate } from "../../../tools/harness/certificate.ts";
 
-/** What a broker of a test does with what it gets; by default it stores everything. */
+/** How a test broker responds. By default it stores everything. */
 export interface BrokerBehaviour {
   /** The outcome of a batch; a promise delays it and holds up the stream, undefined never answers. */
   outcome?: (
@@ -22,11 +22,11 @@ export interface BrokerBehaviour {
     context: HandlerContext,
   ) => MessageInitShape<typeof OutcomeSchema> | undefined | Promise<MessageInitShape<typeof OutcomeSchema>>;
   register?: (request: RegisterRequest) => MessageInitShape<typeof RegisterResponseSchema>;
-  /** Told of each connection as soon as it speaks HTTP/2. */
+  /** Called for each connection after its HTTP/2 handshake. */
   session?: () => void;
   /** Where it listens, as a URL has it; by default `127.0.0.1`. */
   host?: string;
-  /** What it shows who connects; absent for no TLS. */
+  /** The server's certificate; absent for no TLS. */
   tls?: TestCertificate;
 }
 
@@ -104,12 +104,12 @@ export class TestBroker implements AsyncDisposable {
     return this.requests.flatMap((request) => request.reports.map((report) => report.hostId));
   }
 
-  /** Resolves as soon as `condition` holds; looked at after each thing received. */
+  /** Resolves as soon as `condition` holds. It is checked after each received message. */
   async until(condition: () => boolean): Promise<void> {
     while (!condition()) await new Promise<void>((resolve) => this.#watchers.push(resolve));
   }
 
-  /** Asks every client to move elsewhere, in good order or with a code of HTTP/2 that says what is wrong. */
+  /** Sends GOAWAY to every client, either gracefully or with an HTTP/2 error code. */
   goAway(code?: number): void {
     for (const session of this.#sessions) session.goaway(code);
   }
@@ -119,7 +119,7 @@ export class TestBroker implements AsyncDisposable {
     for (const session of this.#sessions) session.destroy();
   }
 
-  /** Dies: no goodbye, and the port is free again. */
+  /** Stops abruptly, without GOAWAY, and frees the port. */
   async kill(): Promise<void> {
     const closed = this.#server.listening ? once(this.#server, "close") : Promise.resolve();
     this.#server.close();

@@ -19,7 +19,7 @@ import { TestBroker } from "./broker.ts";
 /** Reconnects at once, so that a test waits for events only. */
 const quick = { backoffMsMin: 1, backoffMsMax: 20, stopTimeoutMs: 2_000 } satisfies Partial<ClientOptions>;
 
-/** Has lots fall so that brokers are tried in the order they are given in. */
+/** A random source with which brokers are tried in their configured order. */
 const inOrder = { next: () => 1 - Number.EPSILON };
 
 function clientOf(brokers: readonly string[], options: Partial<ClientOptions> = {}): MonClient {
@@ -48,7 +48,7 @@ async function nextEvent<T>(
   return event as T;
 }
 
-/** Resolves when the client's books fulfil a condition; looked at after each turn of the event loop. */
+/** Resolves when the client's ledger meets a condition. It is checked after each turn of the event loop. */
 async function untilLedger(client: MonClient, condition: (ledger: LedgerSnapshot) => boolean): Promise<void> {
   while (!condition(client.ledger)) await new Promise((resolve) => setImmediate(resolve));
 }
@@ -156,14 +156,14 @@ test("a broker that is killed and comes back on its port loses no report, and th
   client.start();
   await dead;
   expectBalanced(client.ledger);
-  // The second answer may have died with its sender.
+  // The second response may have been lost when the broker died.
   const { acked, buffered } = client.ledger.reports;
   expect(acked).toBeGreaterThanOrEqual(10);
   expect(buffered).toBe(100 - acked);
   await using second = await TestBroker.start({}, port);
   await client.flush();
   expect(client.ledger.reports).toEqual({ sent: 100, acked: 100, rejected: 0, dropped: 0, buffered: 0 });
-  // All that has no outcome, in order, and nothing else.
+  // Exactly the reports without an outcome are sent again, in order.
   expect(second.hostIds).toEqual(Array.from({ length: buffered }, (_, index) => `h${index + acked}`));
 });
 
@@ -314,7 +314,7 @@ test("GOAWAY is obeyed without loss: the stream ends in good order, and lots say
   client.start();
   await client.flush();
   expect((await released).error).toBeUndefined();
-  // These lots fall on the last.
+  // This random source picks the last broker.
   expect([broker.streams, broker.streamsEnded, other.streams]).toEqual([1, 1, 1]);
   expect([...broker.hostIds, ...other.hostIds]).toEqual(
     Array.from({ length: 20 }, (_, index) => `h${index}`),
@@ -530,7 +530,7 @@ test("register without a broker can be cancelled, and ends with the client", asy
 });
 
 test("a connection whose pings go unanswered is replaced", async () => {
-  // Speaks HTTP/2 just enough to be believed: its settings, and then nothing.
+  // A server that sends its HTTP/2 settings and then nothing more.
   const mute = createTcpServer((socket) => {
     socket.on("error", () => {});
     socket.write(Buffer.from([0, 0, 0, 4, 0, 0, 0, 0, 0]));

@@ -1,7 +1,7 @@
 import { once } from "node:events";
 import { type AddressInfo, connect, createServer, type Server, type Socket } from "node:net";
 
-/** A way to a broker that can stand still, as the broker's process may: connections are open and taken, and nothing comes. */
+/** A proxy that can freeze like a suspended broker: it keeps and accepts connections, but forwards nothing. */
 export class FrozenWay implements AsyncDisposable {
   readonly #server: Server;
   readonly #sockets = new Set<Socket>();

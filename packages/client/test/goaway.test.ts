@@ -13,7 +13,10 @@ const codes: [string, number][] = [
   ["because of too many pings", constants.NGHTTP2_ENHANCE_YOUR_CALM],
 ];
 
-/** When the first connection is told to go: each sets it up, and resolves when it was told, or cannot wait for that. */
+/**
+ * The moments at which the first connection gets GOAWAY. Each function arranges it, and resolves when it was sent, if it can
+ * tell.
+ */
 const moments: Record<string, (broker: TestBroker, go: () => void) => Promise<void> | undefined> = {
   "while it is made": ({ behaviour }, go) => {
     behaviour.session = go;
@@ -42,7 +45,7 @@ const moments: Record<string, (broker: TestBroker, go: () => void) => Promise<vo
   },
 };
 
-/** Unhandled errors fail a run of Vitest, so each of these also shows that the process lives on. */
+/** Unhandled errors fail a Vitest run, so each test also shows that the process survives. */
 describe.each(codes)("a connection that is told to go %s", (_, code) => {
   it.each(Object.keys(moments))("%s is replaced, and everything is acknowledged (R31)", async (moment) => {
     await using broker = await TestBroker.start();
@@ -65,7 +68,7 @@ describe.each(codes)("a connection that is told to go %s", (_, code) => {
     };
     report("before");
     await set;
-    // Where nothing is acknowledged by the old connection, ending it is what lets a batch go by the next.
+    // If the old connection acknowledges nothing, a batch can use the next connection only after the old one has ended.
     await broker.until(() => told);
     report("after");
     await broker.until(() => broker.connections > 1 && broker.hostIds.includes("after"));

@@ -18,7 +18,7 @@ const parameters = {
 };
 const ring = createRing({ members: nodeIds.map((id) => ({ id })), parameters });
 
-/** As a broker tells of it. */
+/** Returns a ring as a broker sends it. */
 function told({ shardBucketMs = hourMs, hash = parameters.hash, addresses = nodeIds } = {}) {
   return {
     ring: {
@@ -30,7 +30,7 @@ function told({ shardBucketMs = hourMs, hash = parameters.hash, addresses = node
   };
 }
 
-/** A placement that was told so. */
+/** Returns a placement that has learned that ring. */
 function placementOf(options: Parameters<typeof told>[0] = {}): Placement {
   const placement = new Placement();
   // Messages also have the names of their types, which do not matter here.
@@ -63,7 +63,7 @@ test("a broker that failed is no choice for ten minutes", () => {
   expect(placement.of("web-1", 600_000)?.broker).toBe(broker);
 });
 
-/** Three brokers that tell of each other. */
+/** Starts three brokers that list each other as members. */
 async function startBrokers({ shardBucketMs = hourMs } = {}): Promise<readonly TestBroker[]> {
   const brokers = await Promise.all(nodeIds.map(() => TestBroker.start()));
   const addresses = brokers.map(({ port }) => `127.0.0.1:${port}`);
@@ -86,7 +86,7 @@ async function untilAt(client: MonClient, url: string): Promise<void> {
   while (client.broker !== url) await once(client, "connected");
 }
 
-/** Has agents of all hosts register with the first broker, and report. @returns the part of reports that came to another than their owner */
+/** Registers agents of all hosts with the first broker, and reports. @returns the share of reports that missed their owner */
 async function forwardedPart(preferOwner: boolean): Promise<number> {
   const brokers = await startBrokers();
   const clients: MonClient[] = [];
@@ -128,7 +128,7 @@ test.each([
 ])("a client whose connection got old goes to %s", async (_, shardBucketMs, next) => {
   const brokers = await startBrokers({ shardBucketMs });
   const hostId = hostIds.find((id) => ring.ownerOf(id, nowMs) === "a")!;
-  // These lots fall on the last.
+  // This random source picks the last broker.
   const random = { next: () => 1 - Number.EPSILON };
   const clock = { now: () => nowMs, setTimeout: systemClock.setTimeout };
   await using client = createClient({ brokers: [brokers[0]!.url], backoffMsMin: 1 }, { clock, random });
@@ -142,12 +142,12 @@ test.each([
 test("a client moves on when its host's reports come to belong to another, and loses nothing", async () => {
   const brokers = await startBrokers();
   const clock = new VirtualClock();
-  // A host that changes hands at the end of its bucket.
+  // Pick a host whose owner changes at the end of its bucket.
   const hostId = hostIds.find(
     (id) => ring.ownerOf(id, clock.now()) !== ring.ownerOf(id, clock.now() + hourMs),
   )!;
   const ownerUrl = (): string => brokers[nodeIds.indexOf(ring.ownerOf(hostId, clock.now())!)]!.url;
-  // An hour passes at once: nothing else is to happen in it.
+  // The clock jumps by an hour, and no other timeout may fire meanwhile.
   const patient = { pingIntervalMs: 86_400_000, ackTimeoutMs: 86_400_000 };
   await using client = createClient(
     { brokers: brokers.map(({ url }) => url), backoffMsMin: 1, ...patient },

@@ -13,7 +13,7 @@ test("a broker that answers and stores nothing is left for one that stores", asy
   await using cutOff = await TestBroker.start({ outcome: () => ({ refusals, retryDelayMs: 1_000 }) });
   await using sound = await TestBroker.start();
   const clock = new VirtualClock();
-  // Every other reason to leave it takes longer than the test lets pass.
+  // All other timeouts are longer than the time that the test advances.
   const hour = 3_600_000;
   const patient = {
     silenceTimeoutMs: hour,

@@ -305,7 +305,7 @@ const step: fc.Arbitrary<Step> = fc.oneof(
   { weight: 2, arbitrary: fc.record({ kind: fc.constant("advance" as const), ms: fc.nat(70_000) }) },
 );
 
-/** The obvious model: what a perfect observer knows of each report. */
+/** A naive model that tracks the state of each report. */
 class Model {
   readonly fate = new Map<number, "kept" | "gone" | "dropped">();
   readonly samples = new Map<number, number>();
@@ -341,7 +341,7 @@ test("whatever happens, the ledger adds up, the window holds, and nothing is los
         expect(it.bufferedBytes).toBeLessThanOrEqual(limits.bufferBytesMax);
         expect(it.ledger.reports.buffered).toBe(it.bufferedReports);
       }
-      // Whatever is not gone by now comes out of the session, or was counted as dropped.
+      // Every remaining report must come out of the session or have been counted as dropped.
       it.disconnect();
       const left: number[] = [];
       for (let rounds = 0; it.bufferedReports > 0; rounds += 1) {

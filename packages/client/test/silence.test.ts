@@ -5,7 +5,7 @@ import { type ClientOptions, createClient, type MonClient } from "../src/index.t
 import { TestBroker } from "./broker.ts";
 import { FrozenWay } from "./frozen-way.ts";
 
-/** Has lots fall so that brokers are tried in the order they are given in. */
+/** A random source with which brokers are tried in their configured order. */
 const inOrder = { next: () => 1 - Number.EPSILON };
 
 /** Every other time limit is longer than a test may take. */
@@ -89,7 +89,7 @@ test("a broker that is slow to store reports, and answers pings, is not left", a
   for (let pings = 1; pings <= 5; pings++) {
     clock.advanceSync(silenceTimeoutMs / 2);
     await broker.until(() => broker.pings === pings);
-    // Its answer comes after that to the ping.
+    // The response to this call arrives after the ping's.
     await client.register({ hostId: "a", agentName: "test", agentVersion: "1.0.0" });
   }
   stored.resolve({ reportsStored: 1 });
