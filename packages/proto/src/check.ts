@@ -1,6 +1,6 @@
 /**
- * Checks on messages of strangers before they are decoded: how much decoding them makes, and that every field holds what the
- * contract says.
+ * Validates untrusted messages before they are decoded: it limits the number of objects that decoding would create, and checks
+ * each field against the schema.
  *
  * @packageDocumentation
  */

@@ -1,21 +1,20 @@
 import { MessageError } from "./check/message-error.ts";
 
-/** Bytes before each message: a flag that says whether it is compressed, and its length. */
+/** The size of the prefix of each message: a compression flag and the length. */
 export const frameHeadBytes = 5;
 
-/** Up to this size, memory for a message is allocated whole when its first bytes come. */
+/** A message up to this size gets its whole buffer when its first bytes arrive. */
 const leastBytes = 64 * 1024;
 
-/** Memory that is used again for messages. */
+/** A pool of reusable buffers for messages. */
 interface BufferPool {
-  /** @returns a buffer of at least so many bytes */
+  /** @returns a buffer of at least this size */
   take(bytes: number): Buffer;
   give(buffer: Uint8Array): void;
 }
 
-/** How frames are read. */
 export interface FrameReaderOptions {
-  /** A longer message is refused before its bytes are waited for. */
+  /** The maximum message size. A longer message is refused as soon as its prefix has arrived. */
   readonly messageBytesMax: number;
   /** Memory for messages that come in several pieces. By default each message gets its own. */
   readonly buffers?: BufferPool;
@@ -24,8 +23,8 @@ export interface FrameReaderOptions {
 }
 
 /**
- * Cuts the bytes of a gRPC call into messages, whatever pieces the bytes come in. A message that lies whole in one piece is
- * a view of it; one that is spread over several is joined as they come.
+ * Splits the byte stream of a gRPC call into messages. A message that lies within one piece of input is returned as a view, and
+ * one that spans several is copied together.
  *
  * @see https://github.com/grpc/grpc/blob/master/doc/PROTOCOL-HTTP2.md, "Length-Prefixed-Message"
  */
@@ -33,7 +32,7 @@ export class FrameReader {
   readonly #options: FrameReaderOptions;
   readonly #head = Buffer.alloc(frameHeadBytes);
   #headFilled = 0;
-  /** What has come of an incomplete message; undefined while none has begun. */
+  /** The buffer for an incomplete message; undefined between messages. */
   #message: Buffer | undefined;
   #filled = 0;
   /** The length of that message. */
@@ -96,7 +95,7 @@ export class FrameReader {
     return count;
   }
 
-  /** Memory grows with what has come, not with the length that a head claims. */
+  /** Grows the buffer with the bytes that have arrived, not to the untrusted length in the prefix. */
   #reserve(bytes: number): Buffer {
     const message = this.#message;
     if (message !== undefined && bytes <= message.length) return message;
@@ -136,7 +135,7 @@ function compressed(): MessageError {
   );
 }
 
-/** A message with its head. */
+/** Returns a message with its gRPC prefix. */
 export function grpcFrame(message: Uint8Array): Uint8Array {
   const frame = new Uint8Array(frameHeadBytes + message.length);
   writeFrameHead(frame, message.length);

@@ -1,5 +1,5 @@
 /**
- * The frames of gRPC's messages, without a gRPC library.
+ * gRPC's message framing, without a gRPC library.
  *
  * @packageDocumentation
  */

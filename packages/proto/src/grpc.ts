@@ -5,7 +5,7 @@
  */
 export * from "./gen/grpc/health/v1/health_pb.ts";
 export * from "./gen/grpc/reflection/v1/reflection_pb.ts";
-// Of the same names as those of v1.
+// These are renamed, because v1alpha has the same names as v1.
 export {
   ServerReflection as ServerReflectionAlpha,
   type ServerReflectionRequest as ServerReflectionAlphaRequest,

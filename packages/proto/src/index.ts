@@ -1,7 +1,7 @@
 /**
  * The wire contract of mon (`mon.v1`): messages and service descriptors for protobuf-es and Connect.
  *
- * What each message and field means, with its unit, stands in the comments that are generated from `proto/mon/v1`.
+ * The comments that are generated from `proto/mon/v1` describe each message and field, with its unit.
  *
  * @packageDocumentation
  */

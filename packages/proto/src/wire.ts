@@ -1,5 +1,6 @@
 /**
- * Twins of the hot messages, equal to them on the wire, whose reports are bytes for a scanner to read.
+ * Wire-compatible variants of the ingestion requests. Their reports are declared as bytes, so a server can scan them without
+ * decoding.
  *
  * @packageDocumentation
  */

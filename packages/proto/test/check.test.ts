@@ -20,7 +20,7 @@ import {
   WriteReplicasRequestSchema,
 } from "../src/index.ts";
 
-/** What is said of bytes; "fine" when nothing. */
+/** Returns the error message for some bytes, or "fine" if they are valid. */
 function verdict(desc: DescMessage, bytes: Uint8Array, elementsMax = 1_000): string {
   try {
     checkBinary(desc, bytes, elementsMax);
@@ -102,9 +102,9 @@ describe("checkBinary", () => {
       [ReplicaColumnSchema, [0x12, 2, 0x0a, 0], "labels[10]"],
       // An unknown field.
       [RegisterRequestSchema, [0x78, 0], "field 15"],
-      // A field that is no list, again and again: one of each of its four fields is free.
+      // A singular field that is repeated. The first four occurrences are free, because the message has four fields.
       [RegisterRequestSchema, [0x0a, 0], "host_id"],
-      // Unknown groups in each other.
+      // Nested unknown groups.
       [RegisterRequestSchema, [0x7b, 0x78, 0, 0x7c], "field 15"],
     ];
     for (const [desc, element, place] of many) {
@@ -148,7 +148,7 @@ describe("checkBinary", () => {
 
 const utf8 = (text: string): Uint8Array => new TextEncoder().encode(text);
 
-/** What is said of JSON. */
+/** Returns the error message for some JSON, as {@link verdict} does for bytes. */
 function jsonVerdict(desc: DescMessage, text: string | Uint8Array, elementsMax = 1_000): string {
   try {
     messageFromJson(desc, typeof text === "string" ? utf8(text) : text, elementsMax);

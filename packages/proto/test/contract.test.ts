@@ -73,7 +73,7 @@ describe("the .proto files", () => {
         ...service.methods.map((method) => `${service.name}.${method.name}`),
       ]),
     ];
-    // The reader of comments sees everything that the compiler sees.
+    // The simple parser above must find every declaration that the compiler finds.
     expect(declarations.map(({ path }) => path).sort()).toEqual(expected.sort());
     expect(declarations.filter(({ comment }) => comment === "").map(({ path }) => path)).toEqual([]);
   });

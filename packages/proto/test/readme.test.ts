@@ -10,7 +10,7 @@ import { AdminService, MetadataService, MonitorService, PromqlService, QueryServ
 const root = path.join(import.meta.dirname, "..");
 const snippets = await readmeSnippets(root);
 
-/** Stores all that it is sent, so it says. */
+/** A server that acknowledges every report. */
 const server = createServer(
   connectNodeAdapter({
     routes(router) {
@@ -31,7 +31,7 @@ it("the README's snippets type-check", async () => {
 it.each(snippets)(
   "the README's snippet at line $line prints what its comments say",
   async ({ code, prints }) => {
-    // Listening, so the address is no path.
+    // The server listens on a TCP port, so its address is an object.
     const { port } = server.address() as AddressInfo;
     expect(await runSnippet(root, code.replace("127.0.0.1:7400", `127.0.0.1:${port}`))).toEqual(prints);
   },

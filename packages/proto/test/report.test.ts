@@ -27,7 +27,7 @@ const report = create(ReportSchema, {
   ],
 });
 
-/** Field by field, by hand. */
+/** The expected encoding, written out field by field. */
 const golden = [
   "0a05 7765622d31", // host_id
   "11 00a8da769b010000", // timestamp_ms
@@ -129,7 +129,7 @@ describe("wire twins", () => {
     [PushBatchSchema, PushRequestSchema],
   ])("have the fields of the messages: %s and %s", (twin, message) => {
     const shape = (schema: typeof twin | typeof message): unknown =>
-      // An enum is a varint on the wire, and in a twin just that.
+      // An enum is a varint on the wire, and the wire-compatible variant declares it as a plain integer.
       schema.fields.map(({ name, number, fieldKind }) => [
         name,
         number,

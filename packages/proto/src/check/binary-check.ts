@@ -3,10 +3,10 @@ import type { DescMessage } from "@bufbuild/protobuf";
 import { MessageError, pathOf, tooManyElements } from "./message-error.ts";
 import { type FieldPlan, type MessagePlan, planOf, WireType } from "./message-plan.ts";
 
-/** Messages, or groups, that may lie in each other: as many as decoders take. */
+/** The maximum nesting depth of messages and groups, as in common decoders. */
 const depthMax = 100;
 
-/** What stands in a field, by its wire type. */
+/** Describes each wire type for error messages. */
 const contents: Readonly<Record<number, string>> = {
   [WireType.varint]: "a varint",
   [WireType.fixed64]: "64 bits",
@@ -18,16 +18,16 @@ const contents: Readonly<Record<number, string>> = {
 /** A message that is being read, and where in it the reader is. */
 interface Level {
   plan: MessagePlan;
-  /** Of the field that is being read. */
+  /** The number of the field that is being read. */
   fieldNumber: number;
-  /** By field number: items read of lists and maps. */
+  /** By field number: how many items of each repeated field or map have been read. */
   readonly items: number[];
 }
 
 /**
- * Checks encoded messages before anything is made of them: that they are whole, that text is UTF-8, that each field has the
- * type of its contract, and how many objects decoding makes. Decoders read a field of another type as something else than
- * was sent, or leave it out.
+ * Validates encoded messages without decoding them. It checks that they are complete, that strings are UTF-8, that each field
+ * has the wire type in its schema, and that decoding would not create too many objects. Decoders would silently misread or drop
+ * a field of the wrong type.
  */
 class BinaryCheck {
   #bytes: Uint8Array = new Uint8Array(0);
@@ -55,7 +55,7 @@ class BinaryCheck {
 
   #message(plan: MessagePlan, end: number): void {
     const level = this.#enter(plan);
-    // Encoders write a field that is no list once.
+    // Encoders write each singular field once, so that many occurrences do not count against the limit.
     let singularLeft = plan.fieldCount;
     while (this.#position < end) {
       const tag = this.#varint(end);
@@ -123,7 +123,7 @@ class BinaryCheck {
     else this.#advance(wireType === WireType.fixed64 ? 8 : 4, end);
   }
 
-  /** Steps over a field that the contract does not have. */
+  /** Skips an unknown field. */
   #skip(tag: number, end: number, depth: number): void {
     const wireType = tag & 7;
     if (tag >>> 3 === 0) throw this.#invalid("a field number of at least 1", "0");
@@ -135,7 +135,7 @@ class BinaryCheck {
 
   #skipGroup(start: number, end: number, depth: number): void {
     if (depth >= depthMax) throw this.#invalid(`at most ${depthMax} groups in each other`, "more");
-    // A group ends with its own number and the next wire type.
+    // A group ends with a tag that has the same field number and the next wire type.
     for (let tag = this.#varint(end); tag !== start + 1; tag = this.#varint(end)) {
       this.#count();
       this.#skip(tag, end, depth);
@@ -147,7 +147,7 @@ class BinaryCheck {
     if (this.#elementsLeft < 0) throw tooManyElements(this.#place(), this.#elementsMax);
   }
 
-  /** Reads the length of what follows. @returns where that ends */
+  /** Reads a length prefix. @returns the end of the content */
   #run(end: number): number {
     const length = this.#varint(end);
     this.#assertLeft(length, end);
@@ -210,10 +210,10 @@ class BinaryCheck {
 const check = new BinaryCheck();
 
 /**
- * Checks the bytes of a message before it is decoded. One pass; nothing is made of a good message.
+ * Validates the bytes of a message before it is decoded, in one pass and without creating objects for it.
  *
- * @param elementsMax - items of lists, entries of maps, fields that the contract does not have, and further values of
- *   fields that are no lists, of the message and all messages in it
+ * @param elementsMax - the limit on list items, map entries, unknown fields and repeats of singular fields, at all depths
+ * together
  * @param numbersPerElement - how many numbers of a packed list count as one element; they take far less memory than messages
  * @throws {MessageError} that names the field
  */

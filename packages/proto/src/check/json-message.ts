@@ -13,9 +13,9 @@ import { JsonReader, shownText } from "./json-reader.ts";
 import { MessageError, pathOf } from "./message-error.ts";
 
 /**
- * Makes a message of JSON, once it is known to be UTF-8 and how many objects that makes.
+ * Decodes a message from JSON, after checking that the input is UTF-8 and does not have too many values.
  *
- * @param elementsMax - values, each item of a list and each object among them
+ * @param elementsMax - the limit on JSON values, including objects, lists and their items
  * @throws {MessageError} that names the place: `matchers[2].type: expected …`
  */
 export function messageFromJson<Desc extends DescMessage>(
@@ -36,13 +36,13 @@ export function messageFromJson<Desc extends DescMessage>(
   }
 }
 
-/** What keeps a value from being read, and the path to it. */
+/** The reason why a value cannot be decoded, and its path. */
 interface Fault {
   readonly path: readonly (string | number)[];
   readonly message: string;
 }
 
-/** Finds what keeps a message from being read, by reading its parts; undefined when each of them can be. */
+/** Locates a decoding error by decoding the parts of a message one by one. Returns undefined if all of them are valid. */
 function messageFault(desc: DescMessage, json: JsonValue, path: Fault["path"]): Fault | undefined {
   if (desc.typeName.startsWith("google.protobuf."))
     return valueFault(path, json, desc.name, () => fromJson(desc, json));
@@ -74,7 +74,7 @@ function fieldFault(field: DescField, json: JsonValue, path: Fault["path"]): Fau
   return itemFault(field, json, json, path);
 }
 
-/** @param alone - the value of a field that has nothing but this item */
+/** @param alone - a value for the field that contains only this item */
 function itemFault(
   field: DescField,
   item: JsonValue,

@@ -1,7 +1,7 @@
 import { Buffer, isUtf8 } from "node:buffer";
 import { MessageError, pathOf, tooManyElements } from "./message-error.ts";
 
-/** Objects and lists that may lie in each other: as many as decoders take. */
+/** The maximum nesting depth of objects and lists, as in common decoders. */
 const depthMax = 100;
 
 const quote = 0x22;
@@ -9,39 +9,42 @@ const backslash = 0x5c;
 const comma = 0x2c;
 const [openBrace, closeBrace, openBracket, closeBracket] = [0x7b, 0x7d, 0x5b, 0x5d] as const;
 
-/** Stands in a path for the place before the first element. */
+/** A path entry for the position before the first element. */
 const beforeFirst = -1;
 
-// Patterns run several times faster over long texts than loops do.
+// Regular expressions scan long strings several times faster than loops.
 const plainText = /[ !#-[\]-\uffff]*/y;
-/** Escapes, each with the plain text behind it. Not all at once: a pattern remembers where each of them began. */
+/** Matches escapes and the plain text after each. The count is limited, because each repetition takes backtracking memory. */
 const escapes = /(?:\\.?[ !#-[\]-\uffff]*){1,1000}/sy;
 const whiteSpace = /[ \n\r\t]*/y;
 const number = /-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?(?![\w.+-])/y;
 
-/** What a value is. `nonFinite` is no JSON: `NaN`, `Infinity` and `-Infinity` without quotes, as Python writes them. */
+/**
+ * The type of a value. `nonFinite` is not valid JSON: it is an unquoted `NaN`, `Infinity` or `-Infinity`, as Python writes
+ * them.
+ */
 export type JsonKind = "object" | "list" | "text" | "number" | "nonFinite" | "boolean" | "null";
 
 /**
- * Reads JSON value by value, as its caller asks, and makes nothing of what is skipped. Every error names the place. All
- * methods throw {@link MessageError}.
+ * A pull parser for JSON that builds no objects for the values that it skips. All methods throw {@link MessageError}, which
+ * names the path of the invalid value.
  */
 export class JsonReader {
   /** The whole text, as it came. */
   readonly text: string;
-  /** Whether the text is UTF-8; else it has a character for each byte, until one is read that is none. */
+  /** Whether the input is valid UTF-8. If not, it is read as Latin-1 until the invalid string is reached and reported. */
   readonly #isUtf8: boolean;
   readonly #elementsMax: number;
   #elementsLeft: number;
   /** The share of an element that a value counts as if it is neither an object nor a list. */
   readonly #scalarWeight: number;
   #position = 0;
-  /** Names and places in lists down to the value that is being read. */
+  /** The names and list indexes that lead to the current value. */
   readonly #path: (string | number)[] = [];
 
   /**
-   * @param bytes - UTF-8; a byte order mark before the text is no part of it
-   * @param elementsMax - values that may be skipped, with those in them; callers bound what they read themselves
+   * @param bytes - UTF-8; a leading byte order mark is ignored
+   * @param elementsMax - the limit on skipped values, including nested ones; callers must limit the values that they read
    * @param scalarsPerElement - how many values that are neither objects nor lists count as one
    */
   constructor(bytes: Uint8Array, elementsMax: number, scalarsPerElement = 1) {
@@ -58,7 +61,7 @@ export class JsonReader {
     return this.#position;
   }
 
-  /** Says what the next value is, and reads nothing. */
+  /** Returns the type of the next value without consuming it. */
   peek(): JsonKind {
     const first = this.#next();
     if (first === openBrace) return "object";
@@ -92,7 +95,7 @@ export class JsonReader {
     this.#begin(openBracket);
   }
 
-  /** Whether an item follows, which the caller reads; else the list has ended. @param index - of that item */
+  /** Whether the list has another item, which the caller must then read. @param index - the index of that item */
   hasItem(index: number): boolean {
     const hasItem = this.#isMore(closeBracket);
     if (hasItem) this.#path.push(index);
@@ -115,7 +118,7 @@ export class JsonReader {
     return hasEscapes ? this.#unescaped(text.slice(start, end + 1)) : text.slice(start + 1, end);
   }
 
-  /** Reads a value that is neither text nor holds others. @returns what was written */
+  /** Reads a number, boolean or null. @returns its source text */
   readWord(): string {
     this.#next();
     const word = this.#word();
@@ -123,7 +126,7 @@ export class JsonReader {
     return word;
   }
 
-  /** Steps over the next value, whatever it is. @returns what it is */
+  /** Skips the next value. @returns its type */
   skip(): JsonKind {
     const kind = this.peek();
     this.#elementsLeft -= kind === "object" || kind === "list" ? 1 : this.#scalarWeight;
@@ -141,7 +144,7 @@ export class JsonReader {
     return kind;
   }
 
-  /** Steps over the next value. @returns it as errors show it */
+  /** Consumes the next value. @returns a short description of it for an error message */
   describe(): string {
     const kind = this.peek();
     if (kind === "text") return shownText(this.readText());
@@ -155,7 +158,7 @@ export class JsonReader {
     return new MessageError("MESSAGE_INVALID", pathOf(this.#path), message);
   }
 
-  /** Says that nothing is to follow. */
+  /** Checks that the input has ended. */
   end(): void {
     if (!Number.isNaN(this.#next())) throw this.#unexpected("the end of the text");
   }
@@ -167,7 +170,7 @@ export class JsonReader {
     this.#path.push(beforeFirst);
   }
 
-  /** Reads what is behind an element, or before the first one. @returns whether another one follows */
+  /** Consumes the comma or closing bracket after an element, or before the first one. @returns whether another element follows */
   #isMore(close: number): boolean {
     const isFirst = this.#path.pop() === beforeFirst;
     const code = this.#next();
@@ -187,7 +190,7 @@ export class JsonReader {
     this.#position++;
   }
 
-  /** Steps over white space. @returns the code of the character behind it; NaN at the end */
+  /** Skips white space. @returns the code of the next character; NaN at the end */
   #next(): number {
     const code = this.text.charCodeAt(this.#position);
     if (code > 0x20) return code;
@@ -201,7 +204,7 @@ export class JsonReader {
     return number.test(this.text) ? number.lastIndex : 0;
   }
 
-  /** Letters, digits and what belongs to a number, from the position on. */
+  /** Returns the run of letters, digits, signs and dots at the current position. */
   #word(): string {
     const { text } = this;
     let end = this.#position;
@@ -227,14 +230,14 @@ export class JsonReader {
   }
 }
 
-/** Where what a pattern matches ends, from a place on. @param pattern - sticky; matches the empty text */
+/** Returns the end of a pattern's match at `start`. The pattern must be sticky and must match the empty string. */
 function endOf(pattern: RegExp, text: string, start: number): number {
   pattern.lastIndex = Math.min(start, text.length);
   pattern.test(text);
   return pattern.lastIndex;
 }
 
-/** A text as errors show it: in quotes, and not all of a long one. */
+/** Quotes a string for an error message, and truncates it if it is long. */
 export function shownText(text: string): string {
   return text.length > 64 ? `${JSON.stringify(text.slice(0, 64))}…` : JSON.stringify(text);
 }
@@ -250,12 +253,12 @@ function isOfWord(code: number): boolean {
   );
 }
 
-/** The bytes of the text itself. @throws {MessageError} for UTF-16 */
+/** Returns the input without its byte order mark. @throws {MessageError} for UTF-16 */
 function textBytes({ buffer, byteOffset, length }: Uint8Array): Buffer {
   const bytes = Buffer.from(buffer, byteOffset, length);
   const [first, second, third] = bytes;
   const isUtf16 = (first === 0xff && second === 0xfe) || (first === 0xfe && second === 0xff);
-  // Every text in JSON begins with a character of ASCII.
+  // JSON starts with an ASCII character, so in UTF-16 one of its first two bytes is zero.
   if (isUtf16 || first === 0 || second === 0)
     throw new MessageError("MESSAGE_INVALID", "", "expected JSON in UTF-8, got UTF-16");
   return first === 0xef && second === 0xbb && third === 0xbf ? bytes.subarray(3) : bytes;

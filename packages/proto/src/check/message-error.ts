@@ -1,11 +1,11 @@
-/** What is wrong with a message, for programs. */
+/** The machine-readable cause of a {@link MessageError}. */
 export type MessageErrorCode =
-  /** The bytes or the text are no such message. Sending them again never helps. */
+  /** The input is not a valid message of this type. Not retryable. */
   | "MESSAGE_INVALID"
-  /** The message has more elements than its receiver takes. The same in smaller parts passes. */
+  /** The message is too large or has too many elements. Its content can be sent in smaller messages. */
   | "MESSAGE_TOO_LARGE";
 
-/** A message that is not decoded. Its message begins with the place, as a path from the message: `matchers[2].name: …`. */
+/** The error for a refused message. Its text starts with the path of the invalid field, as in `matchers[2].name: …`. */
 export class MessageError extends Error {
   override readonly name = "MessageError";
   readonly code: MessageErrorCode;
@@ -16,7 +16,7 @@ export class MessageError extends Error {
     this.code = code;
   }
 
-  /** An error of another copy of this package is known by its code: npm installs two where versions differ. */
+  /** Makes `instanceof` recognise errors from other copies of this package, which npm installs when versions differ. */
   static override [Symbol.hasInstance](error: unknown): boolean {
     return this === MessageError
       ? error instanceof Error && "code" in error && String(error.code).startsWith("MESSAGE_")
@@ -24,7 +24,7 @@ export class MessageError extends Error {
   }
 }
 
-/** A path from its parts: names of fields and places in lists. */
+/** Formats field names and list indexes as a path. */
 export function pathOf(parts: readonly (string | number)[]): string {
   let path = "";
   for (const part of parts) {

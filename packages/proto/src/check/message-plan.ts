@@ -1,38 +1,37 @@
 import { type DescField, type DescMessage, ScalarType } from "@bufbuild/protobuf";
 
-/** How the content of a field is written. */
+/** Protobuf's wire types. */
 export const WireType = { varint: 0, fixed64: 1, bytes: 2, groupStart: 3, fixed32: 5 } as const;
 
-/** A field, as a reader of bytes needs to know it. */
+/** What the binary check needs to know about a field. */
 export interface FieldPlan {
   readonly name: string;
   readonly wireType: number;
-  /** A list, or a map whose entries are messages. */
+  /** Whether it is a list or a map. A map is encoded as a list of entry messages. */
   readonly isRepeated: boolean;
   readonly isText: boolean;
-  /** Whether items may come one after another in one field. */
+  /** Whether the list may use the packed encoding. */
   readonly isPackable: boolean;
-  /** What is in it; undefined for anything but a message. */
+  /** The plan of the field's message type; undefined for other types. */
   readonly message: MessagePlan | undefined;
 }
 
-/** A message, as a reader of bytes needs to know it. */
+/** What the binary check needs to know about a message type. */
 export interface MessagePlan {
-  /** By number. */
+  /** The fields by field number. */
   readonly fields: readonly (FieldPlan | undefined)[];
-  /** How many fields it has. */
   readonly fieldCount: number;
 }
 
 const plans = new WeakMap<DescMessage, MessagePlan>();
 
-/** The plan of a message, made once. */
+/** Returns the plan of a message type, which is built once and cached. */
 export function planOf(desc: DescMessage): MessagePlan {
   const known = plans.get(desc);
   if (known !== undefined) return known;
   const fields: (FieldPlan | undefined)[] = [];
   const plan = { fields, fieldCount: desc.fields.length };
-  // Before its fields, for a message may hold itself.
+  // The plan is cached before its fields are built, because a message type may be recursive.
   plans.set(desc, plan);
   for (const field of desc.fields) fields[field.number] = fieldPlan(field);
   return plan;
