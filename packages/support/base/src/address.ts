@@ -11,7 +11,7 @@ export interface HostAndPort {
   readonly port: number;
 }
 
-// Underscores are in no name of the Internet, but in those that Docker Compose gives, and systems resolve them.
+// Internet host names have no underscores, but Docker Compose's names do, and resolvers accept them.
 const label = "\\w(?:[\\w-]{0,61}\\w)?";
 const name = `(?=[\\w.-]{1,253}(?::|$))${label}(?:\\.${label})*\\.?`;
 const port = "[1-9]\\d{0,3}|[1-5]\\d{4}|6[0-4]\\d{3}|65[0-4]\\d\\d|655[0-2]\\d|6553[0-5]";
@@ -21,12 +21,12 @@ export const hostAndPortPattern: RegExp = new RegExp(`^(?:\\[([\\dA-Fa-f:.]{2,45
 
 const namePattern = new RegExp(`^${name}$`);
 
-/** Whether a text can be the name of a host, or an IPv4 address. */
+/** Whether a string is a valid host name or IPv4 address. */
 export function isHostName(text: string): boolean {
   return namePattern.test(text);
 }
 
-/** Reads a host and a port; undefined when `text` is none. */
+/** Parses `host:port`. Returns undefined if it is invalid. */
 export function parseHostAndPort(text: string): HostAndPort | undefined {
   const [, ipv6, named, digits] = hostAndPortPattern.exec(text) ?? [];
   const host = ipv6 ?? named;

@@ -1,4 +1,4 @@
-/** Runs up to this length are copied word by word, which is faster for them than a call of `set`. */
+/** Up to this length, copying word by word is faster than calling `set`. */
 const shortBytesMax = 192;
 
 /** Bytes, and a view of the same memory. */
@@ -12,7 +12,7 @@ export class Memory {
   }
 }
 
-/** Copies `length` bytes to another memory, and may overwrite seven more behind them. */
+/** Copies `length` bytes, and may overwrite up to seven more bytes in the target. */
 export function copyBytes(source: Memory, from: number, target: Memory, to: number, length: number): void {
   if (
     length > shortBytesMax ||
@@ -25,7 +25,7 @@ export function copyBytes(source: Memory, from: number, target: Memory, to: numb
   copyWords(source.view, from, target.view, to, length);
 }
 
-/** Copies `length` bytes and up to seven more, for which both memories have room. */
+/** Copies `length` bytes, rounded up to a multiple of eight. Both views must be long enough for that. */
 export function copyWords(read: DataView, from: number, written: DataView, to: number, length: number): void {
   for (let i = 0; i < length; i += 8) written.setBigInt64(to + i, read.getBigInt64(from + i, true), true);
 }

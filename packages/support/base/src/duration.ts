@@ -9,7 +9,6 @@ export const durationUnits: readonly (readonly [name: string, ms: number])[] = [
   ["ms", 1],
 ];
 
-/** How {@link parseDuration} reads. */
 export interface DurationOptions {
   /** Refuses what is probably a typing error: units that repeat or ascend, and fractions of a millisecond. Default: false. */
   readonly isStrict?: boolean;
@@ -24,7 +23,7 @@ const lengthMax = 256;
 /**
  * Parses a sum of numbers with the units `y`, `w`, `d`, `h`, `m`, `s` and `ms`, such as `500ms`, `1.5h` or `1h 30m`.
  *
- * @returns milliseconds, rounded to a whole number; undefined if `text` is not a duration or is beyond 2⁵³ − 1 ms
+ * @returns milliseconds, rounded to an integer; undefined if `text` is not a duration or is beyond 2⁵³ − 1 ms
  */
 export function parseDuration(text: string, { isStrict = false }: DurationOptions = {}): number | undefined {
   if (text.length > lengthMax || !durationPattern.test(text)) return undefined;

@@ -5,7 +5,7 @@
  */
 import { copyBytes, copyWords, Memory } from "./copy-bytes.ts";
 
-/** The size after decompression, which stands first; infinite when it is no varint of 32 bits. */
+/** Returns the uncompressed size from a block's preamble; infinity if its varint is longer than five bytes. */
 export function decompressedSize(compressed: Uint8Array): number {
   let size = 0;
   for (let i = 0; i < 5; i++) {
@@ -17,9 +17,9 @@ export function decompressedSize(compressed: Uint8Array): number {
 }
 
 /**
- * Decompresses a block of Snappy, copying words and not bytes. The caller checks {@link decompressedSize} first.
+ * Decompresses a Snappy block, copying whole words for speed. The caller must check {@link decompressedSize} first.
  *
- * @param output - of that size
+ * @param output - a buffer of exactly that size
  * @throws {RangeError} when the block is malformed
  * @see https://github.com/google/snappy/blob/main/format_description.txt
  */
@@ -59,7 +59,7 @@ export function decompress(
         continue;
       }
     }
-    // A long literal has its length in the next bytes, and a copy its distance.
+    // The next bytes hold the length of a long literal, or the distance of a copy.
     const extraBytes = kind === 0 ? (length > 60 ? length - 60 : 0) : kind === 3 ? 4 : kind;
     if (from + extraBytes > end) throw malformed(from, "it ends in the middle of an element");
     let extra = 0;

@@ -34,11 +34,12 @@ export interface CertificateRequest {
   readonly nowMs: number;
 }
 
-/** How long before its creation a certificate is valid, because clocks differ. */
+/** A certificate is backdated by this much, to allow for clock skew. */
 const headStartMs = 3_600_000;
 
 /**
- * Signs certificates for TLS servers and clients by ECDSA with SHA-256. They cannot sign others.
+ * A certificate authority that signs TLS server and client certificates with ECDSA and SHA-256. The certificates that it issues
+ * cannot sign others.
  *
  * @see RFC 5280, §4.1 and §4.2
  */
@@ -47,7 +48,7 @@ export class Authority {
   readonly certificate: string;
   readonly #key: KeyObject;
   readonly #name: Buffer;
-  /** Undefined for an external authority without one. */
+  /** The authority's key identifier; undefined if an imported certificate has none. */
   readonly #keyId: Buffer | undefined;
 
   private constructor(certificate: string, key: KeyObject) {
@@ -69,13 +70,13 @@ export class Authority {
       nowMs,
       validityMs,
       extensions: [
-        // An authority without intermediates.
+        // Basic constraints: a CA with a path length of 0, so no intermediates.
         extension(
           "551d13",
           true,
           sequence(der(tags.boolean, Buffer.of(0xff)), der(tags.integer, Buffer.of(0))),
         ),
-        // It signs certificates and revocation lists.
+        // Key usage: signing certificates and revocation lists.
         extension("551d0f", true, der(tags.bitString, Buffer.of(1, 0x06))),
         extension("551d0e", false, der(tags.octetString, keyIdOf(publicKey))),
       ],
@@ -122,9 +123,9 @@ export class Authority {
       nowMs,
       validityMs,
       extensions: [
-        // Not an authority.
+        // Basic constraints: not a CA.
         extension("551d13", true, sequence()),
-        // Its key signs TLS handshakes.
+        // Key usage: digital signatures, for TLS handshakes.
         extension("551d0f", true, der(tags.bitString, Buffer.of(7, 0x80))),
         extension("551d25", false, sequence(...(hosts.length > 0 ? [serverAuth] : []), clientAuth)),
         extension("551d0e", false, der(tags.octetString, keyIdOf(key))),
@@ -179,7 +180,7 @@ function extension(id: string, isCritical: boolean, value: Buffer): Buffer {
 /** The id of a key: the first 160 bits of its SHA-256. @see RFC 7093, §2 */
 function keyIdOf(publicKey: Buffer): Buffer {
   const [, bits] = valuesIn(valuesIn(publicKey)[0]!.content);
-  // Without the first octet, the number of unused bits.
+  // The first octet of a bit string is the number of unused bits, and is not hashed.
   return Buffer.from(hash("sha256", bits!.content.subarray(1), "buffer").subarray(0, 20));
 }
 

@@ -1,5 +1,5 @@
 /**
- * Values of the distinguished encoding rules of ASN.1: a tag, a length, a content.
+ * Encodes and decodes ASN.1 values in the Distinguished Encoding Rules (DER): a tag, a length and the content.
  *
  * @see ITU-T X.690, §8 and §10
  */
@@ -35,7 +35,7 @@ export const tags = {
 export interface DerValue {
   readonly tag: number;
   readonly content: Buffer;
-  /** With tag and length. */
+  /** The complete encoding, including tag and length. */
   readonly whole: Buffer;
 }
 
@@ -65,10 +65,10 @@ export function time(ms: number): Buffer {
     : der(tags.generalizedTime, Buffer.from(text));
 }
 
-/** A random positive number that is unique in practice. */
+/** Encodes random bytes as a positive serial number, which is unique in practice. */
 export function serialNumber(random: Uint8Array): Buffer {
   const bytes = Buffer.from(random);
-  // Positive, with the full length.
+  // Clearing the top bit makes the number positive, and setting the next one keeps its encoding minimal.
   bytes[0] = (bytes[0]! & 0x7f) | 0x40;
   return der(tags.integer, bytes);
 }

@@ -12,7 +12,7 @@ export function commonName(name: string): Buffer {
   return sequence(der(tags.set, sequence(idCommonName, value)));
 }
 
-/** With underscores, which occur in the host names of Docker Compose. */
+/** Matches host names, and allows the underscores that Docker Compose uses. */
 const hostName = /^(?=.{1,253}$)\w([\w-]{0,61}\w)?(\.\w([\w-]{0,61}\w)?)*$/;
 
 /** A subject alternative name of an address or a host name. @throws {RangeError} when it is neither */

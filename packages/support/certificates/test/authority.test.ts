@@ -141,7 +141,8 @@ describe("an authority", () => {
     listener.close();
   });
 
-  // Node has the library and not the program; where that is missing, the handshake above has to do.
+  // Node includes the OpenSSL library but not its command. Where the command is missing, the handshake test above has to
+  // suffice.
   it("is believed by OpenSSL at its strictest", () => {
     const directory = mkdtempSync(join(tmpdir(), "mon-certificates-"));
     try {

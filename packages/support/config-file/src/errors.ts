@@ -6,15 +6,15 @@ import { EncodingError } from "./text.ts";
 export interface ConfigProblem {
   /** The key, as `listen.grpcPort` or `intake.ranges[2].action`; for YAML that cannot be read, the file's path. */
   readonly path: string;
-  /** What came, as one bounded line; `<redacted>` for a secret, never the text of an unknown key. */
+  /** The value that was found, as one bounded line. It is `<redacted>` for a secret, and never the value of an unknown key. */
   readonly value: string;
-  /** What would have been right, with the allowed range. */
+  /** A description of the valid values, including the allowed range. */
   readonly expected: string;
   /** Which layer it came from. */
   readonly origin: Origin;
   /** Where exactly: `--listen`, `MON_LISTEN_ADDRESS`, `mon.yaml:12`, `default`. */
   readonly source: string;
-  /** What is wrong and what to do, as a sentence: for problems that are not about one value, and instead of the two above. */
+  /** A sentence that says what is wrong and what to do. It replaces `expected` and `value` if the problem is not one value. */
   readonly message?: string;
   /** What may help, such as `did you mean listen.grpcPort?` */
   readonly hint?: string;
@@ -45,7 +45,7 @@ export class ConfigError extends Error {
     this.omitted = omitted;
   }
 
-  /** An error of another copy of this package is known by its code: npm installs two where versions differ. */
+  /** Makes `instanceof` recognise errors from other copies of this package, which npm installs when versions differ. */
   static override [Symbol.hasInstance](error: unknown): boolean {
     return this === ConfigError
       ? error instanceof Error && "code" in error && String(error.code).startsWith("CONFIG_")
@@ -53,13 +53,13 @@ export class ConfigError extends Error {
   }
 }
 
-/** The line of a problem: path, what is wrong, where. */
+/** Formats a problem as one line: the path, what is wrong, and the source. */
 function problemLine({ path, expected, value, message, hint, source }: ConfigProblem): string {
   const text = message ?? `expected ${expected}, got ${value}`;
   return `${path}: ${text}${hint === undefined ? "" : `; ${hint}`} (${source})`;
 }
 
-/** What is wrong with a file that a configuration needs, by the error of reading it. */
+/** Converts the error from reading a configured file into a problem. */
 export function fileProblem(
   error: unknown,
   place: Pick<ConfigProblem, "path" | "origin" | "source">,

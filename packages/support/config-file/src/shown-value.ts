@@ -1,4 +1,4 @@
-/** What stands for a secret wherever a value is shown. */
+/** The placeholder that is shown instead of a secret. */
 export const redacted = "<redacted>";
 
 const shownCharactersMax = 64;
@@ -7,7 +7,7 @@ const shownCharactersMax = 64;
 // break a line or rewrite what a terminal shows.
 const unprintable = /[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]/gu;
 
-/** `text` with all that could break a line or drive a terminal written as `\u{XXXX}`. */
+/** Escapes every character that could break a line or control a terminal as `\u{XXXX}`. */
 export function oneLine(text: string): string {
   return text.replace(unprintable, (character) => `\\u{${character.codePointAt(0)!.toString(16)}}`);
 }
@@ -24,14 +24,14 @@ export function withoutUrlSecrets(text: string): string {
   return head + (scheme[1] === undefined ? rest : rest.replace(/[/?#].+?(?="?$)/s, `/${redacted}`));
 }
 
-/** `text` as {@link oneLine} and cut to a readable length; for names that others chose. */
+/** Formats an untrusted name for a message: on one line, truncated, and without the secrets of a URL. */
 export function shownName(name: string): string {
   const text = withoutUrlSecrets(name);
   if (text.length <= shownCharactersMax) return oneLine(text);
   return `${oneLine(text.slice(0, shownCharactersMax))}…`;
 }
 
-/** A value as one bounded line: scalars themselves, without the secrets of URLs, and the kind of anything else. */
+/** Formats a value as one bounded line. Scalars are shown without the secrets of URLs, and other values only by their type. */
 export function shownValue(value: unknown): string {
   switch (typeof value) {
     case "string": {

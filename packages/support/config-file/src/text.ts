@@ -1,16 +1,16 @@
 /**
- * The text of files that people and other programs write.
+ * Decodes text files, and explains common encoding mistakes.
  *
  * @packageDocumentation
  */
 import { isUtf8 } from "node:buffer";
 import { TextDecoder } from "node:util";
 
-/** A file has text in another encoding than UTF-8. */
+/** The error for a file that is not encoded in UTF-8. */
 export class EncodingError extends Error {
   override readonly name = "EncodingError";
   readonly code = "TEXT_NOT_UTF8";
-  /** What it is instead: `UTF-16`. */
+  /** The encoding that was found, such as `UTF-16`. */
   readonly found: string;
   /** What to do about it. */
   readonly hint: string;
@@ -21,7 +21,7 @@ export class EncodingError extends Error {
     this.hint = hint;
   }
 
-  /** An error of another copy of this package is known by its code: npm installs two where versions differ. */
+  /** Makes `instanceof` recognise errors from other copies of this package, which npm installs when versions differ. */
   static override [Symbol.hasInstance](error: unknown): boolean {
     return this === EncodingError
       ? error instanceof Error && "code" in error && String(error.code).startsWith("TEXT_")
@@ -32,17 +32,17 @@ export class EncodingError extends Error {
 const decoder = new TextDecoder("utf-8");
 
 /**
- * The text of a file. Byte order marks are no part of it: one may stand at the beginning, and at that of a later line
- * where files were put together. O(bytes).
+ * Decodes a UTF-8 file. It removes byte order marks at the start of any line, since concatenated files have them there.
+ * O(bytes).
  *
- * @param firstLine - the number of its first line, for a piece of a file
- * @throws {EncodingError} for bytes that are not UTF-8: with characters replaced it would be another name or password
+ * @param firstLine - the line number to report for the first line, if the bytes are part of a file
+ * @throws {EncodingError} for invalid UTF-8, because replacement characters would silently change a name or password
  */
 export function textOf(bytes: Uint8Array, firstLine = 1): string {
   assertNotUtf16(bytes);
   if (isUtf8(bytes)) {
     const text = decoder.decode(bytes).replaceAll(/(^|\n)\ufeff+/g, "$1");
-    // Lines may end as on old Macs, which spreadsheets still write.
+    // Some spreadsheets still end lines with a lone carriage return, as classic Mac OS did.
     return text.includes("\n") ? text : text.replaceAll("\r", "\n");
   }
   const line = firstLine + badLineIndex(bytes);
@@ -50,8 +50,8 @@ export function textOf(bytes: Uint8Array, firstLine = 1): string {
 }
 
 /**
- * The content of a file of certificates or keys in PEM, without byte order marks. What stands outside of its blocks is
- * not read, and may be in any encoding that has ASCII in it.
+ * Returns a PEM file without byte order marks. Text outside the PEM blocks is ignored, and may be in any ASCII-compatible
+ * encoding.
  *
  * @throws {EncodingError} for UTF-16
  */
@@ -61,7 +61,7 @@ export function pemOf(bytes: Uint8Array): Buffer {
   return Buffer.from(text.replaceAll(/(^|\n)(?:\xef\xbb\xbf)+/g, "$1"), "latin1");
 }
 
-/** UTF-16 begins with a byte order mark, or with a character one of whose two bytes is 0; no text in UTF-8 does. */
+/** Detects UTF-16 by its byte order mark, or by a zero byte in its first character. UTF-8 text has neither. */
 function assertNotUtf16([first, second]: Uint8Array): void {
   const hasMark = (first === 0xff && second === 0xfe) || (first === 0xfe && second === 0xff);
   if (!hasMark && first !== 0 && second !== 0) return;
@@ -69,7 +69,10 @@ function assertNotUtf16([first, second]: Uint8Array): void {
   throw new EncodingError("UTF-16", hint);
 }
 
-/** How many lines stand before the first that is not UTF-8. No character goes over the end of a line. */
+/**
+ * Returns the index of the first line that is not UTF-8. Splitting at line feeds is safe, since no character contains that
+ * byte.
+ */
 function badLineIndex(bytes: Uint8Array): number {
   let start = 0;
   for (let index = 0; ; index++) {
@@ -79,14 +82,14 @@ function badLineIndex(bytes: Uint8Array): number {
   }
 }
 
-/** What often keeps a text from being YAML, though it looks as if it were. */
+/** Hard-to-see mistakes that often make YAML invalid. */
 const oddities: readonly (readonly [pattern: RegExp, name: string])[] = [
   [/^[ -]*\t/m, "a tab before the text: indent it with spaces"],
   [/^[^#"'\n]*\u00a0/m, "a no-break space, U+00A0: type a usual one"],
   [/^```/m, "``` of Markdown: leave that line out"],
 ];
 
-/** Finds in a text that is no YAML what people do not see in it; undefined when there is nothing of the kind. */
+/** Looks for a hard-to-see mistake in invalid YAML, such as a tab. Returns undefined if it finds none. */
 export function oddityOf(text: string): { readonly line: number; readonly value: string } | undefined {
   for (const [pattern, value] of oddities) {
     const found = pattern.exec(text);

@@ -30,7 +30,7 @@ export class DirectoryLock {
       return await DirectoryLock.#open(path);
     } catch (error) {
       if (rootOf(error).code === "LEVEL_LOCKED") throw error;
-      // Damaged, or cut short when it was created. Only the file LOCK matters, and that stays.
+      // The lock's database is damaged or was only partly created. Delete all its files except LOCK, which carries the lock.
       const names = await readdir(path);
       for (const name of names) if (name !== "LOCK") await rm(join(path, name));
       return await DirectoryLock.#open(path);

@@ -1,11 +1,11 @@
 /** The innermost cause of an error that has a code. */
 export interface RootError {
-  /** Of LevelDB, such as LEVEL_LOCKED, or of the system, such as ENOSPC; empty when nothing has a code. */
+  /** A code of LevelDB, such as LEVEL_LOCKED, or of the system, such as ENOSPC; empty if no cause has one. */
   readonly code: string;
   readonly message: string;
 }
 
-/** The innermost coded cause of an error: abstract-level wraps LevelDB's, Node's carry their own. */
+/** Returns the innermost code and message in an error's chain of causes, since abstract-level wraps LevelDB's errors. */
 export function rootOf(error: unknown): RootError {
   let code = "";
   let message = String(error);

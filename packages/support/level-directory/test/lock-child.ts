@@ -2,6 +2,6 @@
 import { DirectoryLock } from "../src/index.ts";
 
 await DirectoryLock.acquire(process.argv[2]!);
-// A process with nothing else to wait for ends.
+// Keep the IPC channel referenced, or the process would exit.
 process.channel!.ref();
 process.send!("locked");

@@ -4,9 +4,9 @@ import { crc32cStep, masked } from "./crc32c.ts";
 import { type LevelDbFiles, turnBytes } from "./files.ts";
 
 /**
- * Finds consecutive blocks from the first byte on by their checksums: a block ends where the next bytes are the checksum of
- * all bytes since it began. Stops at the first block that is not found. For each byte within a block, the chance that it
- * looks like the end is one in 2^39.
+ * Finds consecutive blocks from the start of a table without its index: a block ends where the next bytes are the checksum of
+ * everything since its start. The scan finds nothing after a damaged block. Each byte has a chance of 1 in 2^39 to be mistaken
+ * for a block's end.
  */
 export async function scanBlocks(
   bytes: Buffer,
@@ -18,7 +18,7 @@ export async function scanBlocks(
   let crc = -1;
   let nextTurn = turnBytes;
   for (let at = 0; at + trailerBytes <= end; at++) {
-    // Each byte may be the kind that ends a block.
+    // Any byte may be the compression type (0 or 1) that starts a block's trailer.
     crc = crc32cStep(crc, bytes[at]!);
     if (bytes[at]! <= 1 && masked(~crc >>> 0) === bytes.readUInt32LE(at + 1)) {
       found.push({ offset, bytes: at - offset });

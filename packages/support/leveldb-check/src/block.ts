@@ -4,7 +4,7 @@ import { crc32c, masked } from "./crc32c.ts";
 import { type OpenFile, turnBytes } from "./files.ts";
 import { VarintReader, varint } from "./varint.ts";
 
-/** Kind of compression and checksum after each block. */
+/** The size of a block's trailer: the compression type and the checksum. */
 export const trailerBytes = 5;
 
 /** Where a block is; `bytes` does not include its trailer. */
@@ -31,7 +31,7 @@ export async function isSoundBlock(
   if (end + 4 > file.bytes) return false;
   let crc = 0;
   let at = offset;
-  // All pieces but the last, which has the checksum behind it.
+  // Read all pieces but the last, which is read together with the checksum.
   for (; end + 4 - at > turnBytes; ) {
     const piece = await file.read(at, Math.min(turnBytes, end - at));
     crc = crc32c(piece, 0, piece.length, crc);
@@ -98,7 +98,7 @@ export function encodeBlock(entries: readonly (readonly [key: Uint8Array, value:
     parts.push(entry);
     at += entry.length;
   }
-  // A block without entries has a restart all the same.
+  // Even an empty block has one restart point.
   if (restarts.length === 0) restarts.push(0);
   const tail = Buffer.alloc(4 * restarts.length + 4 + trailerBytes);
   for (const [i, restart] of restarts.entries()) tail.writeUInt32LE(restart, 4 * i);

@@ -29,7 +29,7 @@ const [t0, t1, t2, t3, t4, t5, t6, t7] = tables as [
 /**
  * CRC-32C (Castagnoli) of `bytes` from `start` to `end`, which LevelDB uses and `node:zlib` does not have.
  *
- * @param before - the checksum of what precedes them, to go on from
+ * @param before - the checksum of the preceding bytes, to continue from
  */
 export function crc32c(bytes: Uint8Array, start: number, end: number, before = 0): number {
   let crc = ~before;
@@ -55,7 +55,7 @@ export function crc32cStep(crc: number, byte: number): number {
   return (crc >>> 8) ^ t0[(crc ^ byte) & 0xff]!;
 }
 
-/** A checksum as LevelDB stores it, since a checksum of bytes that hold their own checksum is weak. */
+/** Masks a checksum as LevelDB does before storing it, because a CRC of data that contains its own CRC is weak. */
 export function masked(crc: number): number {
   return (((crc >>> 15) | (crc << 17)) + 0xa282_ead8) >>> 0;
 }

@@ -2,10 +2,10 @@ import { LevelDbError } from "./errors.ts";
 import type { LevelDbFiles } from "./files.ts";
 
 /**
- * The name of the MANIFEST in use, as the file CURRENT has it; undefined in a directory that may be new and has no CURRENT.
+ * Returns the name of the active MANIFEST from the file CURRENT; undefined if CURRENT is missing and `mayBeNew` is set.
  *
  * @param mayBeNew - whether CURRENT may be missing
- * @throws {LevelDbError} LEVELDB_DAMAGED when it names no file that is there
+ * @throws {LevelDbError} LEVELDB_DAMAGED if CURRENT is missing or does not name an existing file
  */
 export async function currentManifest(
   files: LevelDbFiles,

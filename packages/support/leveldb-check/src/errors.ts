@@ -1,10 +1,10 @@
 /** Identifies an error for programs. */
 export type LevelDbErrorCode = "LEVELDB_DAMAGED";
 
-/** A file of a LevelDB is missing, or not as LevelDB wrote it. */
+/** The error for a LevelDB file that is missing or damaged. */
 export class LevelDbError extends Error {
   readonly code: LevelDbErrorCode = "LEVELDB_DAMAGED";
-  /** Its path; the directory's when a file is missing. */
+  /** The path of the damaged file, or of the directory if a file is missing. */
   readonly path: string;
 
   constructor(path: string, message: string, options?: ErrorOptions) {
@@ -13,7 +13,7 @@ export class LevelDbError extends Error {
     this.path = path;
   }
 
-  /** An error of another copy of this package is known by its code: npm installs two where versions differ. */
+  /** Makes `instanceof` recognise errors from other copies of this package, which npm installs when versions differ. */
   static override [Symbol.hasInstance](error: unknown): boolean {
     return this === LevelDbError
       ? error instanceof Error && "code" in error && String(error.code).startsWith("LEVELDB_")
@@ -21,7 +21,7 @@ export class LevelDbError extends Error {
   }
 }
 
-/** Turns an error of decoding into damage of a file; other errors stay as they are. */
+/** Converts a decoder's RangeError into a {@link LevelDbError} for a file. Other errors are returned unchanged. */
 export function damageFrom(cause: unknown, path: string): unknown {
   return cause instanceof RangeError ? new LevelDbError(path, cause.message, { cause }) : cause;
 }

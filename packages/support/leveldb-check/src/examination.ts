@@ -10,7 +10,7 @@ import { assertSoundTable } from "./table.ts";
 export interface Examination {
   /** Bytes of LevelDB's files. */
   readonly bytes: number;
-  /** Bytes at the end of the log that belong to a batch which was not written to its end; LevelDB drops them. */
+  /** The size of an incompletely written batch at the end of the log. LevelDB drops it. */
   readonly tornBytes: number;
 }
 
@@ -23,9 +23,8 @@ export interface ExaminationOptions {
 }
 
 /**
- * Verifies every file of a LevelDB that is in use, before LevelDB opens them. LevelDB itself skips damaged records of its log
- * without an error, returns flipped bits of a table as data, and takes a directory without CURRENT for a new one. Changes
- * nothing.
+ * Verifies all live files of a LevelDB before it is opened, without changing them. LevelDB itself silently skips damaged log
+ * records, returns flipped bits in a table as data, and treats a directory without CURRENT as new.
  *
  * A batch that was being written when the machine stopped is not damage: it leaves a file that ends too early, or zeros where
  * sectors were not written. To tell the two apart, batches must be synced one after another, each with a mark at its end.
@@ -93,8 +92,8 @@ async function examineLogs(
     const path = `${files.path}/${name}`;
     const file = await files.readFile(name);
     bytes += file.length;
-    // Every batch is synced before the next one begins, so nothing follows one that is torn. An empty log may: LevelDB
-    // makes it when it opens, and then the machine may stop again, or the disk be full.
+    // Each batch is synced before the next begins, so no data can follow a torn one. An empty log can, because LevelDB creates
+    // one on opening, and the machine may then stop again or the disk be full.
     if (tornBytes > 0 && file.length > 0) {
       throw new LevelDbError(path, `${file.length} bytes follow a batch that is not whole`);
     }
@@ -121,7 +120,7 @@ async function firstFault(file: Buffer, turn: LevelDbFiles["turn"]): Promise<Fau
   }
 }
 
-/** What a disk writes whole or not at all. */
+/** The unit that a disk writes atomically. */
 const sectorBytes = 512;
 
 /** Fewer zero bytes than this at the start of a record may be a checksum by chance. */

@@ -3,7 +3,7 @@ import type { Buffer } from "node:buffer";
 /** A file, open for reading. */
 export interface OpenFile {
   readonly bytes: number;
-  /** Exactly so many bytes from a position on, which the caller may keep. @throws when the file has fewer */
+  /** Reads exactly `bytes` bytes at a position. The caller may keep the result. @throws if the file is shorter */
   read(at: number, bytes: number): Promise<Buffer>;
   close(): Promise<void>;
 }
@@ -18,7 +18,7 @@ export interface LevelDbFiles {
   names(): Promise<readonly string[]>;
   readFile(name: string): Promise<Buffer>;
   open(name: string): Promise<OpenFile>;
-  /** Called after each piece that was checked, of at most 256 KiB; lets others run, after each or after a few. */
+  /** Called after each verified piece of at most 256 KiB. It should yield to the event loop, at least every few calls. */
   turn(bytes: number): Promise<void>;
 }
 

@@ -1,6 +1,6 @@
 /**
- * Examines the files of a LevelDB that is closed by the checksums that LevelDB gave them, and takes what is damaged out of
- * its tables. Reads through an interface; opens nothing itself.
+ * Verifies the files of a closed LevelDB with LevelDB's own checksums, and removes damaged blocks from its tables. It does no
+ * I/O itself, and reads through an interface.
  *
  * @packageDocumentation
  */

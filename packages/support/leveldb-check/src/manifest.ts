@@ -9,12 +9,12 @@ export interface TableEntry {
   readonly number: number;
   /** The file's size. */
   readonly bytes: number;
-  /** Its least and greatest key, as LevelDB has them: with eight bytes of sequence and kind after those of the user. */
+  /** The table's smallest and largest internal key: the user key, followed by eight bytes of sequence and type. */
   readonly smallest: Uint8Array;
   readonly largest: Uint8Array;
 }
 
-/** What a LevelDB directory consists of. */
+/** The state of a LevelDB according to its MANIFEST. */
 export interface Manifest {
   readonly comparator: Uint8Array;
   /** The tables in use by number. */
@@ -23,16 +23,17 @@ export interface Manifest {
   readonly logNumber: number;
   /** A further log in use, 0 for none; only very old releases of LevelDB have it. */
   readonly previousLogNumber: number;
-  /** Above the numbers of all files. */
+  /** A number greater than that of every file. */
   readonly nextFileNumber: number;
-  /** What the last write to a table was numbered. */
+  /** The sequence number of the last write that is in a table. */
   readonly lastSequence: number;
 }
 
 /**
- * Reads a MANIFEST: records of tagged fields (`db/version_edit.cc` of LevelDB), each a change to those before.
+ * Reads a MANIFEST, which is a log of edits with tagged fields (`db/version_edit.cc` in LevelDB).
  *
- * A torn record at the end is ignored, as LevelDB does: it was not synced. If it was damage, a file that it names is missing.
+ * A torn last record is ignored, as in LevelDB, because it was never synced. If that record was really damaged, the loss shows
+ * as a missing file.
  *
  * @param path - for messages
  * @throws {LevelDbError} LEVELDB_DAMAGED
@@ -45,7 +46,7 @@ export function manifestOf(file: Buffer, path: string): Manifest {
     const { done, value } = records.next();
     if (done) {
       if (value === undefined || file.subarray(value.at).every((byte) => byte === 0)) break;
-      // A length that is wrong may point beyond the end as well.
+      // A damaged length can also point beyond the end, so the record counts as torn only if no valid record follows.
       if (value.isCut && !hasRecordFrom(file, value.at + 1)) break;
       throw new LevelDbError(path, `the record at byte ${value.recordStart} is damaged`);
     }
@@ -99,7 +100,7 @@ function editOf(record: Uint8Array): Edit {
       case 4:
         edit.lastSequence = reader.integer();
         break;
-      case 5: // where a compaction goes on: level, key
+      case 5: // compaction pointer: level, key
         reader.integer();
         reader.prefixed();
         break;

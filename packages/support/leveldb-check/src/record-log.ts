@@ -1,8 +1,8 @@
 import { Buffer } from "node:buffer";
 import { crc32c, masked } from "./crc32c.ts";
 
-// LevelDB writes its log and its MANIFEST in this form: blocks of 32 KiB, in them fragments of records, each with a
-// header of checksum, length and kind (doc/log_format.md of LevelDB).
+// LevelDB's log and MANIFEST consist of 32 KiB blocks. These hold fragments of records, each with a header of checksum, length
+// and type (doc/log_format.md in LevelDB).
 
 const blockBytes = 32_768;
 const headerBytes = 7;
@@ -14,9 +14,9 @@ const last = 4;
 
 /** The first damaged or torn record of a file. */
 export interface Fault {
-  /** Where the record begins that is not whole. */
+  /** The offset of the incomplete record. */
   readonly recordStart: number;
-  /** Where the fragment begins that is not sound. */
+  /** The offset of the invalid fragment. */
   readonly at: number;
   /** Whether that fragment would go beyond the end of the file. */
   readonly isCut: boolean;
@@ -71,7 +71,7 @@ export function hasRecordFrom(file: Buffer, from: number): boolean {
   return false;
 }
 
-/** A file of one record. */
+/** Encodes a log file that holds one record. */
 export function encodeRecord(record: Uint8Array): Buffer {
   const parts: Buffer[] = [];
   let written = 0;
@@ -89,7 +89,7 @@ export function encodeRecord(record: Uint8Array): Buffer {
   return Buffer.concat(parts);
 }
 
-/** Bytes that end a file of records, at least as many as the last block has after its first header. */
+/** Whether a log file ends with `mark`. */
 export function endsWith(file: Buffer, mark: Uint8Array): boolean {
   const inBlock = file.length % blockBytes;
   // A header splits a mark that straddles two blocks; then only its second half is compared.

@@ -18,12 +18,12 @@ import { VarintReader } from "./varint.ts";
 
 const footerBytes = 48;
 const magic = Buffer.from("57fb808b247547db", "hex");
-/** Sequence and kind, after the user's key. */
+/** The size of the sequence and type that follow the user key in an internal key. */
 const suffixBytes = 8;
 
 /** A block of entries. */
 export interface DataBlock extends BlockHandle {
-  /** A key between the last one of the block and the first one of the next, either included, with LevelDB's suffix. */
+  /** The index key: an internal key that is at least the block's last key, and at most the next block's first. */
   readonly separator: Uint8Array;
 }
 
@@ -31,11 +31,11 @@ export interface DataBlock extends BlockHandle {
 export interface TableStructure {
   /** In order of key. */
   readonly blocks: readonly DataBlock[];
-  /** Damage of parts that the entries do not need, or that were rebuilt from them; undefined when all is sound. */
+  /** Describes damage that has lost no entries, in the filter or in a part that was rebuilt; undefined if there is none. */
   readonly problem: string | undefined;
 }
 
-/** The keys that a block may have, as the user of LevelDB knows them, both ends included. */
+/** The range of user keys that a block may hold, both ends included. */
 export interface KeySpan {
   readonly from: Uint8Array;
   readonly to: Uint8Array;
@@ -97,14 +97,14 @@ function dataBlocksOf(index: Buffer): DataBlock[] {
 /**
  * Finds the blocks of a table whose footer or index is damaged, by their checksums. O(bytes), and that much memory.
  *
- * @throws {RangeError} when more is damaged than that
+ * @throws {RangeError} if other parts are damaged too
  */
 export async function recoverStructure(file: OpenFile, turn: LevelDbFiles["turn"]): Promise<TableStructure> {
   const bytes = await file.read(0, file.bytes);
   const footer = file.bytes - footerBytes;
   const index = (await scanBlocks(bytes, footer, turn)).at(-1);
   if (index !== undefined && endOf(index) === footer) {
-    // The index is sound, so it is the footer that does not lead there.
+    // The index is intact, so only the footer is damaged.
     return { blocks: dataBlocksOf(await readBlock(file, index)), problem: "its end is damaged" };
   }
   const { metaIndex } = await readFooter(file);
@@ -154,7 +154,7 @@ export async function assertSoundTable(
   }
 }
 
-/** A table made of some blocks of another: the first bytes of that file, and a new end. */
+/** A repaired table: a prefix of the original file, followed by a new index and footer. */
 export interface TableRemains {
   /** How many bytes are kept. */
   readonly keptBytes: number;

@@ -30,7 +30,7 @@ export class VarintReader {
     }
   }
 
-  /** So many bytes, a view. @throws {RangeError} when the bytes end */
+  /** Returns a view of the next bytes. @throws {RangeError} if the input is shorter */
   take(bytes: number): Uint8Array {
     const start = this.#at;
     this.#at += bytes;
@@ -38,13 +38,13 @@ export class VarintReader {
     return this.#bytes.subarray(start, this.#at);
   }
 
-  /** Bytes with their length before them, a view. @throws {RangeError} when the bytes end */
+  /** Returns a view of a length-prefixed byte string. @throws {RangeError} if the input is shorter */
   prefixed(): Uint8Array {
     return this.take(this.integer());
   }
 }
 
-/** A whole number below 2^53 as a variable-length integer. */
+/** An integer below 2^53 as a variable-length integer. */
 export function varint(value: number): Uint8Array {
   const bytes: number[] = [];
   for (; value >= 128; value = Math.floor(value / 128)) bytes.push((value % 128) | 128);

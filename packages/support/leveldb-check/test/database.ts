@@ -5,14 +5,14 @@ import type { LevelDbFiles } from "@mon/leveldb-check";
 import { Level } from "level";
 import { onTestFinished } from "vitest";
 
-/** A directory that goes with the test. */
+/** Creates a directory that is removed when the test ends. */
 async function temporaryDirectory(): Promise<string> {
   const directory = await mkdtemp(join(tmpdir(), "mon-leveldb-check-"));
   onTestFinished(() => rm(directory, { recursive: true, force: true }));
   return directory;
 }
 
-/** The files of a directory by name, but for those that hold no data. */
+/** The files of a directory by name, except those that hold no data. */
 export type Contents = Map<string, Buffer>;
 
 async function contentsOf(directory: string): Promise<Contents> {
@@ -50,7 +50,7 @@ export function filesOf(
   };
 }
 
-/** The same files, with another bit in one. */
+/** Returns a copy of the files with one bit flipped. */
 export function flipped(contents: Contents, name: string, at: number): Contents {
   const bytes = Buffer.from(contents.get(name)!);
   bytes[at]! ^= 1 << (at % 8);
@@ -77,7 +77,7 @@ export async function writtenDatabase({ compression, entries = 300 }: DatabaseOp
     // Opening moves the log to a table.
     const level = levelOf(directory, compression);
     const pairs = Array.from({ length: round === "a" ? entries : 5 }, (_, i) => entryOf(round, i));
-    // What stays in the log is of one entry a batch, each with the mark at its end.
+    // The batches that stay in the log have one entry each, which ends with the mark.
     const size = round === "a" ? 100 : 1;
     for (let begin = 0; begin < pairs.length; begin += size) {
       const batch = pairs.slice(begin, begin + size);

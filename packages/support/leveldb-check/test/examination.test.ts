@@ -6,7 +6,7 @@ const isFull = process.env.MON_TEST === "full";
 
 const options = { mark, mayBeNew: false };
 
-/** Whether an examination refuses files; what else it throws is thrown. */
+/** Whether an examination reports damage. Other errors are rethrown. */
 async function isRefused(contents: Contents): Promise<boolean> {
   try {
     await examine(filesOf(contents), options);

@@ -42,7 +42,7 @@ async function structureOf(contents: Contents, name: string): Promise<TableStruc
   });
 }
 
-/** The database with a table of some blocks of its own in place of it. */
+/** Returns the database with its table replaced by one that keeps only some of its blocks. */
 function withBlocks(
   { contents, manifest, table, name }: Awaited<ReturnType<typeof oneTable>>,
   { blocks }: TableStructure,

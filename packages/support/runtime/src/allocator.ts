@@ -1,9 +1,9 @@
 import { memoryLimitBytes } from "./memory-limit.ts";
 
 /**
- * Environment variables with which a broker's process is to start where the C library is glibc; others ignore them. They cannot be
- * changed later. Large messages, LevelDB's buffers and the threads of the process leave memory free in between what is still in
- * use, and glibc keeps it: 90 MiB of 200. With these it has two areas for all threads, and returns large pieces at once.
+ * Environment variables that tune glibc's allocator for a broker. They must be set before the process starts, and other C
+ * libraries ignore them. Large messages, LevelDB's buffers and threads fragment the heap, and by default glibc keeps the free
+ * gaps: 90 MiB out of 200. With these settings it uses two arenas for all threads, and returns large allocations immediately.
  */
 export const allocatorSettings: Readonly<Record<string, string>> = {
   MALLOC_ARENA_MAX: "2",
@@ -12,10 +12,11 @@ export const allocatorSettings: Readonly<Record<string, string>> = {
 };
 
 /**
- * The options of Node with which a broker's process is to start. They size V8's young generation, which takes twice this much. By
- * default it grows to 128 MiB on a large machine, and has 2 MiB in a small container, where most requests then outlive it.
+ * Returns the Node flags that size V8's young generation for a broker; it takes twice the semi-space size. By default it grows
+ * to 128 MiB on a large machine, and has only 2 MiB in a small container, where most requests then survive into the old
+ * generation.
  *
- * @param nodeOptions - a size that the user has set there stays, although the command line would override it
+ * @param nodeOptions - the value of NODE_OPTIONS; if it sets a size, no flag is returned, since a flag would override it
  */
 export function heapFlags(
   limitBytes: number = memoryLimitBytes(),

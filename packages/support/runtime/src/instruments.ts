@@ -4,7 +4,7 @@ import type { RollingLatency } from "./rolling-latency.ts";
 /** Values of one metric, each under its labels. */
 export type LabelledValues = Iterable<readonly [labels: Readonly<Record<string, string>>, value: number]>;
 
-/** Adds a counter that is read when it is asked for. */
+/** Adds a counter whose value is read at each scrape. */
 export function addCounter(registry: Registry, name: string, help: string, read: () => number): void {
   new Counter({
     name,
@@ -35,7 +35,7 @@ export function addCounters(
   });
 }
 
-/** Adds a gauge that is read when it is asked for. */
+/** Adds a gauge whose value is read at each scrape. */
 export function addGauge(
   registry: Registry,
   name: string,
@@ -76,7 +76,7 @@ export type LabelledLatencies = Iterable<
   readonly [labels: Readonly<Record<string, string>>, latency: RollingLatency]
 >;
 
-/** Adds a summary of durations, in seconds: its quantiles are of the past minute. */
+/** Adds a summary of durations in seconds. Its quantiles cover the past minute. */
 export function addDurationSummary(
   registry: Registry,
   name: string,
@@ -97,7 +97,7 @@ export function addDurationSummary(
   });
 }
 
-/** Adds a histogram of durations since the start, in seconds, for each set of labels. Those of several brokers can be added up. */
+/** Adds a cumulative histogram of durations in seconds for each set of labels. Histograms can be summed across brokers. */
 export function addDurationHistograms(
   registry: Registry,
   name: string,
@@ -125,13 +125,14 @@ function totals(name: string, labels: Readonly<Record<string, string>>, { total 
   ];
 }
 
-/** Adds a metric of several values that are read when they are asked for. */
+/** Adds a histogram or summary whose values are read at each scrape. */
 function addComposite(
   registry: Registry,
   about: { readonly name: string; readonly help: string; readonly type: "histogram" | "summary" },
   read: () => Partial<MetricValueWithName<string>>[],
 ): void {
-  // All that a registry needs of a metric. The library's own take values one by one, which costs more than the work that is measured.
+  // This is the minimal metric that a registry accepts. The library's own classes observe values one by one, which would cost
+  // more than the work that is measured.
   const metric = { ...about, get: async () => ({ ...about, values: read() }), reset() {} };
   registry.registerMetric(metric as unknown as Summary);
 }

@@ -6,7 +6,7 @@ const lengths = [
   [1_000, "seconds"],
 ] as const;
 
-/** A length of time for people, in the largest unit of which there are two: `30 days`, `90 minutes`. */
+/** Formats a duration in the largest unit that fits into it at least twice: `30 days`, `90 minutes`. */
 export function lengthOfTime(ms: number): string {
   const [unit, name] = lengths.find(([length]) => ms >= 2 * length) ?? lengths.at(-1)!;
   const count = Math.round(ms / unit);

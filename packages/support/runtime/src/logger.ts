@@ -1,9 +1,9 @@
 import { destination, type LevelWithSilent, type Logger as PinoLogger, pino, stdSerializers } from "pino";
 
-/** JSON lines to standard output. */
+/** A structured logger that writes JSON lines to standard output. */
 export type Logger = Pick<PinoLogger, "debug" | "info" | "warn" | "error" | "fatal">;
 
-/** A logger whose lines are written whatever the level of others, unless nothing is. */
+/** Returns a child logger that writes at level `info` regardless of its parent's level, unless that is `silent`. */
 export function auditLogger(logger: PinoLogger): PinoLogger {
   return logger.child({}, { level: auditLevelOf(logger.level) });
 }
@@ -20,7 +20,7 @@ function auditLevelOf(level: string): string {
 
 /** @param name - the broker's id, in every line */
 export function createLogger(name: string, level: LevelWithSilent): PinoLogger {
-  // Our messages say why; the usual serializer would add those of the causes, and say it twice.
+  // Our messages already include the cause. The default serializer would append the causes' messages and repeat it.
   const serializers = { err: stdSerializers.errWithCause };
   return pino({ name, level, base: { pid: process.pid }, serializers }, destination({ dest: 1, sync: true }));
 }

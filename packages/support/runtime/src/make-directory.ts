@@ -3,9 +3,9 @@ import { dirname, resolve } from "node:path";
 import { StoreError } from "@mon/store";
 
 /**
- * Makes a directory and those above it, one by one: Node's own way of doing so never ends below `/proc`.
+ * Creates a directory and its parents one by one, because Node's recursive `mkdir` loops forever below `/proc`.
  *
- * @throws what the system says, and for what is there and is no directory
+ * @throws the system's error, or ENOTDIR if the path exists and is not a directory
  */
 export function makeDirectory(path: string): void {
   const found = statSync(path, { throwIfNoEntry: false });
@@ -17,7 +17,7 @@ export function makeDirectory(path: string): void {
   mkdirSync(path);
 }
 
-/** Makes the data directory of a broker. @throws {StoreError} STORE_UNUSABLE when there is none that can be written */
+/** Creates a broker's data directory. @throws {StoreError} STORE_UNUSABLE if it cannot be created or is not writable */
 export function makeDataDirectory(dataDir: string): void {
   const path = resolve(dataDir);
   try {

@@ -1,12 +1,15 @@
 import { readFileSync } from "node:fs";
 import { totalmem } from "node:os";
 
-/** What the process may have: the container's limit where there is one. */
+/** Returns the memory available to the process: the container's limit, or else the machine's memory. */
 export function memoryLimitBytes(): number {
   return Math.min(process.constrainedMemory() || Number.POSITIVE_INFINITY, totalmem());
 }
 
-/** The resident memory of this process without mapped files, which the kernel can take back. Other systems than Linux count those too. */
+/**
+ * Returns the resident memory of this process, without mapped files, which the kernel can reclaim. Outside Linux it includes
+ * them.
+ */
 export function privateMemoryBytes(): number {
   try {
     return 1_024 * Number(/^RssAnon:\s*(\d+)/m.exec(readFileSync("/proc/self/status", "latin1"))![1]);

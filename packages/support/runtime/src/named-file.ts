@@ -3,10 +3,10 @@ import { ConfigError, type ConfigProblem, fileProblem } from "@mon/config-file";
 import { pemOf } from "@mon/config-file/text";
 
 /**
- * Reads a file that a key or a flag names.
+ * Reads a file whose path is the value of a configuration key or flag.
  *
- * @param key - `tls.certFile`, `--config`
- * @param contentOf - makes something of its bytes, and throws when it cannot
+ * @param key - for example `tls.certFile` or `--config`
+ * @param contentOf - parses the bytes, and throws if they are invalid
  * @throws {ConfigError} that names the key and the file
  */
 export function readNamed<Content>(
@@ -22,7 +22,7 @@ export function readNamed<Content>(
   }
 }
 
-/** Reads certificates or a key that a key of the configuration names. @throws {ConfigError} */
+/** Reads a PEM file of certificates or keys whose path is the value of a configuration key. @throws {ConfigError} */
 export function readPem(key: string, file: string): Buffer {
   const pem = readNamed(key, file, pemOf);
   if (pem.includes("-----BEGIN ")) return pem;
@@ -33,7 +33,7 @@ export function readPem(key: string, file: string): Buffer {
   ]);
 }
 
-/** Has a use of what a file holds succeed. @throws {ConfigError} */
+/** Calls `use` to test a configured file's content. @throws {ConfigError} naming the key and the file if `use` throws */
 export function assertUsable(key: string, file: string, expected: string, use: () => unknown): void {
   try {
     use();

@@ -1,4 +1,4 @@
-/** Does one thing again and again, one at a time: after a while, or when it is woken. */
+/** Runs a task periodically and whenever it is woken. Runs never overlap. */
 export class Recurring {
   readonly #work: (signal: AbortSignal) => Promise<void>;
   readonly #periodMs: number;
@@ -13,7 +13,7 @@ export class Recurring {
     this.#periodMs = periodMs;
   }
 
-  /** Does it soon, and then every period. Does nothing after {@link stop}. */
+  /** Runs the task as soon as possible, and periodically from then on. It does nothing after {@link stop}. */
   wake(): void {
     if (this.#stopped.signal.aborted) return;
     if (this.#running !== undefined) {
@@ -25,7 +25,7 @@ export class Recurring {
   }
 
   async #run(): Promise<void> {
-    // What woke it goes first.
+    // Let the caller of `wake` finish first.
     await Promise.resolve();
     do {
       this.#isWoken = false;
@@ -36,7 +36,7 @@ export class Recurring {
     this.#timer = setTimeout(() => this.wake(), this.#periodMs).unref();
   }
 
-  /** Breaks off what is under way, and waits for it. */
+  /** Aborts the running task and waits for it to end. */
   async stop(): Promise<void> {
     this.#stopped.abort();
     clearTimeout(this.#timer);

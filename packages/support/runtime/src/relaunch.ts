@@ -1,14 +1,15 @@
-/** What a process has to have from its beginning. */
+/** Settings that must be in place when a process starts. */
 export interface ProcessSettings {
-  /** Those that the user has set stay as they are. */
+  /** Environment variables. Those that the user has set keep their values. */
   readonly variables?: Readonly<Record<string, string>>;
-  /** Options of Node; the user's own come after them, and win. */
+  /** Node's command-line flags. The user's own flags come after them and take precedence. */
   readonly flags?: readonly string[];
 }
 
 /**
- * Starts this program again with settings that it lacks, as the same process. Returns where it has them, on other systems than
- * Linux, and where a parent has a channel to it, which would be lost: such a parent passes the settings itself.
+ * Re-executes this program in the same process with the settings that it lacks. It returns without doing so if it has them all,
+ * on systems other than Linux, and if it has an IPC channel, which would be lost. A parent with such a channel must pass the
+ * settings itself.
  */
 export function relaunchWith({ variables = {}, flags = [] }: ProcessSettings): void {
   const { env, execPath, execArgv, argv } = process;

@@ -1,11 +1,11 @@
-/** Buckets an octave; a bucket's values lie within 9 % of each other. */
+/** The number of buckets for each doubling (octave). The values in a bucket lie within 9 % of each other. */
 const bucketsPerOctave = 8;
 /** Buckets from 2^-10 ms to 2^20 ms, about 17 minutes. */
 const octaveMin = -10;
 const bucketCount = 30 * bucketsPerOctave;
-/** Octaves that {@link RollingLatency.buckets} tells apart: up to 0.5 ms, 1 ms, 2 ms and so on to 16.384 s. */
+/** The exponents of the upper bounds of {@link RollingLatency.buckets}: 0.5 ms, 1 ms, 2 ms and so on to 16.384 s. */
 const octaves = Array.from({ length: 16 }, (_, i) => i - 1);
-/** Slots that a window is cut into; the oldest is dropped whole. */
+/** The number of time slots in the window. The oldest slot expires as a whole. */
 const slotCount = 6;
 
 /** A distribution of durations, in milliseconds. */
@@ -24,15 +24,15 @@ interface Slot {
   endsAtMs: number;
 }
 
-/** How many durations there were up to one. */
+/** A cumulative histogram bucket: the number of durations up to a bound. */
 interface LatencyBucket {
   readonly upToMs: number;
   readonly count: number;
 }
 
 /**
- * Durations of the past minute or so, in exponential buckets: constant memory, whatever the rate. What {@link RollingLatency.total}
- * and {@link RollingLatency.buckets} say is of all since the start.
+ * An exponential histogram of the durations in a sliding window, by default a minute, in constant memory.
+ * {@link RollingLatency.total} and {@link RollingLatency.buckets} cover all durations since the start instead.
  */
 export class RollingLatency {
   readonly #slotMs: number;
@@ -42,7 +42,7 @@ export class RollingLatency {
   #count = 0;
   #sumMs = 0;
 
-  /** @param windowMs - how far back it remembers, in milliseconds; cut into six slots */
+  /** @param windowMs - the length of the sliding window, in milliseconds */
   constructor(windowMs = 60_000) {
     this.#slotMs = windowMs / slotCount;
     this.#slots = Array.from({ length: slotCount }, () => ({
@@ -52,12 +52,12 @@ export class RollingLatency {
     }));
   }
 
-  /** How many there ever were, and what they add up to. */
+  /** The count and the sum of all durations since the start. */
   get total(): { readonly count: number; readonly sumMs: number } {
     return { count: this.#count, sumMs: this.#sumMs };
   }
 
-  /** How many there ever were, by how long they took: each bucket holds those before it, too. */
+  /** Returns cumulative buckets of all durations since the start. */
   buckets(): LatencyBucket[] {
     let index = 0;
     let count = 0;
@@ -72,7 +72,7 @@ export class RollingLatency {
     this.#sumMs += durationMs;
     const slot = this.#slotAt(nowMs);
     const octave = Math.log2(Math.max(durationMs, 2 ** octaveMin)) - octaveMin;
-    // A bucket's upper end belongs to it.
+    // A bucket includes its upper bound.
     const bucket = Math.min(Math.max(Math.ceil(octave * bucketsPerOctave), 1), bucketCount) - 1;
     slot.counts[bucket]!++;
     this.#counts[bucket]!++;
@@ -107,7 +107,7 @@ export class RollingLatency {
   }
 }
 
-/** The upper end of the bucket that holds the value of a rank. */
+/** Returns the upper bound of the bucket that holds the value with this rank. */
 function quantile(counts: Float64Array, rank: number): number {
   let seen = 0;
   for (let i = 0; i < counts.length; i++) {

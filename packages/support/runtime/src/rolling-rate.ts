@@ -1,4 +1,4 @@
-/** A counter's value at an instant. */
+/** A counter's value at a timestamp. */
 interface Reading {
   readonly atMs: number;
   readonly value: number;
@@ -13,14 +13,14 @@ export class RollingRate {
     this.#windowMs = windowMs;
   }
 
-  /** Takes note of the counter; call it about once a second. */
+  /** Records the counter's current value. Call it about once a second. */
   read(value: number, nowMs: number): void {
     while (this.#readings.length > 1 && this.#readings[1]!.atMs <= nowMs - this.#windowMs)
       this.#readings.shift();
     this.#readings.push({ atMs: nowMs, value });
   }
 
-  /** Increase a second, between the first and the last reading of the window. */
+  /** The increase per second between the first and the last reading in the window. */
   get perSecond(): number {
     const first = this.#readings[0];
     const last = this.#readings.at(-1);

@@ -2,7 +2,7 @@ import { renameSync, writeFileSync } from "node:fs";
 import { dirname } from "node:path";
 import { syncDirectorySync } from "@mon/base/node";
 
-/** Writes a small file, all of it or nothing; it outlives a power cut when this returns. Replaces one of the same name. */
+/** Creates or replaces a small file atomically. The file survives a power cut once this returns. */
 export function writeDurably(path: string, text: string): void {
   const next = `${path}.next`;
   writeFileSync(next, text, { flush: true });
@@ -10,7 +10,7 @@ export function writeDurably(path: string, text: string): void {
   syncDirectoryOf(path);
 }
 
-/** Makes what has become of a file's name outlive a power cut. */
+/** Syncs a file's directory, so that the file's creation, renaming or removal survives a power cut. */
 export function syncDirectoryOf(path: string): void {
   syncDirectorySync(dirname(path));
 }

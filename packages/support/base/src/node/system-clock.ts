@@ -1,13 +1,13 @@
 import type { Clock, Timer } from "../clock.ts";
 
-/** A clock that has everything that any package of mon asks of one. */
+/** A clock that satisfies the clock interfaces of all packages of mon. */
 export interface SystemClock extends Clock {
   monotonicNow(): number;
   /** Calls back once, in the next turn of the event loop, after pending I/O. */
   setImmediate(callback: () => void): Timer;
 }
 
-/** The longest that Node's timers wait, 24.8 days; a longer one would fire at once. */
+/** Node's maximum timer delay, 24.8 days. A longer timer would fire immediately. */
 const timerMsMax = 2 ** 31 - 1;
 
 /** The machine's clock. Its timers accept any delay, and keep the process alive. */
