@@ -122,7 +122,7 @@ class Contents {
       throw invalidAt(offset, "the start of a block", `${blockStartMs} of ${hostId}`);
     for (const fragment of fragments) {
       if (fragment.timestampMs >= blockStartMs + blockMs)
-        throw invalidAt(offset, "an instant of the block", `${fragment.timestampMs}`);
+        throw invalidAt(offset, "a timestamp within the block", `${fragment.timestampMs}`);
       this.#tally.addFragment(fragment.timestampMs);
       this.#ids.add(fragment);
       this.#fragmentBytes += fragment.bytes.length;

@@ -178,11 +178,11 @@ export class EvictedHosts {
     return this.#idsWhere((place) => this.#oldestMs[place]! < instantMs);
   }
 
-  #idsWhere(isMeant: (place: number) => boolean): string[] {
+  #idsWhere(isMatch: (place: number) => boolean): string[] {
     const ids: string[] = [];
     for (let place = 0; place < this.#ids.length; place++) {
       const hostId = this.#ids[place];
-      if (hostId !== undefined && isMeant(place)) ids.push(hostId);
+      if (hostId !== undefined && isMatch(place)) ids.push(hostId);
     }
     return ids;
   }

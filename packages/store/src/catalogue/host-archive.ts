@@ -55,9 +55,9 @@ export async function hostsThatMatch(
   for (const { hostId, series } of await archive.seriesOf(hostIds, textsOf(matchers))) {
     if (budget.isOver(keySteps * series.length)) await breathe();
     for (const one of series) {
-      const isMeant = matchers.matchesSeries(one);
+      const isMatch = matchers.matchesSeries(one);
       if (budget.isOver(matchers.lastCost)) await breathe();
-      if (!isMeant) continue;
+      if (!isMatch) continue;
       matching.add(hostId);
       break;
     }

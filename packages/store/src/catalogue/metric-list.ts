@@ -3,7 +3,14 @@ import type { MetricEntry, SeriesSelector } from "../store.ts";
 import type { Catalogue } from "./catalogue.ts";
 import type { HostArchive } from "./host-archive.ts";
 import { MetricTally } from "./metric-tally.ts";
-import { compiled, type EvictedRun, pause, type Question, selection, seriesReadBack } from "./selection.ts";
+import {
+  type CompiledSelector,
+  compiled,
+  type EvictedRun,
+  pause,
+  selection,
+  seriesReadBack,
+} from "./selection.ts";
 import { lookSteps, StepBudget } from "./turns.ts";
 
 /**
@@ -33,14 +40,14 @@ export async function listMetricsInTurns(
   breathe: () => Promise<void>,
   archive?: HostArchive,
 ): Promise<MetricEntry[]> {
-  const question = compiled(selector);
+  const query = compiled(selector);
   const tally = new MetricTally();
-  for (const found of sharedSeries(catalogue, question)) {
+  for (const found of sharedSeries(catalogue, query)) {
     if (found === undefined) await pause(selector, breathe);
     else if (found === "restart") tally.clear();
     else if ("series" in found) tally.add(found.series, found.count);
     else
-      for await (const { series } of seriesReadBack(catalogue, found.evicted, question, breathe, archive))
+      for await (const { series } of seriesReadBack(catalogue, found.evicted, query, breathe, archive))
         for (const one of series) tally.add(one, 1);
   }
   return tally.entries();
@@ -59,14 +66,14 @@ interface SharedSeries {
  */
 function* sharedSeries(
   catalogue: Catalogue,
-  question: Question,
+  query: CompiledSelector,
 ): Generator<SharedSeries | EvictedRun | undefined | "restart", void> {
   const { table } = catalogue;
-  const { selector, matchers } = question;
+  const { selector, matchers } = query;
   const { onSeries } = matchers;
   const budget = new StepBudget();
   if (selector.hostIds !== undefined || selector.range !== undefined || matchers.onHost.length > 0) {
-    for (const found of selection(catalogue, question)) {
+    for (const found of selection(catalogue, query)) {
       if (found === undefined || "evicted" in found) {
         yield found;
         continue;

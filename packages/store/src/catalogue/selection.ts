@@ -46,11 +46,11 @@ export async function* selectSeriesInTurns(
   breathe: () => Promise<void>,
   archive?: HostArchive,
 ): AsyncGenerator<HostSeries> {
-  const question = compiled(selector);
-  for (const found of selection(catalogue, question)) {
+  const query = compiled(selector);
+  for (const found of selection(catalogue, query)) {
     if (found === undefined) await pause(selector, breathe);
     else if ("series" in found) yield found;
-    else yield* seriesReadBack(catalogue, found.evicted, question, breathe, archive);
+    else yield* seriesReadBack(catalogue, found.evicted, query, breathe, archive);
   }
 }
 
@@ -64,28 +64,28 @@ export async function pause({ signal }: SeriesSelector, breathe: () => Promise<v
 export async function* seriesReadBack(
   catalogue: Catalogue,
   evicted: readonly string[],
-  question: Question,
+  query: CompiledSelector,
   breathe: () => Promise<void>,
   archive: HostArchive | undefined,
 ): AsyncGenerator<HostSeries> {
   if (archive === undefined) return;
   for (let begin = 0, end = 0; begin < evicted.length; begin = end) {
     end = readEnd(catalogue, evicted, begin);
-    const breathing = (): Promise<void> => pause(question.selector, breathe);
-    const hostIds = await hostsThatMatch(archive, evicted.slice(begin, end), question.matchers, breathing);
-    question.selector.signal?.throwIfAborted();
+    const pauseOrAbort = (): Promise<void> => pause(query.selector, breathe);
+    const hostIds = await hostsThatMatch(archive, evicted.slice(begin, end), query.matchers, pauseOrAbort);
+    query.selector.signal?.throwIfAborted();
     if (hostIds.length === 0) continue;
     const readBack = await archive.read(hostIds);
-    question.selector.signal?.throwIfAborted();
-    for (const found of selection(readBack, { ...question, hostIds })) {
-      if (found === undefined) await pause(question.selector, breathe);
+    query.selector.signal?.throwIfAborted();
+    for (const found of selection(readBack, { ...query, hostIds })) {
+      if (found === undefined) await pause(query.selector, breathe);
       else if ("series" in found) yield found;
     }
   }
 }
 
 /** A selector with its matchers compiled. */
-export interface Question {
+export interface CompiledSelector {
   readonly selector: SeriesSelector;
   readonly matchers: CompiledMatchers;
   /** The sorted ids of the hosts that the selector names; undefined for all hosts. */
@@ -93,7 +93,7 @@ export interface Question {
 }
 
 /** @throws {StoreError} STORE_MATCHER_INVALID */
-export function compiled(selector: SeriesSelector): Question {
+export function compiled(selector: SeriesSelector): CompiledSelector {
   const matchers = compileMatchers(selector.matchers ?? []);
   return { selector, matchers, hostIds: namedHosts(selector, matchers) };
 }
@@ -116,16 +116,16 @@ interface Candidate {
  */
 export function* selection(
   catalogue: Catalogue,
-  question: Question,
+  query: CompiledSelector,
 ): Generator<HostSeries | EvictedRun | undefined, void> {
   const { table } = catalogue;
-  const { selector, matchers, hostIds } = question;
+  const { selector, matchers, hostIds } = query;
   const isEligible = eligibility(selector, matchers);
   const budget = new StepBudget();
   let answered = "";
   for (let isDone = false; !isDone; ) {
     const { evictions } = catalogue;
-    const absent = yield* evictedWithin(catalogue, question, budget);
+    const absent = yield* evictedWithin(catalogue, query, budget);
     const numbers = yield* table.select(matchers.onSeries, budget);
     const { generation } = table;
     const isChanged = (): boolean => table.generation !== generation || catalogue.evictions !== evictions;
@@ -138,9 +138,9 @@ export function* selection(
     for (const { host, hits } of candidates) {
       if (isChanged()) break;
       if (host.hostId <= answered) continue;
-      const isMeant = isEligible(host);
+      const isMatch = isEligible(host);
       if (budget.isOver(lookSteps + matchers.lastCost)) yield;
-      if (!isMeant) continue;
+      if (!isMatch) continue;
       const own = hits ?? (yield* host.series.numbersInTurns(budget));
       const series = own && seriesOf(host, own, included, selector.range);
       if (budget.isOver((own?.length ?? 0) * lookSteps)) yield;
@@ -187,7 +187,7 @@ class EvictedQueue {
 /** Returns the selected evicted hosts that may have matching series and samples in the range, unsorted. */
 function* evictedWithin(
   { evicted }: Catalogue,
-  { selector: { range }, matchers, hostIds }: Question,
+  { selector: { range }, matchers, hostIds }: CompiledSelector,
   budget: StepBudget,
 ): InTurns<readonly string[]> {
   if (evicted.size === 0 || !(yield* evicted.metrics.mayMatch(matchers, budget))) return [];

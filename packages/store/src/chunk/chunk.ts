@@ -286,7 +286,7 @@ function readEntries(
   for (let i = 0; i < count; i++) {
     const setIndex = setCount > 1 ? reader.varint() : 0;
     if (setIndex >= setCount)
-      throw chunkInvalid(`expected a set of instants below ${setCount}, got ${setIndex}`);
+      throw chunkInvalid(`expected the index of a timestamp set below ${setCount}, got ${setIndex}`);
     const size = reader.varint();
     if (size <= inlineBytesMax) {
       entries.push({ setIndex, size, inlineAt: reader.skip(size), checksum: 0, summaryAt: -1 });

@@ -95,7 +95,7 @@ function assemble<Column extends Pick<SeriesColumn, "series" | "timestampsMs">>(
   }
   const { sets, startMs, endMs } = timeSets;
   if (endMs - startMs > 2 ** 50) {
-    throw new RangeError(`expected instants at most 2^50 ms apart, got ${startMs} and ${endMs}`);
+    throw new RangeError(`expected timestamps at most 2^50 ms apart, got ${startMs} and ${endMs}`);
   }
   body.clear();
   body.varint(Math.abs(startMs));
@@ -132,7 +132,7 @@ function assertLengths({ series, timestampsMs, values, flags }: SeriesColumn): v
   const { length } = timestampsMs;
   if (values.length === length && flags.length === length) return;
   throw new RangeError(
-    `${series.name} has ${length} instants, but ${values.length} values and ${flags.length} flags`,
+    `${series.name} has ${length} timestamps, but ${values.length} values and ${flags.length} flags`,
   );
 }
 

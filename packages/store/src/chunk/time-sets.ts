@@ -71,7 +71,7 @@ function assertInstants(timestampsMs: Instants): void {
   for (let i = 0; i < length; i++) {
     const instant = timestampsMs[i]!;
     if (!(instant > last && Number.isSafeInteger(instant))) {
-      throw new RangeError(`expected whole milliseconds that rise, got ${instant} after ${last}`);
+      throw new RangeError(`expected increasing whole milliseconds, got ${instant} after ${last}`);
     }
     last = instant;
   }

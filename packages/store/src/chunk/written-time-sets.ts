@@ -31,12 +31,12 @@ export class WrittenTimeSets {
     const count = reader.count(2);
     const longest = reader.varint();
     if (longest >= count)
-      throw chunkInvalid(`the header refers to set ${longest} of instants, but has only ${count}`);
+      throw chunkInvalid(`the header refers to timestamp set ${longest}, but has only ${count}`);
     const written: WrittenSet[] = [];
     for (let i = 0; i < count; i++) {
       const length = reader.varint();
       if (length === 0 || length > columnSamplesMax) {
-        throw chunkInvalid(`expected 1 to ${columnSamplesMax} instants, got ${length}`);
+        throw chunkInvalid(`expected 1 to ${columnSamplesMax} timestamps, got ${length}`);
       }
       const size = reader.varint();
       written.push({ length, isRuns: size % 2 === 1, bytes: reader.take(Math.floor(size / 2)) });
@@ -66,7 +66,7 @@ export class WrittenTimeSets {
   #read(index: number): Instants {
     const { length, isRuns, bytes } = this.#written[index]!;
     if (isRuns) {
-      if (index === this.#longest) throw chunkInvalid("a set of instants refers to itself");
+      if (index === this.#longest) throw chunkInvalid("a timestamp set refers to itself");
       return readRuns(bytes, this.get(this.#longest), length);
     }
     const set = new Float64Array(length);
@@ -75,7 +75,7 @@ export class WrittenTimeSets {
     for (let i = 0; i < length; i++) {
       const instant = set[i]! + this.#startMs;
       if (!(instant > last && instant <= this.#endMs && Number.isInteger(instant))) {
-        throw chunkInvalid(`the instant ${instant} does not lie after ${last} and up to ${this.#endMs}`);
+        throw chunkInvalid(`expected a timestamp after ${last} and up to ${this.#endMs}, got ${instant}`);
       }
       set[i] = instant;
       last = instant;
@@ -92,7 +92,7 @@ function readRuns(bytes: Uint8Array, base: Instants, length: number): Instants {
     i += reader.varint();
     const run = reader.varint();
     if (run === 0 || run > length - j || i + run > base.length) {
-      throw chunkInvalid(`expected a run of at most ${length - j} instants, got ${run}`);
+      throw chunkInvalid(`expected a run of at most ${length - j} timestamps, got ${run}`);
     }
     set.set(base.subarray(i, i + run), j);
     i += run;
