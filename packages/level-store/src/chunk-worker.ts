@@ -3,12 +3,12 @@ import { parentPort, workerData } from "node:worker_threads";
 import { memoryOf } from "./chunks/joined-records.ts";
 import { runJob } from "./merge/jobs.ts";
 import type { WorkerAnswer, WorkerRequest } from "./threads/worker-messages.ts";
-import { takePlace } from "./worker-thread.ts";
+import { setThreadPriority } from "./worker-thread.ts";
 import { recordsOfGeneration } from "./write/generation-records.ts";
 
 if (parentPort === null) throw new Error("this file runs only in a worker thread");
 const port = parentPort;
-takePlace(workerData);
+setThreadPriority(workerData);
 
 port.on("message", (request: WorkerRequest) => {
   answer(request).catch((error: unknown) => {

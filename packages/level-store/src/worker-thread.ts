@@ -34,7 +34,7 @@ export function startWorker(start: WorkerStart): Worker {
 const niceness = 5;
 
 /** Lowers the priority of a background thread; called when the thread starts. */
-export function takePlace({ isBackground }: WorkerStart): void {
+export function setThreadPriority({ isBackground }: WorkerStart): void {
   // Linux has a priority for each thread, other systems one for the whole process.
   if (!isBackground || process.platform !== "linux") return;
   // A process without privileges may not raise its priority again.

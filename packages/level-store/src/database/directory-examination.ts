@@ -84,7 +84,7 @@ async function soundManifest(
     const manifest = await read(only).catch(() => undefined);
     if (manifest !== undefined) {
       await writeDurably(join(files.path, "CURRENT"), Buffer.from(`${only}\n`));
-      unreadable.push(`${damage.message}; it names ${only} again, the only one there is`);
+      unreadable.push(`${damage.message}; CURRENT now names ${only}, the only manifest`);
       return manifest;
     }
   }

@@ -107,7 +107,7 @@ export class Merger {
   }
 
   /** Waits while merges are far behind. It does not wait for merges that have failed or are paused. */
-  async relief(): Promise<void> {
+  async waitForBacklog(): Promise<void> {
     while (this.#background !== undefined && this.backlog > backlogMax) await this.#inTurn(nextTurn);
   }
 

@@ -39,13 +39,13 @@ export async function importChunks(
   const { hostId, blockStartMs } = partition;
   assertHostId(hostId);
   const chunks = pieces.map((piece) => chunkOf(piece, partition));
-  const isNews = await deps.cache.use(hostId, () => {
+  const hasChanges = await deps.cache.use(hostId, () => {
     hostOf(deps.hosts, hostId).change(deps.now());
     return chunks.map((chunk) => observe(deps, hostId, chunk)).includes(true);
   });
   // The series are saved first. After a crash, a series without samples is harmless, but samples without a series are never
   // found.
-  if (isNews) await writeHosts(deps, [hostId]);
+  if (hasChanges) await writeHosts(deps, [hostId]);
   const isFinal =
     pieces.length === 1 && pieces[0]!.kind === "packed" && (await isOnlyInSegments(deps, partition));
   const wallMs = deps.now();
@@ -79,17 +79,17 @@ function observe(
   const { firstSeenMs } = host;
   /** Series whose last value is after the chunk; undefined when that holds for all known series. */
   const later = host.seenSince(chunk.endMs + 1);
-  let isNews = false;
+  let hasChanges = false;
   for (const [index, series] of chunk.series.entries()) {
     const isKnown = host.series.has(series);
     if (catalogue.addSeries(host, series)) {
       hostOf(hosts, hostId).unrecorded.push(series);
-      isNews = true;
+      hasChanges = true;
     }
     if (isKnown && (later === undefined || later.has(catalogue.table.find(series)))) continue;
     noteLastValues(host, chunk.column(index));
-    isNews = true;
+    hasChanges = true;
   }
   host.firstSeenMs = Math.min(firstSeenMs, chunk.startMs);
-  return isNews;
+  return hasChanges;
 }

@@ -25,7 +25,7 @@ export class ChunkMaker {
   async *recordsOf(generation: Generation, wallMs: number): AsyncGenerator<RecordBatch> {
     const { closed, memory } = await closedOf(generation, wallMs);
     const answer = await this.#flushing.ask({ kind: "chunks", generation: closed }, memory);
-    if (answer.kind !== "chunks") throw makerFailure(`an answer of the kind ${answer.kind}`);
+    if (answer.kind !== "chunks") throw makerFailure(`unexpected response of the kind ${answer.kind}`);
     yield* answer.batches;
   }
 
@@ -58,7 +58,7 @@ export class ChunkMaker {
 
 async function run(thread: ChunkThread, job: SegmentJob, memory: ArrayBuffer[]): Promise<JobResult> {
   const answer = await thread.ask({ kind: "job", job }, memory);
-  if (answer.kind !== "done") throw makerFailure(`an answer of the kind ${answer.kind}`);
+  if (answer.kind !== "done") throw makerFailure(`unexpected response of the kind ${answer.kind}`);
   return answer.result;
 }
 

@@ -97,14 +97,14 @@ export class Flusher {
     while (!signal.aborted && journal.head.closed !== undefined) {
       const generation = journal.head.closed;
       try {
-        await this.#deps.merger.relief();
+        await this.#deps.merger.waitForBacklog();
         await exclusively(() => this.#flush(generation));
         this.#failure = undefined;
         backoff.reset();
-        this.#tell();
+        this.#notifyProgress();
       } catch (error) {
         this.#failure = error;
-        this.#tell();
+        this.#notifyProgress();
         // The failure of the disk was reported already; the directory will be reopened.
         if (signal.aborted || journal.failure !== undefined || batches.failure !== undefined) break;
         onRetry(error);
@@ -114,7 +114,7 @@ export class Flusher {
     this.#running = undefined;
   }
 
-  #tell(): void {
+  #notifyProgress(): void {
     const { resolve } = this.#progress;
     this.#progress = Promise.withResolvers<void>();
     resolve();
@@ -165,7 +165,7 @@ export class Flusher {
   /** Stops flushing and waits for the running flush, which may fail because the store is closing. */
   async stop(): Promise<void> {
     this.#stop.abort();
-    this.#tell();
+    this.#notifyProgress();
     await this.#running;
   }
 }

@@ -96,7 +96,7 @@ export class Writer {
     if (this.#deps.signal.aborted) return "the store is being closed";
     const { queuedBytes } = this.#deps.journal;
     if (queuedBytes <= this.#deps.maxQueuedBytes) return undefined;
-    return `${queuedBytes} bytes wait to be written already`;
+    return `${queuedBytes} bytes are already waiting to be written`;
   }
 
   /** Returns each fragment's host, with undefined for new hosts. The whole result is undefined if the write has to wait. */
@@ -114,7 +114,7 @@ export class Writer {
     if (this.#isFull) {
       this.#deps.flusher.begin();
       if (this.#deps.flusher.failure !== undefined || this.#waitingBytes > this.#deps.maxQueuedBytes) {
-        return `${this.#deps.journal.head.bytes} bytes wait to be flushed already`;
+        return `${this.#deps.journal.head.bytes} bytes are already waiting to be flushed`;
       }
       const bytes = fragments.reduce((sum, fragment) => sum + fragment.bytes.length, 0);
       this.#waitingBytes += bytes;
