@@ -18,9 +18,9 @@ const learnedMax = 100;
  */
 export class BrokerRotation {
   /** The configured brokers. */
-  readonly #given: readonly string[];
+  readonly #configured: readonly string[];
   /** The brokers that were last learned from the cluster. */
-  #told: readonly string[] = [];
+  #learned: readonly string[] = [];
   /** The configured and the learned brokers, in this client's order. */
   #brokers: readonly string[];
   readonly #msMin: number;
@@ -31,7 +31,7 @@ export class BrokerRotation {
   #failures = 0;
 
   constructor(brokers: readonly string[], msMin: number, msMax: number, random: Random) {
-    this.#given = brokers;
+    this.#configured = brokers;
     this.#random = random;
     this.#brokers = this.#shuffled(brokers);
     this.#msMin = msMin;
@@ -63,8 +63,8 @@ export class BrokerRotation {
    */
   learn(brokers: readonly string[]): void {
     const { current } = this;
-    this.#told = brokers.slice(0, learnedMax);
-    this.#brokers = this.#shuffled([...new Set([...this.#given, ...this.#told, current])]);
+    this.#learned = brokers.slice(0, learnedMax);
+    this.#brokers = this.#shuffled([...new Set([...this.#configured, ...this.#learned, current])]);
     this.#index = this.#brokers.indexOf(current);
     this.prefer(this.#preferred);
   }
@@ -94,14 +94,14 @@ export class BrokerRotation {
       this.#index = (this.#index + 1) % this.#brokers.length;
       this.#preferred = undefined;
     } else {
-      this.#index = this.#brokers.indexOf(this.#preferred ?? this.#drawn());
+      this.#index = this.#brokers.indexOf(this.#preferred ?? this.#randomBroker());
     }
     return fullJitter(boundMs, this.#random);
   }
 
   /** Picks a random broker. It prefers the learned list, because a configured one may be an alias and would count twice. */
-  #drawn(): string {
-    const brokers = this.#told.length > 0 ? this.#told : this.#given;
+  #randomBroker(): string {
+    const brokers = this.#learned.length > 0 ? this.#learned : this.#configured;
     return brokers[this.#below(brokers.length)] as string;
   }
 

@@ -154,7 +154,7 @@ export class MonClient extends EventEmitter<MonClientEvents> implements AsyncDis
   report(report: ReportInput<AnySampleInput>): PushResult {
     const encoded = reportBytes(report, this.#clock.now());
     if (this.#state === "stopping" || this.#state === "stopped") {
-      this.#session.turnAway(encoded.samples);
+      this.#session.countDropped(encoded.samples);
       this.#noteDrop("stopped", { reports: 1, samples: encoded.samples });
       return "dropped";
     }
@@ -282,7 +282,7 @@ export class MonClient extends EventEmitter<MonClientEvents> implements AsyncDis
         signal,
         onConnected: (connection) => this.#noteConnected(broker, connection),
         onSettled: (settlement) => this.#noteSettled(link, settlement),
-        onSilent: (silence) => void this.#lookElsewhere(link, silence),
+        onSilent: (silence) => void this.#probeOtherBrokers(link, silence),
       });
       this.#link = link;
       const end = await link.run();
@@ -301,7 +301,7 @@ export class MonClient extends EventEmitter<MonClientEvents> implements AsyncDis
   }
 
   /** Probes the other brokers while the current one is silent, and moves to the first that answers. */
-  async #lookElsewhere(link: Link, silence: AbortSignal): Promise<void> {
+  async #probeOtherBrokers(link: Link, silence: AbortSignal): Promise<void> {
     const { silenceTimeoutMs } = this.#options;
     const options = { ...this.#options, connectTimeoutMs: silenceTimeoutMs };
     const deps = { clock: this.#clock, signal: silence, onGoAway: () => {} };
@@ -333,7 +333,7 @@ export class MonClient extends EventEmitter<MonClientEvents> implements AsyncDis
 
   #noteConnected(broker: string, connection: BrokerConnection): void {
     this.#broker = broker;
-    this.#tell("connected", { broker });
+    this.#emitLater("connected", { broker });
     this.#presence.connect(this.#callsOf(connection), (hostId, response) =>
       this.#noteRegistered(hostId, response),
     );
@@ -392,14 +392,14 @@ export class MonClient extends EventEmitter<MonClientEvents> implements AsyncDis
     }
     const { reports, samples } = settlement.rejected;
     if (reports > 0 || samples > 0) {
-      this.#tell("rejected", { reports, samples, rejections: settlement.rejections });
+      this.#emitLater("rejected", { reports, samples, rejections: settlement.rejections });
     }
     this.#resolveFlushes();
   }
 
   #noteDisconnected(broker: string, end: LinkEnd, retryMs: number | undefined): void {
     const error = this.#halt.signal.aborted ? undefined : end.error;
-    this.#tell("disconnected", { broker, error, retryMs });
+    this.#emitLater("disconnected", { broker, error, retryMs });
   }
 
   #noteDrop(reason: DropReason, count: Count): void {
@@ -423,7 +423,10 @@ export class MonClient extends EventEmitter<MonClientEvents> implements AsyncDis
     }
   }
 
-  #tell<K extends "connected" | "disconnected" | "rejected">(name: K, event: MonClientEvents[K][0]): void {
+  #emitLater<K extends "connected" | "disconnected" | "rejected">(
+    name: K,
+    event: MonClientEvents[K][0],
+  ): void {
     // TypeScript cannot relate the event type to the arguments of `emit` through the type parameter K.
     queueMicrotask(() => (this.emit as (name: K, event: unknown) => boolean).call(this, name, event));
   }

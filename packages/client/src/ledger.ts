@@ -47,7 +47,7 @@ export class Ledger {
   }
 
   /** A report was dropped on arrival. */
-  turnAway(samples: number): void {
+  countDropped(samples: number): void {
     this.#reports.sent += 1;
     this.#reports.dropped += 1;
     this.#samples.sent += samples;

@@ -19,7 +19,7 @@ export class Placement {
   /** The failed brokers, each with the monotonic time until which it is avoided. Only known brokers are kept. */
   readonly #shunned = new Map<string, number>();
   #ring: HashRing | undefined;
-  #told = "";
+  #ringKey = "";
 
   /** Updates the ring from a registration response. @param protocol - the URL scheme of the brokers: `http:` or `https:` */
   learn(told: ReportRing | undefined, protocol: string): void {
@@ -33,8 +33,8 @@ export class Placement {
     const known = new Set(this.#brokers.values());
     for (const broker of this.#shunned.keys()) if (!known.has(broker)) this.#shunned.delete(broker);
     const key = JSON.stringify([String(epoch), members.map(({ nodeId, weight }) => [nodeId, weight])]);
-    if (key === this.#told) return;
-    this.#told = key;
+    if (key === this.#ringKey) return;
+    this.#ringKey = key;
     this.#ring = undefined;
     if (parameters === undefined || members.length === 0) return;
     const { vnodes, hash, seed, shardBucketMs, replicationFactor } = parameters;

@@ -158,7 +158,7 @@ export class ReportSession {
    */
   push(report: EncodedReport, nowMs: number): { result: PushResult; dropped: Count } {
     if (!this.fits(report) || !this.#canMakeRoomFor(report)) {
-      this.#ledger.turnAway(report.samples);
+      this.#ledger.countDropped(report.samples);
       return { result: "dropped", dropped: { reports: 1, samples: report.samples } };
     }
     let reports = 0;
@@ -166,7 +166,7 @@ export class ReportSession {
     while (this.#isFullFor(report)) {
       const oldest = this.#takeOldestWaiting();
       assert(oldest !== undefined, "what is under way alone leaves room, so something waits");
-      this.#giveUp(oldest);
+      this.#drop(oldest);
       reports += 1;
       samples += oldest.samples;
     }
@@ -186,8 +186,8 @@ export class ReportSession {
   }
 
   /** Counts a report that was dropped without entering the buffer. */
-  turnAway(samples: number): void {
-    this.#ledger.turnAway(samples);
+  countDropped(samples: number): void {
+    this.#ledger.countDropped(samples);
   }
 
   /**
@@ -196,7 +196,7 @@ export class ReportSession {
    */
   next(nowMs: number): Batch | undefined {
     if (this.#underWay.size >= this.#options.windowBatches) return undefined;
-    if (!this.#isRipe(nowMs)) return undefined;
+    if (!this.#isBatchDue(nowMs)) return undefined;
     const reports = this.#takeBatch(nowMs);
     const sequence = this.#takeSequence();
     this.#underWay.set(sequence, reports);
@@ -266,7 +266,7 @@ export class ReportSession {
     let reports = 0;
     let samples = 0;
     for (let held = this.#takeOldestWaiting(); held !== undefined; held = this.#takeOldestWaiting()) {
-      this.#giveUp(held);
+      this.#drop(held);
       reports += 1;
       samples += held.samples;
     }
@@ -311,7 +311,7 @@ export class ReportSession {
     return this.#waiting.shift();
   }
 
-  #isRipe(nowMs: number): boolean {
+  #isBatchDue(nowMs: number): boolean {
     const refused = this.#refused.at(0);
     if (refused !== undefined && refused.dueMs <= nowMs) return true;
     const first = this.#waiting.at(0);
@@ -376,7 +376,7 @@ export class ReportSession {
     return sequence;
   }
 
-  #giveUp(held: Held): void {
+  #drop(held: Held): void {
     this.#ledger.drop({ reports: 1, samples: held.samples });
     this.#release(held);
   }
