@@ -3,7 +3,7 @@ import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { join } from "node:path";
 import { createClient } from "@connectrpc/connect";
-import { AlertService } from "@mon/proto";
+import { AlertService, AlertState } from "@mon/proto";
 import { expect, it, vi } from "vitest";
 import { startAlertmanager } from "../../../tools/harness/alertmanager.ts";
 import { setUpProgram } from "../../../tools/harness/programs.ts";
@@ -151,5 +151,45 @@ it.runIf(isFull)(
     for (const count of Object.values(doubles)) expect(count).toBeLessThanOrEqual(expected.length / 2);
     // Each alert has one fingerprint, whichever broker or Alertmanager sent it.
     expect(hooks.fingerprints.size).toBe(expected.filter((one) => one.startsWith("firing")).length);
+  },
+);
+
+it.runIf(isFull)(
+  "any broker shows an alert with its deliveries, and its history after the evaluating broker has died",
+  async () => {
+    await using temp = await TempDirectory.create();
+    await writeFile(join(temp.path, "rules.yaml"), rules);
+    const ruleFiles = JSON.stringify([join(temp.path, "rules.yaml")]);
+    const settings = { ruleFiles, starterRules: false, everyMs: "1s", groupWaitMs: 0, groupIntervalMs: 0 };
+    const args = Object.entries(settings).flatMap(([key, value]) => ["--set", `alerts.${key}=${value}`]);
+    await using cluster = await BrokerCluster.start(ids, args);
+    await cluster.settled(ids);
+    await cluster.cleared("a");
+    const startMs = BigInt(Date.now());
+    const report = (value: number) =>
+      cluster.broker("a").monitor.push({
+        reports: [reportOf("web-1", Date.now(), [{ name: "failure", value, labels: { case: "disk" } }])],
+      });
+    await report(1);
+    const labels = { alertname: "Failed", case: "disk", instance: "web-1" };
+    for (const id of ids) {
+      await vi.waitFor(async () => {
+        const { deliveries } = await cluster.broker(id).alerts.listDeliveries({ labels, exactLabels: true });
+        expect(deliveries[0]).toMatchObject({ receiver: "log", delivered: true, firingCount: 1 });
+      }, waiting);
+    }
+    await report(0);
+    const evaluator = await findBroker(cluster, "evaluator");
+    const { alerts } = cluster.broker(ids.find((id) => id !== evaluator)!);
+    const fingerprint = await vi.waitFor(async () => {
+      const history = await alerts.listAlertHistory({ startMs });
+      expect(history.alerts).toMatchObject([{ labels, periods: [{ open: false }] }]);
+      return history.alerts[0]!.fingerprint;
+    }, waiting);
+    await cluster.broker(evaluator).kill();
+    await vi.waitFor(async () => {
+      const { alert } = await alerts.getAlert({ fingerprint });
+      expect(alert).toMatchObject({ labels, state: AlertState.RESOLVED, annotations: { summary: "disk" } });
+    }, waiting);
   },
 );

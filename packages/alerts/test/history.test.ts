@@ -84,6 +84,7 @@ it.each([
   ["7 * 86400 > left", 'left{instance="a"}', ["< 604800"]],
   ["up == 0 unless muted", 'up{instance="a"}', ["== 0"]],
   ["skew > 10 or skew < -10", 'skew{instance="a"}', ["> 10", "< -10"]],
+  ["x > 3 or y > 3", 'x{instance="a"} or y{instance="a"}', ["> 3"]],
   ["used > 2 * quota", 'used{instance="a"}', ['> 2 * quota{instance="a"}']],
   ["used > on (team) group_left () quota", 'used{instance="a"}', []],
   ['absent(up{job!="1"})', 'absent(up{job!="1"})', []],

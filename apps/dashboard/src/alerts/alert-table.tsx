@@ -5,7 +5,6 @@ import { usePermissions } from "../shell/permissions.ts";
 import { pathOf } from "../shell/route.ts";
 import { Time } from "../time/time.tsx";
 import { useNow } from "../time/use-now.ts";
-import { LabelList } from "../ui/badge.tsx";
 import { Button } from "../ui/button.tsx";
 import { Link } from "../ui/link.tsx";
 import { type Column, Table } from "../ui/table.tsx";
@@ -121,6 +120,9 @@ function AlertCell({ row, hasName }: { row: AlertRow; hasName: boolean }): VNode
   const title = hasName ? name : summary || labels.instance || name;
   const { instance, ...others } = ownLabels(labels);
   const isHostShown = instance === hostId && `${title} ${summary}`.includes(hostId);
+  const pairs = Object.entries(isHostShown ? others : ownLabels(labels))
+    .map((pair) => pair.join("="))
+    .join(" · ");
   return (
     <div class="alert-cell">
       <div class="ui-row">
@@ -128,7 +130,9 @@ function AlertCell({ row, hasName }: { row: AlertRow; hasName: boolean }): VNode
         {hasName && <SeverityBadge labels={labels} />}
         {hasName && summary}
       </div>
-      <LabelList labels={isHostShown ? others : ownLabels(labels)} />
+      <div class="alert-line muted" title={pairs}>
+        {pairs}
+      </div>
       <div class="ui-row alert-cell-state">
         <AlertStatus {...row} />
         <Time atMs={row.sinceMs} />

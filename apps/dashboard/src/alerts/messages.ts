@@ -1,6 +1,7 @@
 import type { Catalogue } from "../i18n/language.ts";
 
 const counted = (count: number, noun: string): string => `${count} ${noun}${count === 1 ? "" : "s"}`;
+const often = (count: number): string => (count === 1 ? "once" : `${count} times`);
 
 const en = {
   alert: "Alert",
@@ -76,8 +77,7 @@ const en = {
     threshold: "Threshold",
     zoom: "Zoom to the alert",
     history: "History",
-    historyDetail: (count: number): string =>
-      `Fired ${count === 1 ? "once" : `${count} times`} within a week of this period`,
+    historyDetail: (count: number): string => `Fired ${often(count)} within a week of this period`,
     neverFired: "Did not fire",
   },
   deliveries: {
@@ -203,12 +203,12 @@ const en = {
     result: "Result",
     timeline: "Alerts that would have fired",
     summary: (times: number, alerts: number): string =>
-      `It would have fired ${counted(times, "time")}, for ${counted(alerts, "alert")}.`,
+      `It would have fired ${often(times)}, for ${counted(alerts, "alert")}.`,
     basis: (interval: string, step: string): string => `Evaluated every ${step}, ${interval}.`,
     stopped: (time: string): string => `The replay stopped at ${time}`,
     none: "It would not have fired",
     noneDetail: "The condition never held for long enough, or there is no data for it.",
-    total: (times: number, duration: string): string => `${counted(times, "time")} · ${duration}`,
+    total: (times: number, duration: string): string => `${often(times)} · ${duration}`,
   },
 };
 
@@ -257,7 +257,7 @@ export const messages: Catalogue<typeof en> = {
       byRule: "按规则分组",
       byLabel: (label) => `按 ${label} 分组`,
       withoutLabel: (label) => `无 ${label} 标签`,
-      count: (count, state) => `${count} 条${state}`,
+      count: (count, state) => `${state} ${count}`,
       times: (count) => `触发 ${count} 次`,
       beyondRange: "超出时间范围",
       omitted: (count) => `已省略 ${count} 条较早的告警，请缩短时间范围`,

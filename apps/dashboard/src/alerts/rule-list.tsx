@@ -106,7 +106,7 @@ function GroupCard({ group }: { group: RuleGroup }): VNode {
           <SeverityBadge labels={rule.labels} />
         )}
       </div>
-      <code class="alert-query muted">{rule.query}</code>
+      <code class="alert-line muted">{rule.query}</code>
       {rule.lastError !== "" && <p class="ui-field-error">{rule.lastError}</p>}
       <div class="ui-row alert-cell-state">
         <RuleHealth rule={rule} />

@@ -84,7 +84,7 @@ export function SilenceList(): VNode {
         {({ problems }) => (
           <>
             <PartialResult warnings={problems} />
-            <Card isFlush>
+            <Card isFlush class="alert-silences">
               <Table
                 label={t.tabs.silences}
                 rows={shown}

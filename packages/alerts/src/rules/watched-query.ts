@@ -71,8 +71,14 @@ function split(expression: Expression): Split {
   if (operator === "and" || operator === "unless") return split(left);
   if (operator === "or") {
     const [a, b] = [split(left), split(right)];
-    const isSame = format(a.watched) === format(b.watched);
-    return isSame ? { watched: a.watched, limits: [...a.limits, ...b.limits] } : whole;
+    if (format(a.watched) === format(b.watched))
+      return { watched: a.watched, limits: [...a.limits, ...b.limits] };
+    const [limitsA, limitsB] = [a, b].map(({ limits }) =>
+      limits.map(([sign, limit]) => sign + format(limit)).join(),
+    );
+    return limitsA === limitsB
+      ? { watched: { ...expression, left: a.watched, right: b.watched }, limits: a.limits }
+      : whole;
   }
   const swapped = mirrored[operator];
   if (swapped === undefined) return whole;
