@@ -3,6 +3,12 @@ import type { ClusterState } from "@mon/cluster";
 import type { HostRecord, HostsCommand } from "@mon/hostmgr/hosts";
 import type { HostPeerService, ScanPeerService } from "@mon/proto";
 
+type FullClient = Client<typeof HostPeerService>;
+
+/** A client of another broker's host service. One that was generated from an older schema cannot list rejections. */
+export type HostPeerClient = Omit<FullClient, "listOwnRejections"> &
+  Partial<Pick<FullClient, "listOwnRejections">>;
+
 /** What this package needs of the cluster that the broker is a member of. */
 export interface HostCluster {
   readonly clusterId: string;
@@ -15,7 +21,7 @@ export interface HostCluster {
     records(): Iterable<HostRecord>;
   };
   proposeHosts(command: HostsCommand, options: { readonly signal: AbortSignal }): Promise<unknown>;
-  hostPeerOf(nodeId: string): Client<typeof HostPeerService>;
+  hostPeerOf(nodeId: string): HostPeerClient;
   scanPeerOf(nodeId: string): Client<typeof ScanPeerService>;
 }
 

@@ -1,7 +1,7 @@
-import { type CallOptions, type Client, ConnectError } from "@connectrpc/connect";
+import { type CallOptions, ConnectError } from "@connectrpc/connect";
 import type { GuardAlarm, HostMonitor } from "@mon/hostmgr/hosts";
-import type { HostPeerService } from "@mon/proto";
 import type { Logger } from "@mon/runtime";
+import type { HostPeerClient } from "./host-cluster.ts";
 import { alarmOf } from "./host-message.ts";
 
 /** What the guards work with. */
@@ -11,7 +11,7 @@ export interface HostGuardsDeps {
   /** The other brokers that watch hosts, by id. */
   readonly others: () => readonly string[];
   /** @throws {ConnectError} UNAVAILABLE for one that does not answer */
-  readonly peerOf: (nodeId: string) => Client<typeof HostPeerService>;
+  readonly peerOf: (nodeId: string) => HostPeerClient;
   readonly logger: Logger;
 }
 

@@ -37,7 +37,7 @@ export interface HostNodeDeps {
   readonly file: string | undefined;
   readonly store: Pick<MetricStore, "hosts">;
   /** Stores the history of the hosts, and knows what it has rejected. */
-  readonly intake: () => Pick<Intake, "submit" | "rejected">;
+  readonly intake: () => Pick<Intake, "submit"> & Partial<Pick<Intake, "rejected">>;
   readonly source: QuerySource;
   /** The time of a host's last heartbeat to this broker; 0 without any. */
   readonly liveness: { lastHeartbeatMs(hostId: string): number };

@@ -1,8 +1,9 @@
-import { type Client, Code, ConnectError } from "@connectrpc/connect";
+import { Code, ConnectError } from "@connectrpc/connect";
 import { type ClusterState, ringOf } from "@mon/cluster";
 import type { HashRing } from "@mon/hashring";
 import type { Confirmer, Host } from "@mon/hostmgr/hosts";
-import { type HostPeerService, HostState } from "@mon/proto";
+import { HostState } from "@mon/proto";
+import type { HostPeerClient } from "./host-cluster.ts";
 import type { HostEvent, HostEventOutcome } from "./host-event.ts";
 import {
   activityOf,
@@ -16,7 +17,7 @@ import {
 export interface HostPeersDeps {
   readonly nodeId: string;
   /** The host service of a member. @throws {ConnectError} UNAVAILABLE at once while the member sends no heartbeats */
-  readonly hostPeerOf: (nodeId: string) => Client<typeof HostPeerService>;
+  readonly hostPeerOf: (nodeId: string) => HostPeerClient;
   readonly now: () => number;
 }
 

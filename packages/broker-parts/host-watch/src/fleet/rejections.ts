@@ -1,17 +1,17 @@
 import { create } from "@bufbuild/protobuf";
-import type { Client } from "@connectrpc/connect";
 import type { RejectionLog } from "@mon/intake";
-import { type HostPeerService, type RejectionGroup, RejectionGroupSchema } from "@mon/proto";
+import { type RejectionGroup, RejectionGroupSchema } from "@mon/proto";
 import { reasonMessage } from "@mon/rpc";
+import type { HostPeerClient } from "../host-cluster.ts";
 
 /** What {@link Rejections} works with. */
 export interface RejectionsDeps {
   readonly nodeId: string;
-  readonly log: () => Pick<RejectionLog, "recent">;
+  readonly log: () => Pick<RejectionLog, "recent"> | undefined;
   /** The other brokers, by id. */
   readonly others: () => readonly string[];
   /** @throws {ConnectError} UNAVAILABLE for a broker that does not answer */
-  readonly peerOf: (nodeId: string) => Pick<Client<typeof HostPeerService>, "listOwnRejections">;
+  readonly peerOf: (nodeId: string) => Pick<HostPeerClient, "listOwnRejections">;
 }
 
 const groupsMax = 200;
@@ -27,9 +27,8 @@ export class Rejections {
 
   /** Those of this broker, the latest first. @param hostId - empty for all hosts */
   own(hostId: string): RejectionGroup[] {
-    return this.#deps
-      .log()
-      .recent(hostId === "" ? undefined : hostId)
+    const recent = this.#deps.log()?.recent(hostId === "" ? undefined : hostId) ?? [];
+    return recent
       .sort((a, b) => b.lastMs - a.lastMs)
       .slice(0, groupsMax)
       .map((group) =>
@@ -51,16 +50,16 @@ export class Rejections {
     const { nodeId, others, peerOf } = this.#deps;
     const ids = others();
     const answers = await Promise.allSettled(
-      ids.map(async (id) => peerOf(id).listOwnRejections({ nodeId, hostId }, { timeoutMs: peerTimeoutMs })),
+      ids.map(async (id) => peerOf(id).listOwnRejections?.({ nodeId, hostId }, { timeoutMs: peerTimeoutMs })),
     );
-    const all = [
-      ...this.own(hostId),
-      ...answers.flatMap((answer) => (answer.status === "fulfilled" ? answer.value.groups : [])),
-    ].sort((a, b) => Number(b.lastMs - a.lastMs));
+    const lists = answers.map((answer) => (answer.status === "fulfilled" ? answer.value?.groups : undefined));
+    const all = [...this.own(hostId), ...lists.flatMap((list) => list ?? [])].sort((a, b) =>
+      Number(b.lastMs - a.lastMs),
+    );
     const alike = Map.groupBy(all, (group) => JSON.stringify([group.hostId, group.reason, group.name]));
     return {
       groups: [...alike.values()].slice(0, groupsMax).map((groups) => groups.reduce(merged)),
-      silentBrokerIds: ids.filter((_, index) => answers[index]!.status === "rejected"),
+      silentBrokerIds: ids.filter((_, index) => lists[index] === undefined),
     };
   }
 }
