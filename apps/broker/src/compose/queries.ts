@@ -4,6 +4,7 @@ import { createCountSamples, createRemoteRead } from "@mon/prometheus";
 import { ConcurrencyLimiter, type Routes } from "@mon/rpc";
 import { type CallerServices, createQueryService, type QueryDeps } from "@mon/server";
 import {
+  createChangeService,
   createExportService,
   createPromqlService,
   type ExportDeps,
@@ -23,7 +24,7 @@ export interface Queries {
   readonly usage: UsageNode;
   /** Gathers the reports that other members store, for watches. It is undefined unless the members share a store. */
   readonly sharedWatches: SharedWatches | undefined;
-  readonly services: Pick<CallerServices, "query" | "promql" | "metadata" | "export" | "usage">;
+  readonly services: Pick<CallerServices, "query" | "promql" | "metadata" | "export" | "usage" | "changes">;
   readonly routes: Routes;
   /** The method with which an import is checked. */
   readonly countSamples: ReturnType<typeof createCountSamples>;
@@ -70,6 +71,7 @@ export function composeQueries(context: Context, { time, health, storage, ingest
       promql: telemetry.queries.measuredPromql(createPromqlService(deps)),
       metadata: descriptions.service,
       usage: usage.service,
+      changes: telemetry.queries.measuredChanges(createChangeService(deps)),
       export: createExportService(deps),
     },
     routes: {

@@ -4,6 +4,7 @@
  * @packageDocumentation
  */
 
+export { createChangeService } from "./changes/change-service.ts";
 export { createDeleteService, deleteRoutes } from "./delete/delete-api.ts";
 export type { DeleteDeps } from "./delete/delete-deps.ts";
 export { createExportService, exportRoutes } from "./export/export-api.ts";

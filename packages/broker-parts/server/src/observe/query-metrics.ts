@@ -1,5 +1,5 @@
 import { Code, ConnectError, type HandlerContext, type ServiceImpl } from "@connectrpc/connect";
-import type { PromqlService, QueryService } from "@mon/proto";
+import type { ChangeService, PromqlService, QueryService } from "@mon/proto";
 import { codeName, type Route, type Routes } from "@mon/rpc";
 import { addCounters, addDurationHistograms, RollingLatency } from "@mon/runtime";
 import type { Registry } from "prom-client";
@@ -46,6 +46,11 @@ export class QueryMetrics {
   /** Wraps the service that evaluates PromQL, and measures its queries. */
   measuredPromql(service: ServiceImpl<typeof PromqlService>): ServiceImpl<typeof PromqlService> {
     return { evaluate: this.#stream("Evaluate", service.evaluate) };
+  }
+
+  /** Wraps the service that finds changes, and measures its queries. */
+  measuredChanges(service: ServiceImpl<typeof ChangeService>): ServiceImpl<typeof ChangeService> {
+    return { findChanges: this.#unary("FindChanges", service.findChanges) };
   }
 
   /** Wraps HTTP routes, and measures their queries. The method of each is its path, and has series from its first query on. */

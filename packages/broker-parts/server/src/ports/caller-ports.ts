@@ -6,6 +6,7 @@ import {
   AdminService,
   AlertService,
   BoardService,
+  ChangeService,
   EnrollService,
   ExportService,
   FleetService,
@@ -47,6 +48,7 @@ export interface CallerServices {
   readonly export?: Handlers<typeof ExportService>;
   readonly usage?: Handlers<typeof UsageService>;
   readonly access?: Handlers<typeof AccessService>;
+  readonly changes?: Handlers<typeof ChangeService>;
   readonly hosts: Handlers<typeof HostService>;
   readonly fleet?: Handlers<typeof FleetService>;
   readonly scaling: Handlers<typeof ScalingService>;
@@ -129,11 +131,13 @@ const services = [
   PromqlService,
   MetadataService,
   UsageService,
+  ChangeService,
 ];
 /** Those whose messages are small: over HTTP a body has its own limit for them. */
 const smallServices = [
   AccessService,
   UsageService,
+  ChangeService,
   QueryService,
   PromqlService,
   HostService,
@@ -295,13 +299,27 @@ function httpLimits(limits: CallerLimits): RpcLimits {
 /** What both ports answer. */
 function addServices(
   router: ConnectRouter,
-  { monitor, query, promql, metadata, usage, hosts, access, fleet, scaling, alerts, boards }: CallerServices,
+  {
+    monitor,
+    query,
+    promql,
+    metadata,
+    usage,
+    changes,
+    hosts,
+    access,
+    fleet,
+    scaling,
+    alerts,
+    boards,
+  }: CallerServices,
 ): void {
   router.service(MonitorService, monitor.typed);
   router.service(QueryService, query);
   if (promql !== undefined) router.service(PromqlService, promql);
   if (metadata !== undefined) router.service(MetadataService, metadata);
   if (usage !== undefined) router.service(UsageService, usage);
+  if (changes !== undefined) router.service(ChangeService, changes);
   router.service(HostService, hosts);
   if (fleet !== undefined) router.service(FleetService, fleet);
   if (access !== undefined) router.service(AccessService, access);

@@ -1,0 +1,13 @@
+import type { ServiceImpl } from "@connectrpc/connect";
+import type { ChangeService } from "@mon/proto";
+import type { ChangeDeps } from "./change-call.ts";
+
+/** `mon.v1.ChangeService`. */
+export function createChangeService(deps: ChangeDeps): ServiceImpl<typeof ChangeService> {
+  return {
+    async findChanges(request, { signal }) {
+      const { findChanges } = await import("../prometheus-api/engine.ts");
+      return await findChanges(deps, request, signal);
+    },
+  };
+}

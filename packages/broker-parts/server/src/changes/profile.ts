@@ -1,0 +1,95 @@
+import type { SeriesSamples } from "@mon/promql";
+
+/** A window, and the baseline that ends where it starts. All times are milliseconds since the Unix epoch. */
+export interface Periods {
+  readonly baselineStartMs: number;
+  readonly startMs: number;
+  /** Included. */
+  readonly endMs: number;
+}
+
+/** The most cells that a profile has. */
+export const cellsMax = 60;
+
+/**
+ * One series, reduced to equal cells of time: the mean of a gauge, or the rate of a counter. A cell boundary lies at the start of
+ * the window. Everything after this reduction costs the same for any number of samples. One instance is reused for all series.
+ */
+export class Profile {
+  readonly periods: Periods;
+  readonly stepMs: number;
+  /** The start of the first cell, at or before that of the baseline. */
+  readonly originMs: number;
+  readonly cellCount: number;
+  /** The index of the window's first cell. */
+  readonly windowCell: number;
+
+  isRate = false;
+  /** The number of cells that have samples. The following arrays have one entry for each, in order of time. */
+  length = 0;
+  /** How many of them are in the baseline. */
+  baselineLength = 0;
+  readonly cells: Int32Array = new Int32Array(cellsMax);
+  /** NaN where a counter has samples but no rate: at its first sample, and at a reset. */
+  readonly values: Float64Array = new Float64Array(cellsMax);
+  /** The timestamp of each cell's first sample. */
+  readonly firstsMs: Float64Array = new Float64Array(cellsMax);
+  /** The timestamp of each cell's last sample. */
+  readonly lastsMs: Float64Array = new Float64Array(cellsMax);
+
+  constructor(periods: Periods) {
+    const { baselineStartMs, startMs, endMs } = periods;
+    this.periods = periods;
+    // The first and the last cell may be partial.
+    this.stepMs = Math.ceil((endMs - baselineStartMs + 1) / (cellsMax - 2));
+    this.windowCell = Math.ceil((startMs - baselineStartMs) / this.stepMs);
+    this.originMs = startMs - this.windowCell * this.stepMs;
+    this.cellCount = this.windowCell + Math.ceil((endMs - startMs + 1) / this.stepMs);
+  }
+
+  /** Replaces the content. Values that are not finite, such as stale markers, are ignored. O(samples), without allocation. */
+  load({ timestampsMs, values }: Pick<SeriesSamples, "timestampsMs" | "values">, isRate: boolean): void {
+    const { baselineStartMs, endMs } = this.periods;
+    this.isRate = isRate;
+    this.length = 0;
+    this.baselineLength = 0;
+    let previous = -1;
+    let isAfterReset = false;
+    for (let first = 0; first < values.length && timestampsMs[first]! <= endMs; ) {
+      if (timestampsMs[first]! < baselineStartMs || !Number.isFinite(values[first])) {
+        first++;
+        continue;
+      }
+      const cell = Math.floor((timestampsMs[first]! - this.originMs) / this.stepMs);
+      const limitMs = Math.min(this.originMs + (cell + 1) * this.stepMs, endMs + 1);
+      let sum = 0;
+      let weight = 0;
+      let index = first;
+      for (; index < values.length && timestampsMs[index]! < limitMs; index++) {
+        const value = values[index]!;
+        if (!Number.isFinite(value)) continue;
+        if (!isRate) {
+          sum += value;
+          weight++;
+        } else if (previous >= 0) {
+          // The interval of a reset is left out. Counting it from zero, as `rate` does, would show each restart as a dip.
+          // So is the next one if the counter is still at zero, which is what a second restart looks like.
+          const increase = value - values[previous]!;
+          if (increase >= 0 && !(isAfterReset && value === 0)) {
+            sum += increase;
+            weight += timestampsMs[index]! - timestampsMs[previous]!;
+          }
+          isAfterReset = increase < 0;
+        }
+        previous = index;
+      }
+      const value = (isRate ? 1_000 * sum : sum) / weight;
+      this.cells[this.length] = cell;
+      this.values[this.length] = Number.isFinite(value) ? value : Number.NaN;
+      this.firstsMs[this.length] = timestampsMs[first]!;
+      this.lastsMs[this.length++] = timestampsMs[previous]!;
+      if (cell < this.windowCell) this.baselineLength++;
+      first = index;
+    }
+  }
+}

@@ -1,0 +1,148 @@
+import type { Labels } from "@mon/promql";
+import type { Chart } from "./chart.ts";
+import type { Change } from "./detector.ts";
+
+/** A series that changed. */
+export interface ChangedSeries extends Change {
+  readonly labels: Labels;
+  readonly isRate: boolean;
+  readonly chart: Chart;
+}
+
+/** The changes of one host or one metric. */
+export interface RankedGroup {
+  readonly name: string;
+  readonly score: number;
+  readonly changed: number;
+  readonly examined: number;
+  /** The highest score first. */
+  readonly series: readonly ChangedSeries[];
+}
+
+/** How a {@link Ranking} groups and weighs. */
+export interface RankingOptions {
+  /** The series that a group lists. */
+  readonly seriesMax: number;
+  /** Names the evidence that a series is for its group. Series with the same evidence count once, with their highest score. */
+  readonly evidenceOf: (change: Change, labels: Labels) => string;
+  /** Evidence that n groups share is weighted with n to the power of minus this. */
+  readonly rarityExponent: number;
+}
+
+interface Group {
+  readonly name: string;
+  examined: number;
+  changed: number;
+  /** The strongest evidence, and the highest score of each. */
+  evidence: Map<string, number> | undefined;
+  listed: { readonly evidence: string; readonly series: ChangedSeries }[];
+}
+
+/** The pieces of evidence that the score of a group is made of. */
+const evidenceMax = 6;
+/** The share of a group's score that depends on further evidence than the strongest. */
+const supportShare = 0.3;
+/** While a group has other evidence to show, it lists no more series than this for the same. */
+const listedPerEvidence = 2;
+/** Groups that hold series. Above this, the lower half drop theirs and keep only their counts and scores. */
+const holdersMax = 1_000;
+
+/**
+ * Ranks hosts or metrics by the changes of their series.
+ *
+ * The score of a group is that of its strongest evidence, raised by further evidence. For a host, that is its different metrics, so
+ * a host gains nothing from having thousands of series of one. Memory is O(groups), plus the series of a bounded number of groups.
+ */
+export class Ranking {
+  readonly #options: RankingOptions;
+  readonly #groups = new Map<string, Group>();
+  readonly #changed: Group[] = [];
+  readonly #holders = new Set<Group>();
+
+  constructor(options: RankingOptions) {
+    this.#options = options;
+  }
+
+  /** The number of groups in which a series changed. */
+  get changedCount(): number {
+    return this.#changed.length;
+  }
+
+  /** Counts a series as examined, whether it changed or not. */
+  count(name: string): void {
+    const group = this.#groups.get(name);
+    if (group !== undefined) group.examined++;
+    else this.#groups.set(name, { name, examined: 1, changed: 0, evidence: undefined, listed: [] });
+  }
+
+  /** Adds the change of a series that was counted. @param describe - is called only if the series may be listed */
+  add(name: string, change: Change, labels: Labels, describe: () => ChangedSeries): void {
+    const group = this.#groups.get(name)!;
+    if (group.changed++ === 0) this.#changed.push(group);
+    const evidence = this.#options.evidenceOf(change, labels);
+    group.evidence ??= new Map();
+    keepStrongest(group.evidence, evidence, change.score);
+
+    const { listed } = group;
+    const lower = listed.findIndex(({ series }) => series.score < change.score);
+    const place = lower < 0 ? listed.length : lower;
+    const isFull = listed.length === this.#options.seriesMax;
+    const dropped = isFull
+      ? leastUseful(listed.map((one) => one.evidence).toSpliced(place, 0, evidence))
+      : -1;
+    if (dropped === place) return;
+    listed.splice(place, 0, { evidence, series: describe() });
+    if (isFull) listed.splice(dropped, 1);
+    if (this.#holders.add(group).size > holdersMax) this.#release();
+  }
+
+  /** Returns the groups with the highest scores, the highest first. */
+  top(limit: number): RankedGroup[] {
+    return this.#ranked([...this.#holders], this.#changed)
+      .slice(0, limit)
+      .map(({ group: { name, changed, examined, listed }, score }) => {
+        return { name, score, changed, examined, series: listed.map(({ series }) => series) };
+      });
+  }
+
+  #release(): void {
+    const holders = [...this.#holders];
+    for (const { group } of this.#ranked(holders, holders).slice(holdersMax / 2)) {
+      group.listed = [];
+      this.#holders.delete(group);
+    }
+  }
+
+  /** @param all - the groups among which the rarity of evidence is judged */
+  #ranked(groups: readonly Group[], all: readonly Group[]): { group: Group; score: number }[] {
+    const totals = new Map<string, number>();
+    for (const { evidence } of all)
+      for (const [key, score] of evidence!) totals.set(key, (totals.get(key) ?? 0) + score);
+    const scoreOf = ({ evidence }: Group): number => {
+      // Groups that share the evidence count by their scores, so that many faint changes do not devalue a strong one.
+      const [best = 0, ...others] = [...evidence!]
+        .map(([key, score]) => score * (totals.get(key)! / score) ** -this.#options.rarityExponent)
+        .sort((a, b) => b - a);
+      const support = 1 - others.reduce((product, score) => product * (1 - score), 1);
+      return best * (1 - supportShare + supportShare * support);
+    };
+    return groups
+      .map((group) => ({ group, score: scoreOf(group) }))
+      .sort((a, b) => b.score - a.score || (a.group.name < b.group.name ? -1 : 1));
+  }
+}
+
+function keepStrongest(evidence: Map<string, number>, key: string, score: number): void {
+  evidence.set(key, Math.max(score, evidence.get(key) ?? 0));
+  if (evidence.size <= evidenceMax) return;
+  const [weakest] = [...evidence].reduce((least, entry) => (entry[1] <= least[1] ? entry : least));
+  evidence.delete(weakest);
+}
+
+/** Returns the index of the last series that repeats the evidence of better ones too often, or else of the last of all. */
+function leastUseful(evidence: readonly string[]): number {
+  const repeated = evidence.findLastIndex(
+    (key) => evidence.filter((other) => other === key).length > listedPerEvidence,
+  );
+  return repeated < 0 ? evidence.length - 1 : repeated;
+}

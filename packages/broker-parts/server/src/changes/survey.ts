@@ -1,0 +1,143 @@
+import { setImmediate as nextTurn } from "node:timers/promises";
+import { hostLabels } from "@mon/promql";
+import type { QueryView } from "@mon/query";
+import {
+  type Kind,
+  type Matcher,
+  noInstance,
+  type Series,
+  samplesIn,
+  selectSamples,
+  type TimeRange,
+} from "@mon/store";
+import type { SeriesSelection } from "../prometheus-api/series-selection.ts";
+
+/** What the index knows of the selected series. */
+export interface Survey {
+  readonly seriesCount: number;
+  /** The number of series of each value of `instance`. */
+  readonly instances: ReadonlyMap<string, number>;
+  /** The kind of each metric's samples. */
+  readonly kinds: ReadonlyMap<string, Kind>;
+  /** Some series, evenly spread over all. */
+  readonly probes: readonly Probe[];
+}
+
+interface Probe {
+  readonly hostId: string;
+  readonly series: Series;
+}
+
+/** The range and the signal of a read. */
+interface Scope {
+  readonly range: TimeRange;
+  readonly signal: AbortSignal;
+}
+
+/** A survey keeps between half this number of probes and all of it. */
+const probesMax = 32;
+/** The share of the sample limit that a sample is planned for. The rest is for the error of the estimate. */
+const plannedShare = 0.8;
+/** Series that are hashed before other work gets a turn. */
+const hashesPerTurn = 2_000;
+/** As for a PromQL selector. */
+const seriesMax = 1_000_000;
+
+/** Lists the selected series from the index. O(series). */
+export async function surveyOf(view: QueryView, selection: SeriesSelection, scope: Scope): Promise<Survey> {
+  const instances = new Map<string, number>();
+  const kinds = new Map<string, Kind>();
+  let probes: Probe[] = [];
+  let seriesCount = 0;
+  let stride = 1;
+  for await (const { hostId, series: all } of selection.list(view, scope)) {
+    for (const series of all) {
+      const instance = instanceOf(hostId, series);
+      instances.set(instance, (instances.get(instance) ?? 0) + 1);
+      if (!kinds.get(series.name)) kinds.set(series.name, series.kind);
+      if (seriesCount++ % stride !== 0) continue;
+      probes.push({ hostId, series });
+      if (probes.length <= probesMax) continue;
+      probes = probes.filter((_, index) => index % 2 === 0);
+      stride *= 2;
+    }
+  }
+  return { seriesCount, instances, kinds, probes };
+}
+
+/** Estimates how many of the series can be read within a limit of samples. It is their number if all can. */
+export async function affordableSeries(
+  view: QueryView,
+  { seriesCount, probes }: Survey,
+  samplesMax: number,
+  scope: Scope,
+): Promise<number> {
+  const rangeMs = scope.range.endMs - scope.range.startMs + 1;
+  // Nothing needs to be read if even a sample a second would fit.
+  if ((seriesCount * rangeMs) / 1_000 <= samplesMax) return Math.min(seriesCount, seriesMax);
+  const reduction = { keep: "ends", endMs: 0, stepMs: 0, rangeMs } as const;
+  let samples = 0;
+  for (const { hostId, series } of probes) {
+    const labels = [{ name: "__name__", value: series.name }, ...series.labels];
+    const matchers = labels.map(({ name, value }): Matcher => ({ label: name, type: "=", value }));
+    for await (const { runs } of selectSamples(view, { ...scope, hostIds: [hostId], matchers, reduction }))
+      for (const run of runs)
+        if (run.series.labels.length === series.labels.length) samples += samplesIn(run);
+  }
+  const fitting = samplesMax / (samples / probes.length);
+  return Math.min(seriesMax, fitting >= seriesCount ? seriesCount : Math.floor(plannedShare * fitting));
+}
+
+/**
+ * Returns a view that has about `count` of the surveyed series. Each instance gets the same number, or all that it has, so that every
+ * host is examined and a large one cannot displace the others. A hash of the labels decides, which makes the sample repeatable.
+ */
+export function sampledView(view: QueryView, { instances }: Survey, count: number): QueryView {
+  const quota = evenQuota([...instances.values()], count);
+  const isSampled = (hostId: string, series: Series): boolean =>
+    hashToUnit(hostLabels(hostId, series).key) * (instances.get(instanceOf(hostId, series)) ?? 1) < quota;
+  // Without `select`, hosts are read one by one, and only the series that are listed.
+  return {
+    async *series(selector) {
+      let hashed = 0;
+      for await (const { hostId, series: all } of view.series(selector)) {
+        const series: Series[] = [];
+        for (const one of all) {
+          if (isSampled(hostId, one)) series.push(one);
+          if (++hashed % hashesPerTurn === 0) await nextTurn();
+        }
+        if (series.length > 0) yield { hostId, series };
+      }
+    },
+    read: (request) => view.read(request),
+    latest: (hostIds, matchers) => view.latest(hostIds, matchers),
+    metrics: (selector) => view.metrics(selector),
+    hosts: (request) => view.hosts(request),
+    hostsPage: (request) => view.hostsPage(request),
+    missing: view.missing,
+  };
+}
+
+/** Returns the quota at which the sizes, each cut to it, add up to `total`. */
+function evenQuota(sizes: readonly number[], total: number): number {
+  let left = total;
+  for (const [index, size] of Float64Array.from(sizes).sort().entries()) {
+    const quota = left / (sizes.length - index);
+    if (size > quota) return quota;
+    left -= size;
+  }
+  return Number.POSITIVE_INFINITY;
+}
+
+function instanceOf(hostId: string, { labels }: Series): string {
+  for (const { name, value } of labels) if (name === "instance") return value === noInstance ? "" : value;
+  return hostId;
+}
+
+/** Hashes a string to [0, 1), with FNV-1a and a final mix. */
+function hashToUnit(text: string): number {
+  let hash = 0x811c9dc5;
+  for (let i = 0; i < text.length; i++) hash = Math.imul(hash ^ text.charCodeAt(i), 0x01000193);
+  hash = Math.imul(hash ^ (hash >>> 16), 0x85ebca6b);
+  return ((hash ^ (hash >>> 13)) >>> 0) / 2 ** 32;
+}
