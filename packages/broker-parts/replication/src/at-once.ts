@@ -1,4 +1,7 @@
-/** Works on items in their order, `limit` at a time. After a failure no more are begun; it is thrown when those under way have ended. */
+/**
+ * Processes items in order, at most `limit` at a time. After a failure no new item is started, and the first error is thrown once
+ * the running ones have finished.
+ */
 export async function atOnce<Item>(
   limit: number,
   items: Iterable<Item>,

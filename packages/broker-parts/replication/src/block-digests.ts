@@ -1,6 +1,7 @@
 /**
- * Lets one member answer for equal copies. Each member hashes what it has selected of a block. One of them sends the samples, and the
- * others only their digests, by which the reader sees that they have nothing more.
+ * Avoids sending the same samples from every replica during a scan. Each member hashes the samples that it has selected from a
+ * block. One member sends the samples, and the others send only their digests, which show the reader that they hold the same
+ * data.
  */
 import { Buffer } from "node:buffer";
 import { blockMs, blockStart, type ReducedBlock, type Series, type SeriesRun } from "@mon/store";
@@ -16,7 +17,7 @@ interface Slice {
   readonly digest: { blockStartMs: number; idHigh: number; idLow: number; isOmitted: boolean };
 }
 
-/** How runs with certain timestamps are cut. */
+/** How runs that share one array of timestamps are split into blocks. */
 interface Cut {
   readonly whole: Float64Array;
   readonly slices: readonly Slice[];
@@ -29,7 +30,7 @@ interface Cut {
  * Computes the digests of a host's blocks, and leaves out the samples of some. O(samples).
  *
  * @param endMs - only blocks that end at or before this time get a digest
- * @param omits - is asked once for each of these blocks
+ * @param omits - returns whether to leave out the samples of a block; called once for each block that gets a digest
  */
 export function withDigests(
   { hostId, runs }: MemberHost,
@@ -111,7 +112,7 @@ function gathered(numbers: Float64Array, ranges: Cut["kept"]): Float64Array {
   if (ranges.length === 1) return numbers.subarray(...ranges[0]!);
   let length = 0;
   for (const [from, to] of ranges) length += to - from;
-  // Short arrays come from the pool of buffers, which aligns them.
+  // `allocUnsafe` takes short buffers from Node's pool, which aligns them to 8 bytes.
   const { buffer, byteOffset } = Buffer.allocUnsafe(8 * length);
   const all = new Float64Array(buffer, byteOffset, length);
   let at = 0;
@@ -133,7 +134,7 @@ function wordsOf({ buffer, byteOffset, length }: Float64Array): Int32Array {
   return new Int32Array(buffer, byteOffset, 2 * length);
 }
 
-/** Holds the characters of a series during one call. */
+/** Scratch buffer for the characters of a series, reused between calls. */
 let characters = new Int32Array(256);
 
 function hashOfSeries({ name, labels }: Series): Hash {
@@ -145,7 +146,7 @@ function hashOfSeries({ name, labels }: Series): Hash {
       characters = grown;
     }
     characters[length++] = text.length;
-    // Behind the end of the text, the code is NaN, which counts as 0.
+    // Past the end of the string, `charCodeAt` returns NaN, which the shift turns into 0.
     for (let i = 0; i < text.length; i += 2)
       characters[length++] = text.charCodeAt(i) | (text.charCodeAt(i + 1) << 16);
   };

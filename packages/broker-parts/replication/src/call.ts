@@ -3,7 +3,7 @@ import { ReplicationError } from "./errors.ts";
 import type { PeerReply } from "./peer.ts";
 import type { RingView } from "./ring-view.ts";
 
-/** Calls, and rejects when no reply came in time; one that comes later is dropped. */
+/** Makes a call, and rejects if no reply arrives within `timeoutMs`. A late reply is dropped. */
 export function callWithin<Value>(
   clock: Clock,
   timeoutMs: number,
@@ -13,7 +13,7 @@ export function callWithin<Value>(
     const timer = clock.setTimeout(() => {
       reject(new ReplicationError("REPLICATION_PEER_SILENT", `no reply within ${timeoutMs} ms`));
     }, timeoutMs);
-    // An unknown peer is one that does not answer.
+    // The async wrapper turns a synchronous error, such as an unknown peer, into a rejection.
     const reply = (async () => call())();
     reply.then(
       (value) => {
@@ -28,7 +28,11 @@ export function callWithin<Value>(
   });
 }
 
-/** The value of a reply. Takes newer rings that a peer sends. @throws {ReplicationError} when there is none */
+/**
+ * Returns the value of a reply. If the peer sent newer rings instead, they are stored in `book`.
+ *
+ * @throws {ReplicationError} if the reply has no value
+ */
 export function valueIn<Value>(reply: PeerReply<Value>, book: RingView): Value {
   switch (reply.status) {
     case "ok":

@@ -1,38 +1,38 @@
 import type { HostEntry, HostLatest, HostSeries, HostsRequest, Matcher, SeriesSelector } from "@mon/store";
 import type { OfEpoch, PeerReply } from "./peer.ts";
 
-/** Which series a member is asked for. */
+/** Requests the series that match a selector. */
 export interface PeerSeriesRequest extends OfEpoch {
   readonly selector: SeriesSelector;
 }
 
-/** Hosts whose last values are wanted. */
+/** Requests the latest values of some hosts. */
 export interface PeerLatestRequest extends OfEpoch {
   readonly hostIds: readonly string[];
   /** Series that do not match may be left out. */
   readonly matchers?: readonly Matcher[];
 }
 
-/** Which hosts to list. */
+/** Requests a page of hosts. */
 export interface PeerHostsRequest extends OfEpoch {
   readonly request: HostsRequest;
 }
 
-/** Hosts that a member has. */
+/** A page of the hosts that a member stores. */
 export interface HostPage {
-  /** By id. */
+  /** Sorted by id. */
   readonly hosts: readonly HostEntry[];
-  /** All hosts that it has. */
+  /** The total number of hosts, on all pages. */
   readonly total: number;
 }
 
-/** A broker, for queries about its hosts and series. Rejects when no reply came. */
+/** Queries a broker about its hosts and series. A call rejects if no reply arrives. */
 export interface CataloguePeer {
-  /** Host by host in order of id. A failure while it is consumed ends it with an error. */
+  /** Streams the series host by host, in order of host id. The iteration throws if the stream fails. */
   series(request: PeerSeriesRequest): Promise<PeerReply<AsyncIterable<HostSeries>>>;
   latest(request: PeerLatestRequest): Promise<PeerReply<readonly HostLatest[]>>;
   hosts(request: PeerHostsRequest): Promise<PeerReply<HostPage>>;
 }
 
-/** How a broker reaches the hosts and series of the others, and its own. */
+/** Returns the catalogue of a member, which may be this broker. */
 export type CataloguePeersById = (nodeId: string) => CataloguePeer;

@@ -11,11 +11,11 @@ import type { ReplicaServer } from "./replica-server.ts";
 
 export interface CatalogueServerDeps {
   readonly store: Pick<MetricStore, "series" | "latest" | "hosts" | "stats">;
-  /** Says whether requests of an epoch are answered. */
+  /** Checks the epoch of each request. */
   readonly server: ReplicaServer;
 }
 
-/** A broker's answers about hosts and series: what it has, under the same epochs as what it reads (R22). */
+/** Answers requests for hosts and series from the local store, with the same epoch check as reads of samples (R22). */
 export class CatalogueServer implements CataloguePeer {
   readonly #deps: CatalogueServerDeps;
 

@@ -2,10 +2,10 @@ import { blockMs, FoldedSum, type Partition } from "@mon/store";
 import type { ReplicaStore } from "./replica-store.ts";
 
 /**
- * A checksum of what readers see of a partition: the {@link FoldedSum} of its samples (R26). Two holders of the same samples
- * have the same, however each has packed them. O(samples), unless the store has it cached.
+ * Computes the checksum of a partition: the {@link FoldedSum} of its samples (R26). Two members with the same samples get the
+ * same checksum, however they have packed them. O(samples), unless the store has cached it.
  *
- * @param breathe - called between columns; may let others run
+ * @param breathe - called between columns, and may yield to the event loop
  * @returns 16 hexadecimal digits
  */
 export async function partitionChecksum(

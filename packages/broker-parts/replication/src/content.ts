@@ -1,23 +1,23 @@
 import { fragmentId } from "@mon/store";
 import type { Piece, PieceName } from "@mon/store/driver";
 
-/** What names a piece of a partition: its instant, and the hash of its bytes. */
+/** Identifies a piece of a partition by its timestamp and the hash of its bytes. */
 export interface ContentId extends PieceName {
-  /** Of the piece's bytes. */
+  /** The length of the piece in bytes. */
   readonly size: number;
 }
 
-/** The name of a piece, apart from its bytes. */
+/** Returns the content id of a piece, without its bytes. */
 export function contentIdOf({ timestampMs, idHigh, idLow, bytes }: Piece): ContentId {
   return { timestampMs, idHigh, idLow, size: bytes.length };
 }
 
-/** A text for use as a key: equal for equal content ids of one host. */
+/** Returns a map key for a content id. It is unique only within one host. */
 export function contentKey(id: PieceName): string {
   return `${id.timestampMs}/${fragmentId(id)}`;
 }
 
-/** A sum of 64-bit numbers modulo 2⁶⁴, in two halves: the same for any order. */
+/** A sum of 64-bit numbers modulo 2⁶⁴, stored as two 32-bit halves. It does not depend on the order of the numbers. */
 export class Sum64 {
   high = 0;
   low = 0;
@@ -30,13 +30,13 @@ export class Sum64 {
     this.count++;
   }
 
-  /** Whether as many numbers were added, and to the same sum. */
+  /** Whether both the count and the sum are equal. */
   equals(other: Sum64): boolean {
     return this.count === other.count && this.high === other.high && this.low === other.low;
   }
 }
 
-/** The number of content ids and the sum of their hashes: with each id acknowledged, proof that a copy is whole (R24). */
+/** Counts and sums content ids. A copy is complete when the acknowledged ids give the same result as the manifest (R24). */
 export function sumOf(ids: Iterable<ContentId>): Sum64 {
   const sum = new Sum64();
   for (const { idHigh, idLow } of ids) sum.add(idHigh, idLow);

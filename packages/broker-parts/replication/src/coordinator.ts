@@ -11,46 +11,48 @@ import type { WriteTargets } from "./topology.ts";
 export interface CoordinatorDeps {
   readonly book: RingView;
   readonly peers: PeersById;
-  /** Whether a member is thought to answer, this broker included; by the failure detector. */
+  /** Whether the failure detector considers a member live. It is also called for this broker. */
   readonly isLive: (nodeId: string) => boolean;
   /**
-   * Whether a live member has been silent for so long that its process may have stalled. Other members are preferred, and replace it in
-   * writes that are under way; without others the writer waits for it. Default: none is.
+   * Whether a live member has missed so many heartbeats that its process may have stalled. Other members are preferred, and
+   * replace it in writes that are in flight. If there is no replacement, the write waits for it. By default no member is overdue.
    */
   readonly isOverdue?: (nodeId: string) => boolean;
   readonly clock: Clock;
-  /** Called with a fragment that is sent to fewer members than it should have copies, because no more are live. */
+  /** Called for a fragment that is written with too few copies, because too few members are live. */
   readonly underReplicated?: (fragment: Fragment) => void;
 }
 
 export interface CoordinatorOptions {
   /** How long to wait for a peer, in milliseconds. Default 5,000. */
   readonly timeoutMs?: number;
-  /** Bytes under way to one peer at most; more fail for that peer at once. Default 8 MiB. */
+  /** Maximum bytes in flight to one peer. Further writes to that peer fail at once. Default 8 MiB. */
   readonly peerBytesMax?: number;
-  /** Rounds before the caller has to retry; each uses what the last has learnt of epochs and absent members. Default 3. */
+  /** Maximum rounds of one write. Each round uses the epochs and failures that the previous one found. Default 3. */
   readonly roundsMax?: number;
   /**
-   * How long to wait before a round for which too few members are live, in milliseconds. Default 600, somewhat more than a
-   * heartbeat: returned members are known by then. With a longer wait, writers learn later that there are too few.
+   * How long to wait before a round for which too few members are live, in milliseconds. Default 600, slightly more than the
+   * heartbeat interval, so that members that have returned are detected. A longer wait delays the error for writers.
    */
   readonly gatherMs?: number;
-  /** When callers should retry, in milliseconds. Default 1,000. */
+  /** The retry delay that is suggested to callers, in milliseconds. Default 1,000. */
   readonly retryDelayMs?: number;
 }
 
 /** How often a writer checks whether a member that it waits for is overdue, in milliseconds. */
 const checkMs = 100;
 
-/** For a fragment that has too few live members to go to. */
+/** Placeholder targets for a fragment for which too few members are live. */
 const noTargets = { nodeIds: [""], quorum: 1 };
 
 /**
- * Writes the copies of fragments (R21): to the first live members of each one's preference list, in parallel, acknowledged as soon
- * as a majority has it on disk. With fewer live members there are fewer copies, down to that majority; one of two members continues
- * alone. A round counts under one epoch only. It is repeated under a newer epoch when a peer has one (R22), and without a member that
- * does not answer, or has stalled while another can replace it. A fragment with too few live members waits for the next heartbeats,
- * and then fails, retryably.
+ * Replicates fragments (R21). Each fragment is sent in parallel to the first live members of its preference list, and is
+ * acknowledged as soon as a majority has it on disk. With fewer live members there are fewer copies, down to that majority. In a
+ * cluster of two, one member continues alone.
+ *
+ * All acknowledgements of a round must be from one epoch. The round is repeated if a peer has a newer epoch (R22), or without a
+ * member that is unavailable, or that has stalled and can be replaced. A fragment with too few live members waits for the next
+ * heartbeats, and then fails with a retryable result.
  */
 export class Coordinator {
   readonly #deps: CoordinatorDeps;
@@ -59,7 +61,7 @@ export class Coordinator {
   readonly #gatherMs: number;
   readonly #retryDelayMs: number;
   readonly #budgets: PeerBudgets;
-  /** Since when there have been fewer live members than copies; undefined while there are enough. */
+  /** The time since which there have been fewer live members than copies, or undefined while there are enough. */
   #shortSinceMs: number | undefined;
 
   constructor(deps: CoordinatorDeps, options: CoordinatorOptions = {}) {
@@ -72,16 +74,16 @@ export class Coordinator {
   }
 
   /**
-   * Writes fragments. Never rejects for what becomes of one of them.
+   * Writes fragments. The failure of a fragment is reported in its result, and never rejects the promise.
    *
    * @param fragments - must not change until `timeoutMs` after this has resolved: they may still be on their way to slow peers
-   * @returns one fate for each, in order, as `MetricStore.write` gives them; `copies` is what was reached by then
+   * @returns one result for each fragment, in order, as from `MetricStore.write`; `copies` counts the copies confirmed so far
    */
   async write(fragments: readonly Fragment[]): Promise<readonly WriteFate[]> {
-    const fates: WriteFate[] = [];
+    const results: WriteFate[] = [];
     const absent = new Set<string>();
     let open = fragments.map((_, index) => index);
-    await this.#gather(fragments);
+    await this.#waitForMembers(fragments);
     for (let round = 0; round < this.#roundsMax && open.length > 0; round++) {
       if (round > 0 && open.some((index) => this.#targetsOf(fragments[index]!, absent) === undefined))
         await sleep(this.#deps.clock, this.#gatherMs);
@@ -89,18 +91,18 @@ export class Coordinator {
         open.map((index) => fragments[index]!),
         absent,
       );
-      for (const [at, index] of open.entries()) fates[index] = tallies[at]!.fate;
+      for (const [at, index] of open.entries()) results[index] = tallies[at]!.fate;
       open = open.filter((_, at) => tallies[at]!.mayRepeat);
     }
-    return fates;
+    return results;
   }
 
-  /** Waits for the next heartbeats when a member has just gone, or does not store yet, so that fewer copies are the last resort. */
-  async #gather(fragments: readonly Fragment[]): Promise<void> {
+  /** Waits for the next heartbeats if a member has just failed or is not storing yet, to avoid writing too few copies. */
+  async #waitForMembers(fragments: readonly Fragment[]): Promise<void> {
     const { book, clock, isLive } = this.#deps;
     const isShort =
       !book.topology.allHolders().nodeIds.every(isLive) &&
-      fragments.some((fragment) => !isWhole(this.#targetsOf(fragment, new Set())));
+      fragments.some((fragment) => !hasAllCopies(this.#targetsOf(fragment, new Set())));
     if (!isShort) {
       this.#shortSinceMs = undefined;
       return;
@@ -110,7 +112,7 @@ export class Coordinator {
     if (leftMs > 0) await sleep(clock, leftMs);
   }
 
-  /** Sends fragments once, to no `absent` member. Resolves when all fates are decided, even if some members have not answered. */
+  /** Sends fragments once, skipping `absent` members. Resolves when all results are decided, even if some replies are pending. */
   #round(fragments: readonly Fragment[], absent: Set<string>): Promise<readonly Tally[]> {
     const { topology } = this.#deps.book;
     const tallies: Tally[] = [];
@@ -143,21 +145,21 @@ export class Coordinator {
     });
   }
 
-  /** Where a fragment goes now; undefined when too few members are live. */
+  /** Returns the members that should receive a fragment now, or undefined if too few are live. */
   #targetsOf(
     { hostId, timestampMs }: Fragment,
     absent: ReadonlySet<string>,
   ): readonly WriteTargets[] | undefined {
     const { book, isLive, isOverdue } = this.#deps;
-    const isThere = (nodeId: string): boolean => !absent.has(nodeId) && isLive(nodeId);
-    const targetsIn = (isMeant: (nodeId: string) => boolean): readonly WriteTargets[] | undefined =>
-      book.topology.targets(hostId, timestampMs, isMeant);
-    if (isOverdue === undefined) return targetsIn(isThere);
-    const prompt = targetsIn((nodeId) => isThere(nodeId) && !isOverdue(nodeId));
-    return isWhole(prompt) ? prompt : targetsIn(isThere);
+    const isAvailable = (nodeId: string): boolean => !absent.has(nodeId) && isLive(nodeId);
+    const targetsIn = (isEligible: (nodeId: string) => boolean): readonly WriteTargets[] | undefined =>
+      book.topology.targets(hostId, timestampMs, isEligible);
+    if (isOverdue === undefined) return targetsIn(isAvailable);
+    const prompt = targetsIn((nodeId) => isAvailable(nodeId) && !isOverdue(nodeId));
+    return hasAllCopies(prompt) ? prompt : targetsIn(isAvailable);
   }
 
-  /** The answer of a member. @throws {ReplicationError} when there is none, or it is overdue and can be replaced */
+  /** Waits for the reply of a member. @throws {ReplicationError} if the call fails, or the member is overdue and can be replaced */
   #reply<Reply>(
     target: string,
     call: () => Promise<Reply>,
@@ -170,7 +172,10 @@ export class Coordinator {
     return new Promise((resolve, reject) => {
       const check = (): void => {
         const others = new Set([...absent, target]);
-        if (isOverdue(target) && parts.every(({ fragment }) => isWhole(this.#targetsOf(fragment, others)))) {
+        if (
+          isOverdue(target) &&
+          parts.every(({ fragment }) => hasAllCopies(this.#targetsOf(fragment, others)))
+        ) {
           reject(new ReplicationError("REPLICATION_PEER_UNAVAILABLE", "it does not answer heartbeats"));
           return;
         }
@@ -181,7 +186,7 @@ export class Coordinator {
     });
   }
 
-  /** Sends a peer its fragments, and counts its answer for each. Adds it to `absent` when it does not answer. Never rejects. */
+  /** Sends a peer its fragments and tallies the results. An unavailable peer is added to `absent`. Never rejects. */
   async #send(
     target: string,
     epoch: number,
@@ -190,9 +195,9 @@ export class Coordinator {
   ): Promise<void> {
     const bytes = parts.reduce((sum, { fragment }) => sum + fragment.bytes.length, 0);
     if (!this.#budgets.take(target, bytes)) {
-      // Another member does not get them instead: what one is too slow for would soon be too much for the next.
+      // The fragments are not redirected, because the load that overwhelms this member would soon overwhelm the next one.
       for (const { tally } of parts)
-        tally.add(target, this.#retry(`${target} is too slow: too many bytes are under way to it`));
+        tally.add(target, this.#retry(`${target} is too slow: too many bytes are in flight to it`));
       return;
     }
     const { book, peers } = this.#deps;
@@ -212,7 +217,7 @@ export class Coordinator {
     } catch (error) {
       const { code, message } = ReplicationError.from(error);
       const fate = this.#retry(`${target}: ${message}`);
-      // The time of the writer is over.
+      // A timeout has used up the writer's time, so the write is not repeated in another round.
       if (code === "REPLICATION_PEER_SILENT") {
         for (const { tally } of parts) tally.add(target, fate);
         return;
@@ -229,7 +234,7 @@ export class Coordinator {
   }
 }
 
-/** Whether there are as many members as there are to be copies. */
-function isWhole(targets: readonly WriteTargets[] | undefined): boolean {
+/** Whether there is a member for every required copy. */
+function hasAllCopies(targets: readonly WriteTargets[] | undefined): boolean {
   return targets?.every(({ missing }) => missing === 0) === true;
 }

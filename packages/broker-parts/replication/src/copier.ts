@@ -15,20 +15,20 @@ export interface CopierDeps {
   readonly book: RingView;
   readonly peers: PeersById;
   readonly clock: Clock;
-  /** Shared by all copying of this broker, so that it keeps the rate in total. */
+  /** The rate limit that all copying on this broker shares. */
   readonly throttle: TokenBucket;
 }
 
 export interface CopierOptions {
-  /** How long to wait for a peer, in milliseconds. Default 30,000: one that reads much from a busy disk is slow, not gone. */
+  /** How long to wait for a peer, in milliseconds. Default 30,000, because a healthy peer can be slow to read from a busy disk. */
   readonly timeoutMs?: number;
-  /** Bytes of pieces after which a message ends. Default 1 MiB. */
+  /** A message is sent once its pieces reach this many bytes. Default 1 MiB. */
   readonly batchBytesMax?: number;
 }
 
-/** What a message brought. */
+/** What one message transferred. */
 export interface Copied {
-  /** Partitions that are whole with it. */
+  /** The number of partitions that this message completed. */
   readonly partitions: number;
   readonly pieces: number;
   readonly bytes: number;
@@ -36,15 +36,15 @@ export interface Copied {
 
 /** Options of one copy. */
 export interface CopyOptions {
-  /** The epoch under which it is. */
+  /** The epoch that the requests carry. */
   readonly epoch: number;
   readonly signal?: AbortSignal | undefined;
 }
 
 /**
- * Copies pieces of partitions between this broker and others, by name. Only missing pieces are sent, so an interrupted copy continues
- * where it was. A copy counts when each piece of the manifest was acknowledged on disk (R24). Most partitions are small, so a message
- * has many.
+ * Copies pieces of partitions between this broker and others, by content id. Only missing pieces are sent, so an interrupted copy
+ * resumes where it stopped. A copy is complete when every piece of the manifest has been acknowledged as on disk (R24). Most
+ * partitions are small, so one message carries many.
  */
 export class Copier {
   readonly #deps: CopierDeps;
@@ -57,13 +57,13 @@ export class Copier {
     this.#batchBytesMax = options.batchBytesMax ?? 1024 * 1024;
   }
 
-  /** Asks a peer, within the time. @throws {ReplicationError} when it does not give a value */
+  /** Calls a peer with a timeout. @throws {ReplicationError} if the peer does not return a value */
   async ask<Value>(nodeId: string, call: (peer: Peer) => Promise<PeerReply<Value>>): Promise<Value> {
     const { clock, peers, book } = this.#deps;
     return valueIn(await callWithin(clock, this.#timeoutMs, () => call(peers(nodeId))), book);
   }
 
-  /** What can be read of partitions here: where to begin to {@link pull}. */
+  /** Lists the readable local pieces of partitions, as the starting point for {@link pull}. */
   async own(partitions: readonly Partition[]): Promise<OwnPart[]> {
     const { store, book } = this.#deps;
     this.#assertSameDeletes(book.epoch);
@@ -73,20 +73,20 @@ export class Copier {
   }
 
   /**
-   * Gets what a source has of partitions and this broker has not. Yields after each message.
+   * Fetches the pieces that a source has and this broker lacks. Yields after each message.
    *
-   * @param parts - what this broker has, which grows: the next source is asked for the rest only
-   * @throws {ReplicationError} when not all of it came; what did stays
+   * @param parts - the local pieces; fetched pieces are added, so the next source is asked only for the rest
+   * @throws {ReplicationError} if the copy is incomplete; the pieces that did arrive stay stored
    */
   async *pull(source: string, parts: readonly OwnPart[], options: CopyOptions): AsyncGenerator<Copied> {
     const { epoch, signal } = options;
     const bytesMax = this.#batchBytesMax;
     for (let wanted = parts; wanted.length > 0; ) {
-      await this.#takeTurn(signal);
+      await this.#waitForThrottle(signal);
       const pulled = await this.ask(source, (peer) => peer.pull({ epoch, parts: wanted, bytesMax }));
       const pieces = pulled.flatMap((each) => each.pieces);
       const bytes = this.#count(pieces);
-      await Promise.all(pulled.map((each, i) => this.#keep(wanted[i]!, each, source, epoch)));
+      await Promise.all(pulled.map((each, i) => this.#storePieces(wanted[i]!, each, source, epoch)));
       const lacking = wanted.filter((part, i) => pulled[i] === undefined || !part.hasAll(pulled[i].manifest));
       if (lacking.length === wanted.length && pieces.length === 0)
         throw differs(`${source} did not send pieces that it had named`);
@@ -111,10 +111,10 @@ export class Copier {
   }
 
   /**
-   * Gives a target what it lacks.
+   * Sends a target the pieces that it lacks.
    *
-   * @param known - its receipt for the part
-   * @throws {ReplicationError} when it has not acknowledged all then
+   * @param known - the target's receipt for the part
+   * @throws {ReplicationError} if the target has not acknowledged every piece at the end
    */
   async give(target: string, part: NamedPart, known: Receipt, options: CopyOptions): Promise<void> {
     const { partition, ids } = part;
@@ -123,16 +123,23 @@ export class Copier {
     addReceipt(acknowledged, known);
     this.#assertSameDeletes(epoch);
     for await (const pieces of this.#batches(partition, known.lacking)) {
-      await this.#takeTurn(signal);
+      await this.#waitForThrottle(signal);
       this.#count(pieces);
       addReceipt(acknowledged, await this.ask(target, (peer) => peer.give({ epoch, partition, pieces })));
     }
     if (acknowledged.equals(sumOf(ids))) return;
-    throw differs(`${target} acknowledged ${acknowledged.count} pieces, or others, of ${ids.length}`);
+    throw differs(
+      `${target} did not acknowledge the ${ids.length} pieces of the manifest: its receipts name ${acknowledged.count}`,
+    );
   }
 
-  /** Stores the pieces of a partition that came. @throws {ReplicationError} when one does not match its name; then none is stored */
-  async #keep(part: OwnPart, { manifest, pieces }: PulledPart, source: string, epoch: number): Promise<void> {
+  /** Stores received pieces. @throws {ReplicationError} if one does not match its content id; none is stored in that case */
+  async #storePieces(
+    part: OwnPart,
+    { manifest, pieces }: PulledPart,
+    source: string,
+    epoch: number,
+  ): Promise<void> {
     if (pieces.length === 0) return;
     const named = new Set(manifest.map(contentKey));
     for (const piece of pieces) {
@@ -145,7 +152,11 @@ export class Copier {
     for (const piece of pieces) part.add(contentIdOf(piece));
   }
 
-  /** @throws {ReplicationError} when a copy under an epoch would bring deleted samples back, or would be deleted though it is newer */
+  /**
+   * Refuses to copy across a delete. Such a copy could restore deleted samples, or newer samples could be deleted with the old.
+   *
+   * @throws {ReplicationError} REPLICATION_WRONG_EPOCH
+   */
   #assertSameDeletes(epoch: number): void {
     if (!this.#deps.book.agreesOnDeletes(epoch))
       throw new ReplicationError(
@@ -154,7 +165,7 @@ export class Copier {
       );
   }
 
-  /** Own pieces that are named, in messages. */
+  /** Reads the local pieces with the given ids, in batches of one message each. */
   async *#batches(partition: Partition, ids: readonly ContentId[]): AsyncGenerator<readonly Piece[]> {
     if (ids.length === 0) return;
     const wanted = new Set(ids.map(contentKey));
@@ -171,15 +182,15 @@ export class Copier {
     if (batch.length > 0) yield batch;
   }
 
-  /** Waits until the rate allows more. */
-  async #takeTurn(signal: AbortSignal | undefined): Promise<void> {
+  /** Waits until the rate limit allows more bytes. */
+  async #waitForThrottle(signal: AbortSignal | undefined): Promise<void> {
     const { throttle, clock } = this.#deps;
     signal?.throwIfAborted();
     const delayMs = throttle.take(0, clock.now());
     if (delayMs > 0) await sleep(clock, delayMs, signal);
   }
 
-  /** Counts what is copied towards the rate. @returns its bytes */
+  /** Charges pieces to the rate limit. @returns their size in bytes */
   #count(pieces: readonly Piece[]): number {
     const { throttle, clock } = this.#deps;
     const bytes = pieces.reduce((sum, piece) => sum + piece.bytes.length, 0);
@@ -188,7 +199,7 @@ export class Copier {
   }
 }
 
-/** Adds what a receipt acknowledges. */
+/** Adds the pieces that a receipt acknowledges to a sum. */
 function addReceipt(sum: Sum64, { held, sumHigh, sumLow }: Receipt): void {
   sum.add(sumHigh, sumLow);
   sum.count += held - 1;

@@ -1,12 +1,12 @@
 import { type SeriesRun, seriesKey } from "@mon/store";
 import { isSameSeries, joinRuns } from "@mon/store/driver";
 
-/** What is joined in one turn of the event loop, in samples: a few milliseconds. */
+/** Samples that are joined before yielding to the event loop. They take a few milliseconds. */
 const samplesPerTurn = 1_048_576;
-/** What a run costs however short it is, in samples. */
+/** The fixed cost of a run, expressed in samples. */
 const samplesPerRun = 256;
-/** Joined series are cut from arrays of this length. Each array of 256 KiB or more would be a new mapping of memory. */
-const slabSamples = 24_576;
+/** Joined series are allocated from pooled arrays of this length. An array of 256 KiB or more would need its own memory mapping. */
+const poolSamples = 24_576;
 
 /** Consecutive samples of one copy, and their position in the joined series. */
 interface Stretch {
@@ -16,28 +16,28 @@ interface Stretch {
   length: number;
 }
 
-/** How copies with certain timestamps are joined. */
+/** How to join copies that have the timestamps in `inputs`. */
 interface Plan {
   readonly inputs: readonly Float64Array[];
   readonly timestampsMs: Float64Array;
-  /** These cover the joined series once. */
+  /** The stretches that make up the joined series, without overlap. */
   readonly taken: readonly Stretch[];
-  /** These have timestamps that another copy has too. */
+  /** The stretches whose timestamps were already taken from another copy. */
   readonly repeated: readonly Stretch[];
 }
 
 /**
- * Folds the copies that members have of a host (R4). Each member owns other hours, so the copies of a series interleave. The series of
- * one scrape share their timestamps, which are therefore merged once for all of them.
+ * Merges the copies that members have of a host (R4). Each member owns different hours, so the copies of a series interleave. The
+ * series of one scrape share their timestamps, which are therefore merged once for all of them.
  */
 export class CopyJoiner {
   readonly #breathe: () => Promise<void>;
   #plan: Plan | undefined;
-  #slab = new Float64Array(0);
+  #pool = new Float64Array(0);
   #used = 0;
   #work = 0;
 
-  /** @param breathe - resolves when others have run */
+  /** @param breathe - yields to the event loop */
   constructor(breathe: () => Promise<void>) {
     this.#breathe = breathe;
   }
@@ -47,7 +47,8 @@ export class CopyJoiner {
     const joined: SeriesRun[] = [];
     for (const copies of await this.#group(members)) {
       joined.push(copies.length === 1 ? copies[0]! : this.#joinSeries(copies));
-      if (this.#isSpent(copies.length * (samplesPerRun + copies[0]!.values.length))) await this.#breathe();
+      if (this.#shouldYield(copies.length * (samplesPerRun + copies[0]!.values.length)))
+        await this.#breathe();
     }
     return joined;
   }
@@ -69,7 +70,7 @@ export class CopyJoiner {
       const known = byKey.get(key);
       if (known === undefined) byKey.set(key, [run]);
       else known.push(run);
-      if (this.#isSpent(2 * samplesPerRun)) await this.#breathe();
+      if (this.#shouldYield(2 * samplesPerRun)) await this.#breathe();
     }
     return byKey.values();
   }
@@ -92,17 +93,17 @@ export class CopyJoiner {
   }
 
   readonly #allocate = (length: number): Float64Array => {
-    if (this.#used + length > this.#slab.length) {
-      this.#slab = new Float64Array(
-        Math.max(length, Math.min(4 * (this.#slab.length + length), slabSamples)),
+    if (this.#used + length > this.#pool.length) {
+      this.#pool = new Float64Array(
+        Math.max(length, Math.min(4 * (this.#pool.length + length), poolSamples)),
       );
       this.#used = 0;
     }
     this.#used += length;
-    return this.#slab.subarray(this.#used - length, this.#used);
+    return this.#pool.subarray(this.#used - length, this.#used);
   };
 
-  #isSpent(work: number): boolean {
+  #shouldYield(work: number): boolean {
     this.#work += work;
     if (this.#work < samplesPerTurn) return false;
     this.#work = 0;
@@ -131,7 +132,7 @@ function planOf(inputs: readonly Float64Array[], allocate: (length: number) => F
     if (lead < 0) break;
     const source = inputs[lead]!;
     const from = positions[lead]!;
-    // The stretch ends where a further copy begins, or where those that have it differ.
+    // The stretch ends where another copy begins, or where the copies that share it start to differ.
     let length = 1;
     while (headOf(source, from + length) < otherMs) length++;
     for (let copy = lead + 1; copy < inputs.length; copy++) {

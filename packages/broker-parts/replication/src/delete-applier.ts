@@ -6,8 +6,8 @@ import type { RingView } from "./ring-view.ts";
 export interface MarkedStore {
   readonly deleteMark?: DeleteMark | undefined;
   /**
-   * Deletes samples and records the mark, both or neither. A second call with the same mark deletes nothing. Stores that were
-   * written for an earlier release lack it, and a delete then fails.
+   * Atomically deletes samples and records the mark. A second call with the same mark deletes nothing. Stores that were written
+   * for an earlier release lack this method, and a delete then fails.
    */
   deleteSamples?(deletion: Deletion, mark: DeleteMark): Promise<void>;
 }
@@ -25,21 +25,23 @@ const nothing: Deletion = { selectors: [], range: allTime };
 /**
  * Applies the cluster's deletes to this broker's store, each once and in order (R36).
  *
- * A delete begins an epoch. From the moment that the broker knows of it until it is applied, the view is not in step, and the store is
- * neither read nor written for the cluster. So the delete removes all that was written under older epochs, and nothing newer.
+ * Each delete starts a new epoch. From the moment that the broker learns of a delete until it has applied it, `RingView.isInStep`
+ * is false, and the store serves no reads or writes for the cluster. The delete therefore removes everything that was written
+ * under older epochs, and nothing newer.
  */
 export class DeleteApplier {
   readonly #deps: DeleteApplierDeps;
 
   constructor(deps: DeleteApplierDeps) {
     this.#deps = deps;
-    // Until the first step the rings may be older than the store, because the log is replayed.
+    // While the Raft log is replayed, the rings may be older than the store. This keeps the view out of step until the first
+    // `step`.
     deps.book.noteDeleted(Number.POSITIVE_INFINITY);
   }
 
   /**
-   * Applies the deletes that the store lacks. To be called, one call at a time, when the rings change and after a failure; but only
-   * once the cluster's current state has been read.
+   * Applies the deletes that the store has missed. Call it when the rings change and after a failure, but only once the cluster's
+   * current state has been read. Calls must not overlap.
    *
    * @throws {StoreError} when the store has failed; Error when it has missed deletes that the cluster no longer knows
    */
@@ -65,7 +67,7 @@ export class DeleteApplier {
     }
   }
 
-  /** Undefined when the store has no mark of this cluster. */
+  /** The epoch of the last applied delete, or undefined if the store has no mark from this cluster. */
   get #markedEpoch(): number | undefined {
     const mark = this.#deps.store.deleteMark;
     return mark?.clusterId === this.#deps.clusterId() ? mark.epoch : undefined;

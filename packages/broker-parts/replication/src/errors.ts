@@ -1,14 +1,14 @@
-/** What went wrong between brokers, for programs. All of it is worth another try. */
+/** The codes of {@link ReplicationError}. All of them are retryable. */
 export type ReplicationErrorCode =
   /** A peer did not reply in time. */
   | "REPLICATION_PEER_SILENT"
-  /** A peer refused for now, or a call to it failed. */
+  /** A peer is temporarily refusing requests, or a call to it failed. */
   | "REPLICATION_PEER_UNAVAILABLE"
-  /** A peer is on a newer epoch; its rings are known now. */
+  /** A peer is on a newer epoch. This broker has now adopted the peer's rings. */
   | "REPLICATION_WRONG_EPOCH"
   /** A copy does not match its manifest. */
   | "REPLICATION_COPY_DIFFERS"
-  /** The cluster did not take a step of a hand-over. */
+  /** The cluster did not commit a step of a hand-over. */
   | "REPLICATION_NOT_COMMITTED";
 
 /** An error of this package; switch on {@link ReplicationError.code}, never on the message. */
@@ -21,14 +21,14 @@ export class ReplicationError extends Error {
     this.code = code;
   }
 
-  /** An error of another copy of this package is known by its code: npm installs two where versions differ. */
+  /** Matches by code, so that `instanceof` also works when npm has installed two versions of this package. */
   static override [Symbol.hasInstance](error: unknown): boolean {
     return this === ReplicationError
       ? error instanceof Error && "code" in error && String(error.code).startsWith("REPLICATION_")
       : super[Symbol.hasInstance](error);
   }
 
-  /** What a failed call is here: an error that says so, unless it is one already. */
+  /** Wraps the error of a failed call as `REPLICATION_PEER_UNAVAILABLE`, unless it is a `ReplicationError` already. */
   static from(error: unknown): ReplicationError {
     if (error instanceof ReplicationError) return error;
     const message = error instanceof Error ? error.message : String(error);

@@ -12,7 +12,7 @@ import type { RingView } from "./ring-view.ts";
 import type { Rings } from "./rings.ts";
 import { Placement } from "./topology.ts";
 
-/** Has the cluster agree on a step; rejects when it did not, or when that is not known. */
+/** Proposes a command to the cluster. Rejects if it was not committed, or if the outcome is unknown. */
 export type Propose = (command: ClusterCommand) => Promise<void>;
 
 export interface HandOverDeps {
@@ -27,13 +27,13 @@ export interface HandOverDeps {
 }
 
 export interface HandOverOptions {
-  /** What is older than this is not copied, in milliseconds. Default: everything is. */
+  /** Data older than this is not copied, in milliseconds. By default everything is copied. */
   readonly retentionMs?: number | (() => number);
   /** Partitions listed in one message. Default 1,000. */
   readonly pageSize?: number;
-  /** Partitions that are asked for together. Default 64. */
+  /** Maximum partitions in one request. Default 64. */
   readonly groupMax?: number;
-  /** Groups of them that are copied at once, so that disks and peers need not wait for each other. Default 4. */
+  /** Groups of partitions that are copied concurrently, to keep both disks and peers busy. Default 4. */
   readonly groupsAtOnce?: number;
 }
 
@@ -41,29 +41,29 @@ interface HeldByOthers extends Partition {
   readonly holders: string[];
 }
 
-/** What the attempts under one epoch have done. Listing and reading gigabytes again at each attempt would never end. */
+/** Progress that is kept between attempts under one epoch. If each attempt started over, a large copy might never finish. */
 interface EpochWork {
   readonly epoch: number;
   readonly beganMs: number;
-  /** By source: the partitions that move here. Sources have drained, so what comes later is written here, too. */
+  /** The partitions that move to this broker, by source. The lists stay valid, because later writes already go to the new owners. */
   readonly listed: Map<string, Partition[]>;
-  /** What is complete, by source and partition. */
+  /** The completed copies, keyed by source and partition. */
   readonly copied: Set<string>;
   bytes: number;
 }
 
-/** Where a hand-over is, as seen from one broker. */
+/** The state of a hand-over, as seen from one broker. */
 export type HandOverStep =
-  /** None is pending. */
+  /** No ring change is pending. */
   | "none"
   /** This broker has done its part, or has to wait for others. */
   | "waiting"
-  /** This broker has reported that nothing written under the old ring is under way. */
+  /** This broker has reported that no write under the old ring is in flight. */
   | "drained"
-  /** This broker has reported that it has all that becomes its own. */
+  /** This broker has reported that it has copied all data that it owns under the new ring. */
   | "copied";
 
-/** How far the copying of one broker is. */
+/** The progress of one broker's copying. */
 export interface HandOverProgress {
   readonly epoch: number;
   readonly partitions: number;
@@ -71,21 +71,21 @@ export interface HandOverProgress {
   readonly partitionsTotal: number;
   readonly bytes: number;
   readonly bytesPerSecond: number;
-  /** By the rate so far; undefined before there is one. */
+  /** The remaining time, estimated from the rate so far. It is undefined until a partition has been copied. */
   readonly leftMs: number | undefined;
-  /** Sources that do not answer. Copying does without a minority, and waits for more. */
+  /** Sources that do not respond. Copying continues without a minority of them, and waits if more are absent. */
   readonly absent: readonly string[];
 }
 
 /**
- * A broker's part in a hand-over, which is a change of the ring (R24). The steps are agreed on by Raft (`RingChange`); this does them.
+ * Performs one broker's part of a hand-over, which moves data after a ring change (R24). Raft records the steps in `RingChange`.
  *
  *     pending epoch → each source: refuse older epochs, drain, `drained`
  *                   → each target: for all old holders: manifest, fetch what is lacking, receipts; `copied`
  *                   → in force → each old holder: see PartitionHandoff
  *
- * All that has to be remembered is in Raft and in stores: after any crash {@link step} continues from there. An abort ends it: the old ring
- * gets a new epoch, and what was written under the pending one goes to its owners by partition handoff.
+ * All durable state is in Raft and in the stores, so {@link step} resumes after any crash. If the change is aborted, the old ring
+ * gets a new epoch, and partition handoff returns the data that was written under the pending ring to its owners.
  */
 export class HandOver {
   readonly #deps: HandOverDeps;
@@ -105,16 +105,16 @@ export class HandOver {
     this.#groupsAtOnce = options.groupsAtOnce ?? 4;
   }
 
-  /** Of the hand-over that this broker copies for, or copied for last. */
+  /** The progress of this broker's current or most recent copy. */
   get progress(): HandOverProgress | undefined {
     return this.#progress;
   }
 
   /**
-   * Does what this broker can do now. To be called when the state changes, and every second or so, also after a failure. A call
-   * while another is under way shares it.
+   * Performs this broker's next step, if there is one. Call it when the cluster state changes and about once a second, also after
+   * a failure. Concurrent calls share one run.
    *
-   * @throws {ReplicationError} when a step failed; what was copied stays
+   * @throws {ReplicationError} if a step failed; data that was already copied is kept
    */
   step(signal?: AbortSignal): Promise<HandOverStep> {
     this.#running ??= this.#step(signal).finally(() => {
@@ -141,7 +141,7 @@ export class HandOver {
     return "copied";
   }
 
-  /** Copies what becomes this broker's from all members that may have it. */
+  /** Copies the partitions that move to this broker from every member that may hold them. */
   async #copy(rings: Rings, change: RingChange, signal: AbortSignal | undefined): Promise<HandOverProgress> {
     const { copier, clock } = this.#deps;
     const { epoch } = change.ring;
@@ -166,7 +166,7 @@ export class HandOver {
     await atOnce(this.#groupsAtOnce, groups, async ({ nodeIds: holders, partitions: group }) => {
       if (holders.every((holder) => absent.has(holder))) return;
       const parts = await copier.own(group);
-      // One after another, so that nothing comes twice.
+      // Holders are asked one after another, so that no piece is transferred twice.
       for (const holder of holders) {
         if (absent.has(holder)) continue;
         try {
@@ -177,15 +177,15 @@ export class HandOver {
           }
           for (const partition of group) work.copied.add(nameOf(holder, partition));
         } catch (error) {
-          if (isOver(error)) throw error;
+          if (endsAttempt(error)) throw error;
           absent.add(holder);
         }
       }
     });
     const awaited = [...absent].filter((holder) => !isGone(rings, change, holder));
     if (awaited.length === 0) return note();
-    // With fewer missing than it takes to acknowledge a write, each acknowledged fragment was on one that was not (R23). Those that are
-    // gone are missing, too: what they had may be nowhere but on one that does not answer now.
+    // While fewer holders than a write quorum are missing, every acknowledged fragment is on a holder that responded (R23).
+    // Removed members count as missing too, because the only other copy of their data may be on a member that is absent now.
     const gone = [...oldHolders(rings)].filter((holder) => isGone(rings, change, holder)).length;
     const quorum = Math.min(...[rings, ...rings.past].map(({ ring }) => new Placement(ring).quorumMin));
     if (awaited.length + gone < quorum) return note();
@@ -195,7 +195,7 @@ export class HandOver {
     );
   }
 
-  /** What becomes this broker's and is not copied yet, and which members have it. Adds those that do not answer to `absent`. */
+  /** Lists the partitions that still have to be copied, with their holders. Adds holders that do not respond to `absent`. */
   async #find(
     rings: Rings,
     change: RingChange,
@@ -205,7 +205,7 @@ export class HandOver {
     const found = new Map<string, HeldByOthers>();
     for (const holder of oldHolders(rings)) {
       if (holder === this.#deps.nodeId) continue;
-      // An abort makes a member `joining` whether it was dead or leaving, so only asking it tells.
+      // An abort sets a member to `joining` whether it was dead or leaving, so only a request shows whether it is alive.
       if (isGone(rings, change, holder) && rings.members.get(holder)?.state !== "joining") continue;
       try {
         if (!listed.has(holder)) listed.set(holder, await this.#moving(holder, rings, change));
@@ -217,14 +217,14 @@ export class HandOver {
           else known.holders.push(holder);
         }
       } catch (error) {
-        if (isOver(error)) throw error;
+        if (endsAttempt(error)) throw error;
         absent.add(holder);
       }
     }
     return inCopyOrder([...found.values()]);
   }
 
-  /** The partitions of a source whose owners change, and that become this broker's. */
+  /** Lists the partitions of a source that change owners and that this broker owns under the new ring. */
   async #moving(source: string, rings: Rings, change: RingChange): Promise<Partition[]> {
     const before = new Placement(rings.ring).ring;
     const moves = plan(before, new Placement(change.ring).ring);
@@ -260,21 +260,21 @@ function nameOf(holder: string, { hostId, blockStartMs }: Partition): string {
   return `${holder}/${hostId}/${blockStartMs}`;
 }
 
-/** Members that may hold older data: those of the ring in force, and of past ones until they are cleared. */
+/** Returns the members that may hold older data: those of the current ring, and those of past rings until they are cleared. */
 function oldHolders({ ring, past }: Rings): Set<string> {
   return new Set([...ring.members.map(({ id }) => id), ...past.flatMap(({ uncleared }) => uncleared)]);
 }
 
-/** Whether a member is removed because it is dead: what only it had is lost, and copying does not wait for it. */
+/** Whether a member is dead and being removed. Copying does not wait for it, and data that only it held is lost. */
 function isGone({ members, wishes = [] }: Rings, { wish }: RingChange, nodeId: string): boolean {
   const state = members.get(nodeId)?.state;
   if (state === undefined) return true;
   const isRemoved = [wish, ...wishes].some((each) => each.kind === "remove" && each.nodeId === nodeId);
-  // A dead member is joining again after the change that added it was aborted.
+  // A dead member returns to `joining` when the change that added it is aborted.
   return isRemoved && (state === "down" || state === "joining");
 }
 
-/** Whether a failure means that the hand-over has changed, or was aborted. */
-function isOver(error: unknown): boolean {
+/** Whether an error ends this attempt (a new epoch, an abort or a local failure), rather than marking one source as absent. */
+function endsAttempt(error: unknown): boolean {
   return !(error instanceof ReplicationError) || error.code === "REPLICATION_WRONG_EPOCH";
 }

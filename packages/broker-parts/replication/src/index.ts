@@ -1,8 +1,8 @@
 /**
- * Copies of data over brokers that each have a store of their own.
+ * Replicates data across brokers that each have their own store.
  *
- * {@link Coordinator} writes them, {@link UnionReader} reads them, {@link ReplicaServer} answers for one broker;
- * {@link HandOver}, {@link PartitionHandoff} and {@link Repair} bring data to where it belongs.
+ * {@link Coordinator} writes the copies, {@link UnionReader} reads them, and {@link ReplicaServer} serves one broker's store.
+ * {@link HandOver}, {@link PartitionHandoff} and {@link Repair} move data to its owners.
  *
  * @packageDocumentation
  */

@@ -3,7 +3,7 @@ import type { Piece } from "@mon/store/driver";
 import { type ContentId, contentIdOf, contentKey } from "./content.ts";
 import type { NamedPart } from "./peer.ts";
 
-/** What this broker has of a partition, on disk and by name. It grows while copies come. */
+/** The content ids of the pieces of a partition that this broker has on disk. Ids are added as copies arrive. */
 export class OwnPart implements NamedPart {
   readonly partition: Partition;
   readonly ids: ContentId[] = [];
@@ -13,7 +13,7 @@ export class OwnPart implements NamedPart {
     this.partition = partition;
   }
 
-  /** @param stored - all of the partition */
+  /** @param stored - all local pieces of the partition */
   static async of(partition: Partition, stored: AsyncIterable<Piece>): Promise<OwnPart> {
     const part = new OwnPart(partition);
     for await (const piece of stored) part.add(contentIdOf(piece));

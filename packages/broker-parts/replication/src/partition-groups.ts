@@ -1,12 +1,12 @@
 import type { Partition } from "@mon/store";
 
-/** Partitions of the same members, which go into the same messages. */
+/** Partitions that concern the same members, and can therefore share messages. */
 export interface PartitionGroup {
   readonly nodeIds: readonly string[];
   readonly partitions: Partition[];
 }
 
-/** Puts partitions into groups of at most so many, in their order. */
+/** Groups partitions by their members, in order, with at most `partitionsMax` in a group. */
 export function groupPartitions<P extends Partition>(
   partitions: Iterable<P>,
   nodeIdsOf: (partition: P) => readonly string[],

@@ -26,42 +26,42 @@ export interface PartitionHandoffDeps {
 }
 
 export interface PartitionHandoffOptions {
-  /** What is older than this is left to the store's own trimming, in milliseconds. Default: everything is handed over. */
+  /** Data older than this is left to the store's retention, in milliseconds. By default everything is handed off. */
   readonly retentionMs?: number | (() => number);
   /**
-   * Between the last receipt and the removal, in milliseconds. Default 10,000. It must be longer than a read may wait for a
-   * member. Else a read can ask the new holder before the copy comes and this one after it is gone, and miss it.
+   * The delay between the last receipt and the local removal, in milliseconds. Default 10,000. It must exceed the read timeout.
+   * Otherwise a read could ask the new holder before the copy arrives and this broker after the removal, and miss the data.
    */
   readonly graceMs?: number;
-  /** Partitions that wait for their removal together. Default 1,000. */
+  /** Maximum partitions that share one grace period. Default 1,000. */
   readonly partitionsMax?: number;
-  /** Partitions that are offered to their owners together. Default 64. */
+  /** Maximum partitions that are offered to an owner in one request. Default 64. */
   readonly groupMax?: number;
-  /** Groups of them that are offered at once. Default 2. */
+  /** Groups of partitions that are offered concurrently. Default 2. */
   readonly groupsAtOnce?: number;
 }
 
 /** What a sweep did. */
 export interface SweepResult {
-  /** Partitions of which pieces were removed here. */
+  /** The number of partitions whose pieces were removed locally. */
   readonly partitions: number;
-  /** Pieces removed here. */
+  /** The number of pieces that were removed locally. */
   readonly pieces: number;
   /** Partitions that this broker does not own and still keeps. */
   readonly kept: number;
-  /** Why, for people; at most ten. */
+  /** Up to ten human-readable reasons why partitions were kept. */
   readonly reasons: readonly string[];
 }
 
 const reasonsMax = 10;
 
 /**
- * Hands partitions that this broker holds and does not own by the ring in force to their owners (R25): names the pieces, sends each
- * owner what it lacks, waits, and removes exactly the named ones. It is done after a change of the ring, by members that took writes
- * for an absent owner (hinted handoff), and by a broker that was away before it serves.
+ * Moves partitions that this broker holds but does not own to their owners under the current ring (R25). It lists the pieces,
+ * sends each owner those that it lacks, waits for a grace period, and removes exactly the listed pieces. This is needed after a
+ * ring change, on members that accepted writes for an absent owner (hinted handoff), and on a returning broker before it serves.
  *
- * When a sweep leaves nothing here that only readers of a past ring would find, that is reported to the cluster (`cleared`). Once all
- * members have reported it, readers forget that ring.
+ * When a sweep leaves no data that readers could find only through a past ring, the broker proposes `cleared`. Once all members
+ * have done so, readers forget that ring.
  */
 export class PartitionHandoff {
   readonly #deps: PartitionHandoffDeps;
@@ -82,10 +82,10 @@ export class PartitionHandoff {
   }
 
   /**
-   * Goes through all partitions once. Does nothing while a ring is pending. To be called every minute or so, and when a
-   * hand-over has ended. A call while another is under way shares it.
+   * Visits all partitions once. Does nothing while a ring change is pending. Call it about once a minute, and when a hand-over
+   * has ended. Concurrent calls share one run.
    *
-   * @throws {ReplicationError} REPLICATION_NOT_COMMITTED when the cluster did not take the report; the next sweep repeats it
+   * @throws {ReplicationError} REPLICATION_NOT_COMMITTED if `cleared` was not committed; the next sweep proposes it again
    */
   sweep(signal?: AbortSignal): Promise<SweepResult> {
     this.#running ??= this.#sweep(signal).finally(() => {
@@ -95,8 +95,8 @@ export class PartitionHandoff {
   }
 
   /**
-   * The first half of a sweep: sends the owners what they lack, and removes nothing. A broker that was away may serve after it:
-   * readers find its data at the owners, and here until a sweep removes it.
+   * Runs the first half of a sweep: sends the owners what they lack, and removes nothing. A returning broker may serve
+   * afterwards, because readers find its data at the owners, and also here until a sweep removes it.
    *
    * @returns partitions that not all owners have acknowledged
    */
@@ -113,13 +113,13 @@ export class PartitionHandoff {
   }
 
   /**
-   * Sends the other owners what they lack of partitions that this broker owns too: what was written while they were away.
+   * Sends the other owners of this broker's partitions the pieces that were written while they were down.
    *
    * @returns partitions that not all owners have
    */
   async share(partitions: readonly Partition[], signal?: AbortSignal): Promise<Partition[]> {
     const { topology, rings } = this.#deps.book;
-    // The hand-over of a pending ring copies.
+    // While a ring change is pending, the hand-over does the copying.
     if (rings.change !== undefined) return [...partitions];
     return (await this.#verifyAll(partitions, topology, { reasons: [] }, signal)).kept;
   }
@@ -146,7 +146,7 @@ export class PartitionHandoff {
     if (rings.change !== undefined || hasTooFewCopies(rings)) return total;
     await server.drained(topology.epoch);
     const foreign = await this.#foreign(topology);
-    /** Whether something stays that readers would not find without the past rings. */
+    /** Whether any data remains that readers would not find without the past rings. */
     let isHidden = false;
     for (let at = 0; at < foreign.length; at += this.#partitionsMax) {
       const kept = await this.#handOff(foreign.slice(at, at + this.#partitionsMax), topology, total, signal);
@@ -164,7 +164,7 @@ export class PartitionHandoff {
     return total;
   }
 
-  /** @returns the partitions of which something stays */
+  /** Hands partitions to their owners and removes them locally. @returns the partitions that still have local data */
   async #handOff(
     partitions: readonly Partition[],
     topology: Topology,
@@ -179,7 +179,7 @@ export class PartitionHandoff {
     const { verified, kept } = await this.#verifyAll(partitions, topology, total, signal);
     if (verified.length > 0) await sleep(clock, this.#graceMs, signal);
     for (const { partition, ids } of verified) {
-      // The receipts are of this ring's owners. Under another ring readers may ask members that lack it.
+      // The receipts came from the owners under this ring. Under a newer ring, readers may ask members that lack the data.
       if (book.epoch !== topology.epoch) return [...kept, ...verified.map((each) => each.partition)];
       const { removed, left } = await book.underWay.run(topology.epoch, () =>
         store.removePieces(partition, ids),
@@ -250,8 +250,9 @@ export class PartitionHandoff {
 }
 
 /**
- * Whether the ring in force has fewer copies than are wanted and than its members could keep. This is so with two members by the first
- * version of the cluster's commands: further copies stay, since they are wanted again when all members are upgraded.
+ * Whether the current ring has fewer copies than are configured and than its members could hold. This happens in a cluster of two
+ * that still uses version 1 of the cluster commands. Surplus copies are kept then, because they are needed again once all members
+ * are upgraded.
  */
 function hasTooFewCopies({ ring, parameters }: Rings): boolean {
   const wanted = Math.min(parameters?.replicationFactor ?? 0, ring.members.length);

@@ -15,117 +15,117 @@ import type { Rings } from "./rings.ts";
 
 /** What every request carries (R22). */
 export interface OfEpoch {
-  /** The epoch of the rings by which it was sent. */
+  /** The sender's epoch. */
   readonly epoch: number;
 }
 
-/** Fragments to be stored by the broker that gets them, which never forwards them (R21). */
+/** Fragments for the receiver to store. The receiver never forwards them (R21). */
 export interface WriteRequest extends OfEpoch {
   readonly fragments: readonly Fragment[];
 }
 
-/** A stretch of one host; what it covers is bounded by the reader. */
+/** Requests a time range of one host. The reader must keep the range small enough for one reply. */
 export interface PeerReadRequest extends OfEpoch, TimeRange {
   readonly hostId: string;
-  /** Only series that match, so that no others are sent; absent for all. */
+  /** Restricts the reply to matching series. Without it, all series are sent. */
   readonly matchers?: readonly Matcher[];
 }
 
-/** What one member holds. */
+/** The samples that one member holds of a host. */
 export interface PeerColumns {
-  /** Several of one series do not overlap. */
+  /** Columns of the same series do not overlap in time. */
   readonly columns: readonly SeriesColumn[];
   readonly conflicts: number;
-  /** What the member knows to be lost, for people. */
+  /** Human-readable descriptions of data that the member knows to be lost. */
   readonly missing: readonly string[];
 }
 
-/** A stretch of many hosts; what it covers is bounded by the reader. */
+/** Requests a time range of many hosts. The reader must keep the request small enough for one reply. */
 export interface PeerSelectRequest extends OfEpoch, TimeRange {
   readonly hostIds: readonly string[];
   readonly matchers: readonly Matcher[];
   readonly reduction?: Reduction | undefined;
-  /** The id of the member that is asked. Given, it reduces only blocks of which it is the first owner, and names the others. */
+  /** The id of the receiver. If set, the receiver reduces only the blocks of which it is first owner, and sends ids for the others. */
   readonly owner?: string | undefined;
   /** Aborted when the answer is no longer wanted. */
   readonly signal: AbortSignal;
 }
 
-/** All samples of a selector. */
+/** Requests all samples that match a selector. */
 export interface PeerScanRequest extends OfEpoch {
   readonly selector: Omit<SampleSelector, "reduction" | "omits">;
-  /** When given, `reduced` has the digests of blocks, and the samples of a block are only sent by one of its owners. */
+  /** If set, `reduced` in the reply holds the digests of blocks, and only one owner of a block sends its samples. */
   readonly digests?: DigestRequest | undefined;
 }
 
-/** Which blocks get a digest. The reader sends their samples to itself if it is an owner, and otherwise the first owner does. */
+/** Selects the blocks that get a digest. Their samples come from the reader if it is an owner, and otherwise from the first owner. */
 export interface DigestRequest {
   readonly readerId: string;
   /** The member that is asked. */
   readonly nodeId: string;
-  /** Only blocks that end at or before this time. */
+  /** Only blocks that end at or before this time get a digest. */
   readonly endMs: number;
 }
 
-/** What one member holds of many hosts. */
+/** The samples that one member holds of many hosts. */
 export interface PeerRuns {
-  /** A host may come several times, and a series of it; their samples do not overlap. */
+  /** A host, and a series of a host, may appear several times. Their samples do not overlap. */
   readonly hosts: readonly Pick<HostRuns, "hostId" | "runs" | "reduced">[];
-  /** What the member knows to be lost, for people. */
+  /** Human-readable descriptions of data that the member knows to be lost. */
   readonly missing: readonly string[];
 }
 
-/** Which partitions to list. */
+/** Requests a page of the partitions that a member holds. */
 export interface PartitionsRequest extends OfEpoch {
-  /** Only those that this member owns by the ring for writes. */
+  /** Lists only partitions that this member owns under the ring for writes. */
   readonly owner: string;
-  /** Only those that end after this instant: what is past retention stays where it is (R26). */
+  /** Lists only partitions that end after this time, so that expired data is not copied (R26). */
   readonly keptFromMs: number;
-  /** Given, only those that end at or before it, with checksums. */
+  /** If set, lists only partitions that end at or before this time, and adds their checksums. */
   readonly closedBeforeMs?: number;
-  /** Only those after this one. */
+  /** The pagination cursor: the page starts after this partition. */
   readonly after?: Partition;
-  /** At most so many; a reply of fewer is the last. */
+  /** The page size. A shorter page is the last one. */
   readonly limit: number;
 }
 
-/** A partition that a member holds something of. */
+/** A partition of which a member holds data. */
 export interface HeldPartition extends Partition {
-  /** Of what readers see of it, when it was asked for: 16 hexadecimal digits. See `partitionChecksum`. */
+  /** The result of `partitionChecksum`, if it was requested: 16 hexadecimal digits. */
   readonly checksum?: string;
 }
 
-/** A partition, and pieces of it by name. */
+/** A partition and the content ids of some of its pieces. */
 export interface NamedPart {
   readonly partition: Partition;
   readonly ids: readonly ContentId[];
 }
 
-/** Names parts of partitions. They are answered in their order: the first always, the others while the message has room. */
+/** A request about several partitions. They are answered in order: the first always, and the others while the reply has room. */
 export interface PartsRequest extends OfEpoch {
   readonly parts: readonly NamedPart[];
-  /** Bytes of pieces that fill a message, whether they are sent or were only read. */
+  /** The reply is full once this many bytes of pieces have been read, whether or not they are sent. */
   readonly bytesMax: number;
 }
 
-/** What a member has of a partition, apart from what was named. */
+/** The reply to a pull, for one partition. */
 export interface PulledPart {
-  /** The names of all its pieces. */
+  /** The content ids of all pieces that the member holds. */
   readonly manifest: readonly ContentId[];
-  /** Those that were not named; the first of them, when there is no room for all. */
+  /** The pieces that the request did not list, as far as they fit into the reply. */
   readonly pieces: readonly Piece[];
 }
 
-/** Pieces of a partition, handed over whatever the host's limit of series. */
+/** Pieces for the receiver to store, regardless of the host's series limit. */
 export interface GiveRequest extends OfEpoch {
   readonly partition: Partition;
   readonly pieces: readonly Piece[];
 }
 
-/** Which pieces a member has on disk, of those that were named. */
+/** Confirms which of the listed pieces a member has on disk. */
 export interface Receipt {
   readonly held: number;
-  /** Sum of the ids of those, modulo 2⁶⁴. */
+  /** The sum of the ids of the held pieces, modulo 2⁶⁴. */
   readonly sumHigh: number;
   readonly sumLow: number;
   readonly lacking: readonly ContentId[];
@@ -135,42 +135,42 @@ export interface Receipt {
 export type PeerReply<Value> = OfEpoch &
   (
     | { readonly status: "ok"; readonly value: Value }
-    /** The request is of an older epoch. Has the current rings, so that the sender can catch up. */
+    /** The request had an older epoch. The reply carries the current rings, so that the sender can catch up. */
     | { readonly status: "wrongEpoch"; readonly rings: Rings }
-    /** Not now. */
+    /** The broker cannot serve the request now, and the sender may retry. */
     | { readonly status: "unavailable"; readonly reason: string; readonly retryDelayMs: number }
   );
 
-/** A broker as readers see it. Rejects when no reply came. */
+/** The read calls of a broker. A call rejects if no reply arrives. */
 export interface ReadPeer {
   read(request: PeerReadRequest): Promise<PeerReply<PeerColumns>>;
-  /** The value is undefined when the broker cannot answer such a request, or finds it too large: then `read` is to be used. */
+  /** The value is undefined if the broker does not support this call or the result is too large. The caller then falls back to `read`. */
   select?(request: PeerSelectRequest): Promise<PeerReply<PeerRuns | undefined>>;
   /**
-   * Batches of whole hosts, in order of id. A reply that is not `ok` is the last. The only value is undefined when the broker cannot
-   * answer such a request.
+   * Streams batches of whole hosts, in order of id. A reply that is not `ok` ends the stream. A broker that does not support this
+   * call sends a single undefined value.
    */
   scan?(request: PeerScanRequest): AsyncIterable<PeerReply<PeerRuns | undefined>>;
 }
 
 /**
- * A broker, for writing and copying. Rejects when no reply came; then the request may have been carried out or not, and can be
- * repeated. There is no call that deletes: each broker deletes its own copies only.
+ * The write and copy calls of a broker. A call rejects if no reply arrives. The request may or may not have been executed then,
+ * and is safe to retry. No call deletes data: each broker deletes only its own copies.
  */
 export interface Peer {
-  /** @returns one fate for each fragment, once it is on disk */
+  /** @returns one result for each fragment, once it is on disk */
   write(request: WriteRequest): Promise<PeerReply<readonly WriteFate[]>>;
-  /** In the order of `comparePartitions`. */
+  /** Lists partitions in the order of `comparePartitions`. */
   partitions(request: PartitionsRequest): Promise<PeerReply<readonly HeldPartition[]>>;
-  /** Pieces that the caller lacks. It names what it has. */
+  /** Returns the pieces that the caller lacks. The request lists those that it has. */
   pull(request: PartsRequest): Promise<PeerReply<readonly PulledPart[]>>;
-  /** Which of the pieces named are on disk. */
+  /** Returns which of the listed pieces are on disk. */
   receipts(request: PartsRequest): Promise<PeerReply<readonly Receipt[]>>;
   /** Stores pieces, and answers when they are on disk. */
   give(request: GiveRequest): Promise<PeerReply<Receipt>>;
-  /** The partitions that start in these ranges may lack samples. A broker without this call may have lost anything. */
+  /** Lists time ranges in which partitions may lack samples. If a broker lacks this call, assume that it may have lost anything. */
   losses?(request: OfEpoch): Promise<PeerReply<readonly TimeRange[]>>;
 }
 
-/** How a broker reaches the others, and itself. */
+/** Returns the peer for a member, which may be this broker. */
 export type PeersById = (nodeId: string) => Peer;

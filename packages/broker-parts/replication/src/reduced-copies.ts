@@ -4,9 +4,9 @@ import { blockMs, type HostRuns, type ReducedBlock } from "@mon/store";
 export type MemberParts = readonly Pick<HostRuns, "runs" | "reduced">[];
 
 /**
- * Whether what members have of a host can be folded although some have reduced blocks. A sum of one copy and the samples of another
- * would be counted twice, or miss a report. So a block that a member has reduced must be the same chunk, by its content id, at every
- * member that has anything of it. One of them must have given its samples.
+ * Whether the members' copies of a host can be merged although some blocks were reduced to aggregates. Merging the aggregate of
+ * one copy with the samples of another would count samples twice or miss some. So a reduced block must be the same chunk, by
+ * content id, on every member that has any of it, and at least one member must have sent its data.
  */
 export function haveEqualCopies(members: readonly MemberParts[]): boolean {
   const reduced = members.map(

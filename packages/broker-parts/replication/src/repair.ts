@@ -14,16 +14,19 @@ export interface RepairDeps {
   readonly copier: Copier;
   /** The cluster's time, in milliseconds since the Unix epoch. */
   readonly clusterTimeMs: () => number;
-  /** Lets the event loop run while checksums are computed. Without it only promises are served. */
+  /** Yields to the event loop while checksums are computed. Without it, only microtasks run in between. */
   readonly breathe?: () => Promise<void>;
 }
 
 export interface RepairOptions {
-  /** What is older than this is not brought back, in milliseconds. Default: nothing is too old. */
+  /** Data older than this is not repaired, in milliseconds. By default there is no age limit. */
   readonly retentionMs?: number | (() => number);
-  /** How long after its end a block counts as closed, in milliseconds. Default 600,000: open ones always differ. */
+  /**
+   * How long after its end a block counts as closed, in milliseconds. Default 600,000. Open blocks are skipped: their copies
+   * always differ.
+   */
   readonly closedAfterMs?: number;
-  /** Partitions compared in one message. Default 20: their checksums are computed for it. */
+  /** Partitions that are compared in one request. Default 20, because the peer computes their checksums before it replies. */
   readonly pageSize?: number;
 }
 
@@ -32,10 +35,10 @@ export interface RepairResult {
   readonly compared: number;
   /** Partitions that differed. */
   readonly differed: number;
-  /** Pieces that were copied here. */
+  /** The number of pieces that were copied to this broker. */
   readonly pieces: number;
   readonly bytes: number;
-  /** Members that could not be compared with, and why. */
+  /** The members with which the comparison failed, each with the reason. */
   readonly absent: readonly string[];
 }
 
@@ -46,15 +49,16 @@ export interface Replacement extends RepairResult {
 
 type Totals = { -readonly [Key in keyof Omit<RepairResult, "absent">]: number } & { absent: string[] };
 
-/** The partitions that start in a range, under an epoch. */
+/** Selects the partitions that start in a time range, and sets the epoch of the requests. */
 type Scope = TimeRange & CopyOptions;
 
-/** Partitions that differ are copied when there are so many, so that those of one host can be read together. */
+/** Differing partitions are collected up to this number before they are copied, so that those of one host can be read together. */
 const differingMax = 16_384;
 
 /**
- * Compares closed partitions with those of the other members, by checksums that do not depend on packing, and copies what is missing
- * here (R26). Each broker repairs only itself; when all have, the owners of a bucket have the same data.
+ * Anti-entropy repair (R26). It compares closed partitions with those of the other members, by checksums that do not depend on
+ * packing, and fetches what this broker lacks. Each broker repairs only itself. Once all have run, the owners of a bucket hold
+ * the same data.
  */
 export class Repair {
   readonly #deps: RepairDeps;
@@ -69,7 +73,7 @@ export class Repair {
     this.#pageSize = options.pageSize ?? 20;
   }
 
-  /** Compares once with each member. Does nothing while a ring is pending: its hand-over copies. */
+  /** Compares once with each member. Does nothing while a ring change is pending, because the hand-over does the copying then. */
   async round(signal?: AbortSignal): Promise<RepairResult> {
     const { book, nodeId, clusterTimeMs } = this.#deps;
     const { rings, epoch } = book;
@@ -80,9 +84,9 @@ export class Repair {
   }
 
   /**
-   * Replaces the damaged parts of this broker's store by the copies of the other members. A part is discarded, and its loss no longer
-   * named, only when all of them have been compared over its range and none has a loss there. Does nothing while a ring is pending, or
-   * when there is only one copy.
+   * Replaces the damaged parts of the local store with the copies of other members. A part is discarded, and no longer reported
+   * as lost, only after its range has been compared with every member and none has a loss there. Does nothing while a ring change
+   * is pending, or when there is only one copy.
    */
   async *replaceDamaged(signal?: AbortSignal): AsyncGenerator<Replacement> {
     const { book, nodeId, store } = this.#deps;
@@ -105,7 +109,7 @@ export class Repair {
     }
   }
 
-  /** Names the members that may lack samples of some partitions, each with the reason. */
+  /** Lists the members that may lack samples in the scope, each with the reason. */
   async #unreliable(members: readonly string[], { epoch, startMs, endMs }: Scope): Promise<string[]> {
     const unknown = {
       status: "unavailable",
@@ -143,7 +147,7 @@ export class Repair {
       limit: this.#pageSize,
     };
     const differing: Partition[] = [];
-    // Any partition that is before the scope saves the source from walking through all earlier ones.
+    // A made-up cursor just before the scope lets the source skip all earlier partitions.
     let after = Number.isFinite(scope.startMs) ? { hostId: "0", blockStartMs: scope.startMs - 1 } : undefined;
     for (let isLast = false; !isLast; ) {
       const from = after === undefined ? {} : { after };
@@ -161,7 +165,7 @@ export class Repair {
     }
   }
 
-  /** Copies what a source has of some partitions. A few that it cannot read do not keep the others from being copied. */
+  /** Copies partitions from a source. If the source cannot read one group of them, the other groups are still copied. */
   async #copy(source: string, partitions: readonly Partition[], scope: Scope, total: Totals): Promise<void> {
     const { copier } = this.#deps;
     total.differed += partitions.length;
@@ -189,7 +193,7 @@ function emptyResult(): Totals {
   return { compared: 0, differed: 0, pieces: 0, bytes: 0, absent: [] };
 }
 
-/** Runs calls to a member, and adds their failure to a list. */
+/** Runs calls to a member, and adds a failure to `reasons` instead of throwing it. */
 async function noteFailure(nodeId: string, reasons: string[], calls: () => Promise<void>): Promise<void> {
   try {
     await calls();

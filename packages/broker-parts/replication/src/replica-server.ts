@@ -38,33 +38,32 @@ export interface ReplicaServerDeps {
   readonly store: ReplicaStore;
   readonly book: RingView;
   readonly clock: Clock;
-  /** Lets the event loop run while checksums are computed. Without it only promises are served. */
+  /** Yields to the event loop while checksums are computed. Without it, only microtasks run in between. */
   readonly breathe?: () => Promise<void>;
 }
 
 export interface ReplicaServerOptions {
   /**
-   * How long a request of a newer epoch waits for this broker to learn of it, in milliseconds. Default 2,000. With less, writes are
-   * refused for a moment at each change; with more, a broker that is cut off delays its callers.
+   * How long a request with a newer epoch waits for this broker to catch up, in milliseconds. Default 2,000. With a lower value,
+   * writes are briefly refused at each ring change. With a higher one, a partitioned broker delays its callers.
    */
   readonly catchUpMs?: number;
-  /** Requests that wait for that at a time; more are refused. Default 1,024. */
+  /** Maximum requests that wait for this broker to catch up. Further ones are refused. Default 1,024. */
   readonly waitersMax?: number;
 }
 
-/** Samples in the answer for many hosts, at most: four times what a reader aims at. */
+/** Maximum samples in a reply to `select`: four times a reader's default batch size. */
 const selectedSamplesMax = 8_388_608;
-/** An answer about partitions is sent after this time, in milliseconds. A caller that gives up would have to ask for all of it again. */
+/** A reply about partitions is cut off after this many milliseconds, because a caller that timed out would have to start over. */
 const partsMsMax = 2_000;
-/** A batch of a scan ends when so many samples were read for it, or are sent in it. A series counts as some samples more. */
+/** A scan batch ends after `readMax` samples were read or `sentMax` were added to it. Each series counts as `perSeries` extra samples. */
 const batchSize = { readMax: 262_144, sentMax: 49_152, perSeries: 32 } as const;
 
 /**
- * A broker's answers to the others: stores what it is sent, reads what it holds, and serves the making of copies. It never forwards
- * anything (R21).
+ * Serves the requests of other brokers from the local store: writes, reads and copying. It never forwards a request (R21).
  *
- * Until {@link serve} it answers only requests for copying, so that a broker that was away can first hand over what it no longer owns
- * (R25).
+ * Until {@link serve} is called it accepts only requests for copying, so that a returning broker can first hand off the data that
+ * it no longer owns (R25).
  */
 export class ReplicaServer implements Peer, ReadPeer {
   readonly #store: ReplicaStore;
@@ -89,12 +88,12 @@ export class ReplicaServer implements Peer, ReadPeer {
     return this.#isServing;
   }
 
-  /** Takes writes and answers reads from now on. */
+  /** Starts accepting writes and reads. */
   serve(): void {
     this.#isServing = true;
   }
 
-  /** Resolves when nothing that was taken under an epoch before this one is under way any more. */
+  /** Resolves when all writes that were accepted under older epochs have finished. */
   drained(epoch: number): Promise<void> {
     return this.#book.underWay.drained(epoch);
   }
@@ -102,14 +101,14 @@ export class ReplicaServer implements Peer, ReadPeer {
   async write(request: WriteRequest): Promise<PeerReply<readonly WriteFate[]>> {
     return (
       (await this.#refusal(request.epoch, true)) ??
-      this.#take(request.epoch, () => this.#store.write(request.fragments))
+      this.#runWrite(request.epoch, () => this.#store.write(request.fragments))
     );
   }
 
   async give({ epoch, partition, pieces }: GiveRequest): Promise<PeerReply<Receipt>> {
     const refusal = await this.#refusal(epoch, false);
     if (refusal !== undefined) return refusal;
-    return this.#take(epoch, async () => {
+    return this.#runWrite(epoch, async () => {
       await this.#store.addPieces(partition, pieces);
       const { high, low } = sumOf(pieces.map(contentIdOf));
       return { held: pieces.length, sumHigh: high, sumLow: low, lacking: [] };
@@ -166,7 +165,7 @@ export class ReplicaServer implements Peer, ReadPeer {
       const { hostId, blockStartMs } = partition;
       const endMs = blockStartMs + blockMs;
       if (endMs <= keptFromMs) continue;
-      // All later ones end later.
+      // Partitions are sorted by time, so all remaining ones are open too.
       if (closedBeforeMs !== undefined && endMs > closedBeforeMs) break;
       if (forWrites.owners(hostId, blockStartMs).includes(owner)) page.push(partition);
       if (page.length === limit) break;
@@ -212,12 +211,12 @@ export class ReplicaServer implements Peer, ReadPeer {
     });
   }
 
-  /** Answers with what `value` gives, unless a request of this epoch is not answered now. */
+  /** Replies with the result of `value`, or with a refusal if this broker cannot serve the epoch now. */
   async answer<Value>(epoch: number, value: () => Promise<Value>): Promise<PeerReply<Value>> {
     return (await this.#refusal(epoch, true)) ?? this.#ok(await value());
   }
 
-  /** Answers for partitions in their order, until what was read of them fills a message, or reading has taken long. */
+  /** Answers for each partition in order, until the bytes read fill a message or `partsMsMax` has passed. */
   async #answerParts<Value>(
     { epoch, parts, bytesMax }: PartsRequest,
     read: (partition: Partition) => AsyncIterable<Piece>,
@@ -242,8 +241,8 @@ export class ReplicaServer implements Peer, ReadPeer {
   }
 
   /**
-   * Why a request is not answered, if it is not. What follows it in the same turn of the event loop happens under the
-   * epoch that was checked.
+   * Returns the reply that refuses a request, or undefined if the request may be served. Code that follows in the same turn of
+   * the event loop runs under the epoch that was checked.
    */
   async #refusal(epoch: number, mustServe: boolean): Promise<PeerReply<never> | undefined> {
     const book = this.#book;
@@ -268,8 +267,8 @@ export class ReplicaServer implements Peer, ReadPeer {
     }
   }
 
-  async #take<Value>(epoch: number, store: () => Promise<Value>): Promise<PeerReply<Value>> {
-    // Some turns may have passed since the epoch was checked; from here on the write counts as under way.
+  async #runWrite<Value>(epoch: number, store: () => Promise<Value>): Promise<PeerReply<Value>> {
+    // The epoch may have changed since it was checked. From here on, the write is tracked as in flight.
     if (epoch !== this.#book.epoch) return this.#wrongEpoch();
     return this.#ok(await this.#book.underWay.run(epoch, store));
   }

@@ -1,41 +1,41 @@
 import { type MetricStore, type Partition, StoreError, type TimeRange } from "@mon/store";
 import type { DamagedPart, Piece, PieceName } from "@mon/store/driver";
 
-/** What a removal did. */
+/** The result of removing pieces. */
 export interface Removal {
   readonly removed: number;
-  /** Pieces of the partition that are there still. */
+  /** The number of pieces that remain in the partition. */
   readonly left: number;
 }
 
-/** What a broker's own store has to be able to do. */
+/** The operations that replication needs from a broker's local store. */
 export interface ReplicaStore extends Pick<MetricStore, "write" | "read" | "select"> {
-  /** Partitions that have data, in the order of `comparePartitions`; when one is given, only those after it. */
+  /** Lists the partitions that have data, in the order of `comparePartitions`, starting after `after` if it is given. */
   partitions(after?: Partition): AsyncIterable<Partition>;
   /**
-   * All of a partition, in pieces: only what is as durable as an acknowledged write, for receipts are made of it.
+   * Reads all pieces of a partition. Receipts are based on them, so they must be as durable as an acknowledged write.
    *
-   * @throws {StoreError} STORE_CORRUPT after all that can be read, when some cannot
+   * @throws {StoreError} STORE_CORRUPT if some pieces are unreadable, after yielding all readable ones
    */
   pieces(partition: Partition): AsyncIterable<Piece>;
-  /** Stores pieces of a partition, whatever the host's limit of series. Rejects unless all are durable. */
+  /** Stores pieces of a partition, regardless of the host's series limit. Rejects unless all are durable. */
   addPieces(partition: Partition, pieces: readonly Piece[]): Promise<void>;
   /**
-   * Removes exactly the pieces named, of those that {@link pieces} gives now, and nothing else that came since. One that is
-   * not there under this name, because it was packed meanwhile, stays. Durable when it resolves.
+   * Removes exactly the named pieces, and nothing that was written since. Data that has been repacked under another name in the
+   * meantime is kept. The removal is durable when the promise resolves.
    */
   removePieces(partition: Partition, names: readonly PieceName[]): Promise<Removal>;
-  /** Gives the pieces of partitions the names that they will keep. It is called before pieces are named for a removal. */
+  /** Flushes partitions so that their pieces get their final content ids. It is called before pieces are listed for removal. */
   flushPartitions?(partitions: readonly Partition[]): Promise<void>;
-  /** What `partitionChecksum` would compute, if the store has a cheaper way to it. */
+  /** Returns the result of `partitionChecksum`, if the store can provide it more cheaply. */
   cachedChecksum?(partition: Partition, breathe?: () => Promise<void>): Promise<string | undefined>;
   /** The partitions that start in these ranges may lack samples, because of damage. */
   losses?(): readonly TimeRange[];
-  /** What is damaged and can be replaced by other copies. */
+  /** Lists the damaged parts of the store that other copies can replace. */
   damagedParts?(): readonly DamagedPart[];
 }
 
-/** What can be read of a partition. The rest counts as lacking: then it is copied again. */
+/** Reads the readable pieces of a partition. Corrupt pieces are treated as missing, so they are copied again. */
 export async function* readablePart(
   store: Pick<ReplicaStore, "pieces">,
   partition: Partition,

@@ -1,7 +1,7 @@
-/** Longer than the time that a `Date` can hold: keeps everything. */
+/** The largest time that a `Date` can hold. As a retention it keeps everything. */
 const longestMs = 8_640_000_000_000_000;
 
-/** How long data is kept at this moment, in milliseconds. The option is a function where that can change; without it all is kept. */
+/** Returns a getter for the current retention in milliseconds. Without the option, everything is kept. */
 export function retentionOf({
   retentionMs = longestMs,
 }: {

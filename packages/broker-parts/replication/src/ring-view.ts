@@ -4,11 +4,11 @@ import { Topology } from "./topology.ts";
 import { UnderWay } from "./under-way.ts";
 
 /**
- * The rings as one broker knows them. It follows the broker's own state machine, and takes newer rings from peers; its epoch only
- * rises. What changes without a new epoch may be older here than elsewhere: more members are asked then.
+ * One broker's view of the rings. It follows the local state machine and adopts newer rings from peers, so its epoch never
+ * decreases. Changes that do not start a new epoch may arrive late, which only makes readers ask more members.
  */
 export class RingView {
-  /** The changes of this broker's store. */
+  /** Tracks the changes to the local store that are in flight. */
   readonly underWay: UnderWay = new UnderWay();
   #rings: Rings;
   #deletedEpoch = 0;
@@ -38,8 +38,8 @@ export class RingView {
   }
 
   /**
-   * Whether the store has applied the deletes of these rings, and no later one. Otherwise its samples belong to another
-   * epoch (R36).
+   * Whether the store has applied every delete of these rings, and no later one. Otherwise its samples belong to another epoch
+   * (R36).
    */
   get isInStep(): boolean {
     const lastEpoch = this.#rings.deletes?.kept.at(-1)?.epoch ?? 0;
@@ -49,23 +49,23 @@ export class RingView {
   /** Records how far the store has applied the deletes. */
   noteDeleted(epoch: number): void {
     this.#deletedEpoch = epoch;
-    for (const look of this.#waiting) look();
+    for (const check of this.#waiting) check();
   }
 
-  /** Whether samples that were read under an epoch, here or elsewhere, have seen the same deletes as the store. */
+  /** Whether samples that any broker read under `epoch` reflect the same deletes as the local store. */
   agreesOnDeletes(epoch: number): boolean {
     return this.isInStep && epoch >= this.#deletedEpoch;
   }
 
-  /** Takes a state of the broker's own state machine, unless a peer has sent a newer epoch. */
+  /** Adopts the rings of the local state machine, unless a peer has already sent a newer epoch. */
   follow(rings: Rings): void {
-    if (epochOf(rings) >= this.epoch) this.#take(rings);
+    if (epochOf(rings) >= this.epoch) this.#adopt(rings);
   }
 
-  /** Takes the rings of a peer if their epoch is newer. @returns whether it is */
+  /** Adopts the rings of a peer if their epoch is newer. @returns whether they were adopted */
   learn(rings: Rings): boolean {
     if (epochOf(rings) <= this.epoch) return false;
-    this.#take(rings);
+    this.#adopt(rings);
     return true;
   }
 
@@ -74,23 +74,23 @@ export class RingView {
     const isReached = (): boolean => this.epoch >= epoch && this.isInStep;
     if (isReached()) return Promise.resolve(true);
     return new Promise((resolve) => {
-      const look = (): void => {
+      const check = (): void => {
         if (!isReached()) return;
         timer.cancel();
-        this.#waiting.delete(look);
+        this.#waiting.delete(check);
         resolve(true);
       };
       const timer = clock.setTimeout(() => {
-        this.#waiting.delete(look);
+        this.#waiting.delete(check);
         resolve(false);
       }, timeoutMs);
-      this.#waiting.add(look);
+      this.#waiting.add(check);
     });
   }
 
-  #take(rings: Rings): void {
+  #adopt(rings: Rings): void {
     this.#rings = rings;
     this.#topology = new Topology(rings, this.#topology.standInsMax);
-    for (const look of this.#waiting) look();
+    for (const check of this.#waiting) check();
   }
 }

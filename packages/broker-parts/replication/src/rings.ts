@@ -2,7 +2,7 @@ import type { ClusterState } from "@mon/cluster";
 
 /** The part of a cluster's state that says where data is stored; a `ClusterState` is one. Only committed state may be used. */
 export type Rings = Pick<ClusterState, "members" | "ring" | "change" | "past" | "deletes"> &
-  // Peers do not send these.
+  // Rings that come from a peer lack these fields.
   Partial<Pick<ClusterState, "parameters" | "wishes">>;
 
 /** The epoch under which data is written and fetched: that of the pending ring, if there is one. */

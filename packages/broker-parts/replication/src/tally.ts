@@ -1,18 +1,18 @@
 import type { Durability, WriteFate } from "@mon/store";
 import type { WriteTargets } from "./topology.ts";
 
-/** The answers about one fragment, of the members that it was sent to under one epoch. */
+/** Counts the replies to the write of one fragment under one epoch, and decides its result. */
 export class Tally {
-  readonly #electorates: readonly Electorate[];
+  readonly #rings: readonly RingTally[];
   #durability: Durability = "fsync";
   readonly #refused = new Set<number>();
   #rejected: Extract<WriteFate, { status: "rejected" }> | undefined;
   #retry: Extract<WriteFate, { status: "retry" }> | undefined;
   #mayRepeat = false;
 
-  /** @param targets - a majority of each of them has to have the fragment */
+  /** @param targets - one entry for each ring; the fragment needs a quorum in all of them */
   constructor(targets: readonly Pick<WriteTargets, "nodeIds" | "quorum">[]) {
-    this.#electorates = targets.map(({ nodeIds, quorum }) => ({
+    this.#rings = targets.map(({ nodeIds, quorum }) => ({
       nodeIds,
       quorum,
       copies: 0,
@@ -20,12 +20,12 @@ export class Tally {
     }));
   }
 
-  /** Counts the answer of a member that it was sent to. */
+  /** Counts the reply of a member. */
   add(nodeId: string, fate: WriteFate): void {
-    for (const electorate of this.#electorates) {
-      if (!electorate.nodeIds.includes(nodeId)) continue;
-      electorate.pending--;
-      if (fate.status === "stored") electorate.copies++;
+    for (const ring of this.#rings) {
+      if (!ring.nodeIds.includes(nodeId)) continue;
+      ring.pending--;
+      if (fate.status === "stored") ring.copies++;
     }
     switch (fate.status) {
       case "stored":
@@ -43,43 +43,41 @@ export class Tally {
     }
   }
 
-  /** A member did not take part: it has a newer epoch, or does not answer. When the fragment is sent again it goes elsewhere. */
+  /** Counts a member that has a newer epoch or is unavailable. Another round may succeed, because it picks its targets again. */
   addAbsent(nodeId: string, fate: Extract<WriteFate, { status: "retry" }>): void {
     this.add(nodeId, fate);
     this.#mayRepeat = true;
   }
 
-  /** Whether no further reply can change the fate. */
+  /** Whether no further reply can change the result. */
   get isDecided(): boolean {
-    return (
-      this.#isStored || this.#electorates.some(({ copies, pending, quorum }) => copies + pending < quorum)
-    );
+    return this.#isStored || this.#rings.some(({ copies, pending, quorum }) => copies + pending < quorum);
   }
 
-  /** Whether it is not stored, and might be if it were sent again now. */
+  /** Whether the fragment is not stored, but an immediate retry might succeed. */
   get mayRepeat(): boolean {
     return this.#mayRepeat && !this.#isStored;
   }
 
-  /** The fragment's fate, once that is decided; `copies` are those of the first majority that it was to reach. */
+  /** The result, valid once `isDecided`. `copies` counts the copies in the first ring of the targets. */
   get fate(): WriteFate {
     if (!this.#isStored) return this.#retry ?? this.#rejected!;
     const refusedSamples = [...this.#refused].sort((a, b) => a - b);
     return {
       status: "stored",
       durability: this.#durability,
-      copies: this.#electorates[0]!.copies,
+      copies: this.#rings[0]!.copies,
       ...(refusedSamples.length > 0 ? { refusedSamples } : {}),
     };
   }
 
   get #isStored(): boolean {
-    return this.#electorates.every(({ copies, quorum }) => copies >= quorum);
+    return this.#rings.every(({ copies, quorum }) => copies >= quorum);
   }
 }
 
-/** How the members of one ring have answered. */
-interface Electorate extends Pick<WriteTargets, "nodeIds" | "quorum"> {
+/** The replies from the members of one ring. */
+interface RingTally extends Pick<WriteTargets, "nodeIds" | "quorum"> {
   copies: number;
   pending: number;
 }

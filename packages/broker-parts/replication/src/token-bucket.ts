@@ -1,6 +1,6 @@
 /**
- * Limits bytes a second: in any period at most the burst and the rate times its length, and the last piece. A caller may take more
- * than there is, and then waits until the bucket is at zero again.
+ * Limits a byte rate. Any period admits at most the burst, plus the rate times its length, plus the last piece. A caller may
+ * overdraw the bucket, and must then wait until it is back at zero.
  */
 export class TokenBucket {
   #bytesPerSecond: number;
@@ -8,7 +8,7 @@ export class TokenBucket {
   #bytes: number;
   #atMs: number;
 
-  /** @param burstSeconds - how much may add up while nothing is taken. Default 1 */
+  /** @param burstSeconds - the capacity of the bucket, in seconds at the full rate. Default 1 */
   constructor(bytesPerSecond: number, nowMs: number, burstSeconds = 1) {
     assertRate(bytesPerSecond);
     this.#bytesPerSecond = bytesPerSecond;
@@ -29,7 +29,7 @@ export class TokenBucket {
     this.#bytes = Math.min(this.#bytes, bytesPerSecond * this.#burstSeconds);
   }
 
-  /** Takes bytes. @returns milliseconds to wait before they may go */
+  /** Takes bytes from the bucket. @returns the milliseconds to wait before sending them */
   take(bytes: number, nowMs: number): number {
     this.#fill(nowMs);
     this.#bytes -= bytes;

@@ -2,7 +2,7 @@ import { type RingState, ringOf } from "@mon/cluster";
 import type { HashRing } from "@mon/hashring";
 import { epochOf, type Rings } from "./rings.ts";
 
-/** Building a ring costs more than all lookups in it, and states share rings. */
+/** Caches hash rings. Building one costs more than all lookups in it, and successive cluster states share their rings. */
 const built = new WeakMap<RingState, HashRing>();
 
 /** Where the copies of a bucket go under one ring. */
@@ -11,11 +11,11 @@ export class Placement {
   readonly ring: HashRing;
   /** Copies of each fragment: the replication factor, or all members when they are fewer. */
   readonly copies: number;
-  /** Copies on disk that make a write acknowledged while enough members are live: ⌊copies / 2⌋ + 1 (R21). */
+  /** The copies that must be on disk to acknowledge a write while enough members are live: ⌊copies / 2⌋ + 1 (R21). */
   readonly quorum: number;
   /**
-   * The fewest copies that may have made a write acknowledged. Each of two members continues alone, and cannot know what the other has
-   * stored since: when one is away, something may be missing.
+   * The fewest copies that an acknowledged write may have. It is 1 in a cluster of two, where each member continues alone, so a
+   * read may be incomplete whenever one of them is down.
    */
   readonly quorumMin: number;
 
@@ -34,13 +34,13 @@ export class Placement {
     return this.copies === 0 ? [] : this.ring.ownersOf(hostId, timestampMs, this.copies);
   }
 
-  /** The owners, and after them the members that take writes for an owner that is not live. */
+  /** Returns the owners, followed by the substitutes that accept writes when an owner is down. */
   candidates(hostId: string, timestampMs: number, standIns: number): string[] {
     return this.copies === 0 ? [] : this.ring.ownersOf(hostId, timestampMs, this.copies + standIns);
   }
 }
 
-/** Where a fragment goes by one ring. */
+/** The members that receive a fragment under one ring. */
 export interface WriteTargets {
   readonly nodeIds: readonly string[];
   /** How many of them must have it on disk before it is acknowledged. */
@@ -52,45 +52,44 @@ export interface WriteTargets {
 /** The members that a reader has to ask about a bucket. */
 export interface Holders {
   readonly nodeIds: readonly string[];
-  /** When as many of them do not answer, something acknowledged may be missing. */
+  /** If this many of them do not respond, acknowledged data may be missing from the result. */
   readonly quorum: number;
 }
 
-/** Where data goes, and where it may be, by what one broker knows. Immutable. */
+/** Where data is written and where it may be found, according to one broker's rings. Immutable. */
 export class Topology {
-  /** Of writes and fetches. */
+  /** The epoch that writes and reads carry. */
   readonly epoch: number;
-  /** The ring in force: whose data it is. */
+  /** The current ring, which determines who owns the data. */
   readonly inForce: Placement;
   /** Where new data goes: the pending ring from the moment that it is committed (R24). */
   readonly forWrites: Placement;
   /**
-   * The rings whose majorities a write needs: the ring for writes, and until all holders have confirmed a pending ring also the one in
-   * force. Readers by the old ring ask only old holders, some of which would have neither the write nor the new ring.
+   * The rings in which a write needs a majority: the ring for writes and, until all holders have confirmed a pending ring, also
+   * the current one. A reader that still uses the old ring asks only old holders, which might otherwise have neither the write
+   * nor the new ring.
    */
-  readonly #binding: readonly Placement[];
-  /** Every ring under which a member may still hold something that no other has (R23). */
+  readonly #quorumRings: readonly Placement[];
+  /** Every ring under which a member may still hold data that no other member has (R23). */
   readonly placements: readonly Placement[];
   readonly standInsMax: number;
-  /** Members of past rings that were removed. What only they had is lost, and readers do not ask them. */
-  readonly #forgotten: ReadonlySet<string>;
+  /** Removed members of past rings. Readers do not ask them, and data that only they held is lost. */
+  readonly #removed: ReadonlySet<string>;
 
   /**
-   * @param standInsMax - members after the owners that may get the copies of owners that are not live. Default 2; readers
-   * ask as many, and a write waits when more owners than that are down
+   * @param standInsMax - how many members after the owners may accept the copies of owners that are down. Default 2. Readers ask
+   * the same number, and a write waits if more owners than that are down
    */
   constructor(rings: Rings, standInsMax = 2) {
     this.standInsMax = standInsMax;
     const past = rings.past.flatMap(({ ring }) => ring.members);
     const here = new Set([...rings.ring.members, ...(rings.change?.ring.members ?? [])].map(({ id }) => id));
-    this.#forgotten = new Set(
-      past.map(({ id }) => id).filter((id) => !here.has(id) && !rings.members.has(id)),
-    );
+    this.#removed = new Set(past.map(({ id }) => id).filter((id) => !here.has(id) && !rings.members.has(id)));
     this.epoch = epochOf(rings);
     this.inForce = new Placement(rings.ring);
     this.forWrites = rings.change === undefined ? this.inForce : new Placement(rings.change.ring);
     const isConfirmed = rings.change === undefined || rings.change.undrained.length === 0;
-    this.#binding =
+    this.#quorumRings =
       isConfirmed || this.inForce.copies === 0 ? [this.forWrites] : [this.forWrites, this.inForce];
     const placements = [this.forWrites, ...rings.past.map(({ ring }) => new Placement(ring))];
     if (this.forWrites !== this.inForce) placements.push(this.inForce);
@@ -98,8 +97,8 @@ export class Topology {
   }
 
   /**
-   * Where to send a fragment: for each ring whose majority it needs, the first live members, one for each copy. Undefined when they are
-   * too few for a quorum.
+   * Returns where to send a fragment: for each ring in which it needs a majority, the first live members, one for each copy.
+   * Returns undefined if too few are live for a quorum.
    */
   targets(
     hostId: string,
@@ -107,7 +106,7 @@ export class Topology {
     isLive: (nodeId: string) => boolean,
   ): readonly WriteTargets[] | undefined {
     const targets: WriteTargets[] = [];
-    for (const placement of this.#binding) {
+    for (const placement of this.#quorumRings) {
       const { copies, quorum, quorumMin } = placement;
       const live = placement.candidates(hostId, timestampMs, this.standInsMax).filter(isLive);
       if (copies === 0 || live.length < quorumMin) return undefined;
@@ -121,12 +120,12 @@ export class Topology {
     return targets;
   }
 
-  /** All members that may hold something of a bucket, under any ring of {@link placements}. */
+  /** Returns all members that may hold data of a bucket, under any ring in {@link placements}. */
   holders(hostId: string, timestampMs: number): Holders {
     return this.#union((placement) => placement.candidates(hostId, timestampMs, this.standInsMax));
   }
 
-  /** All members that may hold something. */
+  /** Returns all members that may hold any data. */
   allHolders(): Holders {
     return this.#union(({ ring }) => ring.members.map(({ id }) => id));
   }
@@ -141,7 +140,7 @@ export class Topology {
     let quorum = Number.POSITIVE_INFINITY;
     for (const placement of this.placements) {
       const members = membersOf(placement);
-      const left = members.filter((id) => !this.#forgotten.has(id));
+      const left = members.filter((id) => !this.#removed.has(id));
       for (const id of left) nodeIds.add(id);
       // A removed member counts as one that does not answer, so fewer of the others may be absent.
       quorum = Math.min(quorum, Math.max(1, placement.quorumMin - (members.length - left.length)));

@@ -1,11 +1,11 @@
 import { blockStart, type Fragment, type Partition } from "@mon/store";
 
-/** Partitions that are remembered. Beyond it the oldest is dropped, and waits for the next round of repair. */
+/** Maximum partitions to remember. Beyond it the oldest is dropped, and is left to the next round of repair. */
 const partitionsMax = 100_000;
 
 /**
- * Partitions that were written in too few copies because other owners were away. They are kept in memory: after a start all open
- * partitions count as such.
+ * Tracks partitions that were written with too few copies because other owners were down. The set is only in memory, so after a
+ * restart the caller treats all open partitions as under-replicated.
  */
 export class UnderReplicated {
   readonly #partitions = new Map<string, Partition>();
@@ -27,7 +27,7 @@ export class UnderReplicated {
     if (this.#partitions.size > partitionsMax) this.#partitions.delete(oldest!);
   }
 
-  /** Takes out those that fit, so that what is written meanwhile is remembered again. */
+  /** Removes and returns the partitions that match. A write that arrives while they are being copied adds its partition again. */
   take(fits: (partition: Partition) => boolean): Partition[] {
     const taken: Partition[] = [];
     for (const [name, partition] of this.#partitions) {

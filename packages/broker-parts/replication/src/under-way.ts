@@ -1,9 +1,9 @@
-/** Counts the changes of a broker's store that have begun and not ended, by the epoch under which they began. */
+/** Counts the in-flight changes to a broker's store, by the epoch under which they began. */
 export class UnderWay {
   readonly #counts = new Map<number, number>();
   readonly #drains = new Set<() => void>();
 
-  /** Runs a change. It counts from this turn of the event loop on. */
+  /** Runs a change. It is counted synchronously, before the first `await`. */
   async run<Value>(epoch: number, change: () => Promise<Value>): Promise<Value> {
     this.#counts.set(epoch, (this.#counts.get(epoch) ?? 0) + 1);
     try {
@@ -12,20 +12,20 @@ export class UnderWay {
       const left = this.#counts.get(epoch)! - 1;
       if (left > 0) this.#counts.set(epoch, left);
       else this.#counts.delete(epoch);
-      for (const look of this.#drains) look();
+      for (const check of this.#drains) check();
     }
   }
 
-  /** Resolves when nothing that began under an epoch before this one is under way any more. */
+  /** Resolves when all changes that began under older epochs have finished. */
   drained(epoch: number): Promise<void> {
     return new Promise((resolve) => {
-      const look = (): void => {
+      const check = (): void => {
         for (const older of this.#counts.keys()) if (older < epoch) return;
-        this.#drains.delete(look);
+        this.#drains.delete(check);
         resolve();
       };
-      this.#drains.add(look);
-      look();
+      this.#drains.add(check);
+      check();
     });
   }
 }

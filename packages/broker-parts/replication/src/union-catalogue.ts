@@ -26,24 +26,24 @@ export interface UnionCatalogueDeps {
 export interface UnionCatalogueOptions {
   /** How long to wait for a member, or for its next host; milliseconds. Default 5,000. */
   readonly timeoutMs?: number;
-  /** Tries under newer and newer epochs. Default 3. */
+  /** Maximum attempts when the epoch changes during a request. Default 3. */
   readonly roundsMax?: number;
 }
 
-/** Called with what may be missing from an answer, for people. */
+/** Called with human-readable reasons why a result may be incomplete. */
 export type Complain = (reasons: readonly string[]) => void;
 
-/** The answers of members, and which did not answer. */
+/** The replies of the members, and the failures of those that did not reply. */
 interface Answers<Value> {
   readonly values: readonly { readonly nodeId: string; readonly value: Value }[];
   readonly absent: readonly string[];
-  /** With so many absent something may be missing. */
+  /** If this many members are absent, the result may be incomplete. */
   readonly quorum: number;
 }
 
 /**
- * Hosts, series and last values of all members together (R23). An answer is complete while fewer members are absent than it takes to
- * acknowledge a write. Else `complain` is called with the absent ones.
+ * Merges the hosts, series and latest values of all members (R23). A result is complete while fewer members than a write quorum
+ * are absent. Otherwise `complain` is called with the absent members.
  */
 export class UnionCatalogue {
   readonly #deps: UnionCatalogueDeps;
@@ -56,7 +56,7 @@ export class UnionCatalogue {
     this.#roundsMax = options.roundsMax ?? 3;
   }
 
-  /** The series that match, host by host in order of id. Holds one host of each member at a time. */
+  /** Streams the matching series host by host, in order of id. It buffers one host for each member. */
   async *series(selector: SeriesSelector, complain: Complain): AsyncGenerator<HostSeries> {
     const { values, absent, quorum } = await this.#ask((peer, epoch) => peer.series({ epoch, selector }));
     const lost = [...absent];
@@ -103,7 +103,7 @@ export class UnionCatalogue {
     });
   }
 
-  /** Hosts by id. `total` is that of the member that has most. */
+  /** Lists hosts by id. `total` is the largest count that any member reports. */
   async hosts(request: HostsRequest, complain: Complain): Promise<HostPage> {
     const answers = await this.#ask((peer, epoch) => peer.hosts({ epoch, request }));
     this.#complain(answers, complain);
@@ -124,7 +124,7 @@ export class UnionCatalogue {
     if (absent.length >= quorum) complain(absent);
   }
 
-  /** Asks all members, again under a newer epoch when one is on it. */
+  /** Asks all members, and retries if one of them reveals a newer epoch. */
   async #ask<Value>(
     call: (peer: CataloguePeer, epoch: number) => Promise<PeerReply<Value>>,
   ): Promise<Answers<Value>> {
@@ -150,7 +150,7 @@ export class UnionCatalogue {
   }
 }
 
-/** The hosts of one member, one after another. */
+/** A cursor over the hosts that one member streams. */
 class Stream {
   head: HostSeries | undefined;
   readonly #nodeId: string;
@@ -165,7 +165,7 @@ class Stream {
     this.#timeoutMs = timeoutMs;
   }
 
-  /** Goes on to the next host; a failure ends it, and is added to what is lost. */
+  /** Advances to the next host. A failure ends the stream and is added to `lost`. */
   async advance(lost: string[]): Promise<void> {
     try {
       const next = await callWithin(this.#clock, this.#timeoutMs, () => this.#iterator.next());
@@ -176,9 +176,9 @@ class Stream {
     }
   }
 
-  /** Ends the other readers. */
+  /** Closes the stream. */
   end(): void {
-    // It may still be waiting for its member, and end when that answers.
+    // This is not awaited, because the iterator may be blocked until its member replies.
     this.#iterator.return?.().catch(() => {});
   }
 }
@@ -191,7 +191,7 @@ function leastHost(streams: readonly Stream[]): string | undefined {
   return least;
 }
 
-/** The series of one host that any of them names, each once. */
+/** Merges the members' series lists of one host, without duplicates. */
 function unionOf(hosts: readonly HostSeries[]): HostSeries {
   const [first, ...others] = hosts;
   const isEqual = ({ series }: HostSeries): boolean =>
@@ -210,7 +210,7 @@ function unionOf(hosts: readonly HostSeries[]): HostSeries {
   return { hostId: first!.hostId, series: keys.map((key) => byKey.get(key)!) };
 }
 
-/** The newest value of each series; of one instant, the one that the fold would choose. */
+/** Picks the newest value of each series. Ties are broken as in the fold of samples (R4). */
 function newestOf(hostId: string, found: readonly HostLatest[]): HostLatest {
   const samples = new Map<string, LatestSample>();
   let lastSeenMs = 0;
@@ -231,7 +231,7 @@ function isNewer(a: LatestSample, b: LatestSample): boolean {
   return compareSamples(a, b) > 0;
 }
 
-/** A host of two members: what the one that saw it last says of it goes before what the other says. */
+/** Merges two members' entries for a host. The metadata of the member that saw the host last takes precedence. */
 function joined(a: HostEntry, b: HostEntry): HostEntry {
   const [older, newer] = a.lastSeenMs <= b.lastSeenMs ? [a, b] : [b, a];
   return {

@@ -2,7 +2,7 @@ import type { Clock } from "@mon/base";
 import type { ReadPeer } from "./peer.ts";
 import type { RingView } from "./ring-view.ts";
 
-/** What reads from several members work with. */
+/** The dependencies that all reads from several members share. */
 export interface UnionReaderDeps {
   readonly book: RingView;
   readonly peers: (nodeId: string) => ReadPeer;

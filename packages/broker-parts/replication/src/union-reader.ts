@@ -25,29 +25,30 @@ import { UnionSelection } from "./union-selection.ts";
 export interface UnionReaderOptions {
   /** How long to wait for a member, in milliseconds. Default 5,000. */
   readonly timeoutMs?: number;
-  /** Stretches asked for ahead of the one that is handed out. Default 2: what is in memory grows with it. */
+  /** How many time ranges are requested ahead of the consumer. Default 2. Memory use grows with it. */
   readonly stretchesAhead?: number;
-  /** Samples that a stretch is to have, about, and so how many buckets are asked for at once. Default 131,072. */
+  /** The target number of samples in one time range, which sets how many buckets are requested at once. Default 131,072. */
   readonly stretchSamples?: number;
-  /** Samples that a member is asked for at once by {@link UnionReader.select}, about. Default 2,097,152: up to 32 MiB. */
+  /** The target number of samples in one request of {@link UnionReader.select}. Default 2,097,152, which is up to 32 MiB. */
   readonly batchSamples?: number;
-  /** Tries under newer and newer epochs. Default 3. */
+  /** Maximum attempts when the epoch changes during a read. Default 3. */
   readonly roundsMax?: number;
   /**
-   * Since when there can be data, in milliseconds since the Unix epoch: members are asked for nothing older, so that a range
-   * without a beginning takes no longer than one of all that is kept. Default: the range begins where it says.
+   * Returns the start of the retention period, in milliseconds since the Unix epoch. Members are not asked for older data, so an
+   * unbounded range costs no more than the retention period. By default the range is used as given.
    */
   readonly keptFromMs?: () => number;
   /**
-   * Lets one owner answer a {@link UnionReader.scan} for equal copies. It names this broker, and the time before which writes are rarely
-   * still under way, in milliseconds since the Unix epoch. Default: every member sends all its samples.
+   * Lets a {@link UnionReader.scan} fetch identical copies from only one owner. `nodeId` is this broker, and `beforeMs` returns
+   * the Unix time in milliseconds before which writes are unlikely to be in flight. By default every member sends all its
+   * samples.
    */
   readonly equalCopies?: { readonly nodeId: string; readonly beforeMs: () => number };
 }
 
 /** What to read, of one host. */
 export interface UnionReadRequest extends ReadRequest {
-  /** Conditions on series that members apply, so that fewer are sent; in addition to `wants`. */
+  /** Matchers that the members apply before they send series. `wants` is applied as well, by the reader. */
   readonly matchers?: readonly Matcher[];
 }
 
@@ -60,8 +61,9 @@ type Answer =
   | { readonly nodeId: string; readonly failure: string };
 
 /**
- * Reads from all members that may hold data, and folds what they have (R23). A slice is complete when fewer members are absent than it
- * takes to acknowledge a write: then a member with each acknowledged fragment has answered. Else its `missing` names the absent ones.
+ * Reads from all members that may hold data, and merges their copies (R23). A slice is complete if fewer members than a write
+ * quorum are absent, because every acknowledged fragment is then on a member that replied. Otherwise its `missing` names the
+ * absent members.
  */
 export class UnionReader {
   readonly #deps: UnionReaderDeps;
@@ -85,8 +87,8 @@ export class UnionReader {
   }
 
   /**
-   * Slices of one bucket or more, which rise in time; those in which nothing is, and nothing is missing, are left out. Each
-   * member is asked once for all buckets of a slice, of which there are the more the less is in them.
+   * Yields slices of one or more buckets, in time order. Slices that are empty and complete are skipped. Each member gets one
+   * request for each slice, and a slice spans more buckets when the data is sparse.
    */
   async *read(request: UnionReadRequest): AsyncIterable<ColumnSlice> {
     const ahead: Promise<ColumnSlice>[] = [];
@@ -115,10 +117,10 @@ export class UnionReader {
   }
 
   /**
-   * What a {@link read} of each host gives, for a fraction of the calls: members are asked for many hosts at once.
+   * Returns the same data as a {@link read} of each host, with far fewer calls, by asking members for many hosts at once.
    *
-   * @param hosts - those that have series that match, with these series
-   * @param breathe - resolves when others have run
+   * @param hosts - the hosts that have matching series, with those series
+   * @param breathe - yields to the event loop
    */
   select(
     hosts: AsyncIterable<HostSeries>,
@@ -145,12 +147,12 @@ export class UnionReader {
   }
 
   /**
-   * The samples of all series that match, by one call to each member, in order of host id. While a member is of a release that
-   * cannot answer that call, the series are listed and read by {@link select}.
+   * Streams the samples of all matching series in order of host id, with one call to each member. If a member runs a release that
+   * does not support that call, the series are listed and then read with {@link select}.
    *
    * @param catalogue - lists the series of all members
    * @param complain - called after the last host, when too many members have not answered or have lost something
-   * @param breathe - resolves when others have run
+   * @param breathe - yields to the event loop
    */
   async *scan(
     selector: SampleSelector,
@@ -182,7 +184,7 @@ export class UnionReader {
   #digestsFor(rangeEndMs: number): UnionScanOptions["digests"] {
     if (this.#equalCopies === undefined) return undefined;
     const beforeMs = Math.floor(this.#equalCopies.beforeMs());
-    // When the range ends early enough, its last block counts too.
+    // If the whole range is older than `beforeMs`, its last, partial block gets a digest too.
     return {
       readerId: this.#equalCopies.nodeId,
       endMs: rangeEndMs < beforeMs ? rangeEndMs + blockMs : beforeMs,
@@ -230,7 +232,7 @@ function sliceOf(
   let conflicts = 0;
   for (const answer of answers) {
     const lost = lossOf(answer);
-    // A member that has lost something counts as one that did not answer; what it has is folded in nevertheless.
+    // A member that has lost data counts as absent, but the data that it did send is still merged.
     if (lost !== undefined) absent.set(answer.nodeId, `${answer.nodeId}: ${lost}`);
     if (!("reply" in answer) || answer.reply.status !== "ok") continue;
     conflicts += answer.reply.value.conflicts;
@@ -251,7 +253,7 @@ function sliceOf(
   return { ...range, columns, conflicts, missing: missingOf(holders, absent) };
 }
 
-/** Why data of a bucket may be missing: too many members that may hold it did not answer. */
+/** Returns the reasons why data may be missing, for each bucket of which too many holders are absent. */
 function missingOf(holders: readonly Holders[], absent: ReadonlyMap<string, string>): string[] {
   const reasons = new Set<string>();
   for (const { nodeIds, quorum } of absent.size === 0 ? [] : holders) {
@@ -265,7 +267,7 @@ function samplesOf(columns: readonly SeriesColumn[]): number {
   return columns.reduce((sum, { values }) => sum + values.length, 0);
 }
 
-/** Buckets asked for at once, at first and at most. */
+/** The initial and the maximum number of buckets in one request. */
 const bucketsMin = 4;
 const bucketsMax = 64;
 
@@ -295,15 +297,15 @@ class Stretches {
     return buckets.length === 0 ? undefined : buckets;
   }
 
-  /** Goes by how much there was in a stretch. */
+  /** Adjusts the number of buckets in a stretch to the sample density of the last one. */
   learn(buckets: number, samples: number, wanted: number): void {
     const fitting = samples === 0 ? bucketsMax : Math.floor((wanted * buckets) / samples);
-    // No faster than it could be wrong.
+    // Growth is limited to a factor of four, because the next buckets may be much denser.
     this.#buckets = Math.max(1, Math.min(fitting, 4 * buckets, bucketsMax));
   }
 }
 
-/** What is missing from an answer, if anything is. */
+/** Returns why an answer is incomplete, or undefined if it is complete. */
 function lossOf(answer: Answer): string | undefined {
   if ("failure" in answer) return answer.failure;
   const { reply } = answer;

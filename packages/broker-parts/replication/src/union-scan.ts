@@ -11,21 +11,21 @@ import type { UnionReaderDeps } from "./union-reader-deps.ts";
 export interface UnionScanOptions {
   readonly timeoutMs: number;
   readonly roundsMax: number;
-  /** Resolves when others have run. */
+  /** Yields to the event loop. */
   readonly breathe: () => Promise<void>;
   readonly complain: Complain;
   /** Without it, all members send all their samples. */
   readonly digests: Omit<DigestRequest, "nodeId"> | undefined;
-  /** Reads the hosts after an id in another way. It is used when a member cannot answer a scan. */
+  /** The fallback for the hosts after `hostId`, used when a member does not support scans. */
   readonly selectAfter: (hostId: string) => AsyncIterable<HostRuns>;
 }
 
 /**
- * Has every member stream the samples of a selector in order of host id, and folds what they have of each host (R23). It holds one
- * batch of each member at a time.
+ * Has every member stream the samples of a selector in order of host id, and merges their copies of each host (R23). It buffers
+ * one batch for each member.
  *
- * At first, only one owner sends the samples of a block, and the others a digest. When these differ, or the ring changes, the scan
- * starts again, and skips the hosts that it has given. After a difference all members send their samples.
+ * At first, only one owner sends the samples of a block, and the others send a digest. If the digests differ or the ring changes,
+ * the scan restarts and skips the hosts that it has already yielded. After a digest mismatch, all members send their samples.
  */
 export async function* unionScan(
   deps: UnionReaderDeps,
@@ -54,7 +54,7 @@ export async function* unionScan(
         break;
       }
       const copies = scan.takeHost();
-      if (copies.length === 0) return scan.complainOfLosses();
+      if (copies.length === 0) return scan.reportLosses();
       const { hostId } = copies[0]!;
       if (hostId <= lastHostId) continue;
       if (digests !== undefined && !areOmissionsCovered(copies)) {
@@ -109,7 +109,7 @@ class Round implements Disposable {
   }
 
   get isUnsupported(): boolean {
-    return this.#members.some(({ isUnable }) => isUnable);
+    return this.#members.some(({ isUnsupported }) => isUnsupported);
   }
 
   /** Waits for the next batch of each member whose last one is used up. */
@@ -122,7 +122,7 @@ class Round implements Disposable {
     await Promise.all(filling);
   }
 
-  /** Takes the copies of the host with the smallest id; none at the end. */
+  /** Removes and returns the copies of the host with the smallest id. The result is empty at the end of the scan. */
   takeHost(): MemberHost[] {
     let least: string | undefined;
     for (const { head } of this.#members)
@@ -132,8 +132,8 @@ class Round implements Disposable {
       : this.#members.filter(({ head }) => head?.hostId === least).map((member) => member.take());
   }
 
-  /** A member that has lost something counts as one that did not answer; what it has is folded in nevertheless. */
-  complainOfLosses(): void {
+  /** Reports an incomplete result. A member that has lost data counts as absent, although its data was merged. */
+  reportLosses(): void {
     const losses = new Map(this.#failures);
     for (const { nodeId, missing } of this.#members)
       if (missing.size > 0 && !losses.has(nodeId)) losses.set(nodeId, [...missing].join("; "));
@@ -150,15 +150,15 @@ class Round implements Disposable {
 
 type MemberHost = PeerRuns["hosts"][number];
 
-/** The hosts of one member, one after another. */
+/** A cursor over the hosts that one member streams. */
 class MemberScan {
   readonly nodeId: string;
-  /** What the member knows to be lost. */
+  /** Descriptions of data that the member knows to be lost. */
   readonly missing: Set<string> = new Set();
-  /** Whether its answer has come to its regular end. */
+  /** Whether the member's stream has ended normally. */
   isFinished = false;
-  /** Whether it does not support scans. */
-  isUnable = false;
+  /** Whether the member does not support scans. */
+  isUnsupported = false;
   readonly #deps: UnionReaderDeps;
   readonly #timeoutMs: number;
   readonly #batches: AsyncGenerator<PeerRuns | undefined, void>;
@@ -185,13 +185,13 @@ class MemberScan {
     return this.#hosts[this.#next++]!;
   }
 
-  /** Waits for the next batch, if the last one is used up. @throws {ReplicationError} which ends the member's answer */
+  /** Waits for the next batch if the last one is used up. @throws {ReplicationError} if the member fails, which ends its stream */
   async fill(): Promise<void> {
     if (!this.needsBatch) return;
     this.#isOpen = false;
     const { done, value } = await callWithin(this.#deps.clock, this.#timeoutMs, () => this.#batches.next());
     this.isFinished = done === true;
-    this.isUnable = done !== true && value === undefined;
+    this.isUnsupported = done !== true && value === undefined;
     if (done === true || value === undefined) return;
     this.#isOpen = true;
     this.#hosts = value.hosts;
@@ -200,7 +200,7 @@ class MemberScan {
   }
 
   close(): void {
-    // It may still be waiting for its member, and ends when that answers.
+    // This is not awaited, because the generator may be blocked until its member replies.
     this.#batches.return().catch(() => {});
   }
 

@@ -17,19 +17,19 @@ export interface UnionSelectionOptions extends Omit<SampleSelector, "range" | "h
 
 type Wanted = Omit<PeerSelectRequest, "epoch" | "matchers" | "signal">;
 
-/** Hosts that a member is asked for at once, at most, and their series. */
+/** The maximum numbers of hosts and of series in one request to a member. */
 const hostsPerRead = 1_024;
 const seriesPerRead = 16_384;
-/** Hosts that are read by their buckets at the same time. */
+/** Hosts that are read concurrently when falling back to reads by bucket. */
 const hostsAtOnce = 8;
 
 /**
- * Asks all members for many hosts at once, and folds what they have (R23). It gives only answers that are complete. When too many
- * members are absent, or one cannot answer such a request, this batch and all later ones are read host by host and bucket by
- * bucket, which finds out what is missing.
+ * Asks all members for many hosts at once, and merges their copies (R23). Only complete results are used. If too many members are
+ * absent, or one does not support the request, this batch and all later ones are read host by host and bucket by bucket, which
+ * determines exactly what is missing.
  *
- * The first owner of a closed block reduces it, and other members name the chunk that they have of it. Hosts whose copies turn out
- * to differ are asked for again, as samples. Once a member is absent, all others reduce what they have.
+ * The first owner of a closed block reduces it to aggregates, and the other members send only the id of their chunk. Hosts whose
+ * copies differ are requested again as raw samples. Once a member is absent, all other members reduce their own blocks.
  */
 export class UnionSelection implements BatchReader {
   readonly samplesPerRead: number;
@@ -76,7 +76,7 @@ export class UnionSelection implements BatchReader {
     return found;
   }
 
-  /** The answers of members; undefined unless they are known to be complete. */
+  /** Returns the replies of all members, or undefined if they may be incomplete. */
   async #askAll(wanted: Wanted): Promise<readonly PeerRuns[] | undefined> {
     const { book } = this.#deps;
     for (let round = 1; round <= this.#options.roundsMax; round++) {
@@ -90,7 +90,7 @@ export class UnionSelection implements BatchReader {
       if (book.epoch > epoch) continue;
       if (answers.includes("unable")) return undefined;
       const given = answers.filter((answer) => typeof answer === "object");
-      // A member that has lost something counts as one that did not answer; what it has is folded in nevertheless.
+      // A member that has lost data counts as absent, but the data that it did send is still merged.
       const absent = nodeIds.length - given.filter(({ missing }) => missing.length === 0).length;
       if (absent >= quorum) return undefined;
       if (absent === 0 || !isByOwner) return given;
@@ -110,13 +110,13 @@ export class UnionSelection implements BatchReader {
       const reply = await callWithin(clock, timeoutMs, async () => peers(nodeId).select?.(request));
       return (reply && valueIn(reply, book)) ?? "unable";
     } catch {
-      // Reads by host name the reason, should it matter.
+      // The error is dropped. If it makes the result incomplete, the fallback to reads by host reports the reason.
       given.abort();
       return "absent";
     }
   }
 
-  /** By host; undefined for those whose reduced blocks cannot be folded. */
+  /** Merges the replies for each host. An entry is undefined if the host's reduced blocks cannot be merged. */
   async #fold(hostIds: readonly string[], answers: readonly PeerRuns[]): Promise<(HostRuns | undefined)[]> {
     const byMember = answers.map(({ hosts }) => Map.groupBy(hosts, ({ hostId }) => hostId));
     const found: (HostRuns | undefined)[] = [];

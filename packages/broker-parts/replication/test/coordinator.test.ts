@@ -48,7 +48,7 @@ it("R21: with too few live members nothing is sent, and the writer is told to re
 it("R21: with too few live members a write waits for the next heartbeats, and goes to one that is back", async () => {
   const two = ringsOf("abc", 1, 2);
   const bench = new Bench("abc", two);
-  // One stops just as another has come back, which is not known yet.
+  // One member stops just after another has returned, before the coordinator knows of the return.
   bench.suspects.add("b");
   bench.instead.set("c", { write: () => Promise.reject(new Error("connection refused")) });
   bench.loop.schedule(500, () => bench.suspects.delete("b"));
@@ -93,7 +93,7 @@ it("R21: another member replaces one that stalls in the middle of a write", asyn
   const [fate] = await bench.settle(coordinator.write([fragment]));
   expect(fate).toMatchObject({ status: "stored", copies: 2 });
   expect(bench.loop.now).toBeLessThan(1_200);
-  // The next write does not begin with it.
+  // The next write does not try that member first.
   const callsBefore = bench.calls.length;
   const [next] = await bench.settle(coordinator.write([report("web-1", atMs + 1)]));
   expect(next).toMatchObject({ status: "stored", copies: 2 });
@@ -192,7 +192,7 @@ it("R24: until the old holders have confirmed a pending ring, a write needs a ma
     .find(({ hostId }) => new Topology(pending).forWrites.owners(hostId, atMs)[0] === "b")!;
   const bench = new Bench("ab", alone);
   bench.broker("b").book.follow(pending);
-  // "a" has yet to hear of "b", and answers readers by itself.
+  // "a" does not know of "b" yet, and answers readers alone.
   expect(await bench.settle(bench.broker("b").coordinator.write([moved]))).toMatchObject([
     { status: "retry" },
   ]);
@@ -237,6 +237,6 @@ it("a slow peer fills its own budget, and delays no other", async () => {
     expect(fate).toMatchObject({ status: "stored", copies: 2 });
   }
   expect(bench.loop.now - beganMs).toBeLessThan(200);
-  // 100 bytes are a few of these reports; the others were not even sent there.
+  // Only a few reports fit into the budget of 100 bytes. The others were never sent to the slow member.
   expect(bench.calls.filter((call) => call === `a>${slow} write`).length).toBeLessThan(10);
 });

@@ -9,7 +9,7 @@ const one = ringsOf("a", 1, 1);
 const hostId = "web-1";
 const startMs = blockStart(hostId, atMs);
 
-/** A hand-over of one broker; what it proposes is noted. */
+/** Creates the hand-over of one broker, and records its proposals. */
 function handOverOf(bench: Bench, nodeId: string, retentionMs?: number): HandOver {
   const { book, server, copier, clock, proposed } = bench.broker(nodeId);
   const propose = async (command: ClusterCommand): Promise<void> => void proposed.push(command);
@@ -129,14 +129,14 @@ it("R24: a copy that does not match its manifest is refused", async () => {
   };
   const differs = { code: "REPLICATION_COPY_DIFFERS" };
   const [first, other] = [report(hostId, startMs, 1), report(hostId, startMs, 99)];
-  // One that is named and never sent.
+  // A piece is in the manifest, but is never sent.
   answering(({ manifest, pieces }) => ({
     manifest,
     pieces: pieces.filter(({ idLow }) => idLow !== first.idLow),
   }));
   await expect(bench.settle(pull())).rejects.toMatchObject(differs);
   expect(store.has(first)).toBe(false);
-  // One that is sent and not named, and one that is not what its name says.
+  // A piece is sent that is not in the manifest, and then one that does not match its content id.
   answering(({ manifest }) => ({ manifest, pieces: [pieceOf(other)] }));
   await expect(bench.settle(pull())).rejects.toMatchObject(differs);
   answering(({ manifest }) => ({ manifest, pieces: [{ ...pieceOf(first), bytes: other.bytes }] }));
@@ -207,7 +207,7 @@ it("copying keeps its rate, and reports its progress", async () => {
   expect(early.leftMs).toBeGreaterThan(0);
   expect(await bench.settle(step)).toBe("copied");
   const elapsedMs = bench.loop.now - beganMs;
-  // A second's worth is saved up at first, and the last message needs no wait.
+  // The bucket starts with one second's worth of bytes, and the last message needs no wait.
   expect(elapsedMs).toBeGreaterThanOrEqual(((bytes - 200 - 150) / 200) * 1_000 - 1);
   expect(elapsedMs).toBeLessThan((bytes / 200) * 1_000 + 500);
   expect(handOver.progress).toMatchObject({

@@ -116,7 +116,7 @@ it("R26: a checksum is of what readers see, however it is packed", async () => {
     fragmentFromSamples(hostId, startMs, [sample("v", 1)]),
   );
   expect(apart).toBe(both);
-  // A value that loses at its instant is not seen.
+  // A value that loses the fold at its timestamp does not affect the checksum.
   const folded = await checksum(
     fragmentFromSamples(hostId, startMs, [sample("w", 2)]),
     fragmentFromSamples(hostId, startMs, [sample("v", 1)]),

@@ -15,7 +15,7 @@ import {
 } from "../src/index.ts";
 import { SimStore } from "./sim/sim-store.ts";
 
-/** An instant in the middle of nowhere. */
+/** An arbitrary timestamp. */
 export const atMs = 1_767_225_600_000;
 
 /** A report of one sample. */
@@ -78,11 +78,11 @@ export interface BenchBroker {
 export class Bench {
   readonly loop: VirtualLoop = new VirtualLoop();
   readonly brokers: Map<string, BenchBroker> = new Map();
-  /** Members that others think are not there. */
+  /** Members that the others consider down. */
   readonly suspects: Set<string> = new Set();
-  /** Members that others have not heard for a while. */
+  /** Members whose heartbeats are overdue. */
   readonly overdue: Set<string> = new Set();
-  /** Stands in for what a member answers; absent, it answers itself. */
+  /** Stubs that replace a member's replies. */
   readonly instead: Map<string, Partial<Peer & ReadPeer>> = new Map();
   /** Calls as "from>to name". */
   readonly calls: string[] = [];
@@ -159,7 +159,7 @@ export class Bench {
   }
 }
 
-/** All that a reader gives of a host, as "instant offset=value", and what is missing. */
+/** Reads all samples of a host as "offset=value" strings, and the reasons for missing data. */
 export async function readAll(
   reader: UnionReader,
   hostId: string,
@@ -177,7 +177,7 @@ export async function readAll(
   return { values, missing };
 }
 
-/** Lets all settle that can without time passing. */
+/** Lets pending promises settle without advancing the clock. */
 function turn(): Promise<void> {
   return new Promise((resolve) => setImmediate(resolve));
 }

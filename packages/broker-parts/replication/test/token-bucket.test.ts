@@ -15,7 +15,7 @@ it("lets through no more than the burst and the rate, however much is taken", ()
       expect(taken).toBeLessThanOrEqual(rate + (rate * nowMs) / 1_000 + 1e-3);
       if (random.chance(0.2)) nowMs += random.below(200);
     }
-    // And no less, when there is always demand.
+    // Under constant demand, the bucket also delivers no less than the rate.
     for (let i = 0; i < 500; i++) nowMs += bucket.take(1_000, nowMs);
     const beganMs = nowMs;
     for (let i = 0; i < 500; i++) nowMs += bucket.take(1_000, nowMs);

@@ -25,7 +25,7 @@ function report(hostId: string, timestampMs: number, values: Record<string, numb
   return fragmentFromSamples(hostId, timestampMs, samples);
 }
 
-/** Brokers with what each has, and a reader that asks them. */
+/** Creates brokers that hold the given reports, and a reader for them. */
 async function members(has: Record<string, ReturnType<typeof report>[]>, rings: Rings) {
   const peers = new Map<string, CataloguePeer>();
   for (const [nodeId, fragments] of Object.entries(has)) {

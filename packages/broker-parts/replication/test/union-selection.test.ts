@@ -26,7 +26,7 @@ class SelectingStore extends MemoryStore {
   readonly select: NonNullable<MetricStore["select"]> = (wanted) => selectByHost(this, wanted);
 }
 
-/** Three members, of which each report is at two; the third may have another value. */
+/** Creates three members. Each report is on two of them, and the third may have a different value. */
 async function cluster(seed = 1, rings = ringsOf("abc", 1, 3), reportsOfHost = 12) {
   const random = createRandom(seed);
   const bench = new Bench("a", rings);

@@ -4,9 +4,9 @@ import type { Fragment, TimeRange } from "@mon/store";
 export interface Sent {
   readonly fragment: Fragment;
   readonly value: number;
-  /** When its writer was told that it is stored; undefined while it was not. */
+  /** When the write was acknowledged, or undefined if it has not been. */
   ackedAtMs: number | undefined;
-  /** Until when it may be written: later than any delete while its writer still tries. */
+  /** The latest time at which the report may be written. It is later than any delete while the writer is still retrying. */
   writtenUntilMs: number;
   /** When the write that was acknowledged began. */
   ackedWriteFromMs: number;
@@ -18,7 +18,7 @@ export interface Deleted {
   readonly range: TimeRange;
   readonly epoch: number;
   readonly agreedAtMs: number;
-  /** When its caller was told that it is done; undefined while it was not. */
+  /** When the delete was acknowledged, or undefined if it has not been. */
   doneAtMs: number | undefined;
 }
 

@@ -2,7 +2,7 @@ import { expect, it } from "vitest";
 import { plantedBugs } from "./planted-bugs.ts";
 import { type SimulationResult, simulate } from "./simulation.ts";
 
-/** Runs seeds until one finds something: another change may draw other numbers than those that found it once. */
+/** Tries seeds until one finds a violation. A fixed seed could stop working when a code change alters the random sequence. */
 async function firstFound(
   from: number,
   run: (seed: number) => Promise<SimulationResult>,
@@ -24,7 +24,7 @@ it.each(plantedBugs)(
       unplant?.();
     }
     expect(seed).toBeDefined();
-    // The same run without the bug keeps its promises: it is the bug that was found.
+    // The same run without the bug has no violations, which shows that the bug caused them.
     const { violations } = await simulate({ seed: seed!, ...options, ...sound });
     expect(violations).toEqual([]);
   },

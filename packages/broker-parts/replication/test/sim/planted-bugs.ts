@@ -4,19 +4,17 @@ import { Tally } from "../../src/tally.ts";
 import { SimStore } from "./sim-store.ts";
 import { Simulation, type SimulationOptions } from "./simulation.ts";
 
-/**
- * A rule switched off in the running code, by replacing methods: nothing of it is in the code that is shipped.
- */
+/** A bug that is injected at run time by replacing methods, so the shipped code contains none of it. */
 export interface PlantedBug {
   readonly rule: string;
   readonly name: string;
-  /** The first seed that is known to find it; later ones do too, but not each. */
+  /** The first seed that is known to find the bug. Some later seeds do too. */
   readonly seed: number;
-  /** How a run must differ to have it. */
+  /** The simulation options that the bug needs. */
   readonly options?: Partial<SimulationOptions>;
-  /** What takes it out of {@link options} again. */
+  /** Overrides of {@link options} for the control run without the bug. */
   readonly sound?: Partial<SimulationOptions>;
-  /** Puts it in; the function that is returned takes it out again. */
+  /** Injects the bug, and returns a function that removes it. */
   plant?(): () => void;
 }
 
@@ -39,7 +37,7 @@ function method(
   return () => Object.defineProperty(owner.prototype, name, descriptor);
 }
 
-/** Has a broker learn of every ring three seconds after the others: only then does it matter what an epoch is for. */
+/** Makes one broker learn of every ring three seconds late. Epoch checks matter only when a broker lags. */
 function learnLate({ lagMs }: Simulation): void {
   lagMs.set("c", 3_000);
 }

@@ -75,7 +75,7 @@ export class SimBroker {
     this.repair = new Repair(shared, { pageSize: 7 });
   }
 
-  /** Gives the owners what is not its own, then serves, and keeps up what is to be kept up. */
+  /** Hands off the data that this broker does not own, starts serving, and starts the periodic tasks. */
   start(): void {
     void this.deletes.step().then(async () => {
       this.#every(40, () => this.#applyDeletes());
@@ -120,7 +120,7 @@ export class SimBroker {
   }
 }
 
-/** What came of it; undefined when it failed as things do between brokers. */
+/** Returns the result, or undefined after a failure that is expected between brokers. */
 async function settled<Value>(promise: Promise<Value>): Promise<Value | undefined> {
   try {
     return await promise;

@@ -1,18 +1,18 @@
 import type { SeededRandom, SimProcess, VirtualLoop } from "@mon/raft/testing";
 import type { Peer, ReadPeer } from "../../src/index.ts";
 
-/** What can be called. */
+/** The receiver of simulated calls. */
 export interface Callee {
   readonly process: SimProcess;
   readonly server: Peer & ReadPeer;
 }
 
-/** What happens to messages. */
+/** The faults of the network. */
 export interface NetworkWeather {
-  /** That a message is lost; then no reply comes. */
+  /** The probability that a message is lost, in which case no reply arrives. */
   readonly loss: number;
   readonly delayMsMin: number;
-  /** Messages overtake each other within this. */
+  /** The maximum random delay, which also reorders messages. */
   readonly delayMsMax: number;
 }
 
@@ -23,12 +23,12 @@ export class SimNetwork {
   readonly #loop: VirtualLoop;
   readonly #random: SeededRandom;
   readonly #find: (nodeId: string) => Callee | undefined;
-  /** Pairs "from>to" that nothing passes. */
+  /** Blocked links, as "from>to". */
   readonly cuts: Set<string> = new Set();
   weather: NetworkWeather = { loss: 0, delayMsMin: 1, delayMsMax: 5 };
   /** Calls so far, by name. */
   readonly counts: Map<string, number> = new Map();
-  /** Told of each call when it arrives; may crash something. */
+  /** Called when a call arrives. It may crash a process. */
   onCall: (from: string, to: string, name: string) => void = () => {};
   /** May change a request when it arrives: for planted bugs. */
   bend: (name: string, to: string, request: unknown) => unknown = (_, __, request) => request;

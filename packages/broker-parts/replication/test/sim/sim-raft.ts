@@ -2,15 +2,15 @@ import { applyCommand, type ClusterCommand, type ClusterState, emptyClusterState
 import type { SeededRandom, SimProcess, VirtualLoop } from "@mon/raft/testing";
 import { ReplicationError } from "../../src/index.ts";
 
-/** What Raft gives: one order of commands, told to each member sooner or later; proposals may fail, done or not. */
+/** Simulates Raft: every member eventually applies the same commands in order. A failed proposal may or may not be committed. */
 export class SimRaft {
   readonly states: ClusterState[] = [emptyClusterState];
   readonly #loop: VirtualLoop;
   readonly #random: SeededRandom;
   readonly #deliver: (index: number) => void;
-  /** That a proposal is not answered, whether it took place or not. */
+  /** The probability that a proposal gets no response, whether or not it was committed. */
   loss = 0;
-  /** Told of each command that was applied. */
+  /** Called for each applied command. */
   onApplied: (before: ClusterState, after: ClusterState, command: ClusterCommand) => void = () => {};
 
   constructor(loop: VirtualLoop, random: SeededRandom, deliver: (index: number) => void) {

@@ -25,15 +25,15 @@ import { contentKey, type MarkedStore, type Removal, type ReplicaStore } from ".
 type Pieces = Map<string, { readonly piece: Piece; readonly fragments: readonly Fragment[] }>;
 
 /**
- * A store on a disk: what is written counts, and is seen, when the sync that takes a while is over, and is lost when the
- * process dies before it. It packs when it is told to.
+ * Simulates a store on disk. A write becomes durable and visible after a delayed sync, and is lost if the process dies before
+ * that. Data is packed only on request.
  */
 export class SimStore implements ReplicaStore, MarkedStore {
   readonly #memory: MemoryStore = new MemoryStore();
   readonly #syncMs: () => number;
   readonly #removed: (hostId: string, names: readonly PieceName[]) => void;
   readonly #pieces = new Map<string, { readonly partition: Partition; readonly pieces: Pieces }>();
-  /** Whose code writes. */
+  /** The process that is using the store. */
   process: SimProcess | undefined;
   deleteMark: DeleteMark | undefined;
   /** What is on disk, by host and content id. */
@@ -98,12 +98,12 @@ export class SimStore implements ReplicaStore, MarkedStore {
     this.deleteMark = mark;
   }
 
-  /** Partitions of which there is, or was, something. */
+  /** The partitions that have, or once had, data. */
   get held(): Partition[] {
     return [...this.#pieces.values()].map(({ partition }) => partition);
   }
 
-  /** Makes one chunk of all that there is of a partition, or of what is not in one yet. */
+  /** Packs a partition into one chunk: either all of it, or only its unpacked fragments. */
   pack(partition: Partition, what: "all" | "fragments"): void {
     const all = this.#of(partition);
     const chosen = [...all].filter(([, { piece }]) => what === "all" || piece.kind === "fragment");
@@ -122,7 +122,7 @@ export class SimStore implements ReplicaStore, MarkedStore {
     this.#add(partition, piece, fragments);
   }
 
-  /** Every second fragment is gone silently. */
+  /** Silently drops every second fragment. */
   async lose(): Promise<void> {
     for await (const partition of this.#memory.partitions()) {
       const pieces = this.#of(partition);

@@ -5,7 +5,7 @@ const isFull = process.env.MON_TEST === "full";
 
 const firstSeed = Number(process.env.SEED ?? 1);
 const seeds = range(firstSeed, firstSeed + (isFull ? 11 : 4));
-/** So many seeds nightly, half of them at each change. */
+/** Full runs use `count` seeds, and default runs use half of them. */
 const firstSeeds = (count: number) => range(1, isFull ? count : count / 2);
 
 it.each(seeds)("keeps its promises under faults drawn by seed %i (P3)", async (seed) => {
@@ -51,7 +51,7 @@ it("the same seed gives the same run", async () => {
 
 const copySteps = new Set(["partitions", "pull", "receipts", "give"]);
 
-/** Who is killed at a step: who asks (the target of a copy), who is asked (its source), or who leads. */
+/** The broker to kill at a step: the caller (the target of a copy), the callee (its source), or the leader. */
 type Role = "asker" | "asked" | "leader";
 
 /** A broker joins, and at the n-th step of what follows a broker is killed for a while. */
@@ -155,7 +155,7 @@ it("R21: each of two brokers continues alone, and reads report that data of the 
       faultsMs: 9_000,
       script: [
         { atMs: 1_500, run: (simulation) => simulation.restart("a", 1_200) },
-        // It dies before what it took alone is copied.
+        // The broker dies before the writes that only it holds are copied.
         { atMs: 2_700 + 40 * seed, run: (simulation) => simulation.restart("b", 1_500) },
         { atMs: 5_000, run: apart },
         { atMs: 6_500, run: (simulation) => simulation.restart("b", 800) },

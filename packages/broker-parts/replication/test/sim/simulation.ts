@@ -12,19 +12,19 @@ import { nameOf, SimStore } from "./sim-store.ts";
 
 export interface SimulationOptions {
   readonly seed: number;
-  /** Ends the faults, in milliseconds. Default 15,000. */
+  /** When the faults end, in milliseconds. Default 15,000. */
   readonly faultsMs?: number;
-  /** What happens besides load and reads, in order. Default: drawn by the seed. */
+  /** The events other than writes and reads, in order. By default they are generated from the seed. */
   readonly script?: readonly ScriptedEvent[];
   /** Default 1,500: longer than a read waits. */
   readonly graceMs?: number;
   /** Default true. */
   readonly doesRepair?: boolean;
-  /** Brokers that there are at first, "a" and so on. Default 3. */
+  /** The initial number of brokers, named "a", "b" and so on. Default 3. */
   readonly members?: number;
   /** Default: 2 or 3, by the seed. */
   readonly replicationFactor?: number;
-  /** Chance that a live member is thought not to be. Default 0.05. */
+  /** The probability that a live member is wrongly suspected. Default 0.05. */
   readonly doubt?: number;
   /** When all members know the newest version of the cluster's commands, in milliseconds. Default 0. */
   readonly upgradeAtMs?: number;
@@ -39,7 +39,7 @@ export interface ScriptedEvent {
   run(simulation: Simulation): void;
 }
 
-/** What came of a run. */
+/** The result of a run. */
 export interface SimulationResult {
   /** Empty when all promises were kept. */
   readonly violations: readonly string[];
@@ -123,7 +123,7 @@ export class Simulation implements SimWorld {
     return this.brokers.get(nodeId)?.process.state === "running";
   }
 
-  /** A command of an operator, or of the leader; what the cluster refuses is let be. */
+  /** Applies a command of an operator or the leader. A refusal is ignored. */
   order(command: Command): void {
     try {
       this.raft.apply({ ...command, atMs: this.clusterTimeMs() } as ClusterCommand);
@@ -198,7 +198,7 @@ export class Simulation implements SimWorld {
     this.loop.schedule(forMs, () => this.network.cuts.delete(`${from}>${to}`));
   }
 
-  /** Kills a broker for good; it is removed, and forgotten when its share is handed over. */
+  /** Kills a broker permanently. It is removed, and is forgotten once its share has been handed over. */
   bury(nodeId: string): void {
     this.#dead.add(nodeId);
     this.crash(nodeId);
@@ -243,7 +243,7 @@ export class Simulation implements SimWorld {
     };
   }
 
-  /** Faults by the seed. */
+  /** Generates faults from the seed. */
   #draw(): ScriptedEvent[] {
     const random = this.random.stream("faults");
     this.network.weather = {
@@ -283,7 +283,7 @@ export class Simulation implements SimWorld {
     this.#awaitDelete(deleted, random);
   }
 
-  /** As in a broker, a delete is done when all members have confirmed it that are not silent. */
+  /** As in a real broker, a delete is done when all responsive members have confirmed it. */
   #awaitDelete(deleted: Deleted, random: SeededRandom): void {
     const { pending } = this.raft.state.deletes!.kept.find(({ epoch }) => epoch === deleted.epoch)!;
     const silent = pending.filter((nodeId) => !this.isUp(nodeId));
@@ -314,7 +314,7 @@ export class Simulation implements SimWorld {
     const random = this.random;
     const hostId = random.pick(hostIds);
     const value = this.#value++;
-    // Instants lie in closed hours, and no two reports share one.
+    // Timestamps are in closed hours, and no two reports share one.
     const baseMs = blockStart(hostId, epochMs) - (1 + random.below(hours)) * blockMs;
     const sample = { name: "v", labels: [], kind: Kind.gauge, value, flags: 0 };
     const sent = this.ledger.add(fragmentFromSamples(hostId, baseMs + value, [sample]), value);
@@ -343,7 +343,7 @@ export class Simulation implements SimWorld {
     if (running.length > 0) void this.check(this.random.pick(running)[1], this.random.pick(hostIds), false);
   }
 
-  /** Each store packs at times of its own, so that holders of the same have it in other pieces. */
+  /** Each store packs at different times, so that holders of the same samples have different pieces. */
   #pack(random: SeededRandom): void {
     this.loop.schedule(300, () => this.#pack(random));
     for (const [nodeId, store] of this.stores) {
@@ -448,7 +448,7 @@ export class Simulation implements SimWorld {
     return undefined;
   }
 
-  /** Every broker answers everything, and the same. */
+  /** Checks that every broker returns the same, complete results. */
   async #compareAll(goesOn: () => boolean): Promise<void> {
     const reads: Promise<void>[] = [];
     for (const { id } of this.raft.state.ring.members) {
@@ -492,7 +492,7 @@ export class Simulation implements SimWorld {
     this.#checkCommit(before);
   }
 
-  /** What was acknowledged before is where the new one has it, in enough copies (R24). */
+  /** Checks that every acknowledged write has enough copies on its owners under the new ring (R24). */
   #checkCommit({ ring, change }: ClusterState): void {
     const [old, next] = [new Placement(ring), new Placement(change!.ring)];
     const moves = plan(old.ring, next.ring);
@@ -512,7 +512,7 @@ export class Simulation implements SimWorld {
     }
   }
 
-  /** What is removed is on the disk of a majority of its owners, as the remover knows them. */
+  /** Checks that removed pieces are on the disks of a majority of their owners, by the remover's ring. */
   #onRemoved(nodeId: string, hostId: string, ids: readonly PieceName[]): void {
     this.#removed += ids.length;
     const { inForce } = this.brokers.get(nodeId)!.book.topology;
