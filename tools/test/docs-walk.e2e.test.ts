@@ -13,18 +13,24 @@ const pages = [
   "backup",
   "clusters",
   "delete",
+  "discovery",
   "export",
   "hosts",
   "install",
+  "migration",
   "moving",
   "operations",
+  "promql",
+  "recovery",
   "redis",
   "scaling",
+  "security",
+  "tutorial",
   "upgrade",
   "usage",
 ]
   .map((name) => `docs/${name}.md`)
-  .concat("README.zh-CN.md");
+  .concat("README.md", "README.zh-CN.md");
 const sandbox = path.join(root, "tools/harness/docs-walk/sandbox.sh");
 
 /** Has the product's tarball, and what it holds. */

@@ -11,9 +11,9 @@ function grpcName(code: Code): string {
   return Code[code].replace(/(?<=[a-z])(?=[A-Z])/g, "_").toUpperCase();
 }
 
-it("chaos lets callers see no errors but those that the page of operations lists", () => {
-  const page = fs.readFileSync(path.join(root, "docs", "clusters.md"), "utf8");
-  const [, section] = /^## Errors that pass$(.+?)(?:^## |(?!.))/ms.exec(page)!;
+it("chaos lets callers see no errors but those that the API page lists as retryable", () => {
+  const page = fs.readFileSync(path.join(root, "docs", "api.md"), "utf8");
+  const [, section] = /^## Retryable errors$(.+?)(?:^## |(?!.))/ms.exec(page)!;
   const listed = [...section!.matchAll(/^\| (`[A-Z_`, ]+`) +\|/gm)].flatMap(([, names]) =>
     names!.split(", ").map((name) => name.slice(1, -1)),
   );

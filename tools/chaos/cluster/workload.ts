@@ -41,7 +41,7 @@ interface Sent {
   readonly value: number;
 }
 
-/** What a call may end with while a broker is in trouble: what `docs/clusters.md` lists as errors that pass. */
+/** The codes that a call may fail with during a fault. `docs/api.md` lists them as retryable errors. */
 export const retryable: ReadonlySet<Code> = new Set([
   Code.Unavailable,
   Code.DeadlineExceeded,

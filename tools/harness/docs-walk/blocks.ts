@@ -5,6 +5,8 @@ export interface Block {
   readonly code: string;
   /** Whether its commands are run as they are written. */
   readonly isRun: boolean;
+  /** Set when its command keeps running, in a terminal of its own: `<!-- run in the background -->`. */
+  readonly isBackground?: true;
   /** Commands that are run before it and that the page leaves to the reader: `<!-- run, after: … -->`. */
   readonly preparation: string;
   /** Why it is not run: `<!-- not run: … -->`. Empty when nothing is said. */
@@ -46,11 +48,14 @@ export function blocksOf(markdown: string): Block[] {
   return blocks;
 }
 
-function markOf(comment: string): Pick<Block, "isRun" | "preparation" | "reason"> {
-  const run = /^<!-- run(?:, after:(?<preparation>.*))? ?-->$/s.exec(comment);
+function markOf(comment: string): Omit<Block, "line" | "code"> {
+  const run = /^<!-- run(?<background> in the background)?(?:, after:(?<preparation>.*))? ?-->$/s.exec(
+    comment,
+  );
   const notRun = /^<!-- not run: (?<reason>.+?) -->$/s.exec(comment);
   return {
     isRun: run !== null,
+    ...(run?.groups?.background !== undefined && { isBackground: true }),
     preparation: run?.groups?.preparation?.trim() ?? "",
     reason: notRun?.groups?.reason ?? "",
   };
@@ -60,7 +65,7 @@ function markOf(comment: string): Pick<Block, "isRun" | "preparation" | "reason"
 export function scriptOf(page: string, blocks: readonly Block[]): string {
   const parts = blocks
     .filter(({ isRun }) => isRun)
-    .map(({ line, code, preparation }) => `block="${page}:${line}"\n${preparation}\n${code}\n`);
+    .map((block) => `block="${page}:${block.line}"\n${block.preparation}\n${commandsOf(block)}\n`);
   return [
     "set -eE",
     `trap 'echo "$block: failed with $?: $BASH_COMMAND" >&2' ERR`,
@@ -68,4 +73,11 @@ export function scriptOf(page: string, blocks: readonly Block[]): string {
     "trap wait DEBUG",
     ...parts,
   ].join("\n");
+}
+
+/** A background block is detached from the script, and its output goes to the file that `await-output` reads. */
+function commandsOf({ code, isBackground }: Block): string {
+  return isBackground
+    ? `setsid --fork bash -c '${code.replaceAll("'", "'\\''")}' >> /tmp/terminals 2>&1`
+    : code;
 }

@@ -17,14 +17,14 @@ mkdir -p "$root"
 ip link set lo up
 # Gone with these namespaces; ROOT stays empty outside of them.
 mount -t tmpfs tmpfs "$root"
-mkdir -p "$root"/{proc,tmp,etc/mon,var/lib/mon,backups,home,root,source,package}
+mkdir -p "$root"/{proc,sys,tmp,etc/mon,var/lib/mon,backups,home,root,source,package}
 for path in /bin /sbin /lib* /usr /dev; do
   if [[ -L $path ]]; then cp -a "$path" "$root"; else mkdir "$root$path" && mount --rbind "$path" "$root$path"; fi
 done
 mount -t proc proc "$root/proc"
 mount --rbind "$here/../../.." "$root/source"
 mount --bind "$DOCS_PACKAGE" "$root/package"
-for program in promtool vmagent; do
+for program in node-exporter promtool vmagent; do
   folder=$here/../../../.mon/$program
   if [[ -d $folder ]]; then mkdir -p "$root/programs/$program" && mount --bind "$folder" "$root/programs/$program"; fi
 done
