@@ -4,7 +4,7 @@ import { createRing } from "../src/index.ts";
 import { createRandom, nodeNames } from "./names.ts";
 import { createConsistentHash, createKetama, createNodeHashring, type Peer } from "./peers.ts";
 
-// How evenly rings share their key space: the heaviest node's share over the mean, for many sets of realistic names.
+// Measures the balance of rings: the largest share divided by the mean share, for many sets of realistic node names.
 // Shares are exact, computed from positions. `npm run bench:balance -- --write` also writes balance.md.
 
 const { values } = parseArgs({
@@ -12,7 +12,7 @@ const { values } = parseArgs({
 });
 const sets = Number(values.sets);
 
-/** The heaviest node's share over the mean, of a ring over these nodes. */
+/** Builds a ring of these nodes, and returns the largest share divided by the mean share. */
 type Heaviest = (nodes: readonly string[]) => number;
 
 function ofRing(hash: string): Heaviest {
@@ -35,7 +35,7 @@ function ofPeer(create: (nodes: readonly string[]) => Peer): Heaviest {
   };
 }
 
-/** The smallest value that at least this part of all do not exceed. */
+/** Returns the nearest-rank quantile. `part` is between 0 and 1. */
 function quantile(sorted: readonly number[], part: number): string {
   return sorted[Math.ceil(part * sorted.length) - 1]!.toFixed(3);
 }

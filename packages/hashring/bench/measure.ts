@@ -1,25 +1,25 @@
-/** One measured thing, done in batches. */
+/** A benchmark case, which runs in batches. */
 export interface Case {
-  /** As `area/case`. */
+  /** The name, in the form `area/case`. */
   readonly name: string;
 
-  /** Batches a round. */
+  /** Number of batches per round. */
   readonly batches: number;
 
-  /** Operations a batch; times are divided by it. */
+  /** Number of operations per batch. Batch times are divided by it. */
   readonly operations: number;
 
-  /** Does one batch. @returns something computed, so that no compiler can leave the work out */
+  /** Runs one batch. It returns a computed value, so that the JIT compiler cannot eliminate the work. */
   run(batch: number): number;
 
-  /** Makes ready for a batch; not timed. */
+  /** Prepares a batch; not timed. */
   before?(batch: number): void;
 
   /** Cleans up after a batch; not timed. */
   after?(batch: number): void;
 }
 
-/** Nanoseconds an operation, over all batches of all rounds. */
+/** Nanoseconds per operation, over all batches of all rounds. */
 export interface Timing {
   /** Batches that were timed. */
   readonly n: number;
@@ -28,8 +28,8 @@ export interface Timing {
 }
 
 /**
- * Times all cases in one run. Rounds of the cases alternate and each round starts with another case, so that a busy moment
- * of the machine hits all of them. A first round warms up and does not count.
+ * Times all cases in one run. The cases are interleaved, and each round starts with a different case, so that a load spike
+ * on the machine affects all of them. The first round is a warm-up and is discarded.
  */
 export function measure(cases: readonly Case[], rounds: number): Map<string, Timing> {
   const nanoseconds = new Map<Case, number[]>(cases.map((one) => [one, []]));

@@ -1,6 +1,6 @@
-/** Node names as people give them, seeded: the same seed gives the same names. */
+/** Generates realistic node names. The same seed gives the same names. */
 
-/** A small generator of good quality, after Bob Jenkins' and Chris Doty-Humphrey's sfc32, seeded by one integer. */
+/** Creates a seeded pseudo-random generator: sfc32, by Bob Jenkins and Chris Doty-Humphrey. */
 export function createRandom(seed: number): () => number {
   let [a, b, c, counter] = [0, seed | 0, 0x9e3779b9 | 0, 1];
   const next = (): number => {

@@ -2,14 +2,14 @@ import ConsistentHash from "consistent-hash";
 import KetamaRing from "hashring";
 import NodeHashRing from "node-hashring";
 
-/** A ring as the benchmarks see it. */
+/** The common interface of the benchmarked rings. */
 export interface Subject {
   readonly name: string;
 
   /**
-   * Looks up `keys[from]` to `keys[to - 1]`, in a loop of the subject's own, so that each is compiled for one ring only.
+   * Looks up `keys[from]` to `keys[to - 1]`. Each subject has its own loop, so that the call site stays monomorphic.
    *
-   * @returns the lengths of what it found, summed
+   * @returns the total length of the owner ids that were found
    */
   lookUp(keys: readonly string[], from: number, to: number): number;
 
@@ -19,14 +19,14 @@ export interface Subject {
 
 /** A ring of another package. */
 export interface Peer extends Subject {
-  /** Positions in ascending order with their owners, and the size of the space they lie in. */
+  /** Returns the points in ascending order with their owners, and the size of the key space. */
   points(): { space: number; points: { position: number; owner: string }[] };
 }
 
-/** About as many points a node as @mon/hashring has by default. */
+/** Points per node, to match the default of @mon/hashring. */
 const POINTS = 150;
 
-/** npm `consistent-hash`: random positions in 0 to 100,002, so each process has another ring. */
+/** npm `consistent-hash` picks random positions from 0 to 100,002, so each process gets a different ring. */
 export function createConsistentHash(nodes: readonly string[]): Peer {
   const ring = new ConsistentHash();
   for (const node of nodes) ring.add(node, POINTS);
@@ -46,22 +46,22 @@ export function createConsistentHash(nodes: readonly string[]): Peer {
   };
 }
 
-/** npm `node-hashring`: MurmurHash3; a node owns from its point to the next, which leaves shares as they are on average. */
+/** npm `node-hashring` uses MurmurHash3. A node owns the arc after its point, which does not affect the balance. */
 export function createNodeHashring(nodes: readonly string[]): Peer {
   const ring = new NodeHashRing([...nodes], POINTS);
   return {
     name: "node-hashring",
     lookUp: (keys, from, to) => {
       let lengths = 0;
-      // It answers undefined for some keys once two of its positions collide.
+      // It returns undefined for some keys once two of its positions collide.
       for (let i = from; i < to; i++) lengths += ring.findNode(keys[i]!)?.length ?? 0;
       return lengths;
     },
     add: (node) => ring.addNode(node),
     remove: (node) => ring.removeNode(node),
     points: () => {
-      // Its arcs begin at their point; mirrored, they end there as everyone else's do. Where positions collide, it leaves
-      // holes at the end.
+      // Its arcs start at their point. Mirroring makes them end there, like those of the other rings. When positions
+      // collide, it leaves undefined entries at the end of its array.
       const mirrored = ring.ring
         .filter((position) => position !== undefined)
         .map((position) => ({ position: 2 ** 32 - 1 - position, owner: ring.vnodeToNodeMap[position]! }));
@@ -70,7 +70,7 @@ export function createNodeHashring(nodes: readonly string[]): Peer {
   };
 }
 
-/** npm `hashring`: ketama on MD5, four points a digest, and a cache of 5,000 keys. */
+/** npm `hashring` is ketama on MD5, with four points per digest and a cache of 5,000 keys. */
 export function createKetama(nodes: readonly string[]): Peer {
   const ring = new KetamaRing([...nodes], "md5", { "vnode count": Math.ceil(POINTS / 4) });
   return {

@@ -7,8 +7,9 @@ import { bucketStart, createRing, type HashRing, shardKey } from "../src/index.t
 import { type Case, measure, type Timing } from "./measure.ts";
 import { createConsistentHash, createKetama, createNodeHashring, type Subject } from "./peers.ts";
 
-// Lookups and changes of this ring and its peers, all in one run. Prints a table and what the goals come to, and writes
-// results.json: `npm run bench -- [--quick] [--keys n] [--rounds n] [pattern]`.
+// Benchmarks lookups and membership changes of this ring and of other npm packages in one run. It prints a table and
+// whether each goal is met, and writes results.json:
+// `npm run bench -- [--quick] [--keys n] [--rounds n] [pattern]`
 
 const { values, positionals } = parseArgs({
   options: { quick: { type: "boolean" }, keys: { type: "string" }, rounds: { type: "string" } },
@@ -18,22 +19,22 @@ const keyCount = Number(values.keys ?? (values.quick ? 10_000 : 1_000_000));
 const rounds = Number(values.rounds ?? (values.quick ? 1 : 7));
 const filter = new RegExp(positionals[0] ?? "");
 
-const LOOKUPS_A_BATCH = 10_000;
-const CHANGES_A_ROUND = 20;
+const LOOKUPS_PER_BATCH = 10_000;
+const CHANGES_PER_ROUND = 20;
 const HOUR_MS = 3_600_000;
 
 if (
-  !Number.isInteger(keyCount / LOOKUPS_A_BATCH) ||
+  !Number.isInteger(keyCount / LOOKUPS_PER_BATCH) ||
   keyCount < 1 ||
   !Number.isInteger(rounds) ||
   rounds < 1
 ) {
   throw new RangeError(
-    `expected --keys by ${LOOKUPS_A_BATCH} and --rounds from 1, got ${keyCount} and ${rounds}`,
+    `expected --keys to be a multiple of ${LOOKUPS_PER_BATCH} and --rounds to be at least 1, got ${keyCount} and ${rounds}`,
   );
 }
 
-/** A string as it comes from a socket: flat, not the rope that concatenation leaves behind. */
+/** Returns a flat string, like one read from a socket, instead of the rope that V8 builds on concatenation. */
 function flat(text: string): string {
   return Buffer.from(text).toString("latin1");
 }
@@ -63,14 +64,14 @@ function createSubject(nodes: readonly string[]): Subject {
   };
 }
 
-/** Each case has a loop of its own, so that each is compiled for what it calls. */
+/** Each case has its own loop, so that its call site stays monomorphic. */
 function lookupCases(nodes: readonly string[]): Case[] {
   const ring = createRing({ members: nodes.map((id) => ({ id })) });
   const each = (name: string, lookUp: (from: number, to: number) => number): Case => ({
     name: `lookup-${nodes.length}/${name}`,
-    batches: keyCount / LOOKUPS_A_BATCH,
-    operations: LOOKUPS_A_BATCH,
-    run: (batch) => lookUp(batch * LOOKUPS_A_BATCH, (batch + 1) * LOOKUPS_A_BATCH),
+    batches: keyCount / LOOKUPS_PER_BATCH,
+    operations: LOOKUPS_PER_BATCH,
+    run: (batch) => lookUp(batch * LOOKUPS_PER_BATCH, (batch + 1) * LOOKUPS_PER_BATCH),
   });
   const subjects = [createSubject, createConsistentHash, createNodeHashring, createKetama].map((make) =>
     make(nodes),
@@ -110,13 +111,13 @@ function lookupCases(nodes: readonly string[]): Case[] {
   ];
 }
 
-/** The loop of bucket-crc32.ts beside the package crc-32. Each case has its own loop, for the same reason. */
+/** Compares bucket-crc32.ts with the crc-32 package. Each case has its own loop, so that it stays monomorphic. */
 function checksumCases(): Case[] {
   const each = (name: string, sum: (from: number, to: number) => number): Case => ({
     name: `crc32/${name}`,
-    batches: keyCount / LOOKUPS_A_BATCH,
-    operations: LOOKUPS_A_BATCH,
-    run: (batch) => sum(batch * LOOKUPS_A_BATCH, (batch + 1) * LOOKUPS_A_BATCH),
+    batches: keyCount / LOOKUPS_PER_BATCH,
+    operations: LOOKUPS_PER_BATCH,
+    run: (batch) => sum(batch * LOOKUPS_PER_BATCH, (batch + 1) * LOOKUPS_PER_BATCH),
   });
   return [
     each("mon-time", (from, to) => {
@@ -135,7 +136,7 @@ function checksumCases(): Case[] {
   ];
 }
 
-/** Each change counts together with the lookup after it, because some rings put the work off until then. */
+/** Each change is timed together with the next lookup, because some rings defer their work until then. */
 function changeCases(nodes: readonly string[]): Case[] {
   const makers = [createSubject, createConsistentHash, createNodeHashring, createKetama];
   const key = ["web-1"];
@@ -149,7 +150,7 @@ function changeCases(nodes: readonly string[]): Case[] {
       subject.remove(`10.99.99.${i}:7400`);
       return subject.lookUp(key, 0, 1);
     };
-    const sizes = { batches: CHANGES_A_ROUND, operations: 1 };
+    const sizes = { batches: CHANGES_PER_ROUND, operations: 1 };
     return [
       { name: `add-${nodes.length}/${subject.name}`, ...sizes, run: add, after: remove },
       { name: `remove-${nodes.length}/${subject.name}`, ...sizes, before: add, run: remove },
@@ -157,7 +158,10 @@ function changeCases(nodes: readonly string[]): Case[] {
   });
 }
 
-/** What two cases' medians should come to: the first at most `atMost`, or at least `atLeast`, times the second. */
+/**
+ * A target for medians: case `of` is at most `atMost` times slower, or at least `atLeast` times faster, than the fastest of
+ * `over`.
+ */
 interface Goal {
   readonly name: string;
   readonly of: string;

@@ -1,7 +1,7 @@
-// Continues the CRC-32 of a host id over ":" and the digits of a time, without building that string. The package crc-32 needs
-// the string, which makes a lookup about four times as slow; see bench/crc32.md.
+// Extends the CRC-32 of a host id with ":" and the digits of a timestamp, without building that string. The crc-32 package
+// needs the string, which makes a lookup about four times as slow; see bench/crc32.md.
 //
-// "State" means the inverted register, an int32; "CRC" means the finished value.
+// In this file, "state" is the inverted CRC register (an int32), and "CRC" is the final value.
 
 /** `TABLES[k * 256 + b]` is the effect of byte `b` followed by `k` zero bytes, for k up to 13. */
 const TABLES: Int32Array = createTables();
@@ -15,13 +15,13 @@ const COLON_AND_DIGIT: Int32Array = createColonAndDigit();
 /**
  * The signed CRC-32 of `${hostId}:${bucketStart}`, without building that string.
  *
- * @param hostCrc32 - the CRC of the host id, signed or not
- * @param high - `bucketStart`, a safe integer, divided by 10^8 and rounded towards zero. Two small integers stand for it
- * because V8 passes those as they are and would put the large one on the heap.
- * @param low - the rest, with the same sign
+ * @param hostCrc32 - the CRC of the host id, signed or unsigned
+ * @param high - `bucketStart` (a safe integer) divided by 10^8 and rounded towards zero. The timestamp is split in two
+ *   because V8 passes small integers unboxed, but would allocate a large one on the heap.
+ * @param low - the remainder of that division, with the same sign
  */
 export function signedCrc32OfBucket(hostCrc32: number, high: number, low: number): number {
-  // From 2001 to 2286 a time has thirteen digits.
+  // Timestamps from 2001 to 2286 have thirteen digits.
   if (high >= 1e4 && high < 1e5) return ~updateThirteenDigits(~hostCrc32, high, low);
   const afterColon = updateByte(~hostCrc32, 0x3a);
   if (high < 0 || low < 0) return ~updateDigits(updateByte(afterColon, 0x2d), 0 - high, 0 - low);
@@ -62,10 +62,10 @@ function updateByte(state: number, byte: number): number {
 }
 
 /**
- * Continues over ":" and thirteen digits, the first five of them in `high` and the others in `low`.
+ * Updates the state with ":" and thirteen digits: five from `high`, then eight from `low`.
  *
- * CRC is linear: the effect of the whole is the exclusive or of the effects of its parts, each followed by zeros. So
- * nothing here waits for a step before it, as byte after byte would.
+ * CRC is linear, so the effect of the whole string is the XOR of the effects of its parts, each padded with zeros. The
+ * table lookups are therefore independent of each other, unlike those of a byte-by-byte loop.
  */
 function updateThirteenDigits(state: number, high: number, low: number): number {
   const high3 = (high / 100) | 0;
@@ -89,7 +89,7 @@ function updateThirteenDigits(state: number, high: number, low: number): number 
   );
 }
 
-/** Continues over the digits of high × 10^8 + low, without leading zeros. */
+/** Updates the state with the digits of high × 10^8 + low, without leading zeros. */
 function updateDigits(state: number, high: number, low: number): number {
   if (high === 0) return updateSmallInteger(state, low);
   state = updateSmallInteger(state, high);

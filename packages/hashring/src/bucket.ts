@@ -2,17 +2,17 @@ import { signedCrc32 } from "./crc32.ts";
 import { assertShardBucketMs } from "./parameters.ts";
 import { fmix32 } from "./ring-hash.ts";
 
-/** The times that a JavaScript `Date` can hold, in milliseconds to either side of the epoch. */
+/** The range of a JavaScript `Date`, in milliseconds before or after the epoch. */
 const MAX_TIME_MS = 8_640_000_000_000_000;
 
 /**
- * How far a host's buckets are shifted against the clock, so that hosts do not all change owner in the same second:
- * `fmix32(signedCrc32(hostId)) mod shardBucketMs`, and 0 when `shardBucketMs` is 1. It does not depend on the ring's hash or
+ * Returns the offset of a host's time buckets, which keeps hosts from all changing owner at the same moment. It is
+ * `fmix32(signedCrc32(hostId)) mod shardBucketMs`, so 0 when `shardBucketMs` is 1. It does not depend on the ring's hash or
  * seed.
  *
  * @param shardBucketMs - 1 or a multiple of 3,600,000
  * @returns milliseconds, from 0 to shardBucketMs − 1
- * @throws {RangeError} for another `shardBucketMs`
+ * @throws {RangeError} when `shardBucketMs` is invalid
  */
 export function bucketOffset(hostId: string, shardBucketMs: number): number {
   assertShardBucketMs(shardBucketMs);
@@ -20,13 +20,13 @@ export function bucketOffset(hostId: string, shardBucketMs: number): number {
 }
 
 /**
- * Start of the bucket that holds `timestampMs`: `floor((t − o) / b) × b + o`, with `o` the host's {@link bucketOffset}
- * and `b` the bucket's length. Exact, also before the epoch.
+ * Returns the start of the bucket that contains `timestampMs`: `floor((t − o) / b) × b + o`, where `o` is the host's
+ * {@link bucketOffset} and `b` is the bucket length. The result is exact, including before the epoch.
  *
  * @param timestampMs - integer milliseconds since the epoch
  * @param shardBucketMs - 1 or a multiple of 3,600,000
  * @returns milliseconds since the epoch, in (timestampMs − shardBucketMs, timestampMs]
- * @throws {RangeError} when `timestampMs` is no integer that a `Date` can hold, or for another `shardBucketMs`
+ * @throws {RangeError} when `timestampMs` is not an integer in the range of a `Date`, or `shardBucketMs` is invalid
  */
 export function bucketStart(hostId: string, timestampMs: number, shardBucketMs: number): number {
   assertShardBucketMs(shardBucketMs);
@@ -34,15 +34,15 @@ export function bucketStart(hostId: string, timestampMs: number, shardBucketMs: 
 }
 
 /**
- * The shard key of a host's bucket, `${hostId}:${bucketStart}`. Looking it up with `owner` and looking up its parts with
- * `ownerOfBucket` give the same member.
+ * Returns the shard key of a host's bucket, `${hostId}:${bucketStart}`. `owner(key)` returns the same member as
+ * `ownerOfBucket(hostId, bucketStart)`.
  */
 export function shardKey(hostId: string, bucketStart: number): string {
   assertBucketStart(bucketStart);
   return `${hostId}:${bucketStart}`;
 }
 
-/** {@link bucketStart} for a caller that has the host's CRC-32 and a checked `shardBucketMs` at hand. */
+/** Like {@link bucketStart}, for a caller that already has the host's CRC-32 and has validated `shardBucketMs`. */
 export function bucketStartOfHash(hostCrc32: number, timestampMs: number, shardBucketMs: number): number {
   assertTime("timestampMs", timestampMs, MAX_TIME_MS);
   const offset = remainder(fmix32(hostCrc32), shardBucketMs);
@@ -50,16 +50,18 @@ export function bucketStartOfHash(hostCrc32: number, timestampMs: number, shardB
 }
 
 /**
- * The remainder of floored division, from 0 to modulus − 1. JavaScript's `%` takes longer than the rest of a lookup.
+ * Returns the remainder of floored division, from 0 to modulus − 1. JavaScript's `%` would take longer than the rest of a
+ * lookup.
  *
- * The rounded quotient never reaches the next integer n: it would have to be nearer than 1 / modulus, and half the
- * distance between doubles there is at most n / 2⁵³, which is less while n × modulus is below 2⁵³, as it is for times.
+ * The result is exact, because rounding never carries the quotient up to the next integer n. The true quotient is at least
+ * 1 / modulus below n, and the rounding error is at most n / 2⁵³. That error is smaller as long as n × modulus is below
+ * 2⁵³, which holds for timestamps.
  */
 function remainder(value: number, modulus: number): number {
   return value - Math.floor(value / modulus) * modulus;
 }
 
-/** @throws {RangeError} when `bucketStart` cannot be the start of a bucket */
+/** @throws {RangeError} when `bucketStart` is not a safe integer */
 export function assertBucketStart(bucketStart: number): void {
   assertTime("bucketStart", bucketStart, Number.MAX_SAFE_INTEGER);
 }

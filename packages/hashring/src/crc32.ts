@@ -1,13 +1,13 @@
 import CRC32 from "crc-32";
 
 /**
- * CRC-32 of `key`, as in zlib and gzip. O(length).
+ * Returns the CRC-32 of `key`, as in zlib and gzip. O(length).
  *
  * A string is hashed as its UTF-8 bytes. A lone surrogate counts as U+FFFD, which is what `TextEncoder` writes, so a
  * string and its encoded bytes always agree.
  *
- * @param key - text or bytes
- * @param previous - the CRC of what comes before `key`, to continue from
+ * @param key - a string or bytes
+ * @param previous - the CRC of the preceding data, to continue a running checksum
  * @returns an unsigned 32-bit integer
  * @throws {TypeError} for anything but a string or a `Uint8Array`
  * @example
@@ -19,8 +19,8 @@ export function crc32(key: string | Uint8Array, previous = 0): number {
 }
 
 /**
- * {@link crc32} as a signed integer. V8 passes those between functions as they are; an unsigned one from 2^31 on becomes
- * an object on the heap wherever it does not inline the call.
+ * Returns {@link crc32} as a signed integer. V8 passes signed 32-bit integers unboxed, but allocates an unsigned value of
+ * 2^31 or more on the heap unless it inlines the call.
  */
 export function signedCrc32(key: string | Uint8Array, previous = 0): number {
   // crc-32 would combine a lone surrogate with the character after it.

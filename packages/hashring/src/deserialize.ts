@@ -6,10 +6,10 @@ import type { RingHash } from "./ring-hash.ts";
 import { FORMAT_VERSION } from "./serialized-ring.ts";
 
 /**
- * Reads what {@link HashRing.serialize} wrote, by this version or an earlier one, and checks that the ring built from it
- * is the one that was written.
+ * Parses the output of {@link HashRing.serialize}, from this version or an earlier one, and verifies the fingerprint of the
+ * rebuilt ring.
  *
- * @param hashes - hashes that the text may name besides the built-in ones
+ * @param hashes - custom hashes that the serialized ring may use in addition to the built-in ones
  * @throws {RingError} RING_MALFORMED, RING_UNSUPPORTED_VERSION, RING_UNKNOWN_HASH, RING_FINGERPRINT_MISMATCH
  */
 export function deserializeRing(

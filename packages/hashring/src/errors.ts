@@ -1,4 +1,4 @@
-/** What went wrong; stable, so switch on this and never on the message. The README says what to do about each. */
+/** Stable error codes. Switch on the code, never on the message. The README gives the remedy for each. */
 export type RingErrorCode =
   | "RING_DUPLICATE_MEMBER"
   | "RING_UNKNOWN_MEMBER"
@@ -9,8 +9,8 @@ export type RingErrorCode =
   | "RING_FINGERPRINT_MISMATCH";
 
 /**
- * What depends on state or on foreign bytes and can therefore happen to a correct caller. A value that could never be
- * right is a `TypeError` or a `RangeError` instead.
+ * An error that depends on the ring's state or on external input, so that even a correct caller can get it. An argument
+ * that can never be valid throws a `TypeError` or a `RangeError` instead.
  */
 export class RingError extends Error {
   override readonly name: "RingError" = "RingError";
@@ -21,7 +21,7 @@ export class RingError extends Error {
     this.code = code;
   }
 
-  /** An error of another copy of this package is known by its code: npm installs two where versions differ. */
+  /** Makes `instanceof` match by code, because npm may install several versions of this package side by side. */
   static override [Symbol.hasInstance](error: unknown): boolean {
     return this === RingError
       ? error instanceof Error && "code" in error && String(error.code).startsWith("RING_")

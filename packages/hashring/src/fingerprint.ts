@@ -2,14 +2,15 @@ import { createHash } from "node:crypto";
 import type { Points } from "./points.ts";
 import { encodeRecord, type RingRecord } from "./serialized-ring.ts";
 
-/** Bytes of a point: its position and its member's index. */
+/** Encoded size of a point: its position and its member's index. */
 const POINT_BYTES = 6;
 
 /**
- * The first 8 bytes, in hexadecimal, of SHA-256 over the record as canonical JSON and then each point, ascending, as
- * position (4 bytes, little-endian) and member index (2 bytes, little-endian).
+ * Returns the first 8 bytes of a SHA-256, in hexadecimal. The input is the record as canonical JSON, followed by each point
+ * in ascending order: its position (4 bytes, little-endian) and member index (2 bytes, little-endian).
  *
- * The points follow from the record; they are in so that a faulty implementation shows instead of routing otherwise.
+ * The record determines the points. They are hashed anyway, so that a faulty implementation gets a different fingerprint
+ * instead of silently routing keys differently.
  */
 export function fingerprintOf(record: RingRecord, points: Points): string {
   const bytes = new DataView(new ArrayBuffer(points.length * POINT_BYTES));

@@ -1,8 +1,8 @@
 /**
- * A consistent-hash ring: who owns a key, and what moves when members change.
+ * A consistent-hash ring that maps keys to members and computes which keys move when the members change.
  *
- * {@link createRing} builds an immutable {@link HashRing}; {@link plan} compares two. All else here is the vocabulary
- * of those two, and the functions by which other programs can compute the same positions.
+ * {@link createRing} builds an immutable {@link HashRing}, and {@link plan} compares two rings. The other exports are their
+ * types, and the hash and bucket functions that other programs need to compute the same positions.
  *
  * @packageDocumentation
  */

@@ -1,10 +1,10 @@
 import { MAX_POINTS_PER_MEMBER } from "./parameters.ts";
 
-/** A node that can own keys, as the caller names it. */
+/** A node that can own keys, as passed in by the caller. */
 export interface MemberOptions {
   /**
-   * Unique on the ring: well-formed text of 1 to 256 UTF-8 bytes. It alone decides where the member's points lie, so a
-   * node that comes back under its old id gets its old keys back.
+   * Unique id: a well-formed string of 1 to 256 UTF-8 bytes. It determines the positions of the member's points, so a node
+   * that rejoins with the same id gets the same keys back.
    */
   readonly id: string;
 
@@ -15,8 +15,8 @@ export interface MemberOptions {
   readonly weight?: number;
 
   /**
-   * What fails together: a rack, a data centre. Copies of a key are spread over zones. Left out, the member counts as a
-   * zone of its own.
+   * The member's failure domain, such as a rack or a data centre. Copies of a key are spread over zones. By default, the
+   * member is in a zone of its own.
    */
   readonly zone?: string;
 }
@@ -32,10 +32,10 @@ const MAX_NAME_BYTES = 256;
 const encoder = new TextEncoder();
 
 /**
- * Checks a member and fills in its defaults.
+ * Validates a member and fills in its defaults.
  *
  * @throws {TypeError} when a field has the wrong type
- * @throws {RangeError} when a field has a value that no ring accepts
+ * @throws {RangeError} when a field is out of range
  */
 export function resolveMember(member: MemberOptions): Member {
   if (typeof member !== "object" || member === null) {
@@ -55,7 +55,7 @@ export function resolveMember(member: MemberOptions): Member {
 }
 
 /**
- * How many points a member gets: `round(vnodes × weight)`, halves up, at least one.
+ * Returns a member's number of points: `round(vnodes × weight)`, with halves rounded up, and at least one.
  *
  * @throws {RangeError} above {@link MAX_POINTS_PER_MEMBER}
  */
@@ -68,8 +68,8 @@ export function pointCount(member: Member, vnodes: number): number {
 }
 
 /**
- * Orders texts by their UTF-8 bytes, for use with `sort`. JavaScript's own `<` compares UTF-16 code units and puts
- * U+10000 and above before U+E000 to U+FFFF, where other languages would not.
+ * Compares strings by their UTF-8 bytes, for use with `sort`. JavaScript's `<` compares UTF-16 code units, so unlike other
+ * languages it sorts U+10000 and above before U+E000 to U+FFFF.
  */
 export function compareUtf8(a: string, b: string): number {
   const length = Math.min(a.length, b.length);
@@ -81,7 +81,7 @@ export function compareUtf8(a: string, b: string): number {
   return a.length - b.length;
 }
 
-/** Moves the surrogates, which stand for the highest code points, above all other code units. */
+/** Ranks surrogates above all other code units, because they encode the highest code points. */
 function byteOrderRank(unit: number): number {
   if (unit < 0xd800) return unit;
   return unit < 0xe000 ? unit + 0x2000 : unit - 0x800;

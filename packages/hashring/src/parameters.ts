@@ -1,34 +1,32 @@
 /**
- * What every holder of a ring must agree on besides its members. Plain data, meant to travel with cluster state: two
- * rings with different parameters give the same key to different members.
+ * Settings that all processes sharing a ring must agree on: rings with different parameters assign the same key to
+ * different members. They are plain data, so that they can be replicated with the cluster state.
  */
 export interface RingParameters {
   /**
-   * Points of a member of weight 1. Default 150; 1 to 10,000. The relative spread of the shares falls with the square
-   * root of it (about 8 % at 150); memory, and the time to change the ring, grow in proportion.
+   * Number of points for a member of weight 1. Default 150; 1 to 10,000. The relative deviation of the members' shares
+   * falls with its square root (about 8 % at 150). Memory use and the time to change the ring grow linearly.
    */
   readonly vnodes: number;
 
-  /**
-   * Name of the hash that places members and keys: `crc32-fmix32` (default), `crc32`, or one handed in with `hashes`.
-   */
+  /** Name of the hash for members and keys: `crc32-fmix32` (default), `crc32`, or a custom one passed in `hashes`. */
   readonly hash: string;
 
-  /** Mixed into each position, so that rings over the same names can differ. Default 0; unsigned 32-bit integer. */
+  /** Mixed into each position, so that rings with the same members can differ. Default 0; unsigned 32-bit integer. */
   readonly seed: number;
 
   /**
-   * How long a host's reports stay with one owner, in milliseconds. Default 3,600,000; either 1, which makes each
-   * instant a key of its own, or a multiple of 3,600,000 up to 366 days. Long buckets keep range reads on one member;
-   * short ones move a busy host on sooner.
+   * How long a host's reports stay with one owner, in milliseconds. Default 3,600,000. It is either 1, which gives each
+   * timestamp its own key, or a multiple of 3,600,000 up to 366 days. Long buckets keep range reads on one member, and
+   * short ones move a busy host's load to another member sooner.
    */
   readonly shardBucketMs: number;
 
-  /** How many owners a key has where the caller gives no number. Default 1; 1 to 255. */
+  /** Number of owners of a key when the caller does not specify one. Default 1; 1 to 255. */
   readonly replicationFactor: number;
 }
 
-/** The parameters of a ring that was given none. */
+/** The default ring parameters. */
 export const defaults: RingParameters = Object.freeze({
   vnodes: 150,
   hash: "crc32-fmix32",
@@ -37,20 +35,20 @@ export const defaults: RingParameters = Object.freeze({
   replicationFactor: 1,
 });
 
-/** The most members a ring takes: owners are kept as 16-bit indexes. */
+/** Maximum number of members. Owners are stored as 16-bit indexes. */
 export const MAX_MEMBERS = 65_536;
 
-/** The most points a single member may ask for by its weight. */
+/** Maximum number of points of one member. */
 export const MAX_POINTS_PER_MEMBER = 65_536;
 
-/** The most points of a whole ring; its arrays take 24 MB then. */
+/** Maximum number of points of a ring. At this size its arrays take 24 MB. */
 export const MAX_POINTS = 4_194_304;
 
 const HOUR_MS = 3_600_000;
 const MAX_SHARD_BUCKET_MS = 366 * 24 * HOUR_MS;
 
 /**
- * Fills in defaults and checks every field. Whether `hash` is known is not checked here.
+ * Fills in defaults and validates every field. It does not check that `hash` names a known hash.
  *
  * @throws {TypeError} when a field has the wrong type
  * @throws {RangeError} when a number is out of its range
@@ -68,12 +66,12 @@ export function resolveParameters(parameters: Partial<RingParameters> = {}): Rin
   assertInteger("seed", seed, 0, 0xffffffff);
   assertShardBucketMs(shardBucketMs);
   assertInteger("replicationFactor", replicationFactor, 1, 255);
-  // -0 passes as an integer; stored as it came, it would survive a comparison with Object.is.
+  // `>>> 0` turns -0, which passes validation, into 0. Otherwise Object.is would see equal parameters as different.
   return Object.freeze({ vnodes, hash, seed: seed >>> 0, shardBucketMs, replicationFactor });
 }
 
 /**
- * @throws {TypeError} when it is no number
+ * @throws {TypeError} when it is not a number
  * @throws {RangeError} when it is neither 1 nor a multiple of 3,600,000 up to 366 days
  */
 export function assertShardBucketMs(shardBucketMs: number): void {
@@ -85,8 +83,8 @@ export function assertShardBucketMs(shardBucketMs: number): void {
 }
 
 /**
- * @throws {TypeError} when `value` is no number
- * @throws {RangeError} when it is no integer from `min` to `max`
+ * @throws {TypeError} when `value` is not a number
+ * @throws {RangeError} when it is not an integer from `min` to `max`
  */
 export function assertInteger(name: string, value: number, min: number, max: number): void {
   if (typeof value !== "number") throw new TypeError(`expected ${name} to be a number, got ${typeof value}`);

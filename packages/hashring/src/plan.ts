@@ -2,7 +2,7 @@ import { RingError } from "./errors.ts";
 import { compareUtf8 } from "./member.ts";
 import type { Arc, HashRing } from "./ring.ts";
 
-/** A stretch of the key space that changes hands. */
+/** A range of the key space whose owners change. */
 export interface Movement {
   /** First position. */
   readonly start: number;
@@ -10,32 +10,33 @@ export interface Movement {
   /** Last position, inclusive. */
   readonly end: number;
 
-  /** The members that hold the keys before, in bytewise order; empty when the ring was empty. */
+  /** The owners before the change, in bytewise order. Empty when the ring was empty. */
   readonly from: readonly string[];
 
-  /** Who holds them after, in bytewise order. */
+  /** The owners after the change, in bytewise order. */
   readonly to: readonly string[];
 
-  /** Of `to`, those that are not in `from`: they have to be given the keys. */
+  /** The members in `to` but not in `from`. The keys must be copied to them. */
   readonly gained: readonly string[];
 
-  /** Of `from`, those that are not in `to`: they may delete the keys afterwards. */
+  /** The members in `from` but not in `to`. They may delete the keys afterwards. */
   readonly lost: readonly string[];
 }
 
-/** What a stretch of the key space can share with others: everything but its bounds. */
+/** A movement without its bounds, so that several ranges can share it. */
 type Change = Omit<Movement, "start" | "end">;
 
 /**
- * What changes hands between two rings: a list of ranges, ascending, disjoint, and as few as possible. A position is in
- * one of them exactly when the set of its holders differs; a mere change in their order moves nothing and is left out.
- * No range wraps around: a change across 0 makes two.
+ * Returns the ranges whose owners differ between two rings. The ranges are ascending, disjoint and merged where possible.
+ * Owners are compared as sets, so a change in their order alone is not a movement. No range wraps around: a change that
+ * spans position 0 produces two ranges.
  *
  * O(points of both × replicas).
  *
- * @param replicas - holders of each key in both rings; by default each ring's own `replicationFactor`
- * @throws {RingError} RING_INCOMPARABLE when hash, seed or `shardBucketMs` differ: a key then lies elsewhere in each ring
- * @throws {RangeError} when `replicas` is no integer from 1 to 65,536
+ * @param replicas - number of owners of each key in both rings; defaults to each ring's `replicationFactor`
+ * @throws {RingError} RING_INCOMPARABLE when hash, seed or `shardBucketMs` differ, because a key then has a different
+ *   position in each ring
+ * @throws {RangeError} when `replicas` is not an integer from 1 to 65,536
  */
 export function plan(before: HashRing, after: HashRing, replicas?: number): Movement[] {
   for (const name of ["hash", "seed", "shardBucketMs"] as const) {
@@ -57,9 +58,9 @@ export function plan(before: HashRing, after: HashRing, replicas?: number): Move
 }
 
 /**
- * The movement that a position belongs to, or undefined when it stays. O(log movements).
+ * Returns the movement that contains a position, or undefined when the position does not move. O(log movements).
  *
- * @param movements - as {@link plan} returned them
+ * @param movements - the result of {@link plan}
  * @param position - from `ring.position(key)` or `ring.positionOfBucket(hostId, bucketStart)`
  */
 export function movementAt(movements: readonly Movement[], position: number): Movement | undefined {
@@ -74,7 +75,7 @@ export function movementAt(movements: readonly Movement[], position: number): Mo
   return found !== undefined && found.start <= position ? found : undefined;
 }
 
-/** Cuts the key space at the bounds of both lists, each of which covers it whole. */
+/** Splits the key space at the arc boundaries of both lists. Each list covers the whole key space. */
 function* overlay(
   before: readonly Arc[],
   after: readonly Arc[],
@@ -92,12 +93,12 @@ function* overlay(
   }
 }
 
-/** Makes one {@link Change} for each pair of holder sets, so that equal ones are one object. */
+/** Interns {@link Change} objects by their pair of owner sets, so that equal changes can be compared by identity. */
 class ChangeTable {
   readonly #byLists = new Map<readonly string[], Map<readonly string[], Change | undefined>>();
   readonly #bySets = new Map<string, Change>();
 
-  /** The change from one preference list to another; undefined when both have the same members. */
+  /** Returns the change from one preference list to another, or undefined when both have the same members. */
   of(from: readonly string[], to: readonly string[]): Change | undefined {
     // Arcs share their lists, so most pairs are found by identity.
     const row = this.#byLists.get(from) ?? new Map<readonly string[], Change | undefined>();

@@ -1,31 +1,35 @@
 import { MAX_POINTS } from "./parameters.ts";
 
 /**
- * The points of a ring, sorted by (position, member). Immutable: adding and removing a member makes a new instance by one
- * merge.
+ * The points of a ring, sorted by (position, member). Instances are immutable: adding or removing a member creates a new
+ * one in a single merge pass.
  *
- * Problem: a binary search mispredicts about every second of its steps, and over thousands of points takes longer than
- * hashing the key. Idea: cut the key space into slices so narrow that most hold no point, and note for each slice who
- * owns it. A slice is looked into when first asked for, so that a change of the ring costs a merge and nothing more.
+ * A binary search mispredicts about half of its branches, and over thousands of points it takes longer than hashing the
+ * key. Lookups therefore use a table that divides the key space into slices so narrow that most contain no point, and
+ * caches the owner of each slice. The table is filled lazily, so that changing the ring costs only the merge.
  *
- * Members are indexes into the ring's list of members, which is in bytewise order of their ids. Of several points at one
- * position the first therefore belongs to the bytewise smallest id. The others own no key, but a walk meets them next.
+ * Members are indexes into the ring's member list, which is sorted bytewise by id. When points collide, the first one
+ * therefore belongs to the smallest id. The others own no keys, but come next in a preference walk.
  */
 export class Points {
-  /** Ascending; equal neighbours are collisions. */
+  /** In ascending order. Equal neighbours are hash collisions. */
   readonly positions: Uint32Array;
 
   /** `owners[i]` is the member that the point at `positions[i]` belongs to. */
   readonly owners: Uint16Array;
 
   /**
-   * What is known of each slice: 0, nothing yet; m + 1, it holds no point and member m owns all of it; ~i, the first
-   * point in it is i. A memo: no answer depends on what is in it. As narrow as it can be, because at random places it is
-   * read from the processor's caches.
+   * The lookup table, with one entry for each slice:
+   * - 0: not computed yet.
+   * - m + 1: the slice contains no point, and member m owns all of it.
+   * - ~i: the first point in the slice is i.
+   *
+   * It is only a cache and never affects results. It uses the smallest element type that fits, because it is accessed
+   * randomly and should stay in the CPU cache.
    */
   readonly #slices: Int16Array | Int32Array;
 
-  /** Turns a position into its slice: the key space is cut into 2^(32 − #sliceShift) equal ones. */
+  /** Right shift that turns a position into its slice index. There are 2^(32 − #sliceShift) slices of equal size. */
   readonly #sliceShift: number;
 
   private constructor(positions: Uint32Array, owners: Uint16Array) {
@@ -37,13 +41,13 @@ export class Points {
   }
 
   /**
-   * O(points × log points).
+   * Builds the sorted points of all members. O(points × log points).
    *
    * @param positionsOf - the positions of each member, by index, in any order; at most {@link MAX_POINTS} in all
    */
   static of(positionsOf: readonly Uint32Array[]): Points {
     const length = positionsOf.reduce((sum, positions) => sum + positions.length, 0);
-    // One double holds position and member exactly (48 bits), and a Float64Array sorts without calling back.
+    // Position and member (48 bits) fit exactly in a double, and a Float64Array sorts without a comparator callback.
     const sorted = new Float64Array(length);
     let next = 0;
     for (const [member, positions] of positionsOf.entries()) {
@@ -65,8 +69,8 @@ export class Points {
   }
 
   /**
-   * The first point at or after `position`, clockwise: 0 when there is none before the end of the key space. Of points
-   * that collide, the first. The ring must not be empty. O(log points).
+   * Returns the index of the first point at or after `position`, wrapping around to 0 at the end of the key space. Of
+   * colliding points, it returns the first. The ring must not be empty. O(log points).
    */
   at(position: number): number {
     const point = this.#search(position, 0, this.length);
@@ -74,20 +78,20 @@ export class Points {
   }
 
   /**
-   * The member that the point {@link at} `position` belongs to. O(1) expected while points are not many more than slices;
-   * O(log points) for a slice that is asked for the first time.
+   * Returns the member that owns `position`. It takes expected O(1) time unless points greatly outnumber slices, and O(log
+   * points) on the first lookup in a slice.
    *
-   * @param position - unsigned, or the same 32 bits signed
+   * @param position - a 32-bit position, signed or unsigned
    */
   memberAt(position: number): number {
     const slice = position >>> this.#sliceShift;
     let known = this.#slices[slice]!;
-    if (known === 0) known = this.#lookInto(slice);
+    if (known === 0) known = this.#fillSlice(slice);
     if (known > 0) return known - 1;
     const { positions, owners, length } = this;
     const unsigned = position >>> 0;
-    // Whether the position lies behind the first point of its slice is a toss-up, so that is added and not branched on.
-    // Few slices hold a second one.
+    // Whether the position is past the slice's first point is unpredictable, so the comparison is added instead of branched
+    // on. Few slices contain a second point.
     let point = ~known;
     point += +(positions[point]! < unsigned);
     if (point < length && positions[point]! < unsigned) point = this.#searchNear(position, point + 1);
@@ -95,9 +99,9 @@ export class Points {
   }
 
   /**
-   * A copy with one more member. O(points).
+   * Returns a copy with one member added. O(points).
    *
-   * @param member - the newcomer's index; members from there on move up by one
+   * @param member - index of the new member; existing indexes from there on increase by one
    * @param newPositions - in ascending order
    * @throws {RangeError} beyond {@link MAX_POINTS}
    */
@@ -111,18 +115,18 @@ export class Points {
       const position = newPositions[added]!;
       const end = this.#insertionPoint(position, member);
       positions.set(this.positions.subarray(copied, end), copied + added);
-      copyOwnersUp(this.owners, owners, copied, end, added, member);
+      copyRenumberedOwners(this.owners, owners, copied, end, added, member);
       positions[end + added] = position;
       owners[end + added] = member;
       copied = end;
     }
     positions.set(this.positions.subarray(copied), copied + newPositions.length);
-    copyOwnersUp(this.owners, owners, copied, this.length, newPositions.length, member);
+    copyRenumberedOwners(this.owners, owners, copied, this.length, newPositions.length, member);
     return new Points(positions, owners);
   }
 
   /**
-   * A copy without one member; members after it move down by one. O(points).
+   * Returns a copy with one member removed. Higher member indexes decrease by one. O(points).
    *
    * @param count - how many points the member has
    */
@@ -131,20 +135,20 @@ export class Points {
     const keptLength = this.length - count;
     const keptPositions = new Uint32Array(keptLength);
     const keptOwners = new Uint16Array(keptLength);
-    // Owners come in random order, and a mispredicted branch costs more than all else here. So each point is copied, and
-    // the next one is put on top of it if it should not have been.
+    // Owners are in random order, so a branch on them would be mispredicted and dominate this loop. Instead, every point is
+    // copied, and a point of the removed member is overwritten by the next one.
     for (let i = 0, kept = 0; kept < keptLength; i++) {
       const owner = owners[i]!;
       keptPositions[kept] = positions[i]!;
-      // One less if owner > member.
+      // Subtracts one if owner > member, without a branch.
       keptOwners[kept] = owner - ((member - owner) >>> 31);
       kept += +(owner !== member);
     }
     return new Points(keptPositions, keptOwners);
   }
 
-  /** Fills in what {@link memberAt} has to know of a slice. @returns the entry */
-  #lookInto(slice: number): number {
+  /** Computes, caches and returns the lookup table entry of a slice. */
+  #fillSlice(slice: number): number {
     const first = this.at(slice << this.#sliceShift);
     const isInside = this.positions[first]! >>> this.#sliceShift === slice;
     const entry = isInside ? ~first : this.owners[first]! + 1;
@@ -152,7 +156,7 @@ export class Points {
     return entry;
   }
 
-  /** {@link #search} from the point `low` on, in steps by the logarithm of how far the result lies. */
+  /** Galloping search that starts at point `low`. It takes O(log d) steps, where d is the distance to the result. */
   #searchNear(position: number, low: number): number {
     const { positions, length } = this;
     const unsigned = position >>> 0;
@@ -161,7 +165,7 @@ export class Points {
     return this.#search(position, low + (distance >>> 1), Math.min(low + distance, length));
   }
 
-  /** The first point at or after `position` of those from `low` to `high` − 1; `high` when there is none. */
+  /** Binary search for the first point in [low, high) at or after `position`. Returns `high` when there is none. */
   #search(position: number, low: number, high: number): number {
     const positions = this.positions;
     const unsigned = position >>> 0;
@@ -173,7 +177,7 @@ export class Points {
     return low;
   }
 
-  /** The first old point that belongs behind a new one at `position`, whose member takes the index `member`. */
+  /** Returns the index at which a new point must be inserted to keep the (position, member) order. */
   #insertionPoint(position: number, member: number): number {
     const { positions, owners, length } = this;
     let i = this.#search(position, 0, length);
@@ -182,8 +186,8 @@ export class Points {
   }
 }
 
-/** Copies `from[start]` to `from[end - 1]` by `shift` places, counting members from `member` on up by one. */
-function copyOwnersUp(
+/** Copies `from[start]` to `from[end - 1]` into `to`, offset by `shift`, and increments member indexes ≥ `member`. */
+function copyRenumberedOwners(
   from: Uint16Array,
   to: Uint16Array,
   start: number,
@@ -193,7 +197,7 @@ function copyOwnersUp(
 ): void {
   for (let i = start; i < end; i++) {
     const owner = from[i]!;
-    // One more if owner ≥ member, without a branch.
+    // Adds one if owner ≥ member, without a branch.
     to[i + shift] = owner + ((member - 1 - owner) >>> 31);
   }
 }
@@ -204,7 +208,7 @@ export function assertPointsFit(count: number): void {
     throw new RangeError(`expected at most ${MAX_POINTS} points on a ring, got ${count}`);
 }
 
-/** Eight to sixteen slices for each point, from 2^8 to 2^16 in all. */
+/** Returns log2 of the number of slices: 8 to 16 slices per point, clamped to between 2^8 and 2^16 slices. */
 function sliceBits(length: number): number {
   return Math.min(16, Math.max(8, 35 - Math.clz32(length)));
 }

@@ -4,12 +4,12 @@ import type { Points } from "./points.ts";
 /**
  * Walks the ring clockwise and picks distinct members, spread over zones.
  *
- * Problem: the first n distinct members clockwise may all stand in one rack. Skipping every member of a zone already
- * taken fails once n exceeds the number of zones. Idea: go in rounds. In round k a zone may hold at most k picks; a
- * round ends as soon as it has picked all that its limit allows. With enough zones the first round is the only one, with
- * fewer the picks are as even over them as their sizes permit, and without zones it is the plain walk.
+ * The first n distinct members clockwise may all be in one zone, and skipping zones that were already picked fails once n
+ * exceeds the number of zones. The walk therefore runs in rounds. In round k each zone may have at most k picks, and the
+ * round ends when no more picks fit that limit. With enough zones, one round is enough. With fewer, the picks are spread as
+ * evenly as the zone sizes allow. Without zones, this is the plain clockwise walk.
  *
- * Keeps scratch arrays, so one instance serves one call at a time; the ring never calls back while it walks.
+ * An instance reuses scratch arrays and is not reentrant. That is safe because no user code runs during a walk.
  */
 export class PreferenceWalk {
   /** The picks of the last walk, in order; entries beyond the count it returned are stale. */
@@ -17,7 +17,7 @@ export class PreferenceWalk {
 
   readonly #points: Points;
   readonly #zoneOf: Uint16Array;
-  /** `#reachable[k]`: how many members can be picked while no zone may hold more than k. */
+  /** `#reachable[k]` is the number of members that can be picked with at most k picks per zone. */
   readonly #reachable: number[];
   readonly #taken: Uint8Array;
   readonly #picksOfZone: Uint16Array;
@@ -35,7 +35,7 @@ export class PreferenceWalk {
   /**
    * Picks up to `n` members into {@link picked}, starting with point `start`.
    *
-   * @returns how many: `n`, or all members if there are fewer
+   * @returns the number of picks: `n`, or the number of members if that is smaller
    */
   from(start: number, n: number): number {
     this.#taken.fill(0);
@@ -78,7 +78,7 @@ function numberZones(members: readonly Member[]): { zoneOf: Uint16Array; zoneSiz
   return { zoneOf, zoneSizes };
 }
 
-/** See `#reachable`. O(members): a zone of size s lets one more in at each limit from 1 to s. */
+/** Computes `#reachable` in O(members). A zone of size s allows one more pick at each limit from 1 to s. */
 function reachableByLimit(zoneSizes: readonly number[]): number[] {
   const reachable = [0];
   for (const size of zoneSizes) {

@@ -4,22 +4,22 @@ import { RingError } from "./errors.ts";
 /**
  * A function from keys to positions on the ring, the integers from 0 to 2³² − 1.
  *
- * Labels of members and keys go through the same function. It must be pure and equal on every machine that shares the
- * ring. Results are taken modulo 2³².
+ * The same function hashes keys and the labels of points (`${id}#${i}`). It must be pure, and identical on every machine
+ * that shares the ring. Results are taken modulo 2³².
  */
 export interface RingHash {
-  /** How the parameters of a ring refer to it; not empty. */
+  /** The non-empty name by which `RingParameters.hash` selects this hash. */
   readonly name: string;
 
   /**
-   * @param key - text counts as its UTF-8 bytes
-   * @param seed - from the ring's parameters, the same 32 bits as a signed integer
+   * @param key - a string is hashed as its UTF-8 bytes
+   * @param seed - the ring's seed, converted to a signed 32-bit integer
    */
   position(key: string | Uint8Array, seed: number): number;
 
   /**
-   * For a hash that depends on the key's CRC-32 alone: `position(key, seed)` from that CRC. The ring then finds a host's
-   * bucket without building the key as a string.
+   * Computes `position(key, seed)` from the key's CRC-32. Implement it if the hash depends only on that CRC. The ring can
+   * then look up a host's bucket without building the key string.
    *
    * @param crc32 - a signed 32-bit integer
    */
@@ -27,7 +27,7 @@ export interface RingHash {
 }
 
 /**
- * The finaliser of MurmurHash3 (32 bit): a bijection in which each bit of the input reaches each bit of the result.
+ * The 32-bit finaliser of MurmurHash3: a bijection in which every input bit affects every output bit.
  *
  * @returns an unsigned 32-bit integer
  */
@@ -44,8 +44,8 @@ function signedFmix32(value: number): number {
 }
 
 /**
- * CRC-32, xor seed, then {@link fmix32}: the default. CRC-32 alone is linear: labels that differ in a few characters
- * land on related positions, and the shares of the members suffer for it.
+ * The default hash: CRC-32, XOR with the seed, then {@link fmix32}. CRC-32 alone is linear, so similar labels get
+ * correlated positions, which makes the members' shares uneven.
  */
 const mixedCrc32: RingHash = {
   name: "crc32-fmix32",
@@ -53,7 +53,7 @@ const mixedCrc32: RingHash = {
   positionOfCrc32: (crc32, seed) => signedFmix32(crc32 ^ seed),
 };
 
-/** CRC-32 xor seed and nothing more, for rings that must agree with systems that do the same. */
+/** Plain CRC-32 XOR the seed, for compatibility with other systems that use it. */
 const plainCrc32: RingHash = {
   name: "crc32",
   position: (key, seed) => signedCrc32(key) ^ seed,

@@ -10,19 +10,19 @@ import { PreferenceWalk } from "./preference.ts";
 import { type RingHash, ringHashByName } from "./ring-hash.ts";
 import { encodeRing, type RingRecord } from "./serialized-ring.ts";
 
-/** What {@link createRing} takes. */
+/** Options of {@link createRing}. */
 export interface RingOptions {
-  /** In any order: the ring does not depend on it. Default none. */
+  /** The initial members, in any order. Default: none. */
   readonly members?: Iterable<MemberOptions>;
 
-  /** Each one left out has its default. */
+  /** Omitted parameters take their defaults. */
   readonly parameters?: Partial<RingParameters>;
 
-  /** Hashes that `parameters.hash` may name besides the built-in ones. */
+  /** Custom hashes that `parameters.hash` may name in addition to the built-in ones. */
   readonly hashes?: readonly RingHash[];
 }
 
-/** A stretch of the key space whose keys all have the same owners. */
+/** A range of the key space whose keys all have the same owners. */
 export interface Arc {
   /** First position. */
   readonly start: number;
@@ -34,30 +34,31 @@ export interface Arc {
   readonly owners: readonly string[];
 }
 
-/** Positions are the integers from 0 to one less than this. */
+/** Number of positions on the ring. They run from 0 to KEY_SPACE − 1. */
 const KEY_SPACE = 2 ** 32;
 
 /**
- * A snapshot of a consistent-hash ring: a pure function of members and parameters, equal on every machine.
+ * An immutable consistent-hash ring. It is a pure function of members and parameters, so it is identical on every machine.
+ * Create one with {@link createRing}.
  *
- * A key's owner is the member of the first point at or clockwise after the key's position. Instances never change;
- * {@link add} and {@link remove} return new ones, so a ring never changes while it is used. Made by {@link createRing}.
+ * A key's owner is the member of the first point at or clockwise after the key's position. {@link add} and {@link remove}
+ * return new instances, so a ring never changes while it is in use.
  *
- * @see Karger et al., "Consistent Hashing and Random Trees", 1997. We differ in weights, in zones, and in a stated
- * order where points collide.
+ * @see Karger et al., "Consistent Hashing and Random Trees", 1997. This implementation adds weights, zones, and a defined
+ *   order for colliding points.
  */
 export class HashRing {
-  /** In bytewise order of their ids. Frozen. */
+  /** The members, sorted bytewise by id. The array is frozen. */
   readonly members: readonly Member[];
 
-  /** Frozen. */
+  /** The parameters with defaults filled in. The object is frozen. */
   readonly parameters: RingParameters;
 
   readonly #hash: RingHash;
-  /** As hashes take it: signed, so that passing it on never allocates. */
+  /** The seed as a signed 32-bit integer, which V8 can pass to the hash without allocating. */
   readonly #seed: number;
   readonly #points: Points;
-  /** Of {@link members}, in their order. */
+  /** The ids of {@link members}, in the same order. */
   readonly #ids: readonly string[];
   #walk: PreferenceWalk | undefined;
   #fingerprint: string | undefined;
@@ -96,24 +97,23 @@ export class HashRing {
   }
 
   /**
-   * 16 hexadecimal digits that are equal for equal rings (parameters, members, points) and, but for a collision of 64
-   * bits, for no others. Brokers compare it to learn whether they speak of the same ring. The README states its bytes.
-   * Computed once, in O(points).
+   * A 64-bit digest of the parameters, members and points, as 16 hexadecimal digits. Processes compare it to check that
+   * they use the same ring. docs/formats/ring.md specifies it. It is computed on first use, in O(points).
    */
   get fingerprint(): string {
     this.#fingerprint ??= fingerprintOf(this.#record(), this.#points);
     return this.#fingerprint;
   }
 
-  /** O(log members). */
+  /** Returns whether a member has this id. O(log members). */
   has(id: string): boolean {
     const index = this.#indexOf(id);
     return this.members[index]?.id === id;
   }
 
   /**
-   * A ring with one more member. Of the keys, only those that the newcomer owns change owner. O(points), without sorting
-   * what is already there.
+   * Returns a ring with `member` added. The only keys that change owner are those that the new member owns. O(points),
+   * because existing points are not sorted again.
    *
    * @throws {RingError} RING_DUPLICATE_MEMBER when the id is taken; to change a weight or a zone, remove and add
    * @throws {TypeError | RangeError} when a field of the member is not valid
@@ -129,7 +129,7 @@ export class HashRing {
   }
 
   /**
-   * A ring with one member less. Of the keys, only those that it owned change owner. O(points).
+   * Returns a ring without the given member. The only keys that change owner are those that it owned. O(points).
    *
    * @throws {RingError} RING_UNKNOWN_MEMBER when no member has this id
    */
@@ -144,24 +144,24 @@ export class HashRing {
   }
 
   /**
-   * Where a key lies, from 0 to 2³² − 1.
+   * Returns the position of a key, from 0 to 2³² − 1.
    *
-   * @param key - text counts as its UTF-8 bytes
+   * @param key - a string is hashed as its UTF-8 bytes
    */
   position(key: string | Uint8Array): number {
     return this.#hash.position(key, this.#seed) >>> 0;
   }
 
-  /** Where the key `${hostId}:${bucketStart}` lies; with a built-in hash the string is never built. */
+  /** Returns the position of the key `${hostId}:${bucketStart}`. With a built-in hash, the string is never built. */
   positionOfBucket(hostId: string, bucketStart: number): number {
     return this.#positionOfBucket(hostId, bucketStart) >>> 0;
   }
 
   /**
-   * The member that owns a key, or undefined when the ring is empty. O(1) expected besides hashing the key; no
-   * allocation.
+   * Returns the member that owns a key, or undefined when the ring is empty. Apart from hashing the key, it takes expected
+   * O(1) time. It does not allocate.
    *
-   * @param key - text counts as its UTF-8 bytes
+   * @param key - a string is hashed as its UTF-8 bytes
    * @example
    * createRing({ members: [{ id: "a" }, { id: "b" }] }).owner("session:42");
    */
@@ -170,45 +170,45 @@ export class HashRing {
   }
 
   /**
-   * The member that owns a host's report of a given time: `owner(shardKey(hostId, bucketStart(…)))`, without building
-   * the string. No allocation with a built-in hash.
+   * Returns the member that owns a host's report at a timestamp. It equals `owner(shardKey(hostId, bucketStart(…)))`, but
+   * with a built-in hash it builds no string and does not allocate.
    *
    * @param timestampMs - integer milliseconds since the epoch
-   * @throws {RangeError} when `timestampMs` is no integer that a `Date` can hold
+   * @throws {RangeError} when `timestampMs` is not an integer in the range of a `Date`
    */
   ownerOf(hostId: string, timestampMs: number): string | undefined {
     return this.#ownerAt(this.#positionOf(hostId, timestampMs));
   }
 
   /**
-   * The member that owns a bucket whose start is known: `owner(shardKey(hostId, bucketStart))`, without building the
-   * string. No allocation with a built-in hash.
+   * Returns the member that owns the host's bucket with the given start. It equals `owner(shardKey(hostId, bucketStart))`,
+   * but with a built-in hash it builds no string and does not allocate.
    *
-   * @param bucketStart - a safe integer, as `bucketStart` gives it; used as it is
-   * @throws {RangeError} when it is none
+   * @param bucketStart - a result of the `bucketStart` function; it is not rounded to a bucket boundary
+   * @throws {RangeError} when `bucketStart` is not a safe integer
    */
   ownerOfBucket(hostId: string, bucketStart: number): string | undefined {
     return this.#ownerAt(this.#positionOfBucket(hostId, bucketStart));
   }
 
   /**
-   * The `n` members that hold a key, the owner first: the preference list. Distinct; in distinct zones where there are
-   * `n` of them, otherwise as even over the zones as their sizes permit. Shorter than `n` when the ring has
-   * fewer members. The array is the caller's.
+   * Returns a key's preference list: `n` distinct members, starting with the owner. They are in distinct zones if there are
+   * at least `n` zones, and otherwise spread as evenly as the zone sizes allow. The list is shorter than `n` when the ring
+   * has fewer members. The caller may modify the array.
    *
    * @param n - from 1 to 65,536; default is the ring's `replicationFactor`
-   * @throws {RangeError} for another `n`
+   * @throws {RangeError} when `n` is out of range
    */
   owners(key: string | Uint8Array, n: number = this.parameters.replicationFactor): string[] {
     return this.#ownersAt(this.#hash.position(key, this.#seed), n);
   }
 
-  /** {@link owners} for a host's report of a given time; errors as {@link ownerOf}. */
+  /** Like {@link owners}, for a host's report at a timestamp. It also throws the errors of {@link ownerOf}. */
   ownersOf(hostId: string, timestampMs: number, n: number = this.parameters.replicationFactor): string[] {
     return this.#ownersAt(this.#positionOf(hostId, timestampMs), n);
   }
 
-  /** {@link owners} for a bucket whose start is known; errors as {@link ownerOfBucket}. */
+  /** Like {@link owners}, for the host's bucket with the given start. It also throws the errors of {@link ownerOfBucket}. */
   ownersOfBucket(
     hostId: string,
     bucketStart: number,
@@ -218,8 +218,8 @@ export class HashRing {
   }
 
   /**
-   * The exact share of the key space that each member owns, from 0 to 1; they sum to 1. In the order of
-   * {@link members}. O(points).
+   * Returns the exact share of the key space that each member owns, in the order of {@link members}. The shares sum to 1.
+   * O(points).
    */
   shares(): Map<string, number> {
     const { positions, owners, length } = this.#points;
@@ -235,8 +235,8 @@ export class HashRing {
   }
 
   /**
-   * The whole key space as a list of arcs, ascending and without gaps, with the `n` owners of each. Neighbours differ
-   * in their owners. O(points × n) and more where zones are few; for planning, not for the path of a request.
+   * Returns the whole key space as ascending, contiguous arcs, each with its `n` owners. Adjacent arcs have different
+   * owners. It takes O(points × n), or more with few zones, so use it for planning and not for each request.
    *
    * @param n - from 1 to 65,536; default is the ring's `replicationFactor`
    */
@@ -263,8 +263,8 @@ export class HashRing {
   }
 
   /**
-   * Members and parameters as canonical JSON with a format version and the fingerprint; `deserializeRing` reads it.
-   * Equal rings give equal text.
+   * Returns the members, parameters, format version and fingerprint as canonical JSON, which `deserializeRing` parses.
+   * Equal rings produce equal strings.
    */
   serialize(): string {
     return encodeRing(this.#record(), this.fingerprint);
@@ -274,7 +274,7 @@ export class HashRing {
     return { parameters: this.parameters, members: this.members };
   }
 
-  /** Where `id` stands in {@link members}, or would. */
+  /** Returns the index of `id` in {@link members}, or its insertion point if it is absent. */
   #indexOf(id: string): number {
     let low = 0;
     let high = this.members.length;
@@ -286,7 +286,7 @@ export class HashRing {
     return low;
   }
 
-  // Between these, times travel as two small integers: see signedCrc32OfBucket.
+  // The next three methods pass a timestamp as two small integers to avoid an allocation; see signedCrc32OfBucket.
 
   #positionOf(hostId: string, timestampMs: number): number {
     const hostCrc32 = signedCrc32(hostId);
@@ -329,18 +329,18 @@ export class HashRing {
 }
 
 /**
- * Builds a ring. O(points × log points); later changes are cheaper by {@link HashRing.add} and {@link HashRing.remove},
- * and give the same ring.
+ * Builds a ring in O(points × log points). For later changes, {@link HashRing.add} and {@link HashRing.remove} are cheaper
+ * and give the same result.
  *
  * @throws {RingError} RING_DUPLICATE_MEMBER, RING_UNKNOWN_HASH
  * @throws {TypeError} when a field has the wrong type
- * @throws {RangeError} when a value is out of its range, or the ring beyond 65,536 members or 4,194,304 points
+ * @throws {RangeError} when a value is out of range, or the ring would exceed 65,536 members or 4,194,304 points
  */
 export function createRing(options?: RingOptions): HashRing {
   return HashRing.create(options);
 }
 
-/** Unsorted. Labels are the same for every hash, so a change of hash moves points and renames nothing. */
+/** Returns the unsorted positions of a member's points. Point i is at the hash of the label `${id}#${i}`. */
 function positionsOf(member: Member, { vnodes, seed }: RingParameters, hash: RingHash): Uint32Array {
   const positions = new Uint32Array(pointCount(member, vnodes));
   for (let i = 0; i < positions.length; i++) positions[i] = hash.position(`${member.id}#${i}`, seed | 0);

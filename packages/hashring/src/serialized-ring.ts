@@ -1,14 +1,14 @@
 import type { Member } from "./member.ts";
 import type { RingParameters } from "./parameters.ts";
 
-/** All that a ring follows from. */
+/** The data that fully determines a ring. */
 export interface RingRecord {
   readonly parameters: RingParameters;
   /** In bytewise order of their ids. */
   readonly members: readonly Member[];
 }
 
-/** The version that {@link encodeRing} writes. A reader takes this and every earlier one. */
+/** The format version that {@link encodeRing} writes. The reader must accept this and every earlier version. */
 export const FORMAT_VERSION = 1;
 
 /** The record as canonical JSON: no spaces, fields in the order below, numbers as ECMAScript prints them. */
@@ -16,7 +16,7 @@ export function encodeRecord(record: RingRecord): string {
   return JSON.stringify(canonical(record));
 }
 
-/** The record as canonical JSON, behind format version and fingerprint. */
+/** The record as canonical JSON, preceded by the format version and the fingerprint. */
 export function encodeRing(record: RingRecord, fingerprint: string): string {
   return JSON.stringify({ version: FORMAT_VERSION, fingerprint, ...canonical(record) });
 }

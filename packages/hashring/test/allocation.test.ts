@@ -6,14 +6,14 @@ import type { HeapGrowth } from "./heap-growth.ts";
 
 const program = path.join(import.meta.dirname, "heap-growth.ts");
 
-// 256 MiB of young generation hold all that a million lookups could allocate, so growth is what they did allocate.
+// A young generation of 256 MiB avoids any GC during a million lookups, so heap growth equals the bytes allocated.
 const flags = [
   "--conditions=@mon/source",
   "--no-warnings",
   "--expose-gc",
   "--min-semi-space-size=256",
   "--max-semi-space-size=256",
-  // Compiled in the background, on a busy machine, a function may come too late for the measurement.
+  // On a busy machine, background compilation could finish too late for the measurement.
   "--no-concurrent-recompilation",
 ];
 
@@ -23,7 +23,7 @@ describe("a million lookups", async () => {
   const { "string that is built": control, ...kinds } = grown;
 
   it.each(Object.entries(kinds))("allocate nothing: %s", (_, bytes) => {
-    // The smallest object takes twelve bytes. What is less than one is the process's own.
+    // The smallest object takes twelve bytes, so less than one byte per lookup is background noise.
     expect(bytes).toBeLessThan(lookups);
   });
 

@@ -14,7 +14,7 @@ export function check<T>(property: fc.IProperty<T>, numRuns = 100): void {
   });
 }
 
-/** Prefixes of each other, one character apart, label-like, beyond ASCII, colliding. */
+/** Difficult ids: prefixes of each other, near duplicates, ids that look like point labels, non-ASCII and colliding ids. */
 const hostileIds: readonly string[] = [
   "a",
   "aa",

@@ -7,7 +7,7 @@ const SETS = 1000;
 
 const computed = new Map<string, number[]>();
 
-/** The heaviest member's share over the mean share, for many sets of realistic names, ascending. Exact, not sampled. */
+/** Returns the exact ratio of the largest share to the mean share, for many sets of realistic names, in ascending order. */
 function heaviest(nodes: number, hash: string): number[] {
   const name = `${nodes} ${hash}`;
   const random = createRandom(1);

@@ -16,7 +16,7 @@ describe("a bucket's start (R5)", () => {
         const start = bucketStart(hostId, timestampMs, shardBucketMs);
         expect(start).toBe(oracleBucketStart(hostId, timestampMs, shardBucketMs));
         expect(timestampMs - start).toBeLessThan(shardBucketMs);
-        // The bucket of the earliest time there is begins before it.
+        // The bucket of the earliest valid timestamp starts outside the valid range.
         if (start <= -8_640_000_000_000_000) return;
         expect(bucketStart(hostId, start, shardBucketMs)).toBe(start);
         expect(bucketStart(hostId, start - 1, shardBucketMs)).toBe(start - shardBucketMs);

@@ -3,22 +3,22 @@ import { createRing, type HashRing } from "../src/index.ts";
 // A program for allocation.test.ts: prints, as JSON, by how many bytes the heap grew over a million lookups of each kind.
 // It must run with a young generation so large that nothing is collected meanwhile, and with --expose-gc.
 
-/** What it prints. */
+/** The JSON that this program prints. */
 export interface HeapGrowth {
   readonly lookups: number;
-  /** What was found, so that no compiler can leave the work out. */
+  /** A value computed from the results, so that the JIT compiler cannot eliminate the lookups. */
   readonly computed: number;
-  /** In bytes, by kind of lookup. */
+  /** Heap growth in bytes, by kind of lookup. */
   readonly grown: Readonly<Record<string, number>>;
 }
 
 const LOOKUPS = 1_000_000;
 const KEYS = 10_000;
 
-/** Flat, as they come from a socket: the first look at a concatenated string would copy it. */
+/** Flattens a string, like one read from a socket. V8 would copy a concatenated string on first access. */
 const flat = (text: string): string => Buffer.from(text).toString("latin1");
 const hosts = Array.from({ length: KEYS }, (_, i) => flat(`web-${i}`));
-/** Times beside a text, because an array of nothing but numbers would make a new object of each that is passed on. */
+/** Timestamps are paired with a string, because reading from an array of only doubles allocates a heap number. */
 const reports = hosts.map((host, i): [string, number] => [host, 1_700_000_000_000 + i * 3_600_000]);
 const oldReports = hosts.map((host, i): [string, number] => [host, 700_000_000_000 + i * 3_600_000]);
 const wideHosts = hosts.map((host) => Buffer.from(`höst-${host}`).toString());
@@ -32,7 +32,7 @@ const emptyRing: HashRing = createRing();
 
 let lengths = 0;
 
-/** Kinds of lookups, from the key's index. Each names its ring, so that later ones meet what earlier ones compiled. */
+/** Kinds of lookup, each taking a key index. Later kinds run on code that V8 has optimised for the earlier ones. */
 const kinds: Readonly<Record<string, (i: number) => void>> = {
   string: (i) => {
     lengths += ring.owner(keys[i]!)!.length;
@@ -75,7 +75,7 @@ function growth(lookup: (i: number) => void, lookups: number): number {
 }
 
 const grown = Object.entries(kinds).map(([kind, lookup]): [string, number] => {
-  // Until the compiler has seen enough of it, the interpreter's own work is on the heap.
+  // Warm up first, because interpreted code allocates.
   for (let warm = 0; warm < 3; warm++) growth(lookup, LOOKUPS / 10);
   return [kind, growth(lookup, LOOKUPS)];
 });

@@ -2,7 +2,7 @@ import { createHash } from "node:crypto";
 import CRC32 from "crc-32";
 import type { RingHash } from "../src/index.ts";
 
-/** The ring as its rules read, slowly: no sorting, no index, no code shared with the package. */
+/** A slow, literal implementation of the ring's specification. It has no index and shares no code with the package. */
 
 export interface OracleMember {
   id: string;
@@ -41,7 +41,7 @@ export function oraclePosition(key: Uint8Array, hash: string, seed: number): num
   return hash === "crc32" ? seeded : oracleFmix32(seeded);
 }
 
-/** A hash with 32 positions in all, so that points collide all the time. It leaves the ring to build bucket keys. */
+/** A hash with only 32 positions, so that points often collide. It has no `positionOfCrc32`, so the ring builds bucket keys. */
 export const coarseHash: RingHash = {
   name: "coarse",
   position: (key, seed) => coarsen((CRC32.buf(Buffer.from(key), 0) ^ seed) >>> 0),
@@ -51,7 +51,7 @@ function coarsen(position: number): number {
   return (position & 0xf8000000) >>> 0;
 }
 
-/** Start of a bucket in BigInt, where floored division cannot be rounded. */
+/** Computes the start of a bucket in BigInt, which has no rounding errors. */
 export function oracleBucketStart(hostId: string, timestampMs: number, shardBucketMs: number): number {
   const b = BigInt(shardBucketMs);
   const o = BigInt(oracleFmix32(CRC32.str(hostId))) % b;
@@ -63,7 +63,7 @@ export function oracleBucketStart(hostId: string, timestampMs: number, shardBuck
 export class OracleRing {
   readonly members: OracleMember[];
   readonly parameters: OracleParameters;
-  /** In no useful order. */
+  /** The points, unsorted. */
   readonly points: Point[] = [];
 
   constructor(members: OracleMember[], parameters: OracleParameters) {
@@ -90,7 +90,7 @@ export class OracleRing {
     return best?.id;
   }
 
-  /** All members by distance; then rounds that raise the number a zone may hold. */
+  /** Sorts all members by distance, then picks in rounds that each allow one more member per zone. */
   owners(position: number, n: number): string[] {
     const byDistance = this.points.toSorted((a, b) => compareFrom(position, a, b));
     const candidates = [...new Set(byDistance.map((point) => point.id))];
@@ -131,7 +131,7 @@ export class OracleRing {
   }
 }
 
-/** By distance clockwise from a position; at the same distance by id, bytewise. */
+/** Orders points by clockwise distance from a position, and breaks ties bytewise by id. */
 export function compareFrom(position: number, a: Point, b: Point): number {
   const distance = clockwise(position, a.position) - clockwise(position, b.position);
   return distance === 0 ? Buffer.compare(Buffer.from(a.id), Buffer.from(b.id)) : distance;

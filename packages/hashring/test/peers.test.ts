@@ -12,7 +12,7 @@ function lost(ownerOf: (key: string) => string | undefined): number {
 }
 
 describe("npm node-hashring, once two of its positions collide", () => {
-  // The labels .14 and .43 of these, and two more, have equal hashes there.
+  // In that package, labels .14 and .43 of these two nodes have equal hashes, as do two more labels.
   const [first, second] = ["broker-611", "broker-898"];
 
   it("leaves keys without an owner in a ring that is built at once", () => {

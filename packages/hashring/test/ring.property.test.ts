@@ -16,13 +16,13 @@ function build(list: OracleMember[], parameters: Partial<OracleParameters> = {})
   return createRing({ members: list, parameters, hashes: [coarseHash] });
 }
 
-/** Every position where an answer may change, and both its neighbours. */
+/** Returns every position where the owner may change, and both its neighbours. */
 function criticalPositions(oracle: OracleRing): number[] {
   const around = oracle.points.flatMap(({ position }) => [position - 1, position, position + 1]);
   return [...new Set([0, 2 ** 32 - 1, ...around])].filter((position) => position >= 0 && position < 2 ** 32);
 }
 
-/** Puts the key "@" and a number right at that position, and labels where the default does, with bits masked out. */
+/** A hash that puts the key `@N` at position N. Point labels get the default hash, ANDed with `mask`. */
 function namedPosition(mask: number): RingHash {
   return {
     name: "named-position",
@@ -58,7 +58,7 @@ describe("a ring", () => {
   });
 
   it("gives the same owners when a stretch of the key space is asked for first and ever after, at every edge", () => {
-    // Points all over the key space; crowded into a small part of it; crowded at both of its ends.
+    // The masks spread points over the key space, crowd them into a small part, or crowd them at both ends.
     const masks = fc.constantFrom(-1, 0xffff, 0x8000_ffff | 0);
     check(
       fc.property(members({ maxLength: 6 }), fc.constantFrom(1, 7, 40, 150), masks, (list, vnodes, mask) => {

@@ -192,7 +192,7 @@ describe("parameters", () => {
 });
 
 describe("a ring of more than 32,767 points", () => {
-  // What it remembers of its points no longer fits 16 bits.
+  // With this many points, the entries of the lookup table no longer fit in 16 bits.
   const members = Array.from({ length: 40 }, (_, i) => ({ id: `broker-${i}`, weight: 6 }));
   const ring = createRing({ members });
 

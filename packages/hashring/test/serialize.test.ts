@@ -28,7 +28,7 @@ interface SerializedRing {
   members?: unknown;
 }
 
-/** The ring's text, read as JSON, changed and written again. */
+/** Returns the serialized ring after applying `change` to its parsed JSON. */
 function altered(change: (record: SerializedRing) => void): string {
   const record: SerializedRing = JSON.parse(ring.serialize());
   change(record);

@@ -43,7 +43,7 @@ export const ONE_POINT_IN_COMMON = ["59c33016", "48042b1d"] as const;
 /** Two ids with equal CRC-32, and therefore all points in common. */
 export const ALL_POINTS_IN_COMMON = ["broker-1jp6wk4", "broker-0ia0n4t"] as const;
 
-/** The same, where UTF-8 and UTF-16 disagree about which is smaller. In UTF-8 it is the first. */
+/** Two more ids with equal CRC-32, which UTF-8 and UTF-16 order differently. In UTF-8, the first is smaller. */
 export const ORDERED_BY_UTF8 = ["～1ekaywc", "😀0f1b138"] as const;
 
 const plainParameters: OracleParameters = {
@@ -197,7 +197,7 @@ function createRingVector(
   };
 }
 
-/** JSON with one case a line, so that a change shows as the cases it touches. */
+/** Prints JSON with one case per line, so that a diff shows which cases changed. */
 export function printVectors(vectors: Vectors): string {
   const rings = vectors.rings.map(({ keys, ...ring }) => {
     const head = JSON.stringify(ring).slice(0, -1);
