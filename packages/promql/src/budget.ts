@@ -1,24 +1,24 @@
 import { PromqlError } from "./errors.ts";
 
-/** How a query shares its thread, ends early, and how much it may take. */
+/** Options for a query's cancellation, resource limits and yielding to the event loop. */
 export interface BudgetOptions {
-  /** Ends the query with `PROMQL_CANCELLED`: a time limit is an `AbortSignal.timeout`. Default: none. */
+  /** Cancels the query with `PROMQL_CANCELLED`. Use `AbortSignal.timeout` for a time limit. Default: none. */
   readonly signal?: AbortSignal;
-  /** Awaited every so often, so that the event loop gets its turn: `setImmediate` as a promise, for example. Default: none. */
+  /** Awaited periodically to yield to the event loop, for example a promisified `setImmediate`. Default: none. */
   readonly breathe?: () => Promise<void>;
   /**
-   * Samples that a query may read and values that it may compute, taken together. Default 50,000,000. Each takes up to 17 bytes
-   * while it is held, so this bounds a query's memory, too.
+   * Limit on the samples read plus the values computed by a query. Default 50,000,000. Each takes up to 17 bytes while it
+   * is in use, so this also bounds the query's memory.
    */
   readonly samplesMax?: number;
-  /** Series that a selector may have. Default 1,000,000. */
+  /** Limit on the series that one selector may match. Default 1,000,000. */
   readonly seriesMax?: number;
 }
 
-/** Work between two breaths, in looks at a sample: a few milliseconds. */
-const workPerBreath = 262_144;
+/** Work between two yields to the event loop, in sample visits. It amounts to a few milliseconds. */
+const workPerYield = 262_144;
 
-/** Counts what a query takes, and ends one that takes too much. */
+/** Tracks a query's resource use, enforces its limits, and tells it when to yield to the event loop. */
 export class Budget {
   readonly signal: AbortSignal | undefined;
   readonly #breathe: (() => Promise<void>) | undefined;
@@ -45,7 +45,7 @@ export class Budget {
     return this.#samples;
   }
 
-  /** Takes samples, before the memory for them is. @throws {PromqlError} PROMQL_TOO_LARGE */
+  /** Charges samples to the budget. Call it before allocating memory for them. @throws {PromqlError} PROMQL_TOO_LARGE */
   takeSamples(count: number): void {
     this.#samples += count;
     this.#work += count;
@@ -65,14 +65,14 @@ export class Budget {
     );
   }
 
-  /** Adds work done. @returns whether {@link Budget.breathe} is due */
-  isSpent(work: number): boolean {
+  /** Records work, and returns whether the caller should now await {@link Budget.yield}. */
+  shouldYield(work: number): boolean {
     this.#work += work;
-    return this.#work >= workPerBreath;
+    return this.#work >= workPerYield;
   }
 
-  /** @throws {PromqlError} PROMQL_CANCELLED */
-  async breathe(): Promise<void> {
+  /** Yields to the event loop, then checks for cancellation. @throws {PromqlError} PROMQL_CANCELLED */
+  async yield(): Promise<void> {
     this.#work = 0;
     await this.#breathe?.();
     this.assertNotCancelled();
@@ -83,7 +83,7 @@ export class Budget {
     if (this.signal?.aborted) throw this.#cancelled();
   }
 
-  /** What to throw for an error of the source: the cancellation, when that is what it stems from. */
+  /** Returns the error to throw for a failed query. Once the signal is aborted, a source's error becomes `PROMQL_CANCELLED`. */
   errorFrom(error: unknown): unknown {
     return this.signal?.aborted && !(error instanceof PromqlError) ? this.#cancelled() : error;
   }

@@ -1,32 +1,32 @@
-/** What went wrong, for programs. */
+/** Stable, machine-readable error codes. */
 export type PromqlErrorCode =
   /** The query is not valid PromQL; see {@link PromqlError.position}. Not retryable. */
   | "PROMQL_INVALID"
-  /** The query is valid, and its data does not allow it: series without a unique match, for example. */
+  /** The query is valid but cannot be evaluated on this data, for example because a vector match is ambiguous. */
   | "PROMQL_FAILED"
-  /** The query takes more than its budget. Retryable with a shorter range, a longer step or fewer series. */
+  /** The query exceeds its sample or series limit. Retry with a shorter range, a longer step or fewer series. */
   | "PROMQL_TOO_LARGE"
   /** The signal was aborted; its reason is the cause. */
   | "PROMQL_CANCELLED";
 
-/** A place in the text of a query. */
+/** A position in the query string. */
 export interface Position {
-  /** Characters before it. */
+  /** Zero-based character offset. */
   readonly offset: number;
-  /** From 1. */
+  /** One-based line number. */
   readonly line: number;
-  /** From 1. */
+  /** One-based column number. */
   readonly column: number;
 }
 
 /**
- * An error of a query; switch on {@link PromqlError.code}, never on the message. One that says `PROMQL_CANCELLED` is named
- * "AbortError". Errors of the source pass through as they are.
+ * A query error. Switch on {@link PromqlError.code}, never on the message. An error with the code `PROMQL_CANCELLED` has
+ * the name "AbortError". Errors of the source are not wrapped.
  */
 export class PromqlError extends Error {
   override readonly name: string;
   readonly code: PromqlErrorCode;
-  /** The part of the query that is to blame; always there with `PROMQL_INVALID`. */
+  /** Where in the query the error is. Always set for `PROMQL_INVALID`. */
   readonly position: Position | undefined;
 
   constructor(code: PromqlErrorCode, message: string, options: ErrorOptions & { position?: Position } = {}) {
@@ -36,7 +36,7 @@ export class PromqlError extends Error {
     this.position = options.position;
   }
 
-  /** An error of another copy of this package is known by its code: npm installs two where versions differ. */
+  /** Makes `instanceof` match by code, because npm may install several versions of this package side by side. */
   static override [Symbol.hasInstance](error: unknown): boolean {
     return this === PromqlError
       ? error instanceof Error && "code" in error && String(error.code).startsWith("PROMQL_")
@@ -44,14 +44,14 @@ export class PromqlError extends Error {
   }
 }
 
-/** Line and column of an offset. */
+/** Converts a character offset to a line and column. */
 export function positionAt(text: string, offset: number): Position {
   const before = text.slice(0, offset);
   const lineStart = before.lastIndexOf("\n") + 1;
   return { offset, line: before.split("\n").length, column: offset - lineStart + 1 };
 }
 
-/** A `PROMQL_INVALID` for a place in a query, worded as Prometheus does: `1:5: parse error: …`. */
+/** Creates a `PROMQL_INVALID` error at an offset, in Prometheus's format: `1:5: parse error: …`. */
 export function invalidAt(text: string, offset: number, message: string): PromqlError {
   const position = positionAt(text, offset);
   return new PromqlError("PROMQL_INVALID", `${position.line}:${position.column}: parse error: ${message}`, {

@@ -5,7 +5,7 @@
  * @packageDocumentation
  */
 
-/** The expressions. Their results keep `instance`, `job` and the other labels that a sender gives to all its series. */
+/** One PromQL expression per resource. Results keep `instance`, `job` and the sender's other target labels. */
 export interface HostResourceQueries {
   /** The share of all processors' time that was neither idle nor spent waiting for I/O, from 0 to 1. */
   readonly cpu: string;
@@ -22,11 +22,11 @@ export interface HostResourceQueries {
 }
 
 export interface HostResourceOptions {
-  /** Matchers that each selector gets, such as `instance=~"web-.*"`. Default: none. */
+  /** Matchers to add to every selector, such as `instance=~"web-.*"`. Default: none. */
   readonly matchers?: string;
-  /** The range in which a counter needs two samples. Default `5m`. */
+  /** The range of `rate` and `irate`. It must cover at least two samples. Default `5m`. */
   readonly rateRange?: string;
-  /** With it gauges are averaged over this range, and rates over theirs. Default: none, so that the last samples count. */
+  /** If set, gauges are averaged over this range, and rates over `rateRange`. By default, only the latest samples are used. */
   readonly meanRange?: string;
 }
 
@@ -72,7 +72,7 @@ function cpu(gauge: Select, rate: Select, lastRate: Select): string {
   const ratio = (matchers: string): string => gauge("system_cpu_utilization_ratio", matchers);
   const time = (matchers: string): string =>
     `sum without (cpu, state) (${rate("system_cpu_time_seconds_total", matchers)})`;
-  // `rate` is too low for a series that is younger than its range, which would make an idle machine look busy.
+  // `rate` underestimates a series that started within its range, which would make an idle machine look busy.
   const nodeIdle = lastRate("node_cpu_seconds_total", 'mode=~"idle|iowait"');
   return firstOf(
     `avg without (cpu_mode, cpu_logical_number) (${ratio('cpu_mode=~"busy|",state=""')})`,
@@ -84,7 +84,7 @@ function cpu(gauge: Select, rate: Select, lastRate: Select): string {
 
 function memory(gauge: Select): string {
   const used = gauge("system_memory_utilization_ratio", 'system_memory_state=~"used|",state=~"used|"');
-  // The Collector's other states are parts of these.
+  // The Collector's other memory states are subsets of the ones summed below.
   const usage = (states: string): string =>
     `sum without (state) (${gauge("system_memory_usage_bytes", `state=~"${states}"`)})`;
   return firstOf(
@@ -133,7 +133,7 @@ function network(rate: Select): string {
   return `sum without (device, network_interface_name, network_io_direction) ${all}`;
 }
 
-/** Where a sender has the metrics of several expressions, the first one applies. */
+/** Joins alternatives with `or`. If a sender has the metrics for several of them, the first one is used. */
 function firstOf(...expressions: readonly string[]): string {
   return `(${expressions.join(" or ")})`;
 }

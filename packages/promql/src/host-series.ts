@@ -3,8 +3,8 @@ import { Labels } from "./labels.ts";
 import type { LabelMatcher } from "./syntax/expression.ts";
 
 /**
- * The labels of a host's series as PromQL sees them: with the metric's name as `__name__`, and the host's id as `instance` where the
- * series has no such label. One that came without it from another program stays without.
+ * Returns the PromQL labels of a host's series. The metric name becomes `__name__`, and the host id becomes `instance`
+ * unless the series has that label. A series marked with `noInstance`, because it arrived without the label, gets none.
  */
 export function hostLabels(hostId: string, { name, labels }: Pick<Series, "name" | "labels">): Labels {
   const all = [{ name: "__name__", value: name }];
@@ -19,8 +19,8 @@ export function hostLabels(hostId: string, { name, labels }: Pick<Series, "name"
 }
 
 /**
- * Conditions as stores know them: a series is meant that meets one of these sets. A condition on `instance` is met by that label, or
- * where there is none by the host's id.
+ * Translates PromQL matchers into alternative sets of store matchers. A series is selected if it satisfies any one set. A
+ * matcher on `instance` applies to that label or, for series without it, to the host id.
  */
 export function hostMatchers(matchers: readonly LabelMatcher[]): readonly (readonly Matcher[])[] {
   const onInstance = matchers.filter(({ label }) => label === "instance");

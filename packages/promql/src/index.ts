@@ -1,6 +1,6 @@
 /**
- * PromQL over any source of series: parses queries, checks and formats them, and evaluates them at an instant or over a range of
- * time. No clock and no I/O of its own.
+ * A PromQL engine for any source of series. It parses, type-checks and formats queries, and evaluates instant and range
+ * queries. It uses no clock and does no I/O.
  *
  * @packageDocumentation
  */

@@ -1,6 +1,6 @@
 import { formatLabelName } from "./syntax/literals.ts";
 
-/** The labels of a series; `__name__` is the metric's name. Sorted by name, none empty, and never changed. */
+/** An immutable label set, sorted by name and without empty values. `__name__` is the metric name. */
 export class Labels {
   static readonly empty: Labels = new Labels([]);
   /** Name, value, name, value, … */
@@ -19,7 +19,7 @@ export class Labels {
     return new Labels(pairs);
   }
 
-  /** As {@link Labels.from}, for labels as stores have them. */
+  /** Like {@link Labels.from}, for the `{ name, value }` objects that stores use. */
   static of(labels: readonly { readonly name: string; readonly value: string }[]): Labels {
     const pairs: string[] = [];
     for (const { name, value } of labels) insert(pairs, name, value);
@@ -35,13 +35,13 @@ export class Labels {
     return left.length - right.length;
   }
 
-  /** Equal for equal labels, and for no others. */
+  /** A string that uniquely identifies the label set, for use as a map key. */
   get key(): string {
     this.#key ??= JSON.stringify(this.#pairs);
     return this.#key;
   }
 
-  /** All labels but the metric's name. Kept, with its key: rules ask for it of the same labels again and again. */
+  /** The labels without the metric name. The result is cached, because rules request it for the same labels repeatedly. */
   get nameless(): Labels {
     // The name is first unless a label starts with a capital letter, for example.
     this.#nameless ??=
@@ -57,7 +57,7 @@ export class Labels {
     return "";
   }
 
-  /** The same with a label set, or without it when the value is `""`. */
+  /** Returns these labels with one label set, or removed if `value` is `""`. */
   with(name: string, value: string): Labels {
     if (this.get(name) === value) return this;
     const pairs = this.#pairs;
@@ -70,12 +70,12 @@ export class Labels {
     );
   }
 
-  /** Only the labels named. */
+  /** Returns only the named labels. */
   only(names: ReadonlySet<string>): Labels {
     return this.#filtered((name) => names.has(name));
   }
 
-  /** All labels but those named. */
+  /** Returns all labels except the named ones. */
   without(names: ReadonlySet<string>): Labels {
     return this.#filtered((name) => !names.has(name));
   }
@@ -84,7 +84,7 @@ export class Labels {
     for (let i = 0; i < this.#pairs.length; i += 2) yield [this.#pairs[i]!, this.#pairs[i + 1]!];
   }
 
-  /** As a JSON object of names and values. */
+  /** Serialises the labels as a JSON object. */
   toJsonText(): string {
     const pairs = this.#pairs;
     let text = "{";
@@ -93,7 +93,7 @@ export class Labels {
     return `${text}}`;
   }
 
-  /** As Prometheus writes a series in errors: `{__name__="up", job="api"}`. */
+  /** Formats the labels as Prometheus does in errors: `{__name__="up", job="api"}`. */
   toString(): string {
     return `{${[...this].map(([name, value]) => `${formatLabelName(name)}=${JSON.stringify(value)}`).join(", ")}}`;
   }
@@ -107,7 +107,7 @@ export class Labels {
   }
 }
 
-/** Puts a label in its place, unless it is empty. Labels mostly come in order. */
+/** Inserts a label in sorted position, unless its value is empty. Insertion sort is fast, as labels are usually in order. */
 function insert(pairs: string[], name: string, value: string): void {
   if (value === "") return;
   let at = pairs.push(name, value) - 2;
@@ -119,7 +119,7 @@ function insert(pairs: string[], name: string, value: string): void {
   pairs[at + 1] = value;
 }
 
-/** A text as it stands between the quotes in JSON. */
+/** Escapes a string for JSON, without the surrounding quotes. */
 function escaped(text: string): string {
   return /^[ !#-[\]-~]*$/.test(text) ? text : JSON.stringify(text).slice(1, -1);
 }

@@ -14,7 +14,7 @@ export function mergeSeries(pieces: readonly SeriesSamples[]): SeriesSamples {
   return interleaved(mergeSeries(pieces.slice(0, half)), mergeSeries(pieces.slice(half)));
 }
 
-/** Whether a piece begins before another has ended. */
+/** Returns whether the time ranges of any two pieces overlap. */
 export function overlap(pieces: readonly SeriesSamples[]): boolean {
   return inOrder(pieces).some(
     (piece, i, all) => i > 0 && piece.timestampsMs[0]! <= all[i - 1]!.timestampsMs.at(-1)!,
@@ -33,7 +33,7 @@ function concatenated(pieces: readonly SeriesSamples[]): SeriesSamples {
   const skipped = pieces.some((piece) => piece.skipped !== undefined) ? new Float64Array(length) : undefined;
   let end = 0;
   for (const piece of inOrder(pieces)) {
-    // Between arrays of one type this copies bits, so stale markers stay.
+    // `set` copies raw bits between arrays of the same type, so stale markers are preserved.
     timestampsMs.set(piece.timestampsMs, end);
     values.set(piece.values, end);
     if (piece.skipped !== undefined) skipped!.set(piece.skipped, end);
@@ -68,7 +68,7 @@ function interleaved(a: SeriesSamples, b: SeriesSamples): SeriesSamples {
   };
 }
 
-/** The bits of values, the low word first. A stale marker is a NaN whose bits do not survive as a number. */
+/** Views the values as 32-bit words, low word first. A stale marker is a NaN whose bits may be lost if read as a number. */
 function wordsOf(values: Float64Array): Uint32Array {
   return new Uint32Array(values.buffer, values.byteOffset, 2 * values.length);
 }

@@ -4,15 +4,15 @@ import type { LabelMatcher } from "./syntax/expression.ts";
 
 /** Which samples a query reads. */
 export interface SelectRequest {
-  /** All must hold. */
+  /** A series must satisfy all matchers. */
   readonly matchers: readonly LabelMatcher[];
-  /** Only samples after this instant, in milliseconds since the Unix epoch. */
+  /** Exclusive start of the time range, in milliseconds since the Unix epoch. */
   readonly afterMs: number;
-  /** Only samples up to this instant, included. */
+  /** Inclusive end of the time range. */
   readonly untilMs: number;
-  /** Whether only the last of these samples is needed of each series; more do no harm. */
+  /** A hint that only the last sample of each series is needed. The source may return more. */
   readonly lastOnly: boolean;
-  /** Lets the source leave out samples; one that ignores it is right, too. */
+  /** Allows the source to omit samples that the query's windows do not need. The source may ignore it. */
   readonly reduction?: Reduction | undefined;
   readonly signal?: AbortSignal;
 }
@@ -20,30 +20,30 @@ export interface SelectRequest {
 /** The samples of a series. */
 export interface SeriesSamples {
   readonly labels: Labels;
-  /** Whole milliseconds since the Unix epoch, rising, no instant twice. */
+  /** Integer milliseconds since the Unix epoch, strictly ascending. */
   readonly timestampsMs: Float64Array;
-  /** Prometheus's stale marker, by its bits, ends a series until its next sample. */
+  /** The sample values. Prometheus's stale marker, a special NaN, ends the series until its next sample. */
   readonly values: Float64Array;
-  /** After a reduction: by entry, how many samples were left out before it. */
+  /** Set after a reduction: for each entry, the number of samples omitted before it. */
   readonly skipped?: Float64Array | undefined;
 }
 
 /** How much a selector reads. */
 export interface SelectEstimate {
   readonly series: number;
-  /** Some of them. */
+  /** The labels of some of the matching series. */
   readonly examples?: readonly Labels[];
-  /** Estimated; undefined where the source cannot tell. */
+  /** The estimated number of samples, or undefined if the source cannot estimate it. */
   readonly samples: number | undefined;
 }
 
 /** Where the samples of a query come from. */
 export interface SeriesSource {
   /**
-   * The series that match and have samples, each once and whole, some of them at a time: what is read next may wait until the
-   * last batch was used. The engine changes nothing of a batch.
+   * Yields the matching series that have samples, in batches. Each series appears once, with all its samples. The source
+   * may delay reading a batch until the previous one is consumed. The engine does not modify batches.
    */
   select(request: SelectRequest): AsyncIterable<readonly SeriesSamples[]>;
-  /** What {@link SeriesSource.select} would read, without reading samples. */
+  /** Estimates what {@link SeriesSource.select} would read, without reading samples. */
   estimate?(request: SelectRequest): Promise<SelectEstimate>;
 }

@@ -52,7 +52,7 @@ describe("an error names the place, and what to write", () => {
     ["{a=''}", "1:1", "at least one non-empty matcher"],
     ["1 > 2", "1:1", "write > bool"],
     ["histogram_sum(x)", "1:1", "native histograms"],
-    ["x anchored", "1:3", "younger than the PromQL of Prometheus 2.42"],
+    ["x anchored", "1:3", "newer than Prometheus 2.42"],
     ["", "1:1", "no expression found"],
   ])("%s", (query, place, message) => {
     expect(errorOf(query).message).toMatch(`${place}: parse error: `);

@@ -10,7 +10,7 @@ const folder = prometheusFolder();
 
 if (folder === undefined) console.log("Queries are not compared with Prometheus: it is not installed");
 
-/** Half a second off whole minutes, so that no window of a subquery begins at one of its instants. */
+/** The range is half a second off whole minutes, so that no subquery window starts exactly at one of the subquery's steps. */
 const range = { startMs: dataStartMs + 1_800_500, endMs: dataStartMs + 5_400_500, stepMs: 120_000 };
 
 describe.runIf(folder !== undefined)("beside Prometheus", () => {
@@ -48,12 +48,12 @@ describe.runIf(folder !== undefined)("beside Prometheus", () => {
   });
 });
 
-/** What is not the same in two answers; undefined when nothing is. */
+/** Describes how two results differ. Returns undefined if they are equal. */
 function difference(
   theirs: readonly AnsweredSeries[] | undefined,
   ours: readonly SeriesValues[] | undefined,
 ): string | undefined {
-  // Prometheus 2 also refuses series that get the same labels at different instants, which Prometheus 3 joins.
+  // Prometheus 2 also rejects series that get the same labels at different steps, which Prometheus 3 merges.
   if (theirs === undefined) return undefined;
   if (ours === undefined) return "only Prometheus answers it";
   const own = new Map(ours.map((one) => [keyOf(Object.fromEntries(one.labels)), one]));

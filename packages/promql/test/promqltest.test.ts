@@ -13,7 +13,7 @@ if (folder === undefined) {
   );
 }
 
-/** Lines of the list, but for the text above it. */
+/** Returns the entries of the list, without its header. */
 async function listed(): Promise<string[]> {
   return (await readFile(listFile, "utf8"))
     .split("\n")

@@ -8,30 +8,30 @@ import { quantile } from "./quantile.ts";
 import { emptySeries, markPresent, put, type SteppedSeries } from "./series.ts";
 import { sorted } from "./sort.ts";
 
-/** What an aggregation works with besides its series. */
+/** The inputs of an aggregation other than its series. */
 export interface AggregationContext {
   readonly count: number;
   readonly budget: Budget;
-  /** The parameter at each instant, for those that have a number as one. */
+  /** The numeric parameter at each step, for `topk`, `bottomk`, `limitk` and `quantile`. */
   readonly parameter: Float64Array;
   /** The parameter of `count_values`. */
   readonly label: string;
 }
 
-/** Adds up the series of one group without keeping them. */
-interface Folder {
+/** Aggregates the series of one group incrementally, without retaining them. */
+interface Accumulator {
   /** Adds the values of a series. */
   addRow(values: Float64Array, present: Uint8Array): void;
-  /** Returns the result for an instant at which some series had a value. */
+  /** Returns the result at a step. Valid only if at least one series had a value there. */
   at(index: number): number;
 }
 
-type FolderOperator = Exclude<
+type StreamingOperator = Exclude<
   AggregationOperator,
   "bottomk" | "count_values" | "limitk" | "quantile" | "topk"
 >;
 
-const folders: Readonly<Record<FolderOperator, (count: number) => Folder>> = {
+const accumulators: Readonly<Record<StreamingOperator, (count: number) => Accumulator>> = {
   avg: (count) => new Means(count),
   count: (count) => {
     const counts = new Float64Array(count);
@@ -48,7 +48,7 @@ const folders: Readonly<Record<FolderOperator, (count: number) => Folder>> = {
   sum: (count) => new Sums(count),
 };
 
-function fold(add: (i: number, value: number) => void, at: (i: number) => number): Folder {
+function fold(add: (i: number, value: number) => void, at: (i: number) => number): Accumulator {
   return {
     addRow(values, present) {
       for (let i = 0; i < present.length; i++) if (present[i] === 1) add(i, values[i]!);
@@ -57,8 +57,8 @@ function fold(add: (i: number, value: number) => void, at: (i: number) => number
   };
 }
 
-/** The value that wins over all others; NaN loses against every number. */
-function extreme(count: number, wins: (value: number, best: number) => boolean): Folder {
+/** Keeps the minimum or maximum, as defined by `wins`. Any number replaces NaN. */
+function extreme(count: number, wins: (value: number, best: number) => boolean): Accumulator {
   const best = new Float64Array(count).fill(Number.NaN);
   return fold(
     (i, value) => {
@@ -68,8 +68,8 @@ function extreme(count: number, wins: (value: number, best: number) => boolean):
   );
 }
 
-/** Welford's method, which does not subtract two large sums from each other. */
-function variance(count: number, finish: (variance: number) => number): Folder {
+/** Computes the variance by Welford's method, which avoids catastrophic cancellation. */
+function variance(count: number, finish: (variance: number) => number): Accumulator {
   const [counts, means, squares] = [
     new Float64Array(count),
     new Float64Array(count),
@@ -85,7 +85,7 @@ function variance(count: number, finish: (variance: number) => number): Folder {
   );
 }
 
-/** The labels of the group that a series belongs to. */
+/** Returns a function that maps a series' labels to the labels of its group. */
 function groupOf(grouping: Grouping | undefined): (labels: Labels) => Labels {
   if (grouping === undefined) return () => Labels.empty;
   if (grouping.without) {
@@ -96,7 +96,10 @@ function groupOf(grouping: Grouping | undefined): (labels: Labels) => Labels {
   return (labels) => labels.only(names);
 }
 
-/** Aggregates series as they come: sums and their like hold a value a group, the others all series. */
+/**
+ * Aggregates a stream of series. `sum`, `avg` and the like keep only a running result per group. `topk`, `bottomk`,
+ * `limitk` and `quantile` buffer all series.
+ */
 export async function aggregate(
   { operator, grouping }: Aggregation,
   batches: AsyncIterable<readonly SteppedSeries[]>,
@@ -126,17 +129,17 @@ export async function aggregate(
       return results;
     }
     default:
-      return await foldAll(folders[operator], keyOf, batches, context);
+      return await foldAll(accumulators[operator], keyOf, batches, context);
   }
 }
 
 interface FoldedGroup {
   readonly result: SteppedSeries;
-  readonly folder: Folder;
+  readonly accumulator: Accumulator;
 }
 
 async function foldAll(
-  createFolder: (count: number) => Folder,
+  createAccumulator: (count: number) => Accumulator,
   keyOf: (labels: Labels) => Labels,
   batches: AsyncIterable<readonly SteppedSeries[]>,
   { count, budget }: AggregationContext,
@@ -146,26 +149,29 @@ async function foldAll(
   for await (const batch of batches) {
     for (const series of batch) {
       const labels = keyOf(series.labels);
-      // Consecutive series are mostly of one group, and comparing labels is cheaper than building their key.
+      // Consecutive series are usually in the same group, and comparing labels is cheaper than building their key.
       if (group === undefined || Labels.compare(group.result.labels, labels) !== 0) {
         group = groups.get(labels.key) ?? {
           result: emptySeries(labels, count, budget),
-          folder: createFolder(count),
+          accumulator: createAccumulator(count),
         };
         groups.set(labels.key, group);
       }
-      group.folder.addRow(series.values, series.present);
+      group.accumulator.addRow(series.values, series.present);
       markPresent(group.result.present, series);
-      if (budget.isSpent(count)) await budget.breathe();
+      if (budget.shouldYield(count)) await budget.yield();
     }
   }
-  return Array.from(groups.values(), ({ result, folder }) => {
-    for (let i = 0; i < count; i++) if (result.present[i] === 1) result.values[i] = folder.at(i);
+  return Array.from(groups.values(), ({ result, accumulator }) => {
+    for (let i = 0; i < count; i++) if (result.present[i] === 1) result.values[i] = accumulator.at(i);
     return result;
   });
 }
 
-/** Counts equal values; each has a series with the value as a label, which may be one of the group's own labels. */
+/**
+ * Evaluates `count_values`. Each distinct value becomes a series with that value in `label`, which may replace a group
+ * label.
+ */
 async function countValues(
   keyOf: (labels: Labels) => Labels,
   batches: AsyncIterable<readonly SteppedSeries[]>,
@@ -184,7 +190,7 @@ async function countValues(
           results.set(ofValue.key, result);
         }
         put(result, i, result.values[i]! + 1);
-        if (budget.isSpent(16)) await budget.breathe();
+        if (budget.shouldYield(16)) await budget.yield();
       }
     }
   }
@@ -197,7 +203,7 @@ type WholeGroup = (
   context: AggregationContext,
 ) => Promise<SteppedSeries[]>;
 
-/** Aggregations that need all series of a group at a time. */
+/** Aggregations that need all series of a group at once. */
 const wholeGroups = {
   bottomk: (_labels, series, context) => choose(series, context, 1),
   limitk: (_labels, series, context) => choose(series, context, 0),
@@ -209,17 +215,17 @@ const wholeGroups = {
       const there = series.filter(({ present }) => present[i] === 1);
       const values = Float64Array.from(there, ({ values: all }) => all[i]!);
       if (values.length > 0) put(result, i, quantile(parameter[i]!, values));
-      if (budget.isSpent(series.length * 8)) await budget.breathe();
+      if (budget.shouldYield(series.length * 8)) await budget.yield();
     }
     return [result];
   },
 } satisfies Record<string, WholeGroup>;
 
 /**
- * The first so many series at each instant, as the parameter says, in the order of their values there; NaN comes last, and of equal
- * ones the order of labels decides.
+ * Keeps the first k series at each step, ordered by value, where k is the aggregation's parameter. NaN sorts last, and ties
+ * are broken by labels.
  *
- * @param direction - 1 puts the smallest value first, -1 the largest, and with 0 all numbers are equal
+ * @param direction - 1 for ascending, -1 for descending, 0 to treat all numbers as equal
  */
 async function choose(
   series: readonly SteppedSeries[],
@@ -230,7 +236,7 @@ async function choose(
   for (let i = 0; i < count; i++) {
     const size = sizeOf(parameter[i]!);
     const first =
-      size > fewItems
+      size > insertionSortMax
         ? (
             await sorted(
               series.filter(({ present }) => present[i] === 1),
@@ -244,13 +250,13 @@ async function choose(
       one.present[i] = 1;
       chosen.add(one);
     }
-    if (budget.isSpent(series.length * 16)) await budget.breathe();
+    if (budget.shouldYield(series.length * 16)) await budget.yield();
   }
   return [...chosen];
 }
 
-/** So many are chosen by comparing each item with the last of them; for more the items are sorted. */
-const fewItems = 64;
+/** Up to this k, the top k series are found by insertion. For a larger k, all series are sorted. */
+const insertionSortMax = 64;
 
 function orderAt(index: number, direction: number): (a: SteppedSeries, b: SteppedSeries) => number {
   return (a, b) => {
@@ -261,7 +267,7 @@ function orderAt(index: number, direction: number): (a: SteppedSeries, b: Steppe
   };
 }
 
-/** Returns the first few series at an instant, in order. */
+/** Returns the first `size` series at a step, in order. */
 function firstAt(
   series: readonly SteppedSeries[],
   index: number,
@@ -283,7 +289,7 @@ function firstAt(
   return first;
 }
 
-/** How many series a parameter asks for. */
+/** Converts the parameter of `topk`, `bottomk` or `limitk` to a number of series. */
 export function sizeOf(parameter: number): number {
   if (Number.isNaN(parameter)) throw new PromqlError("PROMQL_FAILED", "Parameter value is NaN");
   if (Math.abs(parameter) >= 2 ** 63) {

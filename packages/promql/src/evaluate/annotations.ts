@@ -1,13 +1,16 @@
 import { positionAt } from "../errors.ts";
 import type { Span } from "../syntax/expression.ts";
 
-/** Notes on a result, each of a kind once: `warnings` say that it may be wrong, `infos` that it may not be what was meant. */
+/**
+ * Collects the distinct annotations of a result. Warnings mean that it may be wrong, infos that it may not be what was
+ * intended.
+ */
 export class Annotations {
   readonly #text: string;
   readonly #warnings = new Set<string>();
   readonly #infos = new Set<string>();
 
-  /** @param text - the query, in which notes name a place */
+  /** @param text - the query string, for the line and column in each annotation */
   constructor(text: string) {
     this.#text = text;
   }
@@ -35,5 +38,5 @@ export class Annotations {
   }
 }
 
-/** Notes of a kind that a result has at most: one for each metric may be thousands. */
+/** Limit on the warnings, and on the infos, of one result. One for each metric could add up to thousands. */
 const notesMax = 10;

@@ -4,18 +4,18 @@ import { parseNumber } from "../syntax/literals.ts";
 import type { Annotations } from "./annotations.ts";
 import { emptySeries, joinEqual, put, type SteppedSeries } from "./series.ts";
 
-/** How many observations were at most so large, in all. */
+/** A cumulative bucket: `count` observations were at most `upperBound`. */
 interface Bucket {
   readonly upperBound: number;
   count: number;
 }
 
-/** What histograms are worked out with. */
+/** The context in which histogram functions are evaluated. */
 interface HistogramContext {
   readonly count: number;
   readonly budget: Budget;
   readonly annotations: Annotations;
-  /** The expression that gives the buckets. */
+  /** The expression that produced the buckets, for the position in annotations. */
   readonly about: Span;
 }
 
@@ -23,10 +23,10 @@ const boundLabel: ReadonlySet<string> = new Set(["le"]);
 const boundPattern = /^[+-]?(?:inf|(?:\d+\.?\d*|\.\d+)(?:e[+-]?\d+)?)$/i;
 
 /**
- * Works out a number for each classic histogram and instant. The series of a histogram have the same labels, but for `le`, the
- * upper bound of their bucket.
+ * Computes a value for each classic histogram at each step. The series of one histogram differ only in `le`, the upper
+ * bound of their bucket.
  *
- * @param measure - gets buckets in order, each bound once, the last one +Inf; counts never fall
+ * @param measure - receives the buckets sorted by bound, without duplicates, with monotonic counts, and ending in +Inf
  */
 export async function ofHistograms(
   series: readonly SteppedSeries[],
@@ -62,7 +62,7 @@ export async function ofHistograms(
       put(result, i, isWhole ? measure(buckets, i) : Number.NaN);
     }
     results.push(result);
-    if (budget.isSpent(count * group.length * 4)) await budget.breathe();
+    if (budget.shouldYield(count * group.length * 4)) await budget.yield();
   }
   return joinEqual(results);
 }
@@ -82,10 +82,10 @@ function bucketsAt(
   return buckets;
 }
 
-/** Differences of counts, in proportion, that come from adding up in another order. */
+/** Relative differences between counts up to this size are rounding errors from a different summation order. */
 const roundingError = 1e-12;
 
-/** Lifts counts below that of the bucket before them. @returns whether that was more than a rounding error */
+/** Raises each count that is below the previous bucket's. Returns whether any correction exceeded a rounding error. */
 function makeMonotonic(buckets: readonly Bucket[]): boolean {
   let isForced = false;
   let most = buckets[0]!.count;
@@ -100,7 +100,7 @@ function makeMonotonic(buckets: readonly Bucket[]): boolean {
   return isForced;
 }
 
-/** The value below which a share of the observations was, which are taken to be spread evenly over their bucket. */
+/** Estimates the `share` quantile (0 to 1), assuming that observations are spread evenly within each bucket. */
 export function quantileOf(share: number, buckets: readonly Bucket[]): number {
   if (Number.isNaN(share)) return Number.NaN;
   if (share < 0) return Number.NEGATIVE_INFINITY;
@@ -109,7 +109,7 @@ export function quantileOf(share: number, buckets: readonly Bucket[]): number {
   if (buckets.length < 2 || !(total > 0)) return Number.NaN;
   const rank = share * total;
   const index = buckets.findIndex(({ count }) => count >= rank);
-  // The last bucket has no upper end, and the first no lower one unless values are above 0.
+  // The last bucket has no upper bound. The first has no lower bound, unless its upper bound is positive, when 0 is used.
   if (index === buckets.length - 1 || index < 0) return buckets.at(-2)!.upperBound;
   const { upperBound, count } = buckets[index]!;
   if (index === 0 && upperBound <= 0) return upperBound;
@@ -119,7 +119,7 @@ export function quantileOf(share: number, buckets: readonly Bucket[]): number {
   );
 }
 
-/** The share of the observations between two values. */
+/** Estimates the fraction of observations between `lower` and `upper`. */
 export function fractionOf(lower: number, upper: number, buckets: readonly Bucket[]): number {
   const total = buckets.at(-1)!.count;
   if (!(total > 0) || Number.isNaN(lower) || Number.isNaN(upper)) return Number.NaN;
@@ -136,7 +136,7 @@ function countBelow(value: number, buckets: readonly Bucket[]): number {
       ? { upperBound: upperBound > 0 ? 0 : Number.NEGATIVE_INFINITY, count: 0 }
       : buckets[index - 1]!;
   if (value <= before.upperBound) return before.count;
-  // A bucket without an end does not say how far into it a value is: none of it lies above a lower bound, nor below an upper one.
+  // An unbounded bucket cannot be interpolated, so its observations are assumed to lie at its infinite end.
   if (before.upperBound === Number.NEGATIVE_INFINITY) return count;
   if (upperBound === Number.POSITIVE_INFINITY) return before.count;
   return (

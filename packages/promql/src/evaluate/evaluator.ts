@@ -20,29 +20,37 @@ import { endOf, type Grid, instantAt, shiftedGrid, subqueryGrid } from "./grid.t
 import { labelJoin, labelReplace } from "./label-functions.ts";
 import { combineSets, matchVectors, valueOperator } from "./match-vectors.ts";
 import { functionsWithNames, staysApartWithoutName } from "./names.ts";
-import { applyToWindows, lastValues, readSeries, reductionFor, requestFor, type Taking } from "./read.ts";
+import {
+  applyToWindows,
+  lastValues,
+  readSeries,
+  reductionFor,
+  requestFor,
+  type SelectorOptions,
+} from "./read.ts";
 import { emptySeries, hasValues, joinEqual, put, type SteppedSeries } from "./series.ts";
 import { sortByLabels, sortByValue } from "./sort.ts";
 import { calendarFunctions, scalarFunctions, valueFunctions } from "./value-functions.ts";
 import { windowFunctions } from "./window-functions.ts";
 
-/** What a query is evaluated with. */
+/** The state and settings that all parts of a query share. */
 export interface EvaluationContext {
   readonly source: SeriesSource;
   readonly budget: Budget;
   readonly annotations: Annotations;
-  /** The instants of the whole query; parts of it may be evaluated at others. */
+  /** The evaluation timestamps of the whole query. Subqueries and shifted selectors use other grids. */
   readonly query: Grid;
   readonly lookBackMs: number;
-  /** The step of subqueries that name none. */
+  /** The step of subqueries that do not specify one. */
   readonly subqueryStepMs: number;
 }
 
 type Batches = AsyncGenerator<SteppedSeries[]>;
 
 /**
- * Evaluates expressions at all instants of a grid at once. Series pass through selectors, functions and sums some at a time, so
- * that only those are held that an operator needs side by side.
+ * Evaluates an expression at all steps of a grid at once, instead of step by step. Series stream in batches through
+ * selectors, functions and aggregations such as `sum`. They are buffered only where an operator needs all of them together,
+ * as vector matching does.
  */
 export class Evaluator {
   readonly #context: EvaluationContext;
@@ -51,7 +59,7 @@ export class Evaluator {
     this.#context = context;
   }
 
-  /** The values of an instant vector. */
+  /** Evaluates an instant vector and yields its series in batches. */
   async *vector(expression: Expression, grid: Grid): Batches {
     switch (expression.kind) {
       case "vectorSelector":
@@ -74,11 +82,11 @@ export class Evaluator {
         yield* this.#call(expression, grid);
         return;
       default:
-        throw new Error(`${expression.kind} is no instant vector`);
+        throw new Error(`${expression.kind} is not an instant vector`);
     }
   }
 
-  /** All series of an instant vector that have a value, each set of labels once. */
+  /** Evaluates an instant vector and returns all its non-empty series. Their label sets are distinct. */
   async collect(expression: Expression, grid: Grid): Promise<SteppedSeries[]> {
     const series: SteppedSeries[] = [];
     for await (const batch of this.vector(expression, grid)) {
@@ -87,7 +95,7 @@ export class Evaluator {
     return series;
   }
 
-  /** The value of a scalar at each instant. */
+  /** Evaluates a scalar and returns its value at each step. */
   async scalar(expression: Expression, grid: Grid): Promise<Float64Array> {
     this.#context.budget.takeSamples(grid.count);
     const numbers = new Float64Array(grid.count);
@@ -110,11 +118,15 @@ export class Evaluator {
       case "call":
         return await this.#scalarCall(expression, grid, numbers);
       default:
-        throw new Error(`${expression.kind} is no scalar`);
+        throw new Error(`${expression.kind} is not a scalar`);
     }
   }
 
-  /** The samples of a range vector for windows that end at the instants of a grid. @param keep - what is needed of them; default all */
+  /**
+   * Yields the samples of a range vector, for windows that end at the timestamps of `ends`.
+   *
+   * @param keep - which samples the function needs, so that the source may omit the others; by default all
+   */
   async *samples(
     expression: MatrixSelector | Subquery,
     ends: Grid,
@@ -131,36 +143,37 @@ export class Evaluator {
     if (grid === undefined) return;
     for await (const batch of this.vector(expression.body, grid)) {
       yield batch.filter(hasValues).map((series) => samplesOf(series, grid));
-      if (budget.isSpent(batch.length * grid.count)) await budget.breathe();
+      if (budget.shouldYield(batch.length * grid.count)) await budget.yield();
     }
   }
 
-  /** The ends of a range vector's windows, one for each instant of a grid. */
+  /** Returns the end of a range vector's window for each step of a grid, after applying `offset` and `@`. */
   windowEnds(expression: MatrixSelector | Subquery, grid: Grid): Grid {
     const shift = expression.kind === "matrixSelector" ? expression.selector : expression;
     return shiftedGrid(grid, shift, this.#context.query);
   }
 
-  async *#select(selector: VectorSelector, grid: Grid, taking: Taking = {}): Batches {
+  async *#select(selector: VectorSelector, grid: Grid, selectorOptions: SelectorOptions = {}): Batches {
     const { source, budget, query, lookBackMs: backMs } = this.#context;
     const instants = shiftedGrid(grid, selector, query);
     const lastOnly = instants.startMs === endOf(instants);
-    // The age of a last sample shows in its instant, so that only the ends of windows are edges.
+    // Only the last sample before each step is needed, so the windows are one step long. Its timestamp is checked against
+    // the lookback later.
     const reduction = lastOnly ? undefined : reductionFor("ends", instants, instants.stepMs);
     const request = { ...requestFor(selector.matchers, instants, backMs), lastOnly, reduction };
-    const options = { ...taking, backMs, budget };
+    const options = { ...selectorOptions, backMs, budget };
     for await (const batch of readSeries(source, request, budget)) {
       const results: SteppedSeries[] = [];
       for (const series of batch) {
         const result = lastValues(series, instants, options);
         if (result !== undefined) results.push(result);
-        if (budget.isSpent(series.values.length + instants.count)) await budget.breathe();
+        if (budget.shouldYield(series.values.length + instants.count)) await budget.yield();
       }
       yield results;
     }
   }
 
-  /** Series whose values are no longer those of their metric: without its name, and each set of labels once. */
+  /** Drops the metric name from each series, and merges series whose labels become equal. */
   async *#nameless(expression: Expression, batches: Batches): Batches {
     if (staysApartWithoutName(expression)) {
       for await (const batch of batches) {
@@ -180,7 +193,7 @@ export class Evaluator {
     yield joinEqual(all);
   }
 
-  /** Changes each value by itself. @param change - gives undefined for a value to leave out */
+  /** Maps each value and drops the metric name. `change` returns undefined to remove a value. */
   #changed(
     expression: Expression,
     grid: Grid,
@@ -203,7 +216,7 @@ export class Evaluator {
           if (value === undefined) series.present[i] = 0;
           else series.values[i] = value;
         }
-        if (budget.isSpent(grid.count)) await budget.breathe();
+        if (budget.shouldYield(grid.count)) await budget.yield();
       }
       yield batch;
     }
@@ -216,17 +229,17 @@ export class Evaluator {
     if (scalarSide !== undefined) {
       const scalars = await this.scalar(scalarSide, grid);
       const combine = valueOperator(binary);
-      const isChoice = isComparison(operator) && !returnsBool;
+      const isFilter = isComparison(operator) && !returnsBool;
       const isLeft = scalarSide === left;
       const change = (value: number, i: number): number | undefined => {
         const result = isLeft ? combine(scalars[i]!, value) : combine(value, scalars[i]!);
-        // A comparison chooses values of the vector, on whichever side it is.
-        return isChoice && result !== undefined ? value : result;
+        // A filtering comparison keeps the vector's value, whichever side the vector is on.
+        return isFilter && result !== undefined ? value : result;
       };
       const vector = isLeft ? right : left;
-      if (isChoice && vector.kind === "vectorSelector")
+      if (isFilter && vector.kind === "vectorSelector")
         yield* this.#select(vector, grid, { passes: (value, i) => change(value, i) !== undefined });
-      else yield* isChoice ? this.#mapped(vector, grid, change) : this.#changed(vector, grid, change);
+      else yield* isFilter ? this.#mapped(vector, grid, change) : this.#changed(vector, grid, change);
       return;
     }
     const sides = { left: await this.collect(left, grid), right: await this.collect(right, grid) };
@@ -243,14 +256,14 @@ export class Evaluator {
     if (operator === "count_values") label = textOf(parameter!);
     else if (parameter !== undefined) {
       numbers = Float64Array.from(await this.scalar(parameter, grid));
-      if (operator === "quantile") this.#checkShares(numbers, parameter);
+      if (operator === "quantile") this.#checkQuantiles(numbers, parameter);
       else numbers.forEach(sizeOf);
     }
     const context = { count: grid.count, budget, parameter: numbers, label };
     return await aggregate(aggregation, this.vector(body, grid), context);
   }
 
-  #checkShares(shares: Float64Array, about: Expression): void {
+  #checkQuantiles(shares: Float64Array, about: Expression): void {
     const wrong = shares.find((share) => !(share >= 0 && share <= 1));
     if (wrong === undefined) return;
     this.#context.annotations.warn(`quantile value should be between 0 and 1, got ${wrong}`, about);
@@ -320,11 +333,11 @@ export class Evaluator {
         return;
       }
       default:
-        throw new Error(`${name}() has a signature, and is not evaluated`);
+        throw new Error(`${name}() has a signature but no implementation`);
     }
   }
 
-  /** One series without labels. */
+  /** Returns a single series without labels, with the value `valueAt(i)` at step i. */
   #constant(grid: Grid, valueAt: (index: number) => number): SteppedSeries {
     const series = emptySeries(Labels.empty, grid.count, this.#context.budget);
     for (let i = 0; i < grid.count; i++) put(series, i, valueAt(i));
@@ -342,7 +355,7 @@ export class Evaluator {
     const matrix = rangeVectorOf(all.find((argument) => typeOf(argument) === "matrix")!);
     const others = all.filter((argument) => typeOf(argument) === "scalar");
     const parameters = await this.#scalars(others, grid);
-    if (name === "quantile_over_time") this.#checkShares(parameters[0]!, others[0]!);
+    if (name === "quantile_over_time") this.#checkQuantiles(parameters[0]!, others[0]!);
     const ends = this.windowEnds(matrix, grid);
     const windows = { grid, ends, rangeMs: matrix.rangeMs, parameters };
     const ofWindow = windowFunctions.get(name)!;
@@ -350,7 +363,10 @@ export class Evaluator {
     yield* functionsWithNames.has(name) ? results : this.#nameless(matrix, results);
   }
 
-  /** 1 at the instants at which there is no series, with the labels that one would surely have. */
+  /**
+   * Evaluates `absent` and `absent_over_time`: 1 at the steps without any series, labelled from the selector's equality
+   * matchers.
+   */
   async #absent(argument: Expression, grid: Grid): Promise<SteppedSeries[]> {
     const of = unwrapped(argument);
     const batches =
@@ -367,7 +383,7 @@ export class Evaluator {
       }
     }
     const selector = of.kind === "matrixSelector" ? of.selector : of;
-    if (selector.kind === "vectorSelector") result.labels = certainLabels(selector);
+    if (selector.kind === "vectorSelector") result.labels = equalityLabels(selector);
     return [result];
   }
 
@@ -376,7 +392,7 @@ export class Evaluator {
     const about = all.at(-1)!;
     const numbers = all.slice(0, -1);
     const [first, second] = await this.#scalars(numbers, grid);
-    if (second === undefined) this.#checkShares(first!, numbers[0]!);
+    if (second === undefined) this.#checkQuantiles(first!, numbers[0]!);
     const series = await this.collect(about, grid);
     return await ofHistograms(
       series,
@@ -426,11 +442,11 @@ export class Evaluator {
       case "time":
         return numbers.map((_, i) => instantAt(grid, i) / 1_000);
       default:
-        throw new Error(`${name}() has a signature, and is not evaluated`);
+        throw new Error(`${name}() has a signature but no implementation`);
     }
   }
 
-  /** The value of a vector's only series at each instant; NaN where it has none or several. */
+  /** Evaluates `scalar()`: the value of the vector's only series at each step, or NaN where it has none or several. */
   async #only(expression: Expression, grid: Grid, numbers: Float64Array): Promise<Float64Array> {
     const counts = new Float64Array(grid.count);
     for await (const batch of this.vector(expression, grid)) {
@@ -449,13 +465,13 @@ export class Evaluator {
 function rangeVectorOf(expression: Expression): MatrixSelector | Subquery {
   const inner = unwrapped(expression);
   if (inner.kind === "matrixSelector" || inner.kind === "subquery") return inner;
-  throw new Error(`${inner.kind} is no range vector`);
+  throw new Error(`${inner.kind} is not a range vector`);
 }
 
 function textOf(expression: Expression): string {
   const inner = unwrapped(expression);
   if (inner.kind === "string") return inner.value;
-  throw new Error(`${inner.kind} is no text`);
+  throw new Error(`${inner.kind} is not a string`);
 }
 
 function samplesOf({ labels, values, present }: SteppedSeries, grid: Grid): SeriesSamples {
@@ -469,8 +485,8 @@ function samplesOf({ labels, values, present }: SteppedSeries, grid: Grid): Seri
   return samples;
 }
 
-/** Labels that a selector names a value for, once. */
-function certainLabels({ matchers }: VectorSelector): Labels {
+/** Returns the labels whose only matcher in the selector is an equality, except `__name__`. */
+function equalityLabels({ matchers }: VectorSelector): Labels {
   const named = Map.groupBy(
     matchers.filter(({ label }) => label !== "__name__"),
     ({ label }) => label,

@@ -9,16 +9,17 @@ import { requestFor } from "./read.ts";
 
 /** What a selector of a query would read. */
 export interface ExplainedRead extends Partial<SelectEstimate> {
-  /** The selector, as it is in the query. */
+  /** The selector, formatted as PromQL. */
   readonly selector: string;
-  /** Samples after this instant, in milliseconds since the Unix epoch, … */
+  /** Exclusive start of the time range, in milliseconds since the Unix epoch. */
   readonly afterMs: number;
-  /** … up to this one. */
+  /** Inclusive end of the time range. */
   readonly untilMs: number;
 }
 
 /**
- * Says what a query would read, without reading samples. How many series and samples that is comes from the source, where it can tell.
+ * Returns what each selector of a query would read, without reading samples. Series and sample counts are included if the
+ * source implements `estimate`.
  *
  * @throws {PromqlError} PROMQL_INVALID; errors of the source pass through
  */

@@ -86,7 +86,7 @@ export class Extrapolator {
   }
 }
 
-/** A NaN counts as a fall. */
+/** Returns whether the values never decrease. A NaN counts as a decrease. */
 function neverFalls(values: Float64Array): boolean {
   let previous = Number.NEGATIVE_INFINITY;
   for (let i = 0; i < values.length; i++) {

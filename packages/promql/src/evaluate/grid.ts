@@ -1,16 +1,16 @@
 import type { QueryTimes } from "../syntax/duration-expression.ts";
 import type { Subquery, TimeShift } from "../syntax/expression.ts";
 
-/** The instants at which an expression is evaluated, in milliseconds since the Unix epoch. */
+/** The evenly spaced timestamps (steps) at which an expression is evaluated, in milliseconds since the Unix epoch. */
 export interface Grid {
   readonly startMs: number;
-  /** Distance of two instants; 0 when all are the same. */
+  /** Interval between steps, or 0 when all steps have the same timestamp. */
   readonly stepMs: number;
-  /** At least 1. */
+  /** Number of steps; at least 1. */
   readonly count: number;
 }
 
-/** The instants of a range query, in milliseconds since the Unix epoch: start, start + step, … up to the end. */
+/** The steps of a range query, in milliseconds since the Unix epoch: start, start + step, and so on up to the end. */
 export interface QueryRange {
   readonly startMs: number;
   readonly endMs: number;
@@ -40,9 +40,9 @@ export function endOf(grid: Grid): number {
 }
 
 /**
- * The instants that a selector or subquery looks at, one for each of a grid: moved by `offset`, or all the same with `@`.
+ * Applies the modifiers of a selector or subquery to a grid. `offset` shifts every step, and `@` pins all to one timestamp.
  *
- * @param query - what `start()` and `end()` mean
+ * @param query - the grid of the whole query, which defines `@ start()` and `@ end()`
  */
 export function shiftedGrid(grid: Grid, { offsetMs, at }: TimeShift, query: Grid): Grid {
   if (at === undefined) return { ...grid, startMs: grid.startMs - offsetMs };
@@ -51,10 +51,11 @@ export function shiftedGrid(grid: Grid, { offsetMs, at }: TimeShift, query: Grid
 }
 
 /**
- * The instants at which a subquery evaluates its expression: multiples of its step, so that they are the same for every query.
+ * Returns the steps at which a subquery evaluates its expression. They are aligned to multiples of its step, so that they
+ * do not depend on the start of the query.
  *
- * @param ends - the ends of its windows
- * @returns undefined when its windows are between two of them
+ * @param ends - the ends of the subquery's windows
+ * @returns undefined when no aligned step falls within the windows
  */
 export function subqueryGrid(
   { rangeMs, stepMs: ownStepMs }: Subquery,

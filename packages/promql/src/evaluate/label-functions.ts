@@ -8,18 +8,19 @@ function assertLabelName(name: string): void {
   if (!isUtf8Name(name)) throw new PromqlError("PROMQL_FAILED", `invalid label name ${JSON.stringify(name)}`);
 }
 
-/** `label_join`: sets a label to the values of others with a text between them. */
+/** `label_join` sets a label to the values of other labels, joined by a separator. */
 export function labelJoin([target, separator, ...sources]: readonly string[]): (labels: Labels) => Labels {
   for (const name of [target!, ...sources]) assertLabelName(name);
   return (labels) => labels.with(target!, sources.map((name) => labels.get(name)).join(separator));
 }
 
-/** `label_replace`: sets a label to a template with parts of another label's value, where an expression matches all of that. */
+/** `label_replace` sets a label from a template with capture groups, if a regular expression matches the whole source label. */
 export function labelReplace(parameters: readonly string[]): (labels: Labels) => Labels {
   const [target, template, source, expression] = parameters as [string, string, string, string];
   assertLabelName(target);
   try {
-    // It bounds what an expression costs, and says which values match; groups are looked for in these only.
+    // The compiled matcher limits the cost of the regular expression and tests values. Groups are captured only for
+    // matches.
     const matchers = compileMatchers([{ label: source, type: "=~", value: expression }]);
     const pattern = RE2JS.compile(expression, RE2JS.DOTALL);
     return (labels) => {

@@ -6,13 +6,13 @@ import { isComparison } from "../syntax/expression-kind.ts";
 import { arithmetic, comparison } from "./operators.ts";
 import { emptySeries, joinEqual, markPresent, put, type SteppedSeries } from "./series.ts";
 
-/** Two vectors to be combined. */
+/** The operands of a binary operation between two vectors. */
 export interface Sides {
   readonly left: readonly SteppedSeries[];
   readonly right: readonly SteppedSeries[];
 }
 
-/** Says by equal texts which series belong together. */
+/** Returns a function that reduces a series' labels to those compared by `on` or `ignoring`. */
 function matchKey(matching: Matching | undefined): (labels: Labels) => Labels {
   if (matching === undefined) return (labels) => labels.nameless;
   if (matching.on) {
@@ -23,7 +23,7 @@ function matchKey(matching: Matching | undefined): (labels: Labels) => Labels {
   return (labels) => labels.without(names);
 }
 
-/** Series by what they are matched by. */
+/** Groups series by their matching labels. */
 function groupedBy(
   series: readonly SteppedSeries[],
   keyOf: (labels: Labels) => Labels,
@@ -31,14 +31,17 @@ function groupedBy(
   return Map.groupBy(series, ({ labels }) => keyOf(labels).key);
 }
 
-/** For each instant, whether any of the series has a value. */
+/** Returns, for each step, whether any of the series has a value. */
 function presence(series: readonly SteppedSeries[], count: number): Uint8Array {
   const any = new Uint8Array(count);
   for (const one of series) markPresent(any, one);
   return any;
 }
 
-/** `and`, `or`, `unless`: chooses series of both sides by whether the other side has one that matches, instant by instant. */
+/**
+ * Evaluates `and`, `or` and `unless`, which at each step keep or drop a series depending on whether the other side has a
+ * match.
+ */
 export async function combineSets(
   operator: SetOperator,
   { left, right }: Sides,
@@ -47,16 +50,16 @@ export async function combineSets(
 ): Promise<SteppedSeries[]> {
   const keyOf = matchKey(matching);
   const [chosen, others] = operator === "or" ? [right, left] : [left, right];
-  const others_ = new Map(
+  const presenceByKey = new Map(
     [...groupedBy(others, keyOf)].map(([key, group]) => [key, presence(group, count)] as const),
   );
   const stays = operator === "and" ? 1 : 0;
   for (const { labels, present } of chosen) {
-    const other = others_.get(keyOf(labels).key);
+    const other = presenceByKey.get(keyOf(labels).key);
     if (other === undefined) {
       if (operator === "and") present.fill(0);
     } else for (let i = 0; i < count; i++) if (other[i] !== stays) present[i] = 0;
-    if (budget.isSpent(count)) await budget.breathe();
+    if (budget.shouldYield(count)) await budget.yield();
   }
   return operator === "or" ? joinEqual([...left, ...right]) : [...left];
 }
@@ -64,7 +67,7 @@ export async function combineSets(
 /**
  * Applies an arithmetic operator or a comparison to the series of two vectors that match.
  *
- * @throws {PromqlError} PROMQL_FAILED when a series has more than one that matches, and nothing says which side may have several
+ * @throws {PromqlError} PROMQL_FAILED when a series has several matches that `group_left` or `group_right` does not allow
  */
 export async function matchVectors(
   binary: Binary,
@@ -78,7 +81,7 @@ class VectorMatch {
   readonly #binary: Binary;
   readonly #many: readonly SteppedSeries[];
   readonly #one: readonly SteppedSeries[];
-  /** Whether the left side is the one with several series. */
+  /** Whether the left operand is the "many" side. It is also true for one-to-one matching. */
   readonly #isLeftMany: boolean;
   readonly #count: number;
   readonly #budget: Budget;
@@ -107,19 +110,20 @@ class VectorMatch {
     for (const [key, group] of groupedBy(this.#many, this.#keyOf)) {
       const matches = candidates.get(key);
       if (matches === undefined) continue;
-      // Instants at which a pair of this group was matched, whatever the comparison then said. A single pair has no rival.
+      // Marks the steps at which a pair matched, even if a comparison dropped it, to detect duplicates. One pair needs no
+      // check.
       const taken = group.length * matches.length > 1 ? new Map<string, Uint8Array>() : undefined;
       for (const many of group) {
         for (const one of matches) {
           this.#combinePair({ many, one, taken, results });
-          if (this.#budget.isSpent(this.#count)) await this.#budget.breathe();
+          if (this.#budget.shouldYield(this.#count)) await this.#budget.yield();
         }
       }
     }
     return [...results.values()];
   }
 
-  /** Only one series of the side that may not have several is there at an instant. */
+  /** Throws if a match group on the "one" side has several series at a step where the other side has any series. */
   #assertUnique(group: readonly SteppedSeries[], otherSide: Uint8Array): void {
     if (group.length === 1) return;
     for (let i = 0; i < this.#count; i++) {
@@ -176,7 +180,7 @@ class VectorMatch {
     const { operator, returnsBool, matching } = this.#binary;
     let labels = returnsBool || !isComparison(operator) ? many.nameless : many;
     if (matching?.many === undefined) {
-      // Without a clause all labels are compared, and stay.
+      // Without `on` or `ignoring`, all labels are compared and kept.
       if (matching === undefined) return labels;
       const names = new Set(matching.labels);
       return matching.on ? labels.only(names) : labels.without(names);
@@ -195,7 +199,7 @@ function severalMatches(isGrouped: boolean, labels: Labels): PromqlError {
   );
 }
 
-/** What an operator makes of two values; undefined when a comparison does not choose them. */
+/** Returns the function that applies an operator to two values. It returns undefined when a comparison filters them out. */
 export function valueOperator({
   operator,
   returnsBool,

@@ -1,7 +1,7 @@
 import type { Expression } from "../syntax/expression.ts";
 import { isComparison, isSetOperator } from "../syntax/expression-kind.ts";
 
-/** Functions whose results are still values of the metric, or were given its name. */
+/** Functions whose results may keep the metric name. */
 export const functionsWithNames: ReadonlySet<string> = new Set([
   "first_over_time",
   "label_join",
@@ -16,8 +16,8 @@ export const functionsWithNames: ReadonlySet<string> = new Set([
 const aggregationsWithNames: ReadonlySet<string> = new Set(["bottomk", "count_values", "limitk", "topk"]);
 
 /**
- * Whether the series of a vector stay apart without their metric's name, as far as the expression alone says: they have one name, or
- * none. If so they need not be held side by side to find equal ones.
+ * Returns whether the expression alone guarantees that its series stay distinct when the metric name is dropped, because
+ * they all have the same name or none. Such series can be streamed, instead of being buffered to find duplicates.
  */
 export function staysApartWithoutName(expression: Expression): boolean {
   switch (expression.kind) {

@@ -1,6 +1,6 @@
 import type { ArithmeticOperator, ComparisonOperator } from "../syntax/expression.ts";
 
-/** What an arithmetic operator makes of two values. */
+/** The implementation of each arithmetic operator. */
 export const arithmetic: Readonly<Record<ArithmeticOperator, (left: number, right: number) => number>> = {
   "+": (left, right) => left + right,
   "-": (left, right) => left - right,
@@ -11,7 +11,7 @@ export const arithmetic: Readonly<Record<ArithmeticOperator, (left: number, righ
   atan2: Math.atan2,
 };
 
-/** Whether a comparison holds. */
+/** The implementation of each comparison operator. */
 export const comparison: Readonly<Record<ComparisonOperator, (left: number, right: number) => boolean>> = {
   "==": (left, right) => left === right,
   "!=": (left, right) => left !== right,
@@ -21,7 +21,10 @@ export const comparison: Readonly<Record<ComparisonOperator, (left: number, righ
   ">=": (left, right) => left >= right,
 };
 
-/** The power as IEEE 754 has it: 1 to the power of anything is 1, where JavaScript says NaN. */
+/**
+ * Exponentiation as in IEEE 754, where 1 to any power and −1 to an infinite power are 1. JavaScript can return NaN for
+ * these.
+ */
 function power(base: number, exponent: number): number {
   if (base === 1 || (base === -1 && Math.abs(exponent) === Number.POSITIVE_INFINITY)) return 1;
   return base ** exponent;

@@ -1,4 +1,4 @@
-/** The value below which a share of the others lies, between two of them in proportion; NaN counts as the smallest. */
+/** Returns the `share` quantile (0 to 1) of the values, with linear interpolation. NaN counts as the smallest value. */
 export function quantile(share: number, values: Float64Array): number {
   if (values.length === 0 || Number.isNaN(share)) return Number.NaN;
   if (share < 0) return Number.NEGATIVE_INFINITY;

@@ -13,18 +13,18 @@ import { type Grid, gridOf, instantsOf, type QueryRange, timesOf } from "./grid.
 import type { SteppedSeries } from "./series.ts";
 import { sorted } from "./sort.ts";
 
-/** The step of subqueries that name none: Prometheus's own default. */
+/** The step of subqueries that do not specify one. It equals Prometheus's default. */
 export const defaultSubqueryStepMs = 60_000;
 
 /** How a query is evaluated, and within which limits. */
 export interface QueryOptions extends BudgetOptions {
   /** How old the last sample of a series may be, in milliseconds. Default five minutes. */
   readonly lookBackMs?: number;
-  /** The step of subqueries that name none, in milliseconds. Default one minute. */
+  /** The step of subqueries that do not specify one, in milliseconds. Default one minute. */
   readonly subqueryStepMs?: number;
 }
 
-/** A series and its value at the instant of a query. */
+/** A series and its value at the evaluation time. */
 export interface VectorSample {
   readonly labels: Labels;
   readonly value: number;
@@ -33,23 +33,23 @@ export interface VectorSample {
 /** A series and its values. */
 export interface SeriesValues {
   readonly labels: Labels;
-  /** Milliseconds since the Unix epoch, rising. Not to be changed: series may share them. */
+  /** Milliseconds since the Unix epoch, ascending. Do not modify the array: several series may share it. */
   readonly timestampsMs: Float64Array;
   readonly values: Float64Array;
 }
 
-/** What a query gives, by the type of its expression. */
+/** The value of a query. Its type is that of the expression. */
 export type QueryValue =
   | { readonly type: "scalar"; readonly value: number }
   | { readonly type: "string"; readonly value: string }
   | { readonly type: "vector"; readonly samples: readonly VectorSample[] }
   | { readonly type: "matrix"; readonly series: readonly SeriesValues[] };
 
-/** What is to be known of a result. */
+/** The annotations and statistics of a result. */
 export interface QueryNotes {
-  /** Why the result may be wrong, each with its place in the query. */
+  /** Reasons why the result may be wrong, each with its position in the query. */
   readonly warnings: readonly string[];
-  /** Why the result may not be what was meant, each with its place in the query. */
+  /** Reasons why the result may not be what was intended, each with its position in the query. */
   readonly infos: readonly string[];
   /** Samples read and values computed. */
   readonly samplesUsed: number;
@@ -58,7 +58,7 @@ export interface QueryNotes {
 export type QueryResult = QueryValue & QueryNotes;
 
 /**
- * Evaluates a query at one instant. Series are sorted by their labels, unless the query sorts them.
+ * Evaluates a query at one timestamp. Series are sorted by their labels, unless the query sorts them.
  *
  * @throws {PromqlError} PROMQL_INVALID, PROMQL_FAILED, PROMQL_TOO_LARGE, PROMQL_CANCELLED; errors of the source pass through
  */
@@ -86,7 +86,7 @@ export async function queryInstant(
         return { type: "vector", samples: ordersSeries(inner) ? samples : await byLabels(samples, budget) };
       }
       case "matrix":
-        // Nothing else has this type.
+        // Only range selectors and subqueries have this type.
         return {
           type: "matrix",
           series: await byLabels(
@@ -99,7 +99,7 @@ export async function queryInstant(
 }
 
 /**
- * Evaluates a query at each instant of a range. Series are sorted by their labels.
+ * Evaluates a query at each step of a range. Series are sorted by their labels.
  *
  * @throws {PromqlError} as {@link queryInstant}
  * @throws {RangeError} for a range that ends before it starts, or a step below 1 ms
@@ -168,7 +168,7 @@ async function evaluate<Value extends QueryValue>(
   }
 }
 
-/** Whether an expression says in which order its series come. */
+/** Returns whether an expression defines the order of its result, as `sort` and `topk` do. */
 function ordersSeries(expression: Expression): boolean {
   return expression.kind === "call"
     ? expression.name.startsWith("sort")
@@ -182,7 +182,7 @@ function byLabels<Series extends { readonly labels: Labels }>(
   return sorted(series, (a, b) => Labels.compare(a.labels, b.labels), budget);
 }
 
-/** Copies the values that series have. One that has them at the same instants as the series before shares these. */
+/** Returns a function that copies a series without its gaps. Consecutive series with equal gaps share one timestamp array. */
 function presentValues(instants: Float64Array): (series: SteppedSeries) => SeriesValues {
   let last: { readonly present: Uint8Array; readonly timestampsMs: Float64Array } | undefined;
   return ({ labels, values, present }) => {
@@ -206,7 +206,7 @@ function wherePresent(numbers: Float64Array, present: Uint8Array): Float64Array 
   return kept;
 }
 
-/** The samples that a range vector has at an instant, as they are. */
+/** Returns the raw samples of a range vector at one timestamp, without stale markers. */
 async function rangeVector(
   evaluator: Evaluator,
   expression: MatrixSelector | Subquery,

@@ -1,7 +1,7 @@
 import type { Expression, TimeShift } from "../syntax/expression.ts";
 import { lookBackMs as defaultLookBackMs } from "../windows.ts";
 
-/** Functions whose values depend on the query's range, or that have something to say of it. */
+/** Functions whose values or warnings depend on the range of the query. */
 const functionsOfRange: ReadonlySet<string> = new Set([
   "end",
   "range",
@@ -14,8 +14,9 @@ const functionsOfRange: ReadonlySet<string> = new Set([
 ]);
 
 /**
- * How long before an instant the samples may be that decide a query's values there, in milliseconds. Undefined when others do, too:
- * later ones, or those of a fixed time. With a reach a range query has at each instant what it has there in any other range.
+ * Returns a query's reach: how far before a step, in milliseconds, the samples that determine its value can lie. If the
+ * reach is defined, the value at a step does not depend on the range of the query, so it can be cached. It is undefined if
+ * the query depends on later samples, on a fixed time (`@`) or on its own range.
  */
 export function reachOf(expression: Expression, lookBackMs: number = defaultLookBackMs): number | undefined {
   switch (expression.kind) {

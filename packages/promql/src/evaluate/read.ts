@@ -8,7 +8,7 @@ import { endOf, type Grid, instantAt } from "./grid.ts";
 import { emptySeries, put, type SteppedSeries } from "./series.ts";
 import type { RangeFunction } from "./window-functions.ts";
 
-/** What a selector reads to look so far back from each instant. */
+/** Returns the request for a selector that looks back `backMs` from each step. */
 export function requestFor(matchers: readonly LabelMatcher[], instants: Grid, backMs: number): SelectRequest {
   return {
     matchers,
@@ -18,12 +18,12 @@ export function requestFor(matchers: readonly LabelMatcher[], instants: Grid, ba
   };
 }
 
-/** What a source may leave out for windows that end at some instants. */
+/** Returns the reduction that lets a source omit samples which these windows do not need, or undefined if it would not help. */
 export function reductionFor(keep: Reduction["keep"], ends: Grid, rangeMs: number): Reduction | undefined {
   return usefulReduction({ keep, endMs: ends.startMs, stepMs: ends.count > 1 ? ends.stepMs : 0, rangeMs });
 }
 
-/** What a series costs however few samples it has, in looks at a sample. */
+/** The fixed cost of reading one series, in sample visits. */
 const workPerSeries = 1_024;
 
 /** Reads series within a query's budget. */
@@ -39,27 +39,32 @@ export async function* readSeries(
     budget.checkSeries(series);
     for (const one of batch) budget.takeSamples(samplesIn(one));
     yield batch;
-    if (budget.isSpent(workPerSeries * batch.length)) await budget.breathe();
+    if (budget.shouldYield(workPerSeries * batch.length)) await budget.yield();
   }
 }
 
-/** What an instant selector takes of samples. */
-export interface Taking {
-  /** Their times in seconds, in place of their values. */
+/** Options for evaluating an instant vector selector. */
+export interface SelectorOptions {
+  /** Returns each sample's timestamp in seconds instead of its value. */
   readonly isTimestamp?: boolean;
-  /** Only values that pass: a threshold leaves out nearly all series, which then take no memory. */
+  /** Keeps only values that pass this filter. A threshold drops nearly all series, which are then never allocated. */
   readonly passes?: (value: number, index: number) => boolean;
 }
 
 /**
- * The last value of a series at each instant, unless it is older than `backMs` or the series had ended.
+ * Returns the latest value of a series at each step, unless it is older than `backMs` or is a stale marker.
  *
- * @returns undefined when it has none at any
+ * @returns undefined when the series has no value at any step
  */
 export function lastValues(
   samples: SeriesSamples,
   instants: Grid,
-  { backMs, budget, isTimestamp, passes }: Taking & { readonly backMs: number; readonly budget: Budget },
+  {
+    backMs,
+    budget,
+    isTimestamp,
+    passes,
+  }: SelectorOptions & { readonly backMs: number; readonly budget: Budget },
 ): SteppedSeries | undefined {
   let result: SteppedSeries | undefined;
   const { timestampsMs, values } = samples;
@@ -75,18 +80,18 @@ export function lastValues(
   return result;
 }
 
-/** What a range selector looks at, and for which instants. */
+/** The windows over which a range function is evaluated. */
 export interface Windows {
-  /** The instants that are evaluated. */
+  /** The evaluation timestamps. */
   readonly grid: Grid;
   /** The ends of the windows. */
   readonly ends: Grid;
   readonly rangeMs: number;
-  /** Values of the function's other parameters at each instant. */
+  /** The values of the function's scalar parameters at each step. */
   readonly parameters: readonly Float64Array[];
 }
 
-/** Applies a function to the samples of each series before each instant. */
+/** Applies a range function to each window of each series. */
 export async function* applyToWindows(
   { apply, extrapolation }: RangeFunction,
   batches: AsyncIterable<readonly SeriesSamples[]>,
@@ -100,14 +105,14 @@ export async function* applyToWindows(
     for (const samples of batch) {
       const result = emptySeries(samples.labels, grid.count, budget);
       results.push(result);
-      // It allocates for each instant, so it is created after the budget has allowed that many.
+      // The extrapolator allocates memory per step, so it is created only after `emptySeries` has checked the budget.
       extrapolator ??= extrapolation && new Extrapolator(extrapolation, ends, rangeMs);
-      if (budget.isSpent(samples.values.length)) await budget.breathe();
+      if (budget.shouldYield(samples.values.length)) await budget.yield();
       if (extrapolator?.tryFill(result, samples)) continue;
       const window = new Window(withoutStaleMarkers(samples), rangeMs);
       const pass = { apply, window, result, windows, budget };
       for (let next = applyFrom(0, pass); next < grid.count; next = applyFrom(next, pass))
-        await budget.breathe();
+        await budget.yield();
     }
     yield results;
   }
@@ -122,10 +127,10 @@ interface WindowPass {
   readonly budget: Budget;
 }
 
-/** Evaluates instants from an index on, until the event loop is due a turn. @returns the index at which to continue */
+/** Evaluates steps from index `first` until it is time to yield to the event loop. Returns the index at which to continue. */
 function applyFrom(first: number, { apply, window, result, windows, budget }: WindowPass): number {
   const { grid, ends, parameters } = windows;
-  // One for all instants: most functions take no longer than making another would.
+  // All steps reuse this object, because allocating one would cost as much as most functions do.
   const call = { instantMs: Number.NaN, parameters: parameters.map(() => 0) };
   for (let i = first; i < grid.count; i++) {
     if (!window.moveTo(instantAt(ends, i))) continue;
@@ -133,7 +138,7 @@ function applyFrom(first: number, { apply, window, result, windows, budget }: Wi
     for (let j = 0; j < parameters.length; j++) call.parameters[j] = parameters[j]![i]!;
     const value = apply(window, call);
     if (value !== undefined) put(result, i, value);
-    if (budget.isSpent(window.end - window.start)) return i + 1;
+    if (budget.shouldYield(window.end - window.start)) return i + 1;
   }
   return grid.count;
 }

@@ -3,7 +3,7 @@ import { PromqlError } from "../errors.ts";
 import type { Labels } from "../labels.ts";
 import { pooledBytes, pooledFloats } from "../windows.ts";
 
-/** A series with a value at each instant of a grid, or none. It is its holder's, who may change it. */
+/** A series with an optional value at each step of a grid. The code that receives it owns it and may modify it. */
 export interface SteppedSeries {
   labels: Labels;
   readonly values: Float64Array;
@@ -17,28 +17,28 @@ export function emptySeries(labels: Labels, count: number, budget: Budget): Step
   return { labels, values: pooledFloats(count), present: pooledBytes(count) };
 }
 
-/** Sets a value. */
+/** Sets the value at a step and marks it as present. */
 export function put({ values, present }: SteppedSeries, index: number, value: number): void {
   values[index] = value;
   present[index] = 1;
 }
 
-/** Sets `present` to 1 at the instants at which a series has a value. */
+/** Sets `present` to 1 at every step where the series has a value. */
 export function markPresent(present: Uint8Array, { present: added }: SteppedSeries): void {
   // The native search is much faster than the loop, and most calls have nothing left to set.
   const first = present.indexOf(0);
   if (first >= 0) for (let i = first; i < present.length; i++) present[i]! |= added[i]!;
 }
 
-/** Whether it has a value at any instant. */
+/** Returns whether the series has a value at any step. */
 export function hasValues({ present }: SteppedSeries): boolean {
   return present.includes(1);
 }
 
 /**
- * Makes one series of those with the same labels, which arise when a name or another label is dropped.
+ * Merges series with equal labels, which can result from dropping the metric name or another label.
  *
- * @throws {PromqlError} PROMQL_FAILED when two of them have a value at the same instant
+ * @throws {PromqlError} PROMQL_FAILED when two of them have a value at the same step
  */
 export function joinEqual(series: readonly SteppedSeries[]): SteppedSeries[] {
   const joined = new Map<string, SteppedSeries>();

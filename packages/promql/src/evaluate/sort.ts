@@ -2,36 +2,36 @@ import type { Budget } from "../budget.ts";
 import { Labels } from "../labels.ts";
 import type { SteppedSeries } from "./series.ts";
 
-/** Items that are sorted in one go. */
+/** Runs of up to this many items are sorted without yielding. */
 const runLength = 512;
-/** What a comparison of two series costs, in looks at a sample. */
+/** The cost of comparing two series, in sample visits. */
 const comparisonWork = 64;
 
-/** A stable sort that lets other work in between: one call of `Array.sort` on 200,000 series would stall a server for seconds. */
+/** A stable merge sort that yields to the event loop. One `Array.sort` of 200,000 series would block it for seconds. */
 export async function sorted<Item>(
   items: readonly Item[],
   compare: (a: Item, b: Item) => number,
   budget: Budget,
 ): Promise<Item[]> {
   if (items.length <= runLength) {
-    if (budget.isSpent(items.length * Math.log2(items.length + 1) * comparisonWork)) await budget.breathe();
+    if (budget.shouldYield(items.length * Math.log2(items.length + 1) * comparisonWork)) await budget.yield();
     return items.toSorted(compare);
   }
   const middle = items.length >> 1;
   const left = await sorted(items.slice(0, middle), compare, budget);
   const right = await sorted(items.slice(middle), compare, budget);
-  // Sources often give their series in order.
+  // Sources often return their series already sorted.
   if (compare(left.at(-1)!, right[0]!) <= 0) return left.concat(right);
   const merged: Item[] = [];
   let [l, r] = [0, 0];
   while (l < left.length && r < right.length) {
     merged.push(compare(left[l]!, right[r]!) <= 0 ? left[l++]! : right[r++]!);
-    if (budget.isSpent(comparisonWork)) await budget.breathe();
+    if (budget.shouldYield(comparisonWork)) await budget.yield();
   }
   return merged.concat(left.slice(l), right.slice(r));
 }
 
-/** Sorts series by their value at the only instant; NaN comes last either way. */
+/** Sorts the series of an instant query by value. NaN sorts last in both directions. */
 export function sortByValue(
   series: readonly SteppedSeries[],
   isDescending: boolean,
@@ -50,10 +50,10 @@ export function sortByValue(
   );
 }
 
-/** Numbers in texts are compared as numbers: `node10` comes after `node9`. Made at the first use: it loads megabytes of tables. */
+/** Collator for natural order, with `node10` after `node9`. It is created lazily, because it loads megabytes of tables. */
 let natural: Intl.Collator | undefined;
 
-/** Sorts series by the values of labels, and by all labels where these are equal. */
+/** Sorts series by the values of the named labels, and breaks ties by the whole label set. */
 export function sortByLabels(
   series: readonly SteppedSeries[],
   names: readonly string[],

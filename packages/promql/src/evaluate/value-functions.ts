@@ -1,4 +1,4 @@
-/** Functions that change each value by itself. */
+/** Functions that map each value independently. */
 export const valueFunctions: ReadonlyMap<string, (value: number) => number> = new Map([
   ["abs", Math.abs],
   ["acos", Math.acos],
@@ -25,7 +25,7 @@ export const valueFunctions: ReadonlyMap<string, (value: number) => number> = ne
   ["tanh", Math.tanh],
 ]);
 
-/** Functions of a time, which is a value in seconds since the Unix epoch; in UTC. */
+/** Date and time functions. They take seconds since the Unix epoch and use UTC. */
 export const calendarFunctions: ReadonlyMap<string, (seconds: number) => number> = new Map(
   Object.entries({
     day_of_month: (date: Date) => date.getUTCDate(),
@@ -46,7 +46,7 @@ function startOfDay(date: Date): number {
   return Math.floor(date.getTime() / dayMs) * dayMs;
 }
 
-/** Functions that change each value by scalars. */
+/** Functions that map each value and take additional scalar arguments. */
 export const scalarFunctions: ReadonlyMap<
   string,
   (value: number, ...scalars: number[]) => number | undefined
@@ -57,7 +57,7 @@ export const scalarFunctions: ReadonlyMap<
   ["round", roundTo],
 ]);
 
-/** The nearest multiple, the greater one of two. It divides by the inverse, since 0.1 times a whole number is not exact. */
+/** Rounds to the nearest multiple, with ties rounded up. It divides by the inverse, because multiplying by 0.1 is inexact. */
 function roundTo(value: number, multiple = 1): number {
   const inverse = 1 / multiple;
   return Math.floor(value * inverse + 0.5) / inverse;

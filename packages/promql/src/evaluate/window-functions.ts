@@ -4,11 +4,11 @@ import { aggregationFunctions, extrapolated, indexOfMost, Sums, type Window } fr
 import type { Extrapolation } from "./extrapolator.ts";
 import { quantile } from "./quantile.ts";
 
-/** What a function gets beside its window. */
+/** The arguments of a range function other than its window. */
 export interface WindowCall {
-  /** The instant that is evaluated. */
+  /** The evaluation timestamp. */
   readonly instantMs: number;
-  /** The function's other arguments at that instant. */
+  /** The function's scalar arguments at that timestamp. */
   readonly parameters: readonly number[];
 }
 
@@ -16,13 +16,13 @@ export interface WindowCall {
 export interface RangeFunction {
   /** @returns undefined when the window has too few samples */
   readonly apply: (window: Window, call: WindowCall) => number | undefined;
-  /** What it needs of the samples; absent for all. */
+  /** Which samples the function needs from a reduction. Absent if it needs all of them. */
   readonly keep?: Reduction["keep"];
   /** Set for the functions that have a fast path in the `Extrapolator`. */
   readonly extrapolation?: Extrapolation;
 }
 
-/** Functions of range vectors; those that look at all of a series at once are elsewhere. */
+/** The functions of range vectors, except `absent_over_time`, which needs all series at once. */
 export const windowFunctions: ReadonlyMap<string, RangeFunction> = new Map<string, RangeFunction>([
   ["avg_over_time", aggregationFunctions.avg],
   [
@@ -65,7 +65,7 @@ export const windowFunctions: ReadonlyMap<string, RangeFunction> = new Map<strin
 
 const sums = new Sums(4);
 
-/** The time of one sample of a window, in seconds. */
+/** Creates a function that returns the timestamp, in seconds, of the sample that `indexIn` picks. */
 function timeOf(indexIn: (window: Window) => number): RangeFunction {
   return { apply: (window) => window.timestampsMs[indexIn(window)]! / 1_000 };
 }
@@ -74,7 +74,7 @@ function windowQuantile({ values, start, end }: Window, { parameters }: WindowCa
   return quantile(parameters[0]!, values.subarray(start, end));
 }
 
-/** Welford's method, which does not subtract two large sums from each other. */
+/** Computes the variance by Welford's method, which avoids catastrophic cancellation. */
 function variance({ values, start, end }: Window): number {
   sums.reset(0);
   sums.reset(1);
@@ -87,7 +87,7 @@ function variance({ values, start, end }: Window): number {
   return sums.at(1) / (end - start);
 }
 
-/** Half of the samples are no farther from their median than this. */
+/** Returns the median absolute deviation of the samples. */
 function medianDeviation({ values, start, end }: Window): number {
   const samples = values.slice(start, end);
   if (samples.some(Number.isNaN)) return Number.NaN;
@@ -112,13 +112,13 @@ function isConstant({ values, start, end }: Window): boolean {
 function lastChange({ timestampsMs, values, start, end }: Window, isRate: boolean): number | undefined {
   if (end - start < 2) return undefined;
   const [previous, last] = [values[end - 2]!, values[end - 1]!];
-  // A counter that fell has begun at 0 again.
+  // A counter that decreased was reset to 0.
   const change = isRate && last < previous ? last : last - previous;
   return isRate ? change / ((timestampsMs[end - 1]! - timestampsMs[end - 2]!) / 1_000) : change;
 }
 
 function slope(window: Window): number | undefined {
-  // Distances from the first sample: those from the instant evaluated may be large, and lose digits.
+  // Times are relative to the first sample. Distances from the evaluation time could be large and lose precision.
   return regression(window, window.timestampsMs[window.start]!)?.slope;
 }
 
@@ -127,7 +127,7 @@ function predicted(window: Window, { instantMs, parameters }: WindowCall): numbe
   return line === undefined ? undefined : line.slope * parameters[0]! + line.intercept;
 }
 
-/** The straight line that is nearest to the samples by least squares, with its value at an instant. */
+/** Fits a least-squares line to the samples, and returns its slope per second and its value at `interceptMs`. */
 function regression(
   window: Window,
   interceptMs: number,

@@ -13,7 +13,7 @@ const typeNames: Readonly<Record<ValueType, string>> = {
   string: "string",
 };
 
-/** What an expression gives. */
+/** Returns the type of an expression. */
 export function typeOf(expression: Expression): ValueType {
   switch (expression.kind) {
     case "number":
@@ -38,7 +38,7 @@ export function typeOf(expression: Expression): ValueType {
   }
 }
 
-/** Checks that operators, functions and aggregations get what they take. @throws {PromqlError} PROMQL_INVALID */
+/** Checks the argument types of operators, functions and aggregations. @throws {PromqlError} PROMQL_INVALID */
 export function checkTypes(text: string, expression: Expression): void {
   new TypeChecker(text).check(expression);
 }
@@ -50,7 +50,7 @@ class TypeChecker {
     this.#text = text;
   }
 
-  /** @returns what the expression gives: worked out from the inside, so that each part is looked at once */
+  /** Checks an expression and returns its type. Types are computed bottom-up, so that each node is visited once. */
   check(expression: Expression): ValueType {
     switch (expression.kind) {
       case "number":
@@ -96,7 +96,7 @@ class TypeChecker {
 
   #vectorSelector(selector: VectorSelector): ValueType {
     try {
-      // One whose every condition an absent label meets would choose every series there is.
+      // A selector whose matchers all match the empty string would select every series, so it is rejected.
       const { onHost, onSeries } = compileMatchers(selector.matchers);
       if ([...onHost, ...onSeries].some((condition) => !condition.test(""))) return "vector";
     } catch (error) {

@@ -13,7 +13,7 @@ export interface QueryTimes {
   readonly rangeMs: number;
 }
 
-/** A duration of a query. */
+/** A parsed duration and, if it was computed, its expression. */
 export interface Duration {
   readonly durationMs: number;
   /** Undefined for a literal. */
@@ -43,7 +43,7 @@ export class DurationReader {
   readonly #query: string;
   readonly #times: QueryTimes | undefined;
 
-  /** @param times - undefined if the query is only checked; a duration that depends on them is then not validated */
+  /** @param times - undefined if the query is only checked; durations that use `step()` or `range()` are then not validated */
   constructor(query: string, times: QueryTimes | undefined) {
     this.#query = query;
     this.#times = times;

@@ -1,20 +1,20 @@
-/** Where an expression is in the text of its query: characters from `start` up to `end`. */
+/** The character range of an expression in the query string. `end` is exclusive. */
 export interface Span {
   readonly start: number;
   readonly end: number;
 }
 
-/** What an expression gives: a number an instant, series with a value an instant, series with samples of a range, a text. */
+/** The type of an expression. "vector" is an instant vector, and "matrix" is a range vector. */
 export type ValueType = "scalar" | "vector" | "matrix" | "string";
 
-/** A condition on a label; an absent label is `""`, and `__name__` is the metric's name. Expressions are RE2's, and anchored. */
+/** A label matcher. An absent label counts as `""`, and `__name__` is the metric name. Regular expressions are anchored RE2. */
 export interface LabelMatcher {
   readonly label: string;
   readonly type: "=" | "!=" | "=~" | "!~";
   readonly value: string;
 }
 
-/** A duration that is computed, such as `5m + 1m`. Its value is in the field of milliseconds beside it. */
+/** A computed duration, such as `5m + 1m`. Its value is in the sibling field, such as `rangeMs` for `rangeExpression`. */
 export interface DurationExpression {
   /** The expression, formatted. */
   readonly text: string;
@@ -22,11 +22,11 @@ export interface DurationExpression {
   readonly usesRange: boolean;
 }
 
-/** What moves the instant that a selector or a subquery looks at. */
+/** The `offset` and `@` modifiers of a selector or subquery. */
 export interface TimeShift {
   readonly offsetMs: number;
   readonly offsetExpression?: DurationExpression;
-  /** A fixed instant of `@`, in milliseconds since the Unix epoch, or an end of the query's range. */
+  /** The `@` modifier: a timestamp in milliseconds since the Unix epoch, or the start or end of the query's range. */
   readonly at: number | "start" | "end" | undefined;
 }
 
@@ -40,15 +40,15 @@ export interface StringLiteral extends Span {
   readonly value: string;
 }
 
-/** `name{label="value"}`: the last sample of each series at an instant. */
+/** `name{label="value"}` selects the latest sample of each series at the evaluation time. */
 export interface VectorSelector extends Span, TimeShift {
   readonly kind: "vectorSelector";
-  /** The name in front of the braces; it is among the matchers, too. */
+  /** The metric name, if given. It is also included in `matchers`. */
   readonly name: string | undefined;
   readonly matchers: readonly LabelMatcher[];
 }
 
-/** `selector[5m]`: the samples of each series before an instant. The selector's shift applies. */
+/** `selector[5m]` selects the samples in a window before the evaluation time. `offset` and `@` are stored on the selector. */
 export interface MatrixSelector extends Span {
   readonly kind: "matrixSelector";
   readonly selector: VectorSelector;
@@ -56,13 +56,13 @@ export interface MatrixSelector extends Span {
   readonly rangeExpression?: DurationExpression;
 }
 
-/** `expression[1h:5m]`: an expression's values at instants before an instant. */
+/** `expression[1h:5m]` evaluates an expression at regular steps in a window before the evaluation time. */
 export interface Subquery extends Span, TimeShift {
   readonly kind: "subquery";
   readonly body: Expression;
   readonly rangeMs: number;
   readonly rangeExpression?: DurationExpression;
-  /** Undefined for the default. */
+  /** Undefined if the subquery uses the default step. */
   readonly stepMs: number | undefined;
   readonly stepExpression?: DurationExpression;
 }
@@ -83,14 +83,14 @@ export type ComparisonOperator = "==" | "!=" | "<" | "<=" | ">" | ">=";
 export type SetOperator = "and" | "or" | "unless";
 export type BinaryOperator = ArithmeticOperator | ComparisonOperator | SetOperator;
 
-/** Which series of two vectors belong together. */
+/** The vector matching clause of a binary operator. */
 export interface Matching {
   /** Whether only {@link Matching.labels} are compared (`on`), or all but these (`ignoring`). */
   readonly on: boolean;
   readonly labels: readonly string[];
-  /** The side that may have several series for one of the other: `group_left` or `group_right`. */
+  /** The "many" side of a many-to-one match, from `group_left` or `group_right`. */
   readonly many: "left" | "right" | undefined;
-  /** Labels that the result takes from the side with one series. */
+  /** Labels that the result copies from the "one" side. */
   readonly include: readonly string[];
 }
 
@@ -99,9 +99,9 @@ export interface Binary extends Span {
   readonly operator: BinaryOperator;
   readonly left: Expression;
   readonly right: Expression;
-  /** Whether a comparison gives 0 or 1 instead of choosing. */
+  /** Whether a comparison has the `bool` modifier, and so returns 0 or 1 instead of filtering. */
   readonly returnsBool: boolean;
-  /** Undefined where nothing is said of it: all labels are compared. */
+  /** Undefined without `on` or `ignoring`, in which case all labels except the metric name are compared. */
   readonly matching: Matching | undefined;
 }
 
@@ -131,7 +131,7 @@ export interface Aggregation extends Span {
   readonly operator: AggregationOperator;
   readonly body: Expression;
   readonly parameter: Expression | undefined;
-  /** Undefined where nothing is said of it: one group. */
+  /** Undefined without `by` or `without`, in which case all series form one group. */
   readonly grouping: Grouping | undefined;
 }
 

@@ -1,10 +1,10 @@
 import type { Expression, Grouping, LabelMatcher, Matching, Subquery, TimeShift } from "./expression.ts";
 import { formatDuration, formatLabelName, formatNumber } from "./literals.ts";
 
-/** Characters of an expression that stay on one line. */
+/** Expressions longer than this are split over several lines. */
 const lineLengthMax = 100;
 
-/** Writes an expression as Prometheus does: on one line, or on several with its parts indented where it is long. */
+/** Formats an expression as Prometheus does. A long expression is split over several indented lines. */
 export function format(expression: Expression): string {
   return formatted(expression, 0);
 }
@@ -69,7 +69,7 @@ function onOneLine(expression: Expression): string {
   }
 }
 
-/** Numbers from a million on have an exponent, as Go prints them. */
+/** Formats a number as Go does, with an exponent from one million upwards and below 0.0001. */
 function numberText(value: number): string {
   const [digits, exponent] = value.toExponential().split("e");
   const isLong = Number.isFinite(value) && (Number(exponent) < -4 || Number(exponent) >= 6);

@@ -1,6 +1,4 @@
-/**
- * What is used of the grammar. Its own declarations are those of a parser generator; with these, type-checking needs neither.
- */
+/** Types for the parts of the grammar that are used here. Its own declarations would require those of the parser generator. */
 declare module "@prometheus-io/lezer-promql" {
   export interface SyntaxNode {
     readonly name: string;
@@ -11,7 +9,7 @@ declare module "@prometheus-io/lezer-promql" {
   }
 
   export const parser: {
-    /** @param options - `strict` makes `parse` throw a SyntaxError "No parse at OFFSET" instead of guessing */
+    /** @param options - with `strict`, `parse` throws a SyntaxError "No parse at OFFSET" instead of recovering */
     configure(options: { readonly strict: boolean; readonly top: "PromQL" }): {
       parse(text: string): { readonly topNode: SyntaxNode };
     };

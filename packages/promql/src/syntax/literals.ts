@@ -10,7 +10,7 @@ const unitsMs: Readonly<Record<string, number>> = {
 
 const durationPattern = /^(?:\d+(?:ms|[smhdwy]))+$/;
 
-/** Milliseconds of a text such as `1h30m`; undefined when it is none. */
+/** Parses a duration such as `1h30m` into milliseconds. Returns undefined if it is invalid. */
 export function parseDuration(text: string): number | undefined {
   if (!durationPattern.test(text)) return undefined;
   let durationMs = 0;
@@ -23,7 +23,7 @@ export function parseDuration(text: string): number | undefined {
 /** Writes a duration as Prometheus does: `1h30m`, with the largest units first. */
 export function formatDuration(durationMs: number): string {
   if (durationMs === 0) return "0s";
-  // Weeks and years only where nothing is left over, since people count in days.
+  // Weeks and years are used only if they divide the duration evenly, because `90d` is easier to read than `12w6d`.
   let rest = Math.abs(durationMs);
   let text = durationMs < 0 ? "-" : "";
   for (const unit of ["y", "w", "d", "h", "m", "s", "ms"]) {
@@ -36,7 +36,7 @@ export function formatDuration(durationMs: number): string {
   return text;
 }
 
-/** The number that a literal stands for: decimal, octal, hexadecimal, `Inf`, `NaN`, or a duration in seconds. */
+/** Parses a number literal: decimal, octal, hexadecimal, `Inf`, `NaN`, or a duration, which is converted to seconds. */
 export function parseNumber(text: string): number {
   const unsigned = text
     .replace(/^[+-]\s*/, "")
@@ -50,18 +50,21 @@ export function parseNumber(text: string): number {
   return sign * (durationMs === undefined ? Number(unsigned) : durationMs / 1_000);
 }
 
-/** Writes a number as Prometheus's API does: the shortest text that reads back, with an exponent only where it is far from 1. */
+/**
+ * Formats a number as Prometheus's API does: the shortest string that round-trips, with an exponent only for extreme
+ * values.
+ */
 export function formatNumber(value: number): string {
   if (Number.isNaN(value)) return "NaN";
   if (!Number.isFinite(value)) return value > 0 ? "+Inf" : "-Inf";
   if (Object.is(value, -0)) return "-0";
   const magnitude = Math.abs(value);
   const text = String(value);
-  // JavaScript changes to an exponent where Prometheus does, and writes it without a second digit.
+  // JavaScript switches to an exponent at the same magnitudes as Prometheus, but does not pad it to two digits.
   return magnitude >= 1e-6 && magnitude < 1e21 ? text : text.replace(/e([+-])(\d)$/, "e$10$2");
 }
 
-/** Writes a number without an exponent, however long that gets: label values made of samples look so. */
+/** Formats a number without an exponent, however long the result. `count_values` uses this for label values. */
 export function formatDecimal(value: number): string {
   const text = formatNumber(value);
   const parts = /^(-?)(\d+)(?:\.(\d+))?e([+-]\d+)$/.exec(text);
@@ -89,15 +92,15 @@ const escapePattern =
   /\\(?:x([0-9a-fA-F]{2})|u([0-9a-fA-F]{4})|U([0-9a-fA-F]{8})|([0-3][0-7]{2})|([\s\S])|$)/g;
 
 /**
- * The text of a quoted literal, with Go's escapes; nothing is escaped between backticks.
+ * Unquotes a string literal, with Go's escape sequences. Backtick strings have no escapes.
  *
- * @throws {SyntaxError} for an escape that there is not; its message says which
+ * @throws {SyntaxError} for an unknown escape sequence, which the message names
  */
 export function parseString(literal: string): string {
   const text = literal.slice(1, -1);
   if (literal.startsWith("`")) return text;
   if (!text.includes("\\")) return text;
-  // \xNN and \NNN are bytes of UTF-8, several of which make a character.
+  // \xNN and \NNN are UTF-8 bytes, so several of them may form one character.
   let bytes: number[] = [];
   let result = "";
   let end = 0;

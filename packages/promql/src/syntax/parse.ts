@@ -20,10 +20,10 @@ import type {
 } from "./expression.ts";
 import { parseNumber, parseString } from "./literals.ts";
 import { nativeHistogramFunctions } from "./signatures.ts";
-import { levelsMax, syntaxError, tooManyLevels, unknownFunction, youngerError } from "./syntax-error.ts";
+import { levelsMax, newerSyntaxError, syntaxError, tooManyLevels, unknownFunction } from "./syntax-error.ts";
 import { childrenOf, syntaxTree } from "./syntax-tree.ts";
 
-/** Characters that a query may have: a parse of so many takes a few milliseconds. */
+/** Maximum length of a query in characters. Parsing that many takes a few milliseconds. */
 const queryLengthMax = 65_536;
 
 /**
@@ -63,14 +63,14 @@ function read(text: string, times: QueryTimes | undefined): Expression {
 
 const noShift: TimeShift = { offsetMs: 0, at: undefined };
 
-/** What stands for a modifier that is younger than the PromQL that is evaluated here. */
-const youngerNodes: Readonly<Record<string, string>> = {
+/** Grammar nodes for newer PromQL syntax that is not supported, with the name to show in the error. */
+const newerSyntaxNodes: Readonly<Record<string, string>> = {
   FillModifier: "fill",
   TrimUpper: "</",
   TrimLower: ">/",
 };
 
-/** A part of an expression in the order of its text: `-`, `a`, `offset 5m`, `*`, `b`. */
+/** An element of a flattened expression, in source order: `-`, `a`, `offset 5m`, `*`, `b`. */
 type Part =
   | { readonly kind: "sign"; readonly sign: "+" | "-"; readonly start: number }
   | { readonly kind: "operand"; readonly node: SyntaxNode }
@@ -91,7 +91,7 @@ const modifierNodes: ReadonlySet<string> = new Set([
   "SubqueryExpr",
 ]);
 
-/** Operators by how strongly they bind; modifiers bind more strongly than all of them, and a sign as `*` does. */
+/** Operator precedence; higher binds tighter. Modifiers bind tighter than any operator, and a unary sign binds like `*`. */
 const precedences: Readonly<Record<BinaryOperator, number>> = {
   or: 1,
   and: 2,
@@ -112,8 +112,9 @@ const precedences: Readonly<Record<BinaryOperator, number>> = {
 };
 
 /**
- * Makes expressions of the grammar's syntax tree. That is made for editors: it has every part of a query in its place, and takes
- * `a + b offset 5m` for `(a + b) offset 5m`. So the parts are combined again, by the precedence of PromQL.
+ * Converts the Lezer grammar's syntax tree to an {@link Expression}. The grammar is meant for editors and gets precedence
+ * wrong: it parses `a + b offset 5m` as `(a + b) offset 5m`. The reader therefore flattens each expression and rebuilds it
+ * with PromQL's precedence.
  */
 class Reader {
   readonly #text: string;
@@ -126,24 +127,24 @@ class Reader {
 
   expression(node: SyntaxNode, depth: number): Expression {
     const parts: Part[] = [];
-    this.#takeApart(node, parts);
-    // A chain of operators is a tree as deep as it is long.
+    this.#flatten(node, parts);
+    // Each operator in a chain can add one level to the tree.
     const level = depth + 1 + parts.filter(({ kind }) => kind !== "operand").length;
     if (level > levelsMax) throw tooManyLevels(this.#text, node.from);
     return this.#combined(parts.reverse(), 0, level);
   }
 
-  #takeApart(node: SyntaxNode, parts: Part[]): void {
+  #flatten(node: SyntaxNode, parts: Part[]): void {
     const children = childrenOf(node);
     if (node.name === "BinaryExpr") {
-      this.#takeApart(children[0]!, parts);
+      this.#flatten(children[0]!, parts);
       parts.push({ kind: "operator", node: children[1]!, modifiers: children.slice(2, -1) });
-      this.#takeApart(children.at(-1)!, parts);
+      this.#flatten(children.at(-1)!, parts);
     } else if (node.name === "UnaryExpr") {
       parts.push({ kind: "sign", sign: this.#signOf(node)!, start: node.from });
-      this.#takeApart(children[1]!, parts);
+      this.#flatten(children[1]!, parts);
     } else if (modifierNodes.has(node.name)) {
-      this.#takeApart(children[0]!, parts);
+      this.#flatten(children[0]!, parts);
       parts.push({ kind: "modifier", name: node.name, nodes: children.slice(1), end: node.to });
     } else {
       const sign = node.name === "NumberDurationLiteral" ? this.#signOf(node) : undefined;
@@ -158,10 +159,10 @@ class Reader {
   }
 
   /**
-   * Precedence climbing.
+   * Builds an expression from `parts` by precedence climbing.
    *
-   * @param parts - the last is the next
-   * @param least - precedence of the weakest operator that still belongs to this expression
+   * @param parts - a stack, with the next part at the end
+   * @param least - the lowest precedence that this expression may consume
    */
   #combined(parts: Part[], least: number, depth: number): Expression {
     let left = this.#signed(parts, depth);
@@ -172,7 +173,7 @@ class Reader {
       const precedence = precedences[operator];
       if (precedence < least) return left;
       parts.pop();
-      // Only powers are put together from the right.
+      // Only `^` is right-associative.
       const right = this.#combined(parts, operator === "^" ? precedence : precedence + 1, depth);
       left = { ...this.#binary(operator, next.modifiers), start: left.start, end: right.end, left, right };
     }
@@ -194,8 +195,8 @@ class Reader {
   }
 
   #operatorOf(node: SyntaxNode): BinaryOperator {
-    if (node.name in youngerNodes) throw this.#younger(node);
-    // The grammar's operators are those of PromQL, words in any case.
+    if (node.name in newerSyntaxNodes) throw this.#unsupported(node);
+    // The cast is safe: the grammar has only PromQL's operators. Keyword operators are case-insensitive.
     return this.#textOf(node).toLowerCase() as BinaryOperator;
   }
 
@@ -216,7 +217,7 @@ class Reader {
       case "FunctionCall":
         return this.#call(span, children, depth);
       default:
-        throw this.#younger(node);
+        throw this.#unsupported(node);
     }
   }
 
@@ -232,7 +233,7 @@ class Reader {
       case "StepInvariantExpr":
         return this.#at(span, of, nodes);
       default:
-        throw this.#younger(nodes[0]!);
+        throw this.#unsupported(nodes[0]!);
     }
   }
 
@@ -240,9 +241,9 @@ class Reader {
     return this.#text.slice(from, to);
   }
 
-  #younger(node: SyntaxNode): PromqlError {
-    const name = youngerNodes[node.name] ?? this.#textOf(node);
-    return youngerError(this.#text, { text: name, offset: node.from });
+  #unsupported(node: SyntaxNode): PromqlError {
+    const name = newerSyntaxNodes[node.name] ?? this.#textOf(node);
+    return newerSyntaxError(this.#text, { text: name, offset: node.from });
   }
 
   #string(node: SyntaxNode): string {
@@ -290,7 +291,7 @@ class Reader {
               `metric name must not be set twice: "${name}" or in braces`,
             );
           }
-          // The grammar has these four operators here.
+          // The cast is safe: the grammar allows only the four match operators here.
           const type = this.#textOf(operator) as LabelMatcher["type"];
           matchers.push({ label: labelName, type, value: this.#string(value!) });
         }
@@ -351,7 +352,7 @@ class Reader {
     );
   }
 
-  /** Moves a selector or a subquery. @param change - gives undefined when it was moved so before */
+  /** Applies `offset` or `@` to a selector or subquery. `change` returns undefined if that modifier is already set. */
   #shifted(
     span: Span,
     expression: Expression,
@@ -382,13 +383,13 @@ class Reader {
     }
   }
 
-  /** An operator with what is said between it and its right side. */
+  /** Reads a binary operator's modifiers: `bool` and the vector matching clause. */
   #binary(
     operator: BinaryOperator,
     modifiers: readonly SyntaxNode[],
   ): Pick<Binary, "kind" | "operator" | "returnsBool" | "matching"> {
-    const younger = modifiers.find(({ name }) => name in youngerNodes);
-    if (younger !== undefined) throw this.#younger(younger);
+    const unsupported = modifiers.find(({ name }) => name in newerSyntaxNodes);
+    if (unsupported !== undefined) throw this.#unsupported(unsupported);
     const clause = modifiers.find(({ name }) => name === "MatchingModifierClause");
     return {
       kind: "binary",
@@ -417,7 +418,7 @@ class Reader {
   #aggregation(span: Span, children: readonly SyntaxNode[], depth: number): Aggregation {
     const operatorNode = children[0]!;
     const operator = this.#textOf(operatorNode).toLowerCase();
-    if (operator === "limit_ratio") throw this.#younger(operatorNode);
+    if (operator === "limit_ratio") throw this.#unsupported(operatorNode);
     const modifier = children.find(({ name }) => name === "AggregateModifier");
     const body = childrenOf(children.find(({ name }) => name === "FunctionCallBody")!);
     const takesParameter = parameterOperators.has(operator);
@@ -432,7 +433,7 @@ class Reader {
     return {
       kind: "aggregation",
       ...span,
-      // The grammar has no others.
+      // The cast is safe: the grammar has no other aggregation operators.
       operator: operator as AggregationOperator,
       body: this.expression(body.at(-1)!, depth),
       parameter: takesParameter ? this.expression(body[0]!, depth) : undefined,

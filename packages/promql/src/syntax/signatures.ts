@@ -1,6 +1,6 @@
 import type { ValueType } from "./expression.ts";
 
-/** What a function takes and gives. */
+/** The parameter types and return type of a function. */
 export interface Signature {
   readonly parameters: readonly ValueType[];
   /** How many of the last parameters may be left out. */
@@ -61,7 +61,7 @@ export const signatures: ReadonlyMap<string, Signature> = new Map([
   ["vector", signature("vector", ["scalar"])],
 ]);
 
-/** Functions that read native histograms, with what does the same for the series of classic ones. */
+/** The unsupported native histogram functions, each with the alternative for classic histograms that the error suggests. */
 export const nativeHistogramFunctions: ReadonlyMap<string, string> = new Map([
   ["histogram_avg", "divide the rate of the series …_sum by that of …_count"],
   ["histogram_count", "use the series …_count"],

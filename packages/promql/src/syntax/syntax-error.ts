@@ -2,7 +2,7 @@ import { closestNames } from "@mon/base";
 import { invalidAt, type PromqlError } from "../errors.ts";
 import { nativeHistogramFunctions, signatures } from "./signatures.ts";
 
-/** Levels that an expression may have: it is walked recursively, and the grammar's parser gives up at some 300 operators. */
+/** Maximum nesting depth. Expressions are walked recursively, and the grammar's parser fails at about 300 operators. */
 export const levelsMax = 250;
 
 export function tooManyLevels(text: string, offset: number): PromqlError {
@@ -19,7 +19,7 @@ const bracketNames: Readonly<Record<string, string>> = {
   "{": "left brace",
 };
 
-/** What to write instead of an operator of another language. */
+/** Operators from other languages, each with its PromQL equivalent. */
 const foreignOperators: Readonly<Record<string, string>> = {
   "&&": "and",
   "||": "or",
@@ -28,7 +28,10 @@ const foreignOperators: Readonly<Record<string, string>> = {
   "<>": "!=",
 };
 
-/** Says in words why a query has no parse at an offset. */
+/**
+ * Creates a readable error for a parse failure. The parser reports only an offset, so this scans the tokens to find the
+ * cause.
+ */
 export function syntaxError(text: string, offset: number): PromqlError {
   const open: { bracket: string; offset: number }[] = [];
   let operators = 0;
@@ -65,7 +68,7 @@ export function syntaxError(text: string, offset: number): PromqlError {
 interface Unexpected {
   readonly token: string;
   readonly offset: number;
-  /** The word right before it. */
+  /** The identifier directly before the token, if any. */
   readonly word: { readonly text: string; readonly offset: number } | undefined;
   /** The innermost bracket that is open. */
   readonly open: { readonly bracket: string; readonly offset: number } | undefined;
@@ -84,8 +87,8 @@ function unexpectedToken(text: string, { token, offset, word, open }: Unexpected
   return invalidAt(text, offset, `unexpected ${JSON.stringify(token)}${remedy}`);
 }
 
-/** Functions that the grammar's parser does not take for functions, or that have no signature here, though Prometheus has them. */
-const youngerFunctions: ReadonlySet<string> = new Set([
+/** Functions of newer Prometheus versions that are not supported. */
+const newerFunctions: ReadonlySet<string> = new Set([
   "histogram_quantiles",
   "info",
   "max_of",
@@ -93,19 +96,15 @@ const youngerFunctions: ReadonlySet<string> = new Set([
   "start_timestamp",
 ]);
 
-/** The error for what later versions of Prometheus have. */
-export function youngerError(
+/** Creates the error for syntax of a newer Prometheus version that is not supported. */
+export function newerSyntaxError(
   text: string,
   name: { readonly text: string; readonly offset: number },
 ): PromqlError {
-  return invalidAt(
-    text,
-    name.offset,
-    `${name.text} is not supported: it is younger than the PromQL of Prometheus 2.42`,
-  );
+  return invalidAt(text, name.offset, `${name.text} is not supported: it is newer than Prometheus 2.42`);
 }
 
-/** The error for a call of a function that there is not. */
+/** Creates the error for a call of an unknown or unsupported function. */
 export function unknownFunction(
   text: string,
   name: { readonly text: string; readonly offset: number },
@@ -118,7 +117,7 @@ export function unknownFunction(
       `${name.text}() reads native histograms, which are not supported: ${instead}`,
     );
   }
-  if (youngerFunctions.has(name.text)) return youngerError(text, { ...name, text: `${name.text}()` });
+  if (newerFunctions.has(name.text)) return newerSyntaxError(text, { ...name, text: `${name.text}()` });
   const [similar] = closestNames(name.text, signatures.keys());
   return invalidAt(
     text,

@@ -15,7 +15,7 @@ function rewriteUnsupportedSyntax(text: string): string {
     .replace(/\b(?:step|range|min_of|max_of)(?=\s*\()/gi, (keyword) => keyword.toLowerCase());
 }
 
-/** Dashboards repeat their queries, so the trees of this many are cached, unless they are longer than this. */
+/** Limits of the syntax tree cache, which exists because dashboards repeat their queries. Longer queries are not cached. */
 const cachedMax = { queries: 256, characters: 1_024 } as const;
 const cachedTrees = new Map<string, SyntaxNode>();
 
@@ -40,7 +40,7 @@ function parseTree(text: string): SyntaxNode {
   }
 }
 
-/** The nodes below one, without comments. */
+/** Returns the children of a node, without comments. */
 export function childrenOf(node: SyntaxNode): SyntaxNode[] {
   const children: SyntaxNode[] = [];
   for (let child = node.firstChild; child !== null; child = child.nextSibling) {

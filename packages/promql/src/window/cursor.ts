@@ -1,15 +1,18 @@
-/** Finds instants among the samples of a series, for instants that do not fall. */
+/** Searches the samples of a series for a non-decreasing sequence of timestamps. */
 export class Cursor {
   readonly #timestampsMs: Float64Array;
   #index = 0;
   #stride = 0;
 
-  /** @param timestampsMs - rising */
+  /** @param timestampsMs - in ascending order */
   constructor(timestampsMs: Float64Array) {
     this.#timestampsMs = timestampsMs;
   }
 
-  /** The index of the first sample after an instant. Steps and samples are mostly regular, so it tries its last stride first. */
+  /**
+   * Returns the index of the first sample after `instantMs`. Steps and samples are usually regular, so it tries the last
+   * stride first.
+   */
   firstAfter(instantMs: number): number {
     const timestampsMs = this.#timestampsMs;
     const { length } = timestampsMs;

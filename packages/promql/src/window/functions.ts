@@ -3,7 +3,7 @@ import { isStaleMarker } from "./stale-marker.ts";
 import { Means, Sums } from "./sums.ts";
 import type { Window } from "./window.ts";
 
-/** All there are. */
+/** The names of all window aggregations. */
 export const aggregations = [
   "avg",
   "min",
@@ -17,20 +17,20 @@ export const aggregations = [
 ] as const;
 
 /**
- * What becomes of the samples of a window: Prometheus's `avg_over_time`, `min_over_time` and so on; `rate` and
- * `increase` are for counters.
+ * An aggregation over the samples of a window, like Prometheus's `avg_over_time` or `min_over_time`. `rate` and `increase`
+ * are for counters.
  */
 export type Aggregation = (typeof aggregations)[number];
 
-/** A function of a window that has samples. */
+/** A function of a non-empty window. */
 export interface WindowFunction {
-  /** @returns undefined when the samples are too few */
+  /** @returns undefined when the window has too few samples */
   readonly apply: (window: Window) => number | undefined;
-  /** What it needs of the samples. */
+  /** Which samples the function needs from a reduction. */
   readonly keep: Reduction["keep"];
 }
 
-/** Their windows have no stale markers. */
+/** The implementation of each aggregation. Callers must remove stale markers from the samples first. */
 export const aggregationFunctions: Readonly<Record<Aggregation, WindowFunction>> = {
   avg: { keep: "sum", apply: mean },
   min: { keep: "min", apply: (window) => window.values[indexOfMost(window, (a, b) => a < b)] },
@@ -66,7 +66,7 @@ function mean({ values, start, end, count }: Window): number {
   return means.at(0) * ((end - start) / count);
 }
 
-/** The index of the sample that wins over all others; NaN loses against every number. */
+/** Returns the index of the minimum or maximum, as defined by `wins`. Any number beats NaN. */
 export function indexOfMost({ values, start, end }: Window, wins: (a: number, b: number) => boolean): number {
   let most = start;
   for (let i = start + 1; i < end; i++) {
@@ -75,7 +75,7 @@ export function indexOfMost({ values, start, end }: Window, wins: (a: number, b:
   return most;
 }
 
-/** Adds the values that a counter had before its resets to a change. */
+/** Corrects `change` for counter resets, by adding the counter's value before each reset. */
 export function withResets({ values, start, end }: Window, change: number): number {
   let total = change;
   for (let i = start + 1; i < end; i++) if (values[i]! < values[i - 1]!) total += values[i - 1]!;
@@ -83,10 +83,10 @@ export function withResets({ values, start, end }: Window, change: number): numb
 }
 
 /**
- * By how much the value changed in the window, as if it had gone on like this up to edges that are about as near as samples are to
- * each other, else half that distance; a counter is not taken to have been below 0.
+ * Returns the change of the value in the window, extrapolated to the window's edges. An edge that is more than 1.1 times
+ * the mean sample interval away is extrapolated by only half an interval. A counter is never extrapolated below 0.
  *
- * @param divisor - the window's seconds for a rate
+ * @param divisor - for a rate, the length of the window in seconds
  * @see Prometheus 3 `promql/functions.go`, `extrapolatedRate`
  */
 export function extrapolated(window: Window, isCounter: boolean, divisor = 1): number | undefined {

@@ -3,12 +3,11 @@ import type { SampleRun } from "./window.ts";
 /** The bits of Prometheus's stale marker: "this series has ended". */
 const staleMarkerBits = 0x7ff0_0000_0000_0002n;
 
-/** The bit that processors set when a signalling NaN, which the marker is, passes through arithmetic. */
+/** The marker is a signalling NaN. Processors set this bit when such a NaN passes through arithmetic. */
 const quietBit = 0x0008_0000_0000_0000n;
 
 /**
- * Whether the value at an index is Prometheus's stale marker, by its bits; whether the marker was quieted on its way
- * does not matter.
+ * Returns whether the value at an index has the bits of Prometheus's stale marker, ignoring the quiet bit.
  */
 export function isStaleMarker(values: Float64Array, index: number): boolean {
   if (!Number.isNaN(values[index])) return false;

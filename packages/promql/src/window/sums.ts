@@ -4,7 +4,7 @@ import type { Window } from "./window.ts";
 type SampleSpan = Pick<Window, "timestampsMs" | "values" | "start" | "end">;
 
 /**
- * Sums of many columns that lose no small terms next to large ones.
+ * An array of compensated sums (columns), which do not lose small terms next to large ones.
  *
  * @see Neumaier 1974, "Rundungsfehleranalyse einiger Verfahren zur Summation endlicher Summen"
  */
@@ -28,7 +28,7 @@ export class Sums {
     for (let i = 0; i < present.length; i++) if (present[i] === 1) addTo(sums, compensations, i, values[i]!);
   }
 
-  /** The same as {@link Sums.reset}, and {@link Sums.add} of each value from `start` to before `end`. */
+  /** Equivalent to {@link Sums.reset} followed by {@link Sums.add} for each value in [start, end). */
   setToSumOf(column: number, values: Float64Array, start: number, end: number): void {
     let sum = 0;
     let compensation = 0;
@@ -43,7 +43,7 @@ export class Sums {
   /**
    * Sets columns 0 to 3 to the sums of x, y, x·y and x² of the samples from `start` to before `end`.
    *
-   * @param originMs - x is a sample's distance from it, in seconds
+   * @param originMs - x is a sample's time relative to this timestamp, in seconds
    */
   setToMomentsOf({ timestampsMs, values, start, end }: SampleSpan, originMs: number): void {
     let sumX = 0;
@@ -74,7 +74,7 @@ export class Sums {
 
   #set(column: number, sum: number, compensation: number): void {
     this.#sums[column] = sum;
-    // A sum that is not finite stays so.
+    // A sum that is infinite or NaN needs no compensation.
     this.#compensations[column] = Number.isFinite(sum) ? compensation : 0;
   }
 
@@ -82,17 +82,17 @@ export class Sums {
     return this.#sums[column]! + this.#compensations[column]!;
   }
 
-  /** Two numbers whose exact total is the sum. */
+  /** Returns a column's running sum and its compensation term. */
   termsOf(column: number): [number, number] {
     return [this.#sums[column]!, this.#compensations[column]!];
   }
 
-  /** What was added, divided by a number. */
+  /** Returns a column's sum divided by `divisor`. */
   quotient(column: number, divisor: number): number {
     return this.#sums[column]! / divisor + this.#compensations[column]! / divisor;
   }
 
-  /** Whether one more value would be more than a number can hold. */
+  /** Returns whether adding `value` would make the column's sum infinite. */
   overflowsWith(column: number, value: number): boolean {
     return Math.abs(this.#sums[column]! + value) === Number.POSITIVE_INFINITY;
   }
@@ -105,7 +105,7 @@ export class Sums {
     return false;
   }
 
-  /** Multiplies what was added. */
+  /** Multiplies a column's sum by `factor`. */
   scale(column: number, factor: number): void {
     this.#sums[column]! *= factor;
     this.#compensations[column]! *= factor;
@@ -125,12 +125,15 @@ function addTo(sums: Float64Array, compensations: Float64Array, column: number, 
   else compensations[column]! += lostOf(sum, value, total);
 }
 
-/** Returns the rounding error of the total of two numbers. */
+/** Returns the rounding error in `total`, the floating-point sum of `a` and `b`. */
 function lostOf(a: number, b: number, total: number): number {
   return Math.abs(a) >= Math.abs(b) ? a - total + b : b - total + a;
 }
 
-/** Means of many columns: sums divided at the end, as long as these do not overflow. */
+/**
+ * An array of means (columns). Each is kept as a sum and a count, and becomes an incremental mean if the sum would
+ * overflow.
+ */
 export class Means {
   readonly #sums: Sums;
   readonly #counts: Float64Array;

@@ -4,10 +4,10 @@ import { Cursor } from "./cursor.ts";
 /** Samples of one series in order of time, as columns of equal length. */
 export type SampleRun = Omit<SeriesRun, "series">;
 
-/** How far back a last value is looked for: five minutes, as in Prometheus. */
+/** The default lookback for the latest value of a series: five minutes, as in Prometheus. */
 export const lookBackMs = 300_000;
 
-/** The samples of a series after `fromMs`, up to `toMs` (R34). One window moves over all instants of a query. */
+/** A sliding window over the samples of a series in (`fromMs`, `toMs`] (R34). One instance serves all steps of a query. */
 export class Window {
   readonly timestampsMs: Float64Array;
   readonly values: Float64Array;
@@ -34,12 +34,12 @@ export class Window {
     return this.toMs - this.rangeMs;
   }
 
-  /** How many samples it has: more than its entries, after a reduction. */
+  /** The number of samples in the window, including those that a reduction omitted. */
   get count(): number {
     return samplesIn(this.#run, this.start, this.end);
   }
 
-  /** Moves its end forward to an instant. @returns whether it has samples there */
+  /** Moves the end of the window forward to `toMs`, and returns whether the window contains samples. */
   moveTo(toMs: number): boolean {
     this.toMs = toMs;
     this.start = this.#starts.firstAfter(toMs - this.rangeMs);

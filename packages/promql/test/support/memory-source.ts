@@ -13,7 +13,7 @@ export class MemorySource implements SeriesSource {
     return source;
   }
 
-  /** Adds a sample, or replaces the one at its instant. */
+  /** Adds a sample, or replaces the one with the same timestamp. */
   add(labels: Labels, timestampMs: number, value: number): void {
     let series = this.#series.get(labels.key);
     if (series === undefined) {
@@ -38,7 +38,7 @@ export class MemorySource implements SeriesSource {
   }
 }
 
-/** A value that stands for Prometheus's stale marker: arrays of JavaScript would not keep its bits. */
+/** A placeholder for Prometheus's stale marker, whose bits a JavaScript array would not preserve. */
 export const stale = Symbol("stale") as unknown as number;
 
 const staleBits = 0x7ff0_0000_0000_0002n;

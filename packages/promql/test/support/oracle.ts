@@ -6,8 +6,8 @@ import { unwrapped } from "../../src/syntax/expression-kind.ts";
 export type Vector = Map<string, number>;
 
 /**
- * Evaluates PromQL by definition, at one instant, with every sample looked at each time. It knows selectors with `=`, simple functions and
- * aggregations, and operators whose sides have the same labels.
+ * A naive reference evaluator for one timestamp, which scans every sample each time. It supports selectors with `=`, simple
+ * functions and aggregations, and operators whose sides have the same labels.
  */
 export function valuesAt(series: readonly SeriesSamples[], expression: Expression, timeMs: number): Vector {
   const of = (part: Expression): Vector => valuesAt(series, part, timeMs);
@@ -50,7 +50,7 @@ export function valuesAt(series: readonly SeriesSamples[], expression: Expressio
   }
 }
 
-/** What functions and aggregations of these names make of some values. */
+/** Reference implementations of the `_over_time` functions and the aggregations. */
 const overTime: Readonly<Record<string, (values: readonly number[]) => number>> = {
   avg_over_time: (values) => sum(values) / values.length,
   count_over_time: (values) => values.length,

@@ -8,7 +8,7 @@ import { createInterface } from "node:readline";
 import type { Labels, SeriesSamples } from "../../src/index.ts";
 import { parseNumber } from "../../src/syntax/literals.ts";
 
-/** A series as Prometheus answers it. */
+/** A series in a response from Prometheus. */
 export interface AnsweredSeries {
   readonly metric: Readonly<Record<string, string>>;
   readonly values: readonly (readonly [timestampMs: number, value: number])[];
@@ -59,7 +59,7 @@ export class PrometheusServer implements AsyncDisposable {
       log.push(line);
       const address = /msg="Listening on" address=(\S+)/.exec(line)?.[1];
       if (address === undefined) continue;
-      // What it says from now on is of no interest, and must not fill the pipe.
+      // Discard further output, so that it cannot fill the pipe.
       child.stderr!.resume();
       const server = new PrometheusServer(folder, child, `http://${address}`);
       await server.#ready();
@@ -68,7 +68,7 @@ export class PrometheusServer implements AsyncDisposable {
     throw new Error(`Prometheus ended before it listened:\n${log.join("\n")}`);
   }
 
-  /** The answer of a range query; undefined when Prometheus refuses it. */
+  /** Returns the result of a range query, or undefined when Prometheus rejects it. */
   async queryRange(
     query: string,
     { startMs, endMs, stepMs }: { readonly startMs: number; readonly endMs: number; readonly stepMs: number },
@@ -89,7 +89,7 @@ export class PrometheusServer implements AsyncDisposable {
     }));
   }
 
-  /** What Prometheus makes of a query's text. */
+  /** Returns the query as formatted by Prometheus. */
   async format(query: string): Promise<string | undefined> {
     const response = await fetch(`${this.#url}/api/v1/format_query?${new URLSearchParams({ query })}`);
     return ((await response.json()) as { data?: string }).data;

@@ -3,7 +3,7 @@ import { Labels, type SeriesSamples } from "../../src/index.ts";
 
 /** When the samples begin, in milliseconds since the Unix epoch. */
 export const dataStartMs = 1_700_000_000_000;
-/** How long they go on. */
+/** The time span of the samples. */
 const dataRangeMs = 7_200_000;
 
 /**
@@ -108,7 +108,7 @@ const selector = fc
   .tuple(fc.constantFrom(...names), fc.constantFrom(...conditions))
   .map(([name, condition]) => name + condition);
 
-/** Queries that may fail for want of a match between series, and for no other reason. */
+/** Queries that can fail only because of vector matching. */
 const anyQuery: fc.Arbitrary<string> = fc.letrec<{ vector: string; scalar: string }>((tie) => ({
   scalar: fc.oneof(
     { depthSize: "small", withCrossShrink: true },
@@ -146,7 +146,7 @@ const anyQuery: fc.Arbitrary<string> = fc.letrec<{ vector: string; scalar: strin
       .tuple(
         fc.constantFrom("topk(2, ", "bottomk(1, "),
         fc.constantFrom(...groupings),
-        // Of equal values either may be chosen; this metric has none.
+        // Ties may be broken either way, so this uses a metric without equal values.
         fc.constantFrom(...conditions),
       )
       .map(([call, grouping, condition]) => `${call}requests_total${condition})${grouping}`),
@@ -195,7 +195,7 @@ const anyQuery: fc.Arbitrary<string> = fc.letrec<{ vector: string; scalar: strin
 })).vector;
 
 /**
- * The same without what Prometheus 2.42 does otherwise. The windows of a subquery in another one begin at its instants, and only Prometheus
- * 3 leaves these out.
+ * Random queries without nested subqueries. Their windows start exactly at a step, which Prometheus 2.42 includes and
+ * Prometheus 3 excludes.
  */
 export const randomQuery: fc.Arbitrary<string> = anyQuery.filter((query) => query.split("[7m:").length <= 2);

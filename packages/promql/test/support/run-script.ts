@@ -17,7 +17,7 @@ export interface Failure {
   readonly line: number;
   readonly query: string;
   readonly reason: string;
-  /** What it needs that is not supported; undefined when it should have passed. */
+  /** The unsupported feature that the query needs, or undefined when it should have passed. */
   readonly needs: string | undefined;
 }
 
@@ -42,14 +42,14 @@ export async function runScript(
   return { count, failures };
 }
 
-/** What a query that failed needs, so that it may fail. */
+/** Returns the unsupported feature that explains a query's failure, if there is one. */
 function needOf({ readsOthers }: ScriptSource, reason: string): string | undefined {
   if (readsOthers || reason.includes("native histograms")) return "native histograms";
-  const [, younger] = /(\S+) is not supported: it is younger/.exec(reason) ?? [];
-  return younger === undefined ? undefined : `${younger}, younger than Prometheus 2.42`;
+  const [, newer] = /(\S+) is not supported: it is newer/.exec(reason) ?? [];
+  return newer === undefined ? undefined : `${newer}, newer than Prometheus 2.42`;
 }
 
-/** The series of a script; values that are no numbers are not read, but it is known when a query asks for them. */
+/** The series of a script. Non-float values are not returned, but the source records when a query selects them. */
 class ScriptSource implements SeriesSource {
   readonly #numbers = new MemorySource();
   readonly #others = new MemorySource();
@@ -114,7 +114,7 @@ async function wrongInRange(
   try {
     ({ series } = await queryRange(source, query, range));
   } catch (error) {
-    // The instants around it may have series that do not match.
+    // Vector matching may fail at the neighbouring steps.
     if (error instanceof PromqlError && error.code === "PROMQL_FAILED") return undefined;
     throw error;
   }
@@ -231,7 +231,7 @@ function difference(
   return `expected ${shown(expected)}, got ${shown(got)}`;
 }
 
-/** As near as Prometheus's own runner wants it. */
+/** Compares with the same tolerance as Prometheus's own runner. */
 function isClose(a: number, b: number): boolean {
   if (a === b || (Number.isNaN(a) && Number.isNaN(b))) return true;
   const distance = Math.abs(a - b);

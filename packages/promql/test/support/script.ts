@@ -2,10 +2,10 @@ import { Labels, parse } from "../../src/index.ts";
 import { parseDuration, parseNumber, parseString } from "../../src/syntax/literals.ts";
 import { stale } from "./memory-source.ts";
 
-/** A value of a series, by its place: undefined where it has none. */
+/** The value of a series at one step, or undefined for a gap. */
 export type Value = number | OtherValue | undefined;
 
-/** A value that is no number: a native histogram, or what scripts of later versions have. */
+/** A non-float value: a native histogram, or a notation from the scripts of newer versions. */
 export class OtherValue {}
 
 export interface SeriesLine {
@@ -21,7 +21,7 @@ export interface Load {
   readonly asNative: boolean;
 }
 
-/** What a query is expected to say besides its values. */
+/** An expectation about a query other than its values, such as a warning or an error. */
 export interface Expectation {
   readonly type: "fail" | "warn" | "info" | "no_warn" | "no_info" | "ordered" | "string" | "range vector";
   readonly match: "any" | "msg" | "regex";
@@ -30,12 +30,12 @@ export interface Expectation {
 
 export interface Evaluation {
   readonly kind: "eval";
-  /** From 1. */
+  /** One-based line number. */
   readonly line: number;
   readonly query: string;
   readonly startMs: number;
   readonly endMs: number;
-  /** 0 for an instant. */
+  /** 0 for an instant query. */
   readonly stepMs: number;
   readonly expectations: readonly Expectation[];
   readonly series: readonly SeriesLine[];
