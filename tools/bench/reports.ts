@@ -146,7 +146,8 @@ function report(results: BenchResults, { json, write }: BenchOptions): void {
   if (json !== undefined) fs.writeFileSync(json, `${JSON.stringify(results, null, 2)}\n`);
   if (!write) return;
   fs.mkdirSync(path.dirname(resultFile), { recursive: true });
-  const head = "# Reports from end to end\n\nWritten by `npm run bench -- --write`; `tools/bench` is how.";
+  const head =
+    "# Reports from end to end\n\nWritten by `npm run bench -- --write`. The code is in `tools/bench`.";
   fs.writeFileSync(resultFile, `${head}\n\n${text.trimEnd()}\n`);
   progress(`written to ${path.relative(root, resultFile)}`);
 }

@@ -45,15 +45,15 @@ function goalSection(results: BenchResults): string[] {
   return rows.length === 0 ? [] : [markdownTable(["goal", "aim", "found", "met"], rows), ""];
 }
 
-const legend = `Client and server are two processes on this machine. The broker answers when reports are on disk; the bare servers decode them, or only
-count bytes (node:http2), and store nothing.
+const legend = `Client and server are two processes on this machine. The broker responds when the reports are on disk. The bare servers store nothing:
+they decode the reports, or only count bytes (node:http2).
 
 - **CPU**: user and system time of the server process at its maximum rate.
-- **p50, p99**: at half of that rate, from when a batch was due to its answer. **Sent late**: the client's own part of p99.
+- **p50, p99**: at half of that rate, from when a batch was due until its response. **Sent late**: the part of p99 that the client itself caused.
 - **× rate, × CPU**: against the bare Connect server. **≥**: the client was the limit.`;
 
 const victoriaLegend =
-  "VictoriaMetrics gets the same samples as Influx lines, and answers from memory before it writes to disk.";
+  "VictoriaMetrics gets the same samples as Influx lines, and responds from memory before it writes to disk.";
 
 function isVictoria({ case: { target } }: CaseResult): boolean {
   return target.name === "victoria-metrics";

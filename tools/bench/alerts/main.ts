@@ -80,7 +80,7 @@ function pageOf(machine: string, { hosts, rules }: Load, results: ReadonlyMap<st
 
 Written by \`npm run bench:alerts -- --write\`. ${machine}
 
-${hosts.toLocaleString("en")} hosts of 20 series and ${rules} rules, every 15 s; one run. vmalert includes VictoriaMetrics.
+${hosts.toLocaleString("en")} hosts of 20 series and ${rules} rules, every 15 s. The figures are from one run, and those of vmalert include VictoriaMetrics.
 
 | | ${[...results.keys()].join(" | ")} |
 | --- |${" ---: |".repeat(results.size)}

@@ -44,15 +44,15 @@ async function main(): Promise<void> {
   const machine = describeMachine();
   for (const doubt of machineDoubts(machine)) progress(doubt);
   await using redis = await startDeployment("standalone");
-  const disks: Scope = { name: "disks of their own", args: [], ack: "outcome" };
+  const disks: Scope = { name: "embedded stores", args: [], ack: "outcome" };
   const shared: Scope = {
-    name: "a Redis that they share",
+    name: "a shared Redis",
     args: redisSettings(redis).flatMap((setting) => ["--set", setting]),
     ack: "outcome-process",
   };
   const effort = options.quick ? quick : full;
   const parts = [
-    `# Clusters\n\nWritten by \`npm run bench:cluster -- --write\`; \`tools/bench/cluster\` is how.\n\n${machineLine(machine)}\nMedians, the range in brackets. All brokers and the client share these cores.\n`,
+    `# Clusters\n\nWritten by \`npm run bench:cluster -- --write\`. The code is in \`tools/bench/cluster\`.\n\n${machineLine(machine)}\nFigures are medians, with the range in brackets. All brokers and the client share these cores.\n`,
   ];
   for (const section of sections) {
     if (!options.wanted.has(section)) continue;

@@ -26,7 +26,7 @@ export function forwardingSection(scopes: ByScope<ReadonlyMap<Habit, readonly Fo
 
 ${markdownTable(["data", "agents report to", "CPU s per million samples", "× one broker", "samples/s", "failed"], rows)}
 
-Processor time of all brokers without Redis, for the same reports of 20 samples in batches of 100. Three brokers with disks of their own
+The CPU time is that of all brokers, without Redis, for the same reports of 20 samples in batches of 100. Three brokers with embedded stores
 keep two copies, which costs more than forwarding.
 `;
 }
@@ -41,10 +41,10 @@ export function slowPeerSection(scopes: ByScope<readonly SlowPeerPair[]>): strin
   ]);
   return `## One broker stalls
 
-${markdownTable(["data", "p99 ms, all work", "p99 ms, one is stopped", "ratio", "failed"], rows)}
+${markdownTable(["data", "p99 ms, all running", "p99 ms, one is stopped", "ratio", "failed"], rows)}
 
-One of three brokers gets SIGSTOP for every other 5 s. Another one receives all reports at a fixed rate. Latency is that of hosts of which the
-stopped broker keeps nothing.
+One of three brokers is paused with SIGSTOP for 5 s out of every 10. Another one receives all reports at a fixed rate. The latency is that of
+the hosts that the paused broker does not own.
 `;
 }
 
@@ -65,7 +65,7 @@ ${markdownTable(["reports", "p50 ms", "p99 ms", "loop delay p99.9 ms", "at most 
 
 Three brokers have ${visits[0]!.samples.toLocaleString("en")} packed samples in two copies. The fourth gets
 ${of(({ bytes }) => bytes / 1e6, whole)} MB in ${of(({ seconds }) => seconds)} s, ${of(({ bytes, seconds }) => bytes / seconds / 1e6)} MB/s; the default limit is 16 MiB/s a broker
-(\`cluster.copyBytesPerSecondMax\`). The p99 of reports is ${ranged(p99, twoDigits)} × that before. 5,000 reports/s go to one broker, whose main
+(\`cluster.copyBytesPerSecondMax\`). The p99 of reports is ${ranged(p99, twoDigits)} times as high as before. 5,000 reports/s go to one broker, whose main
 loop is measured. ${whole(visits.reduce((sum, { failed }) => sum + failed, 0))} reports had to be sent again.
 `;
 }

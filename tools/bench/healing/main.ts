@@ -71,7 +71,7 @@ function reportOf(visit: HealingVisit, machine: string): string {
   ];
   return `# A broker dies
 
-Written by \`npm run bench:healing -- --write\`; \`tools/bench/healing\` is how.
+Written by \`npm run bench:healing -- --write\`. The code is in \`tools/bench/healing\`.
 
 ${machine}
 All brokers and the client share these cores.
@@ -79,8 +79,8 @@ All brokers and the client share these cores.
 ${markdownTable(["after the death of one of three brokers", ""], rows)}
 
 Ten minutes of the time are \`cluster.replaceAfterMs\`, in which the broker may come back; the run itself waits ${waitedSeconds} s. Each
-broker copies up to 16 MiB a second (\`cluster.copyBytesPerSecondMax\`). Meanwhile ${Math.round(reportsPerSecond)} reports a second of 20 samples come
-to one of the brokers; ${failed} of them had to be sent again.`;
+broker copies up to 16 MiB a second (\`cluster.copyBytesPerSecondMax\`). Meanwhile ${Math.round(reportsPerSecond)} reports a second of 20 samples are sent
+to one of the brokers, and ${failed} of them had to be sent again.`;
 }
 
 function progress(text: string): void {

@@ -46,7 +46,7 @@ async function main(): Promise<void> {
   const machine = describeMachine();
   for (const doubt of machineDoubts(machine)) progress(doubt);
   const parts = [
-    `# Hosts\n\nWritten by \`npm run bench:hosts -- --write\`; \`tools/bench/hosts\` is how.\n\n${machineLine(machine)}\nMedians, the range in brackets.\n`,
+    `# Hosts\n\nWritten by \`npm run bench:hosts -- --write\`. The code is in \`tools/bench/hosts\`.\n\n${machineLine(machine)}\nFigures are medians, with the range in brackets.\n`,
   ];
   for (const section of sections) {
     if (!options.wanted.has(section)) continue;

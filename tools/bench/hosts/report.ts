@@ -46,9 +46,9 @@ export function scanSection({ addresses, concurrency, ratePerSecond, atRate, rac
 
 ${markdownTable(["pace", "time s", "probes/s", `CPU s per ${whole(probesCounted)}`, "agents found"], rows)}
 
-${whole(addresses)} addresses of loopback with agents at 16 of them. Probes came at ${kept.toFixed(1)} % of the configured rate. Without a limit
-${concurrency} are under way at a time, as in \`nmap\`. That took ${ratio(({ seconds }) => seconds)} times as long as \`nmap\`, and ${ratio(({ cpuSeconds }) => cpuSeconds)} times its
-processor time. Both found the same in ${same} of ${races.length} rounds.
+${whole(addresses)} loopback addresses are scanned, 16 of which have an agent. Probes were sent at ${kept.toFixed(1)} % of the configured rate. Without a limit
+${concurrency} probes are in flight at a time, as in \`nmap\`. That took ${ratio(({ seconds }) => seconds)} times as long as \`nmap\`, and ${ratio(({ cpuSeconds }) => cpuSeconds)} times its
+CPU time. Both found the same agents in ${same} of ${races.length} rounds.
 `;
 }
 
@@ -71,7 +71,7 @@ export function watchSection(pairs: readonly WatchPair[], hosts: number): string
   const rows = [
     rowOf("none", ({ idle }, pick) => pick(idle)),
     rowOf(whole(hosts), ({ busy }, pick) => pick(busy)),
-    rowOf("what they add", ({ idle, busy }, pick) => pick(busy) - pick(idle)),
+    rowOf("difference", ({ idle, busy }, pick) => pick(busy) - pick(idle)),
   ];
   const of = (pick: (reading: WatchReading) => number): string =>
     ranged(spread(pairs.map(({ busy }) => pick(busy))), whole);
@@ -81,8 +81,8 @@ export function watchSection(pairs: readonly WatchPair[], hosts: number): string
 ${markdownTable(["hosts", ...columns.map(([title]) => title)], rows)}
 
 Each host is checked by TCP every 30 s, ${of(({ checksPerSecond }) => checksPerSecond)} checks a second in all. They began ${of(({ latenessP99Ms }) => latenessP99Ms)} ms late at the 99th
-percentile, ${of(({ latenessMaxMs }) => latenessMaxMs)} ms at most; ${lost} were left out or had no answer in time. A process without hosts and one with them took
-turns, ${pairs.length} times each.
+percentile, ${of(({ latenessMaxMs }) => latenessMaxMs)} ms at most; ${lost} were skipped or timed out. A process without hosts and one with them ran
+alternately, ${pairs.length} times each.
 `;
 }
 
@@ -98,11 +98,11 @@ export function writesSection({ hosts, flapping, minutes }: WriteResults): strin
       mean(({ bytes }) => bytes / 1_024),
     ]);
   }
-  return `## What goes to Raft
+  return `## Writes to Raft
 
 ${markdownTable(["minutes", "commands a minute", "KiB a minute"], rows)}
 
-By one broker that gets ${whole(hosts)} hosts at once, of which ${whole(flapping)} are gone for 100 s of every 3 minutes; on a clock that runs
+These are the writes of one broker that gets ${whole(hosts)} hosts at once, of which ${whole(flapping)} are down for 100 s of every 3 minutes. Its clock runs
 ${speed} times as fast.
 `;
 }

@@ -82,7 +82,7 @@ async function main(): Promise<void> {
   const slowestMs = Math.max(...rows.map((row) => Number(row[4])));
   const longestMs = Math.max(...rows.map((row) => Number(row[5])));
   const text = [
-    `# Large messages\n\nWritten by \`npm run bench:messages -- --write\`; \`tools/bench/messages\` is how.\n`,
+    `# Large messages\n\nWritten by \`npm run bench:messages -- --write\`. The code is in \`tools/bench/messages\`.\n`,
     `${machineLine(machine)}\nThe broker, the sender and the health checks share these cores.\n`,
     markdownTable(
       [

@@ -144,7 +144,7 @@ async function measure(
 function head(machine: Machine, command: string): string {
   return `# Raft
 
-Written by \`${command}\`; \`tools/bench/raft\` is how.
+Written by \`${command}\`. The code is in \`tools/bench/raft\`.
 
 ${machineLine(machine)}
 `;

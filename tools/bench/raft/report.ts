@@ -83,8 +83,8 @@ export function growthSection(
 
 ${markdownTable(["entries in the log", "memory, CPU µs/entry", "entries/s", "disk, CPU µs/entry", "entries/s"], rows)}
 
-Memory: three members as above, 256 proposers, filled from empty; disk: one member on @mon/raft-level with a sync for each
-append, 1,024 proposers, the last half of so many (all of the first 1,000).
+The memory columns have three members as above and 256 proposers, and start with an empty log. The disk columns have one member on
+@mon/raft-level with a sync for each append, and 1,024 proposers. They measure the second half of the entries, except in the first row.
 
 ${markdownTable(["restart", "open ms", "ready ms"], restartRows)}
 
@@ -111,7 +111,7 @@ export function putSection(
     "failed",
     "× etcd",
   ];
-  return `## Puts of 256 B beside etcd
+  return `## Puts of 256 B, compared with etcd
 
 ${markdownTable(head, rows)}
 

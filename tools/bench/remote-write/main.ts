@@ -161,7 +161,7 @@ function pageOf(
 \`npm run bench -- remote-write ${argv.join(" ")}\`, ${machine}
 
 One sender, ${whole(hosts)} hosts of 1,000 series. Cores and peak memory count until merging has ended, and are scaled to a
-million series scraped every 15 s. Memory is the growth since the start. Only mon answers after storing.
+million series scraped every 15 s. Memory is the growth since the start. Only mon waits for the disk before it responds.
 
 ${table.join("\n")}
 `;

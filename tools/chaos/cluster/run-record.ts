@@ -90,7 +90,7 @@ and seed, and writes this page. Agents report 48 hosts to three or four real bro
 return all acknowledged reports, each once and unchanged, and nothing else, and all must have the same state. Otherwise the round failed.
 
 ${tableOf(head, rows)}
-Brokers have stores of their own, or share a Redis. The last two columns have the worst round: the time until every host had a new report
+Brokers have embedded stores, or share a Redis. The last two columns have the worst round: the time until every host had a new report
 acknowledged, and the share of reports that were sent more than once.
 
 \`tools/test/cluster-chaos.e2e.test.ts\` checks that the run finds one lost report in 100,000 (\`--plant\`).

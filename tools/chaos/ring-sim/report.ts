@@ -7,7 +7,7 @@ type Row = readonly [name: string, figureOf: (day: Day) => string];
 const rows: readonly Row[] = [
   ["changes of the ring", ({ changes }) => `${changes.length}`],
   [
-    "brokers, from to",
+    "brokers, range",
     ({ looks }) =>
       range(
         looks.map(({ brokers }) => brokers),
@@ -15,7 +15,7 @@ const rows: readonly Row[] = [
       ),
   ],
   [
-    "heaviest broker by hosts, from to",
+    "heaviest broker by hosts, range",
     ({ looks }) =>
       range(
         looks.map(({ heaviest }) => heaviest),
@@ -23,7 +23,7 @@ const rows: readonly Row[] = [
       ),
   ],
   [
-    "heaviest broker by copies held, from to",
+    "heaviest broker by copies held, range",
     ({ looks }) =>
       range(
         looks.map((look) => look.heaviestHolder),
@@ -61,7 +61,7 @@ Written by \`npm run sim:ring -- --write\`: ${count(brokers)} brokers of equal w
 seed ${seed}. Brokers join and leave at random times; half of those that join have been there before. Every ${stepMinutes} minutes each host's
 reports are counted for the owner of its hour. Only \`@mon/hashring\` runs, so all figures but the times follow from the seed.
 
-![Who has how much, and what changes copy](../images/ring-day.svg)
+![The load of the brokers, and the data that each change copies](../images/ring-day.svg)
 
 ${table.map((cells) => `| ${cells.join(" | ")} |`).join("\n")}
 
