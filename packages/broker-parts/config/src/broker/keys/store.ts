@@ -55,7 +55,7 @@ export const storeKeys: Keys<BrokerConfig["store"]> = {
     default: 7 * day,
     restart: false,
     description:
-      "Samples are deleted at this age, and older reports are refused. A shorter value deletes data after `store.retentionGraceMs`.",
+      "Samples are deleted at this age, and older reports are rejected. A shorter value deletes data after `store.retentionGraceMs`.",
   }),
   retentionRules: key(list(retentionRule, { of: "retention rules", itemsMax: 1_000 }), {
     default: [],
