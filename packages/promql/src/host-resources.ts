@@ -52,17 +52,25 @@ export function hostResourceQueries(options: HostResourceOptions = {}): HostReso
     memory: memory(gauge),
     disk: disk(gauge),
     network: network(rate),
-    load: firstOf(
-      ...["system_cpu_load_average_1m", "system_cpu_load_average_1m_ratio", "node_load1"].map((name) =>
-        gauge(name),
-      ),
-    ),
+    load: load(gauge),
     processors: firstOf(
       series("system_cpu_logical_count"),
       `count without (cpu, mode) (${series("node_cpu_seconds_total", 'mode="idle"')})`,
       `count without (cpu, state) (${series("system_cpu_time_seconds_total", 'state="idle"')})`,
     ),
   };
+}
+
+/** Returns the names of the gauges from which CPU, memory, disk and load are computed. */
+export function hostResourceGauges(): string[] {
+  const names = new Set<string>();
+  const gauge: Select = (name) => {
+    names.add(name);
+    return name;
+  };
+  cpu(gauge, String, String);
+  for (const resource of [memory, disk, load]) resource(gauge);
+  return [...names];
 }
 
 /** Builds a selector from a metric's name and matchers. */
@@ -114,6 +122,11 @@ function disk(gauge: Select): string {
     `(1 - ${available} / ((${size} - ${free} + ${available} or ${size}) > 0) unless ${gauge("node_filesystem_readonly")} == 1)`,
     usedShare("system_filesystem_usage_bytes", ""),
   );
+}
+
+function load(gauge: Select): string {
+  const names = ["system_cpu_load_average_1m", "system_cpu_load_average_1m_ratio", "node_load1"];
+  return firstOf(...names.map((name) => gauge(name)));
 }
 
 function network(rate: Select): string {

@@ -7,9 +7,9 @@ import {
   type SeriesSamples,
   type SeriesSource,
 } from "@mon/promql";
-import { hostResourceQueries } from "@mon/promql/host-resources";
+import { hostResourceGauges, hostResourceQueries } from "@mon/promql/host-resources";
 import { QueryError, type QueryView, queryLatest } from "@mon/query";
-import { type Series, selectSamples, type TimeRange } from "@mon/store";
+import { compileMatchers, type LatestSample, type Series, selectSamples, type TimeRange } from "@mon/store";
 
 /** The current use of a host's resources. A value is absent when the host has no metric for it. */
 export interface HostResources {
@@ -42,6 +42,15 @@ const mountPointLabels = ["mountpoint", "system_filesystem_mountpoint"];
 const meanSteps = 20;
 /** Stored history may have longer intervals than live data, and a rate needs two samples. */
 const meanRateRange = "15m";
+
+const gaugeNames = hostResourceGauges();
+
+/** The last sample of a series, and how much older it is than the last report of its host. */
+interface Gauge {
+  readonly hostId: string;
+  readonly sample: LatestSample;
+  readonly ageMs: number;
+}
 
 type Resource = "cpu" | "memory" | "disk" | "network" | "load";
 
@@ -109,6 +118,7 @@ class HostsSource implements SeriesSource {
   readonly lastSeenMs = new Map<string, number>();
   readonly #view: QueryView;
   readonly #hostIds: readonly string[];
+  #gauges: Promise<ReadonlyMap<string, readonly Gauge[]>> | undefined;
 
   constructor(view: QueryView, hostIds: readonly string[]) {
     this.#view = view;
@@ -121,26 +131,38 @@ class HostsSource implements SeriesSource {
 
   /** A silent host keeps its last values: the time to look back is counted from its last report. */
   async *#selectLast({ matchers, afterMs, untilMs, signal }: SelectRequest): AsyncGenerator<SeriesSamples[]> {
-    const control = { breathe: nextTurn, ...(signal && { signal }) };
+    this.#gauges ??= this.#readGauges(signal);
+    const name = matchers.find(({ label }) => label === "__name__")?.value ?? "";
+    const named = (await this.#gauges).get(name) ?? [];
+    const compiled = compileMatchers(matchers);
     const timestampsMs = Float64Array.of(untilMs);
+    yield named
+      .filter(({ sample, ageMs }) => ageMs < untilMs - afterMs && compiled.matchesSeries(sample))
+      .map(({ hostId, sample }) => ({
+        labels: labelsOf(hostId, sample),
+        timestampsMs,
+        values: Float64Array.of(sample.value),
+      }));
+  }
+
+  /** Reads the gauges of all queries in one pass, because most of the cost of a pass is that of finding each host. */
+  async #readGauges(signal: AbortSignal | undefined): Promise<ReadonlyMap<string, readonly Gauge[]>> {
+    const control = { breathe: nextTurn, ...(signal && { signal }) };
+    const byName = new Map<string, Gauge[]>(gaugeNames.map((name) => [name, []]));
+    const matchers = [{ label: "__name__", type: "=~", value: gaugeNames.join("|") }] as const;
     let after: string | undefined;
     do {
       const request = { hostIds: this.#hostIds, matchers, ...(after !== undefined && { after }) };
       const page = await queryLatest(this.#view, request, control);
-      for (const { hostId, lastSeenMs } of page.hosts) this.#seen(hostId, lastSeenMs);
-      yield page.hosts.flatMap(({ hostId, lastSeenMs, samples }) =>
-        samples
-          .filter(
-            ({ timestampMs, value }) => lastSeenMs - timestampMs < untilMs - afterMs && !Number.isNaN(value),
-          )
-          .map((sample) => ({
-            labels: labelsOf(hostId, sample),
-            timestampsMs,
-            values: Float64Array.of(sample.value),
-          })),
-      );
+      for (const { hostId, lastSeenMs, samples } of page.hosts) {
+        this.#seen(hostId, lastSeenMs);
+        for (const sample of samples)
+          if (!Number.isNaN(sample.value))
+            byName.get(sample.name)!.push({ hostId, sample, ageMs: lastSeenMs - sample.timestampMs });
+      }
       after = page.next;
     } while (after !== undefined);
+    return byName;
   }
 
   async *#selectRange({
