@@ -1,217 +1,179 @@
 import { once } from "node:events";
-import { mkdtemp, rm, writeFile } from "node:fs/promises";
+import { writeFile } from "node:fs/promises";
 import { type AddressInfo, createServer } from "node:net";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { HostState, ScanState, type WatchedHost } from "@mon/proto";
+import { Kind, ScanState } from "@mon/proto";
 import type { Locator, Page } from "playwright-core";
-import { afterAll, afterEach, beforeAll, expect, it, onTestFinished, vi } from "vitest";
+import { afterAll, expect, it } from "vitest";
 import { BrokerProcess } from "../../../tools/harness/broker-process.ts";
-import { routeOf } from "./support/inspection.ts";
-import { buildPage } from "./support/page-build.ts";
-import { Visitor } from "./support/visitor.ts";
+import { FLEET_HOSTS, HOSTILE_TEXTS } from "./support/fleet.ts";
+import { accessibilityProblems, chartValues, overflowPx, routeOf } from "./support/inspection.ts";
+import { rankingOfApi, rankingOfRows } from "./support/resources.ts";
+import { setUpSite } from "./support/site.ts";
 
-/** It answers at each address of this machine, as no agent does. */
-const stranger = createServer((socket) => socket.on("error", () => {}).end("hello\r\n"));
+/** Accepts connections, but is not an agent. */
+const server = createServer((socket) => socket.on("error", () => {}).end("hello\r\n"));
+await once(server.listen(0, "127.0.0.1"), "listening");
+afterAll(() => void server.close());
+const { port } = server.address() as AddressInfo;
 
-/** Ten thousand hosts, node-00000 and so on: every tenth is a test machine, the last hundred are checked. */
-function hostList(port: number): object[] {
-  return Array.from({ length: 10_000 }, (_, i) => ({
+const check = {
+  hosts: "db-eu-02",
+  checkId: "port",
+  kind: "tcp",
+  host: "127.0.0.1",
+  port,
+  intervalMs: 1_000,
+  timeoutMs: 900,
+};
+const settings = [
+  `hosts.checks=${JSON.stringify([check])}`,
+  'hosts.ranges=["127.0.0.1"]',
+  "alerts.everyMs=1s",
+];
+const site = setUpSite({ args: settings.flatMap((setting) => ["--set", setting]) });
+
+const rowsOf = (page: Page): Locator =>
+  page.getByRole("table", { name: "Hosts" }).locator("tbody tr[aria-rowindex]");
+const namesOf = (page: Page): Promise<string[]> => rowsOf(page).locator("th a").allTextContents();
+
+it("sorts agent, node_exporter and Collector hosts by each resource, with the values of the query API", async () => {
+  const page = await site.open("#/hosts");
+  await page.getByText("99.0").waitFor();
+  const titles = { cpu: "CPU", memory: "Memory", disk: "Disk", load: "Load" } as const;
+  for (const resource of ["cpu", "memory", "disk", "load"] as const) {
+    await page.getByRole("button", { name: titles[resource], exact: true }).click();
+    const expected = await rankingOfApi(site.broker, resource, 100);
+    expect(expected).toHaveLength(FLEET_HOSTS.length);
+    await expect.poll(() => rankingOfRows(rowsOf(page), `.hosts-${resource} data`)).toEqual(expected);
+    expect(routeOf(page)).toBe(`#/hosts?sort=${resource}`);
+  }
+  expect(await accessibilityProblems(page)).toEqual([]);
+
+  const [from, to] = [site.fleet.incident.startMs, site.fleet.incident.endMs].map((ms) =>
+    new Date(ms).toISOString(),
+  );
+  await page.goto(`${site.broker.httpUrl}/#/hosts?sort=cpu&from=${from}&to=${to}`);
+  await page.getByText("Averages over").waitFor();
+  expect((await namesOf(page)).slice(0, 3).sort()).toEqual(["api-us-02", "db-eu-01", "db-eu-02"]);
+});
+
+it("searches, groups, compares and opens hosts by the keyboard", async () => {
+  const page = await site.open("#/hosts?sort=host");
+  await page.getByRole("searchbox").pressSequentially("role=db 01");
+  await expect.poll(() => namesOf(page)).toEqual(["db-eu-01", "db-us-01"]);
+  await page.getByRole("combobox", { name: "Group by" }).selectOption("region");
+  await expect.poll(() => namesOf(page)).toEqual(["eu", "db-eu-01", "us", "db-us-01"]);
+  for (const id of ["db-eu-01", "db-us-01"])
+    await page.getByRole("checkbox", { name: `Compare ${id}` }).press("Space");
+  await expect
+    .poll(async () => [...(await chartValues(page, "CPU")).keys()])
+    .toEqual(["db-eu-01", "db-us-01"]);
+  expect(routeOf(page)).toMatch(
+    /^#\/hosts\?sort=host&q=role%3Ddb\+01&group=region&compare=db-eu-01(,|%2C)db-us-01$/,
+  );
+  await page.keyboard.press("Tab");
+  await page.keyboard.press("Enter");
+  await page.getByRole("heading", { name: "db-us-01", level: 1 }).waitFor();
+});
+
+it("draws the resources of each kind of host", async () => {
+  const page = await site.open("#/hosts/web-eu-01");
+  for (const { id, cpu, memory, disk } of FLEET_HOSTS.slice(0, 3)) {
+    await page.goto(`${site.broker.httpUrl}/#/hosts/${id}`);
+    await page.getByRole("heading", { name: id }).waitFor();
+    const lines = {
+      CPU: { [id]: cpu },
+      Memory: { [id]: memory },
+      Disk: { "/data": disk },
+      Load: { [id]: 4 * cpu },
+    };
+    for (const [title, expected] of Object.entries({ ...lines, Network: { received: 2_048, sent: 1_024 } })) {
+      const drawn = [...(await chartValues(page, title))].map(([name, values]) => [
+        name,
+        [...values.values()][1],
+      ]);
+      const close = Object.entries(expected).map(([name, value]) => [name, expect.closeTo(value, 9)]);
+      expect(Object.fromEntries(drawn), `${title} of ${id}`).toEqual(Object.fromEntries(close));
+    }
+  }
+});
+
+it("shows a host's alerts, checks, state history and rejected samples", async () => {
+  const { alerts, hosts, monitor } = site.broker;
+  const rules = [{ alert: "Hot", expr: "vector(1)", labels: { instance: "db-eu-02" } }];
+  await alerts.applyRules({ name: "own", text: JSON.stringify({ groups: [{ name: "own", rules }] }) });
+  const samples = [{ name: HOSTILE_TEXTS[0]!, value: 1, kind: Kind.GAUGE }];
+  await monitor.push({ reports: [{ hostId: "db-eu-02", timestampMs: BigInt(Date.now()), samples }] });
+  await expect
+    .poll(async () => (await hosts.getHost({ key: "db-eu-02" })).host?.strip.length)
+    .toBeGreaterThan(1);
+  const page = await site.open("#/hosts/db-eu-02");
+  const region = (name: string): Locator => page.getByRole("region", { name });
+
+  await region("Alerts").getByRole("link", { name: "Hot" }).waitFor();
+  await region("Checks").getByText(`127.0.0.1:${port} accepts connections`).waitFor();
+  await region("Checks")
+    .getByRole("img", { name: /^0 of the last \d+ runs failed/ })
+    .waitFor();
+  const { transitions } = await hosts.getHost({ key: "db-eu-02" });
+  expect(await region("State history").locator("small").allTextContents()).toEqual(
+    transitions.toReversed().map(({ evidence }) => evidence),
+  );
+  await region("State history").getByText("Healthy").waitFor();
+  const rejected = region("Rejected samples").getByRole("row", { name: "Metric name invalid" });
+  expect(await rejected.getByRole("rowheader").textContent()).toBe(HOSTILE_TEXTS[0]);
+  expect(await accessibilityProblems(page)).toEqual([]);
+  for (const width of [768, 390]) {
+    await page.setViewportSize({ width, height: 900 });
+    await expect.poll(() => overflowPx(page)).toBe(0);
+  }
+});
+
+it("starts a maintenance after a confirmation, and lists the host under a released link", async () => {
+  const page = await site.open("#/hosts/web-us-01");
+  await page.getByRole("button", { name: "Start maintenance" }).click();
+  const dialog = page.getByRole("dialog");
+  await dialog.getByRole("textbox", { name: "Reason" }).fill("new disks");
+  expect((await site.broker.hosts.getHost({ key: "web-us-01" })).host?.maintenance).toBeUndefined();
+  await dialog.getByRole("button", { name: "Start maintenance" }).click();
+  await page.getByRole("button", { name: "End maintenance" }).waitFor();
+  await page.goto(`${site.broker.httpUrl}/#maintenance=yes`);
+  await rowsOf(page).getByText("new disks").waitFor();
+  expect(await namesOf(page)).toEqual(["web-us-01"]);
+});
+
+it("shows which addresses a scan has rejected, and why", async () => {
+  const { hosts } = site.broker;
+  await hosts.startScan({ ranges: ["127.0.0.1"], port });
+  await expect.poll(async () => (await hosts.listScans({})).scans[0]?.state).toBe(ScanState.DONE);
+  const { address, reason } = (await hosts.listScans({})).scans[0]!.rejected[0]!;
+  const page = await site.open("#/hosts");
+  const card = page.getByRole("region", { name: "Scan of 127.0.0.1" });
+  expect(await card.getByRole("row", { name: address }).getByRole("cell").textContent()).toBe(reason);
+});
+
+it("renders only the visible ones of ten thousand hosts, and filters them without a request", async () => {
+  const file = join(site.broker.directory, "hosts.json");
+  const list = Array.from({ length: 10_000 }, (_, i) => ({
     hostId: `node-${String(i).padStart(5, "0")}`,
     labels: { env: i % 10 === 0 ? "test" : "prod" },
-    ...(i >= 9_900 && { address: `127.0.1.${i - 9_899}:${port}` }),
   }));
-}
+  await writeFile(file, JSON.stringify(list));
+  await using large = await BrokerProcess.start({ args: ["--set", `hosts.file=${file}`] });
+  const page = await site.visitor.open(large.httpUrl, "#/hosts");
+  const unknown = page.getByRole("button", { name: "Unknown 10,000" });
+  await unknown.waitFor();
+  expect(await rowsOf(page).count()).toBeLessThan(60);
+  await page.getByRole("group", { name: "Hosts" }).press("End");
+  await page.getByRole("link", { name: "node-09999" }).waitFor();
 
-let port: number;
-let directory: string;
-let visitor: Visitor;
-let broker: BrokerProcess;
-
-beforeAll(async () => {
-  directory = await mkdtemp(join(tmpdir(), "mon-hosts-"));
-  await once(stranger.listen(0, "0.0.0.0"), "listening");
-  port = (stranger.address() as AddressInfo).port;
-  const file = join(directory, "hosts.json");
-  await Promise.all([buildPage(), writeFile(file, JSON.stringify(hostList(port)))]);
-  const settings = [`hosts.file=${file}`, 'hosts.ranges=["127.0.0.0/8"]'];
-  [visitor, broker] = await Promise.all([
-    Visitor.start(),
-    BrokerProcess.start({ args: settings.flatMap((setting) => ["--set", setting]) }),
-  ]);
-});
-
-afterAll(async () => {
-  await visitor?.[Symbol.asyncDispose]();
-  await broker?.[Symbol.asyncDispose]();
-  stranger.close();
-  await rm(directory, { recursive: true, force: true });
-});
-
-afterEach(async () => expect(await visitor.leave()).toEqual([]));
-
-const host = (page: Page, id: string): Locator => page.locator(`[id="host-${id}"]`);
-
-it("shows ten thousand hosts a page at a time, and its URL leads to the same page", async () => {
-  const page = await visitor.open(broker.httpUrl, "#/hosts");
-  // The broker is one more, once it reports what it has found.
-  await page.locator("#hosts .count", { hasText: /^10,00\d$/ }).waitFor();
-  expect(await page.locator(".rows [role=row]").count()).toBe(50);
-  await page.getByRole("button", { name: "Next" }).click();
-  await host(page, "node-00050").waitFor();
-  expect(await host(page, "node-00049").count()).toBe(0);
-
-  const other = await visitor.open(broker.httpUrl, routeOf(page));
-  await host(other, "node-00099").waitFor();
-  expect(await host(other, "node-00049").count()).toBe(0);
-  await page.getByRole("button", { name: "Previous" }).click();
-  await host(page, "node-00000").waitFor();
-  expect(routeOf(page)).toBe("#/hosts");
-});
-
-it("filters by label, text and state, which are in its URL", async () => {
-  const page = await visitor.open(broker.httpUrl, "#/hosts");
+  await page.route("**/mon.v1.FleetService/*", () => {});
   await page.getByRole("searchbox").fill("env=test node-012");
-  await page.locator("#hosts .count", { hasText: /^10 of 10,00\d$/ }).waitFor();
-  await page.getByRole("checkbox", { name: "registered" }).check({ force: true });
-  await page.getByRole("combobox", { name: "Known by" }).selectOption("file");
-  expect(routeOf(page)).toBe("#/hosts?q=env%3Dtest+node-012&state=registered&source=file");
-  const other = await visitor.open(broker.httpUrl, routeOf(page));
-  await host(other, "node-01290").waitFor();
-  expect(await other.locator(".rows [role=row]").count()).toBe(10);
-
-  await page.getByRole("combobox", { name: "Known by" }).selectOption("scan");
-  await page.getByText("No host matches.").waitFor();
-  await page.getByRole("button", { name: "Show all" }).click();
-  await host(page, "node-00000").waitFor();
+  await unknown.click();
+  await page.getByText(/^10 of 10,00\d hosts$/).waitFor();
+  expect(routeOf(page)).toBe("#/hosts?q=env%3Dtest+node-012&state=registered");
+  await page.goto(`${large.httpUrl}/#/hosts?source=scan`);
+  await page.getByRole("button", { name: "Show all hosts" }).click();
+  await page.getByRole("link", { name: "node-00000" }).waitFor();
 });
-
-it("says how a host is, since when and why", async () => {
-  await broker.monitor.register({ hostId: "web-1" });
-  await broker.monitor.heartbeat({ hostId: "web-1" });
-  const page = await visitor.open(broker.httpUrl, "#/hosts?q=web-1");
-  await host(page, "web-1").getByText("its heartbeat comes").waitFor();
-  await page.getByRole("button", { name: "Details of web-1" }).click();
-  expect(routeOf(page)).toBe("#/hosts?q=web-1&open=web-1");
-  const { transitions } = await broker.hosts.getHost({ key: "web-1" });
-  expect(transitions.map(({ reason }) => reason)).toContain("its heartbeat comes");
-  const rows = page.getByRole("region", { name: "Changes of its state" }).locator("tbody tr");
-  await rows.first().waitFor();
-  expect(await rows.locator("td:last-child").allTextContents()).toEqual(
-    transitions.toReversed().map(({ reason, evidence }) => reason + evidence),
-  );
-  await page
-    .locator("#host")
-    .getByText(/Healthy for .*: its heartbeat comes/i)
-    .waitFor();
-});
-
-it.runIf(process.env.MON_TEST === "full")(
-  "hears of a change from the broker, and asks for hosts less often than how the broker is",
-  async () => {
-    await using quiet = await BrokerProcess.start({ args: ["--set", 'hosts.ranges=["127.0.0.1"]'] });
-    const asked: string[] = [];
-    const page = await visitor.open(quiet.httpUrl, "#/hosts");
-    page.on("request", (request) => asked.push(new URL(request.url()).pathname.split("/").at(-1)!));
-    await quiet.hosts.registerHost({ hostId: "web-1" });
-    await host(page, "web-1").getByText("nothing is known of its health").waitFor();
-    const times = (name: string): number => asked.filter((each) => each === name).length;
-    const before = { status: times("Status"), hosts: times("FindHosts") };
-    // With each of these three questions about hosts would come.
-    await vi.waitFor(() => expect(times("Status") - before.status).toBe(3), { timeout: 30_000 });
-    expect(times("FindHosts") - before.hosts).toBeLessThan(6);
-  },
-  40_000,
-);
-
-it("shows a bar for each of a host's last checks, and what they said", async () => {
-  const checked = await vi.waitFor(
-    async () => {
-      const { hosts } = await broker.hosts.findHosts({ text: "127.0.1.", pageSize: 100 });
-      // The next check of the one that was checked last is the furthest away.
-      const lastMs = ({ strip }: WatchedHost): number => Number(strip.at(-1)?.atMs ?? 0);
-      const [latest] = hosts.sort((a, b) => lastMs(b) - lastMs(a));
-      expect(lastMs(latest!)).toBeGreaterThan(0);
-      return latest!;
-    },
-    { timeout: 30_000 },
-  );
-  const count = checked.strip.length;
-  const page = await visitor.open(broker.httpUrl, `#/hosts?q=${checked.key}&open=${checked.key}`);
-  const strip = host(page, checked.key).getByRole("img", { name: `0 of ${count} check` });
-  expect((await strip.locator(".good").getAttribute("d"))?.match(/M/g)).toHaveLength(count);
-  await page.locator("#host").getByText(`${checked.addresses[0]} accepts connections`).waitFor();
-});
-
-it("is worked by the keyboard: into a host and out of it", async () => {
-  const page = await visitor.open(broker.httpUrl, "#/hosts?q=node-00007");
-  await host(page, "node-00007").waitFor();
-  await page.getByRole("grid").focus();
-  await page.keyboard.press("ArrowRight");
-  await page.getByRole("heading", { name: "node-00007" }).waitFor();
-  await page.keyboard.press("ArrowLeft");
-  await page.getByRole("heading", { name: "node-00007" }).waitFor({ state: "detached" });
-});
-
-it("shows how far a scan is, and whom it turned down and why", async () => {
-  const { scan } = await broker.hosts.startScan({ ranges: ["127.7.0.0/20"], port, probesPerSecond: 20 });
-  const page = await visitor.open(broker.httpUrl, "#/hosts");
-  const card = page.locator(".scan", { hasText: "127.7.0.0/20" });
-  await card.getByText(/Turned down: \d+ no agents/).waitFor();
-  const [first] = (await broker.hosts.listScans({})).scans;
-  expect(first?.state).toBe(ScanState.SCANNING);
-  const { address, reason } = first!.rejected[0]!;
-  const row = card.locator("tr", { hasText: address });
-  await row.waitFor();
-  expect(await row.locator("td").textContent()).toBe(reason);
-  expect(await card.locator("progress").getAttribute("max")).toBe(String(first!.addresses));
-  await broker.hosts.cancelScan({ scanId: scan!.scanId });
-  await card.getByText("Was called off").waitFor();
-});
-
-it("leaves hosts in maintenance out of what needs a look", async () => {
-  await broker.hosts.updateHost({ key: "node-00003", maintenance: { reason: "new disks" } });
-  const page = await visitor.open(broker.httpUrl, "#maintenance=yes");
-  await host(page, "node-00003").getByText("in maintenance: new disks").waitFor();
-  expect(await page.locator(".rows [role=row]").count()).toBe(1);
-  expect((await broker.hosts.findHosts({ states: [HostState.DOWN], isInMaintenance: true })).total).toBe(0n);
-});
-
-it.runIf(process.env.MON_TEST === "full")(
-  "reports hosts that look down all at once as down, when an admin confirms it",
-  async () => {
-    const file = join(directory, "silent.json");
-    const silent = Array.from({ length: 8 }, (_, i) => ({ hostId: `silent-${i}` }));
-    await writeFile(file, JSON.stringify(silent));
-    // The guard only counts hosts that were up, so the port is open at first.
-    const server = createServer((socket) => socket.destroy()).listen(0, "127.0.0.1");
-    onTestFinished(() => void server.close());
-    await once(server, "listening");
-    const check = {
-      checkId: "port",
-      kind: "tcp",
-      host: "127.0.0.1",
-      port: (server.address() as AddressInfo).port,
-      intervalMs: 1_000,
-      timeoutMs: 900,
-    };
-    const rules = JSON.stringify([{ hosts: "silent-*", ...check }]);
-    const settings = [`hosts.file=${file}`, `hosts.checks=${rules}`, 'hosts.ranges=["127.0.0.1"]'];
-    await using alarmed = await BrokerProcess.start({
-      args: settings.flatMap((setting) => ["--set", setting]),
-    });
-    const page = await visitor.open(alarmed.httpUrl);
-    const button = page.getByRole("button", { name: "Call them down" });
-    const count = async (state: HostState): Promise<bigint> =>
-      (await alarmed.hosts.findHosts({ states: [state] })).total;
-    await expect.poll(() => count(HostState.HEALTHY)).toBe(8n);
-    server.close();
-    await expect.poll(() => count(HostState.SUSPECT)).toBe(8n);
-    await page.getByText("8 of 8 hosts are suspect").waitFor();
-    expect(await count(HostState.DOWN)).toBe(0n);
-    await button.click();
-    await page.getByText("8 of 8 hosts are down").waitFor();
-    expect(await count(HostState.DOWN)).toBe(8n);
-    await button.waitFor({ state: "detached" });
-  },
-);

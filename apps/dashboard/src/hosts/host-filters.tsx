@@ -1,70 +1,86 @@
 import type { VNode } from "preact";
-import { formatCount } from "../i18n/unit.ts";
-import { Icon } from "../ui/icon.tsx";
-import type { Fleet } from "./fleet.ts";
-import type { HostFilter } from "./host-query.ts";
-import { HOST_SOURCES } from "./host-source.ts";
-import { HOST_STATES } from "./host-state.ts";
+import { useMemo } from "preact/hooks";
+import { useMessages } from "../i18n/language.ts";
+import { useRoute } from "../shell/router.ts";
+import { Status } from "../ui/badge.tsx";
+import { Button } from "../ui/button.tsx";
+import { SelectField, TextField } from "../ui/fields.tsx";
+import { type Fleet, STATES, toneOf } from "./fleet.ts";
+import { GroupSelect } from "./group-select.tsx";
+import { type HostFilter, SOURCES, type Source } from "./host-selection.ts";
+import { messages } from "./messages.ts";
 
-interface HostFiltersProps {
-  readonly fleet: Fleet | null;
-  readonly filter: HostFilter;
-  readonly onFilter: (part: Partial<HostFilter>) => void;
+/** The search, the filters and the grouping of the list, all of which are kept in the URL. */
+export function HostFilters({ fleet, filter }: { fleet: Fleet; filter: HostFilter }): VNode {
+  const t = useMessages(messages);
+  const { params, setParams } = useRoute();
+  const { byState, maintained, sources } = useMemo(() => summaryOf(fleet), [fleet]);
+  const { search, states, source, isInMaintenance } = filter;
+  const toggle = (state: string): void =>
+    setParams({
+      state: (states.includes(state) ? states.filter((each) => each !== state) : [...states, state]).join(
+        ",",
+      ),
+    });
+  const sourceOptions = [...new Set(["" as const, ...sources, source])].map((value) => ({
+    value,
+    label: value === "" ? t.anySource : t.sources[value],
+  }));
+  return (
+    <div class="hosts-filters">
+      <TextField
+        type="search"
+        label={t.search}
+        isLabelHidden
+        placeholder={t.searchHint}
+        value={search}
+        onValue={(q) => setParams({ q })}
+      />
+      <div class="ui-row" role="group" aria-label={t.filterByState}>
+        {STATES.filter((state) => byState.has(state) || states.includes(state)).map((state) => (
+          <Button key={state} aria-pressed={states.includes(state)} onClick={() => toggle(state)}>
+            <Status
+              tone={toneOf(state)}
+              label={`${t.states[state]} ${(byState.get(state)?.length ?? 0).toLocaleString("en")}`}
+            />
+          </Button>
+        ))}
+        {(maintained > 0 || isInMaintenance) && (
+          <Button
+            aria-pressed={isInMaintenance}
+            onClick={() => setParams({ maintenance: isInMaintenance ? null : "yes" })}
+          >
+            <Status
+              tone="waiting"
+              icon="maintenance"
+              label={`${t.maintenance} ${maintained.toLocaleString("en")}`}
+            />
+          </Button>
+        )}
+      </div>
+      {(sources.length > 1 || source !== "") && (
+        <SelectField
+          label={t.source}
+          isLabelHidden
+          value={source}
+          options={sourceOptions}
+          onValue={(value) => setParams({ source: value })}
+        />
+      )}
+      <GroupSelect
+        fleet={fleet}
+        label={params.get("group") ?? ""}
+        onLabel={(group) => setParams({ group })}
+      />
+    </div>
+  );
 }
 
-/** Filters by state, with counts, and by source. */
-export function HostFilters({ fleet, filter, onFilter }: HostFiltersProps): VNode {
-  const { states, source, maintained } = filter;
-  const toggled = (word: string): string[] =>
-    states.includes(word) ? states.filter((each) => each !== word) : [...states, word];
-  const maintainedCount = fleet?.maintained ?? 0;
-  return (
-    <>
-      <fieldset class="states">
-        <legend class="hidden">Hosts in these states</legend>
-        {[...HOST_STATES].map(([state, { word, level }]) => {
-          const count = fleet?.byState.get(state) ?? 0;
-          if (count === 0 && !states.includes(word)) return null;
-          return (
-            <label key={word} class={level}>
-              <input
-                type="checkbox"
-                checked={states.includes(word)}
-                onChange={() => onFilter({ states: toggled(word) })}
-              />
-              <span>
-                <Icon name={level} /> <span class="word">{word}</span>{" "}
-                <data value={count}>{formatCount(count)}</data>
-              </span>
-            </label>
-          );
-        })}
-        {(maintainedCount > 0 || maintained) && (
-          <label>
-            <input
-              type="checkbox"
-              checked={maintained}
-              onChange={() => onFilter({ maintained: !maintained })}
-            />
-            <span>
-              <Icon name="maintenance" /> In maintenance{" "}
-              <data value={maintainedCount}>{formatCount(maintainedCount)}</data>
-            </span>
-          </label>
-        )}
-      </fieldset>
-      <select
-        aria-label="Known by"
-        value={source}
-        onChange={(event) => onFilter({ source: event.currentTarget.value })}
-      >
-        <option value="">Any source</option>
-        {[...HOST_SOURCES].map(([word, { text }]) => (
-          <option key={word} value={word}>
-            Known by {text}
-          </option>
-        ))}
-      </select>
-    </>
-  );
+function summaryOf({ hosts }: Fleet) {
+  const mask = hosts.reduce((all, { sourceMask }) => all | sourceMask, 0);
+  return {
+    byState: Map.groupBy(hosts, ({ state }) => state),
+    maintained: hosts.filter(({ maintenance }) => maintenance !== undefined).length,
+    sources: (Object.keys(SOURCES) as Source[]).filter((source) => (mask & (1 << SOURCES[source])) !== 0),
+  };
 }

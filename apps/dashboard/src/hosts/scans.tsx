@@ -1,93 +1,78 @@
-import { type HostScan, ScanState } from "@mon/proto";
+import { type HostScan, HostService, type RejectedHost, ScanState } from "@mon/proto";
 import type { VNode } from "preact";
-import { useAnswer } from "../api/use-answer.ts";
-import { formatCount, formatDuration } from "../i18n/unit.ts";
-import { plural } from "../overview/health.ts";
+import { useRpc } from "../api/use-rpc.ts";
+import { useMessages } from "../i18n/language.ts";
+import { useFormat } from "../i18n/use-format.ts";
 import { usePageTools } from "../shell/page-context.ts";
+import { Badge } from "../ui/badge.tsx";
+import { Card, Properties } from "../ui/card.tsx";
+import { type Column, Table } from "../ui/table.tsx";
+import { messages } from "./messages.ts";
 
-/** A scan that is over is shown for so long. */
+/** A scan that has ended is shown for this long. */
 const SHOWN_MS = 600_000;
+const RANGES_MAX = 3;
+const FACTS = ["accepted", "incompatible", "foreign", "notAgents"] as const;
+const STATES = [
+  { state: ScanState.SCANNING, name: "running", tone: "waiting" },
+  { state: ScanState.DONE, name: "done", tone: "good" },
+  { state: ScanState.CANCELLED, name: "cancelled", tone: "neutral" },
+  { state: ScanState.FAILED, name: "failed", tone: "bad" },
+] as const;
 
-const ENDS: Partial<Readonly<Record<ScanState, string>>> = {
-  [ScanState.DONE]: "Complete",
-  [ScanState.CANCELLED]: "Was called off",
-  [ScanState.FAILED]: "Failed",
-};
-
-/** Scans for agents that are under way, or have just ended: their progress, found hosts and refused hosts. */
-export function Scans(): VNode | null {
-  const { broker, clock } = usePageTools();
-  const scans = useAnswer("scans", (signal) => broker.scans(signal));
-  const shown = (scans ?? []).filter(
+/** The scans for agents that are running or have just ended. */
+export function Scans(): VNode {
+  const { clock } = usePageTools();
+  const { data } = useRpc(HostService.method.listScans, {}, { intervalMs: 5_000 });
+  const shown = (data?.scans ?? []).filter(
     ({ state, startedAtMs, tookMs }) =>
       state === ScanState.SCANNING || clock.now() - Number(startedAtMs + tookMs) < SHOWN_MS,
   );
-  if (shown.length === 0) return null;
   return (
-    <section id="scans" aria-labelledby="scans-title">
-      <div class="section-head">
-        <h2 id="scans-title">Scans</h2>
-        <span class="count">for agents that listen</span>
-      </div>
-      <div class="scans">
-        {shown.map((scan) => (
-          <Scan key={scan.scanId} scan={scan} />
-        ))}
-      </div>
-    </section>
+    <>
+      {shown.map((scan) => (
+        <Scan key={scan.scanId} scan={scan} />
+      ))}
+    </>
   );
 }
 
 function Scan({ scan }: { scan: HostScan }): VNode {
-  const { ranges, brokerId, state, looked, addresses, rejected, problem } = scan;
-  const title =
-    ranges.length > 3 ? `${ranges.slice(0, 3).join(", ")} and ${ranges.length - 3} more` : ranges.join(", ");
+  const t = useMessages(messages);
+  const format = useFormat();
+  const { ranges, brokerId, looked, addresses, remainingMs, rejected, problem } = scan;
+  const { name, tone } = STATES.find(({ state }) => state === scan.state) ?? STATES[0];
+  const title = t.scanOf(ranges.slice(0, RANGES_MAX).join(", ") + (ranges.length > RANGES_MAX ? ", …" : ""));
+  const progress = t.scanProgress(Number(looked), Number(addresses), brokerId);
+  const left = remainingMs > 0n && t.scanLeft(format.duration(Number(remainingMs)));
+  const columns: Column<RejectedHost>[] = [
+    { id: "address", title: t.address, isRowHeader: true, cell: ({ address }) => address },
+    { id: "reason", title: t.reason, cell: ({ reason }) => reason },
+  ];
   return (
-    <div class="card scan">
-      <h3>{title}</h3>
-      <progress
-        max={Number(addresses) || 1}
-        value={Number(looked)}
-        aria-label={`How far the scan of ${title} is`}
-      />
-      <p>
-        {formatCount(Number(looked))} <span class="muted">of {formatCount(Number(addresses))} addresses</span>{" "}
-        · {howText(scan)} <span class="muted">by {brokerId}</span>
-      </p>
-      {state === ScanState.FAILED && problem !== "" && <p>{problem}</p>}
-      <p>{foundText(scan)}</p>
-      {rejected.length > 0 && (
-        // biome-ignore lint/a11y/noNoninteractiveTabindex: it scrolls, and the keyboard must get there
-        <div class="scroll" tabIndex={0} role="region" aria-label="The last refused ones">
-          <table>
-            <tbody>
-              {rejected.toReversed().map(({ address, reason }) => (
-                <tr key={address}>
-                  <th scope="row">{address}</th>
-                  <td>{reason}</td>
-                </tr>
-              ))}
-            </tbody>
-          </table>
-        </div>
-      )}
-    </div>
+    <Card
+      title={title}
+      class="hosts-scrolling"
+      description={[progress, left, problem].filter(Boolean).join(" · ")}
+      actions={<Badge tone={tone}>{t.scanStates[name]}</Badge>}
+    >
+      <div class="ui-stack">
+        <progress
+          class="hosts-progress"
+          max={Number(addresses) || 1}
+          value={Number(looked)}
+          aria-label={title}
+        />
+        <Properties items={FACTS.map((fact) => [t.scanFacts[fact], format.count(scan[fact])])} />
+        {rejected.length > 0 && (
+          <Table
+            label={t.scanRejected}
+            columns={columns}
+            rows={rejected.toReversed()}
+            rowKey={({ address }) => address}
+          />
+        )}
+      </div>
+    </Card>
   );
-}
-
-function howText({ state, tookMs, remainingMs }: HostScan): string {
-  const end = ENDS[state];
-  if (end !== undefined) return `${end} in ${formatDuration(Number(tookMs))}`;
-  return remainingMs === 0n ? "looking" : `${formatDuration(Number(remainingMs))} left`;
-}
-
-function foundText({ accepted, incompatible, foreign, notAgents }: HostScan): string {
-  const turnedDown = [
-    [incompatible, "of versions that this cluster does not speak with"],
-    [foreign, "of another cluster"],
-    [notAgents, "no agents"],
-  ] as const;
-  const parts = turnedDown.filter(([count]) => count > 0n).map(([count, what]) => `${count} ${what}`);
-  const found = `${plural(Number(accepted), "agent")} found.`;
-  return parts.length === 0 ? found : `${found} Turned down: ${parts.join(", ")}.`;
 }

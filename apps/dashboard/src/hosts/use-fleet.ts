@@ -1,18 +1,62 @@
-import { HostState } from "@mon/proto";
-import { useMemo } from "preact/hooks";
-import { useAnswer } from "../api/use-answer.ts";
-import { usePageTools } from "../shell/page-context.ts";
-import { type Fleet, fleetFrom } from "./fleet.ts";
-import { useHostChanges } from "./use-host-changes.ts";
+import { FleetService, type HostAlarm } from "@mon/proto";
+import { useRangeQuery } from "../api/use-promql.ts";
+import { type Query, useQuery } from "../api/use-query.ts";
+import { useClient } from "../api/use-rpc.ts";
+import { useTimeRange } from "../time/use-time-range.ts";
+import { type Fleet, type FleetUsage, fleetFrom, usageFrom } from "./fleet.ts";
 
-/** How all hosts are, in numbers; null before the first response. */
-export function useFleet(): Fleet | null {
-  const { broker, changes } = usePageTools();
-  useHostChanges();
-  // While hosts are suspect an alarm may begin or end, without a change of a host.
-  const answers = useMemo(
-    () => changes.answers<Fleet>(({ byState }) => !byState.has(HostState.SUSPECT)),
-    [changes],
+export interface FleetStatus {
+  /** Keeps its identity until a host changes. */
+  readonly fleet: Fleet;
+  /** Set while a mass-failure guard is active. */
+  readonly alarm: HostAlarm | undefined;
+}
+
+const INTERVAL_MS = 3_000;
+/** The broker ends a slow query by its own limit. */
+const USAGE_TIMEOUT_MS = 120_000;
+
+/** The last responses outlive the views, so that the broker sends all hosts only when they have changed. */
+const known: {
+  fleet?: { readonly version: string; readonly value: Fleet };
+  usage?: { readonly version: string; readonly value: FleetUsage };
+} = {};
+
+/** Returns all hosts with their states and labels. */
+export function useFleet(): Query<FleetStatus> {
+  const client = useClient(FleetService);
+  const load = async (signal: AbortSignal): Promise<FleetStatus> => {
+    const last = known.fleet;
+    const { version, hosts, alarm } = await client.getFleet(
+      { knownVersion: last?.version ?? "" },
+      { signal },
+    );
+    known.fleet = hosts === undefined ? last! : { version, value: fleetFrom(hosts) };
+    return { fleet: known.fleet.value, alarm };
+  };
+  return useQuery("fleet", load, { intervalMs: INTERVAL_MS });
+}
+
+/**
+ * Returns the resources of all hosts: the last values while the time range ends now, and otherwise the means over it.
+ *
+ * @param isWanted - false while the hosts are still loading, which this more expensive request would delay
+ */
+export function useFleetUsage(isWanted: boolean): Query<FleetUsage> {
+  const client = useClient(FleetService);
+  const isMean = useTimeRange().to !== "now";
+  return useRangeQuery(
+    isWanted ? "usage" : null,
+    async ({ startMs, endMs }, signal) => {
+      const last = known.usage;
+      const range = isMean ? { startMs: BigInt(startMs), endMs: BigInt(endMs) } : {};
+      const { version, resources } = await client.getFleetResources(
+        { ...range, knownVersion: last?.version ?? "" },
+        { signal, timeoutMs: USAGE_TIMEOUT_MS },
+      );
+      known.usage = resources === undefined ? last! : { version, value: usageFrom(resources, isMean) };
+      return known.usage.value;
+    },
+    { intervalMs: isMean ? 60_000 : 5_000 },
   );
-  return useAnswer("fleet", (signal) => answers("", async () => fleetFrom(await broker.fleet(signal))));
 }

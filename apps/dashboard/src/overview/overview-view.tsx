@@ -1,28 +1,39 @@
+import "./overview.css";
 import type { VNode } from "preact";
-import { alertsFrom } from "../alerts/alerts.ts";
-import { ForceDown } from "../hosts/force-down.tsx";
-import { useFleet } from "../hosts/use-fleet.ts";
-import { useMessages } from "../i18n/language.ts";
-import { useBrokerStatus, useRuleGroups } from "../shell/broker-state.tsx";
-import { messages } from "../shell/messages.ts";
+import { useFleet, useFleetUsage } from "../hosts/use-fleet.ts";
 import { usePageTools } from "../shell/page-context.ts";
 import { PageHeader } from "../ui/page-header.tsx";
-import { healthOf } from "./health.ts";
-import { HealthLines } from "./health-line.tsx";
+import { Loaded } from "../ui/states.tsx";
+import { HealthSummary } from "./health-summary.tsx";
+import { HostMap } from "./host-map.tsx";
+import { Timeline } from "./timeline.tsx";
+import { TopHosts } from "./top-hosts.tsx";
+import { useWording } from "./use-wording.ts";
 import { Welcome } from "./welcome.tsx";
 
 /** The view at `#/`. */
 export function OverviewView(): VNode {
+  const { t } = useWording();
   const { connection } = usePageTools();
-  const view = useBrokerStatus();
-  const fleet = useFleet();
-  const rules = useRuleGroups().data;
+  const hosts = useFleet();
+  const usage = useFleetUsage(hosts.data !== undefined);
   return (
     <>
-      <PageHeader title={useMessages(messages).views.overview} />
-      <HealthLines health={healthOf({ ...view, fleet, alerts: rules ? alertsFrom(rules) : null })} />
-      {fleet !== null && fleet.alarm !== "" && <ForceDown />}
-      {fleet?.total === 0 && !view.status?.store?.hosts && <Welcome origin={connection.baseUrl} />}
+      <PageHeader title={t.overview} />
+      <HealthSummary hosts={hosts.data} usage={usage.data} />
+      <Loaded query={hosts}>
+        {({ fleet }) =>
+          fleet.total === 0 ? (
+            <Welcome origin={connection.baseUrl} />
+          ) : (
+            <>
+              <HostMap fleet={fleet} usage={usage.data} />
+              <TopHosts fleet={fleet} usage={usage} />
+              <Timeline />
+            </>
+          )
+        }
+      </Loaded>
     </>
   );
 }

@@ -4,50 +4,54 @@ import {
   AlertService,
   BrokerState,
   FindingSeverity,
+  FleetService,
   HostService,
-  Kind,
-  QueryService,
+  HostState,
+  PromqlService,
+  ScanState,
 } from "@mon/proto";
 
-const name = "system_cpu_utilization_ratio";
 const missing = ["block 12 of host web-1 is damaged"];
 
-/** The response of a broker with a damaged store to a query in PromQL. */
-export const damagedPromql: object = { status: "success", data: { result: [] }, warnings: missing };
-
-/** What a broker with a damaged store answers: in part, and saying so. */
+/** The responses of a broker with a damaged store, which are partial and say so. It has one running and one cancelled scan. */
 export function damagedRoutes(router: ConnectRouter): void {
+  const nowMs = BigInt(Date.now());
   router.service(AdminService, {
     status: () => ({
       brokerId: "broker-1",
       state: BrokerState.DEGRADED,
-      findings: [{ severity: FindingSeverity.WARNING, summary: "the store is damaged" }],
+      findings: [
+        { kind: "data_damaged", severity: FindingSeverity.WARNING, summary: "the store is damaged" },
+      ],
       timeMs: BigInt(Date.now()),
     }),
   });
-  router.service(AlertService, { listRuleGroups: () => ({}) });
+  router.service(AlertService, { listRuleGroups: () => ({}), listAlertHistory: () => ({}) });
+  const scan = { brokerId: "broker-1", startedAtMs: nowMs, addresses: 256n, looked: 64n };
   router.service(HostService, {
-    findHosts: () => ({
-      hosts: [{ key: "web-1", hostId: "web-1", lastReportMs: BigInt(Date.now()) }],
-      total: 1n,
+    findHosts: () => ({ total: 1n }),
+    listScans: () => ({
+      scans: [
+        { ...scan, scanId: "1", ranges: ["127.7.0.0/24"], state: ScanState.SCANNING },
+        { ...scan, scanId: "2", ranges: ["127.8.0.0/24"], state: ScanState.CANCELLED },
+      ],
     }),
-    listScans: () => ({}),
   });
-  router.service(QueryService, {
-    listMetrics: () => ({ metrics: [{ name, kind: Kind.GAUGE, series: 1 }] }),
-    queryHostResources: () => ({
-      hosts: [{ hostId: "web-1", lastSeenMs: BigInt(Date.now()), cpu: 0.25 }],
-      partial: true,
-      missing,
+  router.service(FleetService, {
+    getFleet: () => ({
+      hosts: {
+        ...{ total: 1, keys: ["web-1"], states: [HostState.HEALTHY], sinceMs: [nowMs], addresses: [""] },
+        ...{ reasonIndexes: [0], labelSetIndexes: [0], labelSets: [{}], sourceMasks: [0] },
+      },
     }),
-    async *queryRange({ startMs, stepMs }) {
-      const offset = Number(stepMs);
-      yield {
-        series: [
-          { series: { hostId: "web-1", name }, baseMs: startMs, offsetsMs: [0, offset], values: [0.2, 0.3] },
-        ],
-      };
-      yield { summary: { series: 1, partial: true, missing } };
+    getFleetResources: () => ({
+      resources: { atMs: nowMs, hostIds: ["web-1"], lastSeenMs: [nowMs], cpu: [0.25], missing },
+    }),
+    getTimeline: () => ({}),
+  });
+  router.service(PromqlService, {
+    async *evaluate() {
+      yield { summary: { partial: true, missing } };
     },
   });
 }

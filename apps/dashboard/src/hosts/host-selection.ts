@@ -1,0 +1,155 @@
+import { HostSource } from "@mon/proto";
+import type { TableSort } from "../ui/table.tsx";
+import {
+  byName,
+  currentValue,
+  type FleetHost,
+  type FleetUsage,
+  hasOnlyOldData,
+  isTroubled,
+  RESOURCES,
+  type Resource,
+  STATES,
+} from "./fleet.ts";
+
+/** A way in which brokers learn of hosts, by its name in URLs. */
+export type Source = "report" | "file" | "api" | "scan" | "multicast";
+
+export const SOURCES: Readonly<Record<Source, HostSource>> = {
+  report: HostSource.REPORT,
+  file: HostSource.FILE,
+  api: HostSource.API,
+  scan: HostSource.SCAN,
+  multicast: HostSource.MULTICAST,
+};
+
+export interface HostFilter {
+  readonly search: string;
+  readonly states: readonly string[];
+  readonly source: Source | "";
+  readonly isInMaintenance: boolean;
+}
+
+export interface HostGroup {
+  /** The value of the label; empty for the hosts without it. */
+  readonly value: string;
+  readonly hosts: readonly FleetHost[];
+}
+
+/** From this share of a resource on, a healthy host is listed before the others. */
+const NEARLY_FULL = 0.9;
+const DESCENDING_FIRST: readonly string[] = [...RESOURCES, "since"];
+const COLUMNS: readonly string[] = [...DESCENDING_FIRST, "host", "state", "seen"];
+
+export function filterFrom(params: URLSearchParams): HostFilter {
+  const source = params.get("source") ?? "";
+  return {
+    search: params.get("q") ?? "",
+    states: listFrom(params.get("state")),
+    source: Object.hasOwn(SOURCES, source) ? (source as Source) : "",
+    isInMaintenance: params.get("maintenance") === "yes",
+  };
+}
+
+export function listFrom(text: string | null): string[] {
+  return [...new Set((text ?? "").split(",").filter(Boolean))];
+}
+
+/** Reads `cpu`, `cpu:asc` or `host:desc`. The default is the worst state first. */
+export function sortFrom(text: string | null): TableSort {
+  const [name = "", direction] = (text ?? "").split(":");
+  const column = COLUMNS.includes(name) ? name : "state";
+  return {
+    column,
+    isDescending: direction === undefined ? DESCENDING_FIRST.includes(column) : direction === "desc",
+  };
+}
+
+export function sortText({ column, isDescending }: TableSort): string {
+  return isDescending === DESCENDING_FIRST.includes(column)
+    ? column
+    : `${column}:${isDescending ? "desc" : "asc"}`;
+}
+
+/** The search term that finds the hosts with a label. */
+export function labelTerm(name: string, value: string): string {
+  return `${name}=${/[\s"]/.test(value) ? JSON.stringify(value) : value}`;
+}
+
+/**
+ * All terms of a search must match. `name=value` and `name!=value` compare a label, and a value may be in double quotes. Other words
+ * are looked for in the id, the addresses and the values of the labels, ignoring case.
+ */
+export function matcherOf({
+  search,
+  states,
+  source,
+  isInMaintenance,
+}: HostFilter): (host: FleetHost) => boolean {
+  const terms = (search.match(/(?:"(?:\\.|[^"\\])*"|\S)+/g) ?? []).map(termMatcher);
+  return (host) =>
+    (states.length === 0 || states.includes(host.state)) &&
+    (source === "" || (host.sourceMask & (1 << SOURCES[source])) !== 0) &&
+    (!isInMaintenance || host.maintenance !== undefined) &&
+    terms.every((matches) => matches(host));
+}
+
+function termMatcher(term: string): (host: FleetHost) => boolean {
+  const [, name, operator, text = ""] = /^([^=!]+)(!?=)(.*)$/.exec(term) ?? [];
+  if (name !== undefined) {
+    const value = unquoted(text);
+    return ({ labels }) => ((labels[name] ?? "") === value) === (operator === "=");
+  }
+  const word = unquoted(term).toLowerCase();
+  const has = (each: string): boolean => each.toLowerCase().includes(word);
+  return ({ key, addresses, labels }) => has(key) || has(addresses) || Object.values(labels).some(has);
+}
+
+function unquoted(text: string): string {
+  try {
+    return text.startsWith('"') ? String(JSON.parse(text)) : text;
+  } catch {
+    // The user is still typing it.
+    return text.slice(1);
+  }
+}
+
+/** Sorts hosts that are in the order of their names. Hosts without a value come last in both directions. */
+export function sorted(
+  hosts: readonly FleetHost[],
+  usage: FleetUsage | undefined,
+  sort: TableSort,
+): FleetHost[] {
+  const sign = sort.isDescending ? -1 : 1;
+  return hosts
+    .map((host, index) => {
+      const value = sort.column === "host" ? index : sortValue(host, usage, sort.column);
+      return { host, rank: value === undefined ? Number.MAX_VALUE : sign * value };
+    })
+    .sort((a, b) => a.rank - b.rank)
+    .map(({ host }) => host);
+}
+
+function sortValue(host: FleetHost, usage: FleetUsage | undefined, column: string): number | undefined {
+  if (column === "state") return healthRank(host, usage);
+  if (column === "since") return host.sinceMs;
+  if (column === "seen") return usage?.byHost.get(host.key)?.lastSeenMs || undefined;
+  return currentValue(host, usage, column as Resource);
+}
+
+/** Troubled hosts come first, then those without recent data, then healthy ones that are nearly out of a resource. */
+function healthRank(host: FleetHost, usage: FleetUsage | undefined): number {
+  const healthy = STATES.indexOf("healthy");
+  const rank = STATES.indexOf(host.state);
+  if (isTroubled(host)) return rank;
+  if (hasOnlyOldData(host, usage)) return healthy - 0.5;
+  const isFull = (resource: Resource): boolean => (currentValue(host, usage, resource) ?? 0) >= NEARLY_FULL;
+  return isFull("cpu") || isFull("memory") || isFull("disk") ? healthy - 0.25 : Math.max(rank, healthy);
+}
+
+/** Groups hosts by a label, in the order of its values. Hosts without it come last. */
+export function grouped(hosts: readonly FleetHost[], label: string): HostGroup[] {
+  return [...Map.groupBy(hosts, ({ labels }) => labels[label] ?? "")]
+    .map(([value, members]) => ({ value, hosts: members }))
+    .sort((a, b) => Number(a.value === "") - Number(b.value === "") || byName(a.value, b.value));
+}
