@@ -1,5 +1,5 @@
 /**
- * What the brokers of a cluster agree on about alerts: silences and rules, as a state machine for `@mon/raft`. It loads no query engine.
+ * A state machine for `@mon/raft` that replicates silences and rule files. This entry point does not load the query engine.
  *
  * @packageDocumentation
  */

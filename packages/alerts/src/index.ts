@@ -1,6 +1,6 @@
 /**
- * Alert and recording rules as Prometheus has them: reads rule files, evaluates their groups over any store of series, keeps the states
- * of alerts, and runs tests of rules. No clock and no I/O of its own.
+ * Prometheus-compatible alerting and recording rules. The package parses rule files, evaluates rule groups against any
+ * store of series, tracks alert states, and runs rule unit tests. It uses no clock and does no I/O.
  *
  * @packageDocumentation
  */

@@ -4,7 +4,7 @@ import { queryVector, type RuleAnswer, type RuleSample, type RuleStore } from ".
 
 const staleMarkerBits = 0x7ff0_0000_0000_0002n;
 
-/** Samples of one series, in order of their time. */
+/** The samples of one series, in timestamp order. */
 class Column {
   readonly labels: Labels;
   #timestampsMs = new Float64Array(16);
@@ -15,7 +15,7 @@ class Column {
     this.labels = labels;
   }
 
-  /** Replaces the last sample when it is of the same instant. @throws {RangeError} for an earlier one */
+  /** Appends a sample, or replaces the last one if the timestamp is equal. @throws {RangeError} for an earlier timestamp */
   add(timestampMs: number, value: number | undefined): void {
     const last = this.#length === 0 ? Number.NEGATIVE_INFINITY : this.#timestampsMs[this.#length - 1]!;
     if (timestampMs < last)
@@ -27,7 +27,7 @@ class Column {
     else new BigUint64Array(this.#values.buffer)[this.#length - 1] = staleMarkerBits;
   }
 
-  /** Those after one instant and up to another. */
+  /** Returns the samples in (afterMs, untilMs], or undefined if there are none. */
   between(afterMs: number, untilMs: number): SeriesSamples | undefined {
     const [start, end] = [this.#countUntil(afterMs), this.#countUntil(untilMs)];
     if (start === end) return undefined;
@@ -38,10 +38,10 @@ class Column {
     };
   }
 
-  /** @returns whether any are left */
+  /** Drops older samples once they are the majority. Returns whether any samples remain. */
   forgetBefore(timestampMs: number): boolean {
     const start = this.#countUntil(timestampMs - 1);
-    // Moving them costs as much as there are: half of them at a time, so that each is moved once.
+    // Compacting is O(length), so it waits until half of the samples can be dropped. That makes it amortised O(1).
     if (start > this.#length / 2) {
       this.#timestampsMs.copyWithin(0, start, this.#length);
       this.#values.copyWithin(0, start, this.#length);
@@ -69,13 +69,13 @@ class Column {
   }
 }
 
-/** Series in memory, for tests of rules and for rules that are only tried. */
+/** An in-memory store, for rule unit tests and replays. */
 export class MemoryRuleStore implements RuleStore {
-  /** By the metric's name, then by the key of their labels. */
+  /** The series by metric name, then by `labels.key`. */
   readonly #columns = new Map<string, Map<string, Column>>();
   readonly #options: QueryOptions;
 
-  /** @param options - of each query */
+  /** @param options - applied to every query */
   constructor(options: QueryOptions = {}) {
     this.#options = options;
   }
@@ -89,7 +89,7 @@ export class MemoryRuleStore implements RuleStore {
     for (const { labels, value } of samples) this.add(labels, timestampMs, value);
   }
 
-  /** @param value - undefined where the series ends @throws {RangeError} for a time before the series' last one */
+  /** Adds a sample, or a stale marker if `value` is undefined. @throws {RangeError} for an out-of-order timestamp */
   add(labels: Labels, timestampMs: number, value: number | undefined): void {
     const name = labels.get("__name__");
     let named = this.#columns.get(name);
@@ -105,7 +105,7 @@ export class MemoryRuleStore implements RuleStore {
     column.add(timestampMs, value);
   }
 
-  /** Forgets samples of before an instant. */
+  /** Frees samples older than a timestamp. Some may remain until a later call. */
   forgetBefore(timestampMs: number): void {
     for (const [name, columns] of this.#columns) {
       for (const [key, column] of columns) if (!column.forgetBefore(timestampMs)) columns.delete(key);

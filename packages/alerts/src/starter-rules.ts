@@ -2,10 +2,10 @@ import { hostResourceQueries } from "@mon/promql/host-resources";
 
 const { cpu, memory, disk } = hostResourceQueries();
 
-/** Where a page says of each alert what to do. The browser goes to the alert's name. */
+/** Base URL of the runbook. With an alert's name appended, the text fragment scrolls the browser to that alert. */
 const runbook = "https://github.com/mon-broker/mon/blob/main/docs/alerts.md#starter-rules:~:text=";
 
-/** Adds to each alert of a rule file the address of its paragraph. */
+/** Adds a `runbook_url` annotation to each alert of a rule file. */
 function withRunbooks(text: string): string {
   return text.replace(
     /- alert: (\w+)\n[\s\S]*?annotations: \{ /g,
@@ -14,12 +14,12 @@ function withRunbooks(text: string): string {
 }
 
 /**
- * Rules that come with a broker, as rule files. Each alert has a paragraph in `docs/alerts.md`.
+ * The built-in rule files of a broker. Each alert has a paragraph in `docs/alerts.md`.
  *
- * Those of `broker` and `cluster` read a broker's own metrics, those of `hosts` what is stored.
+ * The `broker` and `cluster` rules read a broker's own metrics, and the `hosts` rules read stored series.
  */
 export const starterRules: Readonly<Record<"broker" | "cluster" | "hosts", string>> = {
-  /** Each broker evaluates these on itself. */
+  /** Each broker evaluates these rules on its own metrics. */
   broker: withRunbooks(`
 groups:
   - name: broker
@@ -89,7 +89,7 @@ groups:
         labels: { severity: warning }
         annotations: { summary: "broker {{ $labels.instance }} gets less than half of the samples that it got before" }
 `),
-  /** The broker that owns the group evaluates these. */
+  /** Only the broker that owns the group evaluates these rules. */
   cluster: withRunbooks(`
 groups:
   - name: cluster

@@ -21,11 +21,11 @@ const host = Labels.from([
 ]);
 
 interface Run {
-  /** Whether the condition holds, evaluation by evaluation. */
+  /** Whether the condition holds at each evaluation. */
   readonly conditions: readonly boolean[];
   readonly forSteps: number;
   readonly keepSteps: number;
-  /** Evaluations after which the process is killed, and another goes on with what is stored. */
+  /** The evaluations after which the process is killed and a new one restores the stored state. */
   readonly restarts?: readonly number[];
 }
 
@@ -47,7 +47,7 @@ async function statesOf({ conditions, forSteps, keepSteps, restarts = [] }: Run)
   return states;
 }
 
-/** What the documentation of `for` and `keep_firing_for` says, without memory of states. */
+/** A reference model of `for` and `keep_firing_for` as documented. It recomputes the state from the start each time. */
 function expectedState({ conditions, forSteps, keepSteps }: Run, at: number): string {
   let firing = false;
   let since = 0;
@@ -88,7 +88,7 @@ it("fires after `for` and until `keep_firing_for`, to the evaluation", async () 
 it("goes on after restarts anywhere as if there had been none", async () => {
   await fc.assert(
     fc.asyncProperty(runs, async (run) => {
-      // What has ended is not remembered.
+      // Resolved alerts are not restored.
       const active = (states: readonly string[]): string[] =>
         states.map((state) => (state === "resolved" ? "none" : state));
       expect(active(await statesOf(run))).toEqual(active(await statesOf({ ...run, restarts: [] })));

@@ -30,7 +30,7 @@ const resolved = (host: string, atMs: number): Alert =>
   alertOf(host, { state: "resolved", resolvedAtMs: atMs });
 const nothing = (): boolean => false;
 
-/** Plans at an instant, has the messages taken, and gives them in short. */
+/** Plans the notifications at a time, marks them as delivered, and returns a short summary of each. */
 function tell(
   groups: NotificationGroups,
   alerts: readonly Alert[],

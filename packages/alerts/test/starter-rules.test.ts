@@ -9,20 +9,20 @@ const settings = { externalLabels: Labels.empty, externalUrl: "" };
 const stepMs = 15_000;
 const minute = 60_000;
 
-/** What a series has at a time, in milliseconds from the beginning of the failure; before that all is well. */
+/** The value of a series as a function of the milliseconds since the failure began. Negative times are healthy. */
 type Course = (ms: number) => number;
 
 const steady =
   (before: number, after: number): Course =>
   (ms) =>
     ms < 0 ? before : after;
-/** A counter that rises by so many a second. */
+/** A counter that rises by `before` per second until the failure, and by `after` from then on. */
 const rising =
   (before: number, after: number): Course =>
   (ms) =>
     1e6 + (ms / 1_000) * (ms < 0 ? before : after);
 
-/** By alert: what goes wrong, and how long until it fires. */
+/** For each alert, a failure scenario and the time until the alert fires. */
 const failures: Readonly<
   Record<string, { readonly series: Readonly<Record<string, Course>>; readonly firesMs: number }>
 > = {
@@ -160,7 +160,7 @@ describe("a starter rule", () => {
       let firedMs: number | undefined;
       for (let atMs = 0; atMs <= beginMs + 20 * minute && firedMs === undefined; atMs += stepMs) {
         for (const [labels, course] of courses) store.add(labels, atMs, course(atMs - beginMs));
-        // All that happens before is there to be seen, and costs nothing.
+        // Earlier samples are stored for range functions, but evaluation is skipped to save time.
         if (atMs < beginMs - 2 * minute) continue;
         await evaluator.evaluate(atMs);
         expect(evaluator.rules[0]).toMatchObject({ lastError: "" });

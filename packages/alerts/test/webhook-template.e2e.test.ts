@@ -80,7 +80,7 @@ describe("a body template", () => {
     ],
     [".Alerts.Firing | toJson", JSON.stringify([firing])],
     ['print .RouteLabels.team (routeLabels "team")', ""],
-    // These are mon's own.
+    // These are extensions that only mon has.
     ["len .Resolved | humanize", "1"],
     ['slice $t 0 10 | print ($t | reReplaceAll "T.*" " ")', "2025-07-01 2025-07-01"],
   ])("renders %s", (action, text) => {

@@ -1,16 +1,16 @@
 import type { Silence } from "../notify/silence.ts";
 
-/** A change of what brokers agree on about alerts. */
+/** A change to the replicated silences or rule files. */
 export type AlertsChange =
   | { readonly type: "putSilence"; readonly silence: Silence }
-  /** Has a silence end at the time of the command. */
+  /** Ends a silence at the command's timestamp. */
   | { readonly type: "endSilence"; readonly id: string }
-  /** The text of a rule file, under a name; it replaces the one before. */
+  /** Creates or replaces the rule file with this name. */
   | { readonly type: "putRules"; readonly name: string; readonly text: string }
   | { readonly type: "removeRules"; readonly name: string };
 
 export interface AlertsCommand {
-  /** The proposer's time. */
+  /** The proposer's clock when it proposed the command. */
   readonly atMs: number;
   readonly change: AlertsChange;
 }
@@ -18,7 +18,7 @@ export interface AlertsCommand {
 /** The version of commands that this code writes and reads. */
 const alertsCommandVersion = 1;
 
-/** Limits of what is agreed on. They are no options, because members with different limits would diverge. */
+/** Limits on the replicated state. They are not configurable, because members with different limits would diverge. */
 export const agreedLimits = {
   silences: 10_000,
   matchers: 20,
@@ -27,14 +27,18 @@ export const agreedLimits = {
   ruleFileCharacters: 262_144,
 } as const;
 
-/** The bytes of a command. @throws {RangeError} for a change that every member would refuse */
+/** Encodes a command for the Raft log. @throws {RangeError} for an invalid change, which every member would reject */
 export function encodeAlertsCommand({ atMs, change }: AlertsCommand): Uint8Array {
   const problem = problemOf(change);
   if (problem !== undefined) throw new RangeError(problem);
   return Buffer.from(JSON.stringify({ version: alertsCommandVersion, atMs, change }));
 }
 
-/** @returns the command, or why there is none @throws {Error} for a command of a newer version: then this member has to be upgraded */
+/**
+ * Decodes a command, or returns the reason why it is invalid.
+ *
+ * @throws {Error} for a command of a newer version, which requires upgrading this member
+ */
 export function decodeAlertsCommand(bytes: Uint8Array): AlertsCommand | string {
   let json: { version?: unknown; atMs?: unknown; change?: unknown };
   try {
@@ -50,7 +54,7 @@ export function decodeAlertsCommand(bytes: Uint8Array): AlertsCommand | string {
   }
   if (!Number.isSafeInteger(atMs)) return "expected a time";
   const problem = problemOf(change);
-  // It has been checked field by field.
+  // The casts are safe, because every field has been validated.
   return problem ?? { atMs: atMs as number, change: change as AlertsChange };
 }
 

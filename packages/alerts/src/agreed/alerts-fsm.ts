@@ -3,7 +3,7 @@ import type { Entry, FSM, FsmSnapshot } from "@mon/raft";
 import type { Silence } from "../notify/silence.ts";
 import { type AlertsChange, agreedLimits, decodeAlertsCommand } from "./alerts-command.ts";
 
-/** The outcome of a command. One that is refused has changed nothing. */
+/** The outcome of a command. A rejected command has no effect. */
 export type AlertsOutcome = { readonly ok: true } | { readonly ok: false; readonly reason: string };
 
 /** How long a silence is kept after its end. */
@@ -27,17 +27,17 @@ export class AlertsFsm implements FSM<AlertsOutcome> {
     this.#changed = changed;
   }
 
-  /** Those that ended within the last day, too. */
+  /** All silences, including those that ended within the last day. */
   get silences(): readonly Silence[] {
     return [...this.#silences.values()];
   }
 
-  /** Texts of rule files, by their name. */
+  /** The contents of the rule files, by name. */
   get rules(): ReadonlyMap<string, string> {
     return this.#rules;
   }
 
-  /** @throws {Error} for a command of a newer version: then this member has to be upgraded */
+  /** @throws {Error} for a command of a newer version, which requires upgrading this member */
   apply(entries: readonly Pick<Entry, "data">[]): readonly AlertsOutcome[] {
     const outcomes = entries.map(({ data }): AlertsOutcome => {
       const command = decodeAlertsCommand(data);
@@ -48,7 +48,7 @@ export class AlertsFsm implements FSM<AlertsOutcome> {
     return outcomes;
   }
 
-  /** All of it: what a snapshot has. */
+  /** The whole state as canonical JSON, which is used for snapshots and the state hash. */
   get text(): string {
     const silences = this.silences.toSorted((a, b) => (a.id < b.id ? -1 : 1));
     const rules = [...this.#rules].sort(([a], [b]) => (a < b ? -1 : 1));
@@ -64,7 +64,11 @@ export class AlertsFsm implements FSM<AlertsOutcome> {
     };
   }
 
-  /** A snapshot without chunks is older than this state machine, and has nothing. @throws {RangeError} for one of a newer version */
+  /**
+   * Replaces the state with a snapshot. An empty snapshot predates this state machine and restores an empty state.
+   *
+   * @throws {RangeError} for a snapshot of a newer version
+   */
   async restore(chunks: AsyncIterable<Uint8Array>): Promise<void> {
     const parts: Uint8Array[] = [];
     for await (const chunk of chunks) parts.push(chunk);
@@ -81,12 +85,12 @@ export class AlertsFsm implements FSM<AlertsOutcome> {
     this.#changed();
   }
 
-  /** 16 hexadecimal digits. */
+  /** Returns a hash of the state, as 16 hexadecimal digits. */
   hash(): string {
     return hash("sha256", this.text).slice(0, 16);
   }
 
-  /** @returns why it is refused, or undefined */
+  /** Applies a change. Returns the reason if it is rejected. */
   #apply(change: AlertsChange, atMs: number): string | undefined {
     switch (change.type) {
       case "putSilence": {
@@ -100,7 +104,7 @@ export class AlertsFsm implements FSM<AlertsOutcome> {
       case "endSilence": {
         const silence = this.#silences.get(change.id);
         if (silence === undefined) return `there is no silence ${change.id}`;
-        // One that has not begun never does.
+        // A future start is moved into the past, so that the silence never becomes active.
         const startsAtMs = Math.min(silence.startsAtMs, atMs - 1);
         this.#silences.set(change.id, { ...silence, startsAtMs, endsAtMs: Math.min(silence.endsAtMs, atMs) });
         return undefined;

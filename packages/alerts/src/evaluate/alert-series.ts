@@ -4,22 +4,23 @@ import type { RuleSample, RuleStore } from "./rule-store.ts";
 
 /** The names of the series that store the state of an alert. */
 export const alertSeries = {
-  /** Prometheus's: 1, with the state as `alertstate`. */
+  /** As in Prometheus, the value is 1 and the label `alertstate` holds the state. */
   state: "ALERTS",
-  /** Prometheus's: since when the series is there that the alert is about, in seconds since the Unix epoch. */
+  /** As in Prometheus, the value is the time when the alert became active, in seconds since the Unix epoch. */
   active: "ALERTS_FOR_STATE",
-  /** Since when that series is gone, where `keep_firing_for` keeps the alert; the same unit. */
+  /** While only `keep_firing_for` keeps the alert firing: the time when its condition stopped holding, in Unix seconds. */
   kept: "mon_alert_kept_since_seconds",
   /**
-   * When all receivers had been told that it fires, so that another broker does not tell them again; the same unit. It outlasts the
-   * others until they were told of its end, so that another broker does tell them that.
+   * The time when all receivers had been notified that the alert fires, in Unix seconds. A broker that takes over uses it
+   * to avoid a duplicate notification. This series continues after the alert resolves, until the resolved notification is
+   * delivered, so that such a broker still sends that one.
    */
   notified: "mon_alert_notified_seconds",
 } as const;
 
 export const alertSeriesNames: ReadonlySet<string> = new Set(Object.values(alertSeries));
 
-/** The series that an alert has in the store, from which another process goes on. */
+/** Returns the samples that persist an alert's state, so that another process can restore it. */
 export function samplesOfAlert(alert: Alert): RuleSample[] {
   const { labels, state, activeAtMs, keepFiringSinceMs, notifiedAtMs } = alert;
   const sample = (name: string, value: number): RuleSample => ({
@@ -36,12 +37,12 @@ export function samplesOfAlert(alert: Alert): RuleSample[] {
   ];
 }
 
-/** The labels of all series of some alerts. */
+/** Returns the label sets of all series that store these alerts. */
 export function seriesOfAlerts(alerts: readonly Alert[]): Labels[] {
   return alerts.flatMap(samplesOfAlert).map(({ labels }) => labels);
 }
 
-/** An alert as its series describe it. It has no annotations and no value, and `firedAtMs` does not include its rule's `for`. */
+/** An alert restored from its series. It has no annotations and no value, and `firedAtMs` does not include its rule's `for`. */
 export interface StoredAlert {
   readonly alert: Alert;
   /** The timestamp of its last sample. */
@@ -60,7 +61,10 @@ interface Parts {
 
 const unknown = { annotations: new Map<string, string>(), value: Number.NaN } as const;
 
-/** Reads the alerts with a name whose series have not ended. An alert that only waits for the notice of its end is resolved. */
+/**
+ * Reads the stored alerts with this name whose series have not ended. An alert with only a `notified` series is returned as
+ * resolved, because its resolved notification is still pending.
+ */
 export async function readAlerts(
   store: Pick<RuleStore, "select">,
   name: string,
@@ -91,7 +95,10 @@ export async function readAlerts(
   });
 }
 
-/** Reads the alerts of all rules that receivers take for firing. Alerts that a Prometheus sent are not among them. */
+/**
+ * Reads the alerts of all rules that receivers believe to be firing. Alerts written by an external Prometheus are not
+ * included.
+ */
 export async function readNotifiedAlerts(
   store: Pick<RuleStore, "select">,
   afterMs: number,
@@ -102,7 +109,7 @@ export async function readNotifiedAlerts(
   return found.map((parts) => ({ alert: notifiedAlert(parts), writtenAtMs: parts.writtenAtMs }));
 }
 
-/** A firing alert of which only the time of its notification is known. */
+/** Builds a firing alert for which only the notification time is known. */
 function notifiedAlert({ labels, notifiedAtMs = 0 }: Parts): Alert {
   return {
     ...unknown,
@@ -131,7 +138,7 @@ async function readParts(store: Pick<RuleStore, "select">, request: SelectReques
       if (name === alertSeries.active) parts.activeAtMs = Math.round(values[last]! * 1_000);
       else if (name === alertSeries.kept) parts.keptSinceMs = Math.round(values[last]! * 1_000);
       else if (name === alertSeries.notified) parts.notifiedAtMs = Math.round(values[last]! * 1_000);
-      // Where one process wrote that it is pending and another that it fires, it fires.
+      // If one process wrote "pending" and another wrote "firing", firing wins.
       else if (parts.state !== "firing")
         parts.state = stored.get("alertstate") === "firing" ? "firing" : "pending";
     }

@@ -1,46 +1,46 @@
 import type { AlertingRule } from "../rules/rule.ts";
 import type { Alert } from "./alert.ts";
 
-/** A series that an alerting rule's query gave, as an alert shows it. */
+/** One series of an alerting rule's query result, with the rule's labels and annotations expanded. */
 export type Finding = Pick<Alert, "annotations" | "labels" | "value">;
 
-/** How long a resolved alert is kept, so that a notice of its end can be sent again. */
+/** How long a resolved alert is kept, so that its resolved notification can be resent. */
 const resolvedKeptMs = 900_000;
 /**
- * Beyond this number, the oldest resolved alerts are kept for a shorter time, unless their notice is still owed. Otherwise a rule over
- * hosts that come and go would keep every host of the last quarter of an hour.
+ * Beyond this number, the oldest resolved alerts are kept only for `surplusKeptMs`, unless their notification is still
+ * pending. Otherwise a rule over short-lived hosts would retain every host of the last 15 minutes.
  */
 const resolvedMax = 1_000;
 const surplusKeptMs = 120_000;
 
 /**
- * The alerts of one rule and how their states follow from what its query gives: pending, firing after `for`, resolved once the series has
- * been gone for `keep_firing_for`.
+ * The state machine for the alerts of one rule. An alert is pending when the query first returns its series, fires after
+ * `for`, and resolves once the series has been absent for `keep_firing_for`.
  */
 export class AlertStates {
   readonly #rule: Pick<AlertingRule, "forMs" | "keepFiringForMs">;
-  /** By the key of their labels. */
+  /** The alerts by `labels.key`. */
   #alerts = new Map<string, Alert>();
 
   constructor(rule: Pick<AlertingRule, "forMs" | "keepFiringForMs">) {
     this.#rule = rule;
   }
 
-  /** All that are pending, firing, or resolved of late. */
+  /** All pending, firing and recently resolved alerts. */
   get alerts(): readonly Alert[] {
     return [...this.#alerts.values()];
   }
 
-  /** Begins with alerts that another process has left. */
+  /** Replaces all alerts with restored or inherited ones. */
   restore(alerts: readonly Alert[]): void {
     this.#alerts = new Map(alerts.map((alert) => [alert.labels.key, alert]));
   }
 
   /**
-   * Takes what the query gave at an instant.
+   * Updates the alerts from the result of one evaluation.
    *
-   * @param findings - no two with the same labels
-   * @param isPartial - whether series may be missing that are there: then an alert whose series is missing stays as it is
+   * @param findings - must have distinct label sets
+   * @param isPartial - whether the result may be incomplete, in which case alerts whose series is absent keep their state
    */
   update(findings: readonly Finding[], atMs: number, isPartial: boolean): void {
     const found = new Set<string>();
@@ -58,14 +58,14 @@ export class AlertStates {
     this.#evictResolved(atMs);
   }
 
-  /** Notes that all receivers were told that an alert fires, or that it has ended. @param key - of its labels */
+  /** Records that all receivers were notified of an alert's current state. `key` is its `labels.key`. */
   notified(key: string, atMs: number): void {
     const alert = this.#alerts.get(key);
     if (alert?.state === "firing") this.#alerts.set(key, { ...alert, notifiedAtMs: atMs });
     if (alert?.state === "resolved") this.#alerts.set(key, { ...alert, notifiedAtMs: undefined });
   }
 
-  /** Removes an alert without resolving it. @param key - of its labels */
+  /** Removes an alert without resolving it. `key` is its `labels.key`. */
   forget(key: string): void {
     this.#alerts.delete(key);
   }

@@ -1,27 +1,27 @@
 import type { Labels } from "@mon/promql";
 
-/** An alert of a rule: one for each series that the rule's query gives. */
+/** An alert. A rule has one for each series that its query returns. */
 export interface Alert {
-  /** With `alertname`; no other alert of the rule has the same. */
+  /** The alert's labels, including `alertname`. They are unique within the rule. */
   readonly labels: Labels;
-  /** By name; some may be empty. */
+  /** The expanded annotations by name. Values may be empty. */
   readonly annotations: ReadonlyMap<string, string>;
-  /** `pending` until its rule's `for` is over. */
+  /** An alert is `pending` until its rule's `for` duration has passed. */
   readonly state: "pending" | "firing" | "resolved";
-  /** Of the series when it was last there. */
+  /** The value of the series when the query last returned it. */
   readonly value: number;
-  /** Since when the series is there. */
+  /** When the alert became active, which is when the query first returned its series. */
   readonly activeAtMs: number;
-  /** Since when it fires; undefined for one that never has. */
+  /** When the alert started firing, or undefined if it never fired. */
   readonly firedAtMs: number | undefined;
-  /** Since when the series is gone, where the alert goes on firing because of `keep_firing_for`. */
+  /** When the series disappeared, if the alert is still firing only because of `keep_firing_for`. */
   readonly keepFiringSinceMs: number | undefined;
   readonly resolvedAtMs: number | undefined;
-  /** When the last receiver was told that it fires; undefined before, and again once all were told of its end. */
+  /** When all receivers had been notified that it fires. It is cleared once they were all notified that it is resolved. */
   readonly notifiedAtMs: number | undefined;
 }
 
-/** An alert's id from its labels, the same that Alertmanager gives it: 16 hexadecimal digits. */
+/** Returns an alert's id: the fingerprint of its labels as Alertmanager computes it, in 16 hexadecimal digits. */
 export function fingerprintOf(labels: Labels): string {
   // This is the 64-bit FNV-1a hash in two halves, because BigInt is too slow for lists of alerts. Its prime is 2^40 + 0x1b3.
   let [high, low] = [0xcbf2_9ce4, 0x8422_2325];

@@ -7,33 +7,34 @@ import { AlertStates, type Finding } from "./alert-states.ts";
 import { assertDifferent, RuleEvaluator, type RuleEvaluatorDeps, withLabels } from "./rule-evaluator.ts";
 import { canProduce } from "./rule-identity.ts";
 
-/** Alerts whose templates are expanded between two turns of the event loop. */
+/** Number of alerts whose templates are expanded before yielding to the event loop. */
 const alertsPerTurn = 500;
 
-/** How old the last sample of an alert may be for the alert to continue, as Prometheus's `for-outage-tolerance`. */
+/** Maximum age of an alert's last sample for the alert to be restored, like Prometheus's `for-outage-tolerance`. */
 const outageMsMax = 3_600_000;
-/** The same for an alert that receivers were told of, because they wait for its end. */
+/** A longer limit for alerts that receivers were notified of, because they still expect a resolved notification. */
 const notifiedOutageMsMax = 86_400_000;
 /** After an outage this long, a query that looks back five minutes finds nothing until the senders have caught up. */
 const longOutageMs = 240_000;
-/** How long they get for that, in intervals and at most. No restored alert is resolved meanwhile. */
+/** The time that senders get to catch up: this many intervals, capped at `catchUpMsMax`. No alert resolves during it. */
 const catchUpIntervals = 4;
 const catchUpMsMax = 120_000;
 
-/** What the rule's query returned at one instant. */
+/** The result of one evaluation of the rule's query. */
 interface Result {
   readonly findings: readonly Finding[];
   readonly missing: readonly string[];
-  /** Whether an alert whose series is absent stays as it is. */
+  /** Whether the result may be incomplete, so that alerts whose series is absent keep their state. */
   readonly isPartial: boolean;
 }
 
 /**
  * Keeps the alerts of an alerting rule, and stores their states.
  *
- * Several rules may have the same name and labels, such as one threshold for each team, and an alert does not say which of them produced
- * it. So after a restart or an edit each of them inherits the alert. A rule whose query does not return an inherited alert runs the
- * queries of its namesakes, and leaves the alert to the one that returns it. It resolves the alert only when none does.
+ * Several rules may have the same name and labels, such as one threshold for each team, and an alert does not record which
+ * of them produced it. After a restart or an edit, each of these rules therefore inherits the alert. If a rule's query does
+ * not return an inherited alert, the rule runs the queries of the other rules with its name and leaves the alert to the one
+ * that returns it. It resolves the alert only if none does.
  */
 export class AlertingEvaluator extends RuleEvaluator<AlertingRule> {
   readonly #states: AlertStates;
@@ -61,7 +62,8 @@ export class AlertingEvaluator extends RuleEvaluator<AlertingRule> {
   override async restore(atMs: number, intervalMs: number): Promise<void> {
     const afterMs = atMs - intervalMs - notifiedOutageMsMax;
     const restored: Alert[] = [];
-    // These are for the notice of an end that comes before any evaluation has seen the alert. Its value is not stored.
+    // These annotations serve if the alert resolves before its first evaluation. The value is not stored, so templates that
+    // use it or run queries are skipped.
     const known = this.#annotations.filter(
       (_, i) => !/\$value|\.Value|query/.test(this.rule.annotations[i]![1]),
     );
@@ -75,15 +77,15 @@ export class AlertingEvaluator extends RuleEvaluator<AlertingRule> {
       restored.push({
         ...alert,
         annotations: new Map(await this.#expand(known, alert, atMs)),
-        // The alert fires already, even if `for` has been made longer since.
+        // The alert is already firing and stays so, even if `for` has been increased since.
         ...(alert.state === "firing" && { firedAtMs: Math.min(alert.activeAtMs + this.rule.forMs, atMs) }),
       });
     }
     this.#inherit([...restored, ...this.alerts.filter(({ labels }) => this.#adopted.has(labels.key))]);
-    if (this.#inherited.size === 0 || this.#namesakes().length === 0) return;
-    // The alerts are listed from now on, each under its own rule.
+    if (this.#inherited.size === 0 || this.#sameNameRules().length === 0) return;
+    // The API can list the alerts before the first evaluation, so each is assigned to its own rule now.
     const result = await this.#tryQuery(atMs);
-    if (result !== undefined) await this.#leaveToNamesakes(result, atMs);
+    if (result !== undefined) await this.#dropAlertsOfOtherRules(result, atMs);
   }
 
   override notified(key: string, atMs: number): void {
@@ -97,7 +99,7 @@ export class AlertingEvaluator extends RuleEvaluator<AlertingRule> {
   protected override async run(atMs: number, readMs: number): Promise<readonly string[]> {
     const result = await this.#query(readMs, atMs);
     assertDifferent(result.findings, "alert labels");
-    if (this.#inherited.size > 0) await this.#leaveToNamesakes(result, readMs);
+    if (this.#inherited.size > 0) await this.#dropAlertsOfOtherRules(result, readMs);
     const isPartial = result.isPartial || atMs < this.#heldUntilMs;
     this.#states.update(result.findings, atMs, isPartial);
     if (!isPartial) this.#inherited.clear();
@@ -117,7 +119,7 @@ export class AlertingEvaluator extends RuleEvaluator<AlertingRule> {
     this.written.add(seriesOfAlerts(alerts));
   }
 
-  #namesakes(): AlertingRule[] {
+  #sameNameRules(): AlertingRule[] {
     return (this.deps.rules?.() ?? []).filter(
       (rule): rule is AlertingRule =>
         rule !== this.rule && rule.kind === "alerting" && rule.name === this.rule.name,
@@ -125,17 +127,17 @@ export class AlertingEvaluator extends RuleEvaluator<AlertingRule> {
   }
 
   /** Forgets the inherited alerts that belong to another rule with the same name. Their series are not ended. */
-  async #leaveToNamesakes(own: Result, readMs: number): Promise<void> {
+  async #dropAlertsOfOtherRules(own: Result, readMs: number): Promise<void> {
     for (const { labels } of own.findings) this.#inherited.delete(labels.key);
-    for (const rule of this.#namesakes()) {
-      const doubtful = this.alerts.filter(
+    for (const rule of this.#sameNameRules()) {
+      const ambiguous = this.alerts.filter(
         ({ labels }) => this.#inherited.has(labels.key) && canProduce(rule, labels),
       );
-      if (doubtful.length === 0) continue;
+      if (ambiguous.length === 0) continue;
       const result = await new AlertingEvaluator(rule, 0, this.deps).#tryQuery(readMs);
       const returned = keysOf(result?.findings ?? []);
       const keepsLonger = rule.keepFiringForMs > this.rule.keepFiringForMs;
-      const theirs = doubtful.filter(
+      const theirs = ambiguous.filter(
         ({ labels, keepFiringSinceMs }) =>
           returned.has(labels.key) || (keepsLonger && keepFiringSinceMs !== undefined),
       );
@@ -167,7 +169,7 @@ export class AlertingEvaluator extends RuleEvaluator<AlertingRule> {
       { labels: Labels.empty.with("no_data", "true"), value: Number.NaN },
       atMs,
     );
-    // The rule's own summary would speak of a value.
+    // The rule's own summary is replaced, because it would describe a value that does not exist.
     return {
       ...finding,
       annotations: new Map([...finding.annotations, ["summary", `${this.rule.name} has no data`]]),

@@ -6,8 +6,8 @@ import { RecordingEvaluator } from "./recording-evaluator.ts";
 import type { RuleEvaluator, RuleEvaluatorDeps, RuleStatus } from "./rule-evaluator.ts";
 
 /**
- * Evaluates the rules of a group, one after the other, and keeps the states of their alerts. One evaluation at a time. A rule that fails, or
- * whose data is incomplete, keeps its alerts: incomplete data can raise an alert, and never ends one.
+ * Evaluates the rules of a group in order and keeps the states of their alerts. Evaluations must not overlap. A rule that
+ * fails or gets incomplete data keeps its alerts: incomplete data can raise an alert, but never resolves one.
  */
 export class GroupEvaluator {
   readonly group: RuleGroup;
@@ -27,7 +27,7 @@ export class GroupEvaluator {
     return this.#rules.map(({ status }) => status);
   }
 
-  /** All alerts of the group: pending, firing, and resolved of late. */
+  /** All pending, firing and recently resolved alerts of the group. */
   get alerts(): readonly Alert[] {
     return this.rules.flatMap(({ alerts }) => alerts);
   }
@@ -56,8 +56,8 @@ export class GroupEvaluator {
   }
 
   /**
-   * Continues with the alerts that are stored, as if this process had evaluated them. Adopted alerts stay as they are. It may be called
-   * again until the first evaluation.
+   * Restores the alerts from their stored series. Adopted alerts are left unchanged. It may be called repeatedly until the
+   * first evaluation.
    *
    * @param intervalMs - how often the group is evaluated. Default: the group's own interval, or a minute.
    * @throws errors of the store
@@ -66,14 +66,14 @@ export class GroupEvaluator {
     for (const rule of this.#rules) await rule.restore(atMs, intervalMs);
   }
 
-  /** Notes that all receivers were told that an alert fires or has ended, for those who go on from its states. */
+  /** Records that all receivers were notified of an alert's state. The next evaluation stores this for a later restore. */
   notified({ labels }: Alert, atMs: number): void {
     for (const rule of this.#rules) rule.notified(labels.key, atMs);
   }
 
-  /** Never rejects: errors are in the status of each rule. */
+  /** Evaluates all rules. It never rejects; errors are reported in each rule's status. */
   async evaluate(atMs: number): Promise<void> {
-    // A rule may read what the one before has stored.
+    // Rules run sequentially, because a rule may read what an earlier one has recorded.
     for (const rule of this.#rules) await rule.evaluate(atMs, atMs - (this.group.queryOffsetMs ?? 0));
   }
 }

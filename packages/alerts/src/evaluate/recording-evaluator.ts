@@ -1,12 +1,12 @@
 import type { RecordingRule } from "../rules/rule.ts";
 import { assertDifferent, RuleEvaluator, withLabels } from "./rule-evaluator.ts";
 
-/** Stores what a recording rule's query gives. */
+/** Evaluates a recording rule and stores its result. */
 export class RecordingEvaluator extends RuleEvaluator<RecordingRule> {
   protected override async run(_atMs: number, readMs: number): Promise<readonly string[]> {
     const { name, query, labels: added } = this.rule;
     const { samples, missing } = await this.deps.store.query(query, readMs);
-    // A sum over some of the hosts would stay in the store for ever.
+    // A partial result, such as a sum over only some hosts, is not recorded, because it would never be corrected.
     if (missing.length > 0) return missing;
     const recorded = samples.map(({ labels, value }) => ({
       labels: withLabels(labels.with("__name__", name), added),

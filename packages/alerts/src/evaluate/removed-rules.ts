@@ -8,10 +8,10 @@ import { canProduce } from "./rule-identity.ts";
 import type { RuleStore } from "./rule-store.ts";
 import { WrittenSeries } from "./written-series.ts";
 
-/** What {@link RemovedRules} works with. */
+/** The dependencies of {@link RemovedRules}. */
 export interface RemovedRulesDeps {
   readonly store: Pick<RuleStore, "select" | "write">;
-  /** All rules that are in force, whichever process evaluates them. */
+  /** Returns all currently configured rules, including those that other processes evaluate. */
   readonly rules: () => readonly Rule[];
 }
 
@@ -29,21 +29,21 @@ export class RemovedRules {
     this.#written = new WrittenSeries(deps.store);
   }
 
-  /** They keep their states until the next {@link evaluate}. */
+  /** The alerts that were taken over. They keep their states until the next {@link evaluate}. */
   get alerts(): readonly Alert[] {
     return this.#states.alerts;
   }
 
-  /** Takes over the alerts and series of a group that is no longer evaluated in this form. */
+  /** Takes over the alerts and series of a group that was removed or replaced. */
   add(group: GroupEvaluator): void {
     this.#take(group.alerts, group.series);
   }
 
   /**
-   * Takes over stored alerts that receivers know of and that no process has written for a while: their rule was removed while no
-   * process evaluated it.
+   * Takes over stored alerts that receivers were notified of but that no process has updated recently. This happens when a
+   * rule is removed while no process is evaluating it.
    *
-   * @param range - in which the last sample of such an alert lies
+   * @param range - only alerts whose last sample is in this range are taken over
    * @throws errors of the store
    */
   async collect(range: { afterMs: number; untilMs: number }, atMs: number): Promise<void> {
@@ -55,14 +55,14 @@ export class RemovedRules {
     this.#take(alerts, seriesOfAlerts(alerts));
   }
 
-  /** Notes that all receivers were told that an alert has ended. */
+  /** Records that all receivers were notified that an alert is resolved. */
   notified({ labels }: Alert, atMs: number): void {
     this.#states.notified(labels.key, atMs);
   }
 
-  /** @throws errors of the store; the alerts are resolved all the same */
+  /** Resolves the alerts and ends their series. @throws errors of the store; the alerts are resolved even then */
   async evaluate(atMs: number): Promise<void> {
-    // A rule may have come back, as when it was moved to another file in two steps.
+    // Drops alerts whose rule exists again, for example after it was moved to another file in two steps.
     this.#take([], []);
     this.#states.update([], atMs, false);
     await this.#written.write(this.alerts.flatMap(samplesOfAlert), atMs);

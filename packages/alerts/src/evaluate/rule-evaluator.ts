@@ -6,29 +6,29 @@ import { canProduce } from "./rule-identity.ts";
 import type { RuleStore } from "./rule-store.ts";
 import { WrittenSeries } from "./written-series.ts";
 
-/** What rules are evaluated with. */
+/** The dependencies of a rule evaluator. */
 export interface RuleEvaluatorDeps {
   readonly store: RuleStore;
   readonly settings: TemplateSettings;
-  /** Awaited every so often while the templates of many alerts are expanded. Default: none. */
+  /** Awaited periodically to yield to the event loop while the templates of many alerts are expanded. Default: none. */
   readonly breathe?: () => Promise<void>;
-  /** Milliseconds of a clock that only goes forward, for the time that rules take. */
+  /** A monotonic clock in milliseconds, used to measure evaluation times. */
   readonly monotonicNow: () => number;
-  /** All rules that are in force, to tell apart the alerts of rules with the same name. Default: those of the group. */
+  /** Returns all configured rules, to tell apart the alerts of rules with the same name. Default: the rules of the group. */
   readonly rules?: () => readonly Rule[];
 }
 
-/** How a rule does. */
+/** The health and last evaluation of a rule. */
 export interface RuleStatus {
   readonly rule: Rule;
   /** `unknown` before its first evaluation. */
   readonly health: "err" | "ok" | "unknown";
-  /** Why the last evaluation failed, or what it could not see; empty otherwise. */
+  /** The error of the last evaluation, or a description of the data that was missing. Otherwise empty. */
   readonly lastError: string;
-  /** 0 before the first one. */
+  /** The time of the last evaluation, or 0 before the first one. */
   readonly evaluatedAtMs: number;
   readonly durationMs: number;
-  /** Of an alerting rule. */
+  /** The alerts of an alerting rule. Empty for a recording rule. */
   readonly alerts: readonly Alert[];
 }
 
@@ -76,32 +76,32 @@ export abstract class RuleEvaluator<Kind extends Rule = Rule> {
     this.#outcome = { health, lastError, evaluatedAtMs: atMs, durationMs: monotonicNow() - begun };
   }
 
-  /** Continues with those alerts and series of earlier evaluators that this rule can have produced. */
+  /** Takes over the alerts and series of earlier evaluators that this rule could have produced. */
   adopt(_alerts: readonly Alert[], series: readonly Labels[]): void {
     this.written.add(series.filter((labels) => canProduce(this.rule, labels)));
   }
 
   async restore(_atMs: number, _intervalMs: number): Promise<void> {}
 
-  /** Notes that all receivers were told that an alert fires, or that it has ended. @param _key - of its labels */
+  /** Records that all receivers were notified of an alert's current state. `_key` is its `labels.key`. */
   notified(_key: string, _atMs: number): void {}
 
   protected get alerts(): readonly Alert[] {
     return [];
   }
 
-  /** @returns what could not be read */
+  /** Evaluates the rule, and returns descriptions of the data that could not be read. `readMs` includes the query offset. */
   protected abstract run(atMs: number, readMs: number): Promise<readonly string[]>;
 }
 
-/** Labels with others set. */
+/** Returns `labels` with the `added` labels set. */
 export function withLabels(labels: Labels, added: Iterable<readonly [string, string]>): Labels {
   let all = labels;
   for (const [name, text] of added) all = all.with(name, text);
   return all;
 }
 
-/** @throws where two series have the same labels */
+/** @throws if two series have the same labels */
 export function assertDifferent(series: readonly { readonly labels: Labels }[], applied: string): void {
   if (new Set(series.map(({ labels }) => labels.key)).size === series.length) return;
   throw new Error(`vector contains metrics with the same labelset after applying ${applied}`);

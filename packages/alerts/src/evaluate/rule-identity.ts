@@ -3,10 +3,10 @@ import type { Rule } from "../rules/rule.ts";
 import { alertSeriesNames } from "./alert-series.ts";
 
 /**
- * Whether a rule can have produced an alert or a series. As in Prometheus, a rule is identified by its name and its labels, so it
- * keeps its state when its query, durations or annotations are edited. Labels that are templates may have any value.
+ * Returns whether a rule could have produced an alert or a series. As in Prometheus, a rule is identified by its name and
+ * labels, so it keeps its state when its query, durations or annotations are edited. Templated labels match any value.
  *
- * @param labels - of an alert, of one of an alert's series, or of a recorded series
+ * @param labels - the labels of an alert, of one of an alert's series, or of a recorded series
  */
 export function canProduce(rule: Rule, labels: Labels): boolean {
   const metric = labels.get("__name__");

@@ -3,28 +3,28 @@ import { Labels, type QueryOptions, queryInstant, type SeriesSource, type Vector
 /** A sample that a rule stores. */
 export interface RuleSample {
   readonly labels: Labels;
-  /** Undefined where the series ends: store Prometheus's stale marker. */
+  /** Undefined means that the series ends, and the store must write Prometheus's stale marker. */
   readonly value: number | undefined;
 }
 
-/** What a rule's query gives. */
+/** The result of a rule's query. */
 export interface RuleAnswer {
   readonly samples: readonly VectorSample[];
-  /** What could not be read, for people; empty for a complete answer. */
+  /** Human-readable descriptions of the data that could not be read. Empty for a complete result. */
   readonly missing: readonly string[];
-  /** Whether the query has read a sample. Without one an empty answer says nothing of what the rule watches. */
+  /** Whether the query read any sample. If not, an empty result means "no data" rather than "the condition is false". */
   readonly hasData: boolean;
 }
 
-/** Where rules read and write. */
+/** The storage that rules query and write to. */
 export interface RuleStore extends Pick<SeriesSource, "select"> {
-  /** Evaluates a query at an instant; {@link queryVector} does the work. */
+  /** Evaluates an instant query. Implementations can use {@link queryVector}. */
   query(query: string, atMs: number): Promise<RuleAnswer>;
-  /** Resolves when the samples can be read. @throws where they cannot be stored */
+  /** Stores samples, and resolves once queries can read them. It rejects if they cannot be stored. */
   write(samples: readonly RuleSample[], timestampMs: number): Promise<void>;
 }
 
-/** Evaluates a rule's query, which gives series or one number. @throws as `queryInstant` of `@mon/promql` */
+/** Evaluates a rule's query. A scalar result becomes one sample without labels. @throws as `queryInstant` of `@mon/promql` */
 export async function queryVector(
   source: SeriesSource,
   query: string,

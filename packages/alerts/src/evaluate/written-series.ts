@@ -4,7 +4,7 @@ import type { RuleSample, RuleStore } from "./rule-store.ts";
 /** The series that a rule has written and not ended yet. A series that the next write lacks gets a stale marker. */
 export class WrittenSeries {
   readonly #store: Pick<RuleStore, "write">;
-  /** By the key of their labels. */
+  /** The label sets by their `key`. */
   #series = new Map<string, Labels>();
 
   constructor(store: Pick<RuleStore, "write">) {
@@ -25,7 +25,7 @@ export class WrittenSeries {
     for (const { key } of series) this.#series.delete(key);
   }
 
-  /** Stores samples, and ends all other series. @throws errors of the store */
+  /** Stores the samples, and writes stale markers for all other tracked series. @throws errors of the store */
   async write(samples: readonly RuleSample[], atMs: number): Promise<void> {
     const written = samples.map(({ labels }) => labels);
     const keys = new Set(written.map(({ key }) => key));

@@ -1,38 +1,38 @@
 import type { LabelMatcher, Labels, SeriesSamples, SeriesSource } from "@mon/promql";
 import { alertSeries } from "../evaluate/alert-series.ts";
 
-/** A time in which an alert was pending or firing without interruption. */
+/** A period during which an alert was continuously pending or firing. */
 export interface AlertPeriod {
   readonly activeAtMs: number;
   /** Undefined if the alert stayed pending. For an alert that was firing at the start of the range it is `activeAtMs`. */
   readonly firedAtMs: number | undefined;
-  /** When the alert ended or, of an open period, when it was last stored. */
+  /** When the alert ended or, for an open period, when it was last stored. */
   readonly endMs: number;
   /** Whether the alert was still active at the end of the range. */
   readonly isOpen: boolean;
-  /** When all receivers had accepted that the alert fires; undefined if they never did. */
+  /** When all receivers had accepted the firing notification, or undefined if they never did. */
   readonly notifiedAtMs: number | undefined;
 }
 
-/** What the stored series of one alert say. */
+/** The history of one alert, reconstructed from its stored series. */
 export interface AlertHistory {
   readonly labels: Labels;
-  /** The oldest first; at least one. */
+  /** At least one period, oldest first. */
   readonly periods: readonly AlertPeriod[];
 }
 
-/** Which alerts are read. */
+/** Selects the alerts whose history is read. */
 export interface AlertHistoryRequest {
   readonly startMs: number;
   readonly endMs: number;
-  /** Conditions on the labels of the alerts. Default: none. */
+  /** Matchers on the labels of the alerts. Default: none. */
   readonly matchers?: readonly LabelMatcher[];
 }
 
 /** An alert without a stale marker counts as active for this long after its last sample, as in a query. */
 const lookBackMs = 300_000;
 
-/** The samples that have the same start time as their value. */
+/** The samples of `ALERTS_FOR_STATE` that have the same value, which is the start time of one period. */
 interface Run {
   readonly firstMs: number;
   lastMs: number;
@@ -94,7 +94,7 @@ function periodsOf({ active, firing, notified }: Stored, afterMs: number, untilM
   return Array.from(runs, ([activeAtMs, run]) => {
     const { firstMs, lastMs, intervalMs, staleAtMs } = run;
     const fired = firing && firstWithin(firing, run);
-    const told = notified && firstWithin(notified, run, activeAtMs / 1_000);
+    const notification = notified && firstWithin(notified, run, activeAtMs / 1_000);
     const isFromBefore = activeAtMs <= afterMs && fired?.atMs === firstMs;
     const isRecent = untilMs - lastMs <= Math.max(lookBackMs, 2 * intervalMs);
     return {
@@ -102,7 +102,7 @@ function periodsOf({ active, firing, notified }: Stored, afterMs: number, untilM
       firedAtMs: isFromBefore ? activeAtMs : fired?.atMs,
       endMs: staleAtMs ?? lastMs,
       isOpen: staleAtMs === undefined && lastMs === newestMs && isRecent,
-      notifiedAtMs: told && Math.round(told.value * 1_000),
+      notifiedAtMs: notification && Math.round(notification.value * 1_000),
     };
   });
 }
@@ -130,7 +130,7 @@ function runsOf({ timestampsMs, values }: SeriesSamples): Map<number, Run> {
   return runs;
 }
 
-/** Finds the first sample in the time of a run that has at least some value. A stale marker has none. */
+/** Returns the first sample within a run's time span whose value is at least `valueMin`. Stale markers never match. */
 function firstWithin(
   { timestampsMs, values }: SeriesSamples,
   { firstMs, lastMs }: Run,

@@ -1,17 +1,17 @@
 import { type Alert, fingerprintOf } from "../evaluate/alert.ts";
 
 /**
- * The address of an alert's page. It has the alert's start time, so that it leads to the same period after the alert has resolved or
- * fired again.
+ * Returns the URL of an alert's page. It includes the alert's start time, so that it still shows the same period after the
+ * alert has resolved or fired again.
  *
- * @param externalUrl - where people reach the console, with or without a path
- * @returns empty without an external URL
+ * @param externalUrl - the URL at which users reach the console, with or without a path
+ * @returns an empty string if there is no external URL
  */
 export function alertUrl(externalUrl: string, alert: Pick<Alert, "activeAtMs" | "labels">): string {
   return routeUrl(externalUrl, `/alerts/${fingerprintOf(alert.labels)}?at=${alert.activeAtMs}`);
 }
 
-/** The address of the list of all alerts; empty without an external URL. */
+/** Returns the URL of the alert list, or an empty string if there is no external URL. */
 export function alertListUrl(externalUrl: string): string {
   return routeUrl(externalUrl, "/alerts");
 }

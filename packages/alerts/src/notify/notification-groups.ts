@@ -2,25 +2,25 @@ import { backoffMs } from "@mon/base";
 import { Labels } from "@mon/promql";
 import type { Alert } from "../evaluate/alert.ts";
 
-/** Alerts that people are told of in one message. */
+/** The alerts of one group that are sent in a single message. */
 export interface Notification {
-  /** The labels that the alerts of the group have in common, by which they are grouped. */
+  /** The values of the `groupBy` labels, which identify the group. */
   readonly groupLabels: Labels;
-  /** `resolved` when none fires any more. */
+  /** `resolved` when no alert of the group is firing. */
   readonly status: "firing" | "resolved";
-  /** Those that fire, then those that have ended since the last message. */
+  /** The firing alerts, followed by those that have resolved since the last notification. */
   readonly alerts: readonly Alert[];
 }
 
-/** When messages go out; the names and the defaults of Alertmanager. */
+/** Controls how alerts are grouped and when notifications are sent. Names and defaults follow Alertmanager. */
 export interface GroupingOptions {
-  /** Labels whose values an alert shares with others of its group. */
+  /** Alerts with equal values for these labels form a group. */
   readonly groupBy: readonly string[];
   /** How long a new group waits for further alerts. */
   readonly groupWaitMs: number;
-  /** How long further changes of a group wait after a message. */
+  /** Minimum time between two notifications for a group. */
   readonly groupIntervalMs: number;
-  /** How often a group is told of again that has not changed. */
+  /** How often the notification for an unchanged group is repeated. */
   readonly repeatIntervalMs: number;
 }
 
@@ -31,38 +31,39 @@ export const groupingDefaults: GroupingOptions = Object.freeze({
   repeatIntervalMs: 14_400_000,
 });
 
-/** The wait before the first and before any further try of a message that was not taken. */
+/** The bounds of the exponential backoff for retrying a failed notification. */
 const retryMsMin = 5_000;
 const retryMsMax = 300_000;
 
 interface Group {
   readonly labels: Labels;
-  /** By the key of their labels. */
+  /** The alerts by `labels.key`. */
   readonly alerts: Map<string, Alert>;
-  /** Alerts whose firing the last message has told. */
-  readonly told: Set<string>;
-  /** Alerts of whose end people have to hear: they were told that these fire, here or by another broker. */
-  readonly known: Set<string>;
-  toldAtMs: number | undefined;
-  /** When its first alert came. */
-  begunAtMs: number;
-  /** When the last message was taken here; {@link toldAtMs} may be another broker's. */
-  takenAtMs: number | undefined;
-  /** When a message that was not taken is tried again. */
+  /** Keys of the alerts that have been notified as firing. */
+  readonly notifiedFiring: Set<string>;
+  /** Keys of the alerts that need a resolved notification, because this or another broker may have notified them as firing. */
+  readonly needsResolved: Set<string>;
+  notifiedAtMs: number | undefined;
+  /** When the group's first alert arrived. */
+  createdAtMs: number;
+  /** When this broker last delivered a notification. In contrast, {@link notifiedAtMs} may come from another broker. */
+  deliveredAtMs: number | undefined;
+  /** When the failed notification is retried. */
   retryAtMs: number | undefined;
-  /** Consecutive messages that the receiver refused. */
+  /** Number of consecutive delivery failures. */
   refusals: number;
 }
 
 /**
- * Groups alerts into messages, for those who have no Alertmanager: one failure of a network is one message, and not thousands. What was
- * not taken stays due, so that no alert is missed; a receiver that takes a message without saying so gets it twice.
+ * Groups alerts into notifications, for installations without an Alertmanager, so that one network outage causes one
+ * message instead of thousands. Delivery is at least once: a failed notification stays due, and a receiver that processes
+ * one without acknowledging it gets it again.
  */
 export class NotificationGroups {
   #options: GroupingOptions;
   #names: ReadonlySet<string>;
   #groups = new Map<string, Group>();
-  /** The states of the alerts that the last plan had, but pending ones, by the key of their labels. */
+  /** The state of each firing or resolved alert at the last {@link plan}, by `labels.key`. */
   #seen = new Map<string, Alert["state"]>();
 
   constructor(options: GroupingOptions) {
@@ -71,8 +72,8 @@ export class NotificationGroups {
   }
 
   /**
-   * Goes on with other options. What was told stays told, in whichever group an alert is now; a message that was not taken is due at once.
-   * Call it when no message of {@link plan} is under way.
+   * Applies new options and regroups the alerts. Alerts that were notified stay so in their new group, and failed
+   * notifications are retried without backoff. Call it only while no notification from {@link plan} is in flight.
    */
   configure(options: GroupingOptions): void {
     const before = this.#groups;
@@ -81,22 +82,22 @@ export class NotificationGroups {
     this.#groups = new Map();
     for (const old of before.values()) {
       for (const [key, alert] of old.alerts) {
-        const group = this.#groupOf(alert, old.begunAtMs);
+        const group = this.#groupOf(alert, old.createdAtMs);
         group.alerts.set(key, alert);
-        if (old.told.has(key)) group.told.add(key);
-        if (old.known.has(key)) group.known.add(key);
-        group.begunAtMs = Math.min(group.begunAtMs, old.begunAtMs);
-        group.toldAtMs = earlierOf(group.toldAtMs, old.toldAtMs);
-        group.takenAtMs = earlierOf(group.takenAtMs, old.takenAtMs);
+        if (old.notifiedFiring.has(key)) group.notifiedFiring.add(key);
+        if (old.needsResolved.has(key)) group.needsResolved.add(key);
+        group.createdAtMs = Math.min(group.createdAtMs, old.createdAtMs);
+        group.notifiedAtMs = earlierOf(group.notifiedAtMs, old.notifiedAtMs);
+        group.deliveredAtMs = earlierOf(group.deliveredAtMs, old.deliveredAtMs);
       }
     }
   }
 
   /**
-   * Takes the alerts that there are, and gives the messages that are due.
+   * Updates the groups from the current alerts, and returns the notifications that are due.
    *
-   * @param alerts - all, also those that have ended of late
-   * @param isSilenced - whether an alert is kept back
+   * @param alerts - all alerts, including recently resolved ones
+   * @param isSilenced - returns whether a silence matches an alert
    */
   plan(alerts: readonly Alert[], isSilenced: (labels: Labels) => boolean, nowMs: number): Notification[] {
     this.#take(alerts, nowMs);
@@ -109,31 +110,31 @@ export class NotificationGroups {
     return notifications;
   }
 
-  /** Notes that a message of {@link plan} was taken. */
+  /** Records that the receiver accepted a notification from {@link plan}. */
   taken({ groupLabels, alerts }: Notification, nowMs: number): void {
     const group = this.#groups.get(groupLabels.key);
     if (group === undefined) return;
     for (const { labels, state } of alerts) {
       if (state === "firing") {
-        group.told.add(labels.key);
-        group.known.add(labels.key);
+        group.notifiedFiring.add(labels.key);
+        group.needsResolved.add(labels.key);
         continue;
       }
-      group.told.delete(labels.key);
-      group.known.delete(labels.key);
+      group.notifiedFiring.delete(labels.key);
+      group.needsResolved.delete(labels.key);
       if (group.alerts.get(labels.key)?.state === "resolved") group.alerts.delete(labels.key);
     }
-    Object.assign(group, { toldAtMs: nowMs, takenAtMs: nowMs, retryAtMs: undefined, refusals: 0 });
+    Object.assign(group, { notifiedAtMs: nowMs, deliveredAtMs: nowMs, retryAtMs: undefined, refusals: 0 });
   }
 
-  /** Whether the last message that was taken said that an alert fires; of a resolved one, whether no message is owed. */
+  /** Returns whether a firing alert has been notified, or whether a resolved alert needs no further notification. */
   hasTold({ labels, state }: Alert): boolean {
     const group = this.#groups.get(labels.only(this.#names).key);
-    if (state !== "resolved") return group?.told.has(labels.key) ?? false;
+    if (state !== "resolved") return group?.notifiedFiring.has(labels.key) ?? false;
     return this.#seen.get(labels.key) === "resolved" && group?.alerts.has(labels.key) !== true;
   }
 
-  /** Notes that a message of {@link plan} was not taken: it is due again after a while, each time a longer one. */
+  /** Records that a notification from {@link plan} failed. It becomes due again after an exponential backoff. */
   refused({ groupLabels }: Notification, nowMs: number): void {
     const group = this.#groups.get(groupLabels.key);
     if (group === undefined) return;
@@ -148,38 +149,42 @@ export class NotificationGroups {
       const { key } = alert.labels;
       present.set(key, state);
       if (state === "resolved") {
-        // It may have ended as soon as this broker took it over.
-        if (!this.#seen.has(key) && this.#mayBeKnown(alert, nowMs))
-          this.#groupOf(alert, nowMs).known.add(key);
+        // The alert may have resolved just after this broker took it over, so that it was never seen firing here.
+        if (!this.#seen.has(key) && this.#mayBeNotified(alert, nowMs))
+          this.#groupOf(alert, nowMs).needsResolved.add(key);
         const group = this.#groups.get(alert.labels.only(this.#names).key);
-        if (group?.known.has(key)) group.alerts.set(key, alert);
+        if (group?.needsResolved.has(key)) group.alerts.set(key, alert);
         else group?.alerts.delete(key);
         continue;
       }
       const group = this.#groupOf(alert, nowMs);
       if (!group.alerts.has(key)) {
-        if (this.#mayBeKnown(alert, nowMs)) group.known.add(key);
+        if (this.#mayBeNotified(alert, nowMs)) group.needsResolved.add(key);
         if (notifiedAtMs !== undefined) {
-          group.told.add(key);
-          group.toldAtMs ??= notifiedAtMs;
+          group.notifiedFiring.add(key);
+          group.notifiedAtMs ??= notifiedAtMs;
         }
       }
       group.alerts.set(key, alert);
     }
     this.#seen = present;
-    for (const { alerts: own, told, known } of this.#groups.values()) {
+    for (const { alerts: own, notifiedFiring, needsResolved } of this.#groups.values()) {
       for (const [key, { state }] of own) {
-        // Its rule is gone, or evaluated by another broker: that broker knows of its end.
+        // A firing alert vanishes when its rule is removed or moves to another broker, which then sends the resolved
+        // notification.
         if (state !== "firing" || present.has(key)) continue;
         own.delete(key);
-        told.delete(key);
-        known.delete(key);
+        notifiedFiring.delete(key);
+        needsResolved.delete(key);
       }
     }
   }
 
-  /** Whether another broker may have told that an alert fires: it did, or the alert has fired for longer than a group waits. */
-  #mayBeKnown({ firedAtMs, resolvedAtMs, notifiedAtMs }: Alert, nowMs: number): boolean {
+  /**
+   * Returns whether another broker may have notified an alert as firing: that is recorded, or it fired for over
+   * `groupWaitMs`.
+   */
+  #mayBeNotified({ firedAtMs, resolvedAtMs, notifiedAtMs }: Alert, nowMs: number): boolean {
     if (notifiedAtMs !== undefined) return true;
     return firedAtMs !== undefined && (resolvedAtMs ?? nowMs) - firedAtMs > this.#options.groupWaitMs;
   }
@@ -191,11 +196,11 @@ export class NotificationGroups {
       group = {
         labels: groupLabels,
         alerts: new Map(),
-        told: new Set(),
-        known: new Set(),
-        begunAtMs: nowMs,
-        toldAtMs: undefined,
-        takenAtMs: undefined,
+        notifiedFiring: new Set(),
+        needsResolved: new Set(),
+        createdAtMs: nowMs,
+        notifiedAtMs: undefined,
+        deliveredAtMs: undefined,
         retryAtMs: undefined,
         refusals: 0,
       };
@@ -204,9 +209,11 @@ export class NotificationGroups {
     return group;
   }
 
-  #dueAtMs({ begunAtMs, takenAtMs, retryAtMs }: Group): number {
+  #dueAtMs({ createdAtMs, deliveredAtMs, retryAtMs }: Group): number {
     const { groupWaitMs, groupIntervalMs } = this.#options;
-    return retryAtMs ?? (takenAtMs === undefined ? begunAtMs + groupWaitMs : takenAtMs + groupIntervalMs);
+    return (
+      retryAtMs ?? (deliveredAtMs === undefined ? createdAtMs + groupWaitMs : deliveredAtMs + groupIntervalMs)
+    );
   }
 
   #notificationOf(
@@ -218,9 +225,9 @@ export class NotificationGroups {
     const shown = [...group.alerts.values()].filter(({ labels }) => !isSilenced(labels));
     const firing = shown.filter(({ state }) => state === "firing");
     const resolved = shown.filter(({ state }) => state === "resolved");
-    const isNew = firing.some(({ labels }) => !group.told.has(labels.key));
+    const isNew = firing.some(({ labels }) => !group.notifiedFiring.has(labels.key));
     const isRepeated =
-      firing.length > 0 && nowMs - (group.toldAtMs ?? nowMs) >= this.#options.repeatIntervalMs;
+      firing.length > 0 && nowMs - (group.notifiedAtMs ?? nowMs) >= this.#options.repeatIntervalMs;
     if (!isNew && !isRepeated && resolved.length === 0) return undefined;
     return {
       groupLabels: group.labels,
@@ -234,7 +241,7 @@ function earlierOf(a: number | undefined, b: number | undefined): number | undef
   return a === undefined || b === undefined ? (a ?? b) : Math.min(a, b);
 }
 
-/** The names and values that all of some labels have. */
+/** Returns the labels that have the same value in all the label sets. */
 export function commonLabels(all: readonly Labels[]): Labels {
   const [first = Labels.empty, ...others] = all;
   return Labels.from(

@@ -1,10 +1,10 @@
 import type { Labels } from "@mon/promql";
 import { compileMatchers, type Matcher } from "@mon/store";
 
-/** Keeps the notifications of some alerts back for a time. */
+/** Mutes the notifications of matching alerts for a period. */
 export interface Silence {
   readonly id: string;
-  /** All must hold for an alert's labels. */
+  /** An alert is silenced if its labels satisfy all matchers. */
   readonly matchers: readonly Matcher[];
   readonly startsAtMs: number;
   readonly endsAtMs: number;
@@ -12,7 +12,7 @@ export interface Silence {
   readonly comment: string;
 }
 
-/** Whether one of some silences keeps an alert back at an instant. */
+/** Returns a function that tests whether any silence that is active at `nowMs` matches an alert's labels. */
 export function createSilencer(silences: readonly Silence[], nowMs: number): (labels: Labels) => boolean {
   const active = silences
     .filter(({ startsAtMs, endsAtMs }) => startsAtMs <= nowMs && nowMs < endsAtMs)

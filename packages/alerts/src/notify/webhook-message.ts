@@ -3,21 +3,21 @@ import { type Alert, fingerprintOf } from "../evaluate/alert.ts";
 import { alertUrl } from "./alert-url.ts";
 import { commonLabels, type Notification } from "./notification-groups.ts";
 
-/** An alert as Alertmanager's webhooks have it. */
+/** An alert in Alertmanager's webhook format. */
 export interface WebhookAlert {
   readonly status: "firing" | "resolved";
   readonly labels: Readonly<Record<string, string>>;
   readonly annotations: Readonly<Record<string, string>>;
   /** RFC 3339. */
   readonly startsAt: string;
-  /** RFC 3339; year 1 while it fires. */
+  /** RFC 3339. While the alert is firing, it is Go's zero time (year 1). */
   readonly endsAt: string;
   /** The alert's page; empty without an external URL. */
   readonly generatorURL: string;
   readonly fingerprint: string;
 }
 
-/** What Alertmanager's webhooks send, version 4. */
+/** The body of Alertmanager's webhooks, version 4. */
 export interface WebhookMessage {
   readonly version: "4";
   readonly groupKey: string;
@@ -31,10 +31,10 @@ export interface WebhookMessage {
   readonly alerts: readonly WebhookAlert[];
 }
 
-/** Alerts of one message; others are counted. */
+/** Maximum number of alerts in one message. The rest are counted in `truncatedAlerts`. */
 const alertsMax = 500;
 
-/** @param externalUrl - where people reach the server */
+/** Builds the webhook body of a notification. `externalUrl` is the URL at which users reach the server. */
 export function webhookMessage(notification: Notification, externalUrl: string): WebhookMessage {
   const { groupLabels, status, alerts } = notification;
   return {
@@ -73,7 +73,7 @@ function commonAnnotations(alerts: readonly Alert[]): Record<string, string> {
   );
 }
 
-/** A message in plain text: a line for the whole, and one for each alert. */
+/** Formats a notification as plain text: a title, and one line for each alert. */
 export function notificationText({ status, alerts, groupLabels }: Notification): {
   title: string;
   lines: string[];

@@ -6,23 +6,23 @@ import type { RuleGroup } from "../rules/rule.ts";
 import type { TemplateSettings } from "../template/alert-template.ts";
 import { ReplayStore } from "./replay-store.ts";
 
-/** A time in which an alert fired. */
+/** A period during which an alert fired. */
 export interface Firing {
   readonly labels: Labels;
-  /** As they were first. */
+  /** The annotations at the start of the period. */
   readonly annotations: ReadonlyMap<string, string>;
   readonly startMs: number;
   /** Undefined for one that still fires at the end of the range. */
   readonly endMs: number | undefined;
 }
 
-/** What a rule would have done. */
+/** The result of replaying one alerting rule. */
 export interface ReplayedRule {
   readonly group: string;
   readonly name: string;
   /** In order of their start. */
   readonly firings: readonly Firing[];
-  /** Why the rule failed, the last time; empty when it did not. */
+  /** The most recent evaluation error, or empty if there was none. */
   readonly lastError: string;
 }
 
@@ -30,7 +30,7 @@ export interface ReplayedRule {
 export interface ReplayOptions {
   readonly range: QueryRange;
   readonly settings: TemplateSettings;
-  /** Of each range query. One that exceeds its limit of samples is repeated for half of its range. */
+  /** Options for each range query. A query that exceeds its limits is retried with half the range. */
   readonly query?: QueryOptions;
   /** The most evaluations that one range query covers. Fewer take less memory and report progress sooner. Default: all. */
   readonly sliceSteps?: number;
@@ -38,14 +38,14 @@ export interface ReplayOptions {
 
 /** How far a replay has come. */
 export interface ReplayProgress {
-  /** The instant that was evaluated last. */
+  /** The timestamp of the latest evaluation. */
   readonly atMs: number;
   /** The rule that is being replayed. Its list of firings changes with later steps. */
   readonly rule: ReplayedRule;
 }
 
 const minuteMs = 60_000;
-/** Evaluations of a rule; over longer ranges they are further apart than a minute. */
+/** Maximum number of evaluations per rule. Longer ranges use a step of more than one minute. */
 const stepsMax = 20_000;
 
 /** The time between the evaluations of a replay: a minute, or more for a range of over 13 days. */
@@ -54,8 +54,8 @@ export function replayStepMs(startMs: number, endMs: number): number {
 }
 
 /**
- * Evaluates rules over a range in the past, and says which alerts would have fired. Series of recording rules are kept in memory, for the
- * rules after them; nothing is stored.
+ * Evaluates rules over a past time range, and returns the alerts that would have fired. The output of recording rules is
+ * kept in memory for later rules. Nothing is written to the store.
  *
  * @returns alerting rules, in their order
  */
@@ -85,7 +85,7 @@ export async function* replaySteps(
   const breathing = query.breathe && { breathe: query.breathe };
   for (const group of groups) {
     for (const rule of group.rules) {
-      // Each rule goes through the whole range before the next, so that range queries can answer for it.
+      // Each rule is replayed over the whole range before the next, so that range queries can replace instant queries.
       const store = new ReplayStore({ source: known, recorded, range, sliceSteps, query });
       const alone = { ...group, queryOffsetMs: 0, rules: [rule] };
       const evaluator = new GroupEvaluator(alone, { store, settings, monotonicNow: () => 0, ...breathing });
@@ -103,10 +103,10 @@ export async function* replaySteps(
   }
 }
 
-/** Follows the alerts of a rule. */
+/** Collects the firing periods of a rule's alerts. */
 class Firings {
   readonly all: Firing[] = [];
-  /** Places in {@link all} of those that fire, by the key of their labels. */
+  /** Indexes into {@link all} of the alerts that are still firing, by `labels.key`. */
   #open = new Map<string, number>();
 
   note(alerts: readonly Alert[], atMs: number): void {
@@ -123,7 +123,7 @@ class Firings {
   }
 }
 
-/** Stored series, but for those that the rules record themselves. */
+/** Reads stored series, except that the metrics of the replayed recording rules come from memory. */
 class RecordedSource implements SeriesSource {
   readonly #recorded: SeriesSource;
   readonly #names: ReadonlySet<string>;

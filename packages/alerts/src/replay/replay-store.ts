@@ -20,7 +20,7 @@ export interface ReplayStoreDeps {
   readonly query: QueryOptions;
 }
 
-/** Answers the queries of a rule from range queries. The instants must be those of the range, and must not go back. */
+/** Serves a rule's instant queries from range queries. Timestamps must be steps of the range, in non-decreasing order. */
 export class ReplayStore implements RuleStore {
   readonly #deps: ReplayStoreDeps;
   readonly #queries = new Map<string, SlicedQuery>();
@@ -32,7 +32,7 @@ export class ReplayStore implements RuleStore {
   async query(query: string, atMs: number): Promise<RuleAnswer> {
     const sliced = this.#queries.get(query) ?? new SlicedQuery(query, this.#deps);
     this.#queries.set(query, sliced);
-    // One range query answers for many instants, and does not tell at which of them it read nothing.
+    // A range query does not report at which steps it read no samples, so `hasData` is always true.
     return { samples: await sliced.samplesAt(atMs), missing: [], hasData: true };
   }
 
@@ -49,7 +49,7 @@ export class ReplayStore implements RuleStore {
   }
 }
 
-/** A series of a slice, and the index of its first value that has not been passed. */
+/** A series of the current slice, and the index of its next value. */
 interface Cursor extends SeriesValues {
   index: number;
 }
@@ -59,7 +59,7 @@ class SlicedQuery {
   readonly #query: string;
   readonly #deps: ReplayStoreDeps;
   #steps: number;
-  /** After a failure the rejected promise stays, so that the query is not tried again at each instant. */
+  /** After a failure, the rejected promise is kept, so that the query is not retried at every step. */
   #slice: Promise<Cursor[]> = Promise.resolve([]);
   #sliceEndMs = Number.NEGATIVE_INFINITY;
 

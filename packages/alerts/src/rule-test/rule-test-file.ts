@@ -4,20 +4,20 @@ import { type Field, type Problem, YamlFile } from "../rules/yaml-file.ts";
 import { Time } from "../template/time.ts";
 import { noHistograms, parseMetric, parseValues, type SeriesValue } from "./series-notation.ts";
 
-/** A series that a test begins with: a value at 0, one an interval later, and so on. */
+/** An input series of a test. Its values are one test interval apart, starting at time 0. */
 export interface InputSeries {
   readonly labels: Labels;
   readonly values: readonly SeriesValue[];
 }
 
-/** Which alerts of a name fire at an instant. */
+/** The alerts with a given name that are expected to be firing at a time. */
 export interface AlertExpectation {
   readonly atMs: number;
   readonly name: string;
   readonly alerts: readonly Pick<Alert, "annotations" | "labels">[];
 }
 
-/** What a query gives at an instant. */
+/** The expected result of a query at a time. */
 export interface QueryExpectation {
   readonly atMs: number;
   readonly query: string;
@@ -25,7 +25,7 @@ export interface QueryExpectation {
 }
 
 export interface RuleTest {
-  /** Where it begins in its file, from 1. */
+  /** The one-based line at which the test starts in its file. */
   readonly line: number;
   /** Empty for one without a name. */
   readonly name: string;
@@ -41,15 +41,15 @@ export interface RuleTest {
 
 /** A file of tests in promtool's format. */
 export interface RuleTestFile {
-  /** Paths of rule files, with `*`, relative to this file. */
+  /** Paths or glob patterns of the rule files, relative to this file. */
   readonly ruleFiles: readonly string[];
   readonly evaluationIntervalMs: number;
-  /** Groups that are evaluated in this order. */
+  /** Names of rule groups, in the order in which they are evaluated. */
   readonly groupOrder: readonly string[];
   /** Whether values that differ only in their last bit count as equal. Default false. */
   readonly fuzzyCompare?: boolean;
   readonly tests: readonly RuleTest[];
-  /** In the order of the file; run no tests where there are some. */
+  /** The problems found, in file order. If there are any, the tests must not be run. */
   readonly problems: readonly Problem[];
 }
 

@@ -10,21 +10,22 @@ import type {
   RuleTestFile,
 } from "./rule-test-file.ts";
 
-/** An expectation of a test that does not hold. */
+/** A failed expectation of a test. */
 export interface RuleTestFailure {
-  /** What was looked at: an alert's name, or a query. */
+  /** The alert name or the query that was checked. */
   readonly subject: string;
   /** Counted from the start of the test. */
   readonly atMs: number;
-  /** Undefined where a rule or a query failed, and `got` says why. */
+  /** Undefined if a rule or query failed. `got` then holds the error. */
   readonly expected: readonly string[] | undefined;
   readonly got: readonly string[];
 }
 
 /**
- * Runs a test in virtual time, as `promtool test rules` does: all groups at each interval from the start, whatever their own interval is.
+ * Runs a test in virtual time. Like `promtool test rules`, it evaluates all groups at every evaluation interval and ignores
+ * their own intervals.
  *
- * @returns what did not hold; empty for a test that passes
+ * @returns the failed expectations; empty if the test passes
  */
 export async function runRuleTest(
   test: RuleTest,
@@ -75,12 +76,12 @@ export async function runRuleTest(
   return failures;
 }
 
-/** Groups that the order names come after those that it does not, as in promtool. */
+/** Sorts groups by `order`. As in promtool, groups that it does not list come first. */
 function ordered(groups: readonly RuleGroup[], order: readonly string[]): RuleGroup[] {
   return [...groups].sort((a, b) => order.indexOf(a.name) - order.indexOf(b.name));
 }
 
-/** Gives a test's series to the store as time goes on. */
+/** Loads a test's input series into the store as virtual time advances. */
 class Input {
   readonly #test: RuleTest;
   readonly #store: MemoryRuleStore;

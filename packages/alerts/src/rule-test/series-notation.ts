@@ -23,22 +23,22 @@ export function parseMetric(text: string): Labels {
   return Labels.from(labels);
 }
 
-/** A value of a series at one of its instants. */
+/** The value of an input series at one step. */
 export type SeriesValue = number | "missing" | "stale";
 
 export const noHistograms =
   "native histograms are not supported: use series with the suffixes _bucket, _sum and _count";
 
-/** Values of one series. */
+/** Maximum number of values in one series. */
 const valuesMax = 10_000_000;
 
 const digits = String.raw`\d+(?:_\d+)*`;
-/** There are no hexadecimal numbers here: `0x10` is a zero and ten more. */
+/** Hexadecimal is not supported, because `0x10` means a zero repeated ten more times. */
 const number = String.raw`(?:(?:${digits}(?:\.(?:${digits})?)?|\.${digits})(?:[eE][+-]?${digits})?|[iI][nN][fF]|[nN][aA][nN])`;
 const itemPattern = new RegExp(`^(?:(_)|(stale)|([+-]?${number})([+-]${number})?)(?:x(\\d+))?$`);
 
 /**
- * Reads values as tests of rules write them: `1 2.5 _ stale`, `5x3` for 5 and 5 three times more, and `0+10x3` for 0 10 20 30.
+ * Parses promtool's series notation: `1 2.5 _ stale`, `5x3` for 5 5 5 5, and `0+10x3` for 0 10 20 30.
  *
  * @throws {SyntaxError}
  */

@@ -4,15 +4,15 @@ import { TemplateError } from "../template/template-error.ts";
 import { type NamedText, noDataChoices, type Rule, type RuleGroup } from "./rule.ts";
 import { type Field, type Fields, type Problem, YamlFile } from "./yaml-file.ts";
 
-/** A rule file as it was read. */
+/** The result of parsing a rule file. */
 export interface RuleFile {
-  /** Empty where there are problems. */
+  /** The rule groups. Empty if the file has any problem. */
   readonly groups: readonly RuleGroup[];
-  /** In the order of the file. */
+  /** The problems found, in file order. */
   readonly problems: readonly Problem[];
 }
 
-/** Rules of one file. */
+/** Maximum number of rules in one file. */
 const rulesMax = 100_000;
 
 const fileFields = ["groups"] as const;
@@ -20,7 +20,7 @@ const groupFields = ["name", "interval", "query_offset", "limit", "labels", "rul
 const ruleFields = ["record", "alert", "expr", "for", "keep_firing_for", "labels", "annotations"] as const;
 
 /**
- * Reads a rule file of Prometheus. What `promtool check rules` refuses is a problem here, too.
+ * Parses a Prometheus rule file. Anything that `promtool check rules` rejects is reported as a problem.
  *
  * @see https://prometheus.io/docs/prometheus/latest/configuration/recording_rules/
  */
@@ -112,7 +112,7 @@ function checkQuery(file: YamlFile, field: Field, query: string): void {
     parse(query);
   } catch (error) {
     if (!(error instanceof PromqlError)) throw error;
-    // The place is that in the file, so the one in the query would only confuse.
+    // The problem has a position in the file, so the position within the query is removed from the message.
     const message = error.message.replace(/^\d+:\d+: /, "");
     file.report(field, `could not parse expression: ${message}`, error.position);
   }

@@ -1,4 +1,4 @@
-/** A name and a text, which may be a template: of a label or an annotation. */
+/** The name and value of a label or annotation. The value may be a template. */
 export type NamedText = readonly [name: string, text: string];
 
 /** A rule that stores the result of a query as a new series. */
@@ -10,37 +10,41 @@ export interface RecordingRule {
   readonly labels: readonly NamedText[];
 }
 
-/** A rule that has an alert for each series that its query gives. */
+/** A rule that raises an alert for each series that its query returns. */
 export interface AlertingRule {
   readonly kind: "alerting";
   readonly name: string;
   readonly query: string;
-  /** How long a series has to be there before its alert fires. */
+  /** How long the query must keep returning a series before its alert fires. */
   readonly forMs: number;
-  /** How long an alert goes on firing after its series has gone. */
+  /** How long an alert keeps firing after the query stops returning its series. */
   readonly keepFiringForMs: number;
-  /** Templates. */
+  /** Labels to add to each alert. The values are templates. */
   readonly labels: readonly NamedText[];
-  /** Templates. */
+  /** Annotations of each alert. The values are templates. */
   readonly annotations: readonly NamedText[];
 }
 
 /**
- * What an alerting rule does while its query reads no sample: its alerts end, as in Prometheus; they keep their states; or they keep
- * them, and one more alert says so. It is the annotation `no_data`, so that the file stays valid for Prometheus.
+ * What an alerting rule does while its query reads no samples:
+ * - `resolve`: its alerts resolve, as in Prometheus.
+ * - `keep`: its alerts keep their states.
+ * - `fire`: they keep their states, and an additional "no data" alert is raised.
+ *
+ * The choice is set in the annotation `no_data`, so that the file stays valid for Prometheus.
  */
 export const noDataChoices = ["resolve", "keep", "fire"] as const;
 
 export type Rule = AlertingRule | RecordingRule;
 
-/** Rules that are evaluated one after the other, at the same instant. */
+/** Rules that are evaluated in order, with the same evaluation timestamp. */
 export interface RuleGroup {
   readonly name: string;
-  /** Undefined for the default of the server. */
+  /** The evaluation interval, or undefined for the server's default. */
   readonly intervalMs: number | undefined;
-  /** How long before the instant of an evaluation its queries look; undefined for the default of the server. */
+  /** How far queries are shifted back from the evaluation time, or undefined for the server's default. */
   readonly queryOffsetMs: number | undefined;
-  /** Alerts or series that one rule may have; 0 for any number. */
+  /** Maximum number of alerts or series that one rule may produce, or 0 for no limit. */
   readonly limit: number;
   readonly rules: readonly Rule[];
 }

@@ -1,7 +1,7 @@
 import { type Binary, type Expression, format, type Labels, parse, typeOf } from "@mon/promql";
 import type { AlertingRule } from "./rule.ts";
 
-/** One side of the comparison that raises an alert. */
+/** The threshold that a rule compares its watched value with. */
 export interface Threshold {
   /** The alert is raised while `watched value <operator> threshold` holds. */
   readonly operator: string;
@@ -12,9 +12,9 @@ export interface Threshold {
 
 /** What a chart of an alert shows. */
 export interface WatchedQuery {
-  /** The rule's query without its comparison, so that it also has values while the alert is off. */
+  /** The rule's query without its comparison, so that it also has values while the alert is inactive. */
   readonly query: string;
-  /** Empty if the rule has no comparison at its top. */
+  /** Empty if the rule's query has no top-level comparison. */
   readonly thresholds: readonly Threshold[];
 }
 
@@ -46,7 +46,7 @@ const acrossSeries = /^(?:topk|bottomk|limitk|count_values|absent|absent_over_ti
  * Splits a rule's query into the value that it watches and its thresholds. Where it does not change the alert's own series, the
  * selectors are restricted to the alert's `instance`, so that a chart does not read the whole fleet. The result may have other series too.
  *
- * @param labels - of one of the rule's alerts
+ * @param labels - the labels of one of the rule's alerts
  * @throws {PromqlError} PROMQL_INVALID
  */
 export function watchedQuery(rule: Pick<AlertingRule, "labels" | "query">, labels: Labels): WatchedQuery {
@@ -83,7 +83,8 @@ function split(expression: Expression): Split {
   const swapped = mirrored[operator];
   if (swapped === undefined) return whole;
   if (typeOf(left) === "scalar") return { watched: bare(right), limits: [[swapped, left]] };
-  // A threshold that is matched by other labels cannot be told apart by the labels of the alert.
+  // A vector threshold is shown only if it is matched on `instance`. Otherwise the alert's labels cannot identify its
+  // series.
   const isOwn = typeOf(right) === "scalar" || matchesInstance(expression);
   return { watched: bare(left), limits: isOwn ? [[operator, right]] : [] };
 }
@@ -104,7 +105,7 @@ function constantOf(expression: Expression): number | undefined {
   return left === undefined || right === undefined ? undefined : arithmetic[inner.operator]?.(left, right);
 }
 
-/** Adds a condition on `instance` to the selectors from which the label reaches the result unchanged. */
+/** Adds an `instance` matcher to each selector whose `instance` label reaches the result unchanged. */
 function restricted(expression: Expression, instance: string): Expression {
   if (typeOf(expression) === "scalar") return expression;
   const inner = (part: Expression): Expression => restricted(part, instance);

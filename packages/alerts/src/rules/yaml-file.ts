@@ -4,21 +4,21 @@ import { parseNumber } from "@mon/promql";
 import { type Document, isAlias, isMap, isScalar, isSeq, LineCounter, type ParsedNode, Scalar } from "yaml";
 import { parseStrictDuration } from "./duration.ts";
 
-/** Something that a file may not have, and where. */
+/** A validation error and its position in the file. */
 export interface Problem {
-  /** From 1. */
+  /** One-based line number. */
   readonly line: number;
-  /** From 1. */
+  /** One-based column number. */
   readonly column: number;
   readonly message: string;
 }
 
-/** A value in a file; undefined where there is none. */
+/** A YAML node, or undefined if the field is absent. */
 export type Field = ParsedNode | null | undefined;
 
 export type Fields<Name extends string> = { readonly [name in Name]?: Field };
 
-/** A member of a mapping whose names are free. */
+/** An entry of a mapping with arbitrary keys. */
 export interface Member {
   readonly name: string;
   readonly key: Field;
@@ -29,8 +29,8 @@ const charactersMax = 16 * 2 ** 20;
 const problemsMax = 100;
 
 /**
- * A YAML file that is read as Go programs read theirs, with a place for each problem: a text may be written as a number, what is
- * `null` is as if it were not there, and unknown names are problems.
+ * Reads a YAML file with the semantics of Go's strict decoder, and collects problems with their positions. A number is
+ * accepted where a string is expected, `null` counts as absent, and unknown keys are problems.
  */
 export class YamlFile {
   readonly root: Field;
@@ -60,12 +60,12 @@ export class YamlFile {
     if (isReadable) this.root = contents;
   }
 
-  /** In the order of the file. */
+  /** The problems found so far, in file order. */
   get problems(): readonly Problem[] {
     return [...this.#found.values()].sort((a, b) => a.line - b.line || a.column - b.column);
   }
 
-  /** @param inText - a place in the text that the field has, from which the problem's own is counted */
+  /** Records a problem at a field. `inText` is an optional position within the field's string value. */
   report(field: Field, message: string, inText?: { readonly line: number; readonly column: number }): void {
     this.#add(this.#offsetIn(field, inText), message);
   }
@@ -75,12 +75,12 @@ export class YamlFile {
     return value === null || value === undefined || (isScalar(value) && value.value === null);
   }
 
-  /** What stands there as a text; empty for what is not there. */
+  /** Returns the field as a string, or an empty string if it is absent or null. */
   text(field: Field): string {
     return this.isNull(field) ? "" : this.#rawText(field);
   }
 
-  /** As {@link text}, but `null` is a text like others. */
+  /** Like {@link text}, but returns the source text of a `null` too. */
   #rawText(field: Field): string {
     const value = this.#resolved(field);
     if (value === null || value === undefined) return "";
@@ -121,12 +121,12 @@ export class YamlFile {
     return false;
   }
 
-  /** From 1. */
+  /** Returns the one-based line of a field. */
   lineOf(field: Field): number {
     return this.#lines.linePos(field?.range?.[0] ?? 0).line;
   }
 
-  /** Milliseconds of a duration such as `1h30m`; undefined for what is not there. */
+  /** Parses a duration such as `1h30m` into milliseconds. Returns undefined if the field is absent or invalid. */
   durationMs(field: Field): number | undefined {
     if (this.isNull(field)) return undefined;
     const text = this.text(field);
@@ -146,7 +146,7 @@ export class YamlFile {
     return [];
   }
 
-  /** A mapping with these names and no others. */
+  /** Reads a mapping, and reports any key that is not in `names`. */
   fields<Name extends string>(field: Field, names: readonly Name[], what: string): Fields<Name> {
     const found: { [name in Name]?: Field } = {};
     for (const { name, key, value } of this.members(field)) {
@@ -165,7 +165,7 @@ export class YamlFile {
     }
     const known = this.#members.get(value);
     if (known !== undefined) return known;
-    // A mapping that merges itself gets nothing from that merge.
+    // This placeholder stops the recursion if a mapping merges itself through an alias.
     this.#members.set(value, []);
     const members = new Map<string, Member>();
     for (const pair of value.items) {
@@ -196,7 +196,7 @@ export class YamlFile {
     const isBlock = field.type === Scalar.BLOCK_LITERAL;
     if (!isBlock && (inText.line > 1 || field.type === Scalar.BLOCK_FOLDED)) return start;
     if (!isBlock) return start + (field.type === Scalar.PLAIN ? 0 : 1) + inText.column - 1;
-    // The text begins on the line after `|`, each line of it behind the same indentation.
+    // A literal block starts on the line after `|`, and all its lines have the same indentation.
     let line = this.#text.indexOf("\n", start) + 1;
     const indentation = /^\s*/.exec(this.#text.slice(line))![0].split("\n").at(-1)!.length;
     for (let i = 1; i < inText.line; i++) line = this.#text.indexOf("\n", line) + 1;

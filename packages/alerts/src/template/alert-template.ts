@@ -6,23 +6,23 @@ import type { ParsedTemplate } from "./syntax.ts";
 import { TemplateError } from "./template-error.ts";
 import type { Struct } from "./value.ts";
 
-/** What templates of all rules of a server can show. */
+/** Server-wide values that all rule templates can use. */
 export interface TemplateSettings {
   readonly externalLabels: Labels;
-  /** Where people reach the server. */
+  /** The URL at which users reach the server. */
   readonly externalUrl: string;
 }
 
-/** What an alert's templates can show. */
+/** The data that is available to an alert's templates. */
 export interface AlertData extends TemplateSettings {
-  /** Of the series that the alert's query gave. */
+  /** The labels of the series that the rule's query returned. */
   readonly labels: Labels;
   readonly value: number;
   /** The time of the evaluation, in milliseconds since the Unix epoch. */
   readonly nowMs: number;
 }
 
-/** Evaluates a query of a template. */
+/** Implements the template function `query`. */
 export type TemplateQuery = (query: string) => Promise<readonly { labels: Labels; value: number }[]>;
 
 const functionNames: ReadonlySet<string> = new Set(
@@ -30,10 +30,10 @@ const functionNames: ReadonlySet<string> = new Set(
 );
 const variables = ["$labels", "$externalLabels", "$externalURL", "$value"];
 
-/** Queries of one template. */
+/** Maximum number of queries in one expansion of a template. */
 const queriesMax = 100;
 
-/** A label or an annotation of an alerting rule. */
+/** The template of a label or annotation of an alerting rule. */
 export class AlertTemplate {
   readonly #text: string;
   readonly #parsed: ParsedTemplate | undefined;
@@ -44,7 +44,7 @@ export class AlertTemplate {
     if (text.includes("{{")) this.#parsed = parseTemplate(text, functionNames, variables);
   }
 
-  /** The text for an alert; for one that does not suit the template it says so, as in Prometheus. */
+  /** Expands the template for an alert. As in Prometheus, an execution error is returned as the text. */
   expand(data: AlertData, query: TemplateQuery): string | Promise<string> {
     if (this.#parsed === undefined) return this.#text;
     try {
@@ -56,7 +56,7 @@ export class AlertTemplate {
     }
   }
 
-  /** Runs the template again for each query that it asks, so that all else of it need not wait. */
+  /** Execution is synchronous but queries are not. So the template is aborted at each new query and rerun with its result. */
   async #expandWithQueries(data: AlertData, query: TemplateQuery, first: UnansweredQuery): Promise<string> {
     const answers = new Map<string, readonly Struct[]>();
     let { query: asked } = first;
@@ -97,7 +97,7 @@ export class AlertTemplate {
   }
 }
 
-/** Ends a run of a template that needs the answer of a query. */
+/** Thrown to abort a template execution that needs a query result which has not been fetched yet. */
 class UnansweredQuery extends Error {
   readonly query: string;
 

@@ -52,7 +52,7 @@ export class TaggedStruct extends NamedValue {
   readonly underlying: Struct;
   readonly #json: object;
 
-  /** @param json - the same data as a webhook's body has it */
+  /** @param json - the same data in the format of a webhook body */
   constructor(typeName: string, fields: Struct, json: object) {
     super();
     this.typeName = typeName;
@@ -61,7 +61,7 @@ export class TaggedStruct extends NamedValue {
   }
 
   override get json(): Struct {
-    // Strings, numbers, arrays and plain objects are all values of a template.
+    // The cast is safe: strings, numbers, arrays and plain objects are all valid template values.
     return this.#json as Struct;
   }
 

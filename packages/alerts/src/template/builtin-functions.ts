@@ -12,7 +12,7 @@ import {
   type Value,
 } from "./value.ts";
 
-/** The functions that Go's `text/template` has itself. */
+/** The built-in functions of Go's `text/template`. */
 export const builtinFunctions: Functions = {
   // The executor short-circuits these two itself. They are listed so that the parser knows their names.
   and: (...values) => values.find((value) => !isTrue(value)) ?? values.at(-1),

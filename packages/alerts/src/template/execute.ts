@@ -15,18 +15,18 @@ import {
 
 export interface Scope {
   readonly functions: Functions;
-  /** What `.` and `$` are. */
+  /** The initial value of `.` and `$`. */
   readonly data: Value;
-  /** By name, with `$`. */
+  /** Predefined variables. Their names include the `$`. */
   readonly variables: readonly (readonly [name: string, value: Value])[];
 }
 
-/** What a template may write, and how many actions it may run: a loop in a loop in a loop ends. */
+/** Limits on output size, executed actions and call depth, so that nested loops and recursion terminate. */
 const charactersMax = 1_048_576;
 const stepsMax = 1_000_000;
 const callsMax = 100;
 
-/** Writes a template's text. @throws {TemplateError} */
+/** Executes a template and returns its output. @throws {TemplateError} */
 export function execute(template: ParsedTemplate, { functions, data, variables }: Scope): string {
   const execution = new Execution(template, functions);
   execution.run(template.body, data, [["$", data], ...variables]);
@@ -35,7 +35,7 @@ export function execute(template: ParsedTemplate, { functions, data, variables }
 
 type Variables = (readonly [name: string, value: Value])[];
 
-/** What ends a loop, or its round. */
+/** The control flow that a `break` or `continue` action requests. */
 type Jump = "break" | "continue" | undefined;
 
 class Execution {
@@ -50,7 +50,7 @@ class Execution {
     this.#functions = functions;
   }
 
-  /** @param variables - changed; the innermost is the last */
+  /** @param variables - the variable stack, innermost last; this method modifies it */
   run(nodes: readonly Node[], dot: Value, variables: Variables): Jump {
     for (const node of nodes) {
       this.#step();
@@ -206,7 +206,7 @@ function call(name: string, callee: TemplateFunction, values: readonly Value[]):
     if (!(cause instanceof TemplateError)) throw cause;
     throw new TemplateError(`error calling ${name}: ${cause.message}`, { cause });
   }
-  // A loop can double a variable in each round without writing anything.
+  // Results are limited too, because a loop can double a variable in each iteration without writing any output.
   if ((typeof result === "string" || Array.isArray(result)) && result.length > charactersMax)
     throw new TemplateError(`the result of ${name} is longer than ${charactersMax}`);
   return result;

@@ -1,7 +1,7 @@
 /**
  * Writes a float as Go's verbs `%e`, `%f` and `%g` do.
  *
- * @param digits - after the point, for `g` in all; undefined for as many as tell the number from its neighbours
+ * @param digits - decimal places, or significant digits for `g`; undefined for the shortest string that round-trips
  */
 export function floatText(value: number, verb: "e" | "f" | "g", digits: number | undefined): string {
   if (Number.isNaN(value)) return "NaN";
@@ -26,7 +26,7 @@ export function floatText(value: number, verb: "e" | "f" | "g", digits: number |
   return sign + whole + (fraction === "" ? "" : `.${fraction}`);
 }
 
-/** What JavaScript writes at most after the point. */
+/** The maximum precision of `toFixed` and `toExponential`. */
 const placesMax = 100;
 
 function exponential(size: number, places: number | undefined): string {
@@ -37,15 +37,15 @@ function exponential(size: number, places: number | undefined): string {
 }
 
 function fixed(size: number, places: number): string {
-  // toFixed writes larger ones with an exponent; they are whole.
+  // From 1e21, toFixed uses an exponent. Such numbers are integers, so BigInt prints them exactly.
   if (size >= 1e21) return BigInt(size).toString() + (places > 0 ? `.${"0".repeat(places)}` : "");
   return evenTie(size.toFixed(placesMax), places) ?? size.toFixed(Math.min(places, placesMax));
 }
 
 /**
- * Go rounds what is halfway between two numbers to the even one, JavaScript to the larger.
+ * Handles rounding ties: Go rounds half to even, and JavaScript rounds half up.
  *
- * @returns the number with so many places where it is halfway and the smaller one is even, else undefined
+ * @returns the truncated number if it is a tie that must be rounded down, otherwise undefined
  */
 function evenTie(exact: string, places: number): string | undefined {
   const end = exact.indexOf(".") + 1 + places;

@@ -40,7 +40,7 @@ function timeOf(seconds: number): Time {
   return Time.fromMs(Number(nanosecondsOf(seconds) / 1_000_000n));
 }
 
-/** Four digits. */
+/** Formats a number with four significant digits. */
 function short(value: number): string {
   return floatText(value, "g", 4);
 }

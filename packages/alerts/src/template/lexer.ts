@@ -1,6 +1,6 @@
 import { TemplateError } from "./template-error.ts";
 
-/** A piece of an action, as Go's `text/template` has them. */
+/** A token inside an action of Go's `text/template`. */
 export interface Token {
   readonly type:
     | "assign"
@@ -21,7 +21,7 @@ export interface Token {
   readonly text: string;
 }
 
-/** A text between actions, or the tokens of one action. */
+/** Literal text between actions, or the tokens of one action. */
 export type Part = { readonly text: string } | { readonly tokens: readonly Token[] };
 
 const patterns: readonly (readonly [Token["type"], RegExp])[] = [
@@ -48,7 +48,7 @@ const patterns: readonly (readonly [Token["type"], RegExp])[] = [
 const terminator = /^(?:$|[\s.,|:)(=]|-?\}\})/;
 const named: ReadonlySet<Token["type"]> = new Set(["field", "identifier", "variable"]);
 
-/** Cuts a template into texts and actions; `{{-` and `-}}` take the space beside them away. @throws {TemplateError} */
+/** Splits a template into literal text and actions. `{{-` and `-}}` trim the adjacent whitespace. @throws {TemplateError} */
 export function* lex(template: string): Generator<Part, void, void> {
   let position = 0;
   let isTrimmed = false;

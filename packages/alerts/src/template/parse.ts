@@ -3,15 +3,15 @@ import { lex, type Part, type Token } from "./lexer.ts";
 import type { Branch, Command, Node, Operand, ParsedTemplate, Pipeline } from "./syntax.ts";
 import { TemplateError } from "./template-error.ts";
 
-/** Levels of actions and brackets. */
+/** Maximum nesting depth of actions and parentheses. */
 const depthMax = 100;
 
 /**
  * Parses a template of Go's `text/template`.
  *
- * @param functions - names that may be called
- * @param variables - names that are there, with their `$`
- * @throws {TemplateError} for what Go refuses, too
+ * @param functions - the names of the available functions
+ * @param variables - the names of the predefined variables, including the `$`
+ * @throws {TemplateError} for a template that Go would reject too
  */
 export function parseTemplate(
   template: string,
@@ -46,7 +46,7 @@ class Parser {
     return { body: nodes, defined: this.#defined };
   }
 
-  /** Nodes up to the next `else` or `end` that belongs to none of them. */
+  /** Parses nodes up to the next `else` or `end` at this nesting level. */
   #list(isTop = false): { nodes: Node[]; ending: Ending } {
     const nodes: Node[] = [];
     while (this.#part < this.#parts.length) {
@@ -75,7 +75,7 @@ class Parser {
     return { nodes, ending: "end of text" };
   }
 
-  /** @returns undefined when the word begins no action of its own */
+  /** Parses an action that starts with a keyword. Returns undefined if `word` is not one. */
   #keyword(word: string, isTop: boolean): Node[] | undefined {
     switch (word) {
       case "if":
@@ -121,7 +121,7 @@ class Parser {
     if (ending === "else") {
       const next = this.#peek();
       if (kind !== "range" && next.type === "identifier" && next.text === kind) {
-        // Its `end` is that of the whole.
+        // `else if` and `else with` share the `end` of the outer branch.
         this.#next();
         otherwise = [this.#branch(kind)];
       } else {
@@ -183,7 +183,7 @@ class Parser {
     }
   }
 
-  /** `$x :=`, `$x =`, and `$i, $x :=` of a `range`. */
+  /** Parses an optional `$x :=` or `$x =`, or `$i, $x :=` in a `range`. */
   #declaration(context: string): { names: string[]; assigns: boolean } {
     const start = this.#token;
     const names: string[] = [];
@@ -276,7 +276,7 @@ class Parser {
       throw new TemplateError(`more than ${depthMax} levels of actions and brackets`);
   }
 
-  /** The next token that is no space. */
+  /** Returns the next non-space token without consuming it. */
   #peek(): Token {
     while (this.#tokens[this.#token]!.type === "space") this.#token++;
     return this.#tokens[this.#token]!;
@@ -284,7 +284,7 @@ class Parser {
 
   #next(): Token {
     const token = this.#peek();
-    // The last one ends the action, and stays.
+    // The `end` token is never consumed, so that the parser cannot read past the action.
     if (token.type !== "end") this.#token++;
     return token;
   }

@@ -1,4 +1,4 @@
-/** A value that stands in a template; integers are bigints, for Go tells them from floats. */
+/** A literal in a template. Integers are bigints, because Go distinguishes them from floats. */
 export type Literal = string | number | bigint | boolean;
 
 export type Operand =
@@ -15,9 +15,9 @@ export type Command = readonly [first: Operand, ...rest: Operand[]];
 
 /** Commands, each of which gets the value of the one before as its last argument. */
 export interface Pipeline {
-  /** Variables that get the result. */
+  /** The variables that the result is assigned to. */
   readonly variables: readonly string[];
-  /** Whether the variables exist already. */
+  /** True for an assignment to existing variables (`=`), false for a declaration (`:=`). */
   readonly assigns: boolean;
   readonly commands: readonly Command[];
 }
@@ -37,7 +37,7 @@ export type Node =
   | { readonly kind: "template"; readonly name: string; readonly pipeline: Pipeline | undefined }
   | { readonly kind: "break" | "continue" };
 
-/** A template and those that it defines. */
+/** A template's body and the named templates that it defines. */
 export interface ParsedTemplate {
   readonly body: readonly Node[];
   readonly defined: ReadonlyMap<string, readonly Node[]>;

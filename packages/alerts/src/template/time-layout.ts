@@ -62,7 +62,7 @@ function formatElement(element: string, { date, nanosecond, zone }: WallTime): s
   }
 }
 
-/** The elements that stand for each number. An element is as long as its padded number. */
+/** The layout elements for each numeric field. An element's length is the width to which its number is padded. */
 const numericElements = {
   year: ["2006"],
   shortYear: ["06"],

@@ -93,7 +93,7 @@ const actions: readonly string[] = [
   "index $labels `job`",
 ];
 
-/** Returns a rule with one annotation for each action, and a test that expects the text that mon makes of it. */
+/** Returns a rule with one annotation for each action, and a test that expects mon's rendering of each. */
 export async function templateTest(ruleFile: string): Promise<{ rules: string; test: string }> {
   const labels = Labels.from([
     ["__name__", "x"],

@@ -15,19 +15,19 @@ function findProgram(folder: string, name: string): string | undefined {
 export const promtool: string | undefined = findProgram("promtool", "promtool");
 export const amtool: string | undefined = findProgram("alertmanager", "amtool");
 
-/** What promtool says of some files. */
+/** The results of running promtool on several files. */
 export interface Verdicts {
-  /** File by file. */
+  /** Whether each file passed. */
   readonly passes: readonly boolean[];
-  /** All that it wrote, for people. */
+  /** promtool's complete output, for failure messages. */
   readonly output: string;
 }
 
 /**
- * Gives files to promtool.
+ * Runs a promtool command on the given file contents.
  *
  * @param command - such as `check rules`
- * @param others - files that those refer to, by name
+ * @param others - additional files that `files` refer to, by name
  */
 export async function runPromtool(
   command: readonly string[],
@@ -40,7 +40,7 @@ export async function runPromtool(
     await Promise.all(names.map((name, i) => writeFile(name, files[i]!)));
     await Promise.all(Object.entries(others).map(([name, text]) => writeFile(path.join(folder, name), text)));
     const output = await new Promise<{ stdout: string; stderr: string }>((resolve) => {
-      // It ends with an error where a file has one.
+      // The exit status is ignored, because promtool exits with an error if any file is invalid.
       const maxBuffer = 2 ** 26;
       execFile(promtool!, [...command, ...names], { maxBuffer }, (_, stdout, stderr) =>
         resolve({ stdout, stderr }),

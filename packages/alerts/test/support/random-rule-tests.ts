@@ -58,14 +58,14 @@ const input = fc.record({
   minutes: fc.uniqueArray(fc.integer({ min: 0, max: 25 }), { minLength: 3, maxLength: 6 }),
 });
 
-/** A rule file, and a test of it that expects what we evaluate. */
+/** A rule file, and a test for it that expects mon's results. */
 export interface RandomRuleTest {
   readonly rules: string;
   /** @param ruleFile - the name of the file with the rules */
   readonly test: (ruleFile: string) => string;
 }
 
-/** Tests of random rules on random series. @param seed - undefined for another one each time */
+/** Generates tests of random rules on random series. An undefined `seed` gives different tests each time. */
 export async function randomRuleTests(count: number, seed: number | undefined): Promise<RandomRuleTest[]> {
   const tests: RandomRuleTest[] = [];
   for (const drawn of fc.sample(input, { numRuns: count, ...(seed !== undefined && { seed }) })) {
@@ -100,10 +100,10 @@ export async function randomRuleTests(count: number, seed: number | undefined): 
     };
     const textOf = (ruleFile: string): string =>
       stringify({ rule_files: [ruleFile], evaluation_interval: drawn.evaluationInterval, tests: [test] });
-    // It expects nothing yet, so that what does not hold is all that there is.
+    // The test has no expected alerts or samples yet, so its failures list all of mon's results.
     const file = parseRuleTestFile(textOf("rules.yml"));
     const failures = await runRuleTest(file.tests[0]!, file, parseRuleFile(rules).groups);
-    // Two rules may give the same alert: promtool evaluates no further then, and neither do we.
+    // If two rules produce the same alert, both promtool and mon stop evaluating, so the case is skipped.
     if (failures.some(({ expected }) => expected === undefined)) continue;
     for (const { subject, atMs, got } of failures) {
       const time = `${atMs / 60_000}m`;

@@ -1,4 +1,4 @@
-/** Rules, most with something that may not be. */
+/** Rules, most of which are invalid in some way. */
 const rules = [
   "{alert: A, expr: up == 0}",
   "{alert: A, expr: up == 0, for: 5m, keep_firing_for: 1h30m, labels: {severity: page}, annotations: {summary: down}}",
@@ -127,7 +127,7 @@ const files = [
   "groups: [{name: a, limit: 1_000}]",
 ];
 
-/** Rule files, each with one thing that may or may not be. */
+/** Returns rule files that each exercise one valid or invalid construct. */
 export function ruleSnippets(): string[] {
   return [
     ...files,
