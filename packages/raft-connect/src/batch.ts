@@ -1,9 +1,9 @@
 /**
- * Batches of messages as bytes. A message is the number of its kind, its term and its own fields; sender and receiver are
- * those of the stream. Numbers have a fixed width: that costs some bytes, and makes both sides a straight run of stores
- * and loads, without the 64-bit integers that Protobuf's generated code would allocate for each entry.
+ * The wire format of message batches. A message is encoded as its kind, its term and its own fields. Sender and receiver
+ * are implied by the stream. Integers have a fixed width. That costs some bytes, but makes encoding and decoding plain
+ * stores and loads, without the BigInts that generated Protobuf code would allocate for each entry.
  *
- * This is format {@link formatVersion}. A changed field, a new kind and a new error code each need a new version.
+ * Changing a field, or adding a message kind or an error code, requires a new {@link formatVersion}.
  */
 import type { ConfChangeStep, Entry, EntryType, Message, NodeId, Proposal, RaftErrorCode } from "@mon/raft";
 import { RaftError } from "@mon/raft";
@@ -11,10 +11,10 @@ import { ByteReader } from "./byte-reader.ts";
 import { ByteWriter } from "./byte-writer.ts";
 import { isRaftErrorCode } from "./failure.ts";
 
-/** Named in the opening of each stream. */
+/** The version of the wire format. It is sent in the opening message of each stream. */
 export const formatVersion = 1;
 
-/** Numbers on the wire are places in these lists, which therefore only ever grow at their ends, with the format. */
+/** The wire format uses indexes into these lists. Only ever append to them, and raise the format version when you do. */
 const kinds: readonly Message["type"][] = [
   "vote",
   "preVote",
@@ -41,13 +41,13 @@ const stepKinds: readonly ConfChangeStep["kind"][] = ["addVoter", "addLearner", 
 
 const kindNumbers = new Map(kinds.map((kind, number) => [kind, number]));
 
-/** No message has more bytes than this beside entries, proposals and text. */
+/** Upper bound on the encoded size of a message, excluding entries, proposals and strings. */
 const fixedBytesMax = 96;
-/** The bytes of an entry, and of a proposal, beside its data. */
+/** Encoded size of an entry and of a proposal, excluding their data. */
 const entryBytes = 29;
 const proposalBytes = 12;
 
-/** What a message takes in a batch at most. O(entries). */
+/** Returns an upper bound on the encoded size of a message. O(entries). */
 export function messageBytesMax(message: Message): number {
   switch (message.type) {
     case "append":
@@ -84,7 +84,7 @@ function textBytesMax(text: string): number {
 /**
  * Encodes messages; the data of entries is copied once. O(bytes).
  *
- * @param headroom - bytes that are left free before the batch in its memory, for what goes before it on the wire
+ * @param headroom - bytes to leave free in the buffer before the batch, so that a frame header can be added without copying
  */
 export function encodeBatch(messages: readonly Message[], headroom = 0): Uint8Array {
   const bytesMax = messages.reduce((sum, message) => sum + messageBytesMax(message), 0);
@@ -94,8 +94,8 @@ export function encodeBatch(messages: readonly Message[], headroom = 0): Uint8Ar
 }
 
 /**
- * Decodes a batch. Entries and proposals are views of `batch` where they are a good part of the memory that it pins, and
- * copies otherwise.
+ * Decodes a batch. The data of entries and proposals are views into `batch` if they make up at least a quarter of its
+ * buffer. Otherwise they are copied, so that they do not keep a much larger buffer alive.
  *
  * @throws {RaftError} RAFT_MALFORMED, RAFT_INDEX_OVERFLOW
  */
@@ -335,7 +335,7 @@ function readErrorCode(reader: ByteReader): RaftErrorCode {
   throw new RaftError("RAFT_MALFORMED", `expected the code of an error, got ${code.slice(0, 64)}`);
 }
 
-/** Reads a count and that many; a count beyond the bytes that follow fails when they end. */
+/** Reads a length-prefixed list. An excessive length fails when the input ends, so it cannot cause a large allocation. */
 function listOf<T>(reader: ByteReader, read: (reader: ByteReader) => T): T[] {
   const list: T[] = [];
   for (let left = reader.u32(); left > 0; left--) list.push(read(reader));

@@ -5,7 +5,7 @@ const decoder = new TextDecoder("utf-8", { fatal: true });
 /**
  * Reads what a {@link ByteWriter} wrote.
  *
- * All methods throw a {@link RaftError} RAFT_MALFORMED when the bytes end too early or are not what is read.
+ * All methods throw a {@link RaftError} RAFT_MALFORMED when the input is truncated or invalid.
  */
 export class ByteReader {
   readonly #bytes: Uint8Array;
@@ -13,7 +13,7 @@ export class ByteReader {
   #at = 0;
 
   constructor(bytes: Uint8Array) {
-    // A view of its own: those of a Buffer would be Buffers.
+    // Wrap the input in a plain Uint8Array, because subarrays of a Buffer would be Buffers too.
     this.#bytes = new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.byteLength);
     this.#view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   }
@@ -61,14 +61,14 @@ export class ByteReader {
     }
   }
 
-  /** A view of the bytes that are read. */
+  /** Reads length-prefixed bytes, and returns a view without copying. */
   bytes(): Uint8Array {
     const length = this.u32();
     const from = this.#take(length);
     return this.#bytes.subarray(from, from + length);
   }
 
-  /** @returns where the next `count` bytes begin */
+  /** Consumes `count` bytes and returns their offset. */
   #take(count: number): number {
     const from = this.#at;
     const left = this.#bytes.byteLength - from;

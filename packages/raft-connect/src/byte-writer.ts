@@ -1,13 +1,13 @@
 const encoder = new TextEncoder();
 
-/** Writes numbers, text and bytes one after the other, big-endian, into memory of a size that is known to suffice. */
+/** Writes big-endian numbers, strings and bytes into a fixed buffer. The caller must make the buffer large enough. */
 export class ByteWriter {
   readonly #bytes: Uint8Array;
   readonly #view: DataView;
   readonly #from: number;
   #at: number;
 
-  /** @param headroom - bytes that stay free before the first, in the same memory */
+  /** @param headroom - bytes to leave free at the start of the buffer */
   constructor(sizeMax: number, headroom = 0) {
     this.#bytes = new Uint8Array(headroom + sizeMax);
     this.#view = new DataView(this.#bytes.buffer);
@@ -15,7 +15,7 @@ export class ByteWriter {
     this.#at = headroom;
   }
 
-  /** What was written; a view, so write nothing afterwards. */
+  /** Returns a view of the written bytes. Do not write afterwards. */
   finish(): Uint8Array {
     return this.#bytes.subarray(this.#from, this.#at);
   }

@@ -28,14 +28,14 @@ import { RaftReceiver } from "./raft-receiver.ts";
 import { ServerSessions } from "./server-sessions.ts";
 import { callInstallSnapshot } from "./snapshot-call.ts";
 
-/** What a transport works with. */
+/** The dependencies of a transport. */
 export interface ConnectTransportDeps {
   /**
    * The address of a node: `http://host:port` or `https://host:port`. Undefined when it is unknown: messages to the node are then
    * dropped. Called for each batch of messages, so that a node may move.
    */
   readonly addressOf: (nodeId: NodeId) => string | undefined;
-  /** Certificate, key and authorities of connections that this node makes, where addresses are https. TLS 1.3. */
+  /** TLS certificate, key and CAs for outgoing connections to https addresses. The minimum version defaults to TLS 1.3. */
   readonly tls?: SecureClientSessionOptions;
   /** Checks that a certificate belongs to the node. Without it, every certificate of a trusted authority is accepted. */
   readonly verifyPeer?: PeerVerifier;
@@ -48,25 +48,25 @@ export interface ConnectTransportDeps {
 /** The state of the link to one peer. */
 export interface LinkStatus {
   readonly nodeId: NodeId;
-  /** Whether the peer has answered, and messages flow. */
+  /** Whether the peer has accepted the stream, so that messages can be sent. */
   readonly isOpen: boolean;
   readonly queuedMessages: number;
   readonly queuedBytes: number;
-  /** Messages that never left, since the link was made. */
+  /** Number of messages dropped before sending, since the link was created. */
   readonly lostMessages: number;
 }
 
-/** Paths of the service's calls begin with this. */
+/** The common prefix of the service's request paths. */
 const pathPrefix = "/mon.v1.RaftService/";
-/** How long a request may go on after its answer, in milliseconds. */
+/** How long a request stream may stay open after its response has ended, in milliseconds. */
 const requestGraceMs = 1_000;
 
 /**
- * Both sides of `mon.v1.RaftService`: connects to peers, and serves them.
+ * The client and server of `mon.v1.RaftService`: it connects to peers and serves their calls.
  *
  *     made ─▶ started ─▶ stopped
  *
- * Mount it before the server listens. While it is not started it refuses peers, which then try again.
+ * Mount it before the server listens. Until it is started it rejects calls, and peers retry.
  */
 export class ConnectTransport implements Transport {
   readonly #options: Required<ConnectTransportOptions>;
@@ -74,8 +74,8 @@ export class ConnectTransport implements Transport {
   readonly #receiver: RaftReceiver;
   readonly #sessions: ServerSessions;
   readonly #links = new Map<NodeId, PeerLink>();
-  /** Of peers that moved; they end by themselves. */
-  readonly #leaving = new Set<Promise<void>>();
+  /** Shutdowns in progress of links whose peer has changed its address. */
+  readonly #closingLinks = new Set<Promise<void>>();
   readonly #snapshots = new AbortController();
   #handler: TransportHandler | undefined;
   #stopped: Promise<void> | undefined;
@@ -94,8 +94,8 @@ export class ConnectTransport implements Transport {
   }
 
   /**
-   * Serves peers on a server, made with {@link serverOptions}, and watches its connections (R31). Requests for other
-   * paths are left to other listeners; without any they are answered with 404.
+   * Serves peers on a server created with {@link serverOptions}, and manages that server's connections (R31). Requests for
+   * other paths are left to other listeners, or get a 404 if there are none.
    */
   mount(server: Http2Server): void {
     const router = createConnectRouter();
@@ -117,18 +117,18 @@ export class ConnectTransport implements Transport {
   }
 
   /**
-   * Adds the service to a router of the program, which then watches connections itself. With `verifyPeer`, give
-   * {@link peerContext} to Connect as `contextValues`: calls without a certificate in their context are refused.
+   * Adds the service to the application's own router. The application must then manage connections itself. With
+   * `verifyPeer`, pass {@link peerContext} to Connect as `contextValues`, because calls without a certificate are rejected.
    */
   routes(router: ConnectRouter): void {
     this.#receiver.routes(router);
   }
 
   /**
-   * Serves a request that is a call of `Exchange` as peers make it, in plain gRPC; past Connect, which costs a message more
-   * than everything else together. For servers whose requests go to a router of the program: ask this first.
+   * Serves the request if it is a plain gRPC call of `Exchange`, as peers make it. This fast path bypasses Connect, whose
+   * overhead per message exceeds all other costs. A server with its own router should call this first.
    *
-   * @returns false for every other request, which the router is to have
+   * @returns false for any other request, which should then go to the router
    */
   take(request: Http2ServerRequest, response: Http2ServerResponse): boolean {
     if (request.url !== exchangePath || !isPlainGrpc(request)) return false;
@@ -183,7 +183,7 @@ export class ConnectTransport implements Transport {
 
   async #stop(): Promise<void> {
     this.#snapshots.abort(new RaftError("RAFT_STOPPED", "the transport is stopped"));
-    await Promise.all([...this.#leaving, ...[...this.#links.values()].map((link) => link.stop())]);
+    await Promise.all([...this.#closingLinks, ...[...this.#links.values()].map((link) => link.stop())]);
     this.#receiver.close();
     this.#handler = undefined;
   }
@@ -192,7 +192,7 @@ export class ConnectTransport implements Transport {
     const url = this.#deps.addressOf(to);
     const known = this.#links.get(to);
     if (known !== undefined && known.url === url) return known;
-    if (known !== undefined) this.#leave(to, known);
+    if (known !== undefined) this.#closeLink(to, known);
     if (url === undefined) return undefined;
     const link = new PeerLink(this.#peerDeps(to, url, handler), this.#deps.random, {
       lost: () => this.#lost(to),
@@ -202,13 +202,13 @@ export class ConnectTransport implements Transport {
     return link;
   }
 
-  /** What the link has under way is still tried at the old address. */
-  #leave(to: NodeId, link: PeerLink): void {
+  /** Shuts down the link to a peer's old address. Messages that are already queued are still sent there. */
+  #closeLink(to: NodeId, link: PeerLink): void {
     this.#links.delete(to);
     const left: Promise<void> = link.stop().then(() => {
-      this.#leaving.delete(left);
+      this.#closingLinks.delete(left);
     });
-    this.#leaving.add(left);
+    this.#closingLinks.add(left);
   }
 
   #peerDeps(peer: NodeId, url: string, { identity }: TransportHandler): PeerDeps {
@@ -216,7 +216,7 @@ export class ConnectTransport implements Transport {
     return { peer, url, identity, options: this.#options, tls, verifyPeer, clock };
   }
 
-  /** Calls the node in a later turn, as it may be sending now. */
+  /** Tells the node that a peer is unreachable. The call is deferred, because the node may be inside `send` right now. */
   #lost(to: NodeId): void {
     this.#deps.clock.setImmediate(() => {
       if (this.#stopped === undefined) this.#handler?.unreachable(to);
@@ -230,20 +230,20 @@ export class ConnectTransport implements Transport {
   ): Promise<void> {
     const { stream } = request;
     stream.once("wantTrailers", () => this.#endRequest(request));
-    // Connect makes a URL of it, which not every client writes: Node's leaves out the brackets of an IPv6 address.
+    // Connect parses the authority as a URL, which fails for Node's client: it omits the brackets of an IPv6 address.
     request.headers[":authority"] = "localhost";
     try {
       const call = universalRequestFromNodeRequest(request, response, undefined, peerContext(request));
       await universalResponseToNodeResponse(await handler(call), response);
     } catch {
-      // A request that Connect does not understand, or a peer that has gone: no answer is possible.
+      // Connect could not parse the request, or the peer has disconnected, so no response can be sent.
       if (!stream.closed) stream.close(constants.NGHTTP2_INTERNAL_ERROR);
     }
   }
 
   /**
-   * Closes the stream of a request that goes on after its answer is complete: it would stay open for as long as the peer
-   * likes. The peer gets time to read the answer first.
+   * Closes a request stream that is still open after its response has ended, so that a peer cannot hold it open forever.
+   * The peer first gets a grace period to read the response.
    */
   #endRequest({ complete, stream }: Http2ServerRequest): void {
     if (complete) return;

@@ -1,6 +1,7 @@
 /**
- * Requests of `Exchange` as frames of gRPC, without a message object for each: all that varies in one is its batch, which is
- * encoded into the frame that leaves, and read out of the frame that came.
+ * Encodes and decodes the gRPC frames of `Exchange` requests without creating Protobuf message objects. Only the batch
+ * differs between the requests of a stream, so it is encoded directly into the outgoing frame and read directly from the
+ * incoming one.
  */
 import { create, fromBinary, toBinary } from "@bufbuild/protobuf";
 import { type ExchangeRequest, ExchangeRequestSchema, type RaftPeer, RaftService } from "@mon/proto";
@@ -10,17 +11,17 @@ import { type Identity, type Message, RaftError } from "@mon/raft";
 import { encodeBatch, formatVersion } from "./batch.ts";
 import { peerFromIdentity } from "./identity.ts";
 
-/** Where peers call. */
+/** The HTTP/2 path of the `Exchange` call. */
 export const exchangePath: string = `/${RaftService.typeName}/${RaftService.method.exchange.name}`;
 
-/** Field 3, `batch`, with its length before it. */
+/** The Protobuf tag of `batch`: field 3, length-delimited. */
 const batchTag = 0x1a;
-/** Fields that a later release may have added to a request; this one's are no lists. */
+/** Limit on the elements of a request. This version has no repeated fields, so it only leaves room for fields of later ones. */
 const elementsMax = 100;
-/** A batch is shorter than 2^35 bytes. */
+/** Maximum size of the varint that holds a batch's length, which is below 2^35. */
 const lengthBytesMax = 5;
 
-/** The first field of every request of a peer, byte for byte as this release writes it. */
+/** Returns the encoded `sender` field, with which every request of a stream begins. */
 export function senderField(sender: RaftPeer | undefined): Uint8Array {
   return toBinary(
     ExchangeRequestSchema,
@@ -37,7 +38,7 @@ export function openingFrame(sender: Identity, receiverNodeId: string): Uint8Arr
   return grpcFrame(toBinary(ExchangeRequestSchema, request));
 }
 
-/** A frame with messages, in memory of its own. @param sender - see {@link senderField} */
+/** Encodes messages as one gRPC frame in a new buffer. `sender` is the result of {@link senderField}. */
 export function batchFrame(sender: Uint8Array, messages: readonly Message[]): Uint8Array {
   const batch = encodeBatch(messages, frameHeadBytes + sender.length + 1 + lengthBytesMax);
   let lengthBytes = 1;
@@ -56,9 +57,9 @@ export function batchFrame(sender: Uint8Array, messages: readonly Message[]): Ui
 }
 
 /**
- * The batch of a request that has only the known sender, byte for byte, and a batch. A view of the request.
+ * Fast path for a request that consists of exactly the known `sender` bytes and a batch. Returns a view of the batch.
  *
- * @returns undefined for any other request: decode it in full
+ * @returns undefined for any other request, which the caller must decode in full
  */
 export function batchOf(request: Uint8Array, sender: Uint8Array): Uint8Array | undefined {
   let at = sender.length;

@@ -1,7 +1,7 @@
 import { Code, ConnectError } from "@connectrpc/connect";
 import { RaftError, type RaftErrorCode } from "@mon/raft";
 
-/** The trailer that carries the code of a refusal. */
+/** The gRPC trailer that carries the Raft error code of a rejected call. */
 export const codeTrailer = "mon-raft-code";
 
 /** The gRPC status of each code, for tools that look at the wire. */
@@ -40,20 +40,20 @@ const statusOf: Readonly<Record<RaftErrorCode, Code>> = {
   RAFT_INVARIANT: Code.Internal,
 };
 
-/** Whether a text is a code that this release knows. */
+/** Returns whether a string is an error code that this release knows. */
 export function isRaftErrorCode(text: string): text is RaftErrorCode {
   return Object.hasOwn(statusOf, text);
 }
 
-/** The error for the peer after a failure here. */
+/** Converts a local failure to the error that is returned to the peer. */
 export function connectErrorFromFailure(failure: unknown): ConnectError {
-  // An error of Connect about the bytes of the call.
+  // Connect's own errors, such as for a malformed request, pass through.
   if (failure instanceof ConnectError) return failure;
   const { code, message } = RaftError.from(failure);
   return new ConnectError(message, statusOf[code], { [codeTrailer]: code });
 }
 
-/** The error of a call: the refusal of the peer, or RAFT_UNREACHABLE. */
+/** Converts the failure of an outgoing call to the peer's Raft error if it sent one, and otherwise to RAFT_UNREACHABLE. */
 export function raftErrorFromCall(failure: unknown, peer: string): RaftError {
   if (failure instanceof RaftError) return failure;
   const { rawMessage, metadata } = ConnectError.from(failure);

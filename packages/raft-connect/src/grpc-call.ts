@@ -16,7 +16,7 @@ export class GrpcCall {
   readonly ended: Promise<void>;
   readonly #stream: ClientHttp2Stream;
 
-  /** @param onMessage - what it throws ends the call */
+  /** If `onMessage` throws, the call ends with that error. */
   constructor(
     stream: ClientHttp2Stream,
     answerBytesMax: number,
@@ -66,7 +66,7 @@ export class GrpcCall {
     if (this.#stream.writable) this.#stream.write(frame);
   }
 
-  /** Ends the request. */
+  /** Half-closes the stream, to tell the peer that no more requests follow. */
   finish(): void {
     if (this.#stream.writable) this.#stream.end();
   }
@@ -92,7 +92,7 @@ function refusalOf(headers: IncomingHttpHeaders & IncomingHttpStatusHeader): Con
   );
 }
 
-/** gRPC uses percent-encoding. A text that is not encoded so is used as it is. */
+/** Decodes a percent-encoded gRPC status message. An invalid encoding is returned unchanged. */
 function decodeText(text: string): string {
   try {
     return decodeURIComponent(text);

@@ -4,12 +4,12 @@ import { type Identity, RaftError } from "@mon/raft";
 
 const incarnationMax = 2n ** 48n - 1n;
 
-/** An identity, for the wire. */
+/** Converts an identity to its Protobuf message. */
 export function peerFromIdentity({ nodeId, clusterId, incarnation }: Identity): RaftPeer {
   return create(RaftPeerSchema, { nodeId, clusterId, incarnation: BigInt(incarnation) });
 }
 
-/** @throws {RaftError} RAFT_MALFORMED when there is none, or it is not what one must be */
+/** Validates and converts a peer's identity. @throws {RaftError} RAFT_MALFORMED when it is missing or invalid */
 export function identityFromPeer(peer: RaftPeer | undefined): Identity {
   if (peer === undefined) throw new RaftError("RAFT_MALFORMED", "the message names no sender");
   const { nodeId, clusterId, incarnation } = peer;

@@ -1,7 +1,7 @@
 import { type Clock, type NodeId, RaftError } from "@mon/raft";
 import type { OpenCall } from "./plain-exchange.ts";
 
-/** The requests of a call that a peer made through Connect, one by one, until they end or the call is ended from here. */
+/** Reads the requests of a streaming call that arrived through Connect, with timeouts and local cancellation. */
 export class IncomingCall<Request> implements OpenCall {
   readonly #requests: AsyncIterator<Request>;
   readonly #clock: Clock;
@@ -15,11 +15,11 @@ export class IncomingCall<Request> implements OpenCall {
   }
 
   /**
-   * Waits for the next request, one call at a time; undefined when there are no more.
+   * Waits for the next request, and returns undefined at the end of the stream. Calls must not overlap.
    *
-   * @param limitMs - how long to wait at most; for ever when it is left out
-   * @throws {RaftError} what {@link end} was given; RAFT_TIMEOUT
-   * @throws {ConnectError} when the connection broke, or what came is no request
+   * @param limitMs - the timeout; by default there is none
+   * @throws {RaftError} the error that was passed to {@link end}, or RAFT_TIMEOUT
+   * @throws {ConnectError} when the connection broke or the request is malformed
    */
   next(limitMs?: number): Promise<Request | undefined> {
     if (this.#ended !== undefined) return Promise.reject(this.#ended);

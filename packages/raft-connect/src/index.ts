@@ -2,8 +2,8 @@
  * Transport for `@mon/raft`: `mon.v1.RaftService` over ConnectRPC and HTTP/2. One long-lived stream carries the messages
  * from one node to another; snapshots have connections of their own.
  *
- * {@link ConnectTransport} is both sides: it connects to peers, and serves them on an HTTP/2 server that the program
- * gives it.
+ * {@link ConnectTransport} is both client and server: it connects to peers, and serves them on an HTTP/2 server that the
+ * application provides.
  *
  * @packageDocumentation
  */

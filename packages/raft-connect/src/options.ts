@@ -1,56 +1,60 @@
-/** How a transport behaves. Times in milliseconds, sizes in bytes. */
+/** Options of a transport. Times are in milliseconds, and sizes are in bytes. */
 export interface ConnectTransportOptions {
   /**
-   * How long connecting may take, and then the first answer of the peer, 5,000 each. If it is too low, a peer behind a slow line
-   * is never reached; if it is too high, a hung one is noticed late.
+   * Timeout for connecting, and separately for the peer's first response. Default 5,000. If it is too low, a peer on a slow
+   * network is never reached. If it is too high, a hung peer is noticed late.
    */
   readonly connectTimeoutMs?: number;
   /**
-   * How long to wait at most before the first attempt after a failure, 50. The wait is drawn evenly from 0 to a bound
-   * that doubles with each failure.
+   * Initial bound of the reconnect backoff. Default 50. The delay is uniformly random between 0 and the bound, which
+   * doubles with each failure.
    */
   readonly backoffMinMs?: number;
-  /** What that bound never exceeds, 1,000. Well above the election timeout, a peer that is back is found late. */
+  /** Maximum bound of the backoff. Default 1,000. If it is far above the election timeout, a recovered peer is reached late. */
   readonly backoffMaxMs?: number;
   /**
-   * How often each side of a connection pings the other, 2,000. After a loss of packets, TCP may wait as long again before it
-   * retransmits, while a new connection works at once: after a cut of 15 s members talked again in 1 s instead of 13.
+   * Interval of the keepalive pings that both sides send. Default 2,000. After an outage, TCP may wait as long again before
+   * it retransmits, while a new connection works at once. With pings, members reconnected 1 s after a 15 s partition
+   * instead of 13 s.
    */
   readonly pingIntervalMs?: number;
   /**
-   * How long an answer to a ping may take before the connection is closed, 3,000. A value below the longest garbage collection
-   * closes working connections.
+   * How long to wait for a ping's acknowledgement before closing the connection. Default 3,000. A value below the longest
+   * garbage collection pause closes healthy connections.
    */
   readonly pingTimeoutMs?: number;
-  /** How long a link stays without a message to carry, 60,000; it is opened again when there is one. */
+  /** An outgoing connection is closed after this long without messages, and reopened on demand. Default 60,000. */
   readonly linkIdleMs?: number;
-  /** How long a connection to this node may be without a stream, 10,000. */
+  /** An incoming connection is closed after this long without a stream. Default 10,000. */
   readonly sessionIdleMs?: number;
-  /** The maximum age of a connection to this node, plus or minus a tenth, before it gets a GOAWAY, 3,600,000. */
+  /** An incoming connection gets a GOAWAY at this age, with 10 % jitter. Default 3,600,000. */
   readonly sessionAgeMs?: number;
-  /** How long its streams may go on after that, 30,000. */
+  /** How long streams may continue after the GOAWAY. Default 30,000. */
   readonly sessionAgeGraceMs?: number;
-  /** How long `stop` tries to send what is queued, 500. */
+  /** How long `stop` tries to send queued messages. Default 500. */
   readonly drainTimeoutMs?: number;
-  /** Messages that may wait for one peer, 4,096. Beyond, appends with entries go first, then the oldest. */
+  /**
+   * Limit on queued messages per peer. Default 4,096. Above it, appends with entries are dropped first, then the oldest
+   * messages.
+   */
   readonly maxQueuedMessages?: number;
   /**
-   * Bytes that may wait for one peer, 16 MiB. At least what the node may have under way to a follower (its
-   * `maxInflightBytes`), else it drops what it was allowed to send.
+   * Limit on queued bytes per peer. Default 16 MiB. It should be at least the node's `maxInflightBytes`, or the transport
+   * drops messages that flow control has allowed.
    */
   readonly maxQueuedBytes?: number;
-  /** What a batch of messages may weigh before the next begins, 1 MiB. Larger batches hold heartbeats up for longer. */
+  /** Size at which a batch of messages is split. Default 1 MiB. Larger batches delay heartbeats for longer. */
   readonly maxBatchBytes?: number;
   /**
-   * The largest message, 16 MiB; a larger one is not sent, and one that comes ends its stream. Must be the same on all
-   * nodes, and above the node's `maxMessageBytes` and `maxEntryBytes` together.
+   * Maximum size of a message. Default 16 MiB. A larger outgoing message is dropped, and a larger incoming one ends its
+   * stream. It must be the same on all nodes, and exceed the sum of the node's `maxMessageBytes` and `maxEntryBytes`.
    */
   readonly maxMessageBytes?: number;
-  /** Bytes of a snapshot in one part, 256 KiB; each has a checksum. */
+  /** Maximum size of a snapshot chunk. Default 256 KiB. Each chunk has a checksum. */
   readonly snapshotChunkBytes?: number;
-  /** How long a sender of a snapshot may pause before it is given up, 30,000; meanwhile no other snapshot is taken. */
+  /** How long to wait for the next snapshot chunk before aborting. Default 30,000. No other snapshot is accepted meanwhile. */
   readonly snapshotStallMs?: number;
-  /** Calls from peers that may be open, of both kinds, 256. Beyond, they are refused with RAFT_OVERLOADED. */
+  /** Limit on concurrent incoming calls, including snapshots. Default 256. Further calls fail with RAFT_OVERLOADED. */
   readonly maxInboundCalls?: number;
 }
 
@@ -78,7 +82,7 @@ export const defaults: Readonly<Required<ConnectTransportOptions>> = Object.free
   maxInboundCalls: 256,
 });
 
-/** The longest delay that a timer takes. */
+/** The longest delay that `setTimeout` supports. */
 const timerMsMax = 2 ** 31 - 1;
 
 const ranges: Readonly<Record<keyof ConnectTransportOptions, readonly [number, number]>> = {
@@ -89,7 +93,7 @@ const ranges: Readonly<Record<keyof ConnectTransportOptions, readonly [number, n
   pingTimeoutMs: [1, timerMsMax],
   linkIdleMs: [1, timerMsMax],
   sessionIdleMs: [1, timerMsMax],
-  // A tenth is added.
+  // The limit leaves room for 10 % of jitter.
   sessionAgeMs: [1, 1_900_000_000],
   sessionAgeGraceMs: [1, timerMsMax],
   drainTimeoutMs: [0, timerMsMax],
@@ -106,7 +110,7 @@ const ranges: Readonly<Record<keyof ConnectTransportOptions, readonly [number, n
 export function resolveOptions(options: ConnectTransportOptions = {}): Required<ConnectTransportOptions> {
   const resolved = { ...defaults, ...options };
   for (const [name, [min, max]] of Object.entries(ranges)) {
-    // Object.entries forgets that the names are those of `ranges`.
+    // The cast restores the key type that Object.entries loses.
     const value = resolved[name as keyof typeof ranges];
     if (Number.isInteger(value) && value >= min && value <= max) continue;
     throw new RangeError(`expected ${name} to be an integer from ${min} to ${max}, got ${value}`);

@@ -12,7 +12,7 @@ interface Queued {
 }
 
 /**
- * Messages that wait for one peer, bounded by count and bytes.
+ * The send queue for one peer, bounded by count and bytes.
  *
  * A heartbeat replaces an earlier one of its kind. When there is no room, all appends with entries are dropped first: the follower
  * would reject those after a lost one, and the leader sends the entries again. Then the oldest messages are dropped.
@@ -30,7 +30,7 @@ export class Outbox {
     return this.#queued.length;
   }
 
-  /** The largest size of the messages on the wire. */
+  /** Upper bound on the encoded size of the queued messages. */
   get bytes(): number {
     return this.#bytes;
   }
@@ -38,7 +38,7 @@ export class Outbox {
   /**
    * Queues a message.
    *
-   * @param bytes - its largest size on the wire, at most `maxQueuedBytes`
+   * @param bytes - upper bound on its encoded size; at most `maxQueuedBytes`
    * @returns how many others were dropped to make room
    */
   push(message: Message, bytes: number): number {
@@ -51,7 +51,7 @@ export class Outbox {
     return lost;
   }
 
-  /** Takes messages from the front, at least one and then as many as fit; undefined when nothing waits. */
+  /** Dequeues as many messages as fit in `bytesMax`, but at least one. Returns undefined when the queue is empty. */
   take(bytesMax: number): Message[] | undefined {
     if (this.#queued.length === 0) return undefined;
     let bytes = 0;
@@ -64,7 +64,7 @@ export class Outbox {
     return taken.map(({ message }) => message);
   }
 
-  /** Drops everything. @returns how many messages that was */
+  /** Drops all messages and returns their number. */
   clear(): number {
     return this.#keep(() => false);
   }
@@ -73,7 +73,7 @@ export class Outbox {
     if (this.#hasRoom(bytes)) return 0;
     let lost = this.#keep(({ message }) => message.type !== "append" || message.entries.length === 0);
     while (!this.#hasRoom(bytes)) {
-      // There is room when nothing waits, so something does.
+      // An empty queue always has room, so the queue is not empty here.
       this.#bytes -= this.#queued.shift()!.bytes;
       lost++;
     }

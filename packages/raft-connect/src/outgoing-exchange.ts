@@ -8,34 +8,34 @@ import { assertSameCluster, identityFromPeer, peerFromIdentity } from "./identit
 import type { Outbox } from "./outbox.ts";
 import { answerBytesMax, PeerConnection, type PeerConnectionDeps } from "./peer-connection.ts";
 
-/** What every call to a peer needs. */
+/** The dependencies of every call to a peer. */
 export interface PeerDeps extends Omit<PeerConnectionDeps, "signal"> {
-  /** This node. */
+  /** The identity of the local node. */
   readonly identity: Identity;
 }
 
 /**
- * One connection with one stream, which takes messages out of the outbox as fast as the peer reads them.
+ * One connection with one `Exchange` stream, which drains the outbox as fast as the peer reads.
  *
  *     connecting ─▶ open ─▶ finishing ─▶ ended
  *
- * What waits while the transport is busy with a batch is the next one: batches form by themselves, without a timer.
+ * Batching needs no timer: messages that queue up while the stream is busy form the next batch.
  */
 export class OutgoingExchange {
   readonly #deps: PeerDeps;
   readonly #outbox: Outbox;
   readonly #abort = new AbortController();
-  /** Begins every request. */
+  /** The encoded `sender` field that begins every request. */
   readonly #sender: Uint8Array;
   #call: GrpcCall | undefined;
   #state: "connecting" | "open" | "ended" = "connecting";
-  /** Set when the exchange is to end, with what is still sent before. */
+  /** Set once a shutdown is requested. It says whether queued messages are still sent. */
   #finish: "after the queue" | "now" | undefined;
   /** Whether the request stream has ended. */
   #isFinished = false;
   #openedAtMs: number | undefined;
   #usedAtMs = 0;
-  /** For the peer's answer, and then for something to send. */
+  /** Times the peer's first response, and after that the idle timeout. */
   #waitTimer: Timer | undefined;
   #finishTimer: Timer | undefined;
 
@@ -45,14 +45,14 @@ export class OutgoingExchange {
     this.#sender = senderField(peerFromIdentity(deps.identity));
   }
 
-  /** When the peer answered, by the clock; undefined until then. */
+  /** When the peer accepted the stream; undefined until then. */
   get openedAtMs(): number | undefined {
     return this.#openedAtMs;
   }
 
   /**
-   * Sends what is queued, as long as the stream takes it; call it whenever something was queued. What does not go now goes
-   * when the stream has room, and then together.
+   * Sends queued messages until the stream's buffer is full. Call it after queueing messages. The rest is sent in batches
+   * when the stream drains.
    */
   wake(): void {
     const call = this.#call;
@@ -69,8 +69,8 @@ export class OutgoingExchange {
   }
 
   /**
-   * Sends what is queued, or nothing more at all, and ends when the peer has read it; after `drainTimeoutMs` in any case,
-   * and then with an error.
+   * Ends the stream gracefully, either after sending the queued messages or without them. If the peer has not closed its
+   * side within `drainTimeoutMs`, the exchange is aborted with an error.
    */
   finish(how: "after the queue" | "now"): void {
     if (this.#state === "ended" || this.#finish !== undefined) return;
@@ -81,9 +81,9 @@ export class OutgoingExchange {
   }
 
   /**
-   * Connects, and carries messages until it is finished in good order. Call it once.
+   * Connects, and sends messages until the stream ends gracefully. Call it only once.
    *
-   * @throws {RaftError} the peer's refusal, or RAFT_UNREACHABLE: what was taken from the outbox may be lost
+   * @throws {RaftError} the peer's error, or RAFT_UNREACHABLE; messages already taken from the outbox may be lost
    */
   async run(): Promise<void> {
     const { identity, options, peer } = this.#deps;
@@ -128,20 +128,20 @@ export class OutgoingExchange {
     this.#openedAtMs = clock.now();
     this.#usedAtMs = this.#openedAtMs;
     this.#waitTimer?.cancel();
-    this.#waitForUse();
+    this.#closeWhenIdle();
     this.wake();
   }
 
-  /** Finishes when there was nothing to send for long: the peer may be no member any more. */
-  #waitForUse(): void {
+  /** Closes the stream after `linkIdleMs` without messages, since the peer may no longer be a member. */
+  #closeWhenIdle(): void {
     const { clock, options } = this.#deps;
     const leftMs = this.#usedAtMs + options.linkIdleMs - clock.now();
     if (leftMs <= 0) {
       this.finish("now");
       return;
     }
-    // Clocks are set back sometimes.
-    this.#waitTimer = clock.setTimeout(() => this.#waitForUse(), Math.min(leftMs, options.linkIdleMs));
+    // The delay is capped in case the clock was set back.
+    this.#waitTimer = clock.setTimeout(() => this.#closeWhenIdle(), Math.min(leftMs, options.linkIdleMs));
   }
 
   #timeLimit(ms: number, what: string): Timer {

@@ -10,9 +10,11 @@ import {
 import { type NodeId, RaftError } from "@mon/raft";
 
 /**
- * Decides whether a certificate belongs to a node. Its chain has been verified; which field names the node is up to the program.
+ * Decides whether a certificate belongs to a node. The chain has already been verified. The application chooses which field
+ * identifies the node.
  *
- * Called on both sides: for a client with the id that it claims, for a server with the id of the intended peer.
+ * It is called on both sides: for a client's certificate with the id that the client claims, and for a server's certificate
+ * with the id of the node that was dialled.
  */
 export type PeerVerifier = (certificate: X509Certificate, nodeId: NodeId) => boolean;
 
@@ -22,8 +24,8 @@ export const certificateKey: ContextKey<X509Certificate | undefined> = createCon
 >(undefined, { description: "the certificate of the peer" });
 
 /**
- * What a call needs to know of its connection. Give it to Connect as `contextValues` where you mount the routes on a
- * router of your own; {@link ConnectTransport.mount} does so itself.
+ * Returns context values that carry the peer's certificate. Pass it to Connect as `contextValues` if you add the routes to
+ * your own router. {@link ConnectTransport.mount} does this itself.
  */
 export function peerContext(request: Pick<Http2ServerRequest, "stream">): ContextValues {
   // The session is undefined once it has ended.
@@ -34,7 +36,7 @@ export function peerContext(request: Pick<Http2ServerRequest, "stream">): Contex
 /** The certificate of the peer; undefined without one, without TLS, and after the session has ended. */
 export function certificateOf(session: Http2Session): X509Certificate | undefined {
   if (session.destroyed || session.encrypted !== true) return undefined;
-  // The socket of an encrypted session is one of TLS.
+  // An encrypted session always has a TLS socket.
   return (session.socket as TLSSocket).getPeerX509Certificate();
 }
 

@@ -14,34 +14,34 @@ import type { ConnectTransportOptions } from "./options.ts";
 import { assertCertificate, certificateOf, type PeerVerifier } from "./peer-certificate.ts";
 import { keepPinging } from "./ping.ts";
 
-/** Answers are an identity or nothing at all. */
+/** Limit on the size of a response, which holds at most an identity. */
 export const answerBytesMax = 65_536;
 
-/** What a connection needs. */
+/** The dependencies of a connection. */
 export interface PeerConnectionDeps {
   readonly peer: NodeId;
-  /** Where the peer is: `http://host:port` or `https://host:port`. */
+  /** The peer's address: `http://host:port` or `https://host:port`. */
   readonly url: string;
   readonly options: Required<ConnectTransportOptions>;
   readonly tls: SecureClientSessionOptions | undefined;
   readonly verifyPeer: PeerVerifier | undefined;
   readonly clock: Clock;
-  /** Ends the attempt, or the connection. */
+  /** Aborts the connection attempt or the established connection. */
   readonly signal: AbortSignal;
 }
 
 /**
- * One HTTP/2 connection to one peer, from its first byte to its last; it is never reopened.
+ * One HTTP/2 connection to one peer. It is never reopened.
  *
- * Connect has a session manager, but it hides GOAWAY, which a stream of an hour needs to see, shares sessions between calls, and uses
- * the clock of the machine.
+ * It replaces Connect's session manager, which hides the GOAWAY that a long-lived stream must react to, shares sessions
+ * between calls, and uses the system clock.
  */
 export class PeerConnection {
-  /** Calls over this connection, through Connect. */
+  /** A Connect transport for calls over this connection. */
   readonly transport: Transport;
-  /** The peer's address; asked by Connect. */
+  /** The peer's origin, as Connect's session manager interface requires. */
   readonly authority: string;
-  /** What calls name. Node's own is without the brackets of an IPv6 address. */
+  /** The `:authority` of requests. Node's default omits the brackets of an IPv6 address. */
   readonly #host: string;
   readonly #session: ClientHttp2Session;
   readonly #destroy: () => Promise<void>;
@@ -62,7 +62,7 @@ export class PeerConnection {
   }
 
   /**
-   * Connects, and waits until the other side has shown that it speaks HTTP/2.
+   * Connects, and waits for the peer's HTTP/2 SETTINGS frame.
    *
    * @throws {RaftError} RAFT_UNREACHABLE; RAFT_WRONG_NODE when its certificate is not that of the peer
    */
@@ -116,14 +116,14 @@ export class PeerConnection {
     }
   }
 
-  /** Calls back when the peer asks in good order to move to another connection; what is open may end in peace. */
+  /** Calls `callback` on a graceful GOAWAY, after which open streams may still finish. */
   onGoAway(callback: () => void): void {
     this.#session.on("goaway", (code) => {
       if (code === http2.constants.NGHTTP2_NO_ERROR) callback();
     });
   }
 
-  /** Opens a stream for a call of gRPC, past Connect. */
+  /** Opens a stream for a gRPC call, bypassing Connect. */
   call(path: string): ClientHttp2Stream {
     return this.#session.request(
       { ...callHeaders, ":authority": this.#host, ":path": path },
@@ -139,7 +139,8 @@ export class PeerConnection {
     options: Omit<ClientSessionRequestOptions, "signal">,
   ): Promise<ClientHttp2Stream> {
     return new Promise((resolve) => {
-      // Node would fail the stream on the next tick, which from a timer is before Connect listens: that ends the process.
+      // Node would fail the stream on the next tick, possibly before Connect listens for errors, which would crash the
+      // process.
       if (this.#session.closed || this.#session.destroyed)
         throw new ConnectError(
           `${this.authority} accepts no more calls on this connection`,
@@ -150,10 +151,10 @@ export class PeerConnection {
     });
   }
 
-  /** Called by Connect for each piece of a response. Pings go by the clock alone, so there is nothing to note. */
+  /** Called by Connect for each response chunk. It does nothing, because pings are sent regardless of traffic. */
   notifyResponseByteRead(): void {}
 
-  /** Ends the connection at once, with whatever is open on it. */
+  /** Destroys the connection and all its streams. */
   close(): Promise<void> {
     return this.#destroy();
   }

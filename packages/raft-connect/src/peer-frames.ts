@@ -1,7 +1,7 @@
 import { FrameReader } from "@mon/proto/frames";
 import { RaftError } from "@mon/raft";
 
-/** Reads the frames of a call with a peer; refuses with RAFT_MALFORMED. */
+/** Creates a reader for the gRPC frames of a peer. Invalid frames throw RAFT_MALFORMED. */
 export function framesOfPeer(messageBytesMax: number): FrameReader {
   return new FrameReader({
     messageBytesMax,

@@ -4,7 +4,7 @@ import { messageBytesMax } from "./batch.ts";
 import { Outbox } from "./outbox.ts";
 import { OutgoingExchange, type PeerDeps } from "./outgoing-exchange.ts";
 
-/** What happens on a link, for the transport. */
+/** Receives the events of a link. */
 export interface LinkObserver {
   /** Messages were lost, or probably were. */
   lost(): void;
@@ -17,8 +17,8 @@ export interface LinkObserver {
  *
  *     idle ─▶ waiting ─▶ active ─▶ idle          any ─▶ stopped
  *
- * A failed attempt drops all messages that wait, as they would be outdated by the next one. The next attempt is made when there is a
- * new message, so a node that no longer exists gets no attempts.
+ * A failed connection drops all queued messages, because they would be outdated by the next attempt. Only a new message
+ * triggers that attempt, so a node that was removed is not dialled forever.
  */
 export class PeerLink {
   readonly #deps: PeerDeps;
@@ -31,7 +31,7 @@ export class PeerLink {
     | { readonly kind: "active"; readonly exchange: OutgoingExchange; readonly ended: Promise<void> } = {
     kind: "idle",
   };
-  /** No attempt before this. */
+  /** The earliest time of the next connection attempt. */
   #notBeforeMs = 0;
   #lost = 0;
 
@@ -60,7 +60,7 @@ export class PeerLink {
     return this.#outbox.bytes;
   }
 
-  /** Messages that were dropped before they were sent. Does not count those that were sent when a connection broke. */
+  /** Number of messages dropped before sending. Messages in flight when a connection broke are not counted. */
   get lostMessages(): number {
     return this.#lost;
   }
@@ -121,7 +121,8 @@ export class PeerLink {
     if (this.#state.kind === "stopped") return;
     const { clock, options } = this.#deps;
     const nowMs = clock.now();
-    // A peer that answers and soon refuses does not count as reached.
+    // The backoff is reset only after a connection has lasted, so that a peer that accepts and then fails is still backed
+    // off.
     if (openedAtMs !== undefined && nowMs - openedAtMs >= options.backoffMaxMs) this.#backoff.reset();
     this.#notBeforeMs = nowMs + this.#backoff.next();
     this.#state = { kind: "idle" };
@@ -130,7 +131,7 @@ export class PeerLink {
       this.#observer.failed(error);
       this.#observer.lost();
     }
-    // Messages left after a clean end, and those that the observer has sent.
+    // Messages may remain after a graceful close, or the observer may have queued new ones.
     if (this.#outbox.size > 0 && this.#state.kind === "idle") this.#schedule();
   }
 }

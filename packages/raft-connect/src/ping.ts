@@ -1,16 +1,16 @@
 import type { Http2Session } from "node:http2";
 import type { Clock, Timer } from "@mon/raft";
 
-/** When a session is pinged. */
+/** The keepalive settings of a session. */
 export interface PingTimes {
   readonly pingIntervalMs: number;
   readonly pingTimeoutMs: number;
 }
 
 /**
- * Pings a session until it is closed, and destroys it when an answer does not come in time.
+ * Pings a session until it is closed, and destroys it when a ping is not acknowledged in time.
  *
- * When time is up, what has come and waits to be read is read first: in a process that was held up, that is the answer.
+ * After a timeout, pending I/O is processed first, because in a process that stalled the acknowledgement may be waiting.
  */
 export function keepPinging(
   session: Http2Session,
@@ -22,7 +22,7 @@ export function keepPinging(
     timer = clock.setTimeout(ping, pingIntervalMs);
   };
   const ping = (): void => {
-    // It ends already, and waits for its socket only.
+    // The session is already shutting down and only waits for its socket to close.
     if (session.destroyed) return;
     const error = new Error(`no answer to a ping within ${pingTimeoutMs} ms`);
     timer = clock.setTimeout(() => {

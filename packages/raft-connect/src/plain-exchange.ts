@@ -7,7 +7,7 @@ import { batchOf, decodeRequest, senderField } from "./exchange-frames.ts";
 import { codeTrailer } from "./failure.ts";
 import { framesOfPeer } from "./peer-frames.ts";
 
-/** A call that a peer has open. */
+/** An incoming call that is in progress. */
 export interface OpenCall {
   /** The caller, once it is known. */
   peer: NodeId | undefined;
@@ -16,12 +16,12 @@ export interface OpenCall {
 }
 
 /** Handles the requests of an exchange. An error ends the call. */
-export interface ExchangeTaker {
-  /** Takes the first request. @returns the message that answers it */
+export interface ExchangeHandler {
+  /** Handles the first request, and returns the encoded response. */
   open(request: ExchangeRequest): Uint8Array;
-  /** Takes a batch from the node that opened the exchange. */
+  /** Handles a batch from the node that opened the exchange. */
   deliver(batch: Uint8Array): void;
-  /** Takes any other request. */
+  /** Handles any other request. */
   take(request: ExchangeRequest): void;
   /** The error that the caller gets for a failure. */
   refusalOf(error: unknown): ConnectError;
@@ -30,37 +30,37 @@ export interface ExchangeTaker {
 }
 
 /**
- * A call of `Exchange` that came as plain gRPC, as peers make it, served on Node's HTTP/2 stream. A message costs less than
- * half of what it does behind Connect's layers of iterables, and is with the node in the turn in which it came.
+ * Serves a plain gRPC call of `Exchange` directly on Node's HTTP/2 stream. A message costs less than half of what it does
+ * behind Connect's async iterables, and reaches the node in the same event loop turn in which it arrived.
  */
 export class PlainExchange implements OpenCall {
   peer: NodeId | undefined;
   readonly #request: Http2ServerRequest;
   readonly #response: Http2ServerResponse;
-  readonly #taker: ExchangeTaker;
+  readonly #handler: ExchangeHandler;
   readonly #frames: FrameReader;
-  /** What every request of the caller begins with; undefined until the first came. */
+  /** The encoded `sender` field that begins each of the caller's requests. Undefined until the first request. */
   #sender: Uint8Array | undefined;
   #timer: Timer | undefined;
   #isOver = false;
 
   constructor(
     { request, response }: { request: Http2ServerRequest; response: Http2ServerResponse },
-    { messageBytesMax, taker }: { messageBytesMax: number; taker: ExchangeTaker },
+    { messageBytesMax, handler }: { messageBytesMax: number; handler: ExchangeHandler },
   ) {
     this.#request = request;
     this.#response = response;
-    this.#taker = taker;
+    this.#handler = handler;
     this.#frames = framesOfPeer(messageBytesMax);
   }
 
-  /** Answers the call. @param openingMs - how long its first request may take */
+  /** Starts serving the call. `openingMs` is the timeout for its first request. */
   run(clock: Clock, openingMs: number): void {
     const { stream, headers } = this.#request;
     this.#response.writeHead(200, { "content-type": headers["content-type"]! });
     const late = new RaftError("RAFT_TIMEOUT", `the peer sent nothing within ${openingMs} ms`);
     this.#timer = clock.setTimeout(() => this.#end(late), openingMs);
-    // Past the request that Node wraps around the stream, which would buffer each piece.
+    // Read the stream directly, because Node's request wrapper would buffer each chunk.
     stream.on("data", (piece: Buffer) => this.#guard(() => this.#read(piece)));
     stream.once("end", () => this.#guard(() => this.#requestsEnded()));
     // A broken connection is not reported here: the peer notices it itself.
@@ -79,20 +79,20 @@ export class PlainExchange implements OpenCall {
         return;
       }
       const batch = batchOf(message, this.#sender);
-      if (batch === undefined) this.#taker.take(decodeRequest(message));
-      else this.#taker.deliver(batch);
+      if (batch === undefined) this.#handler.take(decodeRequest(message));
+      else this.#handler.deliver(batch);
     });
   }
 
   #open(request: ExchangeRequest): void {
-    const answer = this.#taker.open(request);
+    const answer = this.#handler.open(request);
     this.#timer?.cancel();
     this.#sender = senderField(request.sender);
     this.#response.write(grpcFrame(answer));
   }
 
   #requestsEnded(): void {
-    // Node ends the bytes of a stream that was broken off, too.
+    // Node also emits "end" for an aborted stream.
     if (this.#request.stream.aborted) return;
     if (this.#sender === undefined)
       throw new RaftError("RAFT_MALFORMED", "the stream has no opening message");
@@ -113,7 +113,7 @@ export class PlainExchange implements OpenCall {
 
   #end(error: unknown): void {
     if (this.#isOver) return;
-    const refusal = error === undefined ? undefined : this.#taker.refusalOf(error);
+    const refusal = error === undefined ? undefined : this.#handler.refusalOf(error);
     this.#over();
     const code = refusal?.metadata.get(codeTrailer);
     this.#response.addTrailers({
@@ -128,6 +128,6 @@ export class PlainExchange implements OpenCall {
     if (this.#isOver) return;
     this.#isOver = true;
     this.#timer?.cancel();
-    this.#taker.over();
+    this.#handler.over();
   }
 }

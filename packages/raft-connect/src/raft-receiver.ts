@@ -25,9 +25,9 @@ import { assertSameCluster, assertSamePeer, identityFromPeer, peerFromIdentity }
 import { IncomingCall } from "./incoming-call.ts";
 import type { ConnectTransportOptions } from "./options.ts";
 import { assertCertificate, certificateKey, type PeerVerifier, peerContext } from "./peer-certificate.ts";
-import { type ExchangeTaker, type OpenCall, PlainExchange } from "./plain-exchange.ts";
+import { type ExchangeHandler, type OpenCall, PlainExchange } from "./plain-exchange.ts";
 
-/** What a receiver needs. */
+/** The dependencies of a receiver. */
 export interface RaftReceiverDeps {
   readonly options: Required<ConnectTransportOptions>;
   readonly clock: Clock;
@@ -36,14 +36,14 @@ export interface RaftReceiverDeps {
   readonly onError: (error: RaftError, peer: NodeId | undefined) => void;
 }
 
-/** What a request must carry that begins a call. */
+/** The fields that the first request of a call must carry. */
 interface Claim {
   readonly sender?: RaftPeer | undefined;
   readonly receiverNodeId: NodeId;
   readonly format: number;
 }
 
-/** An exchange whose caller is known. */
+/** An exchange whose caller has been verified. */
 interface Exchange {
   readonly peer: Identity;
   readonly handler: TransportHandler;
@@ -51,14 +51,14 @@ interface Exchange {
   readonly key: string;
 }
 
-/** A message takes a little more than its bytes: its sender, and the tags of Protobuf. */
+/** Allowance for the sender field and the Protobuf tags that a request carries in addition to its batch. */
 const requestOverheadBytes = 65_536;
 
-/** Serves `mon.v1.RaftService` for one node: what peers send goes to the handler, once it is known who they are. */
+/** Serves `mon.v1.RaftService` for one node. It verifies each caller, then passes its messages and snapshots to the handler. */
 export class RaftReceiver {
   readonly #deps: RaftReceiverDeps;
   readonly #calls = new Set<OpenCall>();
-  /** The stream that each peer speaks on, by node id and incarnation. */
+  /** The current stream of each peer, by node id and incarnation. */
   readonly #exchanges = new Map<string, OpenCall>();
   #handler: TransportHandler | undefined;
 
@@ -66,7 +66,7 @@ export class RaftReceiver {
     this.#deps = deps;
   }
 
-  /** Calls that are open. */
+  /** Number of open calls. */
   get calls(): number {
     return this.#calls.size;
   }
@@ -75,7 +75,7 @@ export class RaftReceiver {
     this.#handler = handler;
   }
 
-  /** Ends all calls, and refuses those that come. The handler is not called any more. */
+  /** Ends all calls and rejects new ones. The handler is not called again. */
   close(): void {
     this.#handler = undefined;
     for (const call of this.#calls) call.end(new RaftError("RAFT_STOPPED", "the node is stopped"));
@@ -96,10 +96,10 @@ export class RaftReceiver {
     );
   }
 
-  /** Serves a call of `Exchange` that is plain gRPC, past Connect. */
+  /** Serves a plain gRPC call of `Exchange`, bypassing Connect. */
   serveExchange(request: Http2ServerRequest, response: Http2ServerResponse): void {
     const { clock, options } = this.#deps;
-    const taker: ExchangeTaker = {
+    const exchangeHandler: ExchangeHandler = {
       open: (opening) => {
         const certificate = peerContext(request).get(certificateKey);
         exchange = this.#openExchange(call, opening, certificate);
@@ -112,7 +112,10 @@ export class RaftReceiver {
       over: () => this.#endCall(call, exchange),
     };
     let exchange: Exchange | undefined;
-    const call = new PlainExchange({ request, response }, { messageBytesMax: this.#requestBytesMax, taker });
+    const call = new PlainExchange(
+      { request, response },
+      { messageBytesMax: this.#requestBytesMax, handler: exchangeHandler },
+    );
     call.run(clock, options.connectTimeoutMs);
     try {
       this.#begin(call);
@@ -241,7 +244,7 @@ export class RaftReceiver {
 
   #refused(error: unknown, { peer }: OpenCall): ConnectError {
     const refusal = connectErrorFromFailure(error);
-    // A connection that broke is no refusal; its other end has its own view of it.
+    // A broken connection is not reported as an error here. The peer detects and reports it itself.
     const isBroken = refusal.code === Code.Aborted || refusal.code === Code.Canceled;
     if (this.#handler !== undefined && !isBroken) {
       const reported =
@@ -280,7 +283,7 @@ function snapshotMessage(batch: Uint8Array, from: NodeId, to: NodeId): SnapshotM
 }
 
 /**
- * The bytes of a snapshot. Ends only when the sender said that this was all.
+ * Yields the verified chunks of a snapshot. It completes only after the sender's end marker.
  *
  * @throws {RaftError} RAFT_SNAPSHOT_CORRUPT when a chunk is missing or damaged
  */

@@ -6,13 +6,13 @@ import { keepPinging } from "./ping.ts";
 
 const MiB = 1024 * 1024;
 
-/** Bytes that a peer may send ahead of the reader on one connection: a batch that is read, and one that comes. */
+/** The HTTP/2 flow-control window of a connection. It holds the batch being read and the next one. */
 const sessionWindowBytes = 4 * MiB;
 
 /**
- * What to make an HTTP/2 server with that serves peers. Node's own windows hold 64 KiB, one round trip each: too little
- * for a follower that catches up over a line with any delay. {@link ConnectTransport.mount} sets the window of the whole
- * connection, which no option does.
+ * Options for creating an HTTP/2 server for peers. Node's default window allows only 64 KiB per round trip, which is too
+ * slow for a follower that catches up over a network with any latency. There is no option for the connection-level window,
+ * so {@link ConnectTransport.mount} sets that.
  */
 export const serverOptions: Readonly<ServerOptions> = Object.freeze({
   settings: Object.freeze({
@@ -25,7 +25,7 @@ export const serverOptions: Readonly<ServerOptions> = Object.freeze({
   maxSessionInvalidFrames: 100,
   maxSessionRejectedStreams: 50,
   maxOutstandingPings: 10,
-  // In MB: the window, and what nghttp2 needs beside it.
+  // In MB. It covers the window and nghttp2's overhead.
   maxSessionMemory: 16,
   unknownProtocolTimeout: 5_000,
 });
@@ -70,7 +70,7 @@ export class ServerSessions {
     session.on("stream", (stream: ServerHttp2Stream) => {
       streams++;
       idle.cancel();
-      // An error ends its stream, and with it the requests of the call.
+      // A stream error ends the call's requests, and is handled there.
       stream.on("error", () => {});
       stream.once("close", () => {
         streams--;

@@ -12,10 +12,10 @@ import { PeerConnection } from "./peer-connection.ts";
 type Request = MessageInitShape<typeof InstallSnapshotRequestSchema>;
 
 /**
- * Sends a snapshot on a connection of its own; its chunks are read as fast as the peer takes them.
+ * Sends a snapshot on a dedicated connection. Chunks are read only as fast as the peer accepts them.
  *
- * @throws {RaftError} the peer's refusal, or RAFT_UNREACHABLE
- * @throws what reading `chunks` threw, and the reason of `signal` when it fires
+ * @throws {RaftError} the peer's error, or RAFT_UNREACHABLE
+ * @throws any error from reading `chunks`, or the reason of `signal` when it is aborted
  */
 export async function callInstallSnapshot(
   deps: PeerDeps,
@@ -35,13 +35,13 @@ export async function callInstallSnapshot(
     if (source.failure !== undefined) throw source.failure.error;
     throw raftErrorFromCall(error, deps.peer);
   } finally {
-    // Ends the reading of chunks when the peer did not take all. Does not wait, as the reader may hang.
+    // Stops reading chunks if the peer did not accept them all. This is not awaited, because the reader may hang.
     requests.return(undefined).catch(() => {});
     await connection?.close();
   }
 }
 
-/** The chunks, and the error of reading them, as Connect only reports that the call failed. */
+/** The chunks and any error from reading them. It is recorded here because Connect only reports that the call failed. */
 interface Source {
   readonly chunks: AsyncIterable<Uint8Array>;
   failure: { readonly error: unknown } | undefined;
@@ -70,7 +70,7 @@ async function* parts(
   yield { part: { case: "end", value: { sizeBytes: BigInt(offset) } } };
 }
 
-/** Passes the chunks on and records an error of reading them, but not one that ends the reading from outside. */
+/** Yields the chunks and records a read error. An error that the consumer throws into the generator is not recorded. */
 async function* watched(source: Source): AsyncGenerator<Uint8Array, void, undefined> {
   const iterator = source.chunks[Symbol.asyncIterator]();
   try {

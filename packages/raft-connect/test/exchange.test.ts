@@ -30,7 +30,7 @@ const batch: Request = {
   content: { case: "batch", value: encodeBatch([readIndex("a", "b", 1)]) },
 };
 
-/** Speaks to b, and gives all that it answers. */
+/** Sends requests to b, and returns all its responses. */
 async function exchange(
   addresses: Addresses,
   requests: AsyncIterable<Request>,
@@ -42,13 +42,13 @@ async function exchange(
   return answers;
 }
 
-/** What a plain client of Connect's speaks decides whether the call is served past Connect, or by it. */
-const tongues: [string, (baseUrl: string) => Transport][] = [
+/** The client's protocol decides whether the fast path or Connect serves the call. */
+const protocols: [string, (baseUrl: string) => Transport][] = [
   ["gRPC, past Connect,", (baseUrl) => createGrpcTransport({ baseUrl })],
   ["gRPC-web, by Connect,", (baseUrl) => createGrpcWebTransport({ baseUrl, httpVersion: "2" })],
 ];
 
-describe.each(tongues)("a stream of messages in %s", (_, speak) => {
+describe.each(protocols)("a stream of messages in %s", (_, speak) => {
   it.each<[string, Request[], string]>([
     ["nothing", [], "RAFT_MALFORMED"],
     ["no opening", [batch], "RAFT_MALFORMED"],
@@ -116,7 +116,7 @@ describe.each(tongues)("a stream of messages in %s", (_, speak) => {
       () => undefined,
       (error) => error.metadata.get("mon-raft-code"),
     );
-    // Headers come in a turn that nothing tells of; time passes until they were seen.
+    // No event signals that the headers have arrived, so the clock is advanced until the call times out.
     const turn = () => new Promise((resolve) => setImmediate(resolve));
     for (await turn(); b.errors.length === 0; await turn()) clock.jump(1_000);
     expect(await refusal).toBe("RAFT_TIMEOUT");

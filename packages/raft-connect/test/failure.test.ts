@@ -16,7 +16,7 @@ import {
   startSite,
 } from "./support.ts";
 
-/** Sends until a message arrives, as a node does, and says how often that took. */
+/** Resends until a message arrives, as a node does. */
 async function reach(from: Site, to: Site): Promise<void> {
   const [{ nodeId: sender }, { nodeId: receiver }] = [from.handler.identity, to.handler.identity];
   const before = to.handler.received.length;
@@ -28,7 +28,7 @@ async function reach(from: Site, to: Site): Promise<void> {
   if (to.handler.received.length === before) await reach(from, to);
 }
 
-/** Two nodes that have met, by way of a relay. */
+/** Opens two nodes that are connected through a relay. */
 async function openPair() {
   await using stack = new AsyncDisposableStack();
   const clock = new HandClock();
@@ -137,7 +137,7 @@ describe("a peer that is silent", () => {
     await using pair = await openPair();
     const { a, b, clock, relay } = pair;
     let number = 0;
-    /** A tick of Raft: a heartbeat, and time for everything that is not held up. */
+    /** Simulates a Raft tick: sends a heartbeat, advances the clock, and lets pending I/O run. */
     const tick = async (): Promise<void> => {
       a.transport.send("b", [heartbeat("a", "b", ++number)]);
       clock.jump(100);

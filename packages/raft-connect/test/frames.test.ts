@@ -14,7 +14,7 @@ const identity = { nodeId: "a", clusterId: "test", incarnation: 7 };
 const sender = peerFromIdentity(identity);
 const field = senderField(sender);
 
-/** The messages in some bytes, which come in pieces of the lengths given, over and over. */
+/** Reads the messages in `bytes`, which are fed in chunks that cycle through `lengths`. */
 function read(bytes: Uint8Array, lengths: readonly number[], messageBytesMax = 1 << 20): Uint8Array[] {
   const reader = framesOfPeer(messageBytesMax);
   const messages: Uint8Array[] = [];
@@ -69,7 +69,7 @@ describe("requests of an exchange", () => {
       of({ sender: { ...sender, nodeId: "b" }, content: batch }),
       of({ sender }),
       openingFrame(identity, "b").subarray(frameHeadBytes),
-      // Twice; the last counts, as Protobuf has it.
+      // Every field appears twice. In Protobuf, the last occurrence wins.
       Buffer.concat([sound, sound]),
       ...Array.from(sound, (_, length) => sound.subarray(0, length)),
       Buffer.concat([field, Uint8Array.of(0x1a, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 1)]),

@@ -9,7 +9,7 @@ const codes: [string, number][] = [
   ["because of too many pings", constants.NGHTTP2_ENHANCE_YOUR_CALM],
 ];
 
-/** When the first connection is told to go. */
+/** The moments at which the first connection gets its GOAWAY. */
 const moments: Record<string, (b: Site, go: (session: Http2Session) => void) => void> = {
   "while it is made": ({ server }, go) => server.once("session", go),
   "when its stream begins": ({ server }, go) => {
@@ -86,7 +86,7 @@ describe.each(codes)("a connection that gets a GOAWAY %s", (_, code) => {
       () => "sent",
       (error) => error.code,
     );
-    // It has come when a second connection, made after it, has its answer.
+    // The GOAWAY has arrived once a second, later connection has delivered a message.
     a.transport.send("b", [readIndex("a", "b", 1)]);
     await b.handler.until(() => b.handler.received.length > 0);
     told.resolve();

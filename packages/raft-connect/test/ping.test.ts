@@ -20,7 +20,7 @@ it("a process that was stalled reads the waiting answer to its ping, and keeps t
   keepPinging(session, { pingIntervalMs: 2_000, pingTimeoutMs: 3_000 }, clock);
   clock.jump(2_000);
   const answered = new Promise((resolve) => session.ping(resolve));
-  // Out with both; the answers are there when this thread goes on, and time is up before they are read.
+  // Let both pings go out, then block the thread, so that the timeout expires while their acknowledgements are unread.
   await new Promise((resolve) => setImmediate(resolve));
   Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 200);
   clock.jump(3_000);

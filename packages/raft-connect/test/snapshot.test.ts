@@ -21,7 +21,7 @@ describe("a snapshot", () => {
     const order: string[] = [];
     const beat = (number: number) => a.transport.send("b", [heartbeat("a", "b", number)]);
     let received = 0;
-    // Each heartbeat that arrives lets the next go.
+    // Each heartbeat that arrives triggers the next one.
     b.handler.onReceive = () => {
       received++;
       order.push("heartbeat");

@@ -25,7 +25,7 @@ import {
   systemClock,
 } from "../src/index.ts";
 
-/** A clock whose time passes by hand. Turns of the event loop are real, as the sockets are. */
+/** A manually advanced clock. `setImmediate` is real, because the sockets are. */
 export class HandClock extends VirtualClock {
   override setImmediate(callback: () => void): Timer {
     return systemClock.setImmediate(callback);
@@ -70,7 +70,7 @@ export class Recorder implements TransportHandler {
     this.changed();
   }
 
-  /** Resolves when something holds, looked at whenever something comes. */
+  /** Resolves when the condition holds. It is checked after each event. */
   async until(condition: () => boolean): Promise<void> {
     while (!condition()) await new Promise<void>((resolve) => this.#watchers.push(resolve));
   }
@@ -96,7 +96,7 @@ export interface Site extends AsyncDisposable {
   close(): Promise<void>;
 }
 
-/** How a site differs from the plainest. */
+/** Overrides of a site's defaults. */
 export interface SiteOptions {
   readonly clusterId?: string;
   readonly incarnation?: number;
@@ -104,11 +104,11 @@ export interface SiteOptions {
   readonly options?: ConnectTransportOptions;
   readonly secure?: SecureServerOptions;
   readonly deps?: Partial<ConnectTransportDeps>;
-  /** Where it listens, as a URL has it; by default `127.0.0.1`. */
+  /** The host to listen on, in URL syntax. Default `127.0.0.1`. */
   readonly host?: string;
 }
 
-/** Where nodes are; sites write themselves down, tests may write something else. */
+/** The address of each node. Sites register themselves, and tests may override entries. */
 export type Addresses = Map<string, string>;
 
 /** Opens a site on a free port. Its transport is not started. */
@@ -162,11 +162,11 @@ export async function startSite(nodeId: string, addresses: Addresses, site: Site
   return opened;
 }
 
-/** A relay of TCP in front of a server, which can stop passing anything on, as a stopped process does. */
+/** A TCP proxy in front of a server. It can stop forwarding, to simulate a paused process. */
 export class Relay implements AsyncDisposable {
   readonly #server: Server;
   readonly #pairs = new Set<readonly [Socket, Socket]>();
-  /** Made while nothing is passed on. */
+  /** Connections that were made while the relay was frozen. */
   readonly #held = new Set<readonly [Socket, Socket]>();
   #frozen = false;
 
@@ -190,7 +190,7 @@ export class Relay implements AsyncDisposable {
     for (const pair of this.#pairs) for (const socket of pair) socket.pause();
   }
 
-  /** Passes on again what comes by connections made since {@link freeze}; TCP tries those of before again much later. */
+  /** Resumes connections made since {@link freeze}. Older ones stay stuck, as TCP would retransmit on them only much later. */
   heal(): void {
     this.#frozen = false;
     for (const pair of this.#held) for (const socket of pair) socket.resume();
@@ -239,12 +239,12 @@ export function portOf(server: { address(): AddressInfo | string | null }): numb
   return (server.address() as AddressInfo).port;
 }
 
-/** A heartbeat that can be told from others. */
+/** Returns a heartbeat that `readSequence` identifies. */
 export function heartbeat(from: string, to: string, readSequence: number): Message {
   return { type: "heartbeat", from, to, term: 1, session: 1, commit: { index: 0, term: 0 }, readSequence };
 }
 
-/** A small message that is told from others by its number, and that no newer one takes the place of. */
+/** Returns a small message that `requestId` identifies. Unlike a heartbeat, the outbox never replaces it with a newer one. */
 export function readIndex(from: string, to: string, requestId: number): Message {
   return { type: "readIndex", from, to, term: 1, requestId };
 }
@@ -256,7 +256,7 @@ export function append(from: string, to: string, index: number, bytes: number): 
   return { type: "append", from, to, term: 1, session: 1, ...prev, entries: [entry], commit: 0 };
 }
 
-/** The message of a snapshot of so many bytes. */
+/** Returns the message for a snapshot of the given size. */
 export function snapshotMessage(from: string, to: string, sizeBytes: number): SnapshotMessage {
   const conf = { voters: [from, to], learners: [], votersOutgoing: [], learnersNext: [] };
   const snapshot = { index: 9, term: 1, conf, confIndex: 1, sizeBytes, crc32: 5 };

@@ -11,7 +11,7 @@ import { type Addresses, openSite, portOf, readIndex, type SiteOptions, startSit
 const authority = new TestAuthority();
 const certificates = { a: authority.issue(), b: authority.issue(), c: authority.issue() };
 
-/** Which node each certificate was issued to. */
+/** Returns whether the certificate was issued to this node. */
 function verifyPeer({ fingerprint256 }: X509Certificate, nodeId: string): boolean {
   const issued = Object.entries(certificates).find(
     ([, { certificate }]) => new X509Certificate(certificate).fingerprint256 === fingerprint256,

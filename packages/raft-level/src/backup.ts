@@ -31,13 +31,13 @@ export interface CopyTarget {
   close(): Promise<void>;
 }
 
-/** How often a new snapshot and a compaction may interfere. */
+/** How often to retry when a concurrent snapshot and compaction make the view inconsistent. */
 const maxAttempts = 10;
 
-/** Copies to empty storage, and closes that. */
+/** Copies the source to empty storage, then closes the copy. */
 export async function copyStorage(source: CopySource, copy: CopyTarget): Promise<void> {
   await assertEmpty(copy.directory);
-  const { snapshot, head, meta } = await fittingView(source);
+  const { snapshot, head, meta } = await consistentView(source);
   try {
     if (meta !== undefined) {
       const sink = await copy.snapshots.create(meta);
@@ -91,8 +91,8 @@ async function assertEmpty(directory: string): Promise<void> {
   }
 }
 
-/** A consistent view of the log, and a snapshot that reaches up to its first entry. */
-async function fittingView({
+/** Returns a consistent view of the log, and a Raft snapshot that covers all entries before its first one. */
+async function consistentView({
   database,
   snapshots,
 }: CopySource): Promise<{ snapshot: Snapshot; head: Head; meta: SnapshotMeta | undefined }> {
@@ -118,7 +118,7 @@ async function copyLog(
   await log.open();
   const { hardState } = head;
   if (hardState === undefined) return;
-  // The commit index of each batch never exceeds the entries that are stored.
+  // The commit index of each batch is capped, because it must not exceed the entries stored so far.
   const upTo = (index: number): HardState => ({ ...hardState, commit: Math.min(hardState.commit, index) });
   const { index, term } = head.base;
   await log.append({ hardState: upTo(index), reset: { index, term }, entries: [] });

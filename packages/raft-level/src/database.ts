@@ -13,25 +13,25 @@ import { headKey } from "./key.ts";
 import { makeDirectories } from "./make-directories.ts";
 import type { LevelStorageOptions } from "./options.ts";
 
-/** A LevelDB with binary keys. In Node, `level` is classic-level, whose further methods its own types leave out. */
+/** A LevelDB with binary keys. In Node, `level` is classic-level, whose extra methods are missing from the types of `level`. */
 type BinaryLevel = Level<Uint8Array, Uint8Array> & {
   approximateSize(start: Uint8Array, end: Uint8Array): Promise<number>;
   compactRange(start: Uint8Array, end: Uint8Array): Promise<void>;
 };
 
-/** Operations that LevelDB applies as one. */
+/** A batch of operations that LevelDB applies atomically. */
 export type NativeBatch = ReturnType<BinaryLevel["batch"]>;
 
 /** A consistent view for reads. */
 export type Snapshot = ReturnType<BinaryLevel["snapshot"]>;
 
-/** Keys from `gte` on, before `lt`. */
+/** The key range [gte, lt). */
 export interface KeyRange {
   readonly gte: Uint8Array;
   readonly lt: Uint8Array;
 }
 
-/** Deleted keys of this many tables are left to LevelDB's own compaction. */
+/** Deleted keys are left to LevelDB's own compaction until they take more space than this many table files. */
 const deadTables = 4;
 const chunkEntries = 1_000;
 const chunkBytes = 256 * 1024;
@@ -40,15 +40,15 @@ const chunkBytes = 256 * 1024;
 const syncs = channel("mon:raft-level:sync");
 
 /**
- * The LevelDB of a storage directory, locked, checked and open. Every write is a synced, numbered batch that ends with the head;
- * batches are written one after another. Errors are {@link RaftError}s.
+ * The open, locked and verified LevelDB of a storage directory. Every write is a synced, numbered batch that ends with the
+ * {@link Head} record. Batches are written sequentially. Errors are {@link RaftError}s.
  *
  * After the first failed write or sync every later write is refused, as by LevelDB itself, until the directory is opened again.
  * Opening writes the content of LevelDB's log to a table and syncs that, so everything read afterwards is durable.
  */
 export class Database {
   readonly directory: string;
-  /** The result of the check at opening. */
+  /** The result of verifying LevelDB's files before they were opened. */
   readonly examination: Examination;
   readonly #lock: DirectoryLock;
   readonly #level: BinaryLevel;
@@ -108,7 +108,7 @@ export class Database {
       opened.push(() => level.close());
       await level.open();
       const head = await readHead(level, highWater, directory);
-      // LevelDB has moved it from its log to a table, which it synced.
+      // The head is durable, because opening moved it from LevelDB's log to a synced table.
       highWater.note(head.sequence);
       await highWater.sync();
       const deadBytesMax = deadTables * options.tableFileBytes;
@@ -125,7 +125,7 @@ export class Database {
     return this.#head;
   }
 
-  /** The error that ended all writes; undefined while there is none. */
+  /** The error that disabled writes, if any. */
   get failure(): RaftError | undefined {
     return this.#failure;
   }
@@ -145,7 +145,7 @@ export class Database {
    */
   commit(change: (head: Head, batch: NativeBatch) => Head | Promise<Head>): Promise<void> {
     const written = this.#queue.then(() => this.#write(change));
-    // The next batch finds the failure.
+    // The error is kept in #failure, so the next batch fails too.
     this.#queue = written.catch(() => {});
     return written;
   }
@@ -161,7 +161,7 @@ export class Database {
       await batch.write({ sync: true });
       syncs.publish({ durationMs: performance.now() - beganMs });
       this.#highWater.note(sequence);
-      // From the first batch on, an empty log is a lost one.
+      // The first batch is recorded durably at once, so that an empty log is recognised as data loss from now on.
       if (sequence === 1) await this.#highWater.sync();
       this.#head = head;
     } catch (cause) {
@@ -192,7 +192,7 @@ export class Database {
     }
   }
 
-  /** A view of the current state, which the caller closes, and its head. */
+  /** Returns a consistent view of the current state and its head. The caller must close the view. */
   snapshot(): { readonly snapshot: Snapshot; readonly head: Promise<Head> } {
     const snapshot = this.#level.snapshot();
     const head = this.#level.get(headKey, { snapshot }).then(
@@ -205,7 +205,7 @@ export class Database {
     return { snapshot, head };
   }
 
-  /** Entries of a range in order of key, as of the call, in chunks of bounded size. */
+  /** Yields the records of a key range in key order, from a consistent view, in chunks of bounded size. */
   async *scan(
     range: KeyRange,
     { maxBytes = chunkBytes, snapshot }: { maxBytes?: number; snapshot?: Snapshot } = {},
@@ -250,19 +250,19 @@ async function isAbsent(directory: string): Promise<boolean> {
 }
 
 function createLevel(directory: string, options: Required<LevelStorageOptions>): BinaryLevel {
-  // In Node the constructor is classic-level's; the type that `level` gives it is an intersection with the browser's.
+  // The casts are needed because `level` types its constructor for both Node and browsers. In Node it is classic-level's.
   return new Level<Uint8Array, Uint8Array>(directory, {
     keyEncoding: "view",
     valueEncoding: "view",
     writeBufferSize: options.writeBufferBytes,
     cacheSize: options.cacheBytes,
     maxFileSize: options.tableFileBytes,
-    // Entries are deleted soon.
+    // Compression is not worth its cost, because entries are deleted soon.
     compression: false,
   } as never) as BinaryLevel;
 }
 
-/** @throws {RaftError} RAFT_LOG_CORRUPT when it is older than the high-water mark */
+/** Reads the head. @throws {RaftError} RAFT_LOG_CORRUPT when it is older than the high-water mark */
 async function readHead(level: BinaryLevel, highWater: HighWaterFile, directory: string): Promise<Head> {
   const value = await level.get(headKey);
   const head = value === undefined ? initialHead : decodeHead(value, highWater.mark, directory);

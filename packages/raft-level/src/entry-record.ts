@@ -6,9 +6,9 @@ import { entryKeyBytes, putEntryKey } from "./key.ts";
 
 const types: readonly EntryType[] = ["command", "noop", "config"];
 
-/** Before the data: type, term, timestamp, and the checksum of the entry before. After it: the entry's own checksum. */
+/** A value is a header (type, term, timestamp, the previous entry's checksum), the data, and the entry's own checksum. */
 const headBytes = 21;
-const sealBytes = 4;
+const checksumBytes = 4;
 
 /** An entry's key and value. */
 export interface EntryRecord {
@@ -17,66 +17,69 @@ export interface EntryRecord {
 }
 
 /**
- * The records of entries that follow on `after`, in one piece of memory. Each repeats the checksum of the one before it
- * and has it in its own, so the last checksum vouches for all of them and their order.
+ * Encodes the entries that follow `after` into one buffer. Each record includes the previous record's checksum, so the
+ * checksums form a chain, and the last one verifies all entries and their order.
  *
- * @returns the records, and where the chain is then
+ * @returns the records, and the new end of the chain
  */
 export function encodeEntries(
   after: ChainPosition,
   entries: readonly Entry[],
 ): { records: EntryRecord[]; last: ChainPosition } {
-  const overhead = entryKeyBytes + headBytes + sealBytes;
-  const slab = new Uint8Array(entries.reduce((sum, { data }) => sum + overhead + data.length, 0));
-  const view = viewOf(slab);
+  const overhead = entryKeyBytes + headBytes + checksumBytes;
+  const buffer = new Uint8Array(entries.reduce((sum, { data }) => sum + overhead + data.length, 0));
+  const view = viewOf(buffer);
   const records: EntryRecord[] = [];
   let last = after;
   let at = 0;
   for (const { index, term, type, data, timestampMs } of entries) {
     const valueAt = at + entryKeyBytes;
-    const sealAt = valueAt + headBytes + data.length;
-    putEntryKey(slab.subarray(at, valueAt), index);
-    slab[valueAt] = types.indexOf(type);
+    const checksumAt = valueAt + headBytes + data.length;
+    putEntryKey(buffer.subarray(at, valueAt), index);
+    buffer[valueAt] = types.indexOf(type);
     putInteger(view, valueAt + 1, term);
     view.setFloat64(valueAt + 9, timestampMs);
     view.setUint32(valueAt + 17, last.crc32);
-    slab.set(data, valueAt + headBytes);
-    // Key and value are neighbours, so one pass covers both.
-    const seal = crc32(slab.subarray(at, sealAt));
-    view.setUint32(sealAt, seal);
-    records.push({ key: slab.subarray(at, valueAt), value: slab.subarray(valueAt, sealAt + sealBytes) });
-    last = { index, term, crc32: seal };
-    at = sealAt + sealBytes;
+    buffer.set(data, valueAt + headBytes);
+    // Key and value are adjacent in the buffer, so one pass covers both.
+    const checksum = crc32(buffer.subarray(at, checksumAt));
+    view.setUint32(checksumAt, checksum);
+    records.push({
+      key: buffer.subarray(at, valueAt),
+      value: buffer.subarray(valueAt, checksumAt + checksumBytes),
+    });
+    last = { index, term, crc32: checksum };
+    at = checksumAt + checksumBytes;
   }
   return { records, last };
 }
 
-/** An entry as it was read. */
+/** A decoded entry with its checksums. */
 export interface StoredEntry {
   readonly entry: Entry;
   readonly crc32: number;
-  /** Checksum of the entry before. */
+  /** The checksum of the previous entry. */
   readonly previousCrc32: number;
 }
 
-/** Reads a record. Its data is a view of `value`. @returns undefined when the checksum does not hold */
+/** Decodes a record, or returns undefined if it is corrupt. The entry's data is a view of `value`. */
 export function decodeEntry(index: number, key: Uint8Array, value: Uint8Array): StoredEntry | undefined {
-  const sealAt = value.length - sealBytes;
-  if (sealAt < headBytes) return undefined;
+  const checksumAt = value.length - checksumBytes;
+  if (checksumAt < headBytes) return undefined;
   const view = viewOf(value);
-  const seal = view.getUint32(sealAt);
+  const checksum = view.getUint32(checksumAt);
   const type = types[value[0]!];
-  if (type === undefined || seal !== crc32(value.subarray(0, sealAt), crc32(key))) return undefined;
+  if (type === undefined || checksum !== crc32(value.subarray(0, checksumAt), crc32(key))) return undefined;
   return {
     entry: {
       index,
       term: getInteger(view, 1),
       type,
-      // LevelDB's binding gives a `Buffer`, whose methods differ from those of what was appended.
-      data: new Uint8Array(value.buffer, value.byteOffset + headBytes, sealAt - headBytes),
+      // LevelDB returns a `Buffer`, whose methods behave differently from those of the `Uint8Array` that was appended.
+      data: new Uint8Array(value.buffer, value.byteOffset + headBytes, checksumAt - headBytes),
       timestampMs: view.getFloat64(9),
     },
-    crc32: seal,
+    crc32: checksum,
     previousCrc32: view.getUint32(17),
   };
 }

@@ -9,7 +9,7 @@ function codeOf(code: string, message: string): RaftErrorCode {
     case "LEVEL_CORRUPTION":
       return "RAFT_LOG_CORRUPT";
     case "LEVEL_IO_ERROR":
-      // LevelDB misses a file that another of its files names.
+      // A missing file is one that another of LevelDB's files refers to, which means corruption.
       return message.includes("No such file") ? "RAFT_LOG_CORRUPT" : "RAFT_STORAGE_FAILED";
     default:
       return "RAFT_STORAGE_FAILED";
@@ -31,7 +31,7 @@ export function failureOf(cause: unknown, path: string): RaftError {
   return new RaftError(raftCode, `${path}: ${reason}: ${message}`, { cause });
 }
 
-/** The error of a failed lock, which never means that the log is damaged. */
+/** Converts the error from locking a directory. It is never reported as log corruption. */
 export function lockFailure(cause: unknown, directory: string): RaftError {
   const { code, message } = failureOf(cause, directory);
   return new RaftError(code === "RAFT_LOG_CORRUPT" ? "RAFT_STORAGE_FAILED" : code, message, { cause });
@@ -42,12 +42,12 @@ export function isMissing(error: unknown): boolean {
   return error instanceof Error && "code" in error && error.code === "ENOENT";
 }
 
-/** The error of a damaged log. */
+/** Creates the error for a corrupt log. */
 export function corrupt(message: string, index?: number): RaftError {
   return new RaftError("RAFT_LOG_CORRUPT", message, { index });
 }
 
-/** The error of a call after `close`. */
+/** Creates the error for a call after `close`. */
 export function stopped(): RaftError {
   return new RaftError("RAFT_STOPPED", "the store is closed");
 }

@@ -12,7 +12,7 @@ export interface SinkDeps {
   readonly path: string;
   /** The path until the commit, in the same directory. */
   readonly temporaryPath: string;
-  /** Called when it is unknown whether a renamed snapshot is durable. */
+  /** Called when syncing the directory fails, so that it is unknown whether the renamed snapshot is durable. */
   readonly onUnknown: (error: RaftError) => void;
   /** Called when the sink has ended, with or without a new snapshot. */
   readonly onEnd: () => Promise<void>;
@@ -97,7 +97,7 @@ export class FileSnapshotSink implements SnapshotSink {
     await this.#deps.onEnd();
   }
 
-  /** The first failure ends the sink: a sync is never retried. */
+  /** Runs a file operation, and aborts the sink on the first failure, because a failed sync cannot be retried safely. */
   async #guard(work: (file: FileHandle) => Promise<void>): Promise<void> {
     if (this.#failure !== undefined) throw this.#failure;
     if (this.#hasEnded) throw stopped();

@@ -20,15 +20,16 @@ import { positionOfName, SnapshotFile, snapshotName } from "./snapshot-file.ts";
 export interface FileSnapshotStoreDeps {
   readonly lease: Lease;
   readonly maxSnapshots: number;
-  /** Called for each damaged snapshot that an older one replaced. */
+  /** Called for each corrupt snapshot that was skipped in favour of an older one. */
   readonly onDamage: (error: RaftError) => void;
 }
 
 /**
- * Snapshots in files, one each; see {@link SnapshotStore} for the contract.
+ * Stores each snapshot in its own file. See {@link SnapshotStore} for the contract.
  *
- * `latest` reads the newest snapshot completely. A damaged one is reported and renamed to `*.damaged`, and an older one replaces
- * it when the log still has every entry after that. Otherwise the store fails, and the member must be rebuilt from the others.
+ * `latest` verifies the whole of the newest snapshot. If it is corrupt, the store falls back to an older one, provided that
+ * the log still has every entry after it. The corrupt file is then reported and renamed to `*.damaged`. Without such a
+ * fallback the store fails, and the member must be rebuilt from the others.
  */
 export class FileSnapshotStore implements SnapshotStore {
   readonly #deps: FileSnapshotStoreDeps;

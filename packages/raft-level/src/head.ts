@@ -7,18 +7,18 @@ import { headKey } from "./key.ts";
 /** The format version that this code writes, and the newest that it reads. */
 export const formatVersion = 1;
 
-/** A log position and its checksum in the chain. */
+/** A log position with its checksum in the chain of entries (see `encodeEntries`). */
 export interface ChainPosition extends LogPosition {
   /** Checksum of that entry, which the next entry repeats; 0 for a base without an entry. */
   readonly crc32: number;
 }
 
-/** The last record of each batch. Every batch replaces it, so it is always consistent with the log. */
+/** The metadata record that ends each batch. Every batch rewrites it, so it is always consistent with the log. */
 export interface Head {
-  /** Number of the batch, from 1; 0 in new storage. */
+  /** The batch's sequence number, starting at 1. It is 0 in new storage. */
   readonly sequence: number;
   readonly base: ChainPosition;
-  /** The last entry, or the base. */
+  /** The last entry, or the base if the log is empty. */
   readonly last: ChainPosition;
   readonly hardState: HardState | undefined;
   /** Checksum of the identity record; undefined when there is none. */
@@ -39,11 +39,11 @@ export const initialHead: Head = {
 const has = { hardState: 1, vote: 2, stable: 4, joining: 8 } as const;
 const fixedBytes = 72;
 
-/** The record of a head: a version, its fields, a checksum over key and record, and the mark that ends the batch. */
+/** Encodes a head: format version, fields, a checksum over key and value, and the mark that ends the batch. */
 export function encodeHead(head: Head, mark: Uint8Array): Uint8Array {
   const vote = head.hardState?.votedFor === undefined ? undefined : encodeText(head.hardState.votedFor);
-  const sealAt = fixedBytes + (vote?.length ?? 0);
-  const bytes = new Uint8Array(sealAt + 4 + mark.length);
+  const checksumAt = fixedBytes + (vote?.length ?? 0);
+  const bytes = new Uint8Array(checksumAt + 4 + mark.length);
   const view = viewOf(bytes);
   bytes[0] = formatVersion;
   bytes[1] =
@@ -59,8 +59,8 @@ export function encodeHead(head: Head, mark: Uint8Array): Uint8Array {
   putInteger(view, 60, head.hardState?.commit ?? 0);
   view.setUint32(68, head.stableCrc32 ?? 0);
   if (vote !== undefined) bytes.set(vote, fixedBytes);
-  view.setUint32(sealAt, crc32(bytes.subarray(0, sealAt), crc32(headKey)));
-  bytes.set(mark, sealAt + 4);
+  view.setUint32(checksumAt, crc32(bytes.subarray(0, checksumAt), crc32(headKey)));
+  bytes.set(mark, checksumAt + 4);
   return bytes;
 }
 
@@ -70,9 +70,9 @@ export function encodeHead(head: Head, mark: Uint8Array): Uint8Array {
  * @throws {RaftError} RAFT_LOG_CORRUPT, RAFT_STORAGE_UNSUPPORTED
  */
 export function decodeHead(bytes: Uint8Array, mark: Uint8Array, directory: string): Head {
-  const sealAt = bytes.length - 4 - mark.length;
+  const checksumAt = bytes.length - 4 - mark.length;
   const view = viewOf(bytes);
-  if (sealAt < 1 || view.getUint32(sealAt) !== crc32(bytes.subarray(0, sealAt), crc32(headKey))) {
+  if (checksumAt < 1 || view.getUint32(checksumAt) !== crc32(bytes.subarray(0, checksumAt), crc32(headKey))) {
     throw corrupt(`${directory}: the checksum of the head is wrong`);
   }
   if (bytes[0]! > formatVersion) {

@@ -11,15 +11,15 @@ const fileName = "HIGHWATER";
 const magic = 0x4d52_4857; // MRHW
 const formatVersion = 1;
 
-/** Two slots in separate sectors, written alternately: one of them is always valid. */
+/** There are two slots in separate sectors. They are written alternately, so a torn write leaves one of them valid. */
 const slotOffsets = [0, 512] as const;
 const slotBytes = 28;
 const fileBytes = 1024;
 
-/** Bytes that end each batch. */
+/** Length of the mark that ends each batch. */
 const markBytes = 8;
 
-/** How long a write waits for later ones: each makes the next sync of the log's file system slower. */
+/** Writes are delayed and coalesced for this long, because each one slows the next sync on the log's file system. */
 const noteDelayMs = 1_000;
 
 interface Slot {
@@ -28,11 +28,12 @@ interface Slot {
 }
 
 /**
- * A file outside of LevelDB with the number of the last batch that is known to be durable: without it, a truncated log would look
- * complete. It also has the mark that ends each batch of this directory; the mark is random, so that no client can put it into an
- * entry.
+ * A file outside LevelDB that records the sequence number of the last batch known to be durable. Without it, a truncated
+ * log would look complete. It also holds the mark that ends each batch of this directory. The mark is random, so that no
+ * client can forge it inside an entry.
  *
- * The number is written within a second after its batch is durable, so it may be behind, never ahead. Only {@link sync} syncs it.
+ * The number is written within a second after its batch is durable, so it may lag but is never ahead. Only {@link sync}
+ * syncs the file.
  */
 export class HighWaterFile {
   /** The mark that ends each batch. Its bytes are never zero, nor one flipped bit away from zero. */
@@ -56,7 +57,7 @@ export class HighWaterFile {
   /**
    * Opens the file of a directory, or creates and syncs it.
    *
-   * @param mayBeNew - whether the directory has no log either
+   * @param mayBeNew - whether a missing file may be created, which is only safe if the directory has no log either
    * @param onFailure - called when a write fails
    * @throws {RaftError} RAFT_LOG_CORRUPT, RAFT_STORAGE_UNSUPPORTED, or an error of the file system
    */
@@ -87,10 +88,10 @@ export class HighWaterFile {
     return this.#sequence;
   }
 
-  /** Schedules a write of the number; only the last of several is written. */
+  /** Schedules a write of the sequence number. Several calls within the delay result in one write. */
   note(sequence: number): void {
     this.#sequence = sequence;
-    // It does not keep the process alive.
+    // The timer does not keep the process alive.
     this.#timer ??= setTimeout(() => {
       this.#write().catch(this.#onFailure);
     }, noteDelayMs).unref();
@@ -116,7 +117,7 @@ export class HighWaterFile {
     await this.#file.datasync();
   }
 
-  /** Closes the file without a pending write. */
+  /** Closes the file, and cancels a scheduled write. */
   async close(): Promise<void> {
     clearTimeout(this.#timer);
     // The caller of the write has received the error.

@@ -1,6 +1,6 @@
 /**
- * Storage for `@mon/raft` on a disk: log, hard state and identity in LevelDB, snapshots in files. What cannot be trusted is
- * refused with a `RaftError`, never repaired in silence.
+ * Disk storage for `@mon/raft`. The log, hard state and identity are in LevelDB, and snapshots are in files. Corruption is
+ * reported as a `RaftError` and never repaired silently.
  *
  * @packageDocumentation
  */

@@ -21,7 +21,7 @@ export function entryKey(index: number): Uint8Array {
   return key;
 }
 
-/** The index of an entry's key; undefined when the key is none. */
+/** Returns the index in an entry's key, or undefined for any other key. */
 export function indexOfKey(key: Uint8Array): number | undefined {
   return key.length === entryKeyBytes && key[0] === entrySpace ? getInteger(viewOf(key), 1) : undefined;
 }

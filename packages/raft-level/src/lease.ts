@@ -60,7 +60,7 @@ export class Lease {
     }
   }
 
-  /** Whether it has ended. */
+  /** Whether {@link end} has been called. */
   get isClosed(): boolean {
     return this.#isClosed;
   }

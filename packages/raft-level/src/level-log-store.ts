@@ -20,9 +20,9 @@ import { decodeStored, scanLog } from "./log-scan.ts";
 
 /** Counters of a log since it was opened. */
 export interface LogStats {
-  /** Entries that opening read and verified, including those below the base after a crash. */
+  /** Entries read while opening, including compacted ones that had not been deleted before a crash. */
   readonly openedEntries: number;
-  /** Bytes of LevelDB's files that opening verified before LevelDB saw them. */
+  /** Bytes of LevelDB's files that were verified before LevelDB opened them. */
   readonly openedFileBytes: number;
   /** Bytes of an incomplete last batch, which was dropped. */
   readonly tornBytes: number;
@@ -30,11 +30,11 @@ export interface LogStats {
   readonly appendedEntries: number;
   /** Entries that were read after opening. */
   readonly readEntries: number;
-  /** Entries that were compacted and whose keys are deleted. */
+  /** Compacted entries whose keys have been deleted. */
   readonly sweptEntries: number;
 }
 
-/** Keys that one batch of a sweep deletes: few enough not to delay an append. */
+/** Keys deleted per batch in the background sweep after a compaction. It is small enough not to delay appends. */
 const sweepKeys = 2_048;
 
 /**
@@ -98,7 +98,7 @@ export class LevelLogStore implements LogStore {
         () =>
           `the hard state (commit ${hardState.commit}, term ${hardState.term}) does not fit a log that ends at entry ${last.index} of term ${last.term}`,
       );
-      // Otherwise old entries after the new last one would look like part of the log.
+      // Delete old entries beyond the new end, which would otherwise look like part of the log.
       const dropFrom = reset === undefined ? last.index + 1 : this.#floor;
       for (let index = dropFrom; index <= head.last.index; index++) batch.del(entryKey(index));
       for (const { key, value } of records) batch.put(key, value);
@@ -190,7 +190,7 @@ export class LevelLogStore implements LogStore {
     this.#sweep(database);
   }
 
-  /** Deletes the keys up to the base, unless that is in progress. */
+  /** Starts deleting the keys up to the base in the background, unless a sweep is already running. */
   #sweep(database: Database): void {
     this.#sweeping ??= this.#sweepAll(database).finally(() => {
       this.#sweeping = undefined;
@@ -210,7 +210,7 @@ export class LevelLogStore implements LogStore {
           return head;
         })
         .then(() => database.reclaim({ gte: entryKey(0), lt: entryKey(this.#floor) }))
-        // The failure has ended the database, so the next append throws it.
+        // A failure has disabled the database, so the next append reports it.
         .then(
           () => true,
           () => false,
@@ -234,7 +234,7 @@ export class LevelLogStore implements LogStore {
   }
 }
 
-/** The chain position before an entry, which is at most one beyond the end; the end when there is no entry. */
+/** Returns the chain position just before `entry`, or the end of the log if there is no entry. `entry` must not leave a gap. */
 async function positionBefore(
   database: Database,
   { base, last }: Head,
@@ -249,7 +249,7 @@ async function positionBefore(
   return await positionAt(database, base, entry.index - 1);
 }
 
-/** The chain position of an index from the base on. */
+/** Returns the chain position at `index`, which must not be below the base. */
 async function positionAt(database: Database, base: ChainPosition, index: LogIndex): Promise<ChainPosition> {
   if (index === base.index) return base;
   const key = entryKey(index);

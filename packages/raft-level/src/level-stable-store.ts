@@ -6,10 +6,10 @@ import { stableKey } from "./key.ts";
 import type { Lease } from "./lease.ts";
 
 /**
- * The identity of a node, in the same LevelDB as its log, so that both are lost together. See {@link StableStore} for the
- * contract.
+ * Stores a node's identity in the same LevelDB as its log, so that neither can be lost without the other. See
+ * {@link StableStore} for the contract.
  *
- * The record is JSON; its checksum is in the head, as of the batch that wrote it.
+ * The record is JSON. Its checksum is stored in the head by the same batch.
  */
 export class LevelStableStore implements StableStore {
   readonly #lease: Lease;
@@ -26,7 +26,7 @@ export class LevelStableStore implements StableStore {
     if (record === undefined || crc32(record) !== stableCrc32) {
       throw corrupt(`${database.directory}: the checksum of the identity is wrong`);
     }
-    // The checksum is valid, so `save` wrote this, possibly that of version 0.1.0, which stored only incarnations.
+    // The checksum is valid, so `save` wrote this record. Version 0.1.0 stored only an incarnation number for each peer.
     const state = JSON.parse(decodeText(record)) as StableState;
     const peers = Object.entries<MetPeer | number>(state.peers).map(([nodeId, met]) => [
       nodeId,

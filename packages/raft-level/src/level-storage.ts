@@ -10,9 +10,9 @@ import { type LevelStorageOptions, resolveOptions } from "./options.ts";
 
 /** Options and callbacks of storage. */
 export interface LevelStorageDeps {
-  /** Created with its parents when it is missing. Only one `LevelStorage` of one process can have it open. */
+  /** The storage directory. It and its parents are created if missing. Only one `LevelStorage` can have it open at a time. */
   readonly directory: string;
-  /** Called for each damaged snapshot that an older one replaced. */
+  /** Called for each corrupt snapshot that was skipped in favour of an older one. */
   readonly onDamage?: (error: RaftError) => void;
   readonly options?: LevelStorageOptions;
 }

@@ -8,7 +8,7 @@ import { entryKey, indexOfKey } from "./key.ts";
 /** The result of a complete scan. */
 export interface LogScan {
   readonly state: LogState;
-  /** The lowest index that has a key, or the one after the end. */
+  /** The lowest index that has a key, or the last index + 1 if there is none. */
   readonly floor: LogIndex;
   readonly entriesRead: number;
 }
@@ -43,7 +43,7 @@ export async function scanLog(
       if (index === undefined) throw corrupt(`${database.directory}: an entry has an invalid key`);
       floor ??= index;
       entriesRead++;
-      // A crash after a compaction left this key.
+      // This compacted entry had not been deleted yet when the storage was closed or crashed.
       if (index <= base.index) continue;
       const { entry, crc32 } = decodeStored(at.index + 1, key, value, at.crc32);
       if (entry.term < at.term) {

@@ -1,23 +1,23 @@
 /** Limits of the storage. All sizes in bytes. */
 export interface LevelStorageOptions {
   /**
-   * The largest `data` of an entry, 16 MiB; an append with a larger one fails with RAFT_PROPOSAL_TOO_LARGE. Must be at least
-   * the node's own `maxEntryBytes`; it keeps a mistake from filling the disk.
+   * Maximum size of an entry's `data`. Default 16 MiB. Appending a larger entry fails with RAFT_PROPOSAL_TOO_LARGE, which
+   * keeps a bug from filling the disk. It must be at least the node's own `maxEntryBytes`.
    */
   readonly maxEntryBytes?: number;
   /**
-   * Number of snapshots, 3; a new one replaces the oldest. An older one helps only when the newest is
-   * damaged and the log still reaches back to it.
+   * Number of snapshots to keep. Default 3. An older snapshot is useful only if the newest is corrupt and the log still
+   * reaches back to it.
    */
   readonly maxSnapshots?: number;
   /**
-   * LevelDB's log and memory table, 16 MiB; up to two of them are in memory, and opening replays them. Low values make
-   * it write tables often.
+   * Size of LevelDB's write-ahead log and memtable. Default 16 MiB. Up to two memtables are in memory, and opening replays
+   * their logs. Low values cause frequent table writes.
    */
   readonly writeBufferBytes?: number;
-  /** LevelDB's block cache, 4 MiB; entries are read rarely and in order. */
+  /** Size of LevelDB's block cache. Default 4 MiB, which is enough because entries are read rarely and sequentially. */
   readonly cacheBytes?: number;
-  /** LevelDB's table files, 4 MiB each. */
+  /** Size of each LevelDB table file. Default 4 MiB. */
   readonly tableFileBytes?: number;
 }
 
@@ -44,7 +44,7 @@ const ranges: Readonly<Record<keyof LevelStorageOptions, readonly [number, numbe
 export function resolveOptions(options: LevelStorageOptions = {}): Required<LevelStorageOptions> {
   const resolved = { ...defaults, ...options };
   for (const [name, [min, max]] of Object.entries(ranges)) {
-    // Object.entries loses the type of the names.
+    // The cast restores the key type that Object.entries loses.
     const value = resolved[name as keyof typeof ranges];
     if (Number.isInteger(value) && value >= min && value <= max) continue;
     throw new RangeError(`expected ${name} to be an integer from ${min} to ${max}, got ${value}`);

@@ -13,18 +13,21 @@ import { getInteger, putInteger, viewOf } from "./bytes.ts";
 const magic = 0x4d52_534e; // MRSN
 const formatVersion = 1;
 
-/** Magic, version, bytes of the membership, index, term, index of the membership; then the membership and a checksum. */
+/**
+ * The fixed header holds magic, version, membership length, index, term and membership index. The membership and a checksum
+ * follow.
+ */
 const fixedHeadBytes = 36;
-const sealBytes = 4;
-/** Bytes of the snapshot, their checksum, and a checksum of these and the head's. */
+const checksumBytes = 4;
+/** The footer holds the content's length and checksum, and a checksum over these that continues the header's. */
 const tailBytes = 16;
-/** More than a membership of thousands needs. */
+/** Limit on the encoded membership. It is enough for thousands of members. */
 const maxConfBytes = 16 * 1024 * 1024;
 
 /** Bytes per read and write. */
 export const pieceBytes: number = 256 * 1024;
 
-/** The file name of a snapshot; names sort like positions. */
+/** Returns the file name of a snapshot. Names sort in log order. */
 export function snapshotName({ index, term }: LogPosition): string {
   return `${String(index).padStart(16, "0")}-${String(term).padStart(16, "0")}.snapshot`;
 }
@@ -35,11 +38,11 @@ export function positionOfName(name: string): LogPosition | undefined {
   return match === null ? undefined : { index: Number(match[1]), term: Number(match[2]) };
 }
 
-/** The record before the content of a snapshot. */
+/** Encodes the header that precedes a snapshot's content. */
 export function encodeSnapshotHead({ index, term, conf, confIndex }: SnapshotPoint): Buffer {
   const confBytes = encodeConfState(conf);
-  const sealAt = fixedHeadBytes + confBytes.length;
-  const bytes = Buffer.alloc(sealAt + sealBytes);
+  const checksumAt = fixedHeadBytes + confBytes.length;
+  const bytes = Buffer.alloc(checksumAt + checksumBytes);
   const view = viewOf(bytes);
   view.setUint32(0, magic);
   view.setUint32(4, formatVersion);
@@ -48,17 +51,17 @@ export function encodeSnapshotHead({ index, term, conf, confIndex }: SnapshotPoi
   putInteger(view, 20, term);
   putInteger(view, 28, confIndex);
   bytes.set(confBytes, fixedHeadBytes);
-  view.setUint32(sealAt, crc32(bytes.subarray(0, sealAt)));
+  view.setUint32(checksumAt, crc32(bytes.subarray(0, checksumAt)));
   return bytes;
 }
 
-/** The record after the content. */
+/** Encodes the footer that follows the content. */
 export function encodeSnapshotTail(head: Buffer, sizeBytes: number, checksum: number): Buffer {
   const bytes = Buffer.alloc(tailBytes);
   const view = viewOf(bytes);
   putInteger(view, 0, sizeBytes);
   view.setUint32(8, checksum);
-  view.setUint32(12, crc32(bytes.subarray(0, 12), head.readUInt32BE(head.length - sealBytes)));
+  view.setUint32(12, crc32(bytes.subarray(0, 12), head.readUInt32BE(head.length - checksumBytes)));
   return bytes;
 }
 
@@ -87,12 +90,12 @@ export class SnapshotFile {
       const { size } = await file.stat();
       const fixed = await readAt(file, 0, Math.min(fixedHeadBytes, size));
       const confBytes = size < fixedHeadBytes ? Number.POSITIVE_INFINITY : fixed.readUInt32BE(8);
-      const start = fixedHeadBytes + confBytes + sealBytes;
+      const start = fixedHeadBytes + confBytes + checksumBytes;
       if (confBytes > maxConfBytes || start + tailBytes > size || fixed.readUInt32BE(0) !== magic) {
         throw damaged(path, position, "the file does not begin as a snapshot");
       }
       const head = await readAt(file, 0, start);
-      if (crc32(head.subarray(0, start - sealBytes)) !== head.readUInt32BE(start - sealBytes)) {
+      if (crc32(head.subarray(0, start - checksumBytes)) !== head.readUInt32BE(start - checksumBytes)) {
         throw damaged(path, position, "the checksum of the head is wrong");
       }
       const version = head.readUInt32BE(4);
@@ -117,7 +120,7 @@ export class SnapshotFile {
       const meta: SnapshotMeta = {
         index: getInteger(view, 12),
         term: getInteger(view, 20),
-        conf: decodeConfState(head.subarray(fixedHeadBytes, start - sealBytes)),
+        conf: decodeConfState(head.subarray(fixedHeadBytes, start - checksumBytes)),
         confIndex: getInteger(view, 28),
         sizeBytes,
         crc32: checksum,
@@ -132,7 +135,10 @@ export class SnapshotFile {
     }
   }
 
-  /** The content, in pieces that the reader may keep. @throws {RaftError} RAFT_SNAPSHOT_CORRUPT at the end */
+  /**
+   * Yields the content in chunks that the caller may keep. @throws {RaftError} RAFT_SNAPSHOT_CORRUPT, possibly after the
+   * last chunk
+   */
   async *pieces(): AsyncGenerator<Uint8Array> {
     let checksum = 0;
     for (let at = 0; at < this.meta.sizeBytes; ) {
@@ -156,7 +162,7 @@ export class SnapshotFile {
   }
 }
 
-/** Reads up to the end of the file. */
+/** Reads `bytes` bytes at a position, or fewer at the end of the file. */
 async function readAt(file: FileHandle, position: number, bytes: number): Promise<Buffer> {
   const { buffer, bytesRead } = await file.read({ buffer: Buffer.allocUnsafeSlow(bytes), position });
   return buffer.subarray(0, bytesRead);

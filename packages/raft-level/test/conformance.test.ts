@@ -2,7 +2,7 @@ import { logStoreConformance, snapshotStoreConformance, stableStoreConformance }
 import type { LevelStorage } from "@mon/raft-level";
 import { storageAt, temporaryDirectory } from "./directory.ts";
 
-/** Makes stores, and others over the directories of those. */
+/** A conformance fixture that creates stores and reopens them in the same directory. */
 function fixture<Store extends object>(pick: (storage: LevelStorage) => Store) {
   const directories = new Map<object, string>();
   const over = async (directory: string): Promise<Store> => {

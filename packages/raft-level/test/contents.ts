@@ -16,7 +16,7 @@ export const conf: ConfState = {
   learnersNext: [],
 };
 
-/** An entry; every tenth one is a membership. Its data is never the same and has no zero byte. */
+/** Returns an entry. Every tenth one is a membership change. The data is unique and has no zero byte. */
 export function entry(index: number, term = 1, dataBytes = 40): Entry {
   const data =
     index % 10 === 0
@@ -25,7 +25,7 @@ export function entry(index: number, term = 1, dataBytes = 40): Entry {
   return { index, term, type: index % 10 === 0 ? "config" : "command", data, timestampMs: 1_700_000_000_000 };
 }
 
-/** Entries from one index up to another, that included. */
+/** Returns the entries from `from` to `to`, inclusive. */
 export function entries(from: number, to: number, term = 1, dataBytes = 40): Entry[] {
   return Array.from({ length: to - from + 1 }, (_, i) => entry(from + i, term, dataBytes));
 }
@@ -43,7 +43,7 @@ export async function append(
   await log.append({ hardState: state, reset: undefined, entries: list });
 }
 
-/** Everything that a log holds, comparable. */
+/** The whole contents of a log, for comparison. */
 export interface Contents {
   readonly state: LogState;
   readonly entries: readonly Entry[];

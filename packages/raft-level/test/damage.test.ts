@@ -8,7 +8,7 @@ import { copyOf, filesOf, flip, storageAt, temporaryDirectory } from "./director
 const isFull = process.env.MON_TEST === "full";
 const identity = { nodeId: "a", clusterId: "c", incarnation: 7 };
 
-/** A directory with every kind of file: tables, a log, snapshots. As after a kill; what was noted is behind. */
+/** Creates a directory with tables, a log and snapshots, as after a kill: its high-water mark lags behind. */
 async function filled(): Promise<string> {
   const directory = await temporaryDirectory();
   const storage = storageAt(directory, { writeBufferBytes: 65_536 });
@@ -28,7 +28,7 @@ async function filled(): Promise<string> {
   return await copyOf(directory);
 }
 
-/** Everything that there is in a directory, by opening it. */
+/** Opens a directory and returns all its contents. */
 async function allOf(directory: string): Promise<unknown> {
   const storage = storageAt(directory);
   try {
@@ -39,7 +39,7 @@ async function allOf(directory: string): Promise<unknown> {
   }
 }
 
-/** What becomes of a directory one of whose files has another bit: all there is, or the code of the refusal. */
+/** Flips one bit in a copy of the directory and opens it. Returns whether the contents were complete, or the error code. */
 async function outcomeOf(directory: string, path: string, at: number, whole: unknown): Promise<string> {
   const copy = await copyOf(directory);
   await flip(path.replace(directory, copy), at);
@@ -49,7 +49,7 @@ async function outcomeOf(directory: string, path: string, at: number, whole: unk
     found = await allOf(copy);
   } catch (error) {
     expect(error).toBeInstanceOf(RaftError);
-    // Noticed before LevelDB could make anything of it.
+    // The corruption was detected before LevelDB could modify any file.
     expect(await filesOf(copy, /log\//)).toEqual(names);
     return (error as RaftError).code;
   }
@@ -57,7 +57,7 @@ async function outcomeOf(directory: string, path: string, at: number, whole: unk
   return "whole";
 }
 
-/** Some positions of a file, its ends among them. */
+/** Returns evenly spaced offsets in a file, including both ends. */
 function sample(size: number, count: number): number[] {
   const step = Math.max(1, Math.floor(size / count));
   const positions = Array.from({ length: Math.ceil(size / step) }, (_, i) => i * step);

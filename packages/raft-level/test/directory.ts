@@ -5,10 +5,10 @@ import { join } from "node:path";
 import { LevelStorage, type LevelStorageOptions } from "@mon/raft-level";
 import { onTestFinished } from "vitest";
 
-/** Memory where the system offers it as a file system; for tests that open many stores and care for no disk. */
+/** A tmpfs if there is one, for tests that open many stores and do not need a real disk. */
 const memory = existsSync("/dev/shm") ? "/dev/shm" : tmpdir();
 
-/** A directory that goes with the test. */
+/** Creates a directory that is removed when the test ends. */
 export async function temporaryDirectory(): Promise<string> {
   const directory = await mkdtemp(join(memory, "mon-raft-level-"));
   onTestFinished(() => rm(directory, { recursive: true, force: true }));
@@ -23,8 +23,8 @@ export function storageAt(directory: string, options: LevelStorageOptions = {}):
 }
 
 /**
- * What a power cut or kill would leave now: a copy of the files, without closing anything. LevelDB may go on meanwhile: a copy
- * during which files came or went is of no one moment, and is made again.
+ * Simulates a kill or power loss by copying the files without closing anything. LevelDB may keep working meanwhile, so the
+ * copy is repeated if files appeared or disappeared during it.
  */
 export async function copyOf(directory: string): Promise<string> {
   for (;;) {

@@ -1,6 +1,6 @@
 /**
- * A process that appends until it is killed. Prints, after each append is acknowledged, a line of what then holds: term, vote,
- * last index and base. Compacts, overwrites ends and saves its identity now and then, all at once with appends.
+ * A process that appends until it is killed. After each acknowledged append, it prints a line with the term, vote, last
+ * index and base. Concurrently, it occasionally compacts, overwrites the end of the log and saves its identity.
  */
 import { writeSync } from "node:fs";
 import { LevelStorage } from "@mon/raft-level";

@@ -8,14 +8,14 @@ import { copyOf, storageAt, temporaryDirectory } from "./directory.ts";
 const child = fileURLToPath(new URL("kill-child.ts", import.meta.url));
 const kills = process.env.MON_TEST === "full" ? 30 : 3;
 
-/** What a line of the child's ledger says. */
+/** One line of the child's output. */
 interface Acknowledged {
   readonly term: number;
   readonly lastIndex: number;
   readonly base: number;
 }
 
-/** Lets a process append until it has acknowledged so many batches, kills it, and gives the last that it acknowledged. */
+/** Runs the child until it has acknowledged `batches` batches, kills it, and returns its last acknowledgement. */
 async function appendAndKill(directory: string, batches: number): Promise<Acknowledged> {
   const writer = spawn(process.execPath, ["--conditions=@mon/source", child, directory], {
     stdio: ["ignore", "pipe", "inherit"],
@@ -28,7 +28,7 @@ async function appendAndKill(directory: string, batches: number): Promise<Acknow
   }
   if (writer.exitCode === null && writer.signalCode === null) await once(writer, "exit");
   expect(writer.signalCode).toBe("SIGKILL");
-  // A line without a break may be half a line.
+  // Text after the last newline may be an incomplete line.
   return JSON.parse(ledger.slice(0, ledger.lastIndexOf("\n")).split("\n").at(-1)!) as Acknowledged;
 }
 

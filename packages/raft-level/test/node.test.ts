@@ -79,9 +79,9 @@ it("carries a cluster through snapshots, a member that missed many, and a restar
     const members = await Promise.all(voters.map((id) => startMember(id, directory, network)));
     const [a, b, c] = members as [Member, Member, Member];
     expect(await a.node.read(() => [...a.fsm.list])).toEqual(expected);
-    // The third misses what comes now, and gets a snapshot for it.
+    // The third member misses the following entries, and must catch up from a snapshot.
     await c.node.stop();
-    // If it led, the others have to elect first.
+    // If it was the leader, the others must hold an election first.
     for (const { node } of [a, b]) await node.read(() => undefined);
     for (let i = 0; i < 150; i += 10) {
       const numbers = Array.from({ length: 10 }, (_, k) => round * 1_000 + i + k);
@@ -125,7 +125,7 @@ it("refuses to start when the newest is damaged or gone, and the log does not re
   for (const code of ["RAFT_SNAPSHOT_CORRUPT", "RAFT_SNAPSHOT_MISSING"]) {
     const directory = await temporaryDirectory();
     await filled(directory, sizes);
-    // With nothing of the log before it, the one before would be of no use and is not kept.
+    // The log does not reach back to the older snapshot, so that one was deleted.
     const [only, ...rest] = await filesOf(directory, /\.snapshot$/);
     expect(rest).toEqual([]);
     await (code === "RAFT_SNAPSHOT_MISSING" ? rename(only!, `${only}.away`) : flip(only!, 99));

@@ -13,7 +13,7 @@ import { copyOf, filesOf, flip, storageAt, temporaryDirectory } from "./director
 
 const run = promisify(execFile);
 
-/** LevelDB itself, below the storage. */
+/** Opens the underlying LevelDB directly. */
 async function withLevel(
   directory: string,
   work: (level: Level<Buffer, Buffer>) => Promise<void>,
@@ -125,7 +125,7 @@ it("refuses a head, a high-water note and a snapshot of a newer release", async 
     head.writeUInt32BE(crc32(head.subarray(0, sealAt), crc32("h")), sealAt);
     await level.put(Buffer.from("h"), head, { sync: true });
   });
-  // LevelDB may have put something after the head that does not end as a batch does; it is sound all the same.
+  // LevelDB's log may now end without the batch mark. That must not be mistaken for corruption.
   await expect(storageAt(newHead).log.open()).rejects.toMatchObject(unsupported);
 
   const newNote = await copyOf(directory);
@@ -189,7 +189,7 @@ it("never lets term and vote go back, neither by an append nor over a restart", 
     const copy = storageAt(await copyOf(directory));
     expect((await copy.log.open()).hardState).toEqual(hardState(3, "b", 1));
     await expect(append(copy.log, [], state)).rejects.toMatchObject({ code: "RAFT_INVARIANT" });
-    // What was refused ends the store, as every failure does.
+    // Like any failure, the rejected append disables the store.
     await expect(append(copy.log, [], hardState(4))).rejects.toMatchObject({ code: "RAFT_INVARIANT" });
   }
 });
@@ -249,7 +249,7 @@ it("gives the space of what was compacted back, so that the next start does not 
   await storage.close();
   const again = storageAt(directory, options);
   await again.log.open();
-  // Of 18 MB at most four tables, and what LevelDB has not sorted in yet.
+  // Of the 18 MB written, at most four tables remain, plus what LevelDB has not compacted yet.
   expect(again.log.stats.openedFileBytes).toBeLessThan(6_000_000);
 });
 
@@ -329,7 +329,7 @@ it("takes over whom a node had met when only their incarnations were kept", asyn
   const directory = await temporaryDirectory();
   const identity = { nodeId: "a", clusterId: "c", incarnation: 1 };
   const storage = storageAt(directory);
-  // What the first version wrote.
+  // This is the format of version 0.1.0.
   await storage.stable.save({ identity, peers: { b: 7 as never } });
   expect(await storage.stable.load()).toEqual({ identity, peers: { b: { incarnation: 7, confIndex: 0 } } });
   await storage.close();

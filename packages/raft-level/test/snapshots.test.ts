@@ -93,7 +93,7 @@ it("refuses when the newest snapshot is damaged or gone and the log does not rea
   await expect(storageAt(directory).snapshots.latest()).rejects.toMatchObject({
     code: "RAFT_SNAPSHOT_CORRUPT",
   });
-  // Nothing is set aside when there is nothing to stand in for it.
+  // A corrupt snapshot is not renamed when there is no older one to fall back to.
   expect(await filesOf(directory, /\.damaged$/)).toEqual([]);
   await rm(newest!.replace(directory, gone));
   await expect(storageAt(gone).snapshots.latest()).rejects.toMatchObject({ code: "RAFT_SNAPSHOT_MISSING" });
@@ -159,7 +159,7 @@ it("refuses everything once it is not known whether a snapshot that has its name
   let syncs = 0;
   vi.spyOn(prototype, "sync").mockImplementation(function (this: unknown) {
     syncs++;
-    // The first is of the file, the second of its directory.
+    // The first sync is for the file, and the second for its directory.
     return syncs === 2
       ? Promise.reject(Object.assign(new Error("EIO: i/o error"), { code: "EIO" }))
       : real.call(this);

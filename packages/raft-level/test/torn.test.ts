@@ -4,7 +4,7 @@ import { expect, it } from "vitest";
 import { append, type Contents, contentsOf, entries, hardState } from "./contents.ts";
 import { copyOf, filesOf, storageAt, temporaryDirectory } from "./directory.ts";
 
-/** A directory as it is after a last batch that was not acknowledged, and where that batch is in LevelDB's log. */
+/** A directory whose last batch was not acknowledged, and the position of that batch in LevelDB's log. */
 interface Interrupted {
   readonly directory: string;
   readonly log: string;
@@ -14,7 +14,7 @@ interface Interrupted {
   readonly after: Contents;
 }
 
-/** The last batch overwrites entries 12 to 20, and so has all that a batch can have. */
+/** The last batch overwrites entries 12 to 20, so that it contains every kind of operation. */
 async function interrupted(dataBytes: number): Promise<Interrupted> {
   const directory = await temporaryDirectory();
   const { log } = storageAt(directory);
@@ -27,7 +27,7 @@ async function interrupted(dataBytes: number): Promise<Interrupted> {
   await append(log, entries(12, 13, 2, dataBytes), hardState(2, "b", 11));
   const to = (await stat(path!)).size;
   const later = await copyOf(directory);
-  // What is noted of a batch is noted after it.
+  // The high-water mark is written after its batch, so at the crash it still has its earlier value.
   await copyFile(join(earlier, "HIGHWATER"), join(later, "HIGHWATER"));
   const before = await contentsOf(storageAt(earlier));
   const after = await contentsOf(storageAt(await copyOf(later)));
@@ -36,7 +36,7 @@ async function interrupted(dataBytes: number): Promise<Interrupted> {
   return { directory: later, log: path!.slice(directory.length), from, to, before, after };
 }
 
-/** Opens the directory with another log, and with the log that LevelDB makes of it. */
+/** Opens a copy of the directory with `bytes` as LevelDB's log, then reopens it after LevelDB's recovery. */
 async function reopened(directory: string, log: string, bytes: Uint8Array): Promise<Contents> {
   const copy = await copyOf(directory);
   await writeFile(join(copy, log), bytes);
@@ -90,7 +90,7 @@ it("refuses a batch that was acknowledged and noted, and is torn", async () => {
   const copy = await copyOf(directory);
   const storage = storageAt(copy);
   await storage.log.open();
-  // Closing notes the last batch.
+  // Closing writes the last batch's number to the high-water file.
   await storage.close();
   const whole = await readFile(join(directory, log));
   await copyFile(join(copy, "HIGHWATER"), join(directory, "HIGHWATER"));
