@@ -254,7 +254,7 @@ describe("a stream", { timeout }, () => {
     }, waiting);
     const line = {
       role: "agent",
-      reason: "this caller may report for hosts that fit web-*, and not for db-1",
+      reason: "this caller may report for hosts that match web-*, and not for db-1",
     };
     expect(noted).toMatchObject([
       { operation: "mon.v1.MonitorService/Push", ...line },

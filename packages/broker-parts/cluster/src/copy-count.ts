@@ -5,7 +5,7 @@ import type { RingState } from "./state/cluster-state.ts";
 export interface CopyCount {
   /** Copies that each report should have: the replication factor, or one for each member when they are fewer. */
   readonly wanted: number;
-  /** Copies of the reports that have the fewest. */
+  /** The smallest number of available copies of any key. */
   readonly least: number;
   /** The share of the key space, from 0 to 1, that has fewer than wanted. */
   readonly missingShare: number;
@@ -15,7 +15,7 @@ export interface CopyCount {
 type Owners = readonly { readonly ids: readonly string[]; readonly share: number }[];
 
 const keySpace = 2 ** 32;
-/** The same ring is asked for repeatedly. */
+/** Caches the owners of each ring, because the same ring is counted repeatedly. */
 const known = new WeakMap<RingState, Owners>();
 
 /**

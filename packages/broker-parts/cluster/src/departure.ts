@@ -9,7 +9,7 @@ export interface DepartureSituation {
   readonly nodeId: string;
   /** Whether it has a vote in Raft, also in a membership that is joint or not committed yet. */
   readonly isVoter: boolean;
-  /** Whether it has been silent for long enough to be taken for dead. */
+  /** Whether it has been silent for long enough to be considered dead. */
   readonly isSilent: boolean;
 }
 
@@ -43,14 +43,14 @@ export interface RemovalRequest {
 }
 
 /**
- * The commands, in order, that bring the removal of a dead broker, or of one without a share, a step further. The caller repeats the
- * request when the member has left. The cluster refuses the commands for a broker that answers and has a share.
+ * Returns the commands for the next step in removing a broker that is dead or has no share. The caller repeats the request once
+ * the member has left. The cluster refuses these commands for a broker that is alive and has a share.
  */
 export function removalCommands(
   { state, nodeId, isVoter, isSilent }: DepartureSituation,
   { mayReturn, atMs }: RemovalRequest,
 ): ClusterCommand[] {
-  // Until all brokers know how to keep one out, it is only forgotten.
+  // `expel` needs command version 2. Before that the broker is only removed, and nothing keeps it from joining again.
   const kind = mayReturn ? "evict" : agreedCommandVersion(state) < 2 ? "remove" : "expel";
   const removal: ClusterCommand = { kind, nodeId, atMs };
   // The failure detector marks at most a third of the members as down, so an operator's request marks the member itself.
@@ -71,7 +71,7 @@ export function removalCommands(
   }
 }
 
-/** Reports in the name of a member that it holds no data of earlier rings any more, because its disk is gone. */
+/** Proposes `cleared` on behalf of a member whose disk is gone, for every past ring that still waits for it. */
 function clearCommands({ past }: ClusterState, nodeId: string, atMs: number): ClusterCommand[] {
   return past
     .filter(({ uncleared }) => uncleared.includes(nodeId))

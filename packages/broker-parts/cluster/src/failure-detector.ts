@@ -2,19 +2,19 @@ import { backoffMs } from "@mon/base";
 
 /** Options of a {@link FailureDetector}. All times in milliseconds. */
 export interface FailureDetectorOptions {
-  /** How often peers are pinged, 500. */
+  /** How often peers are pinged. Default 500. */
   readonly heartbeatMs: number;
-  /** Heartbeats that may be missing before a peer is suspect, 3. */
+  /** Missed heartbeats after which a peer is suspect. Default 3. */
   readonly missedMax: number;
-  /** Silence after which a peer is down, 10,000, so that a pause of 5 s does not change the ring. */
+  /** Silence after which a peer is down. Default 10,000, so that a pause of 5 s does not change the ring. */
   readonly downAfterMs: number;
-  /** How long a peer that was down must answer without a gap to be alive, 5,000; doubled with each recent failure. */
+  /** How long a down peer must respond without a gap to count as alive. Default 5,000, doubled for each recent failure. */
   readonly steadyMs: number;
-  /** The longest that {@link steadyMs} becomes, 60,000. */
+  /** The upper limit for the doubling of {@link steadyMs}. Default 60,000. */
   readonly steadyMsMax: number;
-  /** How long a failure counts as recent, 600,000. */
+  /** How long a failure counts as recent. Default 600,000. */
   readonly flapMemoryMs: number;
-  /** How far this clock may be from the median of the peers', 30,000. */
+  /** The maximum difference between this clock and the median of the peers' clocks. Default 30,000. */
   readonly skewMsMax: number;
 }
 
@@ -30,7 +30,8 @@ export const defaultFailureDetectorOptions: FailureDetectorOptions = Object.free
 });
 
 /**
- * Whether a peer has been silent for long enough to be taken for dead. Unlike the health `down`, this can hold for any number of peers.
+ * Whether a peer has been silent for long enough to be considered dead. Unlike `down`, this is not limited to a third of the
+ * peers.
  *
  * @param silentMs - undefined for a broker that is not watched
  */
@@ -41,9 +42,9 @@ export function isLongSilence(silentMs: number | undefined): boolean {
 /** The health of a peer. */
 export type PeerHealth =
   | "alive"
-  /** It has been silent for {@link FailureDetectorOptions.missedMax} heartbeats: others are preferred. */
+  /** It has missed {@link FailureDetectorOptions.missedMax} heartbeats, so other members are preferred. */
   | "suspect"
-  /** It has been silent for long: the cluster may give its share to others. */
+  /** It has been silent for {@link FailureDetectorOptions.downAfterMs}, so the cluster may give its share to others. */
   | "down";
 
 /** A change of a peer's health. */
@@ -59,21 +60,25 @@ interface Peer {
   heardMs: number;
   /** Since when it has answered without a gap. */
   steadySinceMs: number;
-  /** Its recent failures. */
-  readonly fallsMs: number[];
-  /** Its clock less this one's. */
+  /** The times at which it recently went down. */
+  readonly failuresMs: number[];
+  /** Its clock minus the local clock. */
   skewMs: number | undefined;
 }
 
 /**
- * Finds out which members are down, by their heartbeats. It is pure: its user reports what was received and when, by a monotonic clock,
- * and calls {@link judge} every {@link FailureDetectorOptions.heartbeatMs}.
+ * Detects failed members by their heartbeats. It does no I/O: the caller reports each received message with a monotonic time, and
+ * calls {@link judge} every {@link FailureDetectorOptions.heartbeatMs}.
  *
- * It suspects its own process first. When `judge` was not called for as long as makes a peer suspect, this process stalled, and may
- * itself be missed by the others. Silence is then counted from now on, and {@link isDoubtful} holds until a peer has
- * {@link confirmed} this member (R11). At most a third of the members, and at least one, can be down at a time (R35): when more are
- * silent the cause is more likely here, and they stay suspect. A member that fails often has to answer for longer each time before it
- * is alive, so that it does not change the ring each time.
+ * Three rules prevent false alarms:
+ *
+ * - If the gap between two calls of `judge` is long enough to make a peer suspect, this process has stalled, and the others may
+ * consider it down. All silence timers restart, and {@link isDoubtful} is true until a peer has {@link confirmed} this member
+ * (R11).
+ * - At most a third of the members, but at least one, can be down at a time (R35). If more are silent, the fault is probably
+ * local, and they stay suspect.
+ * - A flapping member must respond for longer after each failure before it counts as alive, so that it does not keep changing the
+ * ring.
  */
 export class FailureDetector {
   readonly #options: FailureDetectorOptions;
@@ -82,7 +87,7 @@ export class FailureDetector {
   #askedMs: number;
   #isDoubtful = false;
 
-  /** @param nowMs - of a clock that only goes forward */
+  /** @param nowMs - the time of a monotonic clock */
   constructor(nowMs: number, options: Partial<FailureDetectorOptions> = {}) {
     this.#options = resolveOptions(options);
     this.#askedMs = nowMs;
@@ -103,7 +108,7 @@ export class FailureDetector {
         health: "alive",
         heardMs: nowMs,
         steadySinceMs: nowMs,
-        fallsMs: [],
+        failuresMs: [],
         skewMs: undefined,
       };
       this.#peers.set(nodeId, peer);
@@ -113,7 +118,7 @@ export class FailureDetector {
   /**
    * Records a heartbeat or any other message. One that is not from a peer is ignored.
    *
-   * @param skewMs - the peer's wall clock less this one's, halfway between asking and answer; absent when not known
+   * @param skewMs - the peer's wall clock minus the local one, at the midpoint of the round trip; absent if unknown
    */
   heard(nodeId: string, nowMs: number, skewMs?: number): void {
     const peer = this.#peers.get(nodeId);
@@ -134,26 +139,26 @@ export class FailureDetector {
       const to = this.#healthOf(peer, nowMs);
       if (to === from) continue;
       peer.health = to;
-      if (to === "down") peer.fallsMs.push(nowMs);
+      if (to === "down") peer.failuresMs.push(nowMs);
       changes.push({ nodeId, from, to, silentMs: nowMs - peer.heardMs });
     }
     return changes;
   }
 
-  /** The health of a peer at the last {@link judge}; undefined when it is none. */
+  /** The health of a peer at the last {@link judge}, or undefined for an unknown peer. */
   healthOf(nodeId: string): PeerHealth | undefined {
     return this.#peers.get(nodeId)?.health;
   }
 
-  /** How long a peer has been silent, in milliseconds; undefined when it is none. */
+  /** How long a peer has been silent, in milliseconds, or undefined for an unknown peer. */
   silentMsOf(nodeId: string, nowMs: number): number | undefined {
     const peer = this.#peers.get(nodeId);
     return peer === undefined ? undefined : Math.max(0, nowMs - peer.heardMs);
   }
 
   /**
-   * Whether a peer has answered within the time that makes it suspect. One that has returned counts as down for a while, and can be
-   * asked for its data already.
+   * Whether a peer has responded too recently to be suspect. A peer that has just returned still counts as down for a while, but
+   * can already be asked for its data.
    */
   isHeard(nodeId: string, nowMs: number): boolean {
     return (this.silentMsOf(nodeId, nowMs) ?? Number.POSITIVE_INFINITY) <= this.#suspectAfterMs;
@@ -170,8 +175,9 @@ export class FailureDetector {
   }
 
   /**
-   * The median of the peers' clocks minus this one's, of those that answer; undefined without any. For an even number it is the value
-   * between the two middle ones that is nearest to this clock, so that one wrong clock of three does not make the other two wrong.
+   * The median of the live peers' clocks minus the local clock, or undefined if there are none. With an even number of peers, it
+   * is the value between the two middle ones that is closest to the local clock. One wrong clock out of three therefore does not
+   * make the other two appear wrong.
    */
   get skewMs(): number | undefined {
     const skews = [...this.#peers.values()]
@@ -185,7 +191,7 @@ export class FailureDetector {
       : Math.min(Math.max(0, skews[middle - 1]!), skews[middle]!);
   }
 
-  /** Whether this clock is too far from the peers' for times to be judged by it. */
+  /** Whether the local clock is too far from the peers' clocks to validate timestamps. */
   get isClockOff(): boolean {
     return Math.abs(this.skewMs ?? 0) > this.#options.skewMsMax;
   }
@@ -209,16 +215,16 @@ export class FailureDetector {
       return nowMs - peer.steadySinceMs >= this.#steadyMsOf(peer, nowMs) ? "alive" : "down";
     }
     if (silentMs <= this.#suspectAfterMs) return "alive";
-    return silentMs >= this.#options.downAfterMs && this.#mayFall() ? "down" : "suspect";
+    return silentMs >= this.#options.downAfterMs && this.#mayMarkDown() ? "down" : "suspect";
   }
 
   #steadyMsOf(peer: Peer, nowMs: number): number {
     const { steadyMs, steadyMsMax, flapMemoryMs } = this.#options;
-    while (peer.fallsMs.length > 1 && nowMs - peer.fallsMs[0]! > flapMemoryMs) peer.fallsMs.shift();
-    return backoffMs(peer.fallsMs.length - 1, steadyMs, steadyMsMax);
+    while (peer.failuresMs.length > 1 && nowMs - peer.failuresMs[0]! > flapMemoryMs) peer.failuresMs.shift();
+    return backoffMs(peer.failuresMs.length - 1, steadyMs, steadyMsMax);
   }
 
-  #mayFall(): boolean {
+  #mayMarkDown(): boolean {
     const peers = [...this.#peers].filter(([nodeId]) => !this.#departed.has(nodeId));
     const down = peers.filter(([, { health }]) => health === "down").length;
     return down < Math.max(1, Math.floor((peers.length + 1) / 3));

@@ -1,9 +1,9 @@
 import { originOf } from "./state/cluster-state.ts";
 
-/** Who a broker is, as it answers when another asks. */
+/** The identity that a broker reports to other brokers. */
 export interface PeerIdentity {
   readonly nodeId: string;
-  /** Drawn with its data directory. */
+  /** A random id that is created with the broker's data directory. */
   readonly incarnation: string;
   /** Empty while it is in no cluster. */
   readonly clusterId: string;
@@ -13,10 +13,10 @@ export interface PeerIdentity {
   readonly ringEpoch: number;
 }
 
-/** A broker as the list of brokers names it. */
+/** One entry of the configured peer list. */
 export interface ListedPeer {
   readonly name: string;
-  /** The brokers that answered there: several when the name stands for more than one, none when it cannot be reached. */
+  /** The brokers that responded: several if the name resolves to several addresses, and none if it is unreachable. */
   readonly answers: readonly PeerIdentity[];
   /** Whether all addresses of the name have answered. */
   readonly isComplete: boolean;
@@ -24,28 +24,29 @@ export interface ListedPeer {
 
 /** What a broker in no cluster knows when it decides whether to form one. */
 export interface FormationSituation {
-  /** Its own. */
+  /** This broker's incarnation. */
   readonly incarnation: string;
-  /** Whether it has answered that it is about to form a cluster since before it asked the others. */
+  /** Whether this broker was already announcing its claim to form the cluster when it began to ask the others. */
   readonly isForming: boolean;
-  /** The list that all brokers are given, in its order, with what they answered. */
+  /** The configured peer list, in order, with the responses. */
   readonly peers: readonly ListedPeer[];
 }
 
 /** What to do next while there may be no cluster. */
 export type FormationStep =
   | { readonly kind: "form" }
-  /** Answer that it is about to form a cluster, and ask the others again. */
+  /** Announce a claim to form the cluster, and ask the others again. */
   | { readonly kind: "claim" }
-  /** Answer that it is not, and ask again later. */
+  /** Withdraw any claim, and ask again later. */
   | { readonly kind: "wait"; readonly reason: string };
 
 /**
- * Decides whether a broker that is in no cluster forms one: the first of the list does, when all others answer that they are in none.
+ * Decides whether a broker without a cluster forms one. The first broker of the list does, once all others report that they have
+ * none.
  *
- * Two brokers can both be the first when their lists differ. So each answers that it is about to form a cluster before it asks the
- * others, and forms it only when no other answers the same. Of two that name each other at least one sees the other's claim, and the
- * one with the larger incarnation waits.
+ * Two brokers can both be first if their lists differ. So each announces a claim before it asks the others, and forms the cluster
+ * only if it sees no other claim. Of two brokers that list each other, at least one sees the other's claim, and the one with the
+ * larger incarnation waits.
  */
 export function nextFormationStep({ incarnation, isForming, peers }: FormationSituation): FormationStep {
   const missing = peers.filter(({ isComplete }) => !isComplete).map(({ name }) => name);
@@ -70,8 +71,8 @@ function wait(reason: string): FormationStep {
 }
 
 /**
- * Whether a member was left behind by a recovery: another broker continued alone, in a cluster whose id is the same with a mark behind
- * it. When both ids have a mark, the later recovery has the later ring, since each skips epochs.
+ * Whether a member was left behind by a recovery, in which another broker continued alone and added a suffix to the cluster id.
+ * If both ids have a suffix, the later recovery has the higher ring epoch, because each recovery skips epochs.
  */
 export function isLeftBehind(
   own: Pick<PeerIdentity, "clusterId" | "ringEpoch">,

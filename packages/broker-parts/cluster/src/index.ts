@@ -1,5 +1,5 @@
 /**
- * What brokers of a cluster agree on, and how they judge each other.
+ * The replicated state of a cluster of brokers (members, ring, voters and access), and its failure detector.
  *
  * @packageDocumentation
  */

@@ -14,22 +14,22 @@ export interface MembershipSituation {
   /** The health of a member by its failure detector; undefined for the leader itself. */
   readonly healthOf: (nodeId: string) => PeerHealth | undefined;
   /**
-   * For how long a member has not answered, in milliseconds, by a monotonic clock. Without it the wall clock counts, from when the
-   * cluster agreed that the member is down.
+   * How long a member has been silent, in milliseconds, by a monotonic clock. By default, the wall-clock time since the cluster
+   * marked the member as down is used.
    */
   readonly silentMsOf?: ((nodeId: string) => number | undefined) | undefined;
-  /** The incarnation of a member that answers now; undefined for one that does not. */
+  /** Returns the incarnation that a member currently reports, or undefined if it does not respond. */
   readonly answeringAs: (nodeId: string) => string | undefined;
   /** Members whose log is close enough to the leader's for them to get a share. */
   readonly caughtUp: ReadonlySet<string>;
   /**
-   * Whether members may get a share. In local scope that takes brokers that hand data over; without them a share would
-   * hide what others hold.
+   * Whether members may get a share of the ring. In local scope this requires that the brokers run hand-overs, because a new
+   * share would otherwise hide the data that its previous owners hold.
    */
   readonly mayActivate: boolean;
   /**
-   * In local scope: after how long a member that is down loses its share, so that its data is copied again, and a change that waits
-   * for one is aborted; in milliseconds. 0 for never.
+   * In local scope, how long a member may be down, in milliseconds. After that it loses its share, so that its data is copied
+   * again, and a ring change that waits for it is aborted. 0 disables both.
    */
   readonly replaceAfterMs: number;
   /** The wall clock, for the command. */
@@ -37,32 +37,32 @@ export interface MembershipSituation {
 }
 
 /**
- * The next command that a leader should propose about the members: first that all know newer commands, then that a member is down, is
- * back, gets its share, or is replaced. It depends only on the state, so a new leader continues where the last one stopped.
- * O(members).
+ * Returns the next membership command that the leader should propose. In order of priority, it raises the command version, marks
+ * a member down, marks one up, gives one its share, or replaces one. The result depends only on the state, so a new leader
+ * continues where the last one stopped. O(members).
  */
 export function nextMembershipChange(situation: MembershipSituation): ClusterCommand | undefined {
-  // The rules below depend on it.
+  // This comes first, because the rules below depend on the agreed command version.
   const raised = raise(situation);
   if (raised !== undefined) return raised;
   const members = [...situation.state.members.values()];
-  for (const way of [fall, rise, share, replace]) {
+  for (const rule of [markDown, markUp, activate, replace]) {
     for (const member of members) {
-      const command = way(member, situation);
+      const command = rule(member, situation);
       if (command !== undefined) return command;
     }
   }
   return unblock(situation) ?? abortStale(situation);
 }
 
-type Way = (member: Member, situation: MembershipSituation) => ClusterCommand | undefined;
+type Rule = (member: Member, situation: MembershipSituation) => ClusterCommand | undefined;
 
-const fall: Way = ({ nodeId, state }, { leaderId, healthOf, nowMs: atMs }) => {
+const markDown: Rule = ({ nodeId, state }, { leaderId, healthOf, nowMs: atMs }) => {
   if (state !== "active" || nodeId === leaderId || healthOf(nodeId) !== "down") return undefined;
   return { kind: "markDown", nodeId, atMs };
 };
 
-const rise: Way = (
+const markUp: Rule = (
   { nodeId, state, incarnation },
   { state: cluster, leaderId, answeringAs, nowMs: atMs },
 ) => {
@@ -71,7 +71,7 @@ const rise: Way = (
   return isBack ? { kind: "markUp", nodeId, incarnation, atMs } : undefined;
 };
 
-const share: Way = ({ nodeId, state, incarnation }, situation) => {
+const activate: Rule = ({ nodeId, state, incarnation }, situation) => {
   const { answeringAs, caughtUp, leaderId, mayActivate, nowMs: atMs } = situation;
   if (state !== "joining" || !mayActivate || isBeingRemoved(situation.state, nodeId)) return undefined;
   const isReady = nodeId === leaderId || (answeringAs(nodeId) === incarnation && caughtUp.has(nodeId));
@@ -79,10 +79,10 @@ const share: Way = ({ nodeId, state, incarnation }, situation) => {
 };
 
 /**
- * A member that is down for long loses its share where the others can restore its copies: all of them are up, and they are enough for
- * as many copies. It gets a share again when it returns. In all other cases operators decide.
+ * Takes the share of a member that has been down for `replaceAfterMs`, if the others can restore its copies: they are all up, and
+ * enough for the replication factor. The member gets a share again when it returns. All other cases are left to operators.
  */
-const replace: Way = (
+const replace: Rule = (
   { nodeId, state, sinceMs },
   { state: cluster, healthOf, silentMsOf, leaderId, replaceAfterMs, nowMs },
 ) => {
@@ -103,7 +103,7 @@ const replace: Way = (
   return isSafe ? { kind: isFirstVersion ? "remove" : "evict", nodeId, atMs: nowMs } : undefined;
 };
 
-/** By the first version of commands: members of the ring from which on there are as many copies as are wanted. */
+/** Under command version 1, a ring needs this many members to keep more than one copy. */
 const replicatedFrom = 3;
 
 /** Whether a member is down and about to lose its share, so that a change of the ring need not wait for it. */
@@ -113,22 +113,22 @@ function isGivenUp({ state, silentMsOf }: MembershipSituation, nodeId: string): 
 }
 
 /**
- * Ends a change that could never finish. The removal of a dead member is queued behind the pending change, which waits for that
- * member's copies. The leader reports them in its name: no data is deleted without a receipt, and the removal then makes the copies
- * on other members.
+ * Completes a ring change that would otherwise deadlock: it waits for a dead member to finish copying, while that member's
+ * removal is queued behind it. The leader proposes `copied` on the member's behalf. This is safe because no data is deleted
+ * without a receipt, and the removal then makes the copies on other members.
  */
 function unblock(situation: MembershipSituation): ClusterCommand | undefined {
   const { state, nowMs: atMs } = situation;
   if (state.change === undefined) return undefined;
   const { ring, undrained, uncopied } = state.change;
   const { epoch } = ring;
-  // The member that was to take over has not joined the ring after all.
+  // The member that was meant to take over never joined the ring.
   if (ring.members.length === 0) return { kind: "abort", epoch, reason: "no broker would remain", atMs };
   if (undrained.length > 0 || !uncopied.every((id) => isGivenUp(situation, id))) return undefined;
   return { kind: "copied", epoch, nodeId: uncopied[0]!, partitions: 0, bytes: 0, atMs };
 }
 
-/** Aborts a change that has waited for long for a member that is down, or that removes a member which is back. */
+/** Aborts a change that has waited `replaceAfterMs` for a member that is down, or that evicts a member which is back. */
 function abortStale(situation: MembershipSituation): ClusterCommand | undefined {
   const { state, healthOf, silentMsOf, replaceAfterMs, nowMs } = situation;
   const { change } = state;
@@ -147,7 +147,7 @@ function abortStale(situation: MembershipSituation): ClusterCommand | undefined 
   return { kind: "abort", epoch: change.ring.epoch, reason, atMs: nowMs };
 }
 
-/** Has the cluster agree on newer commands once all members know them. */
+/** Raises the agreed command version once all members support a newer one. */
 function raise({ state, nowMs: atMs }: MembershipSituation): ClusterCommand | undefined {
   const version = commonCommandVersion(state);
   return version > agreedCommandVersion(state) ? { kind: "raiseCommandVersion", version, atMs } : undefined;

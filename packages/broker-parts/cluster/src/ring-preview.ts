@@ -3,13 +3,13 @@ import type { RingState } from "./state/cluster-state.ts";
 
 /** What a change of the ring would do. */
 export interface RingPreview {
-  /** By member, sorted by id: its share of the key space before and after, 0 where it is not there. */
+  /** Each member's share of the key space before and after, sorted by id. It is 0 in a ring without the member. */
   readonly shares: readonly { readonly nodeId: string; readonly before: number; readonly after: number }[];
-  /** Share of the key space that gets a holder which did not hold it. */
+  /** The share of the key space that gets at least one new holder. */
   readonly moved: number;
   /** Copies that are made, in shares of the key space: {@link moved}, once for each new holder. */
   readonly copies: number;
-  /** By member that gains something: from which members it may be copied, and what share. */
+  /** For each member that gains keys: the members that it may copy from, and the share that it gains. */
   readonly flows: readonly {
     readonly to: string;
     readonly from: readonly string[];

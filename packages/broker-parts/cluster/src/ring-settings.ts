@@ -1,7 +1,7 @@
 import type { ClusterState } from "./state/cluster-state.ts";
 import { agreedCommandVersion } from "./state/command-version.ts";
 
-/** What a broker's configuration sets of the ring. What it does not set is absent. */
+/** The ring settings in a broker's configuration. Keys that are not set are absent. */
 export interface ConfiguredRing {
   /** `cluster.copies`. */
   readonly copies?: number | undefined;
@@ -22,12 +22,12 @@ export interface IdleSetting {
 }
 
 /**
- * Keys that differ from what the cluster has agreed on. They count when a cluster is formed, or a broker joins it, and have no effect
- * after that.
+ * Lists the configured keys that differ from what the cluster has agreed on. These keys apply only when a broker forms or joins a
+ * cluster.
  */
 export function idleSettings(state: ClusterState, nodeId: string, configured: ConfiguredRing): IdleSetting[] {
   const own = state.ring.members.find(({ id }) => id === nodeId);
-  // There is no command to change it by until all members know one.
+  // Under command version 1 there is no `setRing` command to suggest.
   if (own === undefined || agreedCommandVersion(state) === 1) return [];
   const { copies, weightPercent, zone } = configured;
   const agreedPercent = Math.round(own.weight * 100);

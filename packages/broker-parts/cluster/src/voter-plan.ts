@@ -1,11 +1,11 @@
 import type { Member } from "./state/member.ts";
 
-/** What voters are planned by. */
+/** The input of voter planning. */
 export interface VoterSituation {
   readonly members: readonly Member[];
   /** The membership of Raft, committed. */
   readonly voters: readonly string[];
-  /** The voters before, while Raft waits for a new one to join: a majority of them has to agree, too. */
+  /** The old voters during a joint configuration. A majority of them must agree too. */
   readonly votersOutgoing?: readonly string[];
   readonly learners: readonly string[];
   readonly leaderId: string;
@@ -22,9 +22,9 @@ export interface VoterSituation {
 
 /** Options of {@link planVoters}. */
 export interface VoterOptions {
-  /** Voters at most: 3, 5 or 7; 5. More survive more deaths and make every change slower. */
+  /** The maximum number of voters: 1, 3, 5 or 7. Default 5. More voters tolerate more failures, and make every commit slower. */
   readonly maxVoters: number;
-  /** How long a voter may be silent before a learner replaces it, 300,000 ms (R35). */
+  /** How long a voter may be silent before a learner replaces it. Default 300,000 ms (R35). */
   readonly replaceAfterMs: number;
 }
 
@@ -43,7 +43,7 @@ export interface VoterPlan {
   readonly reason: string;
 }
 
-/** Voters of a cluster with this number of members: odd, as an even number tolerates no more failures than one less. */
+/** Returns how many voters a cluster should have. The number is odd, because one more voter would tolerate no further failure. */
 export function voterCount(members: number, maxVoters: number): number {
   if (members < 3) return Math.min(members, 1);
   const odd = members % 2 === 1 ? members : members - 1;
@@ -69,9 +69,9 @@ export function planVoters(
   if (![1, 3, 5, 7].includes(resolved.maxVoters)) {
     throw new RangeError(`expected maxVoters of 1, 3, 5 or 7, got ${resolved.maxVoters}`);
   }
-  const ways = [removal, newcomers, departure, replacement, addition, reduction];
-  for (const way of ways) {
-    const plan = way(situation, resolved);
+  const rules = [removal, newcomers, departure, replacement, addition, reduction];
+  for (const rule of rules) {
+    const plan = rule(situation, resolved);
     if (plan !== undefined && isSafe(situation, plan.steps)) return plan;
   }
   return undefined;
@@ -87,14 +87,14 @@ export function planSuccessor(situation: VoterSituation): string | undefined {
   return stayingVoters(situation).find((nodeId) => live.has(nodeId) && caughtUp.has(nodeId));
 }
 
-type Way = (situation: VoterSituation, options: VoterOptions) => VoterPlan | undefined;
+type Rule = (situation: VoterSituation, options: VoterOptions) => VoterPlan | undefined;
 
-const removal: Way = (situation) => {
+const removal: Rule = (situation) => {
   const gone = situation.learners.filter((nodeId) => !needsLog(situation, nodeId));
   return gone.length === 0 ? undefined : { steps: gone.map(remove), reason: `${gone.join(", ")} left` };
 };
 
-const newcomers: Way = ({ members, voters, learners }) => {
+const newcomers: Rule = ({ members, voters, learners }) => {
   const known = new Set([...voters, ...learners]);
   const added = candidates(members).filter(({ nodeId }) => !known.has(nodeId));
   if (added.length === 0) return undefined;
@@ -103,7 +103,7 @@ const newcomers: Way = ({ members, voters, learners }) => {
 };
 
 /** Moves the votes of members that are leaving or have left to members that stay. */
-const departure: Way = (situation, { maxVoters }) => {
+const departure: Rule = (situation, { maxVoters }) => {
   const { members, voters, live, leaderId } = situation;
   const staying = stayingVoters(situation);
   const departing = voters.filter((nodeId) => !staying.includes(nodeId));
@@ -133,7 +133,7 @@ const departure: Way = (situation, { maxVoters }) => {
   return steps.length === 0 ? undefined : { steps, reason };
 };
 
-const replacement: Way = (situation, { replaceAfterMs }) => {
+const replacement: Rule = (situation, { replaceAfterMs }) => {
   const { voters, silentSinceMs, live, nowMs } = situation;
   const dead = voters.find((nodeId) => {
     const sinceMs = silentSinceMs.get(nodeId);
@@ -147,19 +147,19 @@ const replacement: Way = (situation, { replaceAfterMs }) => {
   return { steps, reason: `${dead} has been silent for ${nowMs - silentSinceMs.get(dead)!} ms` };
 };
 
-const addition: Way = (situation, { maxVoters }) => {
+const addition: Rule = (situation, { maxVoters }) => {
   const { members, voters } = situation;
   const wanted = voterCount(candidates(members).length, maxVoters);
   if (voters.length >= wanted) return undefined;
   const found = spread(situation, voters, wanted - voters.length);
-  // From one odd number to the next: an even one survives no more and needs one more to agree.
+  // The number of voters stays odd, because an even number needs a larger quorum and tolerates no further failure.
   const count = found.length - ((voters.length + found.length) % 2 === 0 ? 1 : 0);
   if (count <= 0) return undefined;
   const steps = found.slice(0, count).map(addVoter);
   return { steps, reason: `${wanted} voters for ${candidates(members).length} members` };
 };
 
-const reduction: Way = (situation, { maxVoters }) => {
+const reduction: Rule = (situation, { maxVoters }) => {
   const { members, voters } = situation;
   // While a voter departs, `departure` decides which voters remain.
   if (stayingVoters(situation).length < voters.length) return undefined;

@@ -155,7 +155,7 @@ describe("brokers that start, die, lose disks and are cut off at any moment", ()
           if (what === "connect") isCut.delete(broker);
           expect(clusters().size).toBeLessThanOrEqual(1);
         }
-        // Where each takes another for the first they wait, and say for whom.
+        // If no broker is first in its own list, they all wait, and name the broker that they wait for.
         if (!brokers.some(({ name, list }) => name === list[0])) return;
         isCut.clear();
         for (const broker of brokers) broker.isUp = true;

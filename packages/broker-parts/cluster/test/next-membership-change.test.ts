@@ -92,7 +92,7 @@ describe("a leader", () => {
   });
 });
 
-/** A cluster of brokers with stores of their own, that has handed over all there is to. */
+/** Creates a cluster in local scope, with all hand-overs completed. */
 function local(ids: readonly string[], ...more: ClusterCommand[]): ClusterState {
   const [first, ...others] = ids as [string, ...string[]];
   const form = {

@@ -4,7 +4,7 @@ import { fitsPattern } from "./host-pattern.ts";
 import { mayCall, type Role } from "./role.ts";
 import { findToken, type SecretRecord, type TokenGrant } from "./token.ts";
 
-/** What a caller shows: the text of a token, or a certificate that was checked. A certificate has precedence. */
+/** The credentials of a caller: a token, or the name from a verified certificate. A certificate has precedence. */
 export interface Credentials {
   /** The caller's address, without port. */
   readonly address: string;
@@ -14,14 +14,14 @@ export interface Credentials {
 
 /** A caller that was admitted. */
 export interface Principal {
-  /** Undefined for a caller that shows nothing. */
+  /** Undefined for a caller without credentials. */
   readonly role: Role | undefined;
   /** For logs and the audit: `token:<id>`, `certificate:<name>`, `broker:<node>`, or `anonymous`. */
   readonly name: string;
   readonly tokenId?: string;
-  /** Hosts that it may report for. */
+  /** The pattern of the hosts that the caller may report for. */
   readonly hostPattern: string;
-  /** Admitted because callers need no token; only until they do. */
+  /** Whether the caller was admitted only because authentication is off. Such a caller is refused once it is turned on. */
   readonly isUnchecked: boolean;
 }
 
@@ -29,24 +29,24 @@ export interface Principal {
 export interface AccessRefusal {
   readonly code: "UNAUTHENTICATED" | "PERMISSION_DENIED" | "RESOURCE_EXHAUSTED" | "UNAVAILABLE";
   readonly reason: string;
-  /** After how long it may try again. */
+  /** How long the caller should wait before it retries, in milliseconds. */
   readonly retryDelayMs?: number;
   /** The caller, where it is known. */
   readonly who?: Pick<Principal, "name" | "role">;
 }
 
-/** What access depends on. It may change between two calls, and is read for each. */
+/** The state that access decisions depend on. It is read again for each call, because it may change. */
 export interface AccessDeps {
-  /** Tokens by id; undefined while they are not known. */
+  /** Returns the tokens by id, or undefined until they have been loaded. */
   readonly tokens: () => ReadonlyMap<string, SecretRecord & TokenGrant> | undefined;
   /** Whether a node is a member. */
   readonly isMember: (nodeId: string) => boolean;
-  /** Whether every caller may do everything. Not asked while tokens are not known. */
+  /** Whether authentication is off, so that every caller may do everything. It is not called until the tokens are loaded. */
   readonly isOpen: () => boolean;
   readonly guesses: GuessLimiter;
 }
 
-/** Decides which callers may do what. What is not allowed is refused. */
+/** Authenticates callers and authorises their operations. Anything that is not explicitly allowed is refused. */
 export class Access {
   readonly #deps: AccessDeps;
 
@@ -60,26 +60,26 @@ export class Access {
     return "code" in who ? who : this.#allow(operation, who);
   }
 
-  /** As {@link admit}, for a caller that was admitted before on the same connection: its token is not searched again. */
+  /** Like {@link admit}, for a caller that was already admitted on this connection. Its token is not hashed again. */
   readmit(operation: string, principal: Principal, nowMs: number): Principal | AccessRefusal {
     return this.recheck(principal, nowMs) ?? this.#allow(operation, principal);
   }
 
   /**
-   * Whether an admitted caller may continue. Asked with each message of a stream, so that a revoked or expired token ends it at once.
-   * O(1), without a hash.
+   * Checks that an admitted caller is still allowed. Call it for each message of a stream, so that a revoked or expired token
+   * ends the stream at once. O(1), with no hashing.
    *
-   * @returns undefined when it may
+   * @returns the refusal, or undefined if the caller may continue
    */
   recheck({ role, name, tokenId, isUnchecked }: Principal, nowMs: number): AccessRefusal | undefined {
     const tokens = this.#deps.tokens();
     if (isUnchecked)
-      return tokens !== undefined && this.#deps.isOpen() ? undefined : nothingShown("continue");
+      return tokens !== undefined && this.#deps.isOpen() ? undefined : missingCredentials("continue");
     if (role === "peer") {
       const isMember = this.#deps.isMember(name.slice(peerPrefix.length));
       return isMember
         ? undefined
-        : { code: "PERMISSION_DENIED", reason: `${name} is no member of the cluster` };
+        : { code: "PERMISSION_DENIED", reason: `${name} is not a member of the cluster` };
     }
     if (tokenId === undefined) return undefined;
     const record = tokens?.get(tokenId);
@@ -91,7 +91,7 @@ export class Access {
     const { tokens, isOpen } = this.#deps;
     if (who.role === undefined) {
       if (tokens() === undefined) return notKnown;
-      return isOpen() ? { ...who, isUnchecked: true } : nothingShown(`call ${operation}`);
+      return isOpen() ? { ...who, isUnchecked: true } : missingCredentials(`call ${operation}`);
     }
     const reason = `the role ${who.role} may not call ${operation}`;
     return { code: "PERMISSION_DENIED", reason, who };
@@ -103,24 +103,25 @@ export class Access {
       const { role, name } = certified;
       if (role !== "peer") return principal(role, `certificate:${name}`, role === "agent" ? name : everyHost);
       if (isMember(name)) return principal(role, `${peerPrefix}${name}`, everyHost);
-      return { code: "PERMISSION_DENIED", reason: `${name} is no member of the cluster` };
+      return { code: "PERMISSION_DENIED", reason: `${name} is not a member of the cluster` };
     }
     const known = tokens();
-    // Where no token is needed, a wrong one does no harm.
+    // When authentication is off, an invalid token is ignored.
     if (token === undefined || (known !== undefined && isOpen())) return anonymous;
     if (known === undefined) return notKnown;
-    // Also for an address with many wrong tokens before: others may share it, and a check costs one hash.
+    // The token is checked even if the address is throttled, because other callers may share the address and a check costs one
+    // hash.
     const found = findToken("mon", token, known);
-    if (found === undefined) return this.#slowedDown(unknown, address, nowMs);
+    if (found === undefined) return this.#throttled(unknown, address, nowMs);
     const { id, record } = found;
     const name = `token:${id}`;
     const refusal = refusalOf(record, nowMs);
     if (refusal === undefined) return { ...principal(record.role, name, record.hostPattern), tokenId: id };
-    return { ...this.#slowedDown(refusal, address, nowMs), who: { name, role: record.role } };
+    return { ...this.#throttled(refusal, address, nowMs), who: { name, role: record.role } };
   }
 
-  /** Makes an address wait that shows wrong tokens repeatedly. */
-  #slowedDown(refusal: AccessRefusal, address: string, nowMs: number): AccessRefusal {
+  /** Records an invalid token, and adds a retry delay if the address has sent too many. */
+  #throttled(refusal: AccessRefusal, address: string, nowMs: number): AccessRefusal {
     const retryDelayMs = this.#deps.guesses.judge(address, nowMs);
     if (retryDelayMs === 0) return refusal;
     const reason = `${refusal.reason}; too many wrong tokens came from this address`;
@@ -131,7 +132,7 @@ export class Access {
 /** Why a caller may not report for a host, or undefined when it may. O(length of the id). */
 export function hostRefusal({ hostPattern }: Principal, hostId: string): AccessRefusal | undefined {
   if (hostPattern === everyHost || fitsPattern(hostPattern, hostId)) return undefined;
-  const reason = `this caller may report for hosts that fit ${hostPattern}, and not for ${hostId}`;
+  const reason = `this caller may report for hosts that match ${hostPattern}, and not for ${hostId}`;
   return { code: "PERMISSION_DENIED", reason };
 }
 
@@ -162,7 +163,7 @@ const notKnown: AccessRefusal = {
   retryDelayMs: 1_000,
 };
 
-function nothingShown(action: string): AccessRefusal {
+function missingCredentials(action: string): AccessRefusal {
   const reason = `a token or a certificate is needed to ${action}`;
   return { code: "UNAUTHENTICATED", reason };
 }

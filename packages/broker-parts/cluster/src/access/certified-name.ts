@@ -8,7 +8,7 @@ export interface CertifiedName {
   readonly name: string;
 }
 
-/** Roles as certificates write them. */
+/** Maps the role names in certificate URIs to roles. */
 const roles: Readonly<Record<string, Role>> = {
   agent: "agent",
   reader: "reader",
@@ -23,9 +23,9 @@ export function uriOf({ role, name }: CertifiedName): string {
 }
 
 /**
- * The name in the subject alternative names of a certificate, as Node prints them.
+ * Extracts the role and name from a certificate's subject alternative names, in the format that Node prints.
  *
- * @returns undefined when there is none, or more than one: a certificate is for one purpose
+ * @returns undefined unless there is exactly one such name, because a certificate serves one purpose
  */
 export function certifiedNameOf(subjectAltName: string | undefined): CertifiedName | undefined {
   const uris = (subjectAltName ?? "").split(", ").filter((name) => name.startsWith("URI:spiffe://mon/"));
@@ -37,7 +37,7 @@ export function certifiedNameOf(subjectAltName: string | undefined): CertifiedNa
   try {
     assertHostPattern(name);
   } catch {
-    // Too many stars for a pattern.
+    // The name has too many stars to be a host pattern.
     return undefined;
   }
   return { role, name };

@@ -2,15 +2,15 @@ import { backoffMs } from "@mon/base";
 
 /** Options of a {@link GuessLimiter}. */
 export interface GuessLimiterOptions {
-  /** Failures within {@link windowMs} before it has to wait, 5. */
+  /** Failures after which an address is throttled. Default 5. */
   readonly failuresMax: number;
-  /** 60,000 ms. */
+  /** An address's failures are forgotten after this long without another. Default 60,000 ms. */
   readonly windowMs: number;
-  /** The first wait, 1,000 ms; twice that with each failure after it. */
+  /** The first delay, which doubles with each further failure. Default 1,000 ms. */
   readonly delayMs: number;
-  /** The longest wait, 300,000 ms. */
+  /** The longest delay. Default 300,000 ms. */
   readonly delayMsMax: number;
-  /** Addresses that are remembered, 10,000; beyond it those that failed longest ago are dropped. */
+  /** Maximum addresses to track. Beyond it, those that failed longest ago are evicted. Default 10,000. */
   readonly addressesMax: number;
 }
 
@@ -30,13 +30,13 @@ interface Guesser {
 }
 
 /**
- * Limits how often an address may show wrong tokens: it has to wait before the next, longer with each failure. Right tokens are always
- * accepted, since callers behind a proxy share an address. No rate of guesses finds a secret of 256 random bits; this slows down programs
- * that were given a wrong one. A success changes nothing.
+ * Throttles addresses that keep sending invalid tokens, with exponential backoff. Valid tokens are always accepted, because
+ * callers behind a proxy share an address, and they do not reset the count. A 256-bit secret cannot be guessed at any rate, so
+ * the purpose is to slow down misconfigured programs.
  */
 export class GuessLimiter {
   readonly #options: GuessLimiterOptions;
-  /** By address, those that failed last at the end. */
+  /** The state of each address, ordered by its last failure, oldest first. */
   readonly #guessers = new Map<string, Guesser>();
 
   constructor(options: Partial<GuessLimiterOptions> = {}) {
@@ -46,14 +46,14 @@ export class GuessLimiter {
   /** How long an address has to wait, 0 when it need not. O(1). */
   waitMs(address: string, nowMs: number): number {
     const leftMs = (this.#guessers.get(address)?.openAtMs ?? 0) - nowMs;
-    // No delay is longer than that: the clock was set back.
+    // A wait longer than the maximum delay means that the clock was set back.
     return leftMs > this.#options.delayMsMax ? 0 : Math.max(0, leftMs);
   }
 
   /**
-   * Judges a wrong token of an address: it has to wait when too many came before, and else this one is counted. O(1).
+   * Handles an invalid token from an address. The failure is counted unless the address is already throttled. O(1).
    *
-   * @returns the rest of the wait, 0 when there is none
+   * @returns the remaining delay in milliseconds, or 0 if the address was not throttled
    */
   judge(address: string, nowMs: number): number {
     const waitMs = this.waitMs(address, nowMs);

@@ -1,7 +1,7 @@
 /** Characters of a pattern: those of host ids, and the star. */
 const patternForm = /^[A-Za-z0-9._*-]{1,128}$/;
 
-/** Stars in a pattern at most; each may cost a pass over the rest. */
+/** Maximum stars in a pattern. Each may cost a scan of the rest of the host id. */
 const starsMax = 4;
 
 /** @throws {RangeError} when it is not a pattern of host ids */
@@ -14,7 +14,7 @@ export function assertHostPattern(pattern: string): void {
 }
 
 /**
- * Whether a host id fits a pattern, in which a star stands for any characters, or none. O(length × stars).
+ * Whether a host id matches a pattern, in which a star matches zero or more characters. O(length × stars).
  *
  * @param pattern - one that {@link assertHostPattern} accepts
  */

@@ -4,11 +4,11 @@ export type Role =
   | "agent"
   /** Queries. */
   | "reader"
-  /** Runs the cluster. */
+  /** Administers the cluster. */
   | "admin"
   /** Reads `/metrics`. */
   | "metrics"
-  /** Another broker. It shows a certificate, never a token. */
+  /** Another broker. It authenticates with a certificate, never with a token. */
   | "peer";
 
 /** The roles that may call an operation. */
@@ -56,7 +56,7 @@ const routes: readonly (readonly [operation: string, Audience])[] = [
   ["GET /api/v1/alerts", readers],
 ];
 
-/** By operation, `package.Service/Method` or `GET /path`: who may call it. What is not listed cannot be called. */
+/** The roles that may call each operation (`package.Service/Method` or `GET /path`). Unlisted operations are refused. */
 export const audiences: ReadonlyMap<string, Audience> = new Map<string, Audience>([
   ...routes,
   ["mon.v1.MonitorService/Report", agents],
@@ -145,9 +145,9 @@ export const audiences: ReadonlyMap<string, Audience> = new Map<string, Audience
   ["mon.v1.ScalingService/ListScalingDecisions", readers],
   ["mon.v1.ScalingService/SetBrokers", admins],
   ["mon.v1.ScalingService/PauseScaling", admins],
-  // It shows a join token.
+  // The handler authenticates the caller by its join token.
   ["mon.v1.EnrollService/Enroll", "anyone"],
-  // A broker that joins is no member yet. It shows its certificate, unless the port is on loopback.
+  // A joining broker is not a member yet. It presents its certificate, unless the port is on loopback.
   ["mon.v1.PeerService/Join", "anyone"],
   ["mon.v1.PeerService/Identify", "anyone"],
   ["mon.v1.PeerService/Ping", peers],

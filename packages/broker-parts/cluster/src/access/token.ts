@@ -5,7 +5,7 @@ import type { Role } from "./role.ts";
 /** What the bearer of a token may do. */
 export interface TokenGrant {
   readonly role: Exclude<Role, "peer">;
-  /** Hosts that an agent may report for, as of {@link fitsPattern}; `*` is all. */
+  /** The hosts that an agent may report for, as a pattern for {@link fitsPattern}. `*` matches all. */
   readonly hostPattern: string;
   /** When it expires, milliseconds since the Unix epoch; absent for never. */
   readonly expiresAtMs?: number | undefined;
@@ -22,10 +22,10 @@ export const tokenSecretBytes = 32;
 /** Bytes of the id, which names a token in lists, logs and the audit. */
 export const tokenIdBytes = 8;
 
-/** What a token's text begins with: one of a caller, one of a broker that is to join. */
+/** The prefix of a token: `mon` for an access token, and `monjoin` for a join token. */
 export type TokenKind = "mon" | "monjoin";
 
-/** A new token: its text, to be shown once, and what is kept of it. */
+/** A new token. Its text is shown once, and only its id and hash are stored. */
 export interface CreatedToken {
   readonly text: string;
   /** 16 hexadecimal digits. */
@@ -36,7 +36,7 @@ export interface CreatedToken {
 /**
  * Makes a token.
  *
- * @param random - {@link tokenIdBytes} and {@link tokenSecretBytes}, of a cryptographic source; they are secret
+ * @param random - {@link tokenIdBytes} + {@link tokenSecretBytes} bytes from a cryptographic source; keep them secret
  * @throws {RangeError} for another number of bytes
  */
 export function createToken(kind: TokenKind, random: Uint8Array): CreatedToken {
@@ -57,7 +57,7 @@ export function assertGrant({ role, hostPattern }: TokenGrant): void {
   );
 }
 
-/** The id and hash of a token's text; undefined when it is not a token. */
+/** Parses a token into its id and the hash of its secret. Returns undefined if it is malformed or of another kind. */
 export function readToken(
   kind: TokenKind,
   text: string,
@@ -67,7 +67,7 @@ export function readToken(
   return { id, secretHash: hashOf(secret) };
 }
 
-/** The id and record of a token, also of an expired one; undefined when it is unknown. */
+/** Looks up a token and verifies its secret, but not its expiry. Returns undefined if it is unknown or the secret is wrong. */
 export function findToken<Record extends SecretRecord>(
   kind: TokenKind,
   text: string,
@@ -76,7 +76,7 @@ export function findToken<Record extends SecretRecord>(
   const read = readToken(kind, text);
   if (read === undefined) return undefined;
   const record = records.get(read.id);
-  // Unknown ids take as long, so that the time reveals nothing.
+  // An unknown id is compared too, so that the response time does not reveal which ids exist.
   const isSecret = timingSafeEqual(bytesOf(read.secretHash), bytesOf(record?.secretHash ?? unknownHash));
   return isSecret && record !== undefined ? { id: read.id, record } : undefined;
 }

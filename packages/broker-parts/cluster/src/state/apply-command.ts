@@ -72,15 +72,16 @@ export function applyCommand(state: ClusterState, command: ClusterCommand): Clus
 }
 
 /**
- * Checks that all members know a command. To be called before it is proposed, too: a broker that does not know it would stop.
+ * Checks that all members support a command. Also call it before proposing, because a broker stops at a command that it does not
+ * know.
  *
- * @throws {ClusterRefusal} naming those that do not
+ * @throws {ClusterRefusal} naming the members that do not support it
  */
 export function assertAgreed(state: ClusterState, command: ClusterCommand): void {
   if (command.kind !== "raiseCommandVersion") assertAgreedVersion(state, versionOf(command));
 }
 
-/** As {@link assertAgreed}, for commands of another state machine on the same log. @param version - the one that brought them */
+/** Like {@link assertAgreed}, for another state machine on the same log. @param version - the version that introduced the command */
 export function assertAgreedVersion(state: ClusterState, version: number): void {
   if (version <= agreedCommandVersion(state)) return;
   assertKnownToAll(state, version);
@@ -106,7 +107,7 @@ function raiseCommandVersion(
 ): ClusterState {
   if (version <= agreedCommandVersion(state)) return state;
   assertKnownToAll(state, version);
-  // Another version may want another ring: two members have two copies from the second version on.
+  // The ring may change with the version: from version 2 on, a cluster of two keeps two copies.
   const { parameters } = state;
   return ringChange.wish({ ...state, commandVersion: version }, { kind: "parameters", parameters }, atMs);
 }

@@ -27,7 +27,7 @@ export class ClusterFsm implements FSM<ClusterOutcome> {
     this.#knownVersion = knownVersion;
   }
 
-  /** What this member knows; others may be ahead. */
+  /** The state as applied on this member. Other members may be ahead. */
   get state(): ClusterState {
     return this.#state;
   }
@@ -75,7 +75,7 @@ export class ClusterFsm implements FSM<ClusterOutcome> {
     this.#changed(this.#state);
   }
 
-  /** The first 16 hexadecimal digits of SHA-256 over the state's image. */
+  /** The first 16 hexadecimal digits of the SHA-256 of the encoded state. */
   hash(): string {
     return hash("sha256", encodeState(this.#state)).slice(0, 16);
   }

@@ -12,13 +12,13 @@ export interface RingMember {
   readonly zone: string;
 }
 
-/** A ring that holds or held. */
+/** A current, pending or past ring. */
 export interface RingState {
   /** Rises by one with each ring and each delete; 0 before the first. */
   readonly epoch: number;
   /** Sorted by id. */
   readonly members: readonly RingMember[];
-  /** The replication factor is the one in force: in local scope at most the number of members. */
+  /** The effective parameters. In local scope, the replication factor is at most the number of members. */
   readonly parameters: RingParameters;
 }
 
@@ -27,17 +27,17 @@ export type RingWish =
   | {
       readonly kind: "add" | "remove" | "reweigh";
       readonly nodeId: string;
-      /** Whether it is removed only because it is down, and keeps its share if it returns before the ring has changed. */
+      /** Whether the member is removed only because it is down. It keeps its share if it returns before the ring has changed. */
       readonly isEviction?: true | undefined;
     }
   | { readonly kind: "parameters"; readonly parameters: RingParameters }
   | ({ readonly kind: "set" } & RingSettings);
 
-/** What an operator sets of the ring. */
+/** The ring settings that an operator can change. */
 export interface RingSettings {
-  /** Copies of what is stored; absent to leave them as they are. */
+  /** The replication factor. It is unchanged if absent. */
   readonly copies?: number | undefined;
-  /** Weights and zones of members; what is absent stays as it is. */
+  /** New weights and zones of members. Absent values are unchanged. */
   readonly members: readonly {
     readonly nodeId: string;
     readonly weight?: number | undefined;
@@ -52,16 +52,17 @@ export interface CopyProgress {
 }
 
 /**
- * A hand-over in local scope (R24). While it is here its ring is pending: new writes go to the new owners, and sources refuse older
- * epochs. When all sources have drained, the data that moves is copied and verified; when all targets have it, the ring is in force.
+ * A hand-over in local scope (R24). While it lasts, its ring is pending: new writes go to the new owners, and sources refuse
+ * older epochs. Once all sources have drained, the data that moves is copied and verified. Once all targets have it, the ring
+ * takes effect.
  */
 export interface RingChange {
   readonly ring: RingState;
   readonly wish: RingWish;
   readonly sinceMs: number;
-  /** Members that have not reported yet that nothing written under the old ring is under way. */
+  /** Members that have not yet reported that their writes under the old ring have finished. */
   readonly undrained: readonly string[];
-  /** Members that have not reported yet that they have all that becomes theirs. */
+  /** Members that have not yet reported that they have copied all data that they own under the new ring. */
   readonly uncopied: readonly string[];
   readonly copied: ReadonlyMap<string, CopyProgress>;
 }
@@ -69,7 +70,7 @@ export interface RingChange {
 /** A ring that is no longer in force, under which members may still hold data that they no longer own. Reads ask them too (R23). */
 export interface PastRing {
   readonly ring: RingState;
-  /** Members that have not handed over or deleted yet what they held under it. */
+  /** Members that have not yet handed over or deleted the data that they held under this ring. */
   readonly uncleared: readonly string[];
 }
 
@@ -89,14 +90,14 @@ export interface AccessToken {
   readonly expiresAtMs?: number | undefined;
   /** By the clock of the proposer. */
   readonly createdAtMs: number;
-  /** What it is for, for people. */
+  /** A human-readable description of its purpose. */
   readonly note: string;
 }
 
 /** A broker that an operator has removed. */
 export interface RemovedBroker {
   readonly nodeId: string;
-  /** When, by the clock of the broker that was told, milliseconds since the Unix epoch. */
+  /** The time of the removal by the proposer's clock, in milliseconds since the Unix epoch. */
   readonly atMs: number;
 }
 
@@ -115,10 +116,10 @@ export interface SampleDeletion {
 export interface AgreedDelete {
   /** Chosen by the proposer. */
   readonly id: string;
-  /** The epoch of the ring that began with it. It removes what was written under older epochs. */
+  /** The ring epoch that this delete started. The delete removes data that was written under older epochs. */
   readonly epoch: number;
   readonly deletion: SampleDeletion;
-  /** Members of that time that have not reported yet that they have applied it. */
+  /** The members at the time of the delete that have not yet reported applying it. */
   readonly pending: readonly string[];
 }
 
@@ -132,7 +133,7 @@ export interface AgreedDeletes {
 
 /** What brokers agree on. Immutable. */
 export interface ClusterState {
-  /** Empty until the cluster is formed; has a mark behind a dot once it was recovered. */
+  /** Empty until the cluster is formed. A recovery appends a dot and a suffix. */
   readonly clusterId: string;
   readonly scope: StoreScope;
   readonly members: ReadonlyMap<string, Member>;
@@ -141,7 +142,7 @@ export interface ClusterState {
   /** The wanted parameters. The ring in force may have another replication factor. */
   readonly parameters: RingParameters;
   readonly change: RingChange | undefined;
-  /** Changes that wait for it, in order; at most {@link wishesMax}. */
+  /** The ring changes that are queued behind `change`, in order; at most {@link wishesMax}. */
   readonly wishes: readonly RingWish[];
   /** Former rings that are not cleared, the newest last. */
   readonly past: readonly PastRing[];
@@ -150,11 +151,11 @@ export interface ClusterState {
   /** Whether there has ever been a token: from then on callers need one. */
   readonly isGuarded: boolean;
   /**
-   * The version of commands that all members know, from 2 on; absent for the first. Fields that came later than the first release are
-   * absent until a command of their version sets them: released brokers have the same fingerprint then.
+   * The command version that all members support, or absent for version 1. Fields that were added after the first release stay
+   * absent until a command of their version sets them, so that the state has the same hash as on released brokers.
    */
   readonly commandVersion?: number | undefined;
-  /** Brokers that are kept out, by incarnation; at most {@link removedMax}. Absent while none was removed. */
+  /** Removed brokers that may not rejoin, by incarnation; at most {@link removedMax}. Absent until the first removal. */
   readonly removed?: ReadonlyMap<string, RemovedBroker> | undefined;
   /** Absent until the first delete. */
   readonly deletes?: AgreedDeletes | undefined;
@@ -170,13 +171,13 @@ export function unclearedMembers({ past }: Pick<ClusterState, "past">): Set<stri
   return new Set(past.flatMap(({ uncleared }) => uncleared));
 }
 
-/** Changes of the ring that may wait. */
+/** Maximum queued ring changes. */
 export const wishesMax = 64;
-/** Tokens of each sort that are kept. */
+/** Maximum access tokens, and maximum join tokens. */
 export const tokensMax = 10_000;
-/** Members that are remembered. */
+/** Maximum members, including those that have left. */
 export const membersMax = 1_000;
-/** Removed brokers that are kept out. Beyond it the one that was removed first could join again. */
+/** Maximum removed brokers that are blocked. Beyond it, the broker that was removed first could join again. */
 export const removedMax = 1_000;
 
 const noParameters: RingParameters = Object.freeze({
@@ -200,15 +201,15 @@ export const emptyClusterState: ClusterState = Object.freeze({
   joinTokens: new Map(),
   tokens: new Map(),
   isGuarded: false,
-  // Absent, and named for their place in images.
+  // These are listed although undefined, to fix their order in the encoded state.
   commandVersion: undefined,
   removed: undefined,
   deletes: undefined,
 });
 
 /**
- * The bytes of a state: JSON with a version, maps as sorted lists. Equal states give equal bytes. An image has the
- * version of the cluster's commands: a broker that knows these can read it.
+ * Encodes a state as JSON, with maps as sorted lists, so that equal states give equal bytes. The encoding carries the agreed
+ * command version, and any broker that supports that version can read it.
  */
 export function encodeState(state: ClusterState): Uint8Array {
   return Buffer.from(

@@ -60,7 +60,7 @@ interface OfEpoch {
  *   that has not begun. `markDown` and `markUp` record what the failure detector found. `remove` removes a member that has no share, or
  *   one that is down and will not return.
  * - `drained`, `copied` and `abort` are steps of a hand-over; `cleared` reports that a member has deleted what it handed over.
- * - `setParameters` changes those of the ring.
+ * - `setParameters` changes the parameters of the ring.
  * - `addJoinToken` adds a token with which one broker gets a certificate, and `useJoinToken` uses it: of two that show the token one
  *   gets the certificate. `addToken` adds a token for callers, and `revokeToken` removes one.
  * - `expel` is the `remove` of an operator: it keeps the broker out, until `readmit`.
@@ -73,7 +73,7 @@ export type ClusterCommand = {
   readonly [Kind in keyof Commands]: { readonly kind: Kind; readonly atMs: number } & Commands[Kind];
 }[keyof Commands];
 
-/** What of a command is for one kind. */
+/** The command of one kind. */
 export type CommandOf<Kind extends ClusterCommand["kind"]> = Extract<ClusterCommand, { kind: Kind }>;
 
 const nodeId = z.string().regex(/^[A-Za-z0-9][A-Za-z0-9._-]{0,127}$/);
@@ -106,7 +106,7 @@ function command<Kind extends string, Shape extends z.ZodRawShape>(kind: Kind, s
   return z.object({ kind: z.literal(kind), atMs: instant, ...shape });
 }
 
-/** What version 1 has. It never changes: released brokers apply the same log. Lazy: a broker that is alone never needs it. */
+/** The commands of version 1. They never change, because released brokers apply the same log. Lazy, as standalone brokers need none. */
 const version1: z.ZodType<ClusterCommand> = z.lazy(() =>
   z.discriminatedUnion("kind", [
     command("form", {
@@ -144,7 +144,7 @@ const version1: z.ZodType<ClusterCommand> = z.lazy(() =>
 
 /** What version 2 adds. */
 const version2 = z.discriminatedUnion("kind", [
-  // Also one that this code does not know: the members decide alike whether it is agreed on, and only then this one must stop.
+  // Unknown versions must parse too, so that all members decide alike whether to agree on one. Only then does this broker stop.
   command("raiseCommandVersion", { version: z.number().int().min(2).max(999_999) }),
   command("expel", { nodeId }),
   command("readmit", { nodeId }),
@@ -157,7 +157,7 @@ const version2 = z.discriminatedUnion("kind", [
   }),
 ]);
 
-/** The size of a deletion as JSON. The state keeps a hundred of them. */
+/** The maximum length of a deletion as JSON. It is limited because the state keeps a hundred of them. */
 const deletionLengthMax = 16_384;
 
 const matcher = z.object({ label: z.string(), type: z.enum(["=", "!=", "=~", "!~"]), value: z.string() });
@@ -180,7 +180,7 @@ const version7 = z.discriminatedUnion("kind", [
   command("deleted", { epoch, nodeId }),
 ]);
 
-/** The commands that each version brought. */
+/** The commands that each version introduced. */
 const versions = new Map<number, z.ZodType<ClusterCommand>>([
   [1, version1],
   [2, version2],
@@ -192,14 +192,14 @@ const versionsOfKinds = new Map<string, number>([
   ...version7.options.map(({ shape }) => [shape.kind.value, deletesSince] as const),
 ]);
 
-/** The version that brought a command. */
+/** Returns the version that introduced a command. */
 export function versionOf({ kind }: ClusterCommand): number {
   return versionsOfKinds.get(kind) ?? 1;
 }
 
 const envelopeSchema = z.object({ version: z.number().int().min(1), command: z.unknown() });
 
-/** The bytes of a command: JSON. @throws {RangeError} naming the field that is not what it may be */
+/** Encodes a command as JSON. @throws {RangeError} naming the invalid field */
 export function encodeCommand(command: ClusterCommand): Uint8Array {
   const version = versionOf(command);
   const checked = versions.get(version)!.safeParse(command);
@@ -207,7 +207,7 @@ export function encodeCommand(command: ClusterCommand): Uint8Array {
   return Buffer.from(JSON.stringify({ version, command: checked.data }));
 }
 
-/** What the bytes of an entry say. */
+/** The result of decoding a log entry. */
 export type DecodedCommand =
   | { readonly is: "command"; readonly command: ClusterCommand }
   /** A newer broker wrote it. If this member skipped it, its state would differ from the others'. */
@@ -239,7 +239,7 @@ function issueOf(error: z.ZodError): string {
   return issue === undefined ? "no reason" : `${issue.path.join(".")}: ${issue.message}`;
 }
 
-/** Whether brokers of two versions may be in one cluster: their major versions are the same, their minor ones neighbours. */
+/** Whether brokers of two versions may share a cluster: the major versions are equal, and the minor ones differ by at most one. */
 export function isCompatible(a: string, b: string): boolean {
   const [majorA, minorA] = a.split(".").map(Number);
   const [majorB, minorB] = b.split(".").map(Number);

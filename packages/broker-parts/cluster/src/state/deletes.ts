@@ -3,7 +3,7 @@ import type { CommandOf } from "./command.ts";
 import { ClusterRefusal } from "./refusal.ts";
 import { membersThatApply } from "./version.ts";
 
-/** The deletes that are kept, so that a broker which was removed for a while can still apply those that it has missed. */
+/** How many deletes are kept, so that a broker which was removed for a while can still apply those that it has missed. */
 export const deletesMax = 100;
 
 /**
@@ -18,7 +18,7 @@ export function addDelete(state: ClusterState, { id, deletion }: CommandOf<"dele
   if (behind.length > 0) {
     throw new ClusterRefusal(
       "CLUSTER_FULL",
-      `${deletesMax} deletes wait for ${behind.join(", ")}, which is the most: start or remove these brokers first`,
+      `${deletesMax} deletes wait for ${behind.join(", ")}, which is the limit: start or remove these brokers first`,
     );
   }
   const { ring, change } = state;

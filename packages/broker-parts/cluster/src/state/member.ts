@@ -18,13 +18,13 @@ export interface MemberFacts {
   readonly agentAddress: string;
   /** Its port for brokers, host:port. */
   readonly peerAddress: string;
-  /** Its location; copies and votes are spread over zones. Empty when it has none. */
+  /** Its availability zone, or empty. Copies and voters are spread over zones. */
   readonly zone: string;
   /** Its share of the ring, relative to the others; 1 by default. */
   readonly weight: number;
-  /** Of its software, as semver. */
+  /** Its software version, as semver. */
   readonly version: string;
-  /** Created with its data directory: a node that returns with an empty disk has another. */
+  /** A random id that is created with the data directory. A node that returns with an empty disk has a new one. */
   readonly incarnation: string;
 }
 
@@ -33,7 +33,7 @@ export type SetFacts = Partial<Pick<MemberFacts, "weight" | "zone">>;
 
 /** A broker, as the cluster knows it. */
 export interface Member extends MemberFacts {
-  /** Absent for one of which nothing was set. */
+  /** The operator's overrides, or absent if there are none. */
   readonly set?: SetFacts | undefined;
   readonly state: MemberState;
   /** When the state was entered, by the clock of the proposer, milliseconds since the Unix epoch. */

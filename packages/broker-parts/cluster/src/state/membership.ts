@@ -40,7 +40,7 @@ export function join(state: ClusterState, command: CommandOf<"join">): ClusterSt
   if (known === undefined && state.members.size >= membersMax) {
     throw new ClusterRefusal(
       "CLUSTER_FULL",
-      `the cluster has ${membersMax} members, which is the most: remove one first`,
+      `the cluster has ${membersMax} members, which is the limit: remove one first`,
     );
   }
   const set = known?.set;
@@ -86,7 +86,7 @@ export function leave(state: ClusterState, { nodeId, atMs }: CommandOf<"leave">)
   return wish(withState(state, member, "leaving", atMs), { kind: "remove", nodeId }, atMs);
 }
 
-/** Cancels a `leave` that waits; one that has begun is aborted by its epoch. */
+/** Cancels a `leave` that is still queued. One that has begun must be cancelled with `abort`. */
 export function comeBack(state: ClusterState, { nodeId, atMs }: CommandOf<"return">): ClusterState {
   const member = memberIn(state, nodeId, ["leaving"]);
   const waits = (wanted: ClusterState["wishes"][number]): boolean =>
@@ -105,7 +105,7 @@ export function markDown(state: ClusterState, { nodeId, atMs }: CommandOf<"markD
   return member.state === "down" ? state : withState(state, member, "down", atMs);
 }
 
-/** Records that it answers again. */
+/** Records that a member is responding again. */
 export function markUp(
   state: ClusterState,
   { nodeId, incarnation, atMs }: CommandOf<"markUp">,
@@ -129,7 +129,7 @@ export function remove(state: ClusterState, { nodeId, atMs }: CommandOf<"remove"
   return forget({ ...state, members }, nodeId);
 }
 
-/** As {@link remove}, and keeps the broker out until it is readmitted. */
+/** Like {@link remove}, but also blocks the broker from rejoining until it is readmitted. */
 export function expel(state: ClusterState, { nodeId, atMs }: CommandOf<"expel">): ClusterState {
   const { incarnation } = memberOf(state, nodeId);
   return keepOut(remove(state, { kind: "remove", nodeId, atMs }), { nodeId, incarnation, atMs });
@@ -143,7 +143,7 @@ export function evict(state: ClusterState, { nodeId, atMs }: CommandOf<"evict">)
   return wish(forget(state, nodeId), { kind: "remove", nodeId, isEviction: true }, atMs);
 }
 
-/** Whether the ring is about to be without a member. */
+/** Whether a pending or queued ring change removes a member. */
 export function isBeingRemoved(
   { change, wishes }: Pick<ClusterState, "change" | "wishes">,
   nodeId: string,

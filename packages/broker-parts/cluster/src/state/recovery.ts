@@ -5,7 +5,7 @@ import { form } from "./membership.ts";
 /** The broker that continues alone, and its new cluster. */
 export interface Survivor {
   readonly member: MemberFacts;
-  /** Distinguishes the new cluster from the one before, whose other members may be alive after all; never used twice. */
+  /** A unique suffix for the cluster id. It separates the new cluster from the old one, whose other members may still be alive. */
   readonly mark: string;
   readonly atMs: number;
 }
@@ -17,8 +17,8 @@ export interface Survivor {
 const epochLeap = 1_000;
 
 /**
- * The state of a cluster in which one broker continues alone: it is the only member and has the whole ring, and tokens and parameters
- * stay. The cluster's id is the one before with the mark behind it, so that brokers of the cluster before are refused like any others.
+ * Returns the state in which one broker continues alone: it is the only member and owns the whole ring. Tokens and parameters are
+ * kept. `mark` is appended to the cluster id, so that brokers of the old cluster are refused like those of any other cluster.
  */
 export function recoveredState(state: ClusterState, { member, mark, atMs }: Survivor): ClusterState {
   const { clusterId, scope, parameters, ring, change } = state;

@@ -11,7 +11,7 @@ export type RefusalCode =
   | "CLUSTER_OTHER_INCARNATION"
   /** The broker was removed, and is kept out until it is readmitted. */
   | "CLUSTER_REMOVED"
-  /** It will work later without any action. */
+  /** The command will succeed later, with no action needed. */
   | "CLUSTER_NOT_YET"
   /** The member's version is too far from that of others. */
   | "CLUSTER_VERSION_MISMATCH"
@@ -19,13 +19,13 @@ export type RefusalCode =
   | "CLUSTER_WRONG_STATE"
   /** A token that is unknown, was used, revoked or has expired. */
   | "CLUSTER_TOKEN_INVALID"
-  /** The epoch is over, or never was. */
+  /** The epoch is not that of the pending ring. */
   | "CLUSTER_WRONG_EPOCH"
-  /** Too many of something; the reason says of what. */
+  /** A limit was reached. The message names it. */
   | "CLUSTER_FULL"
   /** The cluster would be without a broker. */
   | "CLUSTER_LAST_MEMBER"
-  /** A value that no command takes. */
+  /** The command has an invalid value. */
   | "CLUSTER_MALFORMED";
 
 /** A refusal: thrown while a command is applied, and returned to the proposer. */
@@ -38,7 +38,7 @@ export class ClusterRefusal extends Error {
     this.code = code;
   }
 
-  /** An error of another copy of this package is known by its code: npm installs two where versions differ. */
+  /** Matches by code, so that `instanceof` also works when npm has installed two versions of this package. */
   static override [Symbol.hasInstance](error: unknown): boolean {
     return this === ClusterRefusal
       ? error instanceof Error && "code" in error && String(error.code).startsWith("CLUSTER_")

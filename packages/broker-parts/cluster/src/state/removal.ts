@@ -7,7 +7,7 @@ interface Expelled extends RemovedBroker {
   readonly incarnation: string;
 }
 
-/** Keeps a broker out from now on. */
+/** Blocks a broker from rejoining. */
 export function keepOut(state: ClusterState, { nodeId, incarnation, atMs }: Expelled): ClusterState {
   const removed = new Map(state.removed).set(incarnation, { nodeId, atMs });
   if (removed.size > removedMax) removed.delete(oldestOf(removed));
@@ -34,13 +34,13 @@ export function assertNotRemoved(
 /** A certificate of a broker. */
 export interface BrokerCertificate {
   readonly nodeId: string;
-  /** From when on it is valid, milliseconds since the Unix epoch. */
+  /** The start of its validity, in milliseconds since the Unix epoch. */
   readonly validFromMs: number;
 }
 
 /**
- * Why a certificate is refused: it was made before the broker that it names was removed. A later one belongs to a broker
- * that has replaced it. O(removed brokers).
+ * Returns the reason to refuse a certificate that was issued before its broker was removed. A later certificate belongs to a
+ * replacement with the same id, and is accepted. O(removed brokers).
  *
  * @returns undefined when it is not refused
  */
@@ -68,7 +68,7 @@ function reasonOf({ nodeId, atMs }: RemovedBroker): string {
   return `${nodeId} was removed from the cluster at ${at}: to let it in again run monctl cluster readmit ${nodeId}`;
 }
 
-/** The same on all members: images do not keep the order in which brokers were removed. */
+/** Returns the oldest removal. It sorts by time and id so that all members agree, because snapshots do not keep insertion order. */
 function oldestOf(removed: ReadonlyMap<string, RemovedBroker>): string {
   const ages = [...removed].map(([incarnation, { atMs }]) => ({ incarnation, atMs }));
   ages.sort((a, b) => a.atMs - b.atMs || (a.incarnation < b.incarnation ? -1 : 1));

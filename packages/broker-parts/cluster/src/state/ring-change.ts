@@ -12,19 +12,19 @@ import { agreedCommandVersion } from "./command-version.ts";
 import type { Member } from "./member.ts";
 import { ClusterRefusal } from "./refusal.ts";
 
-/** By the first version of commands, in local scope: with fewer members there is one copy of the data. */
+/** Under command version 1, in local scope, a ring with fewer members than this keeps only one copy. */
 const replicatedFrom = 3;
 
 /**
- * Asks for a change of the ring. In shared scope, where it moves no data, it is in force at once; in local scope it is a hand-over, one
- * after another.
+ * Requests a ring change. In shared scope no data moves, so it takes effect at once. In local scope it starts a hand-over, or is
+ * queued behind the pending one.
  */
 export function wish(state: ClusterState, wanted: RingWish, atMs: number): ClusterState {
   if (state.change === undefined) return begin(state, wanted, atMs);
   if (state.wishes.length >= wishesMax) {
     throw new ClusterRefusal(
       "CLUSTER_FULL",
-      `${wishesMax} changes of the ring are waiting, which is the most: try again later`,
+      `${wishesMax} changes of the ring are waiting, which is the limit: try again later`,
     );
   }
   return { ...state, wishes: [...state.wishes, wanted] };
@@ -33,11 +33,11 @@ export function wish(state: ClusterState, wanted: RingWish, atMs: number): Clust
 function begin(state: ClusterState, wanted: RingWish, atMs: number): ClusterState {
   const parameters = parametersAfter(state, wanted);
   const ring = ringAfter(state, wanted, parameters);
-  // By the first version parameters are in the state before they are in force.
+  // Under command version 1, new parameters are stored in the state before they take effect.
   const next = agreedCommandVersion(state) === 1 ? { ...state, parameters } : state;
   const oldIds = state.ring.members.map(({ id }) => id);
-  if (isSameRing(ring, state.ring)) return fulfil(next, wanted, atMs);
-  if (state.scope === "shared" || oldIds.length === 0) return fulfil({ ...next, ring }, wanted, atMs);
+  if (isSameRing(ring, state.ring)) return complete(next, wanted, atMs);
+  if (state.scope === "shared" || oldIds.length === 0) return complete({ ...next, ring }, wanted, atMs);
   const change: RingChange = {
     ring,
     wish: wanted,
@@ -100,8 +100,8 @@ function isSameRing(a: RingState, b: RingState): boolean {
   return JSON.stringify([a.members, a.parameters]) === JSON.stringify([b.members, b.parameters]);
 }
 
-/** The ring is as it was asked for: updates the members, and begins the next change. */
-function fulfil(state: ClusterState, wanted: RingWish, atMs: number): ClusterState {
+/** Completes a ring change: updates the members, and begins the next queued change. */
+function complete(state: ClusterState, wanted: RingWish, atMs: number): ClusterState {
   const members = new Map(state.members);
   const member = wanted.kind === "remove" ? members.get(wanted.nodeId) : undefined;
   if (member !== undefined) members.set(member.nodeId, { ...member, state: "left", sinceMs: atMs });
@@ -121,13 +121,13 @@ function fulfil(state: ClusterState, wanted: RingWish, atMs: number): ClusterSta
   return next === undefined ? after : begin(after, next, atMs);
 }
 
-/** A source has finished what was under way under the old ring. */
+/** Records that a source has finished its in-flight writes under the old ring. */
 export function drained(state: ClusterState, { epoch, nodeId }: CommandOf<"drained">): ClusterState {
   const change = pending(state, epoch);
   return { ...state, change: { ...change, undrained: change.undrained.filter((id) => id !== nodeId) } };
 }
 
-/** A target has copied all that becomes its own. The last one brings the ring into force. */
+/** Records that a target has copied all its new data. After the last target, the new ring takes effect. */
 export function copied(state: ClusterState, command: CommandOf<"copied">): ClusterState {
   const { epoch, nodeId, partitions, bytes, atMs } = command;
   const change = pending(state, epoch);
@@ -142,12 +142,12 @@ export function copied(state: ClusterState, command: CommandOf<"copied">): Clust
   const progress = new Map(change.copied).set(nodeId, { partitions, bytes });
   if (uncopied.length > 0) return { ...state, change: { ...change, uncopied, copied: progress } };
   const old: PastRing = { ring: state.ring, uncleared: holdersOf(state, change.wish) };
-  return fulfil({ ...state, ring: change.ring, past: [...state.past, old] }, change.wish, atMs);
+  return complete({ ...state, ring: change.ring, past: [...state.past, old] }, change.wish, atMs);
 }
 
 /**
- * Members that may hold data of the ring in force. A dead member that is removed had nothing that others lack, where there were several
- * copies. Where there was one, readers report it as missing until it is removed.
+ * Returns the members that may hold data of the current ring. With several copies, a dead member that is being removed is left
+ * out, because others have all its data. With one copy it stays, and readers report it as missing until it is removed.
  */
 function holdersOf({ ring, members }: ClusterState, wanted: RingWish): string[] {
   const ids = ring.members.map(({ id }) => id);
@@ -156,8 +156,8 @@ function holdersOf({ ring, members }: ClusterState, wanted: RingWish): string[] 
 }
 
 /**
- * Aborts a hand-over. The old ring gets a new epoch. What was written under the pending one is with its owners, which hand it back, so
- * that ring is a past one, too.
+ * Aborts a hand-over, and gives the old ring a new epoch. The pending ring becomes a past ring, because its owners may hold
+ * writes that they have yet to hand back.
  */
 export function abort(state: ClusterState, { epoch, atMs }: CommandOf<"abort">): ClusterState {
   const change = pending(state, epoch);
@@ -183,7 +183,10 @@ export function abort(state: ClusterState, { epoch, atMs }: CommandOf<"abort">):
   return next === undefined ? after : begin({ ...after, wishes }, next, atMs);
 }
 
-/** By the first version: the parameters of the ring in force, without a replication factor that is 1 only for too few members. */
+/**
+ * Restores the wanted parameters after an abort under command version 1. The replication factor of a ring that was too small for
+ * copies is ignored.
+ */
 function wantedBefore({ ring, parameters }: ClusterState): RingParameters {
   const isAlone = ring.members.length < replicatedFrom;
   return isAlone ? { ...ring.parameters, replicationFactor: parameters.replicationFactor } : ring.parameters;
@@ -199,7 +202,7 @@ export function cleared(state: ClusterState, { epoch, nodeId }: CommandOf<"clear
   return { ...state, past };
 }
 
-/** Removes a member from all that waits for it: it will not return. */
+/** Removes a member that will not return from every list that waits for it. */
 export function forget(state: ClusterState, nodeId: string): ClusterState {
   const without = (ids: readonly string[]): string[] => ids.filter((id) => id !== nodeId);
   const past = state.past

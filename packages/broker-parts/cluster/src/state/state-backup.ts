@@ -19,8 +19,8 @@ export interface StateBackup {
 const format = { mon: "cluster state", version: 1 };
 
 /**
- * The bytes of a file with a state in it: a line of JSON that says what it is, the state, and the SHA-256 of both. It holds no
- * secret, only hashes of tokens.
+ * Encodes a backup file of three lines: a JSON header, the state, and the SHA-256 of both. It contains hashes of tokens, but no
+ * secrets.
  */
 export function encodeStateBackup({ state, createdAtMs, settings, snapshot }: StateBackup): Uint8Array {
   const encoded = snapshot && Buffer.from(snapshot).toString("base64");
@@ -38,7 +38,7 @@ export function encodeStateBackup({ state, createdAtMs, settings, snapshot }: St
 export function decodeStateBackup(bytes: Uint8Array, knownVersion?: number): StateBackup {
   const [head = "", image = "", sum, end, ...more] = Buffer.from(bytes).toString().split("\n");
   if (!head.startsWith(`{"mon":${JSON.stringify(format.mon)},`))
-    throw new RangeError("this is no backup of a cluster's state");
+    throw new RangeError("this is not a backup of a cluster's state");
   if (end !== "" || more.length > 0 || sum !== hash("sha256", `${head}\n${image}\n`))
     throw new RangeError("the backup is cut short or has changed: use another");
   const { version, createdAtMs, settings, snapshot } = JSON.parse(head);

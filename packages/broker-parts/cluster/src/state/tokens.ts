@@ -55,6 +55,6 @@ function assertRoom(tokens: number): void {
   if (tokens < tokensMax) return;
   throw new ClusterRefusal(
     "CLUSTER_FULL",
-    `the cluster has ${tokensMax} tokens, which is the most: revoke some first`,
+    `the cluster has ${tokensMax} tokens, which is the limit: revoke some first`,
   );
 }

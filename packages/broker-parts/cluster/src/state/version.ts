@@ -3,8 +3,8 @@ import { commandVersion } from "./command-version.ts";
 import type { Member } from "./member.ts";
 
 /**
- * The part of a broker's version that names the commands it knows: `0.1.0+commands.2`. It is build metadata of semver: brokers that do
- * not know it compare the version before the sign, and store the text unchanged.
+ * Matches the suffix of a broker's version that names its command version, as in `0.1.0+commands.2`. It is semver build metadata,
+ * so older brokers ignore it in comparisons and store the string unchanged.
  */
 const mark = /[+.]commands\.(\d{1,6})$/;
 
@@ -18,12 +18,12 @@ export function announcedVersion(version: string, knownVersion: number = command
   return `${version}${version.includes("+") ? "." : "+"}commands.${knownVersion}`;
 }
 
-/** The version of the software of a broker that announces this. */
+/** Returns the software version from an announced version. */
 export function softwareVersion(announced: string): string {
   return announced.replace(mark, "");
 }
 
-/** The newest version of commands that a broker knows which announces this. The first release does not announce it, and knows 1. */
+/** Returns the command version from an announced version. The first release announces none, and supports version 1. */
 export function knownCommandVersion(announced: string): number {
   return Number(mark.exec(announced)?.[1] ?? 1);
 }
@@ -33,7 +33,7 @@ export function membersWithout(version: number, state: ClusterState): Member[] {
   return membersThatApply(state).filter((member) => knownCommandVersion(member.version) < version);
 }
 
-/** The newest version of commands that all members know which apply the log. */
+/** Returns the newest command version that is supported by every member that applies the log. */
 export function commonCommandVersion(state: ClusterState): number {
   const known = membersThatApply(state).map(({ version }) => knownCommandVersion(version));
   return known.length === 0 ? 1 : Math.min(...known);

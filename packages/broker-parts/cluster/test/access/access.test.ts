@@ -151,7 +151,7 @@ describe("a token", () => {
     expect(hostRefusal(principal, "web-7")).toBeUndefined();
     expect(hostRefusal(principal, "db-1")).toEqual({
       code: "PERMISSION_DENIED",
-      reason: "this caller may report for hosts that fit web-*, and not for db-1",
+      reason: "this caller may report for hosts that match web-*, and not for db-1",
     });
   });
 });

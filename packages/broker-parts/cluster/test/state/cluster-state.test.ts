@@ -34,14 +34,14 @@ function entry(index: number, data: Uint8Array): Entry {
   return { index, term: 1, type: "command", data, timestampMs: 0 };
 }
 
-/** A command; at the epoch unless told. */
+/** A command whose time defaults to 0. */
 type Told = ClusterCommand extends infer Each
   ? Each extends ClusterCommand
     ? Omit<Each, "atMs"> & { atMs?: number }
     : never
   : never;
 
-/** A cluster's state machine, and who tells it what. */
+/** A cluster's state machine, with helpers that apply commands. */
 class Cluster {
   readonly fsm = new ClusterFsm();
   #index = 0;
@@ -129,7 +129,7 @@ describe("a broker that joins", () => {
     expect(join("c1", facts("x", { version: "0.3.0" }))).toBe("CLUSTER_VERSION_MISMATCH");
     expect(join("c1", facts("x", { version: "1.1.0" }))).toBe("CLUSTER_VERSION_MISMATCH");
     expect(join("c1", facts("x", { version: "0.2.7" }))).toBe("ok");
-    // With one of 0.2 there, one of 0.0 would be two away.
+    // The cluster now has a broker of version 0.2, which is two minor versions from 0.0.
     expect(join("c1", facts("y", { version: "0.0.9" }))).toBe("CLUSTER_VERSION_MISMATCH");
   });
 

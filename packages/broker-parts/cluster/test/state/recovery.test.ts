@@ -27,7 +27,7 @@ function after(...commands: ClusterCommand[]): ClusterState {
 
 const atMs = 1_000;
 const token = { secretHash: "0".repeat(64), role: "admin", hostPattern: "*", note: "" } as const;
-/** Of `a` and `b`, with a hand-over to `b` under way that cannot end. */
+/** A cluster of `a` and `b`, with a pending hand-over to `b` that cannot finish. */
 const before = after(
   { kind: "form", clusterId: "c1", scope: "local", member: member("a"), parameters, atMs },
   { kind: "addToken", id: "0123456789abcdef", ...token, atMs },
