@@ -2,7 +2,7 @@ import type { Socket } from "node:net";
 
 /** Limits the connections that a server accepts from one address. */
 export class AddressLimit {
-  /** Connections of one address. A lower value closes none that are open. */
+  /** Maximum connections from one address. Lowering it does not close open connections. */
   max: number;
   readonly #connections = new Map<string, number>();
 

@@ -1,16 +1,16 @@
 import type { Logger } from "@mon/runtime";
 
-/** An action, or an attempt. */
+/** An action, or a refused attempt at one. */
 export interface AuditEntry {
   /** `token:<id>`, `certificate:<name>`, `broker:<node>`, or `anonymous`; never a secret. */
   readonly who: string;
   /** Undefined for a caller without credentials. */
   readonly role: string | undefined;
-  /** From where, without port. */
+  /** The caller's address, without port. */
   readonly address: string;
   /** `package.Service/Method`, or `GET /path`. */
   readonly operation: string;
-  /** What was asked for, where the operation alone does not say enough. */
+  /** Details of the request, if the operation alone does not identify the action. */
   readonly request?: object;
 }
 

@@ -3,8 +3,8 @@ import { errorToJsonBytes } from "@connectrpc/connect/protocol-connect";
 import { type NodeRequest, type NodeResponse, pathOf } from "./node-request.ts";
 
 /**
- * Refuses a call before it reaches a service, in the protocol of the caller: with a gRPC status, or a Connect error in JSON. If the
- * answer has begun, it is cut off.
+ * Refuses a call before it reaches a service, in the caller's protocol: with a gRPC status, or a Connect error in JSON. If the
+ * response has already begun, it is aborted.
  */
 export function refuseCall(
   { headers }: NodeRequest,

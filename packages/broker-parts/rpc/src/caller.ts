@@ -25,7 +25,7 @@ const codes = {
   UNAVAILABLE: Code.Unavailable,
 } as const satisfies Record<AccessRefusal["code"], Code>;
 
-/** Hosts for which one call is refused that are audited; further ones are not. */
+/** Maximum hosts whose refusal is audited for one call. */
 const foreignHostsMax = 16;
 
 /** The caller of one call, and what it may do. */
@@ -37,7 +37,7 @@ export class Caller {
   readonly #principal: Principal | undefined;
   #refusal: AccessRefusal | undefined;
   #request: object | undefined;
-  /** Whether it may report for a host; undefined when it may for all. */
+  /** Returns whether the caller may report for a host. It is undefined if the caller may report for all hosts. */
   readonly mayReportFor: ((hostId: string) => boolean) | undefined;
   readonly #foreignHosts = new Set<string>();
 
@@ -72,7 +72,7 @@ export class Caller {
     return this.#principal?.role;
   }
 
-  /** Why the call was refused, or may not go on; undefined while it may. Check it with each message. */
+  /** The reason why the call was refused or must end, or undefined while it is allowed. Check it for each message. */
   get refusal(): AccessRefusal | undefined {
     if (this.#refusal === undefined && this.#principal !== undefined) {
       const refusal = this.#deps.access.recheck(this.#principal, this.#deps.now());
@@ -81,7 +81,7 @@ export class Caller {
     return this.#refusal;
   }
 
-  /** @throws {ConnectError} when the call was refused, or may not go on */
+  /** @throws {ConnectError} if the call was refused or is no longer allowed */
   assertAllowed(): void {
     const { refusal } = this;
     if (refusal !== undefined) throw callError(refusal);
@@ -95,7 +95,7 @@ export class Caller {
     throw callError(refusal);
   }
 
-  /** Adds what was asked for to the audit entry of the call. It must have no secrets. */
+  /** Adds details of the request to the call's audit entry. They must not contain secrets. */
   describe(request: object): void {
     this.#request = request;
   }
@@ -118,7 +118,7 @@ export class Caller {
     };
   }
 
-  /** Once for each host: a stream may go on for hours. */
+  /** Audits a refused host only once, because a stream may last for hours. */
   #noteForeign(hostId: string, { reason }: AccessRefusal): void {
     const hosts = this.#foreignHosts;
     if (hosts.has(hostId) || hosts.size === foreignHostsMax) return;

@@ -17,11 +17,11 @@ import { withLongJson } from "./long-answers.ts";
 import { bodyTooLarge, gunzipBody, readChunks } from "./read-body.ts";
 import { Reservation } from "./reservation.ts";
 
-/** What a message may take. */
+/** The size limits of a message. */
 export interface MessageLimits {
   /** Bytes after decompression. */
   readonly bytesMax: number;
-  /** Objects that decoding makes, as {@link checkBinary} counts them; asked for each message. */
+  /** Returns the maximum number of decoded objects, as {@link checkBinary} counts them. It is called for each message. */
   readonly elementsMax: () => number;
 }
 
@@ -35,19 +35,19 @@ export interface BulkLimits extends MessageLimits {
   readonly refused: (error: ConnectError) => void;
 }
 
-/** Elements that a message of a caller may have, by the samples that it may have: each report is an element of its batch. */
+/** Returns the element limit for a message with up to `samplesMax` samples. In the worst case, each sample is a report of its own. */
 export function elementsMaxFor(samplesMax: number): number {
   return Math.max(65_536, samplesMax);
 }
 
-/** Makes a message of JSON. @throws {MessageError} */
+/** Decodes a message from JSON. @throws {MessageError} */
 export type JsonDecoder = (
   bytes: Uint8Array,
   elementsMax: number,
   header: Headers,
 ) => Message | Promise<Message>;
 
-/** Checks a message. @returns what Connect is to decode */
+/** Checks a message. @returns the bytes to pass on to Connect */
 type Check = (message: Uint8Array) => Promise<Uint8Array>;
 
 /** Messages of a call that came as JSON; undefined for a call that is binary. */
@@ -58,8 +58,8 @@ const decodedKey: ContextKey<Message[] | undefined> = createContextKey<Message[]
 const emptyJson = Buffer.from("{}");
 
 /**
- * Has every message of a method checked before it is decoded, by whatever protocol it comes. JSON is decoded here, so that
- * errors name the place; Connect gets an empty message instead, which {@link decodedMessages} replaces.
+ * Wraps a handler so that every message is checked against the limits before it is decoded, in any protocol. JSON is decoded
+ * here, so that errors name the invalid field. Connect gets an empty message instead, which {@link decodedMessages} replaces.
  */
 export function checkedHandler(
   handler: UniversalHandler,
@@ -69,7 +69,7 @@ export function checkedHandler(
   const bulk = "budget" in limits ? limits : undefined;
   const serve = async (request: UniversalServerRequest) => {
     const type = request.header.get("content-type") ?? "";
-    // Connect refuses it, and reads nothing.
+    // Connect refuses an unsupported content type without reading the body.
     if (!handler.supportedContentType(type)) return await handler(request);
     const isJson = /json/i.test(type);
     const decoded: Message[] = [];
@@ -107,7 +107,7 @@ export function checkedHandler(
   return Object.assign(serve, handler);
 }
 
-/** Passes the body of a unary call on once it is complete, as Connect allocates the length that a message announces. */
+/** Buffers the body of a unary call until it is complete, because Connect allocates the length that a message announces. */
 async function* reserved(
   pieces: AsyncIterable<Uint8Array>,
   bytesMax: number,
@@ -130,7 +130,7 @@ async function* reportingErrors(
   }
 }
 
-/** Hands over the messages that {@link checkedHandler} has decoded. */
+/** An interceptor that substitutes the JSON messages that {@link checkedHandler} has decoded. */
 export const decodedMessages: Interceptor = (next) => (request) => {
   const decoded = request.contextValues.get(decodedKey);
   if (decoded === undefined) return next(request);
@@ -145,7 +145,7 @@ async function* replaced(messages: AsyncIterable<Message>, decoded: Message[]): 
   for await (const _ of messages) yield decoded.shift()!;
 }
 
-/** A request whose body is a message. */
+/** Adds the check to a request whose body is a single message. */
 function checkWhole(
   request: UniversalServerRequest,
   bytesMax: number,
@@ -155,11 +155,11 @@ function checkWhole(
   const header = new Headers(request.header);
   const encoding = header.get("content-encoding");
   const compression = compressionOf(encoding, gzip);
-  // What Connect gets has another length, and is not compressed.
+  // The body that Connect receives has a different length, and is not compressed.
   header.delete("content-length");
   if (compression !== undefined) {
     header.delete("content-encoding");
-    // A caller that sends compressed messages and does not name what it accepts gets them, too.
+    // A caller that sends compressed messages without `accept-encoding` gets compressed responses too.
     if (!header.has("accept-encoding")) header.set("accept-encoding", compression.name);
   }
   const read = async function* (): AsyncGenerator<Uint8Array> {
@@ -169,7 +169,7 @@ function checkWhole(
   return { ...request, header, body: read() };
 }
 
-/** A request whose body is a stream of messages, each with its length before it. */
+/** Adds the check to a request whose body is a stream of length-prefixed messages. */
 function checkEnvelopes(
   request: UniversalServerRequest,
   bytesMax: number,
@@ -190,17 +190,17 @@ function checkEnvelopes(
   return { ...request, body: read() };
 }
 
-/** Node's requests come as bytes. */
+/** The cast is safe because the body of a Node request is always a stream of bytes. */
 function piecesOf({ body }: UniversalServerRequest): AsyncIterable<Uint8Array> {
   return body as AsyncIterable<Uint8Array>;
 }
 
-/** Connect refuses calls in other encodings, and reads nothing of them. */
+/** Only gzip is supported. Connect refuses other encodings without reading the body. */
 function compressionOf(encoding: string | null, gzip: Compression): Compression | undefined {
   return encoding === gzip.name ? gzip : undefined;
 }
 
-/** The error for the caller, if its message is at fault. */
+/** Converts a `MessageError` into the error for the caller. Other errors are returned unchanged. */
 export function refusalOf(error: unknown): unknown {
   if (!(error instanceof MessageError)) return error;
   const code = error.code === "MESSAGE_TOO_LARGE" ? Code.ResourceExhausted : Code.InvalidArgument;

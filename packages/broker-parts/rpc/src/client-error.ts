@@ -1,26 +1,26 @@
 import { type IncomingMessage, type Server, STATUS_CODES } from "node:http";
 import type { Socket } from "node:net";
 
-/** The answers to the errors of Node's parser. */
+/** The responses to errors of Node's HTTP parser, by error code. */
 const answers: Readonly<Record<string, readonly [status: number, reason: string]>> = {
   HPE_HEADER_OVERFLOW: [431, "the headers are too large"],
   HPE_CHUNK_EXTENSIONS_OVERFLOW: [413, "the extensions of a chunk are too large"],
-  ERR_HTTP_REQUEST_TIMEOUT: [408, "the request did not come in time"],
+  ERR_HTTP_REQUEST_TIMEOUT: [408, "the request did not arrive in time"],
 };
 
 /** By connection: the last request that {@link allowSlowBody} was called for. */
 const slowRequests = new WeakMap<object, IncomingMessage>();
 
-/** Exempts a request from the server's `requestTimeout`. Its route must end it if the sender falls silent. */
+/** Exempts a request from the server's `requestTimeout`. Its route must then enforce an idle timeout itself. */
 export function allowSlowBody(request: IncomingMessage): void {
   slowRequests.set(request.socket, request);
 }
 
-/** Makes a server answer requests that are not HTTP/1.1 or never end with an error, and close the connection. */
+/** Makes a server respond to malformed or timed-out requests with an error message, and close the connection. */
 export function answerClientErrors(server: Server): void {
   server.on("clientError", ({ code = "", message }: NodeJS.ErrnoException, socket) => {
     if (code === "ERR_HTTP_REQUEST_TIMEOUT" && slowRequests.get(socket)?.complete === false) return;
-    // The error would become part of an answer that has begun. The property is missing in the types of Node.
+    // If a response has begun, the error would end up inside it. `_httpMessage` is missing from Node's type declarations.
     const { _httpMessage: answer } = socket as Socket & { _httpMessage?: { headersSent: boolean } | null };
     if (!socket.writable || answer?.headersSent) {
       socket.destroy();

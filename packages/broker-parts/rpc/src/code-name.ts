@@ -1,6 +1,6 @@
 import { Code, type ConnectError } from "@connectrpc/connect";
 
-/** The name of an error's code, as metrics and logs have it. */
+/** Returns an error's code in snake case, for metrics and logs. */
 export function codeName({ code }: ConnectError): string {
   return Code[code].replace(/(?<=[a-z])[A-Z]/g, "_$&").toLowerCase();
 }

@@ -5,17 +5,18 @@ import { universalRequestFromNodeRequest, universalResponseToNodeResponse } from
 import { refuseCall } from "./call-refusal.ts";
 import type { NodeRequest, NodeResponse } from "./node-request.ts";
 
-/** What a call comes with. */
+/** The context of a call. */
 export interface ConnectCall {
   readonly values: ContextValues;
-  /** Sees the bytes of the request on their way to the handler. */
+  /** Wraps the request body, to observe its bytes on their way to the handler. */
   readonly watch?: (body: AsyncIterable<Uint8Array>) => AsyncIterable<Uint8Array>;
 }
 
 /**
- * Answers a request with a handler of Connect, and adds a message where Connect has only a status, as for another media type.
+ * Serves a request with a Connect handler. Where Connect sends only a status, as for an unsupported media type, a message is
+ * added.
  *
- * @throws {ConnectError} when the caller goes away before it has the answer
+ * @throws {ConnectError} if the caller disconnects before it has received the response
  */
 export async function answerByConnect(
   handler: UniversalHandler,

@@ -4,7 +4,7 @@ import type { Caller } from "./caller.ts";
 
 /** The connection of a call, and its caller. */
 export interface Connection {
-  /** Bytes of this connection that are under way. */
+  /** The budget for this connection's bytes in flight. */
   readonly budget: ByteBudget;
   /** Call it when a message of the call is complete; see {@link MessageProgress}. */
   messageArrived(): void;

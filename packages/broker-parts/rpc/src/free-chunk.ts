@@ -4,8 +4,8 @@ import { freeIfWhole } from "@mon/base";
 const bytesMin = 8_192;
 
 /**
- * Frees what was read from a connection, unless it shares its memory. Left to the collector, large chunks would begin a collection of
- * the whole heap every few requests.
+ * Frees a chunk that was read from a connection, unless it shares its memory. Left to the garbage collector, large chunks would
+ * trigger a full collection every few requests.
  */
 export function freeChunk(chunk: Buffer): void {
   freeIfWhole(chunk, bytesMin);

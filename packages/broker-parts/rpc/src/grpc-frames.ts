@@ -2,7 +2,7 @@ import { Code, ConnectError } from "@connectrpc/connect";
 import type { MessageError } from "@mon/proto/check";
 import { FrameReader, type FrameReaderOptions } from "@mon/proto/frames";
 
-/** Reads the frames of a call that is served, and refuses with the {@link ConnectError} that ends the call. */
+/** Reads the gRPC frames of an incoming call. An invalid frame throws the {@link ConnectError} with which the call should end. */
 export class GrpcFrames extends FrameReader {
   constructor(options: Omit<FrameReaderOptions, "errorOf">) {
     super({ ...options, errorOf: connectError });

@@ -1,4 +1,4 @@
-/** Who a broker is. */
+/** The id and version of a broker. */
 export interface BrokerIdentity {
   readonly brokerId: string;
   /** As semver. */

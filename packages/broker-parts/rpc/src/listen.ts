@@ -5,10 +5,10 @@ import type { Logger } from "@mon/runtime";
 const errorIntervalMs = 10_000;
 
 /**
- * Has a server listen. From then on errors of taking a connection are logged and end nothing: Linux reports those of the network
- * there, and a process that is out of file descriptors has some again later.
+ * Starts listening. Later errors from accepting a connection are logged and are not fatal, because they are transient: Linux
+ * reports network errors there, and a process can run out of file descriptors for a while.
  *
- * @param port - 0 for any that is free
+ * @param port - 0 for any free port
  * @returns the port
  * @throws the error of `listen`, such as EADDRINUSE
  */
@@ -29,8 +29,8 @@ export async function listen(
     const nowMs = performance.now();
     if (nowMs - loggedAtMs < errorIntervalMs) return;
     loggedAtMs = nowMs;
-    logger.error({ address, port, err: error }, "could not take a connection");
+    logger.error({ address, port, err: error }, "could not accept a connection");
   });
-  // A TCP server's address is never a pipe's.
+  // `address()` returns a string only for pipes, and this is a TCP server.
   return (server.address() as AddressInfo).port;
 }

@@ -13,19 +13,20 @@ import { WireType } from "@bufbuild/protobuf/wire";
 import { type ContextKey, createContextKey, type Interceptor } from "@connectrpc/connect";
 import type { UniversalServerRequest, UniversalServerResponse } from "@connectrpc/connect/protocol";
 
-/** Messages in an answer that are encoded in one turn of the event loop: a few milliseconds. */
+/** Nested messages of a response that are encoded in one turn of the event loop. They take a few milliseconds. */
 const messagesPerTurn = 1_000;
 
-/** A long answer in JSON, piece by piece; undefined when Connect encodes the answer. */
+/** The chunks of a long JSON response, or undefined if Connect encodes the response. */
 const jsonKey: ContextKey<AsyncIterable<string> | undefined> = createContextKey<
   AsyncIterable<string> | undefined
 >(undefined, { description: "a long answer in JSON" });
 
 /**
- * Encodes long answers of unary calls in turns, so that others run in between: an answer may list hundreds of thousands of
- * values that take some microseconds each, and Connect encodes it at once. In Protobuf, Connect gets lists that are encoded
- * already, as fields that it does not know. JSON has no such way: there Connect gets an empty answer, and
- * {@link withLongJson} puts the true one in its place.
+ * Encodes long unary responses incrementally, so that they do not block the event loop. A response may list hundreds of thousands
+ * of values that take microseconds each, and Connect would encode them all at once.
+ *
+ * For Protobuf, the lists are encoded here and passed to Connect as unknown fields. JSON has no equivalent, so Connect gets an
+ * empty response, which {@link withLongJson} replaces with the real one.
  */
 export const longAnswers: Interceptor = (next) => async (request) => {
   const response = await next(request);
@@ -35,13 +36,13 @@ export const longAnswers: Interceptor = (next) => async (request) => {
   const type = request.header.get("content-type") ?? "";
   if (/^application\/(?!.*json)/.test(type))
     return { ...response, message: await withEncodedLists(output, response.message) };
-  // JSON in an envelope, and as the answer to a GET, is rare, and left to Connect.
+  // Enveloped JSON and responses to GET are rare, so they are left to Connect.
   if (!type.startsWith("application/json")) return response;
   request.contextValues.set(jsonKey, jsonOf(output, response.message));
   return { ...response, message: create(output) };
 };
 
-/** Puts a long answer in JSON in the place of the empty one that Connect encoded. */
+/** Replaces the empty response that Connect encoded with the long JSON response. */
 export function withLongJson(
   { contextValues, header: asked }: UniversalServerRequest,
   response: UniversalServerResponse,
@@ -56,7 +57,7 @@ export function withLongJson(
   return { ...response, header, body: body.compose(createGzip()) };
 }
 
-/** The messages that a field of an answer lists. */
+/** A repeated message field of a response. */
 interface Listed {
   readonly number: number;
   readonly name: string;
@@ -69,13 +70,13 @@ function listedIn(desc: DescMessage, message: Message): Listed[] {
   return desc.fields.flatMap((field) => {
     if (field.fieldKind !== "list" || field.listKind !== "message") return [];
     const { number, localName: name, jsonName, message: itemDesc } = field;
-    // A field of this kind holds nothing else.
+    // The cast is safe because a repeated message field holds only messages.
     const items = (message as unknown as Record<string, readonly Message[]>)[name]!;
     return items.length === 0 ? [] : [{ number, name, jsonName, desc: itemDesc, items }];
   });
 }
 
-/** Messages in all lists of a message; stops counting at {@link messagesPerTurn}. */
+/** Counts the messages in all lists of a message, recursively. It stops descending at {@link messagesPerTurn}. */
 function countListed(desc: DescMessage, message: Message): number {
   let count = 0;
   for (const { desc: itemDesc, items } of listedIn(desc, message)) {
@@ -86,7 +87,7 @@ function countListed(desc: DescMessage, message: Message): number {
   return count;
 }
 
-/** Parts of a list that take a turn each. An item that takes longer is alone in its part. */
+/** Splits a list into parts that take one turn of the event loop each. A larger item gets a part of its own. */
 function* partsOf({
   desc,
   items,
@@ -110,7 +111,7 @@ function* partsOf({
   if (start < items.length) yield { items: items.slice(start), isLong: false };
 }
 
-/** A message with other values for some of its fields. */
+/** Returns a copy of a message with some fields replaced. */
 function changed(desc: DescMessage, message: Message, values: Readonly<Record<string, unknown>>): Message {
   return Object.assign(create(desc), message, values);
 }
@@ -119,7 +120,7 @@ function withoutLists(desc: DescMessage, message: Message, lists: readonly Liste
   return changed(desc, message, Object.fromEntries(lists.map(({ name }) => [name, []])));
 }
 
-/** A message whose lists are encoded. Encoded messages that follow one another are one message. */
+/** Returns a message whose lists are pre-encoded as unknown fields. This works because Protobuf merges concatenated messages. */
 async function withEncodedLists(desc: DescMessage, message: Message): Promise<Message> {
   const encoded: UnknownField[] = [];
   const lists = listedIn(desc, message);
@@ -127,7 +128,8 @@ async function withEncodedLists(desc: DescMessage, message: Message): Promise<Me
     for (const { items, isLong } of partsOf(list)) {
       const ready = isLong ? [await withEncodedLists(list.desc, items[0]!)] : items;
       const bytes = toBinary(desc, changed(desc, create(desc), { [list.name]: ready }));
-      // The first tag is written with the field: a byte for numbers below 16, else two.
+      // The first tag is stripped, because the encoder writes one for each unknown field. It has one byte below field 16,
+      // otherwise two.
       const data = bytes.subarray(list.number < 16 ? 1 : 2);
       encoded.push({ no: list.number, wireType: WireType.LengthDelimited, data });
       await nextTurn();

@@ -17,7 +17,7 @@ const typesOnTheWire: Record<MatchType, MatchTypeMessage> = {
   "!~": MatchTypeMessage.NOT_REGEXP,
 };
 
-/** Matchers of a request. @throws {ConnectError} INVALID_ARGUMENT naming the one whose type is none */
+/** Converts matchers from their wire form. @throws {ConnectError} INVALID_ARGUMENT naming a matcher with an unknown type */
 export function matchersOf(matchers: readonly Pick<MatcherMessage, "label" | "type" | "value">[]): Matcher[] {
   return matchers.map(({ label, type, value }, index) => {
     const matchType = matchTypes[type as MatchTypeMessage];
@@ -28,7 +28,7 @@ export function matchersOf(matchers: readonly Pick<MatcherMessage, "label" | "ty
   });
 }
 
-/** Matchers for a request. */
+/** Converts matchers to their wire form. */
 export function matcherMessages(
   matchers: readonly Matcher[] = [],
 ): { label: string; type: MatchTypeMessage; value: string }[] {

@@ -1,11 +1,11 @@
 import type { IncomingHttpHeaders } from "node:http";
 
-/** Names of UTF-8, and of ASCII, which is a part of it. */
+/** Matches the names of UTF-8 and of its subset ASCII. */
 const utf8 = /^(utf-?8|us-ascii)$/;
 
 /**
- * The media type of a request in small letters, without parameters. A charset other than UTF-8 stays in it, so that it is none
- * that a service takes. Empty for a request that names no type.
+ * Returns the media type of a request in lower case, without parameters, or "" if it has none. A charset other than UTF-8 is kept
+ * in the result, so that the type matches none that a service accepts.
  *
  * @see RFC 9110, §8.3.1
  */

@@ -8,8 +8,8 @@ const leastBytes = 64 * 1024;
 const largestKeptBytes = 4 * 1024 * 1024;
 
 /**
- * A pool of buffers for messages that arrive in pieces. Without it, they would be most of the garbage of a busy broker, and each
- * collection also visits everything else.
+ * A pool of buffers for messages that arrive in chunks. Without it, these buffers would be most of a busy broker's garbage, and
+ * would trigger frequent full collections.
  */
 export class MessageBuffers {
   readonly #pool: BufferPool;
@@ -22,7 +22,7 @@ export class MessageBuffers {
     this.#pool = new BufferPool({ keptBytesMax, largestKeptBytes, allocate });
   }
 
-  /** Returns a buffer of at least so many bytes, with any content. Sizes that are kept are powers of two. */
+  /** Returns an uninitialised buffer of at least `bytes` bytes. Pooled sizes are powers of two. */
   take(bytes: number): Buffer {
     let size = leastBytes;
     while (size < bytes) size *= 2;
@@ -34,7 +34,7 @@ export class MessageBuffers {
 
   /** Returns a buffer to the pool, given any view of it. Do not use it afterwards. Ignores views of other memory. */
   give({ buffer }: Uint8Array): void {
-    // Returned twice, it would be given to two messages.
+    // The check prevents a buffer that is returned twice from being lent to two messages.
     if (buffer instanceof ArrayBuffer && this.#lent.delete(buffer)) this.#pool.give(buffer);
   }
 }

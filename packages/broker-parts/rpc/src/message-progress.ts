@@ -2,7 +2,7 @@ import { Code, ConnectError } from "@connectrpc/connect";
 
 /** How long a message may take from its first byte to its last, in milliseconds. */
 const messageTimeMsMax = 30_000;
-/** From so many pieces on, a message must have a mean size of pieces, in bytes. */
+/** A message with more than `piecesMin` pieces must average at least `pieceBytesMean` bytes in each. */
 const piecesMin = 1_000;
 const pieceBytesMean = 64;
 

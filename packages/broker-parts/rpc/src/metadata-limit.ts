@@ -7,9 +7,9 @@ const metadataBytesMax = 16_384;
 const pairBytes = 32;
 
 /**
- * Sets the header limit of a server above the limit of a call, so that a call with too much metadata gets an error: Node resets a
- * stream beyond its own limit without one. For a single value above 64 KiB or a block of more than nine frames, Node closes the whole
- * connection. A client that respects the announced limit sends neither.
+ * Sets a server's header limit above the metadata limit of a call, so that a call with too much metadata gets an error message.
+ * Beyond its own limit, Node resets the stream without one. For a single value above 64 KiB or a block of more than nine frames,
+ * Node closes the whole connection. A client that respects the announced limit sends neither.
  */
 export function withHeaderLimits(options: ServerOptions): ServerOptions {
   const settings = { ...options.settings, maxHeaderListSize: 4 * metadataBytesMax };

@@ -3,7 +3,7 @@ import type { Http2ServerRequest, Http2ServerResponse } from "node:http2";
 
 /** A request to a Node server of either HTTP version. */
 export type NodeRequest = IncomingMessage | Http2ServerRequest;
-/** Its answer. */
+/** The response to a {@link NodeRequest}. */
 export type NodeResponse = ServerResponse | Http2ServerResponse;
 
 /** The path of a request, without its query. */

@@ -9,7 +9,7 @@ import {
 } from "@mon/proto";
 import type { Durability as StoreDurability } from "@mon/store";
 
-/** Rejections that an outcome spells out. */
+/** Maximum rejections that an outcome lists. The rest are only counted. */
 const rejectionsMax = 1_000;
 
 const durabilities: Record<StoreDurability, Durability> = {
@@ -44,17 +44,17 @@ const reasons: Record<Reason, ReasonMessage> = {
   field_invalid: ReasonMessage.FIELD_INVALID,
 };
 
-/** A store's durability, as the wire names it. */
+/** Converts a store's durability to its wire form. */
 export function durabilityMessage(durability: StoreDurability | undefined): Durability {
   return durability === undefined ? Durability.UNSPECIFIED : durabilities[durability];
 }
 
-/** A reason, as the wire names it. */
+/** Converts a rejection reason to its wire form. */
 export function reasonMessage(reason: Reason): ReasonMessage {
   return reasons[reason];
 }
 
-/** An outcome, as it goes to an agent. */
+/** Converts an outcome to the message that is sent to an agent. */
 export function outcomeMessage(outcome: Outcome): OutcomeMessage {
   return create(OutcomeSchema, {
     reportsStored: outcome.reportsStored,

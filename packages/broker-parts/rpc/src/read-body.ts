@@ -10,9 +10,9 @@ const gunzipChunkBytes = 65_536;
 /**
  * Reads the body of a request.
  *
- * @param allocate - returns memory of at least so many bytes
+ * @param allocate - returns a buffer of at least the given size
  * @param reservation - grows as bytes arrive; nothing more is read while it waits for room
- * @returns undefined when it is larger than `bytesMax`. The rest is not read then: answer, and end the connection
+ * @returns undefined if the body exceeds `bytesMax`. The rest is then unread, so respond and close the connection
  * @throws {ConnectError} UNAVAILABLE when the reservation gets no room. The rest is not read either
  */
 export async function readBody(
@@ -21,7 +21,7 @@ export async function readBody(
   allocate: (bytes: number) => Buffer = Buffer.allocUnsafe,
   reservation?: Reservation,
 ): Promise<Buffer | undefined> {
-  // A request that is destroyed takes its connection along, and the answer with it.
+  // Destroying the request would close its connection before the response is sent.
   const body: AsyncIterable<Buffer> = request.iterator({ destroyOnReturn: false });
   const read = await readChunks(body, bytesMax, reservation);
   if (read === undefined) return undefined;

@@ -5,15 +5,15 @@ import { metadataRefusal } from "./metadata-limit.ts";
 import type { NodeRequest, NodeResponse } from "./node-request.ts";
 
 /**
- * A listener for the requests of a server, of which none ends the process: what `handle` throws or rejects with is logged, and
- * answered as an internal error.
+ * Wraps a request handler so that no request can crash the process. An error from `handle` is logged, and the caller gets an
+ * internal error.
  */
 export function guardRequests<Request extends NodeRequest, Response extends NodeResponse>(
   handle: (request: Request, response: Response) => void | Promise<void>,
   logger: Pick<Logger, "debug" | "error">,
 ): (request: Request, response: Response) => void {
   const guarded = async (request: Request, response: Response): Promise<void> => {
-    // The caller is gone when an answer cannot be written.
+    // A write error only means that the caller has disconnected.
     response.on("error", () => {});
     try {
       const refusal = "stream" in request ? metadataRefusal(request) : undefined;
@@ -21,7 +21,7 @@ export function guardRequests<Request extends NodeRequest, Response extends Node
       else refuseCall(request, response, 431, refusal);
     } catch (error) {
       const line = { path: request.url, err: error };
-      // Connect's errors are those of the connection: callers go away all the time.
+      // A `ConnectError` here means that the caller disconnected, which is routine.
       if (error instanceof ConnectError) logger.debug(line, "a call was cut off");
       else logger.error(line, "a request failed unexpectedly");
       refuseCall(request, response, 500, new ConnectError("internal error", Code.Internal));

@@ -3,7 +3,7 @@ import type { ByteBudget } from "@mon/intake";
 
 /** How long a request waits for room, in milliseconds. */
 const waitMsMax = 5_000;
-const outOfRoom = "too many bytes are under way, try again shortly";
+const outOfRoom = "too many bytes are in flight, try again shortly";
 
 /**
  * The bytes that one request holds in a budget, until it is disposed. It grows with the bytes that have arrived or have been

@@ -14,7 +14,7 @@ export type Route = (request: IncomingMessage, response: ServerResponse, call: R
 /** Routes by method and path: `GET /path`. One part of a path may be `{key}`, which matches any text. */
 export type Routes = Readonly<Record<string, Route>>;
 
-/** The route of a request, with its name. A route without a key goes first. */
+/** Finds the route of a request, and its operation name. An exact path has precedence over one with `{key}`. */
 export function routeOf(
   routes: Routes,
   method: string,
@@ -28,7 +28,7 @@ export function routeOf(
   return undefined;
 }
 
-/** The methods that a path has; none where there is no such path. */
+/** Returns the HTTP methods that a path supports, or none for an unknown path. */
 export function methodsOf(routes: Routes, path: string): string[] {
   const patterns = new Set(patternsOf(path).map(({ pattern }) => pattern));
   const methods = Object.keys(routes).flatMap((operation) => {
@@ -38,7 +38,7 @@ export function methodsOf(routes: Routes, path: string): string[] {
   return methods.includes("GET") ? [...methods, "HEAD"] : methods;
 }
 
-/** A path as it is, and with one of its parts as a key: the last part first. */
+/** Lists the patterns that a path may match: the path itself, then the path with each segment replaced by `{key}`, last first. */
 function patternsOf(path: string): readonly { readonly pattern: string; readonly key: string }[] {
   const parts = path.split("/");
   const keyed = parts.flatMap((part, index) => {
@@ -48,7 +48,7 @@ function patternsOf(path: string): readonly { readonly pattern: string; readonly
   return [{ pattern: path, key: "" }, ...keyed.reverse()];
 }
 
-/** A part of a path as text; empty for what is none, which is no key either. */
+/** Percent-decodes a path segment. An invalid encoding gives "", which is never used as a key. */
 function decoded(part: string): string {
   try {
     return decodeURIComponent(part);

@@ -5,7 +5,7 @@ import { type Sample, valueBits } from "@mon/store";
 const value = new Float64Array(1);
 const halves = new Uint32Array(value.buffer);
 
-/** A sample as stored. Keeps the bits of a NaN, which may be Prometheus's stale marker. */
+/** Converts a stored sample to its wire form. It keeps the bits of a NaN, which may be Prometheus's stale marker. */
 export function sampleMessage(sample: Sample): MessageInitShape<typeof SampleSchema> {
   const { name, labels, kind, flags } = sample;
   const { high, low } = valueBits(sample);

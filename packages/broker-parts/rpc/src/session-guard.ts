@@ -22,13 +22,13 @@ export interface SessionLimits {
   readonly ageMs: number;
   /** How long the streams of a connection may go on after the GOAWAY. */
   readonly ageGraceMs: number;
-  /** How long a peer may keep a closed connection open on its side. It is cut off after one to two times that. */
+  /** How long a peer may keep its side of a closed connection open. The socket is destroyed after one to two times this. */
   readonly lingerMs: number;
   /** Streams that may end abnormally within ten seconds. */
   readonly resetsMax: number;
 }
 
-/** The limits of R31, and for resets one that well-behaved clients never reach. */
+/** The default limits (R31). Well-behaved clients never reach `resetsMax`. */
 export const sessionLimits: Omit<SessionLimits, "connectionsPerAddressMax"> = {
   pingIntervalMs: 20_000,
   pingTimeoutMs: 10_000,
@@ -42,7 +42,7 @@ export const sessionLimits: Omit<SessionLimits, "connectionsPerAddressMax"> = {
 const resetWindowMs = 10_000;
 /** How long a peer may take to confirm a GOAWAY, in milliseconds. An idle peer may close the connection without that. */
 const noticeMsMax = 500;
-/** The highest stream id. A first GOAWAY with it refuses no call that is on its way. */
+/** The highest stream id. A first GOAWAY with this id refuses none of the calls in flight. */
 const streamIdMax = 2 ** 31 - 1;
 
 /** Closes sessions of an HTTP/2 server that are too many, unresponsive, idle, old or abusive. */
@@ -51,7 +51,7 @@ export class SessionGuard {
   readonly #random: () => number;
   readonly #addresses: AddressLimit;
   readonly #sockets = new Map<string, Socket>();
-  /** With the remote end of each. */
+  /** The open sessions, each with its remote address and port. */
   readonly #sessions = new Map<ServerHttp2Session, string>();
   #isClosing = false;
   /** Closes connections that peers keep open after the session has ended. Set while there are sessions. */
@@ -69,7 +69,7 @@ export class SessionGuard {
     return this.#sessions.size;
   }
 
-  /** Limits further connections of each address by another number. */
+  /** Changes the limit of connections from one address. Open connections are not affected. */
   setConnectionsPerAddressMax(max: number): void {
     this.#addresses.max = max;
   }
@@ -97,7 +97,7 @@ export class SessionGuard {
     for (const socket of this.#sockets.values()) socket.destroy();
   }
 
-  /** Closes the sessions that a test selects, with all their streams. */
+  /** Destroys the sessions that match a predicate, with all their streams. */
   destroyWhere(isSelected: (session: ServerHttp2Session) => boolean): void {
     for (const session of this.#sessions.keys())
       if (!session.destroyed && isSelected(session)) session.destroy();
@@ -151,8 +151,8 @@ export class SessionGuard {
 
   #ping(session: Http2Session): void {
     if (session.destroyed) return;
-    // When this process has stalled, a timer that is due runs before the answers that have arrived are read. So the time is
-    // counted in two steps, of which a stall uses up one.
+    // After an event-loop stall, an expired timer runs before the ping responses that have arrived are read. So the timeout is
+    // split into two steps, and a stall uses up only one.
     const stepMs = this.#limits.pingTimeoutMs / 2;
     let timeout = setTimeout(() => {
       // Destroying a session that has ended meanwhile does nothing.

@@ -1,6 +1,6 @@
 import { Code, ConnectError } from "@connectrpc/connect";
 
-/** What ends the streams of a broker that stops. */
+/** Returns the error that ends open streams when the broker shuts down. */
 export function stopping(): ConnectError {
   return new ConnectError("this broker is stopping, use another", Code.Unavailable);
 }

@@ -11,7 +11,7 @@ export class WatchHub {
     return this.#watchers.size;
   }
 
-  /** Sends fragments that were just stored to the watchers. A slow one misses some, and gets their number. */
+  /** Sends newly stored fragments to the watchers. A slow watcher misses some, and is told how many. */
   show(fragments: readonly Fragment[]): void {
     if (this.#watchers.size === 0) return;
     for (const fragment of fragments) {
@@ -27,7 +27,7 @@ export class WatchHub {
   /**
    * Watches until the signal aborts, which ends the iteration.
    *
-   * @throws {StoreError} STORE_MATCHER_INVALID, also later, when an expression takes too long for a text
+   * @throws {StoreError} STORE_MATCHER_INVALID, also during the iteration if a regular expression takes too long to match
    */
   async *watch(
     hostIds: readonly string[] | undefined,

@@ -4,32 +4,32 @@ import { type Report, ReportSchema } from "@mon/proto";
 import { type CompiledMatchers, decodeSamples, type Fragment, type Sample } from "@mon/store";
 import { sampleMessage } from "./sample-message.ts";
 
-/** Reports that wait to be looked at, and as many that wait to be taken; beyond it the watcher misses reports. */
+/** Maximum reports in each of a watcher's two queues, before and after matching. Further reports are dropped. */
 const waitingMax = 1_000;
-/** Bytes of those that wait to be looked at. */
+/** Maximum bytes of the reports that wait to be matched. */
 const unseenBytesMax = 4 * 1024 * 1024;
-/** Reports a message, and samples in them: it is encoded at once, in a few milliseconds. One report may have more. */
+/** Maximum reports and samples in one message, so that encoding takes a few milliseconds. A single report may exceed the samples. */
 const messageMax = { reports: 100, samples: 1_000 } as const;
 
-/** After so much work others run, some milliseconds, where looking at a number in a list is 1. */
+/** The work after which a watcher yields to the event loop: a few milliseconds. The unit is that of `CompiledMatchers.lastCost`. */
 const workPerTurn = 65_536;
-/** What decoding a sample is, and making a message of it. */
+/** The work of decoding one sample and converting it to a message. */
 const workPerSample = 64;
 
-/** What a watcher sees next. */
+/** The next reports for a watcher, and the number that it has missed. */
 export interface Sighting {
   readonly reports: Report[];
   readonly missed: number;
 }
 
-/** A report that was stored, as watchers share it. */
+/** A stored report, shared by all watchers. */
 export class ShownReport {
   readonly hostId: string;
   readonly timestampMs: number;
   readonly bytes: Uint8Array;
   #samples: readonly Sample[] | undefined;
 
-  /** Copies the fragment, whose memory is used again. */
+  /** Copies the fragment's bytes, because their buffer will be reused. */
   constructor({ hostId, timestampMs, bytes }: Fragment) {
     this.hostId = hostId;
     this.timestampMs = timestampMs;
@@ -43,13 +43,13 @@ export class ShownReport {
   }
 }
 
-/** One watch call. It looks at reports in turns, so that its matchers do not delay the writers of reports. */
+/** One watch call. It matches reports in later turns of the event loop, so that its matchers do not delay writes. */
 export class Watcher {
   readonly #hostIds: ReadonlySet<string> | undefined;
   readonly #matchers: CompiledMatchers;
   #unseen: ShownReport[] = [];
   #unseenBytes = 0;
-  #isLooking = false;
+  #isMatching = false;
   readonly #reports: Report[] = [];
   #missed = 0;
   #failure: unknown;
@@ -67,7 +67,7 @@ export class Watcher {
     return this.#matchers.onHost.every((condition) => condition.size > 0 || condition.test(hostId));
   }
 
-  /** Takes a report to look at, or misses it when too many wait. */
+  /** Queues a report for matching, or counts it as missed if the queue is full. */
   add(report: ShownReport): void {
     const bytes = this.#unseenBytes + report.bytes.length;
     if (this.#unseen.length >= waitingMax || bytes > unseenBytesMax) {
@@ -76,13 +76,13 @@ export class Watcher {
     }
     this.#unseen.push(report);
     this.#unseenBytes = bytes;
-    if (this.#isLooking) return;
-    this.#isLooking = true;
-    this.#look().then(
+    if (this.#isMatching) return;
+    this.#isMatching = true;
+    this.#matchQueued().then(
       () => {
-        this.#isLooking = false;
+        this.#isMatching = false;
       },
-      // It goes on looking for ever, and sees nothing more.
+      // `#isMatching` stays true after a failure, so that no further report is matched.
       (error: unknown) => {
         this.#failure = error;
         this.#wake?.();
@@ -90,19 +90,19 @@ export class Watcher {
     );
   }
 
-  async #look(): Promise<void> {
+  async #matchQueued(): Promise<void> {
     while (this.#unseen.length > 0 && !this.#isEnded) {
       await nextTurn();
       let work = 0;
-      let looked = 0;
-      while (looked < this.#unseen.length && work < workPerTurn)
-        work += this.#lookAt(this.#unseen[looked++]!);
-      for (const { bytes } of this.#unseen.splice(0, looked)) this.#unseenBytes -= bytes.length;
+      let matched = 0;
+      while (matched < this.#unseen.length && work < workPerTurn)
+        work += this.#match(this.#unseen[matched++]!);
+      for (const { bytes } of this.#unseen.splice(0, matched)) this.#unseenBytes -= bytes.length;
     }
   }
 
-  /** @returns what it cost */
-  #lookAt(report: ShownReport): number {
+  /** Matches one report, and queues its matching samples. @returns the work that this took */
+  #match(report: ShownReport): number {
     const { hostId, timestampMs } = report;
     const matchers = this.#matchers;
     if (!matchers.matchesHost(hostId)) return matchers.lastCost;
@@ -124,7 +124,7 @@ export class Watcher {
     return work;
   }
 
-  /** What it sees next; waits until there is something, or {@link end}. @throws {StoreError} STORE_MATCHER_INVALID */
+  /** Waits for the next reports, and returns undefined after {@link end}. @throws {StoreError} STORE_MATCHER_INVALID */
   async next(): Promise<Sighting | undefined> {
     while (this.#reports.length === 0 && this.#failure === undefined && !this.#isEnded) {
       await new Promise<void>((resolve) => {
