@@ -11,15 +11,15 @@ import {
 export interface Comparison {
   /** Samples that the source has. */
   readonly samples: number;
-  /** Those of them that the target lacks, or has another, weaker value of (R4). */
+  /** The samples that the target lacks, or for which it has a value that loses the fold (R4). */
   readonly lacking: number;
-  /** Whether both have the same, to the bit. */
+  /** Whether both stores have exactly the same samples, bit for bit. */
   readonly isSame: boolean;
-  /** What of the source could not be read, for people. */
+  /** Human-readable descriptions of source data that could not be read. */
   readonly missing: readonly string[];
 }
 
-/** What is compared: a stretch of a host. */
+/** The host and time range to compare. */
 export interface Stretch {
   readonly hostId: string;
   readonly startMs: number;
@@ -27,11 +27,11 @@ export interface Stretch {
 }
 
 /**
- * Compares what readers see of a stretch in two stores: by number and checksum of folded samples (R26), slice by slice; where
- * these differ, sample by sample. Further samples of the target do no harm, because reads fold. Memory is bounded by a slice of
- * each.
+ * Compares a host's time range in two stores, slice by slice. It first compares the count and checksum of the folded samples
+ * (R26), and only if these differ the samples themselves. Extra samples in the target are harmless, because reads fold them. At
+ * most one slice of each store is in memory.
  *
- * @param settled - resolves when what the source has shown is on its way to the target no longer
+ * @param settled - resolves when the writes that the source has already shown are no longer in flight to the target
  */
 export async function compare(
   source: Pick<MetricStore, "read">,
@@ -64,7 +64,7 @@ function sumOf(columns: readonly SeriesColumn[]): FoldedSum {
   return sum;
 }
 
-/** Samples of a slice that are not in an answer. */
+/** Counts the samples of a source slice that the target's slices lack. */
 async function lackingOf({ columns }: ColumnSlice, answer: AsyncIterable<ColumnSlice>): Promise<number> {
   const wanted = new Map(columns.map((column) => [seriesKey(column.series), column]));
   let lacking = 0;
@@ -78,7 +78,7 @@ async function lackingOf({ columns }: ColumnSlice, answer: AsyncIterable<ColumnS
   return lacking;
 }
 
-/** How many samples of a column another one has, or has a stronger value of. Both rise in time. */
+/** Counts the samples of `wanted` that `found` has with an equal or winning value. Both are sorted by time. */
 function matches(wanted: SeriesColumn, found: SeriesColumn): number {
   const wantedWords = wordsOf(wanted);
   const foundWords = wordsOf(found);
@@ -100,7 +100,7 @@ function matches(wanted: SeriesColumn, found: SeriesColumn): number {
   return count;
 }
 
-/** The bits of values, which NaNs would lose as numbers. */
+/** Returns the values as raw words, because reading a NaN as a number may change its bits. */
 function wordsOf({ values }: SeriesColumn): Uint32Array {
   return new Uint32Array(values.buffer, values.byteOffset, 2 * values.length);
 }

@@ -1,7 +1,7 @@
-/** What can be wrong with a migration; the README says what to do about each. */
+/** The codes of {@link MigrationError}. The README says what to do about each. */
 export type MigrationErrorCode = "MIGRATION_UNDER_WAY" | "MIGRATION_TARGET_DIFFERS" | "MIGRATION_CANCELLED";
 
-/** An error of this package. Errors of the stores pass as they are. */
+/** An error of this package. Errors of the stores are not wrapped. */
 export class MigrationError extends Error {
   override readonly name = "MigrationError";
   readonly code: MigrationErrorCode;
@@ -11,7 +11,7 @@ export class MigrationError extends Error {
     this.code = code;
   }
 
-  /** An error of another copy of this package is known by its code: npm installs two where versions differ. */
+  /** Matches by code, so that `instanceof` also works when npm has installed two versions of this package. */
   static override [Symbol.hasInstance](error: unknown): boolean {
     return this === MigrationError
       ? error instanceof Error && "code" in error && String(error.code).startsWith("MIGRATION_")

@@ -1,6 +1,6 @@
 import type { MetricStore } from "@mon/store";
 
-/** A store with a count of its users: once retired, it is closed when the last one is done. */
+/** A reference-counted store. Once retired, it is closed when its last user has finished. */
 export class HeldStore {
   readonly store: MetricStore;
   #uses = 0;
@@ -17,7 +17,7 @@ export class HeldStore {
     return this.#retired.signal;
   }
 
-  /** Does something with the store, which stays open meanwhile. */
+  /** Runs work on the store, and keeps the store open until it has finished. */
   async use<T>(work: (store: MetricStore) => Promise<T>): Promise<T> {
     this.#uses++;
     try {
@@ -27,7 +27,7 @@ export class HeldStore {
     }
   }
 
-  /** The same for a stream. @param current - returns the store to use, when the first item is requested */
+  /** Like {@link use}, for a stream. @param current - returns the store to use; called when the first item is requested */
   static async *stream<T>(
     current: () => HeldStore,
     work: (store: MetricStore) => AsyncIterable<T>,

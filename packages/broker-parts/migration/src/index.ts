@@ -1,6 +1,6 @@
 /**
- * Moves what a time series store has to another one while it is written to and read: dual writes, copy, verification,
- * switch. Works on any two stores of `@mon/store`; time comes in by hand.
+ * Migrates a time series store to another while it serves writes and reads: dual writes, copy, verification and switch. It works
+ * with any two stores of `@mon/store`. The caller supplies the clock.
  *
  * @packageDocumentation
  */

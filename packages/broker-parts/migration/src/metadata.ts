@@ -4,7 +4,7 @@ import type { SwitchableStore } from "./switchable-store.ts";
 /** Hosts asked for at a time. */
 const pageSize = 500;
 
-/** Passes before it is left at that: metadata that changes all the time is written to both stores anyway. */
+/** Maximum passes. Stopping then is safe, because metadata that keeps changing is written to both stores anyway. */
 const passesMax = 10;
 
 /** Copies the metadata of hosts to another store, where that lacks some or has other values. */
@@ -13,7 +13,7 @@ export async function copyMetadata(
   target: Pick<MetricStore, "hosts" | "setMetadata">,
   signal: AbortSignal,
 ): Promise<void> {
-  // A pass that has set something may have set what changed meanwhile; one that has not is the last.
+  // A pass may overwrite a concurrent change with an older value, so passes repeat until one finds nothing to set.
   for (let pass = 0; pass < passesMax; pass++) {
     await source.settled();
     if ((await copyOnce(source, target, signal)) === 0) return;

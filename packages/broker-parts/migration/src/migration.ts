@@ -13,23 +13,23 @@ import { Windows } from "./windows.ts";
 
 /** What a migration works with. */
 export interface MigrationDeps {
-  /** Stands for the store that data comes from. */
+  /** The store in use, which wraps the source until the switch. */
   readonly store: SwitchableStore;
   /** The store that the data moves to, open. The caller closes it when the migration ends without a switch. */
   readonly target: MetricStore;
   readonly journal: MigrationJournal;
   readonly clock: Clock;
-  /** How long the data of a host is kept: what is older is not copied. In milliseconds. */
+  /** Returns a host's retention in milliseconds. Older data is not copied. */
   readonly retentionMs: (hostId: string) => number;
-  /** Asked before the switch whether the first store can be done without: a queue beside it may have to be drained. */
+  /** Called before the switch, to check that the source is no longer needed. For example, its queue may have to be drained. */
   readonly isReady?: () => Promise<boolean>;
 }
 
-/** How a migration goes about. */
+/** Options of a {@link Migration}. */
 export interface MigrationOptions {
-  /** Partitions under way at a time. Default 4. */
+  /** Partitions that are processed concurrently. Default 4. */
   readonly concurrency?: number;
-  /** Length of the stretches of time that are copied one after the other, in milliseconds. Default 6 hours. */
+  /** The length of the time windows that are copied one after another, in milliseconds. Default 6 hours. */
   readonly windowMs?: number;
   /** How long after its end a block is packed in the target, in milliseconds. Default 600,000. */
   readonly closedAfterMs?: number;
@@ -38,18 +38,18 @@ export interface MigrationOptions {
 /** How often a partition that lacks something is copied again before the migration gives up. */
 const repairsMax = 5;
 
-/** The wait before what failed is tried again: it doubles up to the second. */
+/** The first and the longest retry delay. The delay doubles with each failure. */
 const retryDelayMsMin = 250;
 const retryDelayMsMax = 15_000;
 
-/** How far clocks may be apart: what is this close to the end of its retention may have expired in the target. */
+/** The allowance for clock skew. Data this close to the end of its retention may already have expired in the target. */
 const skewMsMax = 30_000;
 
 /**
- * Moves what a store has to another one, while it is written to and read: dual writes, copy, verification, switch.
+ * Migrates a store to another while it serves writes and reads: dual writes, copy, verification and switch.
  *
- * A record says how far it is. A migration that was cut, at whatever instant, goes on from its record with {@link run};
- * until the switch the first store has everything, and a cancelled migration has changed nothing of it.
+ * Progress is saved in a record, from which {@link run} resumes after an interruption at any point. Until the switch the source
+ * has all data, and a cancelled migration leaves it unchanged.
  */
 export class Migration {
   readonly #deps: MigrationDeps;
@@ -62,7 +62,7 @@ export class Migration {
   #limiter: RateLimiter;
   #running: Promise<void> | undefined;
 
-  /** @param record - of a migration that begins, or of one that goes on */
+  /** @param record - the initial record of a new migration, or the saved record of one to resume */
   constructor(deps: MigrationDeps, record: MigrationRecord, options: MigrationOptions = {}) {
     const { concurrency = 4, windowMs = 21_600_000, closedAfterMs = 600_000 } = options;
     this.#deps = deps;
@@ -83,17 +83,17 @@ export class Migration {
     return { ...this.#meter.progress(monotonicNow(this.#deps.clock)), record: this.#record, backlogBytes };
   }
 
-  /** Changes how fast it copies, from now on. Undefined for as fast as it goes. */
+  /** Changes the copy rate limit. Undefined means unlimited. */
   async setRate(bytesPerSecondMax: number | undefined): Promise<void> {
     this.#limiter = new RateLimiter(this.#deps.clock, bytesPerSecondMax ?? Number.POSITIVE_INFINITY);
     await this.#save({ bytesPerSecondMax });
   }
 
   /**
-   * Runs until the switch. What a store cannot do now is tried again, without end.
+   * Runs until the switch. While a store is unavailable, the migration retries indefinitely.
    *
-   * @throws {MigrationError} MIGRATION_CANCELLED, MIGRATION_TARGET_DIFFERS; MIGRATION_UNDER_WAY when another one is
-   * @throws what a store throws that trying again will not change, or the journal; it may be run again
+   * @throws {MigrationError} MIGRATION_CANCELLED, MIGRATION_TARGET_DIFFERS, or MIGRATION_UNDER_WAY if another one is running
+   * @throws a non-retryable error of a store, or an error of the journal; the migration can be resumed from its record
    * @throws the reason that {@link halt} was given
    */
   run(): Promise<void> {
@@ -102,9 +102,9 @@ export class Migration {
   }
 
   /**
-   * Gives it up: the store stands for what it stood for, and no second one is written to. The target keeps what it got.
+   * Cancels the migration. The source stays in use, and dual writes stop. The target keeps the data that it has received.
    *
-   * @returns false when it was too late: it has been switched
+   * @returns false if the switch has already happened
    */
   async cancel(): Promise<boolean> {
     await this.halt(new MigrationError("MIGRATION_CANCELLED", "the migration was cancelled"));
@@ -113,7 +113,7 @@ export class Migration {
     return true;
   }
 
-  /** Leaves off, for this time; the record stays, so that it can go on. Resolves when nothing is under way. */
+  /** Pauses the migration and keeps its record, so that it can resume later. Resolves when all work in progress has stopped. */
   async halt(reason: Error): Promise<void> {
     this.#end.abort(reason);
     // The caller of `run` gets the error.
@@ -136,7 +136,7 @@ export class Migration {
       await this.#verifyAll();
       await this.#retried(() => copyMetadata(store, target, signal));
       for (;;) {
-        await this.#mend(mirror);
+        await this.#copyNoted(mirror);
         const switchedAtMs = clock.now();
         const commit = (): Promise<void> => this.#commit(switchedAtMs);
         const isReady = await this.#retried(async () => (await this.#deps.isReady?.()) ?? true);
@@ -154,7 +154,7 @@ export class Migration {
     try {
       await this.#save({ phase: "switched", switchedAtMs });
     } catch (error) {
-      // It may have been noted all the same, and the first store goes on.
+      // The failed save may still have reached the disk. It is overwritten, because the source stays in use.
       await this.#save({});
       throw error;
     }
@@ -172,9 +172,9 @@ export class Migration {
       const found = await this.#retried(() => windows.of(store, startMs));
       await this.#each(found, (partition) => this.#copy(partition));
       await this.#save({ copiedWindowMs: startMs });
-      // A week of reports that are not packed may be more than the target holds.
+      // The target is packed after each window, because a week of unpacked reports may not fit into it.
       const packed = (): Promise<unknown> => target.pack(clock.now() - this.#closedAfterMs);
-      // That takes minutes, and ends by itself when the target is closed.
+      // Packing can take minutes, so an abort does not wait for it. It ends by itself when the target is closed.
       await this.#retried(() => unlessAborted(packed(), this.#end.signal));
     }
   }
@@ -190,8 +190,8 @@ export class Migration {
     }
   }
 
-  /** Copies what the mirror has noted, until it has noted nothing. */
-  async #mend(mirror: Mirror): Promise<void> {
+  /** Copies the partitions whose dual writes failed or were skipped, until none are left. */
+  async #copyNoted(mirror: Mirror): Promise<void> {
     const { store, target } = this.#deps;
     const { signal } = this.#end;
     while (!mirror.isWhole) {
@@ -213,7 +213,7 @@ export class Migration {
     return this.#retried(() => Windows.of(this.#deps.store, this.#windowMs));
   }
 
-  /** Runs work for each partition, some at a time; what fails for now is tried again. */
+  /** Runs work for each partition with limited concurrency, and retries while a store is unavailable. */
   async #each(
     partitions: readonly Partition[],
     work: (partition: Partition) => Promise<void>,
@@ -240,7 +240,7 @@ export class Migration {
   }
 
   async #copy(partition: Partition): Promise<void> {
-    if (this.#isPast(partition)) return;
+    if (this.#isExpired(partition)) return;
     await this.#deps.target.importPartition(partition, this.#fragmentsOf(partition));
   }
 
@@ -261,7 +261,7 @@ export class Migration {
         yield fragment;
       }
     } catch (error) {
-      // What cannot be read cannot be moved; the rest is.
+      // Corrupt data is reported and skipped, and the rest is moved.
       if (!(error instanceof StoreError && error.code === "STORE_CORRUPT")) throw error;
       this.#meter.damaged(`${partition.hostId}, block ${partition.blockStartMs}: ${error.message}`);
     }
@@ -272,7 +272,7 @@ export class Migration {
     const { signal } = this.#end;
     const { hostId, blockStartMs } = partition;
     for (let attempt = 0; ; attempt++) {
-      if (this.#isPast(partition)) return;
+      if (this.#isExpired(partition)) return;
       const stretch = {
         hostId,
         startMs: Math.max(blockStartMs, this.#keepFromMs(hostId)),
@@ -287,7 +287,8 @@ export class Migration {
         this.#meter.verified(samples);
         return;
       }
-      // It is written to faster than the target takes it, and is noted to be copied again before the switch.
+      // The partition is written faster than the target accepts it. The mirror has marked it to be copied again before the
+      // switch.
       if (store.mirror?.noted.mayHave(partition) === true) return;
       if (attempt === repairsMax)
         throw new MigrationError(
@@ -303,12 +304,12 @@ export class Migration {
     return this.#deps.clock.now() + skewMsMax - this.#deps.retentionMs(hostId);
   }
 
-  /** Whether a partition is past retention: nothing rises from the dead (R26). */
-  #isPast({ hostId, blockStartMs }: Partition): boolean {
+  /** Whether a partition is past its retention. Copying it would bring expired data back (R26). */
+  #isExpired({ hostId, blockStartMs }: Partition): boolean {
     return blockStartMs + blockMs <= this.#keepFromMs(hostId);
   }
 
-  /** Does something that may fail for now, until it succeeds. */
+  /** Runs work, and retries it with backoff while a store is unavailable. */
   async #retried<T>(work: () => Promise<T>): Promise<T> {
     const { clock } = this.#deps;
     const { signal } = this.#end;

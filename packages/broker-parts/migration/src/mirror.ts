@@ -6,15 +6,15 @@ export type MirrorTarget = Pick<MetricStore, "write" | "setMetadata">;
 
 /** Bounds of a mirror. */
 export interface MirrorOptions {
-  /** Bytes that wait for the target, at most; what does not fit is noted and copied later. */
+  /** Maximum bytes queued for the target. Partitions whose writes do not fit are noted, and copied later. */
   readonly bytesMax: number;
-  /** Partitions noted for a later copy, at most; beyond it everything is verified again. */
+  /** Maximum partitions that are noted for a later copy. Beyond it, everything is verified again. */
   readonly notedMax: number;
-  /** Fragments of a write. */
+  /** Maximum fragments in one write to the target. */
   readonly batchMax: number;
 }
 
-/** Something for the target, in its turn. */
+/** A queued write for the target. */
 type Item =
   | { readonly kind: "fragment"; readonly fragment: Fragment }
   | {
@@ -24,8 +24,8 @@ type Item =
     };
 
 /**
- * Writes what a store has taken into a second one, in the background: no caller waits for it, and nothing that goes wrong with
- * it is lost, for the partition is noted then and copied from the first. What was offered is written in its order.
+ * Repeats the source's writes on the target, in order and in the background, so that no caller waits for the target. If a write
+ * fails or does not fit into the queue, its partition is added to `noted`, and the migration later copies it from the source.
  */
 export class Mirror {
   readonly #target: MirrorTarget;
@@ -34,13 +34,13 @@ export class Mirror {
   #bytes = 0;
   #isPumping = false;
   #isStopped = false;
-  /** Items that were offered, and items that have been dealt with, since the start. */
+  /** The total numbers of items that were queued, and that have been written or noted. */
   #offered = 0;
   #settled = 0;
   #waiting: { readonly until: number; readonly resolve: () => void }[] = [];
-  /** Partitions that the target may lack something of. */
+  /** Partitions of which the target may lack data. */
   readonly noted: PartitionSet;
-  /** Hosts whose metadata the target may lack. */
+  /** Whether the target may lack the metadata of some host. */
   #isMetadataNoted = false;
 
   constructor(target: MirrorTarget, options: MirrorOptions) {
@@ -54,7 +54,7 @@ export class Mirror {
     return this.#bytes;
   }
 
-  /** Whether the target has all that was offered, and nothing is under way. */
+  /** Whether the target has everything that was offered, and no write is in flight. */
   get isWhole(): boolean {
     const { noted } = this;
     const isSettled = this.#settled === this.#offered;
@@ -62,15 +62,15 @@ export class Mirror {
   }
 
   /**
-   * Takes fragments that the first store has stored. Their bytes are copied.
+   * Queues fragments that the source has stored. Their bytes are copied.
    *
-   * @param fates - fewer than fragments when the store did not tell
+   * @param fates - the source's results; empty if its write threw
    */
   offer(fragments: readonly Fragment[], fates: readonly WriteFate[]): void {
     for (const [i, fragment] of fragments.entries()) {
       const fate = fates[i];
       if (fate?.status === "rejected") continue;
-      // What may be stored is noted, for the writer may leave it at that.
+      // A fragment that may be stored, or is stored in part, is noted, because the writer might never retry it.
       const isWhole = fate?.status === "stored" && fate.refusedSamples === undefined;
       const size = fragment.bytes.length;
       if (!isWhole || this.#bytes + size > this.#options.bytesMax) this.note(fragment);
@@ -95,7 +95,7 @@ export class Mirror {
     this.noted.add({ hostId, blockStartMs: blockStart(hostId, timestampMs) });
   }
 
-  /** Whether metadata has to be copied again; not any more, from now on. */
+  /** Returns whether metadata must be copied again, and clears that flag. */
   takeMetadataNote(): boolean {
     const was = this.#isMetadataNoted;
     this.#isMetadataNoted = false;
@@ -113,7 +113,7 @@ export class Mirror {
     return new Promise((resolve) => this.#waiting.push({ until, resolve }));
   }
 
-  /** Forgets what waits, and writes no more. */
+  /** Drops the queue and stops writing. */
   stop(): void {
     this.#isStopped = true;
     this.#items = [];
@@ -156,7 +156,7 @@ export class Mirror {
     try {
       fates = await this.#target.write(fragments);
     } catch {
-      // What the target did not take is noted, and copied when it takes something again.
+      // The fragments are noted below, and are copied when the target is available again.
       fates = [];
     }
     for (const [i, fragment] of fragments.entries()) {
@@ -171,7 +171,7 @@ export class Mirror {
     try {
       await this.#target.setMetadata(hostId, metadata);
     } catch {
-      // As with fragments.
+      // The metadata is copied again before the switch.
       this.#isMetadataNoted = true;
     }
   }

@@ -1,6 +1,6 @@
 import type { Partition } from "@mon/store";
 
-/** Partitions, each once, up to a bound; beyond it the set only knows that it is not complete. */
+/** A bounded set of partitions. Beyond its limit, it only records that it has overflowed. */
 export class PartitionSet {
   readonly #sizeMax: number;
   #partitions = new Map<string, Partition>();
@@ -22,7 +22,7 @@ export class PartitionSet {
     else this.#partitions.set(key, { hostId, blockStartMs });
   }
 
-  /** Whether it has a partition, or may have had. */
+  /** Whether the set has a partition, or may have dropped it in an overflow. */
   mayHave({ hostId, blockStartMs }: Partition): boolean {
     return this.isOverflown || this.#partitions.has(keyOf(hostId, blockStartMs));
   }

@@ -8,24 +8,24 @@ export interface MigrationProgress {
   readonly partitionsDone: number;
   /** Samples that were compared and are the same in both. */
   readonly samplesVerified: number;
-  /** Bytes of fragments copied in a second, over this phase. */
+  /** The average copy rate of this phase, in bytes of fragments. */
   readonly bytesPerSecond: number;
-  /** How long this phase takes from now on at this speed; undefined while it cannot be estimated. */
+  /** The estimated remaining time of this phase, or undefined until there is an estimate. */
   readonly remainingMs: number | undefined;
-  /** Bytes that have been written to the first store and wait for the second. */
+  /** Bytes that were written to the source and are queued for the target. */
   readonly backlogBytes: number;
-  /** What it waits for, for people; undefined when it does not. */
+  /** A human-readable reason why the migration is waiting, or undefined if it is not. */
   readonly waitsFor: string | undefined;
-  /** What of the source cannot be read and so is not moved, for people: the first hundred. */
+  /** Descriptions of the first hundred parts of the source that are unreadable, and therefore not moved. */
   readonly damage: readonly string[];
 }
 
-/** How far a migration is that does not run. */
+/** Returns the progress of a migration that is not running. */
 export function restingProgress(record: MigrationRecord): MigrationProgress {
   return { ...new ProgressMeter(0).progress(0), record, backlogBytes: 0 };
 }
 
-/** Damage told of by name. */
+/** Maximum descriptions of damage to keep. */
 const damageMax = 100;
 
 /** Measures how far a migration is. */
@@ -34,7 +34,7 @@ export class ProgressMeter {
   #startMs: number;
   #partitions = 0;
   #partitionsDone = 0;
-  /** Those of them that an earlier run has done. */
+  /** The partitions that an earlier run had already completed. */
   #partitionsBefore = 0;
   #bytes = 0;
   #samplesVerified = 0;
@@ -55,13 +55,13 @@ export class ProgressMeter {
     this.#samplesVerified = 0;
   }
 
-  /** Partitions are done, and were before this run. */
+  /** Counts partitions that an earlier run has completed. */
   skip(partitions: number): void {
     this.#partitionsDone += partitions;
     this.#partitionsBefore += partitions;
   }
 
-  /** One more is done. */
+  /** Counts one completed partition. */
   partition(): void {
     this.#partitionsDone++;
   }
@@ -84,7 +84,7 @@ export class ProgressMeter {
 
   progress(nowMs: number): Omit<MigrationProgress, "record" | "backlogBytes"> {
     const elapsedMs = Math.max(1, nowMs - this.#startMs);
-    // Partitions that came into being meanwhile are done too.
+    // Partitions that were created during the phase can push the count above the initial total.
     const partitions = Math.max(this.#partitions, this.#partitionsDone);
     const doneNow = this.#partitionsDone - this.#partitionsBefore;
     const left = partitions - this.#partitionsDone;

@@ -4,10 +4,10 @@ import { type Clock, monotonicNow, sleep } from "@mon/base";
 export class RateLimiter {
   readonly #clock: Clock;
   readonly #bytesPerSecond: number;
-  /** When all that was taken is paid for. */
+  /** The time at which the rate will have covered all bytes taken so far. */
   #paidAtMs: number;
 
-  /** @param bytesPerSecond - infinite for as fast as it goes */
+  /** @param bytesPerSecond - infinity for no limit */
   constructor(clock: Clock, bytesPerSecond: number) {
     this.#clock = clock;
     this.#bytesPerSecond = bytesPerSecond;
@@ -19,7 +19,7 @@ export class RateLimiter {
     const nowMs = monotonicNow(this.#clock);
     this.#paidAtMs = Math.max(this.#paidAtMs, nowMs) + (bytes / this.#bytesPerSecond) * 1_000;
     const waitMs = this.#paidAtMs - nowMs;
-    // Timers are no finer than that.
+    // Shorter waits are skipped, because timers are not that precise.
     if (waitMs >= 4) await sleep(this.#clock, waitMs, signal);
   }
 }

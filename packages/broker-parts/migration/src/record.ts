@@ -1,36 +1,36 @@
-/** How far a migration is: what survives a restart. */
+/** The durable state of a migration, from which it resumes after a restart. */
 export interface MigrationRecord {
   /**
-   * - `copying`: both stores are written to, and what was there before is copied;
-   * - `verifying`: all of it is there, as far as is known, and is compared;
-   * - `switched`: the target alone is written to and read.
+   * - `copying`: writes go to both stores, and the existing data is copied;
+   * - `verifying`: the copy has finished, and the stores are compared;
+   * - `switched`: only the target is written and read.
    */
   readonly phase: "copying" | "verifying" | "switched";
-  /** Names the store that data comes from, without secrets. */
+  /** The name of the source, without secrets. */
   readonly from: string;
-  /** Names the store that it goes to, without secrets. */
+  /** The name of the target, without secrets. */
   readonly to: string;
   readonly order: MigrationOrder;
-  /** Bytes copied in a second at most; undefined for as fast as it goes. */
+  /** The copy rate limit, or undefined for none. */
   readonly bytesPerSecondMax: number | undefined;
   readonly startedAtMs: number;
   /** The start of the last window that has been copied; undefined before the first. */
   readonly copiedWindowMs: number | undefined;
-  /** Fragments copied, and their bytes, repeats of restarts and repairs among them. */
+  /** The fragments and bytes copied, including those that were copied again after a restart or for a repair. */
   readonly fragments: number;
   readonly bytes: number;
-  /** Partitions that were copied again since they differed. */
+  /** The number of partitions that were copied again because they differed. */
   readonly repaired: number;
   /** When it was switched; undefined before. */
   readonly switchedAtMs: number | undefined;
 }
 
-/** What is copied first: `newest` serves readers who look at today, `oldest` races with retention. */
+/** Which data is copied first. `newest` makes recent data available first, and `oldest` copies data before it expires. */
 export type MigrationOrder = "newest" | "oldest";
 
 /** Keeps the record of a migration. */
 export interface MigrationJournal {
-  /** Durable when it resolves, all or nothing. */
+  /** Saves the record atomically. It is durable when the promise resolves. */
   save(record: MigrationRecord): Promise<void>;
   /** Forgets the record; durable when it resolves. */
   clear(): Promise<void>;

@@ -36,20 +36,20 @@ import { HeldStore } from "./held-store.ts";
 import { Mirror, type MirrorOptions } from "./mirror.ts";
 import { isDoneWithin } from "./promise-races.ts";
 
-/** How a store that can be switched is set up. */
+/** Options of a {@link SwitchableStore}. */
 export interface SwitchableStoreOptions {
-  /** Bytes that wait for the second store, at most. Default 32 MiB. What does not fit is copied later. */
+  /** Maximum bytes queued for the target. Default 32 MiB. Writes that do not fit are copied later. */
   readonly mirrorBytesMax?: number;
-  /** Partitions that are remembered for that, at most. Default 100,000: more, and all are verified again. */
+  /** Maximum partitions that are noted for a later copy. Default 100,000. Beyond it, all partitions are verified again. */
   readonly notedMax?: number;
-  /** How long writes are held for a switch, in milliseconds. Default 2,000; it is tried again when that is not enough. */
+  /** How long writes may be paused for a switch, in milliseconds. Default 2,000. If that is not enough, the switch is retried. */
   readonly holdMsMax?: number;
 }
 
 /**
- * A store that stands for another one, and can be made to stand for a second one instead while it is used: what is written
- * goes to both meanwhile, and to the second alone after the switch. A write is acknowledged as the store that it stands for
- * acknowledges it, then as before; what goes wrong with the second one is noted.
+ * A proxy for a store that can be switched to another store while it is in use. During a migration, writes go to both stores, and
+ * after the switch only to the target. A write is always acknowledged by the current store alone. Failed writes to the target are
+ * noted for a later copy.
  */
 export class SwitchableStore implements MetricStore {
   #held: HeldStore;
@@ -58,13 +58,13 @@ export class SwitchableStore implements MetricStore {
   readonly #holdMsMax: number;
   #mirror: Mirror | undefined;
   #limits: StoreLimits = {};
-  /** Writes under way. */
+  /** The writes in flight. */
   readonly #changes = new Set<Promise<unknown>>();
   #deletes: Promise<void> = Promise.resolve();
-  /** Resolves when writes are not held any more; undefined when they are not. */
+  /** Set while writes are paused for a switch, and resolved when they may continue. */
   #hold: PromiseWithResolvers<void> | undefined;
-  /** Stores that it stood for before, as long as they have readers. */
-  readonly #left = new Set<HeldStore>();
+  /** Previous stores that still have readers. */
+  readonly #retired = new Set<HeldStore>();
 
   constructor(store: MetricStore, clock: Clock, options: SwitchableStoreOptions = {}) {
     const { mirrorBytesMax = 33_554_432, notedMax = 100_000, holdMsMax = 2_000 } = options;
@@ -74,7 +74,7 @@ export class SwitchableStore implements MetricStore {
     this.#holdMsMax = holdMsMax;
   }
 
-  /** The store that it stands for now. */
+  /** The store that currently serves requests. */
   get current(): MetricStore {
     return this.#held.store;
   }
@@ -103,15 +103,15 @@ export class SwitchableStore implements MetricStore {
     this.#mirror?.stop();
     await Promise.allSettled(this.#changes);
     await this.#held.close();
-    // A store that was left has nothing to tell any more.
-    await Promise.allSettled(Array.from(this.#left, (left) => left.close()));
+    // Errors from closing a previous store no longer matter.
+    await Promise.allSettled(Array.from(this.#retired, (left) => left.close()));
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
     await this.close();
   }
 
-  // What is acknowledged after the mirror was set is in the mirror. What was acknowledged before, the copy finds in the store.
+  // A write that is acknowledged after the mirror was set goes to the mirror. The copy finds earlier writes in the store.
 
   write(fragments: readonly Fragment[]): Promise<readonly WriteFate[]> {
     return this.#change(async (store) => {
@@ -192,7 +192,7 @@ export class SwitchableStore implements MetricStore {
     return done;
   }
 
-  /** Resolves when the deletes that have begun are over. A copy that began earlier could take their samples along. */
+  /** Resolves when the deletes in progress have finished. A copy that began before that could bring their samples to the target. */
   get deletesEnded(): Promise<void> {
     return this.#deletes;
   }
@@ -226,7 +226,7 @@ export class SwitchableStore implements MetricStore {
     this.#limits = { ...this.#limits, ...limits };
   }
 
-  /** Nothing is verified where the store has no such thing. As it may take hours, a store that is left gives way to the next. */
+  /** Verifies the current store, if it supports that. This may take hours, so a switch aborts it and starts over on the new store. */
   async verify(options: VerifyOptions = {}): Promise<VerifyResult> {
     const held = this.#held;
     const { retired } = held;
@@ -241,15 +241,15 @@ export class SwitchableStore implements MetricStore {
     }
   }
 
-  /** The second store that a migration writes to; undefined without a migration. */
+  /** The mirror that writes to the target, or undefined if there is no migration. */
   get mirror(): Mirror | undefined {
     return this.#mirror;
   }
 
   /**
-   * Writes what is written from now on to a second store too. What was acknowledged before is in the first.
+   * Starts sending all further writes to `target` as well. Earlier writes are only in the current store.
    *
-   * @param target - open
+   * @param target - an open store
    * @throws {MigrationError} MIGRATION_UNDER_WAY when there is a second store already
    */
   mirrorTo(target: MetricStore): Mirror {
@@ -259,24 +259,24 @@ export class SwitchableStore implements MetricStore {
     return this.#mirror;
   }
 
-  /** Writes to the first store alone. What waits for the second is forgotten. */
+  /** Stops the dual writes, and drops those that are queued for the target. */
   unmirror(): void {
     this.#mirror?.stop();
     this.#mirror = undefined;
   }
 
-  /** Resolves when what was being written is in both stores, or is noted. */
+  /** Resolves when the writes in flight have reached both stores, or have been noted for a later copy. */
   async settled(): Promise<void> {
     await Promise.allSettled(this.#changes);
     await this.#mirror?.settled();
   }
 
   /**
-   * Makes it stand for `target`, to which it is mirrored, if that has everything: holds writes, waits until those under way
-   * are in both, and lets them go to the target alone. The first store is closed when its last reader has left.
+   * Switches to the mirrored `target` if it has all data. It pauses writes, waits until those in flight have reached both stores,
+   * and then resumes them on the target alone. The source is closed when its last reader has finished.
    *
    * @param commit - called at the point of no return, with writes held; when it rejects nothing has changed
-   * @returns false when the target lacks something, or writes did not settle in time; they go on as before then
+   * @returns false if the target lacks data or writes did not settle in time; the source then stays in use
    * @throws what `commit` throws
    */
   async switchTo(target: MetricStore, commit: () => Promise<void>): Promise<boolean> {
@@ -291,8 +291,8 @@ export class SwitchableStore implements MetricStore {
       const before = this.#held;
       this.#held = new HeldStore(target);
       this.#mirror = undefined;
-      this.#left.add(before);
-      const forget = (): unknown => this.#left.delete(before);
+      this.#retired.add(before);
+      const forget = (): unknown => this.#retired.delete(before);
       before.retire().then(forget, forget);
       return true;
     } finally {

@@ -1,13 +1,13 @@
 import type { MetricStore, Partition } from "@mon/store";
 import type { MigrationOrder, MigrationRecord } from "./record.ts";
 
-/** A stretch of time, and how many partitions begin in it. */
+/** A time window, and the number of partitions that start in it. */
 export interface Window {
   readonly startMs: number;
   readonly partitions: number;
 }
 
-/** The partitions of a store by when they begin: listed again for each window, so that memory is bounded by one. */
+/** Groups a store's partitions into time windows. They are listed again for each window, so that only one window's are in memory. */
 export class Windows {
   readonly #windowMs: number;
   readonly #counts = new Map<number, number>();
@@ -37,8 +37,8 @@ export class Windows {
   }
 
   /**
-   * Whether a window has been copied. Those that came into being after the beginning are written to both stores; one that
-   * is newer than the newest copied is taken for one of them.
+   * Whether a window needs no copy because the saved progress is past it. In the order `newest`, this includes windows that were
+   * created after the migration began, because their data was written to both stores.
    */
   isBehind(startMs: number, { copiedWindowMs, order }: MigrationRecord): boolean {
     if (copiedWindowMs === undefined) return false;

@@ -41,7 +41,7 @@ it("does not stop at what the target has let expire, whose clock is a few second
   const inner = new MemoryStore();
   await inner.open();
   const expired = async (): Promise<void> => void (await inner.trim(clock.now() + 5_000 - retentionMs));
-  // As Redis does, by its own clock.
+  // Like Redis, this target expires data by its own clock.
   const target: MetricStore = new Proxy<MetricStore>(inner, {
     get(store, name) {
       if (name === "importPartition")
@@ -56,7 +56,7 @@ it("does not stop at what the target has let expire, whose clock is a few second
   });
   await using store = new SwitchableStore(new MemoryStore(), clock);
   await store.open();
-  // A host whose oldest block ends within these seconds: of a thousand hosts there is one most of the time.
+  // Find a host whose oldest block ends within these seconds. Among a thousand hosts there usually is one.
   const edgeMs = clock.now() - retentionMs;
   let hostId = "";
   for (let i = 0; hostId === ""; i++) {
@@ -104,7 +104,7 @@ it("lets go of the first store though that is being verified", async () => {
   await store.open();
   const verified = store.verify({ signal: new AbortController().signal });
   await new Migration({ store, target, journal, clock, retentionMs: () => retentionMs }, record).run();
-  // The one in its place has nothing to verify.
+  // The new store has nothing to verify.
   expect(await verified).toEqual({ bytes: 0, damage: [] });
   expect(isClosed).toBe(true);
 });
@@ -132,7 +132,7 @@ it("has not noted a switch that did not take place", async () => {
   await store.open();
   let noted: MigrationRecord | undefined;
   let failures = 1;
-  // As when a file has its new name, but its directory cannot be synced.
+  // This simulates a file that was renamed, but whose directory could not be synced.
   const save = async (next: MigrationRecord): Promise<void> => {
     noted = next;
     if (next.phase === "switched" && failures-- > 0) throw new Error("EIO");

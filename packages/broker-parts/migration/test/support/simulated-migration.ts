@@ -32,7 +32,7 @@ export function randomOf(seed: number): () => number {
   };
 }
 
-/** Time that passes as turns of the loop do: 50 ms each. */
+/** A clock that advances by 50 ms with each turn of the event loop. */
 const clock: Clock = {
   now: () => nowMs,
   setTimeout(callback, delayMs) {
@@ -49,7 +49,7 @@ const clock: Clock = {
   },
 };
 
-/** A process: what it does to the outside passes here, until it dies. */
+/** A simulated process. All its I/O passes through here until it dies. */
 export class Process {
   #stepsLeft: number;
   readonly #random: () => number;
@@ -61,7 +61,7 @@ export class Process {
     this.#random = random;
   }
 
-  /** Does something to the outside; never resolves when the process has died, which it may do before or after. */
+  /** Performs one I/O operation. The process may die before or after it, and the promise then never resolves. */
   async step<T>(work: () => Promise<T>): Promise<T> {
     await turn();
     if (this.#isOver()) return await never();
@@ -83,7 +83,7 @@ function never<T>(): Promise<T> {
   return new Promise(() => {});
 }
 
-/** How the outside treats a process. */
+/** The faults that a process meets. */
 interface Weather {
   /** How often the second store refuses, from 0 to 1. */
   readonly targetFailures: number;
@@ -114,7 +114,7 @@ export class SimulatedMigration {
     return this.record?.phase === "switched" ? this.second : this.first;
   }
 
-  /** Another report of some host, of the past hours, most of them new. */
+  /** Creates a report of a random host in the past hours. Most reports are new. */
   fragment(): Fragment {
     const hostId = hosts[Math.floor(this.#random() * hosts.length)]!;
     const timestampMs = nowMs - Math.floor(this.#random() * 30) * (blockMs / 2);
@@ -145,7 +145,7 @@ export class SimulatedMigration {
     this.metadata.set(hostId, value);
   }
 
-  /** Runs a process over what is there until it has switched, died, or was cancelled, with writers that go on all the while. */
+  /** Runs one process, with concurrent writers, until the migration has switched, died or been cancelled. */
   async live(
     process: Process,
     weather: Weather,
