@@ -4,8 +4,8 @@ import { parseArgs } from "node:util";
 import { aggregations, queryRange } from "../src/index.ts";
 import { createSource } from "./columns.ts";
 
-// Samples a second through a range query, beside a loop that only adds up the same columns. Rounds of the cases
-// alternate, so that a busy moment of the machine hits all of them; a case counts by its median round.
+// Measures the samples per second of range queries, against a loop that only sums the same columns. The cases alternate in
+// rounds, so that load on the machine affects all of them, and each case reports its median round.
 
 const { values, positionals } = parseArgs({
   options: { rounds: { type: "string", default: "7" }, series: { type: "string", default: "40" } },

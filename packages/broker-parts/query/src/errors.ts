@@ -1,6 +1,6 @@
-/** What went wrong, for programs. */
+/** The codes of {@link QueryError}. */
 export type QueryErrorCode =
-  /** A field of the request is not what it may be; see {@link QueryError.field}. Not retryable. */
+  /** A field of the request is invalid; see {@link QueryError.field}. Not retryable. */
   | "QUERY_INVALID"
   /** The answer takes more samples than a query may read. Retryable with a shorter range or fewer series. */
   | "QUERY_TOO_LARGE"
@@ -14,7 +14,7 @@ export type QueryErrorCode =
 export class QueryError extends Error {
   override readonly name: string;
   readonly code: QueryErrorCode;
-  /** The field of the request that is to blame; only with `QUERY_INVALID`. */
+  /** The invalid field of the request. It is set only for `QUERY_INVALID`. */
   readonly field: string | undefined;
 
   constructor(code: QueryErrorCode, message: string, options: ErrorOptions & { field?: string } = {}) {
@@ -24,7 +24,7 @@ export class QueryError extends Error {
     this.field = options.field;
   }
 
-  /** An error of another copy of this package is known by its code: npm installs two where versions differ. */
+  /** Matches by code, so that `instanceof` also works when npm has installed two versions of this package. */
   static override [Symbol.hasInstance](error: unknown): boolean {
     return this === QueryError
       ? error instanceof Error && "code" in error && String(error.code).startsWith("QUERY_")

@@ -16,21 +16,21 @@ export interface SampleSlice extends Pick<ColumnSlice, "conflicts" | "missing" |
   readonly columns: readonly (SeriesRun & { readonly flags?: Uint32Array })[];
 }
 
-/** The series of a host, and a way to their samples. */
+/** The series of a host, and a function that reads their samples. */
 export interface HostSamples extends HostSeries {
   readonly read: (wants: (series: Series) => boolean) => AsyncIterable<SampleSlice> | Iterable<SampleSlice>;
 }
 
-/** Series of the hosts that are selected at once. */
+/** The number of series after which a batch of hosts is passed to the store's `select`. */
 const seriesPerSelection = 262_144;
-/** A selection holds a host whole, so it is for hosts with at most so many samples, if each series has one every 15 s. */
+/** `select` holds a whole host in memory, so it is used only for hosts with at most this many samples, assuming one every 15 s. */
 const hostSamplesMax = 1_048_576;
 const usualIntervalMs = 15_000;
 
 /**
- * The hosts of a query in order of id. Each is read by itself, slice by slice, unless many may be selected at once.
+ * Yields the hosts of a query in order of id. Small hosts are read in batches with `select`, and others one by one with `read`.
  *
- * @param selectedSeriesMax - hosts with at most so many series may be selected; 0 for none
+ * @param selectedSeriesMax - the most series that a host may have to be read with `select`; 0 disables it
  */
 export async function* hostSamples(
   store: SampleSource,
@@ -45,7 +45,7 @@ export async function* hostSamples(
     ...(plan.ageMsMax > 0 && { ageMsMax: plan.ageMsMax }),
     ...(signal && { signal }),
   };
-  // Selections have no flags, and do not come from replicas.
+  // `select` returns no sample flags and does not read from replicas, so queries that need either must use `read`.
   const isSelectable = store.select !== undefined && plan.reduction !== undefined && plan.ageMsMax === 0;
   const affordable = (hostSamplesMax * usualIntervalMs) / (range.endMs - range.startMs + 1);
   const seriesMax = isSelectable ? Math.min(selectedSeriesMax, affordable) : 0;

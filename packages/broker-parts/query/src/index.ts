@@ -1,6 +1,6 @@
 /**
- * Range and latest queries over any store that can list and read series: steps, look-back, aggregation, and rates of
- * counters as Prometheus has them. Plain data in, plain data out; no clock and no I/O of its own.
+ * Range and latest queries over any store that can list and read series, with steps, look-back, aggregation and counter rates as
+ * in Prometheus. The package uses no clock and does no I/O of its own.
  *
  * @packageDocumentation
  */

@@ -1,4 +1,4 @@
-/** The instants a stepped query has values for: start, start + step, … ≤ end (R34). */
+/** The evaluation timestamps of a stepped query: start, start + step, … ≤ end (R34). */
 export class Instants {
   readonly startMs: number;
   readonly stepMs: number;
@@ -20,7 +20,7 @@ export class Instants {
     return this.startMs + index * this.stepMs;
   }
 
-  /** Index of the first instant that is not before `timestampMs`: the window (instant − step, instant] it falls in. */
+  /** Returns the index of the first instant at or after `timestampMs`, whose window (instant − step, instant] contains it. */
   indexFor(timestampMs: number): number {
     return Math.max(0, Math.ceil((timestampMs - this.startMs) / this.stepMs));
   }

@@ -6,15 +6,15 @@ import { type QueryControl, YieldBudget } from "./yield-budget.ts";
 /** Where last values come from: what a latest query needs of a store. */
 export type LatestSource = Pick<MetricStore, "hosts" | "latest">;
 
-/** The last values of hosts. */
+/** Requests the latest values of hosts. */
 export interface LatestRequest extends Selection {
   /** Hosts by id, at most {@link hostIdsMax}; absent for all. */
   readonly hostIds?: readonly string[];
-  /** Hosts looked at for a page, from 1 to {@link pageSizeMax}; default 1,000. Not used when hosts are named. */
+  /** Hosts to examine for one page, from 1 to {@link pageSizeMax}. Default 1,000. It is ignored if `hostIds` is given. */
   readonly pageSize?: number;
-  /** Goes on after this host: {@link LatestPage.next} of the page before. */
+  /** The pagination cursor: {@link LatestPage.next} of the previous page. */
   readonly after?: string;
-  /** Leaves out hosts whose newest instant is before this one, without reading them. Not used when hosts are named. */
+  /** Skips hosts whose newest sample is older than this, without reading them. It is ignored if `hostIds` is given. */
   readonly seenSinceMs?: number;
 }
 
@@ -22,7 +22,7 @@ export interface LatestRequest extends Selection {
 export interface LatestPage {
   /** In order of id; hosts without a series that matches are left out, so that a page may be empty. */
   readonly hosts: readonly HostLatest[];
-  /** Where to go on; absent at the end. */
+  /** The cursor for the next page. It is absent on the last page. */
   readonly next?: string;
 }
 
@@ -34,16 +34,16 @@ export interface LatestQueryOptions extends QueryControl {
 
 /** How many hosts a request may name. */
 export const hostIdsMax = 10_000;
-/** How many hosts may be looked at for a page. */
+/** The maximum page size, in hosts. */
 export const pageSizeMax = 10_000;
 
-/** What of the cost of conditions is as much work as a sample. */
+/** The matcher cost (`CompiledMatchers.lastCost`) that counts as the work of one sample. */
 const costPerSample = 4;
 
 /** Hosts whose latest values are read at a time, at first and at most. In a cluster each look-up is a round trip. */
 const hostsPerLookupMin = 16;
 const hostsPerLookupMax = 512;
-/** Samples that a look-up is to give, which bounds memory. */
+/** The target number of samples in one look-up, which bounds memory. */
 const samplesPerLookup = 4_096;
 
 /**
@@ -91,7 +91,7 @@ export async function queryLatest(
       return { hosts, next: last };
     budget.assertNotCancelled();
     start += count;
-    // Hosts that were not asked for say nothing about the size of others.
+    // The size of a host is estimated only from the hosts that were read, not from those that the matchers ruled out.
     const fitting =
       (Math.min(samplesPerLookup, samplesPerPage - samples) * chosen.length) / Math.max(given, 1);
     count = Math.max(hostsPerLookupMin, Math.min(Math.floor(fitting), 4 * count, hostsPerLookupMax));
@@ -99,7 +99,7 @@ export async function queryLatest(
   return next === undefined ? { hosts } : { hosts, next };
 }
 
-/** Hosts to look at, in order of id, and where to go on if others follow. */
+/** Returns the hosts of a page in order of id, and the cursor if more follow. */
 async function hostsOfPage(
   store: LatestSource,
   { hostIds, pageSize = 1_000, after, seenSinceMs }: LatestRequest,

@@ -1,4 +1,4 @@
-/** How much one range query may take. */
+/** The resource limits of one range query. */
 export interface QueryLimits {
   /**
    * Values that a stepped query may have for each series. Default 11,000, as in Prometheus: enough for a value a minute
@@ -8,19 +8,19 @@ export interface QueryLimits {
   /** Samples that a query may read. Default 50,000,000; a query that would read more fails with `QUERY_TOO_LARGE`. */
   readonly samplesMax: number;
   /**
-   * Series of a host that are evaluated at once; a host that has more is read again for each such part. Default 100,000,
-   * at some 600 bytes each. With few the time grows with the square of a host's series.
+   * Series of a host that are evaluated in one pass. A host with more is read once for each pass. Default 100,000, at about 600
+   * bytes each. With a low value, the time grows quadratically with a host's series.
    */
   readonly seriesPerPass: number;
   /**
-   * Values that wait to be handed out, 16 bytes each; at times those of one column more. Default 65,536. Fewer make
-   * slices of few values, which repeat the series more often.
+   * Values that are buffered before they are yielded, at 16 bytes each. One column may overshoot the limit. Default 65,536. A
+   * lower value gives smaller slices, which repeat the series' labels more often.
    */
   readonly bufferedValuesMax: number;
   /**
-   * Size of what is handed out at once, in bytes: 16 a value and 1 a character of a series' name and labels. Default
-   * 65,536, about 4,000 values of one series. A series whose name and labels alone are longer goes out one value at a
-   * time.
+   * The size of one yielded batch in bytes, counting 16 for each value and 1 for each character of a series' name and labels.
+   * Default 65,536, which is about 4,000 values of one series. A series whose name and labels alone exceed it is yielded one
+   * value at a time.
    */
   readonly batchBytesMax: number;
 }

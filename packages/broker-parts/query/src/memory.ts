@@ -1,6 +1,6 @@
 import { freeBuffer } from "@mon/base";
 
-/** Typed arrays of at most so many bytes are within V8's heap, and cost it nothing more. */
+/** V8 stores typed arrays up to this size inside its heap, so they have no separate memory to free. */
 const heapBytesMax = 64;
 
 /** Frees the memory of an array that is no longer needed, and of all arrays that share it. */

@@ -8,7 +8,7 @@ export type MetricSource = Pick<MetricStore, "metrics">;
 
 /** Which metrics to list. */
 export interface MetricListRequest extends Selection {
-  /** At most so many, from 1 to {@link metricsMax}, the default. */
+  /** The maximum number of metrics, from 1 to {@link metricsMax}, which is the default. */
   readonly limit?: number;
 }
 

@@ -8,16 +8,15 @@ import type {
   MetricStore,
 } from "@mon/store";
 
-/** Hosts, a page of them. */
+/** A page of hosts. */
 export interface HostsPage {
   readonly hosts: readonly HostEntry[];
-  /** Hosts in all, as far as is known. */
+  /** The estimated total number of hosts. */
   readonly total: number;
 }
 
 /**
- * What one query reads from. What may be missing from its answers is gathered meanwhile, so each query has a view of its
- * own.
+ * The data source of one query. It collects the reasons why results may be incomplete, so each query needs its own view.
  */
 export interface QueryView
   extends Pick<
@@ -25,11 +24,11 @@ export interface QueryView
     "changes" | "isLatestCostly" | "series" | "read" | "select" | "latest" | "metrics" | "labelCounts"
   > {
   hosts(request: Parameters<MetricStore["hosts"]>[0]): Promise<readonly HostEntry[]>;
-  /** The same, with how many there are. */
+  /** Like `hosts`, but also returns the total number of hosts. */
   hostsPage(request: Parameters<MetricStore["hosts"]>[0]): Promise<HostsPage>;
-  /** In place of `changes`, where others have to be asked for theirs; undefined when one does not answer. */
+  /** Replaces `changes` in a cluster, where the other members must be asked for theirs. Returns undefined if one does not respond. */
   askChanges?(signal: AbortSignal): Promise<ChangeLog | undefined>;
-  /** What else may be missing in the data that was read so far, for people. */
+  /** Human-readable reasons why the data read so far may be incomplete, in addition to those in the results themselves. */
   readonly missing: ReadonlySet<string>;
 }
 

@@ -14,30 +14,30 @@ import { SeriesEvaluator } from "./series-evaluator.ts";
 
 /** Values of series over a range of time. Times are whole milliseconds since the Unix epoch. */
 export interface RangeRequest extends Selection {
-  /** First instant. */
+  /** The start of the range, inclusive. */
   readonly startMs: number;
-  /** Last instant, included. */
+  /** The end of the range, inclusive. */
   readonly endMs: number;
   /**
-   * The distance of two values. They are at start, start + step, … ≤ end, and a window is (t − step, t]. 0 for the samples
-   * as stored, from start to end.
+   * The interval between values. They are at start, start + step, … ≤ end, and the window of a value at t is (t − step, t]. 0
+   * returns the raw samples from start to end.
    */
   readonly stepMs: number;
-  /** What becomes of the samples of a window; needs a step. Absent: the last sample of (t − 5 min, t]. */
+  /** How the samples of a window are aggregated. It requires a step. By default a value is the last sample in (t − 5 min, t]. */
   readonly aggregation?: Aggregation;
-  /** How old the answer may be, in milliseconds, so that copies which lag behind may give it; absent or 0 for the newest. */
+  /** The acceptable staleness in milliseconds, which allows reads from lagging replicas. Absent or 0 requires current data. */
   readonly ageMsMax?: number;
 }
 
-/** A range request, checked and worked out. */
+/** A validated range request, and how to evaluate it. */
 export interface RangePlan {
-  /** Series to list; its range is what to read of them. */
+  /** The series to list, and the time range to read. */
   readonly selector: SeriesSelector & { readonly range: TimeRange };
-  /** How old what is read may be. */
+  /** The acceptable staleness, in milliseconds. */
   readonly ageMsMax: number;
-  /** What the evaluators need of the samples; absent for samples as stored. */
+  /** What the evaluators need of the samples. It is absent for a query of raw samples. */
   readonly reduction?: Reduction;
-  /** Makes the evaluator of one series; absent for samples as stored. */
+  /** Creates the evaluator of one series. It is absent for a query of raw samples. */
   readonly createEvaluator?: () => SeriesEvaluator;
 }
 

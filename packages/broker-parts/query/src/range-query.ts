@@ -11,24 +11,24 @@ import { type QueryControl, YieldBudget } from "./yield-budget.ts";
 /** Control and limits of a range query. */
 export interface RangeQueryOptions extends QueryControl, Partial<QueryLimits> {
   /**
-   * Whether a query with a step reads as PromQL does, by the store's `select`: many hosts at once, and closed blocks reduced. That is
-   * several times faster, but holds a host whole and counts no conflicts. Default false.
+   * Whether a stepped query reads with the store's `select`, as PromQL does: many hosts at once, with closed blocks reduced to
+   * aggregates. That is several times faster, but holds a whole host in memory and does not count conflicts. Default false.
    */
   readonly selects?: boolean;
 }
 
-/** How complete an answer is, and what it took. */
+/** How complete a result is, and how much was read for it. */
 export interface QuerySummary {
   /** Series that have values in the answer. */
   readonly series: number;
   readonly samplesRead: number;
   /** Whether data may be missing. */
   readonly partial: boolean;
-  /** What may be missing and why, for people: at most {@link missingMax}, then "and more". */
+  /** Human-readable reasons why data may be missing: at most {@link missingMax}, followed by "and more". */
   readonly missing: readonly string[];
-  /** Instants at which fragments disagreed on a series that was read. */
+  /** The number of timestamps at which fragments had different values for a series that was read. */
   readonly conflicts: number;
-  /** How old what was read may be, in milliseconds; 0 when all of it was the newest. */
+  /** The maximum staleness of the data that was read, in milliseconds. It is 0 if all of it was current. */
   readonly ageMs: number;
 }
 
@@ -48,10 +48,10 @@ const missingMax = 100;
  * Evaluates series over a range of time (R34), reading them slice by slice. Memory does not grow with the range: see
  * {@link QueryLimits}.
  *
- * Values come in batches: host by host in order of id; within a host series by series in parts, those of each series in
- * order of time. Parts of a host with more than `seriesPerPass` series follow one another. The summary is what the
- * generator returns; without it the answer was cut. The store is asked as the answer is consumed, and let go of when
- * its consumer stops early.
+ * Values are yielded in batches, host by host in order of id. Slices of a host's series may interleave, but those of one series
+ * are in time order. A host with more than `seriesPerPass` series is evaluated in consecutive passes. The generator returns the
+ * summary, so a result without one was cut off. The store is read as the result is consumed, and its reads are closed if the
+ * consumer stops early.
  *
  * @throws {QueryError} QUERY_INVALID at once; QUERY_TOO_LARGE and QUERY_CANCELLED while it is consumed, as are errors of
  *   the store
@@ -124,20 +124,20 @@ class RangeQuery {
       for (const column of slice.columns) {
         this.#count(column);
         pass.add(column);
-        if (pass.buffered >= bufferedValuesMax) yield* this.#handOut(pass);
+        if (pass.buffered >= bufferedValuesMax) yield* this.#yieldBatches(pass);
         if (this.#budget.isSpent(column.values.length + workPerSeries)) await this.#budget.breathe();
       }
       freeAll(slice);
     }
     for (const finished of pass.finish()) {
-      if (pass.buffered >= bufferedValuesMax) yield* this.#handOut(pass);
+      if (pass.buffered >= bufferedValuesMax) yield* this.#yieldBatches(pass);
       if (this.#budget.isSpent(finished + 1)) await this.#budget.breathe();
     }
-    yield* this.#handOut(pass);
+    yield* this.#yieldBatches(pass);
     this.#series += pass.answered;
   }
 
-  async *#handOut(pass: SeriesPass): AsyncGenerator<SeriesSlice[], void, void> {
+  async *#yieldBatches(pass: SeriesPass): AsyncGenerator<SeriesSlice[], void, void> {
     for (const batch of pass.take(this.#limits.batchBytesMax)) {
       yield batch;
       let values = 0;
@@ -176,10 +176,10 @@ class RangeQuery {
   }
 }
 
-/** Frees the memory of a slice, which is the reader's. */
+/** Frees the memory of a slice, which the reader owns. */
 function freeAll({ columns }: SampleSlice): void {
   for (const { timestampsMs, values, flags } of columns) {
-    // The runs of a selection, which have no flags, share memory.
+    // Columns without flags come from `select` and share their memory, so they must not be freed.
     if (flags === undefined) continue;
     free(timestampsMs);
     free(values);

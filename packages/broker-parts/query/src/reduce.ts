@@ -2,13 +2,14 @@ import type { SampleRun, Window } from "@mon/promql/windows";
 import { aggregationFunctions, Sums, withResets } from "@mon/promql/windows";
 import type { Reduction } from "@mon/store";
 
-/** Entries that a reduction leaves, at most. */
+/** The maximum number of entries that {@link reduce} returns. */
 export const reducedEntriesMax = 5;
 
 const sums = new Sums(1);
 
 /**
- * A few entries that stand for the samples of a window, for functions that need `keep` of them. Later samples may follow them.
+ * Replaces the samples of a window with a few entries that give the same result for functions that need `keep`. Later samples may
+ * be appended to them.
  *
  * @param window - has more than {@link reducedEntriesMax} entries
  * @returns undefined for finite values whose sum overflows: their mean needs all of them
@@ -30,7 +31,8 @@ function valuesFor(window: Window, keep: Reduction["keep"]): readonly number[] |
     case "ends":
       return [values[start]!, values[end - 1]!];
     case "counter":
-      // Nothing falls to or from NaN, and every number falls to −∞: these entries have one reset, as large as all together.
+      // Comparisons with NaN are false, so the only counter reset in these entries is the drop to −∞, which equals the sum of all
+      // resets.
       return [values[start]!, Number.NaN, withResets(window, 0), Number.NEGATIVE_INFINITY, values[end - 1]!];
     case "sum": {
       sums.setToSumOf(0, values, start, end);

@@ -1,7 +1,7 @@
 import { type CompiledMatchers, compileMatchers, type Matcher, matcherLimits, StoreError } from "@mon/store";
 import { invalidField, QueryError } from "./errors.ts";
 
-/** Which series are meant. All conditions must hold. */
+/** Selects series. All conditions must hold. */
 export interface Selection {
   /** Hosts by id; absent for all. Combined with matchers on `__host__`. */
   readonly hostIds?: readonly string[];
@@ -21,7 +21,7 @@ export interface Conditions {
 export function conditionsOf({ name, matchers = [] }: Selection): Conditions {
   const all: readonly Matcher[] =
     name === undefined ? matchers : [{ label: "__name__", type: "=", value: name }, ...matchers];
-  // One place is the name's, whether it is given or not.
+  // One matcher is reserved for the name, whether or not it is given.
   const most = matcherLimits.matchers - 1;
   if (matchers.length > most) throw invalidField("matchers", `to be at most ${most}`, matchers.length);
   try {

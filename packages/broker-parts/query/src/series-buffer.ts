@@ -2,24 +2,24 @@ import type { Series, SeriesColumn } from "@mon/store";
 import { free } from "./memory.ts";
 import type { ValueSink } from "./series-evaluator.ts";
 
-/** Values of one series; it may go on in later slices, with later instants. Its columns share nothing with others. */
+/** Consecutive values of one series, which may continue in later slices. Its arrays share no memory with other slices. */
 export interface SeriesSlice {
   readonly hostId: string;
   readonly series: Series;
   /** Whole milliseconds since the Unix epoch, rising; last and first are less than 2³² apart. */
   readonly timestampsMs: Float64Array;
   readonly values: Float64Array;
-  /** Marks (`SampleFlag`) of samples as stored; absent when none of them has one, and for stepped values. */
+  /** The `SampleFlag` bits of raw samples. It is absent if no sample has a flag, and for stepped values. */
   readonly flags?: Uint32Array;
 }
 
-/** How far apart instants of one slice may be, so that offsets from the first fit 32 bits. */
+/** The maximum time span of a slice, so that offsets from its first timestamp fit into 32 bits. */
 const sliceSpanMsMax = 2 ** 32 - 1;
 
 const noFloats = new Float64Array(0);
 const noFlags = new Uint32Array(0);
 
-/** Values of one series that wait to be handed out. */
+/** Buffers the values of one series until they are yielded. */
 export class SeriesBuffer implements ValueSink {
   readonly hostId: string;
   readonly series: Series;
@@ -27,7 +27,7 @@ export class SeriesBuffer implements ValueSink {
   readonly identitySize: number;
   #timestampsMs: Float64Array<ArrayBuffer> = noFloats;
   #values: Float64Array<ArrayBuffer> = noFloats;
-  /** Empty while no sample has had a mark. */
+  /** It stays empty until a sample has a flag. */
   #flags: Uint32Array<ArrayBuffer> = noFlags;
   #start = 0;
   #end = 0;
@@ -58,19 +58,19 @@ export class SeriesBuffer implements ValueSink {
     this.#end++;
   }
 
-  /** Adds samples as stored, to the bit. */
+  /** Appends raw samples, preserving their bits. */
   pushColumn({ timestampsMs, values, flags }: SeriesColumn): void {
     this.#reserve(values.length);
     this.#timestampsMs.set(timestampsMs, this.#end);
     this.#values.set(values, this.#end);
-    if (this.#flags.length > 0 || hasMark(flags)) {
+    if (this.#flags.length > 0 || hasFlag(flags)) {
       if (this.#flags.length === 0) this.#flags = new Uint32Array(this.#values.length);
       this.#flags.set(flags, this.#end);
     }
     this.#end += values.length;
   }
 
-  /** Takes out the first values: at most `limit`, which is at least 1, and at least one. */
+  /** Removes and returns the first values: at least one, and at most `limit`, which must be at least 1. */
   shift(limit: number): SeriesSlice {
     const start = this.#start;
     let count = Math.min(limit, this.length);
@@ -82,7 +82,7 @@ export class SeriesBuffer implements ValueSink {
       series: this.series,
       timestampsMs: this.#timestampsMs.slice(start, end),
       values: this.#values.slice(start, end),
-      ...(hasMark(flags) && { flags }),
+      ...(hasFlag(flags) && { flags }),
     };
     this.#hasAnswered = true;
     this.#start = end;
@@ -117,11 +117,11 @@ function grown(
   { length, buffer }: Float64Array<ArrayBuffer> | Uint32Array<ArrayBuffer>,
   bytes: number,
 ): ArrayBuffer {
-  // The empty arrays are everybody's.
+  // The empty arrays are shared by all buffers, so they must not be transferred.
   return length === 0 ? new ArrayBuffer(bytes) : buffer.transfer(bytes);
 }
 
-function hasMark(flags: Uint32Array): boolean {
+function hasFlag(flags: Uint32Array): boolean {
   for (let i = 0; i < flags.length; i++) if (flags[i] !== 0) return true;
   return false;
 }

@@ -16,15 +16,15 @@ export interface ValueSink {
 }
 
 /**
- * Turns the samples of one series into a value for each instant. It gets runs that follow each other in time, however they were cut,
- * and keeps a few entries from one to the next.
+ * Turns the samples of one series into a value for each step. It receives consecutive runs of samples, which may be split
+ * anywhere, and carries a few entries over from one run to the next.
  */
 export class SeriesEvaluator {
   readonly #instants: Instants;
   readonly #function: WindowFunction | undefined;
   /** The index of the first instant that is not evaluated yet. */
   #next = 0;
-  /** What that instant needs of earlier runs. */
+  /** The samples of earlier runs that the next step still needs. */
   #kept: SampleRun | undefined;
 
   /** @param windowFunction - of (instant − step, instant]; undefined for the last value of (instant − 5 min, instant] */
@@ -57,7 +57,7 @@ export class SeriesEvaluator {
     for (let i = this.#next; i < before; ) {
       const value = window.moveTo(instants.at(i)) ? apply(window) : undefined;
       if (value !== undefined) sink.push(instants.at(i++), value);
-      // No window has a value before the next sample.
+      // The following windows are empty too, so skip to the step of the next sample.
       else i = instants.indexFor(samples.timestampsMs[window.end] ?? Number.POSITIVE_INFINITY);
     }
     this.#next = before;

@@ -3,7 +3,7 @@ import type { SampleSlice } from "./host-samples.ts";
 import { SeriesBuffer, type SeriesSlice } from "./series-buffer.ts";
 import type { SeriesEvaluator } from "./series-evaluator.ts";
 
-/** Bytes that a value takes: instant and number. */
+/** The bytes of one value with its timestamp. */
 const valueBytes = 16;
 
 /** One series under evaluation. */
@@ -28,13 +28,13 @@ export class SeriesPass {
     this.#createEvaluator = createEvaluator;
   }
 
-  /** Makes a series one of this pass. */
+  /** Adds a series to this pass. */
   include(series: Series): void {
     const state = { buffer: new SeriesBuffer(this.#hostId, series), evaluator: this.#createEvaluator?.() };
     this.#states.set(seriesKey(series), state);
   }
 
-  /** Values that wait. */
+  /** The number of buffered values. */
   get buffered(): number {
     return this.#buffered;
   }
@@ -50,7 +50,7 @@ export class SeriesPass {
     return this.#states.has(seriesKey(series));
   }
 
-  /** Takes the next samples of a series; those of a series that is not of this pass are left out. */
+  /** Adds the next samples of a series. Series that are not part of this pass are ignored. */
   add(column: SampleSlice["columns"][number]): void {
     const state = this.#stateOf(column.series);
     if (state === undefined) return;
@@ -82,8 +82,8 @@ export class SeriesPass {
   }
 
   /**
-   * Takes all values that wait, series by series, in batches of some `batchBytesMax`: 16 bytes a value and 1 a character
-   * of a series' name and labels.
+   * Yields all buffered values, series by series, in batches of about `batchBytesMax`. A value counts as 16 bytes, and a
+   * character of a series' name and labels as 1.
    */
   *take(batchBytesMax: number): Generator<SeriesSlice[], void, void> {
     let batch: SeriesSlice[] = [];

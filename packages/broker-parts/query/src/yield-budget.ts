@@ -1,20 +1,20 @@
 import { QueryError } from "./errors.ts";
 
-/** How a query shares its thread and ends early. */
+/** How a query yields to the event loop, and how it is cancelled. */
 export interface QueryControl {
   /** Ends the query with `QUERY_CANCELLED`. Default: none. */
   readonly signal?: AbortSignal;
   /**
-   * Awaited every so often, so that the event loop gets its turn: `setImmediate` as a promise, for example. Default:
-   * none, the query gives way only where the store does.
+   * Awaited periodically to yield to the event loop, for example `setImmediate` as a promise. By default the query yields only
+   * when the store does.
    */
   readonly breathe?: () => Promise<void>;
 }
 
-/** Samples between two breaths, other work counted in samples: well under 20 ms. */
-const workPerBreath = 16_384;
+/** The work between two yields, measured in samples. It takes well under 20 ms. */
+const workPerYield = 16_384;
 
-/** Counts work, takes breaths, and ends a query that was cancelled. */
+/** Counts work, yields to the event loop at intervals, and ends a query that was cancelled. */
 export class YieldBudget {
   readonly #control: QueryControl;
   #work = 0;
@@ -35,7 +35,7 @@ export class YieldBudget {
   /** Adds work done. @returns whether {@link breathe} is due */
   isSpent(work: number): boolean {
     this.#work += work;
-    return this.#work >= workPerBreath;
+    return this.#work >= workPerYield;
   }
 
   /** @throws {QueryError} QUERY_CANCELLED */
@@ -45,7 +45,7 @@ export class YieldBudget {
     this.assertNotCancelled();
   }
 
-  /** What to throw for `error`: the cancellation, when that is what it stems from. */
+  /** Returns the error to throw: `QUERY_CANCELLED` if the signal has aborted, unless `error` is already a `QueryError`. */
   errorFrom(error: unknown): unknown {
     const { signal } = this.#control;
     return signal?.aborted && !(error instanceof QueryError) ? cancelled(signal) : error;

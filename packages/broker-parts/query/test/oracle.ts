@@ -6,7 +6,7 @@ export interface OracleSample {
   v: number | undefined;
 }
 
-/** Values of one series by definition: each window looked at on its own, all samples at hand. */
+/** The reference implementation: evaluates each window of one series separately, from all its samples. */
 export function oracle(
   samples: readonly OracleSample[],
   { startMs, endMs, stepMs, aggregation }: Omit<RangeRequest, "matchers">,
@@ -57,7 +57,7 @@ function aggregate(
   }
 }
 
-/** The counter without its resets, as a line from first to last sample, drawn out to where the series may have been. */
+/** Removes a counter's resets, and extrapolates the line from its first to its last sample towards the edges of the window. */
 function increase(
   samples: readonly { t: number; v: number }[],
   startMs: number,

@@ -83,7 +83,7 @@ export class SlicedSource implements SampleSource {
 /** The bits of a stale marker among other values. */
 export const stale: unique symbol = Symbol("stale");
 
-/** A column of values, stale markers written as bits: a number on its way could lose them. */
+/** Builds a column of values. Stale markers are written as raw bits, because a NaN may lose its payload as a number. */
 export function valuesOf(list: readonly (number | typeof stale)[]): Float64Array {
   const values = new Float64Array(list.length);
   const bits = new BigUint64Array(values.buffer);
