@@ -1,5 +1,5 @@
 import type { AlertNode } from "@mon/alert-node";
-import { OwnLoad } from "@mon/cluster-node";
+import { OwnLoad, TokenBackup } from "@mon/cluster-node";
 import type { BrokerConfig } from "@mon/config";
 import type { ConfigNode } from "@mon/config-node";
 import type { CallerPorts } from "@mon/server";
@@ -52,8 +52,10 @@ export function composeBroker(deps: BrokerDeps): BrokerParts {
     configuration,
   }));
   const boards = composeBoards(context);
+  const { cluster, standaloneTokens: standalone } = context;
+  const tokenBackup = new TokenBackup({ cluster, standalone, now: time.knownClock.now });
   const storage: Storage = composeStorage(context, {
-    backupDocuments: [boards.backup],
+    backupDocuments: [boards.backup, tokenBackup],
     time,
     health,
     intake: () => ingestion.intake,

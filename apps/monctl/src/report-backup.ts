@@ -31,7 +31,7 @@ export async function checkReports(context: Context, file: string): Promise<Back
 export async function restoreReports(
   context: Context,
   file: string,
-  dryRun: boolean,
+  options: { readonly dryRun: boolean; readonly withTokens?: boolean },
 ): Promise<RestoreResponse> {
   // A damaged file is noticed before anything of it is stored.
   await checkReports(context, file);
@@ -39,7 +39,7 @@ export async function restoreReports(
   const broker = await context.broker();
   const { settings, output, stop } = context;
   const requests = async function* (): AsyncGenerator<MessageInitShape<typeof RestoreRequestSchema>> {
-    for await (const chunk of withProgress(context, "sent", file, size)) yield { dryRun, chunk };
+    for await (const chunk of withProgress(context, "sent", file, size)) yield { ...options, chunk };
   };
   return await sendWithin(settings.timeoutMs, requests(), (messages, silence) =>
     broker.admin.restore(messages, { signal: AbortSignal.any([silence, stop]) }),

@@ -162,8 +162,10 @@ it("lists no job as a host, and finds hosts by the labels of their series", { ti
   expect(await listed("--label", "region=eu")).toBe("x-eu\n");
 });
 
-// It closes the ports of the source, so it is the last test.
-it("names the senders that the first token cuts off, and asks on a terminal", { timeout }, async () => {
+// It closes the ports of both brokers, so it is the last test.
+it("asks before the first token cuts off senders, and restores tokens only on request", {
+  timeout,
+}, async () => {
   const create = ["token", "create", "admin", "--broker", source.address];
   const terminal = { inputTerminal: true, errorTerminal: true };
   const declined = await runToEnd(create, { ...terminal, stdin: "n\n" });
@@ -175,4 +177,14 @@ it("names the senders that the first token cuts off, and asks on a terminal", { 
   expect(second).toMatchObject({ code: 0, stderr: expect.not.stringContaining("first token") });
   const listed = await runToEnd(["token", "list", "--json", "--broker", source.address], { env });
   expect(JSON.parse(listed.stdout).tokens).toHaveLength(2);
+
+  expect(
+    (await runToEnd(["backup", "create", file, "--force", "--broker", source.address], { env })).code,
+  ).toBe(0);
+  const restore = ["backup", "restore", file, "--json", "--broker", target.grpcUrl, "--ca", ca];
+  expect((await runToEnd(restore)).stderr).toContain("the backup also has tokens");
+  expect((await target.admin.listTokens({})).tokens).toEqual([]);
+  expect(JSON.parse((await runToEnd([...restore, "--tokens"])).stdout).added).toEqual({ tokens: 2 });
+  await expect(target.admin.status({})).rejects.toThrow("a token or a certificate is needed");
+  expect(JSON.parse((await runToEnd([...restore, "--tokens"], { env })).stdout).added).toEqual({ tokens: 0 });
 });

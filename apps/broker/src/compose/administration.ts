@@ -6,13 +6,13 @@ import {
   createScalingService,
   createTokenService,
   Enrolment,
-  StandaloneTokens,
 } from "@mon/cluster-node";
 import type { Scaling } from "@mon/cluster-node/member";
 import { type BrokerConfig, isLoopback } from "@mon/config";
 import type { ConfigNode } from "@mon/config-node";
 import { AccessControl, type CallerServices, createAccessService, createAdminService } from "@mon/server";
 import { memoryBoundsBytes } from "../memory.ts";
+import { composeCapacity } from "./capacity.ts";
 import type { Context } from "./context.ts";
 import type { Core } from "./core.ts";
 import type { Queries } from "./queries.ts";
@@ -38,7 +38,7 @@ export function composeAdministration(context: Context, deps: AdministrationDeps
   const { config, inForce, cluster, member, authority, scalingProvider, audit, clock, logger } = context;
   const { storeNode } = deps.storage;
   const now = (): number => clock.now();
-  const standalone = StandaloneTokens.open(config);
+  const standalone = context.standaloneTokens;
   const access = new AccessControl({
     cluster,
     standalone,
@@ -58,6 +58,7 @@ export function composeAdministration(context: Context, deps: AdministrationDeps
       access: createCallerAccess(context, access, deps.portNames),
       admin: {
         ...createBrokerAdmin(context, deps),
+        ...composeCapacity(context, deps.time),
         ...storeNode.migrationService,
         ...storeNode.retentionService,
         ...createClusterService(cluster),

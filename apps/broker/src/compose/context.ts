@@ -1,6 +1,6 @@
 import { join, resolve } from "node:path";
 import type { Authority } from "@mon/certificates";
-import type { PeerTls } from "@mon/cluster-node";
+import { type PeerTls, StandaloneTokens } from "@mon/cluster-node";
 import type { ClusterNode } from "@mon/cluster-node/member";
 import type { BrokerConfig } from "@mon/config";
 import type { LocalConfig } from "@mon/config-node";
@@ -48,6 +48,8 @@ export interface Context extends BrokerDeps {
   readonly inForce: { config: BrokerConfig };
   /** The store. During a migration it stands for both the source and the target. */
   readonly store: MetricStore;
+  /** The tokens that were made while the broker was in no cluster. */
+  readonly standaloneTokens: StandaloneTokens;
   /** Returns the path of a file in the data directory, or undefined for a broker that stores in memory. */
   readonly fileOf: (name: string) => string | undefined;
 }
@@ -58,6 +60,7 @@ export function createContext(deps: BrokerDeps): Context {
     ...deps,
     identity: { brokerId: config.nodeId, version },
     inForce: { config },
+    standaloneTokens: StandaloneTokens.open(config),
     store: migrations?.store ?? created.store,
     fileOf: (name) => (config.store.kind === "memory" ? undefined : join(resolve(config.dataDir), name)),
   };

@@ -5,6 +5,11 @@ import { type Choose, type Context, commonFormats, showOnce } from "../context.t
 import { examples } from "../help.ts";
 import { checkReports, restoreReports, saveReports } from "../report-backup.ts";
 
+interface RestoreOptions {
+  readonly dryRun?: boolean;
+  readonly tokens?: boolean;
+}
+
 /** Adds `backup create`, `backup verify` and `backup restore`. */
 export function addBackup(program: Command, choose: Choose): void {
   const backup = program
@@ -74,6 +79,7 @@ function addRestore(backup: Command, choose: Choose): void {
     )
     .argument("<file>", "the backup")
     .option("--dry-run", "say what would be restored, and write nothing")
+    .option("--tokens", "also add its tokens, even those revoked since; callers then need a token")
     .addHelpText(
       "after",
       examples(
@@ -82,8 +88,8 @@ function addRestore(backup: Command, choose: Choose): void {
         "monctl backup restore mon.backup --broker https://mon-2:7400 --ca ca.pem",
       ),
     )
-    .action((file: string, options: { dryRun?: boolean }) =>
-      choose(commonFormats, (context) => restore(context, file, options.dryRun ?? false)),
+    .action((file: string, options: RestoreOptions) =>
+      choose(commonFormats, (context) => restore(context, file, options)),
     );
 }
 
@@ -99,7 +105,10 @@ async function verify(context: Context, file: string): Promise<number> {
   return await showOnce(context, async () => backupView(file, summary));
 }
 
-async function restore(context: Context, file: string, dryRun: boolean): Promise<number> {
-  const answer = await restoreReports(context, file, dryRun);
+async function restore(context: Context, file: string, options: RestoreOptions): Promise<number> {
+  const { dryRun = false, tokens: withTokens = false } = options;
+  const answer = await restoreReports(context, file, { dryRun, withTokens });
+  if ("tokens" in answer.added && !withTokens)
+    context.output.note("the backup also has tokens: --tokens adds them");
   return await showOnce(context, async () => restoreView(file, dryRun, answer));
 }

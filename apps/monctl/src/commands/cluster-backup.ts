@@ -213,7 +213,7 @@ async function restoreAll(context: Context, directory: string, dryRun: boolean):
     .map((name): Part => {
       const file = join(directory, name);
       const run = async (): Promise<string> => {
-        const { fragments, hosts } = await restoreReports(context, file, dryRun);
+        const { fragments, hosts } = await restoreReports(context, file, { dryRun });
         return `${fragments} reports of ${hosts} hosts ${dryRun ? "would be" : "are"} there`;
       };
       return { what: name, file, run };

@@ -6,7 +6,7 @@ import { MonctlError } from "../errors.ts";
 import { examples, gather } from "../help.ts";
 import { formatTable } from "../table.ts";
 import { printable } from "../text.ts";
-import { formatValue } from "../units.ts";
+import { formatBytes, formatValue } from "../units.ts";
 import type { View } from "../view.ts";
 
 interface PlanOptions {
@@ -19,7 +19,9 @@ export function addRingPlan(ring: Command, choose: Choose): void {
   ring
     .command("plan")
     .summary("what a change of the brokers would move")
-    .description("Says which share of the keys would change hands, and from whom to whom. Changes nothing.")
+    .description(
+      "Says which share of the keys would change hands, from whom to whom, and about how many bytes. Changes nothing.",
+    )
     .option("--add <broker>", "id, or id:weight, or id:weight:zone; repeatable", gather)
     .option("--remove <broker>", "id; repeatable", gather)
     .addHelpText(
@@ -54,7 +56,13 @@ async function fetchPlan(context: Context, { add = [], remove = [] }: PlanOption
   }
   if (members.size === 0)
     throw new MonctlError("MONCTL_USAGE", "the plan removes all members: at least one must remain");
-  return planView(previewRing(ringOf(before), ringOf({ ...before, members: [...members.values()] })));
+  const preview = previewRing(ringOf(before), ringOf({ ...before, members: [...members.values()] }));
+  // The shares are useful without the bytes, which an earlier release cannot estimate.
+  const size = await admin.estimateCopySize({}, call).catch(() => undefined);
+  return planView(
+    preview,
+    size?.bytes === undefined ? undefined : Math.round(Number(size.bytes) * preview.copies),
+  );
 }
 
 /** The ring as the cluster's own code has it. */
@@ -73,19 +81,20 @@ export function clusterRing(ring: RingState | undefined): ClusterRing {
   };
 }
 
-/** What a change of the ring moves. */
-export function planView({ shares, moved, copies, flows }: RingPreview): View {
+/** What a change of the ring moves. @param bytes - the estimate of all that is transferred */
+export function planView({ shares, moved, copies, flows }: RingPreview, bytes?: number): View {
   const rows = shares.map(({ nodeId, before, after }) => {
     const flow = flows.find(({ to }) => to === nodeId);
     return { broker: nodeId, before, after, gains: flow?.share ?? 0, from: flow?.from ?? [] };
   });
   return {
-    document: { moved, copies, members: rows },
+    document: { moved, copies, ...(bytes !== undefined && { bytes }), members: rows },
     rows,
     ids: rows.map(({ broker }) => printable(broker)),
     notes: [],
     table: ({ headers, style }) =>
-      `${formatValue(moved, "ratio")} of the keys would get another holder\n\n` +
+      `${formatValue(moved, "ratio")} of the keys would get another holder\n` +
+      (bytes === undefined ? "\n" : `about ${formatBytes(bytes)} would be transferred\n\n`) +
       formatTable(
         [
           { title: "BROKER" },

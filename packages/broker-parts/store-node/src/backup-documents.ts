@@ -1,3 +1,9 @@
+/** What the caller of a restore has asked for. */
+interface RestoreOptions {
+  readonly dryRun: boolean;
+  readonly withTokens?: boolean;
+}
+
 /** State that a broker keeps outside its store and includes in the store's backups, such as its boards. */
 export interface BackupDocument {
   /** The key in the backup, and the word that users see for the items: `boards`. It never changes. */
@@ -5,7 +11,7 @@ export interface BackupDocument {
   /** Returns the current state, or undefined if there is nothing to save. */
   save(): string | undefined;
   /** Adds the saved items that the broker lacks, and returns their number. Called after the whole backup was verified. */
-  restore(saved: string, options: { readonly dryRun: boolean }): Promise<number>;
+  restore(saved: string, options: RestoreOptions): Promise<number>;
 }
 
 /** Returns the documents for a backup by name, or undefined if there are none. */
@@ -21,7 +27,7 @@ export function saveDocuments(documents: readonly BackupDocument[] = []): Record
 export async function restoreDocuments(
   documents: readonly BackupDocument[],
   saved: Readonly<Record<string, string>>,
-  options: { readonly dryRun: boolean },
+  options: RestoreOptions,
 ): Promise<Record<string, number>> {
   const added: Record<string, number> = {};
   for (const document of documents) {

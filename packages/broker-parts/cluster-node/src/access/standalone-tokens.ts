@@ -63,7 +63,7 @@ export class StandaloneTokens {
   #save(state: TokenState): void {
     if (this.#dataDir !== undefined) {
       makeDataDirectory(this.#dataDir);
-      writeDurably(fileIn(this.#dataDir), `${JSON.stringify(documentOf(state))}\n`);
+      writeDurably(fileIn(this.#dataDir), `${encodeTokens(state)}\n`);
     }
     this.#state = state;
   }
@@ -73,12 +73,14 @@ function fileIn(dataDir: string): string {
   return join(dataDir, "tokens.json");
 }
 
-function documentOf({ tokens }: TokenState): z.infer<typeof documentSchema> {
-  return { format, tokens: Array.from(tokens, ([id, token]) => ({ id, ...token })) };
+/** Returns the content of the file. */
+export function encodeTokens({ tokens }: TokenState): string {
+  return JSON.stringify({ format, tokens: Array.from(tokens, ([id, token]) => ({ id, ...token })) });
 }
 
-function stateOf(document: unknown): TokenState {
-  const { data, error } = documentSchema.safeParse(document);
+/** @throws {SyntaxError | RangeError} for text that is not the content of such a file */
+export function decodeTokens(text: string): TokenState {
+  const { data, error } = documentSchema.safeParse(JSON.parse(text));
   if (error !== undefined)
     throw new RangeError(`${error.issues[0]!.path.join(".")}: ${error.issues[0]!.message}`);
   return {
@@ -90,7 +92,7 @@ function stateOf(document: unknown): TokenState {
 
 function read(path: string): TokenState {
   try {
-    return stateOf(JSON.parse(readFileSync(path, "utf8")));
+    return decodeTokens(readFileSync(path, "utf8"));
   } catch (cause) {
     // A problem with the directory itself is reported when the store opens.
     if (["ENOENT", "ENOTDIR"].includes(Object(cause).code)) return noTokens;

@@ -5,7 +5,6 @@ import {
   createToken,
   everyHost,
   type JoinToken,
-  type TokenState,
   tokenIdBytes,
   tokenSecretBytes,
 } from "@mon/cluster";
@@ -16,7 +15,8 @@ import { answered } from "../agreement/answered.ts";
 import type { ClusterNode } from "../cluster-node.ts";
 import { memberOf } from "../members/cluster-service.ts";
 import type { Enrolment } from "./enrolment.ts";
-import type { StandaloneTokens, TokenCommand } from "./standalone-tokens.ts";
+import type { StandaloneTokens } from "./standalone-tokens.ts";
+import { type TokenStore, tokenStoreOf } from "./token-store.ts";
 
 /** The methods of `mon.v1.AdminService` that are about tokens. */
 type TokenService = Pick<
@@ -60,12 +60,6 @@ const joinTtlMsMax = 7 * 86_400_000;
 const ttlMsMax = 36_500 * 86_400_000;
 const noteLengthMax = 200;
 
-/** Where tokens are kept. */
-interface TokenStore {
-  read(): Promise<TokenState>;
-  propose(command: TokenCommand): Promise<unknown>;
-}
-
 /** The tokens of callers and of brokers that are to join. */
 export function createTokenService({
   cluster,
@@ -76,10 +70,7 @@ export function createTokenService({
   lifetimes,
   now,
 }: TokenServiceDeps): TokenService {
-  const store = (): TokenStore =>
-    cluster === undefined && standalone !== undefined
-      ? { read: async () => standalone.state, propose: async (command) => standalone.apply(command) }
-      : memberOf(cluster);
+  const store = (): TokenStore => tokenStoreOf(cluster, standalone);
   return {
     async createToken({ role: wanted, hostPattern, ttlMs, note }, { values }) {
       const role = roles[wanted];

@@ -81,6 +81,8 @@ export const audiences: ReadonlyMap<string, Audience> = new Map<string, Audience
   ["mon.v1.AccessService/GetCaller", "anyone"],
   ["mon.v1.AccessService/GetEndpoints", readers],
   ["mon.v1.AdminService/Status", readers],
+  ["mon.v1.AdminService/GetDiskSpace", readers],
+  ["mon.v1.AdminService/EstimateCopySize", readers],
   ["mon.v1.AdminService/Backup", admins],
   ["mon.v1.AdminService/Restore", admins],
   ["mon.v1.AdminService/CleanStore", admins],

@@ -217,7 +217,9 @@ function handlersByPath(
             request.stream ? { ...request, message: noting(request.message, connection) } : request,
           );
           if (!response.stream) return response;
-          const allowed = whileAllowed(connection.caller, response.message);
+          // The one response to a stream of requests reports work that is done, such as a restore of tokens that has closed the port.
+          const isOutcome = request.method.methodKind === "client_streaming";
+          const allowed = isOutcome ? response.message : whileAllowed(connection.caller, response.message);
           return { ...response, message: hidingErrors(options, request.method.name, allowed) };
         } catch (error) {
           throw hidden(options, request.method.name, error);

@@ -112,7 +112,7 @@ async function restored(
 ) {
   const messages = requests[Symbol.asyncIterator]();
   const first = await messages.next();
-  const dryRun = first.done !== true && first.value.dryRun;
+  const { dryRun = false, withTokens = false } = first.done === true ? {} : first.value;
   const nowMs = clock.now();
   const kept = retention();
   const keepFromMs = nowMs - kept.defaultMs;
@@ -123,7 +123,7 @@ async function restored(
     signal: AbortSignal.any([context.signal, draining]),
   });
   const { header, ...counts } = result;
-  const added = await restoreDocuments(documents, header.documents ?? {}, { dryRun });
+  const added = await restoreDocuments(documents, header.documents ?? {}, { dryRun, withTokens });
   if (!dryRun) logger.info({ ...counts, added, createdAtMs: header.createdAtMs }, "restored a backup");
   return {
     partitions: BigInt(result.partitions),

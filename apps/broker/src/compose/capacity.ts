@@ -1,0 +1,31 @@
+import { statfs } from "node:fs/promises";
+import { CopySize } from "@mon/cluster-node";
+import type { CallerServices } from "@mon/server";
+import type { Context } from "./context.ts";
+import type { Time } from "./time.ts";
+
+/** Creates the calls with which operators plan space: the disk, and the bytes that a change of the ring would move. */
+export function composeCapacity({ config, created, cluster }: Context, time: Time): CallerServices["admin"] {
+  const copySize =
+    created.ownStore &&
+    new CopySize({
+      nodeId: config.nodeId,
+      store: created.ownStore,
+      ring: () => cluster?.state.ring,
+      random: Math.random,
+      monotonicNow: time.knownClock.monotonicNow,
+    });
+  return {
+    async getDiskSpace() {
+      // A broker with a remote store may have no data directory.
+      const disk = await statfs(config.dataDir, { bigint: true }).catch(() => undefined);
+      return disk === undefined
+        ? {}
+        : { sizeBytes: disk.blocks * disk.bsize, freeBytes: disk.bavail * disk.bsize };
+    },
+    async estimateCopySize() {
+      const bytes = await copySize?.estimate();
+      return bytes === undefined ? {} : { bytes: BigInt(bytes) };
+    },
+  };
+}
