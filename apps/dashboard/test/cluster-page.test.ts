@@ -6,21 +6,26 @@ import type { Locator, Page } from "playwright-core";
 import { afterAll, beforeAll, describe, expect, it, vi } from "vitest";
 import { BrokerProcess } from "../../../tools/harness/broker-process.ts";
 import { handingOverRoutes } from "./support/handing-over-routes.ts";
-import { figureOf } from "./support/inspection.ts";
+import { accessibilityProblems, figureOf } from "./support/inspection.ts";
 import { PAGE_DIR, setUpSite } from "./support/site.ts";
 import { StandInBroker } from "./support/stand-in-broker.ts";
 
 const site = setUpSite({ hasFleet: false });
 
+const region = (page: Page, name: string): Locator => page.getByRole("region", { name, exact: true });
+const member = (page: Page, nodeId: string): Locator =>
+  region(page, "Members").locator("tr", { has: page.locator("th", { hasText: nodeId }) });
+
 it("says that a single broker is alone", async () => {
   const page = await site.open("#/cluster");
   await page.getByText("This broker is alone.").waitFor();
+  await region(page, "This broker").getByText(site.broker.nodeId, { exact: true }).waitFor();
+  await region(page, "Form a cluster").getByText("--bootstrap").waitFor();
 });
 
 describe("a cluster of three brokers", () => {
   const brokers: BrokerProcess[] = [];
   let scaled: string;
-  const member = (page: Page, nodeId: string): Locator => page.locator(`[id="member-${nodeId}"]`);
 
   beforeAll(async () => {
     scaled = await mkdtemp(join(tmpdir(), "mon-scaled-"));
@@ -56,17 +61,19 @@ describe("a cluster of three brokers", () => {
     const page = await site.visitor.open(leader.httpUrl, "#/cluster");
     await member(page, "n3").waitFor();
     for (const { nodeId, share } of ring!.members) {
-      expect(await figureOf(page.locator(".shares li", { hasText: nodeId }).locator("data"))).toBe(share);
-      expect(await page.locator(".ring path.arcs").count()).toBe(3);
+      expect(await figureOf(page.locator(".cluster-shares li", { hasText: nodeId }).locator("data"))).toBe(
+        share,
+      );
+      expect(await page.locator(".cluster-ring path.arcs").count()).toBe(3);
       // On a busy machine a member may be suspect for a moment.
       const cell = (index: number) =>
         expect.poll(() => member(page, nodeId).locator("td").nth(index).textContent(), { message: nodeId });
-      await cell(3).toBe(nodeId === leaderId ? "leads" : "votes");
+      await cell(3).toBe(nodeId === leaderId ? "Leader" : "Voter");
       await cell(1).toMatch(nodeId === leaderId ? /answers here/ : /ago$/);
     }
     const behind = (): Promise<(string | null)[]> =>
       page
-        .locator(".members td:nth-child(6) data")
+        .locator(".cluster-members td:nth-child(6) data")
         .evaluateAll((cells) => cells.map((cell) => cell.getAttribute("value")));
     await expect.poll(behind).toEqual(["0", "0", "0"]);
     await page.getByText("No data is being handed over.").waitFor();
@@ -100,8 +107,8 @@ describe("a cluster of three brokers", () => {
       if (mayBeReplaced || holders.length > 2) continue;
       seen++;
       await page.getByRole("textbox", { name: "Host id" }).fill(hostId);
-      const named = await page.locator(".owner .holder").allTextContents();
-      expect(named.map((text) => text.replace("then", "").trim()).sort()).toEqual(holders);
+      const named = await page.locator(".cluster-owner .cluster-name").allTextContents();
+      expect(named.sort()).toEqual(holders);
       expect(await page.locator(".needle").count()).toBe(1);
     }
   });
@@ -119,7 +126,7 @@ describe("a cluster of three brokers", () => {
     );
     await scaling.pauseScaling({ pause: ScalingPause.ALL });
     const page = await site.visitor.open(origin, "#/cluster");
-    const card = page.locator(".decisions");
+    const card = region(page, "Scaling");
     await card.getByText("3 brokers, set manually, by process. Paused: none is added or removed.").waitFor();
     for (const { atMs, proposals } of told) {
       const time = page.locator(`time[datetime="${new Date(Number(atMs)).toISOString()}"]`);
@@ -127,7 +134,9 @@ describe("a cluster of three brokers", () => {
       expect(row?.match(/aimed at|not known/g)).toHaveLength(proposals.length);
     }
     await card.locator("tr", { hasText: "The number was set manually." }).first().waitFor();
-    expect(await figureOf(page.locator(".chart", { hasText: "Brokers wanted" }).locator("data"))).toBe(3);
+    expect(await figureOf(page.getByRole("figure", { name: "Brokers wanted" }).locator("data").first())).toBe(
+      3,
+    );
   });
 
   it("fits windows from 390 to 1440 px wide, light and dark", async () => {
@@ -156,13 +165,30 @@ describe("a cluster in which data is handed over", () => {
   it("says to whom, how much of it has come, how fast, how long it takes still, and what waits", async () => {
     await using leader = new StandInBroker(PAGE_DIR, handingOverRoutes);
     const page = await site.visitor.open(await leader.start(), "#/cluster");
-    const handOver = page.locator(".hand-over");
-    await handOver
-      .getByText("The ring changes to epoch 5. What is theirs there has yet to come to mon-4.")
-      .waitFor();
+    const handOver = region(page, "Hand-over");
+    await handOver.getByText("The ring changes to epoch 5. Data is being copied to mon-4.").waitFor();
     const cells = await handOver.locator("tbody tr").locator("th, td").allTextContents();
-    expect(cells).toEqual(["mon-4", "1,200 of 4,000", "", "12\u00a0MiB", "1\u00a0MiB/s", "29\u00a0s"]);
+    expect(cells).toEqual([
+      "mon-4",
+      "1,200 of 4,000",
+      "30.0\u00a0%",
+      "12\u00a0MiB",
+      "1\u00a0MiB/s",
+      "29\u00a0s",
+    ]);
     expect(await handOver.getByText("Waits for this: remove mon-2.").count()).toBe(1);
-    expect(await page.locator("[id='member-mon-4'] td").nth(2).textContent(), "no share yet").toBe("–");
+    expect(await member(page, "mon-4").locator("td").nth(2).textContent(), "no share yet").toBe("–");
+  });
+
+  it("shows the bytes that adding or removing a broker would move", async () => {
+    await using leader = new StandInBroker(PAGE_DIR, handingOverRoutes);
+    const page = await site.visitor.open(await leader.start(), "#/cluster");
+    const bytesOf = (change: string): Promise<number> =>
+      figureOf(region(page, "What would move").locator("tr", { hasText: change }).locator("data[value]"));
+    // Two copies of 3 GiB: a fourth broker gets about half of one, and each of the three holds its part of both.
+    expect((await bytesOf("Add mon-4")) / (3 * 2 ** 30)).toBeCloseTo(0.5, 1);
+    const removals = await Promise.all([1, 2, 3].map((number) => bytesOf(`Remove mon-${number}`)));
+    expect(removals.reduce((sum, bytes) => sum + bytes) / 2 ** 30).toBeCloseTo(6, 6);
+    expect(await accessibilityProblems(page)).toEqual([]);
   });
 });

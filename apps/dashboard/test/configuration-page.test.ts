@@ -2,7 +2,7 @@ import { AccessRole } from "@mon/proto";
 import type { Page } from "playwright-core";
 import { afterAll, afterEach, beforeAll, expect, it } from "vitest";
 import { BrokerProcess } from "../../../tools/harness/broker-process.ts";
-import { routeOf } from "./support/inspection.ts";
+import { accessibilityProblems, routeOf } from "./support/inspection.ts";
 import { buildPage } from "./support/page-build.ts";
 import { Visitor } from "./support/visitor.ts";
 
@@ -30,11 +30,16 @@ afterEach(async () =>
 const click = (page: Page, name: string): Promise<void> =>
   page.getByRole("button", { name, exact: true }).click();
 const shows = (page: Page, where: string, hasText: string | RegExp): Promise<void> =>
-  page.locator(`#configuration ${where}`, { hasText }).first().waitFor();
+  page.locator(`main ${where}`, { hasText }).first().waitFor();
 
 async function edit(page: Page, key: string, value: string): Promise<void> {
   await click(page, `Set ${key}`);
   await page.getByRole("textbox", { name: key }).fill(value);
+}
+
+async function apply(page: Page): Promise<void> {
+  await click(page, "Review");
+  await click(page, "Apply");
 }
 
 async function settingOf(key: string): Promise<[value: string, source: string]> {
@@ -44,35 +49,37 @@ async function settingOf(key: string): Promise<[value: string, source: string]> 
 
 it("finds, checks, sets, confirms, unsets and rolls back keys", { timeout: 120_000 }, async () => {
   const page = await visitor.open(broker.httpUrl, "#/settings");
-  await click(page, "Show keys and history");
+  await page.getByRole("link", { name: "Configuration" }).click();
   await page.getByLabel("Search keys").fill("limits labelsmax");
   await expect.poll(() => page.locator(".config-keys tbody tr").count(), { timeout: 15_000 }).toBe(1);
-  expect(routeOf(page)).toBe("#/settings/configuration");
+  expect(routeOf(page)).toMatch(/^#\/settings\/configuration\?q=limits/);
 
   await edit(page, "limits.labelsMax", "64");
-  await click(page, "Check only");
-  await shows(page, "[role=status]", /Nothing has changed yet.*limits.labelsMax: 32 → 64/);
+  await click(page, "Review");
+  await shows(page, "dialog", /Nothing has changed yet.*limits.labelsMax: 32 → 64/);
   expect(await settingOf("limits.labelsMax")).toEqual(["32", "default"]);
+  expect(await accessibilityProblems(page)).toEqual([]);
+  await click(page, "Cancel");
 
   await page.getByLabel("Comment").fill("<b>more</b> labels");
   await page.getByLabel("Roll back by itself").selectOption("15");
-  await click(page, "Apply");
+  await apply(page);
   await shows(page, "[role=status]", "Version 1 is in force on 1/1 brokers.");
   await shows(
     page,
     ".config-history li",
     /Version 1.*by anonymous<b>more<\/b> labelslimits.labelsMax: 32 → 64/,
   );
-  await shows(page, ".config-brokers tr", /n11 Up to date/);
+  await shows(page, "tr", /n11Up to date/);
   await click(page, "Confirm");
-  await shows(page, "[role=status]", "Version 1 is confirmed.");
+  await page.getByText("Version 1 is confirmed.").waitFor();
   expect((await broker.admin.getConfig({})).confirmByMs).toBe(0n);
 
   await click(page, "Unset limits.labelsMax");
-  await click(page, "Apply");
+  await apply(page);
   await shows(page, ".config-history li", "limits.labelsMax: 64 → 32 (unset)");
   await click(page, "Roll back to version 1");
-  await click(page, "Apply");
+  await apply(page);
   await shows(page, ".config-keys tr", /64cluster/);
   expect(await settingOf("limits.labelsMax")).toEqual(["64", "cluster"]);
 });
@@ -80,19 +87,19 @@ it("finds, checks, sets, confirms, unsets and rolls back keys", { timeout: 120_0
 it("shows a refusal, and does not overwrite a change that came meanwhile", { timeout: 120_000 }, async () => {
   const page = await visitor.open(broker.httpUrl, "#config=yes", { viewport: { width: 390, height: 900 } });
   await edit(page, "limits.messageBytesMax", "32MiB");
-  await click(page, "Apply");
-  await shows(page, "[role=status] li", /n1.*limits.messageBytesMax.*would never pass/);
+  await click(page, "Review");
+  await shows(page, "[role=alert] li", /n1.*limits.messageBytesMax.*would never pass/);
   expect(
     await page.evaluate(() => document.documentElement.scrollWidth - window.innerWidth),
   ).toBeLessThanOrEqual(0);
 
   await page.getByRole("textbox", { name: "limits.messageBytesMax" }).fill("2MiB");
   await broker.admin.changeConfig({ set: { "limits.messageBytesMax": "1MiB" } });
-  await shows(page, ".config-form", "You began at version");
-  await click(page, "Apply");
-  await shows(page, "[role=status] .bad", "1MiB");
+  await shows(page, "form", "You began at version");
+  await click(page, "Review");
+  await shows(page, "[role=alert]", "1MiB");
   await page.getByRole("button", { name: "Continue from version" }).click();
-  await click(page, "Apply");
+  await apply(page);
   await shows(page, "[role=status]", "limits.messageBytesMax: 1MiB → 2MiB");
 });
 

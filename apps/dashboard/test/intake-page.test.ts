@@ -1,4 +1,5 @@
 import { expect, it } from "vitest";
+import { accessibilityProblems } from "./support/inspection.ts";
 import { setUpSite } from "./support/site.ts";
 
 const site = setUpSite({ hasFleet: false });
@@ -12,14 +13,20 @@ it("counts rejections by reason as the status does, and says what to do", async 
   });
   const status = await site.broker.admin.status({});
   const page = await site.open("#/settings/intake");
-  const row = page.locator(".rejections tr", { hasText: "Host id invalid" });
+  const rejections = page.getByRole("table", { name: "Rejections", exact: true });
+  const row = rejections.locator("tr", { hasText: "Host id invalid" });
   await row.waitFor();
   const counted = status.intake!.rejections.reduce((sum, { count }) => sum + count, 0n);
-  const shown = await page
-    .locator(".rejections data")
+  const shown = await rejections
+    .locator("data")
     .evaluateAll((cells) => cells.map((cell) => cell.getAttribute("value")));
   expect(shown.reduce((sum, value) => sum + BigInt(value!), 0n)).toBe(counted);
   expect(await row.textContent()).toContain("Use letters, digits");
-  const over = page.locator(".facts dl > div", { hasText: "Series over limit" }).locator("dd");
+  const over = page.locator("dl > div", { hasText: "Series over limit" }).locator("dd");
   expect(await over.textContent()).toBe(String(status.store!.seriesOverLimit));
+  await page
+    .getByRole("table", { name: "Recent rejections by host" })
+    .getByRole("link", { name: "alpha" })
+    .waitFor();
+  expect(await accessibilityProblems(page)).toEqual([]);
 });

@@ -8,6 +8,8 @@ import {
 } from "@mon/proto";
 import { describe, expect, it } from "vitest";
 import { memberRows } from "../src/cluster/member-row.ts";
+import { messages } from "../src/cluster/messages.ts";
+import { Format } from "../src/i18n/format.ts";
 
 const answer = {
   members: create(ListMembersResponseSchema, {
@@ -36,7 +38,7 @@ const answer = {
 };
 
 describe("the table of members", () => {
-  const rows = memberRows(answer);
+  const rows = memberRows(answer, messages.en, new Format("en", "UTC", () => 0));
 
   it("judges a member by its state and its heartbeats, whichever is worse", () => {
     expect(rows.map(({ level }) => level)).toEqual(["good", "good", "warning", "bad"]);

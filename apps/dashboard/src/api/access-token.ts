@@ -1,5 +1,5 @@
 /** Where a browser keeps it: until the tab is closed, and out of reach of other origins. */
-type Keeper = Pick<Storage, "getItem" | "setItem">;
+type Keeper = Pick<Storage, "getItem" | "setItem" | "removeItem">;
 
 const key = "mon.token";
 
@@ -20,6 +20,20 @@ export class AccessToken {
       // A browser that keeps nothing has kept none.
       return null;
     }
+  }
+
+  /** Whether the browser lets this page store anything. */
+  get canKeep(): boolean {
+    try {
+      this.#keeper().getItem(key);
+      return true;
+    } catch {
+      return false;
+    }
+  }
+
+  forget(): void {
+    if (this.canKeep) this.#keeper().removeItem(key);
   }
 
   /** @returns whether it is kept */

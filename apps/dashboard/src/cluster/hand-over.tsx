@@ -1,63 +1,72 @@
 import type { CopyProgress, GetRingResponse } from "@mon/proto";
 import type { VNode } from "preact";
-import { Columns } from "../common/columns.tsx";
-import { formatCount, formatDuration, formatValue } from "../i18n/unit.ts";
+import { useMessages } from "../i18n/language.ts";
+import { useFormat } from "../i18n/use-format.ts";
+import { Card } from "../ui/card.tsx";
+import { Meter } from "../ui/meter.tsx";
+import { type Column, Table } from "../ui/table.tsx";
+import { messages } from "./messages.ts";
 
 /** What is being handed over, how far it is, and what waits. */
 export function HandOver({ ring }: { ring: GetRingResponse }): VNode {
+  const t = useMessages(messages);
+  const format = useFormat();
   const { pending, undrained, uncopied, copying, waiting, uncleared } = ring;
-  return (
-    <div class="card hand-over">
-      <h3>Hand-over</h3>
-      {pending === undefined ? (
-        <p class="muted">No data is being handed over.</p>
-      ) : (
+  const epoch = `${pending?.epoch}`;
+  const step =
+    undrained.length > 0 ? t.draining(epoch, undrained.join(", ")) : t.copying(epoch, uncopied.join(", "));
+  const columns: Column<CopyProgress>[] = [
+    { id: "to", title: t.to, isRowHeader: true, cell: ({ nodeId }) => nodeId },
+    {
+      id: "partitions",
+      title: t.partitions,
+      isNumeric: true,
+      shownFrom: "tablet",
+      cell: (row) => t.partOf(format.count(row.partitions), format.count(row.partitionsTotal)),
+    },
+    {
+      id: "progress",
+      title: t.progress,
+      width: "25%",
+      cell: (row) => (
+        <Meter
+          ratio={row.isDone ? 1 : Number(row.partitions) / Math.max(1, Number(row.partitionsTotal))}
+          limits={null}
+        />
+      ),
+    },
+    {
+      id: "bytes",
+      title: t.bytes,
+      isNumeric: true,
+      cell: ({ bytes }) => format.value(Number(bytes), "bytes"),
+    },
+    {
+      id: "rate",
+      title: t.rate,
+      isNumeric: true,
+      shownFrom: "tablet",
+      cell: ({ bytesPerSecond }) => format.value(bytesPerSecond, "bytes/s"),
+    },
+    {
+      id: "left",
+      title: t.left,
+      isNumeric: true,
+      cell: ({ isDone, leftMs, absent }) => (
         <>
-          <p>
-            {undrained.length > 0
-              ? `The ring changes to epoch ${pending.epoch}. Writes under the old one are being finished by ${undrained.join(", ")}.`
-              : `The ring changes to epoch ${pending.epoch}. What is theirs there has yet to come to ${uncopied.join(", ")}.`}
-          </p>
-          {copying.length > 0 && <Copying copying={copying} />}
+          {isDone ? t.done : leftMs === undefined ? "–" : format.duration(Number(leftMs))}
+          {absent.length > 0 && <small class="cluster-note">{t.waitsFor(absent.join(", "))}</small>}
         </>
-      )}
-      {waiting.length > 0 && <p>Waits for this: {waiting.join(", ")}.</p>}
-      {uncleared.length > 0 && (
-        <p class="muted">May hold still what is not theirs any more: {uncleared.join(", ")}.</p>
-      )}
-    </div>
-  );
-}
-
-function Copying({ copying }: { copying: readonly CopyProgress[] }): VNode {
+      ),
+    },
+  ];
   return (
-    <table>
-      <Columns titles={["To", "Hours of hosts", "", "Bytes", "Rate", "Left"]} />
-      <tbody>
-        {copying.map(
-          ({ nodeId, partitions, partitionsTotal, bytes, bytesPerSecond, leftMs, absent, isDone }) => (
-            <tr key={nodeId}>
-              <th scope="row">{nodeId}</th>
-              <td>
-                {formatCount(Number(partitions))} <small>of {formatCount(Number(partitionsTotal))}</small>
-              </td>
-              <td>
-                <progress
-                  max={Math.max(1, Number(partitionsTotal))}
-                  value={isDone ? Math.max(1, Number(partitionsTotal)) : Number(partitions)}
-                  aria-label={`What has come to ${nodeId}`}
-                />
-              </td>
-              <td>{formatValue(Number(bytes), "bytes")}</td>
-              <td>{formatValue(bytesPerSecond, "bytes/s")}</td>
-              <td>
-                {isDone ? "done" : leftMs === undefined ? "–" : formatDuration(Number(leftMs))}
-                {absent.length > 0 && <small>waits for {absent.join(", ")}</small>}
-              </td>
-            </tr>
-          ),
-        )}
-      </tbody>
-    </table>
+    <Card title={t.handOver} description={pending === undefined ? t.noHandOver : step} isFlush>
+      {copying.length > 0 && (
+        <Table label={t.handOver} columns={columns} rows={copying} rowKey={({ nodeId }) => nodeId} />
+      )}
+      {waiting.length > 0 && <p class="cluster-footer">{t.queued(waiting.join(", "))}</p>}
+      {uncleared.length > 0 && <p class="cluster-footer muted">{t.uncleared(uncleared.join(", "))}</p>}
+    </Card>
   );
 }

@@ -1,78 +1,73 @@
 import type { HashRing } from "@mon/hashring";
 import type { VNode } from "preact";
 import { useEffect, useState } from "preact/hooks";
-import { formatInstant } from "../common/freshness.ts";
+import { useMessages } from "../i18n/language.ts";
+import { useFormat } from "../i18n/use-format.ts";
 import { usePageTools } from "../shell/page-context.ts";
-import { type KeyOwner, keyOwner } from "./key-owner.ts";
+import { timestampFromText } from "../time/time-range.ts";
+import { useTimeRange } from "../time/use-time-range.ts";
+import { Card } from "../ui/card.tsx";
+import { TextField } from "../ui/fields.tsx";
+import { keyOwner } from "./key-owner.ts";
+import { MemberName } from "./member-name.tsx";
+import { messages } from "./messages.ts";
 
 interface KeyOwnerFormProps {
   readonly ring: HashRing;
   readonly colours: ReadonlyMap<string, number>;
-  /** Tells where the key lies; null for none. */
+  /** Receives the position of the key on the ring; null for none. */
   readonly onPosition: (position: number | null) => void;
 }
 
-/** Shows which brokers own a host's reports, now or at another time, computed by the brokers' ring. */
+/** Shows which brokers own a host's reports, now or at another time. */
 export function KeyOwnerForm({ ring, colours, onPosition }: KeyOwnerFormProps): VNode {
+  const t = useMessages(messages);
+  const format = useFormat();
   const { clock } = usePageTools();
+  const { zone } = useTimeRange();
   const [hostId, setHostId] = useState("");
   const [time, setTime] = useState("");
-  const timeMs = time === "" ? Math.floor(clock.now()) : Date.parse(time);
-  const found = Number.isNaN(timeMs) ? null : keyOwner(ring, hostId.trim(), timeMs);
+  const timeMs = timestampFromText(time.trim() || "now", clock.now(), zone);
+  const found = timeMs === null ? null : keyOwner(ring, hostId.trim(), Math.floor(timeMs));
   const position = found?.position ?? null;
   useEffect(() => onPosition(position), [position]);
+  const isIdInvalid = timeMs !== null && found === null && hostId.trim() !== "";
   return (
-    <form class="key-owner" onSubmit={(event) => event.preventDefault()}>
-      <h3>Who owns this key?</h3>
-      <div class="fields">
-        <input
-          type="text"
-          aria-label="Host id"
-          placeholder="Host id"
-          spellcheck={false}
-          autocomplete="off"
+    <Card title={t.owner}>
+      <div class="cluster-fields">
+        <TextField
+          label={t.hostId}
+          error={isIdInvalid ? t.hostIdInvalid : undefined}
           value={hostId}
-          onInput={(event) => setHostId(event.currentTarget.value)}
+          onValue={setHostId}
         />
-        <input
-          type="datetime-local"
-          aria-label="Time of the report; empty for now"
-          title="Time of the report; empty for now"
-          step={1}
+        <TextField
+          label={t.time}
+          placeholder="now"
+          error={timeMs === null ? t.timeInvalid : undefined}
           value={time}
-          onInput={(event) => setTime(event.currentTarget.value)}
+          onValue={setTime}
         />
       </div>
-      <p class="owner" role="status">
-        {hostId.trim() === "" ? (
-          <span class="muted">Whose the reports of a host are, hour by hour.</span>
-        ) : found === null ? (
-          <span class="muted">No host has such an id.</span>
-        ) : (
-          <Answer found={found} colours={colours} />
+      <div role="status">
+        {found !== null && (
+          <div class="cluster-owner">
+            <strong class="ui-row">
+              {found.owners.map((nodeId) => (
+                <MemberName key={nodeId} nodeId={nodeId} colours={colours} />
+              ))}
+            </strong>
+            <p class="muted">
+              {t.ownerDetail(
+                format.dateTime(found.untilMs),
+                found.next.join(", "),
+                found.key,
+                found.position.toLocaleString("en"),
+              )}
+            </p>
+          </div>
         )}
-      </p>
-    </form>
-  );
-}
-
-function Answer({ found, colours }: { found: KeyOwner; colours: ReadonlyMap<string, number> }): VNode {
-  const { key, position, owners, untilMs, next } = found;
-  return (
-    <>
-      <strong>
-        {owners.map((nodeId, index) => (
-          <span key={nodeId} class="holder">
-            {index > 0 && "then "}
-            <span class={`dot line-${colours.get(nodeId) ?? 8}`} /> {nodeId}{" "}
-          </span>
-        ))}
-      </strong>
-      <span class="muted">
-        until <time dateTime={new Date(untilMs).toISOString()}>{formatInstant(untilMs)}</time>, after that{" "}
-        {next.join(", ")}. Key <code>{key}</code> at position{" "}
-        <data value={position}>{position.toLocaleString("en")}</data>.
-      </span>
-    </>
+      </div>
+    </Card>
   );
 }

@@ -1,7 +1,21 @@
-import { type ClusterMember, MemberState, PeerHealth } from "@mon/proto";
-import type { ClusterAnswer } from "../api/broker.ts";
-import { formatDuration } from "../i18n/unit.ts";
+import {
+  type ClusterMember,
+  type GetRaftStatusResponse,
+  type GetRingResponse,
+  type ListMembersResponse,
+  MemberState,
+  PeerHealth,
+} from "@mon/proto";
+import type { Format } from "../i18n/format.ts";
 import type { HealthLevel } from "../ui/health-level.ts";
+import type { ClusterMessages } from "./messages.ts";
+
+/** The cluster as the responding broker knows it; others may be ahead. */
+export interface ClusterAnswer {
+  readonly members: ListMembersResponse;
+  readonly ring: GetRingResponse;
+  readonly raft: GetRaftStatusResponse;
+}
 
 /** A broker of the cluster, as the table shows it. */
 export interface MemberRow {
@@ -29,17 +43,17 @@ export interface MemberRow {
   readonly peerAddress: string;
 }
 
-const STATES: Readonly<Record<MemberState, readonly [word: string, level: HealthLevel]>> = {
-  [MemberState.UNSPECIFIED]: ["Not known", "waiting"],
-  [MemberState.JOINING]: ["Joining", "waiting"],
-  [MemberState.ACTIVE]: ["Active", "good"],
-  [MemberState.LEAVING]: ["Leaving", "waiting"],
-  [MemberState.LEFT]: ["Left", "waiting"],
-  [MemberState.DOWN]: ["Down", "bad"],
+const LEVELS: Partial<Record<MemberState, HealthLevel>> = {
+  [MemberState.ACTIVE]: "good",
+  [MemberState.DOWN]: "bad",
 };
 
 /** The members of a cluster, by id. */
-export function memberRows({ members, ring, raft }: ClusterAnswer): MemberRow[] {
+export function memberRows(
+  { members, ring, raft }: ClusterAnswer,
+  t: ClusterMessages,
+  format: Format,
+): MemberRow[] {
   const shares = new Map(ring.ring?.members.map(({ nodeId, share }) => [nodeId, share]));
   const followers = new Map(raft.followers.map((follower) => [follower.nodeId, follower]));
   return members.members.map((member) => {
@@ -47,15 +61,15 @@ export function memberRows({ members, ring, raft }: ClusterAnswer): MemberRow[] 
     const nodeId = facts?.nodeId ?? "";
     const isSelf = nodeId === raft.nodeId;
     const follower = followers.get(nodeId);
-    // A newer broker may know of more states.
-    const [state, level] = STATES[member.state] ?? STATES[MemberState.UNSPECIFIED];
+    const level = LEVELS[member.state] ?? "waiting";
     return {
       nodeId,
       isSelf,
-      state,
+      // A newer broker may know of more states.
+      state: t.states[member.state] ?? t.states[MemberState.UNSPECIFIED],
       level: level === "good" && member.health > PeerHealth.ALIVE ? "warning" : level,
       sinceMs: Number(member.sinceMs),
-      heartbeat: isSelf ? "answers here" : heartbeatText(member),
+      heartbeat: isSelf ? t.answersHere : heartbeatText(member, t, format),
       share: shares.get(nodeId) ?? null,
       part: partOf(nodeId, members.leaderId, raft),
       behind: behindOf(isSelf, follower?.match, raft),
@@ -89,15 +103,15 @@ function behindOf(
   return isSelf ? Math.max(0, Number(committed - applied)) : null;
 }
 
-function heartbeatText({ health, silentMs }: ClusterMember): string {
-  const ago = silentMs === undefined ? "" : formatDuration(Number(silentMs));
+function heartbeatText({ health, silentMs }: ClusterMember, t: ClusterMessages, format: Format): string {
+  const silence = silentMs === undefined ? "" : format.duration(Number(silentMs));
   switch (health) {
     case PeerHealth.ALIVE:
-      return ago === "" ? "answers" : `${ago} ago`;
+      return silence === "" ? t.answers : t.ago(silence);
     case PeerHealth.SUSPECT:
-      return ago === "" ? "suspect" : `suspect, silent for ${ago}`;
+      return t.suspect(silence);
     case PeerHealth.DOWN:
-      return ago === "" ? "silent" : `silent for ${ago}`;
+      return t.silent(silence);
     default:
       return "–";
   }

@@ -1,88 +1,77 @@
 import type { VNode } from "preact";
-import { Ago } from "../common/ago.tsx";
-import { formatCount, formatValue } from "../i18n/unit.ts";
-import { usePageTools } from "../shell/page-context.ts";
-import type { HealthLevel } from "../ui/health-level.ts";
-import { Icon, type IconName } from "../ui/icon.tsx";
-import type { MemberRow } from "./member-row.ts";
+import { useMessages } from "../i18n/language.ts";
+import { useFormat } from "../i18n/use-format.ts";
+import { Age } from "../time/time.tsx";
+import { Status } from "../ui/badge.tsx";
+import { Card } from "../ui/card.tsx";
+import { type Column, Table } from "../ui/table.tsx";
+import { MemberName } from "./member-name.tsx";
+import { type ClusterAnswer, type MemberRow, memberRows } from "./member-row.ts";
+import { messages } from "./messages.ts";
 import { formatShare } from "./ring-picture.tsx";
 
-interface MembersProps {
-  readonly rows: readonly MemberRow[];
-  readonly colours: ReadonlyMap<string, number>;
-}
-
-const ICONS: Readonly<Record<HealthLevel, IconName>> = {
-  good: "good",
-  waiting: "waiting",
-  warning: "warning",
-  bad: "bad",
-};
-
-const TITLES = [
-  "Broker",
-  "State",
-  "Last heartbeat",
-  "Share",
-  "Raft",
-  "Behind",
-  "Zone",
-  "Version",
-  "Addresses",
-];
-
 /** The brokers of the cluster. */
-export function Members({ rows, colours }: MembersProps): VNode {
-  const { clock } = usePageTools();
-  const nowMs = clock.now();
+export function Members({
+  answer,
+  colours,
+}: {
+  answer: ClusterAnswer;
+  colours: ReadonlyMap<string, number>;
+}): VNode {
+  const t = useMessages(messages);
+  const format = useFormat();
+  const rows = memberRows(answer, t, format);
+  const noted = (main: VNode | string, note: VNode | string | false): VNode => (
+    <>
+      {main}
+      {note && <small class="cluster-note">{note}</small>}
+    </>
+  );
+  const figure = (value: number | null, text: (value: number) => string): VNode | string =>
+    value === null ? "–" : <data value={value}>{text(value)}</data>;
+  const columns: Column<MemberRow>[] = [
+    {
+      id: "broker",
+      title: t.broker,
+      isRowHeader: true,
+      cell: ({ nodeId, isSelf }) => noted(<MemberName nodeId={nodeId} colours={colours} />, isSelf && t.self),
+    },
+    {
+      id: "state",
+      title: t.state,
+      cell: ({ level, state, sinceMs }) =>
+        noted(<Status tone={level} label={state} />, <Age atMs={sinceMs} />),
+    },
+    { id: "heartbeat", title: t.heartbeat, cell: ({ heartbeat }) => heartbeat },
+    {
+      id: "share",
+      title: t.share,
+      isNumeric: true,
+      cell: ({ share, weight }) =>
+        noted(figure(share, formatShare), weight !== 1 && t.weight(format.value(weight))),
+    },
+    { id: "raft", title: "Raft", cell: ({ part }) => t.parts[part] },
+    {
+      id: "behind",
+      title: t.behind,
+      isNumeric: true,
+      cell: ({ behind, sending }) =>
+        noted(
+          figure(behind, (count) => format.count(count)),
+          sending,
+        ),
+    },
+    { id: "zone", title: t.zone, cell: ({ zone }) => zone || "–" },
+    { id: "version", title: t.version, cell: ({ version }) => version },
+    {
+      id: "addresses",
+      title: t.addresses,
+      cell: ({ agentAddress, peerAddress }) => noted(agentAddress, peerAddress),
+    },
+  ];
   return (
-    // biome-ignore lint/a11y/noNoninteractiveTabindex: it scrolls, and the keyboard must get there
-    <div class="card members" tabIndex={0} role="region" aria-label="Members">
-      <table>
-        <thead>
-          <tr>
-            {TITLES.map((title) => (
-              <th key={title} scope="col" class={title === "Share" || title === "Behind" ? "number" : ""}>
-                {title}
-              </th>
-            ))}
-          </tr>
-        </thead>
-        <tbody>
-          {rows.map((row) => (
-            <tr key={row.nodeId} id={`member-${row.nodeId}`}>
-              <th scope="row">
-                <span class={`dot line-${colours.get(row.nodeId) ?? 8}`} /> {row.nodeId}
-                {row.isSelf && <small>this broker</small>}
-              </th>
-              <td>
-                <span class={`state ${row.level}`}>
-                  <Icon name={ICONS[row.level]} /> {row.state}
-                </span>
-                <small>
-                  <Ago atMs={row.sinceMs} nowMs={nowMs} />
-                </small>
-              </td>
-              <td class="heartbeat">{row.heartbeat}</td>
-              <td class="number">
-                {row.share === null ? "–" : <data value={row.share}>{formatShare(row.share)}</data>}
-                {row.weight !== 1 && <small>weight {formatValue(row.weight, "none")}</small>}
-              </td>
-              <td>{row.part}</td>
-              <td class="number">
-                {row.behind === null ? "–" : <data value={row.behind}>{formatCount(row.behind)}</data>}
-                {row.sending !== "" && <small>{row.sending}</small>}
-              </td>
-              <td>{row.zone || "–"}</td>
-              <td>{row.version}</td>
-              <td>
-                {row.agentAddress}
-                <small>{row.peerAddress}</small>
-              </td>
-            </tr>
-          ))}
-        </tbody>
-      </table>
-    </div>
+    <Card title={t.members} isFlush class="cluster-members">
+      <Table label={t.members} columns={columns} rows={rows} rowKey={({ nodeId }) => nodeId} />
+    </Card>
   );
 }

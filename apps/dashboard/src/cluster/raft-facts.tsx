@@ -1,52 +1,40 @@
 import type { GetRaftStatusResponse } from "@mon/proto";
 import type { VNode } from "preact";
-import { Fact, Facts } from "../common/facts.tsx";
-import { formatAge } from "../common/freshness.ts";
-import { usePageTools } from "../shell/page-context.ts";
+import { useMessages } from "../i18n/language.ts";
+import { useFormat } from "../i18n/use-format.ts";
+import { Card, Properties } from "../ui/card.tsx";
 import type { ClusterPoint } from "./cluster-history.ts";
+import { messages } from "./messages.ts";
 
 interface RaftFactsProps {
   readonly raft: GetRaftStatusResponse;
   readonly leaderId: string;
-  /** The last look of the history. */
+  /** The last reading of the history. */
   readonly last: ClusterPoint | undefined;
 }
 
-const ROLES: Readonly<Record<string, string>> = {
-  leader: "Leader",
-  follower: "Follower",
-  candidate: "Candidate",
-  preCandidate: "Asks whether it would be elected",
-};
-
-/** How the broker that answers takes part in Raft. */
+/** How the responding broker takes part in Raft. */
 export function RaftFacts({ raft, leaderId, last }: RaftFactsProps): VNode {
-  const { clock } = usePageTools();
+  const t = useMessages(messages);
+  const format = useFormat();
   const { role, nodeId, voters } = raft;
+  const roles: Readonly<Record<string, string>> = t.roles;
+  const roleText =
+    role === "" ? t.noRole : `${roles[role] ?? role}${voters.includes(nodeId) ? "" : t.withoutVote}`;
   return (
-    <div class="card facts raft">
-      <Facts title={`Raft on ${nodeId}`}>
-        <Fact name="Role">
-          {ROLES[role] ?? "None: its log cannot be used"}
-          {role !== "" && !voters.includes(nodeId) && <small> without a vote</small>}
-        </Fact>
-        <Fact name="Leader">{leaderId === "" ? "None is known" : leaderId}</Fact>
-        <Fact name="Term">{String(raft.term)}</Fact>
-        <Fact name="Last election seen">
-          {last === undefined || last.electedAtMs === null ? "–" : formatAge(last.electedAtMs, clock.now())}
-        </Fact>
-        <Fact name="Last entry">{String(raft.lastIndex)}</Fact>
-        <Fact name="Committed">{String(raft.committed)}</Fact>
-        <Fact name="Applied">{String(raft.applied)}</Fact>
-        <Fact name="State">
-          <code>{raft.stateHash.slice(0, 12) || "–"}</code>
-        </Fact>
-      </Facts>
-      {role !== "leader" && leaderId !== "" && (
-        <p class="note">
-          How far the others are behind is known to {leaderId}, which leads: its page shows it.
-        </p>
-      )}
-    </div>
+    <Card title={t.raft(nodeId)} description={role !== "leader" && leaderId !== "" && t.askLeader(leaderId)}>
+      <Properties
+        items={[
+          [t.role, roleText],
+          [t.leader, leaderId || t.noLeader],
+          [t.term, `${raft.term}`],
+          [t.lastElection, last?.electedAtMs ? format.age(last.electedAtMs) : "–"],
+          [t.lastEntry, `${raft.lastIndex}`],
+          [t.committed, `${raft.committed}`],
+          [t.applied, `${raft.applied}`],
+          [t.stateHash, raft.stateHash.slice(0, 12) || "–"],
+        ]}
+      />
+    </Card>
   );
 }

@@ -2,7 +2,10 @@ import type { HashRing } from "@mon/hashring";
 import type { RingState } from "@mon/proto";
 import type { VNode } from "preact";
 import { useMemo, useState } from "preact/hooks";
-import { formatCount, formatDuration, formatValue } from "../i18n/unit.ts";
+import { useMessages } from "../i18n/language.ts";
+import { useFormat } from "../i18n/use-format.ts";
+import { MemberName } from "./member-name.tsx";
+import { messages } from "./messages.ts";
 import { pathsOf, pointAt } from "./ring-path.ts";
 
 interface RingPictureProps {
@@ -22,15 +25,18 @@ const NEEDLE_END = { ...CIRCLE, radius: 104 };
 
 /** The ring with an arc for each stretch of keys, in the colour of its owner, and the shares. */
 export function RingPicture({ state, ring, colours, position }: RingPictureProps): VNode {
+  const t = useMessages(messages);
+  const format = useFormat();
+  const { vnodes = 0, hash = "", shardBucketMs = 0n } = state.parameters ?? {};
   const [pointed, setPointed] = useState<string | null>(null);
   const paths = useMemo(() => (ring === null ? new Map() : pathsOf(ring.arcs(1), CIRCLE)), [ring]);
   const isDim = (nodeId: string): boolean => pointed !== null && pointed !== nodeId;
   return (
     <>
       {ring === null ? (
-        <p class="nothing">This page cannot draw the ring: it is from another version than the broker.</p>
+        <p class="muted">{t.ringUnknown}</p>
       ) : (
-        <svg class="ring" viewBox="0 0 320 320" role="img" aria-label="The ring; the shares follow as a list">
+        <svg class="cluster-ring" viewBox="0 0 320 320" role="img" aria-label={t.ringPicture}>
           <circle class="bed" cx={CENTRE} cy={CENTRE} r={CIRCLE.radius} />
           {[...paths].map(([nodeId, path]) => (
             <path
@@ -46,28 +52,28 @@ export function RingPicture({ state, ring, colours, position }: RingPictureProps
             {String(state.epoch)}
           </text>
           <text class="caption" x={CENTRE} y={CENTRE + 24}>
-            epoch
+            {t.epoch}
           </text>
         </svg>
       )}
-      <ul class="shares" aria-label="Shares of all keys">
-        {state.members.map(({ nodeId, share, weight }) => (
+      <ul class="cluster-shares" aria-label={t.shares}>
+        {state.members.map(({ nodeId, share }) => (
           <li
             key={nodeId}
             class={isDim(nodeId) ? "dim" : ""}
             onPointerEnter={() => setPointed(nodeId)}
             onPointerLeave={() => setPointed(null)}
           >
-            <span class={`dot line-${colours.get(nodeId) ?? 8}`} />
-            <span class="name">{nodeId}</span>
+            <MemberName nodeId={nodeId} colours={colours} />
             <data value={share} title={`${share * 100} %`}>
               {formatShare(share)}
             </data>
-            {weight !== 1 && <small>weight {formatValue(weight, "none")}</small>}
           </li>
         ))}
       </ul>
-      <p class="note">{parametersText(state)}</p>
+      <p class="cluster-note">
+        {t.parameters(format.count(vnodes), hash, format.duration(Number(shardBucketMs)))}
+      </p>
     </>
   );
 }
@@ -85,11 +91,4 @@ function Needle({ position }: { position: number }): VNode {
 /** A share of all keys, to a hundredth of a percent. */
 export function formatShare(share: number): string {
   return `${(share * 100).toFixed(2)}\u00a0%`;
-}
-
-function parametersText({ parameters }: RingState): string {
-  const { vnodes = 0, hash = "", shardBucketMs = 0n, replicationFactor = 1 } = parameters ?? {};
-  const copies = replicationFactor === 1 ? "one copy" : `${formatCount(replicationFactor)} copies`;
-  const stay = formatDuration(Number(shardBucketMs));
-  return `${formatCount(vnodes)} points for a broker of weight 1, ${hash}, ${copies}, a host moves on every ${stay}.`;
 }

@@ -1,30 +1,29 @@
-import { type ScalingReason, scalingReasonText } from "@mon/hostmgr/scaling";
 import type { ScalingDecision, ScalingProposal } from "@mon/proto";
 import { formatValue, type Unit } from "../i18n/unit.ts";
-import { plural } from "../overview/health.ts";
+import type { ClusterMessages } from "./messages.ts";
+
+/** A newer broker may have reasons and signals that are not in the catalogue. */
+type Names = Readonly<Record<string, string>>;
+
+const UNITS: Readonly<Record<string, Unit>> = { cpu: "ratio", memory: "ratio", ackP95Ms: "milliseconds" };
 
 /** Why a decision came out as it did, as a sentence. */
-export function whyOf({ wanted, desired, reasons }: ScalingDecision): string {
-  const asked = wanted === desired ? "" : `${plural(wanted, "broker")} asked for; `;
-  // A newer broker may have more reasons.
-  const why = reasons.map((reason) => scalingReasonText[reason as ScalingReason] ?? reason).join("; ");
-  const text = `${asked}${why}.`;
-  return text[0]!.toUpperCase() + text.slice(1);
+export function whyOf({ wanted, desired, reasons }: ScalingDecision, t: ClusterMessages): string {
+  const names: Names = t.reasons;
+  const clauses = reasons.map((reason) => names[reason] ?? reason);
+  return t.sentence(wanted === desired ? clauses : [t.askedFor(wanted), ...clauses]);
 }
 
-const SIGNALS: Readonly<Record<string, readonly [name: string, unit: Unit]>> = {
-  cpu: ["Processor time", "ratio"],
-  memory: ["Memory", "ratio"],
-  agentConnections: ["Connections of agents", "none"],
-  ackP95Ms: ["Time to acknowledge (p95)", "milliseconds"],
-};
-
-/** What a signal was, what it is to be, and how many brokers that takes. */
-export function signalText({ signal, value, target, missing, brokers }: ScalingProposal): string {
-  // A newer broker may have more signals.
-  const [name, unit] = SIGNALS[signal] ?? [signal, "none"];
-  const silent = missing === 0 ? "" : `; ${plural(missing, "broker")} did not say`;
-  if (value === undefined) return `${name}: not known${silent}`;
-  const takes = brokers === undefined ? "" : `: ${plural(brokers, "broker")}`;
-  return `${name} ${formatValue(value, unit)}, aimed at ${formatValue(target, unit)}${takes}${silent}`;
+/** The value of a signal, its target, and how many brokers that takes. */
+export function signalText(
+  { signal, value, target, missing, brokers }: ScalingProposal,
+  t: ClusterMessages,
+): string {
+  const names: Names = t.signals;
+  const name = names[signal] ?? signal;
+  const unit = UNITS[signal] ?? "none";
+  const silent = missing === 0 ? "" : t.signalMissing(missing);
+  if (value === undefined) return t.signalUnknown(name) + silent;
+  const needs = brokers === undefined ? "" : t.signalNeeds(brokers);
+  return t.signal(name, formatValue(value, unit), formatValue(target, unit)) + needs + silent;
 }

@@ -1,109 +1,104 @@
-import { type GetScalingResponse, type ScalingAction, type ScalingDecision, ScalingPause } from "@mon/proto";
+import { type ScalingDecision, ScalingService } from "@mon/proto";
 import type { VNode } from "preact";
 import { useMemo } from "preact/hooks";
-import { useAnswer } from "../api/use-answer.ts";
+import { useRpc } from "../api/use-rpc.ts";
 import { HistoryChart } from "../charts/history-chart.tsx";
-import { Ago } from "../common/ago.tsx";
-import { Columns } from "../common/columns.tsx";
-import { formatDuration } from "../i18n/unit.ts";
+import { useMessages } from "../i18n/language.ts";
+import { useFormat } from "../i18n/use-format.ts";
 import { usePageTools } from "../shell/page-context.ts";
+import { Age } from "../time/time.tsx";
+import { Card } from "../ui/card.tsx";
+import { EmptyState, Loaded, Notice } from "../ui/states.tsx";
+import { type Column, Table } from "../ui/table.tsx";
+import { messages } from "./messages.ts";
 import { signalText, whyOf } from "./scaling-decision.ts";
 
-/** The broker asks its provider what runs, which may be an API that counts its callers. */
-const INTERVAL_MS = 10_000;
-
-const PAUSES: Readonly<Record<ScalingPause, string>> = {
-  [ScalingPause.UNSPECIFIED]: "",
-  [ScalingPause.IN]: "Paused: none is removed.",
-  [ScalingPause.OUT]: "Paused: none is added.",
-  [ScalingPause.ALL]: "Paused: none is added or removed.",
-};
+const DECISIONS_MAX = 100;
 
 /** The wanted number of brokers with its reasons, and brokers that are added or removed; nothing where the cluster does not scale by itself. */
 export function Scaling(): VNode | null {
-  const { broker, clock } = usePageTools();
-  const answer = useAnswer("scaling", (signal) => broker.scaling(signal), INTERVAL_MS);
-  const points = useMemo(() => pointsOf(answer?.decisions ?? [], clock.now()), [answer]);
-  if (answer === null || answer.scaling.provider === "") return null;
-  const { pause, actions, orphans, problem } = answer.scaling;
+  const t = useMessages(messages);
+  const format = useFormat();
+  const { clock } = usePageTools();
+  const scaling = useRpc(ScalingService.method.getScaling, {}).data;
+  const decisions = useRpc(
+    ScalingService.method.listScalingDecisions,
+    scaling?.provider ? { limit: DECISIONS_MAX } : null,
+  );
+  const points = useMemo(() => pointsOf(decisions.data?.decisions ?? [], clock.now()), [decisions.data]);
+  if (!scaling?.provider) return null;
+
+  const { provider, minBrokers, maxBrokers, manual, pause, actions, orphans, problem } = scaling;
+  const range = manual === 0 ? t.automatic(minBrokers, maxBrokers, provider) : t.manual(manual, provider);
+  const columns: Column<ScalingDecision>[] = [
+    { id: "when", title: t.when, isRowHeader: true, cell: ({ atMs }) => <Age atMs={Number(atMs)} /> },
+    {
+      id: "brokers",
+      title: t.brokers,
+      cell: ({ current, desired }) => (current === desired ? current : `${current} → ${desired}`),
+    },
+    {
+      id: "why",
+      title: t.why,
+      cell: (decision) => (
+        <>
+          {whyOf(decision, t)}
+          <small class="cluster-note">
+            {decision.proposals.map((proposal) => signalText(proposal, t)).join(" · ")}
+          </small>
+        </>
+      ),
+    },
+  ];
   return (
-    <div class="scaling">
+    <div class="cluster-columns">
       <HistoryChart
-        title="Brokers wanted"
-        unit="none"
+        title={t.wanted}
         points={points}
-        lines={[{ name: "", value: ({ desired }) => desired }]}
+        lines={[{ name: t.wanted, value: ({ desired }) => desired }]}
         isStepped
       />
-      <div class="card decisions">
-        <h3>Scaling</h3>
-        <p class="muted">
-          {rangeText(answer.scaling)} {PAUSES[pause]}
-        </p>
-        {actions.map((action) => (
-          <p key={action.key}>{actionText(action, clock.now())}</p>
+      <Card
+        title={t.scaling}
+        description={`${range} ${t.pauses[pause] ?? ""}`}
+        isFlush
+        class="cluster-scaling"
+      >
+        {actions.map(({ key, nodeId, isRemoval, state, sinceMs, failure }) => (
+          <Notice key={key} tone={failure === "" ? "waiting" : "warning"}>
+            {t.action(nodeId, isRemoval, state, format.duration(Math.max(0, clock.now() - Number(sinceMs))))}{" "}
+            {failure}
+          </Notice>
         ))}
         {orphans.map((nodeId) => (
-          <p key={nodeId}>{nodeId} runs and is no member: it is starting, or was left behind.</p>
+          <Notice key={nodeId}>{t.orphan(nodeId)}</Notice>
         ))}
-        {problem !== "" && <p>What adds and removes brokers does not answer: {problem}.</p>}
-        <Decisions decisions={answer.decisions} nowMs={clock.now()} />
-      </div>
+        {problem !== "" && (
+          <Notice tone="warning" title={t.providerSilent}>
+            {problem}
+          </Notice>
+        )}
+        <Loaded query={decisions}>
+          {({ decisions: rows }) => (
+            <Table
+              label={t.decisions}
+              columns={columns}
+              rows={rows}
+              rowKey={({ atMs }) => `${atMs}`}
+              empty={<EmptyState title={t.noDecisions} />}
+            />
+          )}
+        </Loaded>
+      </Card>
     </div>
   );
 }
 
-interface DecisionsProps {
-  /** The newest first. */
-  readonly decisions: readonly ScalingDecision[];
-  readonly nowMs: number;
-}
-
-function Decisions({ decisions, nowMs }: DecisionsProps): VNode {
-  if (decisions.length === 0) return <p class="muted">Nothing was decided yet.</p>;
-  return (
-    // biome-ignore lint/a11y/noNoninteractiveTabindex: it scrolls, and the keyboard must get there
-    <div class="scroll" tabIndex={0} role="region" aria-label="Decisions about the number of brokers">
-      <table>
-        <Columns titles={["When", "Brokers", "Why"]} />
-        <tbody>
-          {decisions.map((decision) => {
-            const { current, desired, proposals } = decision;
-            const atMs = Number(decision.atMs);
-            return (
-              <tr key={atMs}>
-                <th scope="row">
-                  <Ago atMs={atMs} nowMs={nowMs} />
-                </th>
-                <td>{current === desired ? current : `${current} → ${desired}`}</td>
-                <td>
-                  {whyOf(decision)}
-                  <small>{proposals.map(signalText).join(" · ")}</small>
-                </td>
-              </tr>
-            );
-          })}
-        </tbody>
-      </table>
-    </div>
-  );
-}
-
-/** Decisions as points of a chart, the last of which holds until now. */
+/** Returns decisions, which come newest first, as the points of a chart. The last one holds until now. */
 function pointsOf(decisions: readonly ScalingDecision[], nowMs: number) {
   const points = decisions.map(({ atMs, desired }) => ({ timeMs: Number(atMs), desired }));
   const [last] = points;
-  return last === undefined ? [] : [...points.reverse(), { ...last, timeMs: Math.max(nowMs, last.timeMs) }];
-}
-
-function rangeText({ minBrokers, maxBrokers, manual, provider }: GetScalingResponse): string {
-  return manual === 0
-    ? `${minBrokers} to ${maxBrokers} brokers, as the load asks for, by ${provider}.`
-    : `${manual} brokers, set manually, by ${provider}.`;
-}
-
-function actionText({ nodeId, isRemoval, state, sinceMs, failure }: ScalingAction, nowMs: number): string {
-  const since = formatDuration(Math.max(0, nowMs - Number(sinceMs)));
-  const went = failure === "" ? "" : ` Last problem: ${failure}.`;
-  return `${nodeId} ${isRemoval ? "goes" : "comes"}: ${state} for ${since}.${went}`;
+  return last === undefined
+    ? []
+    : [...points.reverse(), { ...last, timeMs: Math.max(nowMs, last.timeMs + 1) }];
 }

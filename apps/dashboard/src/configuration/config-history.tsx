@@ -1,8 +1,11 @@
 import type { ConfigVersion } from "@mon/proto";
 import type { VNode } from "preact";
-import { Ago } from "../common/ago.tsx";
-import { usePageTools } from "../shell/page-context.ts";
+import { useMessages } from "../i18n/language.ts";
+import { Age } from "../time/time.tsx";
+import { Button } from "../ui/button.tsx";
+import { Card } from "../ui/card.tsx";
 import { changeText } from "./config-notice.ts";
+import { messages } from "./messages.ts";
 
 interface ConfigHistoryProps {
   /** The newest first. */
@@ -12,45 +15,38 @@ interface ConfigHistoryProps {
 
 /** The versions of the configuration: who made each, when and why, and its difference from the one before. */
 export function ConfigHistory({ versions, onRollBack }: ConfigHistoryProps): VNode {
-  const { clock } = usePageTools();
+  const t = useMessages(messages);
   const rollBack = (version: number): VNode => (
-    <button
-      type="button"
-      class="link"
-      aria-label={`Roll back to version ${version}`}
-      onClick={() => onRollBack(version)}
-    >
-      Roll back to this
-    </button>
+    <Button isSmall variant="quiet" aria-label={t.rollBackTo(version)} onClick={() => onRollBack(version)}>
+      {t.rollBack}
+    </Button>
   );
   return (
-    <div class="card config-history">
-      <h3>History</h3>
-      {/* biome-ignore lint/a11y/noNoninteractiveTabindex: it scrolls, and the keyboard must get there */}
-      <ul class="config-scroll" tabIndex={0} aria-label="Versions">
+    <Card title={t.history} isFlush class="config-history">
+      <ul>
         {versions.map(({ version, atMs, author, comment, changes }, index) => (
           <li key={version}>
-            <p>
-              <strong>Version {version}</strong>
+            <div class="ui-row">
+              <strong>{t.versionOf(version)}</strong>
               <span class="muted">
-                <Ago atMs={Number(atMs)} nowMs={clock.now()} /> by {author}
+                <Age atMs={Number(atMs)} /> · {t.by(author)}
               </span>
               {index > 0 && rollBack(version)}
-            </p>
+            </div>
             {comment !== "" && <p>{comment}</p>}
             {changes.map((change) => (
-              <code key={change.key}>{changeText(change)}</code>
+              <code key={change.key}>{changeText(change, t)}</code>
             ))}
           </li>
         ))}
         <li>
-          <p>
-            <strong>Version 0</strong>
-            <span class="muted">flags, variables and files alone</span>
+          <div class="ui-row">
+            <strong>{t.versionOf(0)}</strong>
+            <span class="muted">{t.initial}</span>
             {versions.length > 0 && rollBack(0)}
-          </p>
+          </div>
         </li>
       </ul>
-    </div>
+    </Card>
   );
 }

@@ -1,8 +1,15 @@
 import type { ConfigKey, GetConfigResponse } from "@mon/proto";
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";
-import { Columns } from "../common/columns.tsx";
-import { Icon } from "../ui/icon.tsx";
+import { useMessages } from "../i18n/language.ts";
+import { useRoute } from "../shell/router.ts";
+import { Badge } from "../ui/badge.tsx";
+import { Button } from "../ui/button.tsx";
+import { Card } from "../ui/card.tsx";
+import { Checkbox, TextField } from "../ui/fields.tsx";
+import { EmptyState } from "../ui/states.tsx";
+import { type Column, Table } from "../ui/table.tsx";
+import { messages } from "./messages.ts";
 
 interface ConfigKeysProps {
   readonly config: GetConfigResponse;
@@ -11,76 +18,82 @@ interface ConfigKeysProps {
   readonly onEdit: (key: string, value: string | null) => void;
 }
 
-/** The keys with their values and sources: the cluster's, and on demand those of the broker that answers. */
+/** The keys with their values and sources: the cluster's, and on demand those of the responding broker. */
 export function ConfigKeys({ config, edits, onEdit }: ConfigKeysProps): VNode {
-  const [search, setSearch] = useState("");
+  const t = useMessages(messages);
+  const { params, setParams } = useRoute();
+  const search = params.get("q") ?? "";
   const [hasOwnKeys, setOwnKeys] = useState(false);
-  const shown = config.keys.filter((key) => (hasOwnKeys || key.isClusterKey) && matches(key, search));
+  const columns: Column<ConfigKey>[] = [
+    {
+      id: "key",
+      title: t.key,
+      isRowHeader: true,
+      cell: ({ key, description, needsRestart }) => (
+        <>
+          <span class="settings-name">{key}</span> {needsRestart && <Badge>{t.needsRestart}</Badge>}{" "}
+          {edits.has(key) && <Badge tone="waiting">{t.edited}</Badge>}
+          <small class="settings-note settings-name" lang="en">
+            {description.replaceAll("`", "")}
+          </small>
+        </>
+      ),
+    },
+    {
+      id: "value",
+      title: t.value,
+      width: "24%",
+      cell: ({ value, source }) => (
+        <>
+          {value === "" ? <span class="muted">{t.none}</span> : <code class="settings-name">{value}</code>}
+          <small class="settings-note">{t.source(source)}</small>
+        </>
+      ),
+    },
+    {
+      id: "change",
+      title: t.change,
+      isTitleHidden: true,
+      isNumeric: true,
+      cell: ({ key, value, source, isClusterKey }) => (
+        <>
+          {source === "cluster" && (
+            <Button isSmall variant="quiet" aria-label={t.unsetKey(key)} onClick={() => onEdit(key, null)}>
+              {t.unset}
+            </Button>
+          )}{" "}
+          {isClusterKey && (
+            <Button isSmall aria-label={t.setKey(key)} onClick={() => onEdit(key, edits.get(key) ?? value)}>
+              {t.set}
+            </Button>
+          )}
+        </>
+      ),
+    },
+  ];
+  const tools = (
+    <>
+      <Checkbox label={t.ownKeys(config.brokerId)} checked={hasOwnKeys} onChecked={setOwnKeys} />
+      <TextField
+        type="search"
+        label={t.search}
+        isLabelHidden
+        placeholder={t.searchHint}
+        value={search}
+        onValue={(q) => setParams({ q: q || null })}
+      />
+    </>
+  );
   return (
-    <div class="card config-keys">
-      <div class="config-tools">
-        <h3>Keys</h3>
-        <label class="muted">
-          <input type="checkbox" checked={hasOwnKeys} onChange={() => setOwnKeys(!hasOwnKeys)} /> also those
-          of {config.brokerId} alone
-        </label>
-        <div class="search">
-          <Icon name="search" />
-          <input
-            type="search"
-            aria-label="Search keys"
-            placeholder="Key, value or source"
-            spellcheck={false}
-            value={search}
-            onInput={(event) => setSearch(event.currentTarget.value)}
-          />
-        </div>
-      </div>
-      {/* biome-ignore lint/a11y/noNoninteractiveTabindex: it scrolls, and the keyboard must get there */}
-      <div class="config-scroll" tabIndex={0} role="region" aria-label="Keys of the configuration">
-        <table>
-          <Columns titles={["Key", "Value", "Source", "Change"]} />
-          <tbody>
-            {shown.map(({ key, value, source, description, needsRestart, isClusterKey }) => (
-              <tr key={key} class={edits.has(key) ? "edited" : ""}>
-                <th scope="row">
-                  {key}
-                  <small>
-                    {description.replaceAll("`", "")}
-                    {needsRestart && " Needs a restart."}
-                  </small>
-                </th>
-                <td>{value === "" ? <span class="muted">none</span> : <code>{value}</code>}</td>
-                <td class={source === "default" ? "muted" : ""}>{source}</td>
-                <td>
-                  {isClusterKey && (
-                    <button
-                      type="button"
-                      class="link"
-                      aria-label={`Set ${key}`}
-                      onClick={() => onEdit(key, edits.get(key) ?? value)}
-                    >
-                      Set
-                    </button>
-                  )}{" "}
-                  {source === "cluster" && (
-                    <button
-                      type="button"
-                      class="link"
-                      aria-label={`Unset ${key}`}
-                      onClick={() => onEdit(key, null)}
-                    >
-                      Unset
-                    </button>
-                  )}
-                </td>
-              </tr>
-            ))}
-          </tbody>
-        </table>
-        {shown.length === 0 && <p class="nothing">No key matches.</p>}
-      </div>
-    </div>
+    <Card title={t.keys} actions={tools} isFlush class="config-keys">
+      <Table
+        label={t.keys}
+        columns={columns}
+        rows={config.keys.filter((key) => (hasOwnKeys || key.isClusterKey) && matches(key, search))}
+        rowKey={({ key }) => key}
+        empty={<EmptyState title={t.noMatch} />}
+      />
+    </Card>
   );
 }
 

@@ -1,127 +1,118 @@
-import { Code } from "@connectrpc/connect";
+import {
+  AdminService,
+  type ConfigVersion,
+  type GetConfigResponse,
+  type GetConfigStatusResponse,
+} from "@mon/proto";
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";
-import type { ConfigChangeOptions } from "../api/broker.ts";
-import { formatDuration } from "../i18n/unit.ts";
-import { usePageTools } from "../shell/page-context.ts";
-import { TokenForm } from "../shell/token-form.tsx";
-import { Icon } from "../ui/icon.tsx";
+import { useAction } from "../api/use-action.ts";
+import { useQuery } from "../api/use-query.ts";
+import { useClient } from "../api/use-rpc.ts";
+import { useMessages } from "../i18n/language.ts";
+import { useFormat } from "../i18n/use-format.ts";
+import { useNow } from "../time/use-now.ts";
+import { Button } from "../ui/button.tsx";
+import { ErrorState, Loaded, Notice } from "../ui/states.tsx";
+import { useToast } from "../ui/toast.tsx";
 import { ConfigBrokers } from "./config-brokers.tsx";
 import { type ConfigDraft, withEdit } from "./config-draft.ts";
 import { ConfigForm } from "./config-form.tsx";
 import { ConfigHistory } from "./config-history.tsx";
 import { ConfigKeys } from "./config-keys.tsx";
-import { type ConfigNotice, failureNotice, outcomeNotice } from "./config-notice.ts";
-import { useConfig } from "./use-config.ts";
+import type { ConfigNotice } from "./config-notice.ts";
+import { messages } from "./messages.ts";
+import { NoticeLines } from "./notice-lines.tsx";
 
-interface ConfigurationProps {
-  readonly isOpen: boolean;
-  readonly onToggle: () => void;
+/** The broker asks each member of the cluster for its status. */
+const INTERVAL_MS = 5_000;
+
+interface ConfigState {
+  readonly config: GetConfigResponse;
+  readonly status: GetConfigStatusResponse;
+  /** The newest first. */
+  readonly versions: readonly ConfigVersion[];
 }
 
-/** The configuration of the cluster. Only admins may read it, so the page asks for it only while it is open. */
-export function Configuration({ isOpen, onToggle }: ConfigurationProps): VNode {
-  return (
-    <section id="configuration" aria-labelledby="configuration-title">
-      <div class="section-head">
-        <h2 id="configuration-title">Configuration</h2>
-        <button type="button" aria-expanded={isOpen} onClick={onToggle}>
-          {isOpen ? "Hide" : "Show keys and history"}
-        </button>
-      </div>
-      {isOpen && <OpenConfiguration />}
-    </section>
-  );
-}
-
-function OpenConfiguration(): VNode {
-  const { broker, clock } = usePageTools();
-  const { answer, failure, refresh } = useConfig();
-  const [draft, setDraft] = useState<ConfigDraft | null>(null);
-  const [notice, setNotice] = useState<ConfigNotice | null>(null);
-  const [isBusy, setBusy] = useState(false);
-  if (failure?.code === Code.PermissionDenied)
-    return <TokenForm reason={failure.rawMessage} needed="admin" />;
-  if (answer === null) return <p class="card nothing">{failure?.rawMessage ?? "Asking the broker…"}</p>;
-  const { config, status, versions } = answer;
-
-  const request = async (send: () => Promise<ConfigNotice>): Promise<void> => {
-    setBusy(true);
-    setNotice(await send().catch(failureNotice));
-    setBusy(false);
-    refresh();
+/** The keys of the configuration, its versions, and the form that changes it; for admins. */
+export function Configuration(): VNode {
+  const admin = useClient(AdminService);
+  const load = async (signal: AbortSignal): Promise<ConfigState> => {
+    const [config, status, { versions }] = await Promise.all([
+      admin.getConfig({}, { signal }),
+      admin.getConfigStatus({}, { signal }),
+      admin.listConfigVersions({}, { signal }),
+    ]);
+    return { config, status, versions };
   };
-  const submit = (sent: ConfigDraft, options: ConfigChangeOptions): Promise<void> =>
-    request(async () => {
-      const outcome = await broker.changeConfig(sent, options);
-      if (!options.dryRun && outcome.rollback === undefined) setDraft(null);
-      return outcomeNotice(outcome, options.dryRun);
-    });
-  const confirm = (): Promise<void> =>
-    request(async () => {
-      await broker.confirmConfig(config.version);
-      return { level: "good", title: `Version ${config.version} is confirmed.`, lines: [] };
-    });
+  const query = useQuery("config", load, { intervalMs: INTERVAL_MS });
+  return <Loaded query={query}>{(state) => <Editor {...state} onChange={query.reload} />}</Loaded>;
+}
+
+function Editor({ config, status, versions, onChange }: ConfigState & { onChange: () => void }): VNode {
+  const [draft, setDraft] = useState<ConfigDraft | null>(null);
+  const [outcome, setOutcome] = useState<ConfigNotice | null>(null);
   const edit = (next: ConfigDraft | null): void => {
     setDraft(next);
-    setNotice(null);
+    setOutcome(null);
   };
-
+  const applied = (notice: ConfigNotice): void => {
+    // After an automatic rollback the draft stays, so that it can be corrected.
+    if (notice.level !== "bad") setDraft(null);
+    setOutcome(notice);
+    onChange();
+  };
   return (
-    <div class="configuration">
-      <ConfigKeys
-        config={config}
-        edits={draft?.kind === "change" ? draft.edits : new Map()}
-        onEdit={(key, value) => edit(withEdit(draft, config.version, key, value))}
-      />
-      <div class="config-side">
-        {failure !== null && (
-          <Notice {...failureNotice(failure)} level="warning" title="This may be outdated:" />
-        )}
-        {config.confirmByMs !== 0n && (
-          <p class="config-notice waiting">
-            <Icon name="waiting" />
-            <span>
-              Version {config.version} is rolled back in{" "}
-              {formatDuration(Math.max(0, Number(config.confirmByMs) - clock.now()))}, unless you confirm it.
-            </span>
-            <button type="button" disabled={isBusy} onClick={confirm}>
-              Confirm
-            </button>
-          </p>
-        )}
-        {draft !== null && (
-          <ConfigForm
-            draft={draft}
-            config={config}
-            isBusy={isBusy}
-            onDraft={edit}
-            onSubmit={(options) => submit(draft, options)}
-          />
-        )}
-        <div role="status">{notice !== null && <Notice {...notice} />}</div>
-        <ConfigBrokers status={status} />
-        <ConfigHistory
-          versions={versions}
-          onRollBack={(version) => edit({ kind: "rollback", version, baseVersion: config.version })}
+    <>
+      {config.confirmByMs !== 0n && <PendingVersion config={config} onConfirmed={onChange} />}
+      <div class="settings-columns">
+        <ConfigKeys
+          config={config}
+          edits={draft?.kind === "change" ? draft.edits : new Map()}
+          onEdit={(key, value) => edit(withEdit(draft, config.version, key, value))}
         />
+        <div class="ui-stack">
+          {draft !== null && <ConfigForm draft={draft} config={config} onDraft={edit} onApplied={applied} />}
+          {outcome !== null && <NoticeLines {...outcome} />}
+          <ConfigBrokers status={status} />
+          <ConfigHistory
+            versions={versions}
+            onRollBack={(version) => edit({ kind: "rollback", version, baseVersion: config.version })}
+          />
+        </div>
       </div>
-    </div>
+    </>
   );
 }
 
-function Notice({ level, title, lines }: ConfigNotice): VNode {
+function PendingVersion({
+  config: { version, confirmByMs },
+  onConfirmed,
+}: {
+  config: GetConfigResponse;
+  onConfirmed: () => void;
+}): VNode {
+  const t = useMessages(messages);
+  const format = useFormat();
+  const admin = useClient(AdminService);
+  const toast = useToast();
+  const nowMs = useNow(5_000);
+  const { run, isRunning, error } = useAction(async () => {
+    await admin.confirmConfig({ version });
+    toast(t.confirmed(version));
+    onConfirmed();
+  });
+  const confirm = (
+    <Button isSmall variant="primary" aria-busy={isRunning} onClick={() => run()}>
+      {t.confirm}
+    </Button>
+  );
   return (
-    <div class={`config-notice ${level}`}>
-      <Icon name={level} />
-      <div>
-        <strong>{title}</strong>
-        <ul>
-          {lines.map((line) => (
-            <li key={line}>{line}</li>
-          ))}
-        </ul>
-      </div>
-    </div>
+    <>
+      <Notice tone="waiting" action={confirm}>
+        {t.pending(version, format.duration(Math.max(0, Number(confirmByMs) - nowMs)))}
+      </Notice>
+      {error !== undefined && <ErrorState error={error} />}
+    </>
   );
 }

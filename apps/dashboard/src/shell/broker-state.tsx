@@ -1,4 +1,11 @@
-import { AlertService, type FindHostsResponse, HostService, type ListRuleGroupsResponse } from "@mon/proto";
+import {
+  AccessService,
+  AlertService,
+  type FindHostsResponse,
+  type GetCallerResponse,
+  HostService,
+  type ListRuleGroupsResponse,
+} from "@mon/proto";
 import { type ComponentChildren, createContext, type VNode } from "preact";
 import { useContext } from "preact/hooks";
 import type { Query } from "../api/use-query.ts";
@@ -6,8 +13,10 @@ import { useRpc } from "../api/use-rpc.ts";
 import { type StatusView, useStatus } from "./use-status.ts";
 
 const INTERVAL_MS = 5_000;
+const CALLER_INTERVAL_MS = 15_000;
 
 const StatusContext = createContext<StatusView | null>(null);
+const CallerContext = createContext<Query<GetCallerResponse> | null>(null);
 const RulesContext = createContext<Query<ListRuleGroupsResponse> | null>(null);
 const HostCountsContext = createContext<Query<FindHostsResponse> | null>(null);
 
@@ -16,6 +25,9 @@ export function BrokerStateProvider({ children }: { children: ComponentChildren 
   const status = useStatus();
   const isAdmitted = status.refusal === null;
   const options = { intervalMs: INTERVAL_MS };
+  const caller = useRpc(AccessService.method.getCaller, isAdmitted ? {} : null, {
+    intervalMs: CALLER_INTERVAL_MS,
+  });
   const rules = useRpc(AlertService.method.listRuleGroups, isAdmitted ? {} : null, options);
   const hosts = useRpc(
     HostService.method.findHosts,
@@ -24,9 +36,11 @@ export function BrokerStateProvider({ children }: { children: ComponentChildren 
   );
   return (
     <StatusContext.Provider value={status}>
-      <RulesContext.Provider value={rules}>
-        <HostCountsContext.Provider value={hosts}>{children}</HostCountsContext.Provider>
-      </RulesContext.Provider>
+      <CallerContext.Provider value={caller}>
+        <RulesContext.Provider value={rules}>
+          <HostCountsContext.Provider value={hosts}>{children}</HostCountsContext.Provider>
+        </RulesContext.Provider>
+      </CallerContext.Provider>
     </StatusContext.Provider>
   );
 }
@@ -39,6 +53,11 @@ function provided<T>(value: T | null): T {
 /** Returns the broker's status, which is refreshed every two seconds. */
 export function useBrokerStatus(): StatusView {
   return provided(useContext(StatusContext));
+}
+
+/** Returns who the user is to the broker. */
+export function useCaller(): Query<GetCallerResponse> {
+  return provided(useContext(CallerContext));
 }
 
 /** Returns all rules with their alerts. Reload it after a change, so that the navigation follows at once. */

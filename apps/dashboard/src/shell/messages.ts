@@ -51,6 +51,8 @@ const en = {
   tokenRefused: "The broker refuses this token",
   token: "Token",
   signIn: "Sign in",
+  signOut: "Sign out",
+  adminNeeded: "This page needs an admin's token",
   tokenReason: (reason: string): string => `The broker says: ${reason}.`,
   tokenNotKept: "The browser does not let this page store the token. Allow site data for this page.",
   tokenHelp:
@@ -114,6 +116,8 @@ export const messages: Catalogue<typeof en> = {
     tokenRefused: "Broker 拒绝了此令牌",
     token: "令牌",
     signIn: "登录",
+    signOut: "退出登录",
+    adminNeeded: "此页面需要管理员令牌",
     tokenReason: (reason) => `Broker 返回：${reason}`,
     tokenNotKept: "浏览器不允许此页面保存令牌，请允许此页面使用网站数据。",
     tokenHelp: "令牌仅保留到此标签页关闭。管理员可以在“设置”中创建令牌，或运行以下命令：",

@@ -1,11 +1,17 @@
+import { useCaller } from "./broker-state.tsx";
+
 /** What the broker allows the user to do. A view shows no control that the user cannot use. */
 export interface Permissions {
   readonly mayRead: boolean;
+  /** Whether the user may send reports. */
   readonly mayWrite: boolean;
+  /** Whether the user may change anything else, such as silences, boards, tokens or the configuration. */
   readonly mayAdminister: boolean;
 }
 
-/** Returns what the user may do. */
+const UNKNOWN: Permissions = { mayRead: true, mayWrite: false, mayAdminister: false };
+
+/** Returns what the user may do. Until the broker has said so, the user counts as a reader. */
 export function usePermissions(): Permissions {
-  return { mayRead: true, mayWrite: true, mayAdminister: true };
+  return useCaller().data ?? UNKNOWN;
 }

@@ -43,11 +43,14 @@ export function hostProblems(hosts: FindHostsResponse | undefined): ProblemCount
   };
 }
 
-/** Counts the broker's findings, except notices and those about hosts and alerts, which have their own badges. */
+/** Returns the broker's findings, except those about hosts and alerts, which have their own views. */
+export function clusterFindings(findings: readonly Finding[]): Finding[] {
+  return findings.filter(({ kind }) => !/^hosts_|^alert_|_alerts?$/.test(kind));
+}
+
+/** Counts the findings about the cluster, except notices. */
 export function clusterProblems(findings: readonly Finding[]): ProblemCount {
-  const own = findings.filter(
-    ({ kind, severity }) => severity >= FindingSeverity.WARNING && !/^hosts_|^alert_|_alerts?$/.test(kind),
-  );
+  const own = clusterFindings(findings).filter(({ severity }) => severity >= FindingSeverity.WARNING);
   return {
     count: own.length,
     level: own.some(({ severity }) => severity === FindingSeverity.CRITICAL) ? "bad" : "warning",

@@ -7,8 +7,8 @@ import { messages } from "./messages.ts";
 import { usePageTools } from "./page-context.ts";
 
 interface TokenFormProps {
-  /** Why the broker refused the request. */
-  readonly reason: string;
+  /** Why the broker refused the request, if it has. */
+  readonly reason?: string;
   /** The role that the token needs. */
   readonly needed?: "reader" | "admin";
 }
@@ -27,10 +27,14 @@ export function TokenForm({ reason, needed = "reader" }: TokenFormProps): VNode 
   };
   return (
     <form class="ui-card ui-stack token-form" aria-labelledby={titleId} onSubmit={submit}>
-      <h2 id={titleId}>{token.text === null ? t.tokenAsked : t.tokenRefused}</h2>
-      <p class="muted" role="status">
-        {t.tokenReason(reason)}
-      </p>
+      <h2 id={titleId}>
+        {needed === "admin" ? t.adminNeeded : token.text === null ? t.tokenAsked : t.tokenRefused}
+      </h2>
+      {reason !== undefined && (
+        <p class="muted" role="status">
+          {t.tokenReason(reason)}
+        </p>
+      )}
       <TextField
         type="password"
         label={t.token}

@@ -5,6 +5,7 @@ import { IconButton } from "../ui/button.tsx";
 import { CommandPalette } from "./command-palette.tsx";
 import { CopyLink } from "./copy-link.tsx";
 import { messages } from "./messages.ts";
+import { SignOut } from "./sign-out.tsx";
 import { nextChoice, type ThemeChoice } from "./theme.ts";
 
 /** The settings that the browser remembers. */
@@ -34,6 +35,7 @@ export function TopBar({ themeChoice, onThemeChoice, onLanguage }: Preferences):
           label={t.theme(t.themes[themeChoice])}
           onClick={() => onThemeChoice(nextChoice(themeChoice))}
         />
+        <SignOut />
       </div>
     </div>
   );

@@ -44,18 +44,28 @@ interface ConfirmDialogProps extends DialogProps {
   readonly isDangerous?: boolean;
   /** False while the effect is still loading or the input is invalid. */
   readonly canConfirm?: boolean;
+  /** Whether `onClose` is not called after the change, because the caller shows its result. */
+  readonly staysOpen?: boolean;
   /** Makes the change. The dialog closes when it resolves, and shows the error when it rejects. */
   readonly onConfirm: () => Promise<unknown>;
 }
 
 /** Shows the effect of a change, with any fields that it needs, and asks before making it. */
 export function ConfirmDialog(props: ConfirmDialogProps): VNode {
-  const { confirmLabel, isDangerous = false, canConfirm = true, onConfirm, children, ...dialog } = props;
+  const {
+    confirmLabel,
+    isDangerous = false,
+    canConfirm = true,
+    staysOpen,
+    onConfirm,
+    children,
+    ...dialog
+  } = props;
   const t = useMessages(messages);
   const { run, isRunning, error } = useAction(onConfirm);
   const submit = async (event: Event): Promise<void> => {
     event.preventDefault();
-    if (canConfirm && (await run())) dialog.onClose();
+    if (canConfirm && (await run()) && !staysOpen) dialog.onClose();
   };
   return (
     <Dialog {...dialog}>

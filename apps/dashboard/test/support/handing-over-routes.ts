@@ -56,6 +56,7 @@ export function handingOverRoutes(router: ConnectRouter): void {
       waiting: ["remove mon-2"],
       uncleared: [],
     }),
+    estimateCopySize: () => ({ bytes: 3n * 2n ** 30n }),
     getRaftStatus: () => ({
       nodeId: "mon-1",
       role: "leader",

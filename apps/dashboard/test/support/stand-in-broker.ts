@@ -3,6 +3,7 @@ import { createServer, type Server } from "node:http";
 import { join } from "node:path";
 import type { ConnectRouter } from "@connectrpc/connect";
 import { connectNodeAdapter } from "@connectrpc/connect-node";
+import { AccessService } from "@mon/proto";
 
 const types: Record<string, string> = { js: "text/javascript", css: "text/css", svg: "image/svg+xml" };
 
@@ -16,7 +17,12 @@ export class StandInBroker {
    * @param promqlAnswer - its response to each range query in PromQL
    */
   constructor(pageDir: string, routes: (router: ConnectRouter) => void, promqlAnswer?: object) {
-    const calls = connectNodeAdapter({ routes });
+    const calls = connectNodeAdapter({
+      routes: (router) => {
+        const caller = { isOpen: true, mayRead: true, mayWrite: true, mayAdminister: true };
+        routes(router.service(AccessService, { getCaller: () => caller }));
+      },
+    });
     this.#server = createServer((request, response) => {
       const path = new URL(request.url ?? "/", "http://page").pathname;
       if (path.startsWith("/mon.v1.")) {
