@@ -3,8 +3,9 @@ import { measureFloor } from "./floor.ts";
 import { measureGrowth } from "./growth.ts";
 import { measureThroughput } from "./throughput.ts";
 
-// What the core and the driver cost, three members in this process: `npm run bench:figures -- [throughput|floor|growth]`.
-// Prints one line of JSON for each figure; `npm run bench:raft` at the root makes tables of them, beside other systems.
+// Measures the cost of the core and the driver, with three members in this process:
+// `npm run bench:figures -- [throughput|floor|growth]`
+// It prints one line of JSON per figure. `npm run bench:raft` at the root compares them with other systems.
 
 const { values, positionals } = parseArgs({
   options: {

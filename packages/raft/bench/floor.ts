@@ -2,8 +2,8 @@ import { crc32 } from "node:zlib";
 import { dataBytes } from "./throughput.ts";
 
 /**
- * The least that a replicated log must do for an entry: put its fields and its data into one buffer, and take the
- * checksum of that. Entries a second.
+ * Measures the minimum work of any replicated log: copying an entry's fields and data into a buffer and computing its
+ * checksum. Returns entries per second.
  */
 export function measureFloor(seconds: number): number {
   const data = Buffer.alloc(dataBytes, 0x5a);
@@ -27,7 +27,7 @@ export function measureFloor(seconds: number): number {
       mixed ^= crc32(record);
     }
   }
-  // So that nothing of it can be left out.
+  // Use the result, so that the JIT compiler cannot eliminate the work.
   if (mixed === index) throw new Error("expected checksums to differ from a count");
   return index / ((performance.now() - beganMs) / 1_000);
 }

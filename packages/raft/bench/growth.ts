@@ -1,21 +1,21 @@
 import { MemoryCluster } from "./memory-cluster.ts";
 import { dataBytes } from "./throughput.ts";
 
-/** What an entry costs when the log is so long. */
+/** The cost per entry of filling a log to a given length. */
 export interface Stage {
   readonly entries: number;
   readonly cpuUs: number;
   readonly perSecond: number;
 }
 
-/** Proposals that wait at once. */
+/** Number of concurrent proposals. */
 const proposers = 256;
-/** Fewer entries than this take too little time to be told from noise. */
+/** Minimum number of entries per measurement. Fewer take too little time to stand out from noise. */
 const measuredMin = 50_000;
 
 /**
- * What it costs to fill logs that are never compacted to each power of ten from 1,000 on; short ones in as many clusters as it
- * takes to see something.
+ * Measures the cost of filling an uncompacted log to each power of ten from 1,000 on. Short logs are measured repeatedly,
+ * in new clusters, until `measuredMin` entries are reached.
  */
 export async function measureGrowth(most: number): Promise<Stage[]> {
   await fill(100_000); // So that the first stage does not pay for compilation.
@@ -35,7 +35,7 @@ export async function measureGrowth(most: number): Promise<Stage[]> {
 }
 
 async function fill(entries: number): Promise<{ readonly cpuUs: number; readonly ms: number }> {
-  // A quick election, as there are many; no member is silent for as long as this.
+  // Elections are quick because many clusters are started. No member is silent for as long as this timeout.
   const times = { tickMs: 10, heartbeatMs: 10, electionTimeoutMs: 100, checkQuorum: false };
   await using cluster = await MemoryCluster.start({ snapshotEveryEntries: 0, ...times });
   let proposed = 0;

@@ -31,7 +31,7 @@ class Counter implements FSM<number> {
   }
 }
 
-/** Three members in this process, whose logs and network are memory, with default options. */
+/** Three members in this process, with in-memory logs and network, and default options. */
 export class MemoryCluster implements AsyncDisposable {
   readonly #nodes: readonly RaftNode<number>[];
   readonly leader: RaftNode<number>;

@@ -1,9 +1,10 @@
 import { parseArgs } from "node:util";
 import { SeededRandom, SimProcess, simulate, VirtualLoop } from "../src/testing.ts";
 
-// What the simulator costs: `node --conditions=@mon/source packages/raft/bench/sim.ts [--seeds N] [--steps N]`. Steps of
-// whole runs with all invariants, and events of an empty loop: as many, in which nothing happens but that each of five
-// processes draws the time of its next one. One core.
+// Measures the simulator on one core:
+// `node --conditions=@mon/source packages/raft/bench/sim.ts [--seeds N] [--steps N]`
+// It compares the steps of full runs, with all invariants checked, against the same number of events in an empty loop,
+// where each of five processes only schedules its next timer.
 
 const { values } = parseArgs({
   options: { seeds: { type: "string", default: "100" }, steps: { type: "string", default: "20000" } },

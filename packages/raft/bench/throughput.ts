@@ -1,21 +1,21 @@
 import type { RaftNode } from "@mon/raft";
 import { MemoryCluster } from "./memory-cluster.ts";
 
-/** Of each entry. */
+/** Size of each entry's data. */
 export const dataBytes = 256;
 
-/** What a number of concurrent proposers got through. */
+/** The throughput and latency with a number of concurrent proposers. */
 export interface Throughput {
   readonly proposers: number;
   readonly perSecond: number;
-  /** Processor time of the process, all its threads, for an entry. */
+  /** CPU time per entry, over all threads of the process. */
   readonly cpuUs: number;
   /** From `propose` to its result. */
   readonly p50Us: number;
   readonly p99Us: number;
 }
 
-/** Lets so many proposers propose, each its next entry when the one before is applied. */
+/** Runs concurrent proposers, each of which proposes its next entry once the previous one is applied. */
 export async function measureThroughput(proposers: number, seconds: number): Promise<Throughput> {
   await using cluster = await MemoryCluster.start();
   await proposeFor(cluster.leader, proposers, Math.min(1, seconds / 2));

@@ -66,7 +66,7 @@ export class RaftError extends Error {
     this.index = options.index;
   }
 
-  /** An error of another copy of this package is known by its code: npm installs two where versions differ. */
+  /** Makes `instanceof` match by code, because npm may install several versions of this package side by side. */
   static override [Symbol.hasInstance](error: unknown): boolean {
     return this === RaftError
       ? error instanceof Error && "code" in error && String(error.code).startsWith("RAFT_")

@@ -28,8 +28,8 @@ export interface FSM<Result = unknown> {
   snapshot(): FsmSnapshot | Promise<FsmSnapshot>;
 
   /**
-   * Replaces the state by that of a snapshot. The iteration of damaged bytes ends with an error: replace the state only after its
-   * end.
+   * Replaces the state with a snapshot. If the snapshot is corrupt, iterating `chunks` throws, possibly only at the end. So
+   * replace the state only after the iteration has finished.
    */
   restore(chunks: AsyncIterable<Uint8Array>): Promise<void>;
 

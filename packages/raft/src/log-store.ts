@@ -9,7 +9,7 @@ export interface TermRun {
 
 /** The content of a log when it is opened. */
 export interface LogState {
-  /** The last one appended; undefined in a new log. */
+  /** The hard state of the last batch; undefined in a new log. */
   readonly hardState: HardState | undefined;
   /** The position before the first entry: that of the last compaction or reset, else index 0 and term 0. */
   readonly base: LogPosition;

@@ -16,7 +16,7 @@ export interface VoteMessage extends Envelope {
   readonly type: "vote" | "preVote";
   readonly lastIndex: LogIndex;
   readonly lastTerm: Term;
-  /** Set when the leader itself started the election by a transfer: its lease does not count then. */
+  /** Set when the leader requested this election for a transfer. Voters then ignore the leader's lease. */
   readonly transfer: boolean;
   /**
    * Set when the voter is being added: the candidate's newest membership is joint, with the voter only in its new half. A joining

@@ -37,7 +37,7 @@ export interface StableState {
 export interface StableStore {
   /**
    * @returns the last saved record, or undefined for new storage
-   * @throws {RaftError} RAFT_LOG_CORRUPT when the record is damaged: a node must not take itself for new
+   * @throws {RaftError} RAFT_LOG_CORRUPT when the record is damaged, so that the node does not mistake itself for a new one
    */
   load(): Promise<StableState | undefined>;
 

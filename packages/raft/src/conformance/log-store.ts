@@ -26,7 +26,7 @@ export function logStoreConformance(name: string, fixture: LogStoreFixture): voi
       await store.close();
     });
 
-    /** The content of the log now, and after it was closed and opened again. */
+    /** Checks the content of the log, both now and after closing and reopening it. */
     async function expectContents(image: LogImage): Promise<void> {
       const { base, lastIndex } = image;
       const all = async (): Promise<readonly Entry[]> =>

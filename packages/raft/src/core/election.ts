@@ -4,10 +4,13 @@ import type { VoteMessage, VoteResponse } from "../message.ts";
 import { quorumVote } from "./quorum/joint.ts";
 import type { ServerState } from "./server-state.ts";
 
-/** The kind of an election: a test whether it would win, after a timeout, or on the leader's request. */
+/** The kind of an election: a pre-vote, a regular election after a timeout, or one that the leader requested for a transfer. */
 export type CampaignKind = "preVote" | "vote" | "transfer";
 
-/** Requests the votes of the newest membership. The server is electable and not the leader. */
+/**
+ * Requests votes from the voters of the newest membership. The caller ensures that this server is electable and not the
+ * leader.
+ */
 export function campaign(raft: ServerState, kind: CampaignKind): void {
   if (kind === "preVote") {
     raft.becomePreCandidate();
@@ -32,10 +35,10 @@ export function campaign(raft: ServerState, kind: CampaignKind): void {
     }
   }
   if (kind === "preVote") {
-    // A pre-vote needs no durability, so it counts immediately.
+    // A pre-vote is not persisted, so the server's own counts immediately.
     record(raft, raft.id, true);
   } else {
-    // Counts when it is durable, or a crash could let this server vote again in the term.
+    // The server's own vote counts only once it is durable. Otherwise it could crash and vote again in the same term.
     raft.outbox.sendWhenDurable(response(raft, "voteResponse", raft.id, term, true));
   }
 }
@@ -44,10 +47,11 @@ export function campaign(raft: ServerState, kind: CampaignKind): void {
  * Answers a candidate (§5.2, §5.4.1). Learners answer too: they may not have received the membership that makes them voters, and
  * a candidate counts only the voters of its own membership.
  *
- * A server that started with an empty log is either new or a former voter that lost its disk, and with it votes and acknowledged
- * entries; it cannot know which. So while it joins it votes only for a candidate that adds it, because the old half of the joint
- * membership decides without it. Otherwise it waits for a leader that was elected without it: that one has every committed entry,
- * since a majority without this server overlaps with any majority.
+ * A server that started with an empty log cannot know whether it is new, or a former voter that lost its votes and
+ * acknowledged entries with its disk. While it is joining, it therefore votes only for a candidate that is adding it. That
+ * is safe, because the old half of the joint membership must agree without it. Otherwise it waits for a leader that was
+ * elected without its vote. Such a leader has every committed entry, since a majority without this server overlaps with any
+ * other majority.
  */
 export function handleVote(raft: ServerState, message: VoteMessage): void {
   const { type, from, term } = message;
@@ -70,13 +74,13 @@ export function handleVote(raft: ServerState, message: VoteMessage): void {
   raft.outbox.sendWhenDurable(response(raft, "voteResponse", from, raft.term, granted));
 }
 
-/** Counts a response. */
+/** Counts a response to this server's vote or pre-vote request. */
 export function handleVoteResponse(raft: ServerState, message: VoteResponse): void {
   const asked = raft.role.kind === "preCandidate" ? "preVoteResponse" : "voteResponse";
   if (message.type !== asked) {
     return;
   }
-  // A granted pre-vote of an older round has another term than the possible election.
+  // A pre-vote granted in an earlier round has a different term than the election now proposed, and is ignored.
   if (message.type === "preVoteResponse" && message.granted && message.term !== raft.term + 1) {
     return;
   }

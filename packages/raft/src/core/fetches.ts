@@ -33,7 +33,7 @@ export class Fetches {
     return id;
   }
 
-  /** Removes and returns the requests that the driver has not received. */
+  /** Removes and returns the requests that have not been handed to the driver yet. */
   take(): LogFetch[] {
     const asked = this.#asked;
     this.#asked = [];

@@ -3,12 +3,12 @@ import { invariant } from "../errors.ts";
 import type { AppendMessage, AppendResponse, HeartbeatMessage, SnapshotMessage } from "../message.ts";
 import type { ServerState } from "./server-state.ts";
 
-/** Handles entries of the leader (AppendEntries, §5.3). */
+/** Handles entries from the leader (AppendEntries, §5.3). */
 export function handleAppend(raft: ServerState, message: AppendMessage): void {
   const { log } = raft;
   const { prevIndex, prevTerm, entries } = message;
   if (prevIndex < log.committed) {
-    // Late or duplicated: both logs are equal up to the commit index.
+    // The message is late or duplicated. Both logs are known to be equal up to the commit index.
     accept(raft, message, log.committed);
     return;
   }
@@ -78,8 +78,8 @@ export function refuseOldLeader(
 }
 
 function accept(raft: ServerState, message: AppendMessage | SnapshotMessage, index: LogIndex): void {
-  // A server that is added again was removed by a committed entry first. After that no membership in the log depends on the
-  // lost disk.
+  // The server has caught up to the leader's commit index, so it has joined. If it lost a disk, its log now includes the
+  // committed removal that preceded adding it again, so no later membership depends on that disk.
   if (message.type === "append" && index >= message.commit) {
     raft.joining = false;
   }

@@ -17,7 +17,7 @@ interface Transfer {
   ticks: number;
 }
 
-/** The leader's part of a server (§5.3, §6, §8). A new one is created for each term. */
+/** The leader role of a server (§5.3, §6, §8). A new instance is created for each term. */
 export class Leader {
   readonly kind = "leader";
   readonly reads: ReadQueue;
@@ -134,8 +134,9 @@ export class Leader {
   }
 
   /**
-   * A new voter votes only for a candidate that adds it; see `handleVote`. So if this leader fails in the joint membership, all
-   * incoming voters but a minority must be new or have joined.
+   * Refuses a change that could leave the cluster unable to elect a leader. A joining voter votes only for a candidate that
+   * is adding it (see `handleVote`), so a majority of the incoming voters must be either new in this change or already
+   * joined.
    */
   #assertElectable(conf: ConfState, { voters }: ConfState): void {
     const before = isJoint(conf) ? conf.votersOutgoing : conf.voters;
@@ -179,7 +180,7 @@ export class Leader {
   /** Steps down in favour of the reachable voter with the longest log, if any. */
   resign(): void {
     const best = this.replicator.mostAdvanced(this.#raft.log.conf.conf.voters);
-    // The last messages: the commit index, and the request to start an election.
+    // Before stepping down, send the commit index and then ask the successor to start an election.
     this.flush();
     if (best !== undefined) {
       this.#sendTimeoutNow(best.id);
@@ -260,7 +261,7 @@ export class Leader {
   }
 
   /**
-   * Commits the entries that a quorum has, if they include one of this term (§5.4.2). Also called after a write of this node.
+   * Commits the entries that a quorum has, if they include one of this term (§5.4.2). It also runs after each local write.
    */
   maybeCommit(): void {
     const { log, term } = this.#raft;
@@ -290,8 +291,8 @@ export class Leader {
    * Ends a joint membership once it is committed and all new voters have joined, and steps down once a membership without this
    * node is committed. Depends only on the log and the followers, so that a new leader can complete it.
    *
-   * A joining voter votes only while the membership is joint; see `handleVote`. Afterwards it would be missing in each election,
-   * and if this leader never returned, no other might be elected.
+   * A joining voter votes only while the membership is joint (see `handleVote`). If the joint membership ended before it
+   * had joined, its vote would be missing from every election, and the cluster might be unable to replace this leader.
    */
   #continueChange(): void {
     const { id, log } = this.#raft;

@@ -48,7 +48,7 @@ export class RaftLog {
     this.#committed = Math.max(
       state.hardState?.commit ?? 0,
       state.base.index,
-      // See `push`.
+      // Every membership but the newest is committed; see `push`.
       state.configs.at(-2)?.index ?? 0,
     );
     if (this.#committed > state.lastIndex) {
@@ -210,8 +210,8 @@ export class RaftLog {
   }
 
   /**
-   * Records that the write is durable. Entries that were overwritten meanwhile do not count: with one write at a time, the
-   * lowered index is exact for any sequence of terms.
+   * Records that the write is durable. Entries that were overwritten meanwhile do not count, because truncation lowered
+   * `#writing`. With only one write at a time, comparing indexes is enough and terms need not be checked.
    */
   endWrite(): void {
     this.#stable = Math.max(this.#stable, this.#writing);

@@ -4,15 +4,16 @@ import type { Message } from "../message.ts";
 /**
  * Outgoing messages, delayed until the state that they depend on is durable (R29):
  *
- * - every message waits until its term, and the vote in that term, are durable;
- * - a response that acknowledges entries or a vote waits only for their write: a leader sends entries during its own write.
+ * - Every message waits until its term, and the vote in that term, are durable.
+ * - A response that acknowledges entries or grants a vote also waits for that write. Other messages do not, so a leader
+ *   sends entries in parallel with its own write.
  */
 export class Outbox {
-  /** Ready as soon as term and vote are durable. */
+  /** Messages that can be sent as soon as term and vote are durable. */
   #free: Message[] = [];
-  /** Wait for the next write. */
+  /** Responses that wait for the next write. */
   #claims: Message[] = [];
-  /** Wait for the current write. */
+  /** Messages that wait for the write in progress. */
   #writing: Message[] = [];
   /** Responses whose write is durable. */
   #released: Message[] = [];
@@ -86,5 +87,5 @@ export class Outbox {
   }
 }
 
-/** Responses to a program on another node; valid in any term. */
+/** Responses to forwarded client requests. They are valid in any term. */
 const ANSWERS: ReadonlySet<Message["type"]> = new Set(["proposeResponse", "readIndexResponse"]);

@@ -41,7 +41,7 @@ export class Raft implements ServerState {
   role: Follower | Candidate | Leader = { kind: "follower" };
   /** The leader of this term, if known. */
   leaderId: NodeId | undefined;
-  /** Ticks since the last message of a leader, granted vote or start of an election; only these reset it (§5.2). */
+  /** Ticks since the last message from a leader, granted vote, or start of an election. Nothing else resets it (§5.2). */
   electionElapsed = 0;
   /** The newest snapshot in this node's store. */
   snapshot: SnapshotMeta | undefined;
@@ -85,7 +85,7 @@ export class Raft implements ServerState {
     return term === this.term && votedFor === this.votedFor && joining === this.joining;
   }
 
-  /** The leader's part, while this server is the leader. */
+  /** The leader role, while this server is the leader. */
   get leader(): Leader | undefined {
     return this.role.kind === "leader" ? this.role : undefined;
   }
@@ -95,7 +95,8 @@ export class Raft implements ServerState {
    * own removal, crashed and has the longest log must be able to complete the change. The newest membership in its log decides
    * whether it wins.
    *
-   * Not while it joins: in the first part of the log, which arrives in pieces, it may be the only voter.
+   * A joining server may not. It receives the log in pieces, and an outdated membership in it may name it as the only
+   * voter.
    */
   get promotable(): boolean {
     const { log } = this;
@@ -106,7 +107,7 @@ export class Raft implements ServerState {
     );
   }
 
-  /** Whether a leader has a lease from this server, which then ignores candidates (§6). */
+  /** Whether this server has heard from a leader within the minimum election timeout. If so, it ignores candidates (§6). */
   get inLease(): boolean {
     return (
       this.options.checkQuorum &&
@@ -133,11 +134,14 @@ export class Raft implements ServerState {
     }
   }
 
-  /** @throws {RaftError} when the message is refused; nothing has changed then, except with RAFT_INVARIANT */
+  /**
+   * Handles a message. @throws {RaftError} when it is refused, in which case nothing has changed, except with
+   * RAFT_INVARIANT
+   */
   step(message: Message): void {
     assertMessage(message, this.id);
     switch (message.type) {
-      // Messages between programs, valid in any term.
+      // Forwarded client requests and their responses are valid in any term.
       case "propose":
       case "proposeChange":
         this.#answerProposal(message);
@@ -169,8 +173,9 @@ export class Raft implements ServerState {
   /**
    * Becomes a follower in a term, with its leader if known.
    *
-   * Without a leader the election timeout continues. If it were reset, as in etcd, a server that cannot win, because its log is
-   * behind or it was removed, would delay the others by each of its elections, for a long time without pre-votes.
+   * If no leader is known, the election timer keeps running. etcd resets it here, but then a server that cannot win,
+   * because its log is behind or it was removed, delays the others with each of its elections. Without pre-votes that can
+   * last long.
    */
   becomeFollower(term: Term, leaderId: NodeId | undefined): void {
     this.raiseTerm(term);
@@ -250,7 +255,7 @@ export class Raft implements ServerState {
         }
         return true;
       case "preVoteResponse":
-        // A granted one has the term of the possible election, which no server has adopted yet.
+        // A granted pre-vote carries the proposed term, which no server has adopted yet.
         if (!message.granted) {
           this.becomeFollower(term, undefined);
         }
@@ -267,8 +272,8 @@ export class Raft implements ServerState {
   }
 
   /**
-   * Tells a leader or candidate of an earlier term the current one (Figure 2). Otherwise pre-votes and leases could block it for
-   * ever, or it could start elections in past terms while a server that cannot win stays some terms ahead.
+   * Tells a leader or candidate of an earlier term the current term (Figure 2). Otherwise pre-votes and leases could block
+   * it forever, or it could keep campaigning in old terms while a server that cannot win stays a few terms ahead.
    */
   #answerOldTerm(message: Message): void {
     switch (message.type) {
@@ -352,7 +357,7 @@ export class Raft implements ServerState {
   #refuseFarTerm(from: NodeId, term: Term): void {
     const { conf } = this.log.conf;
     if (
-      term > this.term + MAX_LEAP_OF_STRANGERS &&
+      term > this.term + MAX_NON_MEMBER_TERM_JUMP &&
       conf.voters.length > 0 &&
       !isMember(conf, from) &&
       !isMember(this.log.committedConf, from)
@@ -383,7 +388,7 @@ export class Raft implements ServerState {
     if (!isMember(this.log.conf.conf, message.from)) {
       return { refused: "RAFT_NOT_MEMBER" };
     }
-    // Sent to an earlier leader, possibly this one. The sender may have sent it again meanwhile.
+    // The proposal was addressed to the leader of an earlier term, possibly this node. The sender may have resent it since.
     if (message.term < this.term) {
       return { refused: "RAFT_NOT_LEADER" };
     }
@@ -416,5 +421,5 @@ export class Raft implements ServerState {
   }
 }
 
-/** Twelve days at one election per second. */
-const MAX_LEAP_OF_STRANGERS = 2 ** 20;
+/** How far a non-member's term may be ahead. It equals twelve days at one election per second. */
+const MAX_NON_MEMBER_TERM_JUMP = 2 ** 20;

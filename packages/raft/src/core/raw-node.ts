@@ -33,11 +33,11 @@ export interface RawNodeState {
  */
 export class RawNode {
   readonly #raft: Raft;
-  /** The hard state of the current append. */
+  /** The hard state of the append in progress, if any. */
   #writing: HardState | undefined;
-  /** The last index of the current application; 0 when the state machine is idle. */
+  /** The last index of the batch being applied; 0 when the state machine is idle. */
   #applying: LogIndex = 0;
-  /** Whether entries to apply are being read from the store, and the result. */
+  /** The id of the pending read of entries to apply, or 0 for none. Its result is kept in `#toApply`. */
   #applyFetch = 0;
   #toApply: readonly Entry[] = [];
   #softState: SoftState;
@@ -175,7 +175,7 @@ export class RawNode {
     }
   }
 
-  /** Steps down now, in favour of a reachable voter if any. For a leader that cannot work any more. */
+  /** Steps down now, in favour of a reachable voter if there is one. Call it when the leader can no longer work. */
   resign(): void {
     this.#raft.leader?.resign();
   }
@@ -211,7 +211,7 @@ export class RawNode {
   }
 
   /**
-   * The leader's message with its snapshot for a member that requested one, independent of the member's log.
+   * Returns the message with which the leader sends a snapshot that a member requested, regardless of that member's log.
    *
    * @returns undefined when this node is not the leader, has an invalid state machine, or does not know the member
    */
@@ -261,7 +261,7 @@ export class RawNode {
   }
 
   /**
-   * Passes requested entries.
+   * Delivers the entries for a request in {@link Ready.fetches}.
    *
    * @param entries - empty when they were compacted meanwhile
    */
@@ -377,7 +377,7 @@ export class RawNode {
 
   // ── Private ───────────────────────────────────────────────────────────────────────────────────────────────────
 
-  /** Combines log and snapshot, which may be one step apart after a crash. */
+  /** Reconciles the log with the snapshot. After a crash, the log may not reflect the newest snapshot yet. */
   #recover(snapshot: SnapshotMeta | undefined, applied: LogIndex): void {
     const raft = this.#raft;
     const { log } = raft;
@@ -460,7 +460,7 @@ export class RawNode {
       return undefined;
     }
     if (restoring !== undefined) {
-      // The log must start at this snapshot durably first.
+      // The reset of the log to this snapshot must be durable before the snapshot is restored.
       if (log.resetPending) {
         return undefined;
       }

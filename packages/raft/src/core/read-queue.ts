@@ -16,12 +16,13 @@ interface WaitingRead extends ConfirmedRead {
 }
 
 /**
- * Reads that wait for a confirmation of leadership after their arrival (§8). Reads between two rounds of heartbeats share a
- * sequence number; a heartbeat has the newest, and its response confirms that one and all before it, never a later one.
+ * Reads that wait until a quorum confirms the leadership after their arrival (§8). Reads that arrive between two rounds of
+ * heartbeats share a sequence number. A heartbeat carries the newest number, and its response confirms that one and all
+ * earlier ones, but never a later one.
  */
 export class ReadQueue {
   readonly #maxReads: number;
-  /** Arrived before the leader's first commit in its term, when the commit index is still unknown. */
+  /** Reads that arrived before the leader's first commit in its term, when it did not know the commit index yet. */
   #parked: ReadRequest[] = [];
   #waiting: WaitingRead[] = [];
   #sequence = 0;

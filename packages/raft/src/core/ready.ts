@@ -17,7 +17,7 @@ export interface SoftState {
 /** The next operation of the state machine. */
 export type Application =
   | {
-      /** Committed, durable on this node, in order, without a gap; of all types. */
+      /** Contiguous entries of any type, which are committed and durable on this node. */
       readonly entries: readonly Entry[];
       readonly snapshot?: undefined;
       /** The last index of `entries`, for {@link RawNode.applied}. */
@@ -35,17 +35,18 @@ export type Application =
  * messages never wait for the append of the same `Ready`.
  */
 export interface Ready {
-  /** Present when it changed. */
+  /** The new soft state, or undefined if it has not changed. */
   readonly softState: SoftState | undefined;
   /** Messages to send to their `to`. The state that they depend on is durable. */
   readonly messages: readonly Message[];
   /**
-   * The argument of {@link LogStore.append}; then call {@link RawNode.appended}. There is never a second one before that.
+   * A batch to pass to {@link LogStore.append}. Then call {@link RawNode.appended}; no further batch is returned until
+   * then.
    */
   readonly append: LogBatch | undefined;
-  /** The operation of the state machine; then call {@link RawNode.applied}. There is never a second one before that. */
+  /** Work for the state machine. Then call {@link RawNode.applied}; no further work is returned until then. */
   readonly apply: Application | undefined;
-  /** Arguments of {@link LogStore.entries}; then call {@link RawNode.fetched}. */
+  /** Reads to perform with {@link LogStore.entries}. Pass each result to {@link RawNode.fetched}. */
   readonly fetches: readonly LogFetch[];
   /** Reads of this node; answer them when their index is applied. */
   readonly readStates: readonly ReadState[];

@@ -28,7 +28,7 @@ export class Replicator {
     return this.#members.get(id);
   }
 
-  /** The record of a response; undefined when it was removed. */
+  /** Returns the progress record that a response belongs to, or undefined if that record was removed or replaced. */
   answering(id: NodeId, session: number): Progress | undefined {
     const progress = this.#members.get(id) ?? this.#departing.get(id)?.progress;
     return progress?.session === session ? progress : undefined;
@@ -106,8 +106,9 @@ export class Replicator {
   }
 
   /**
-   * Continues after a response to a heartbeat. If the follower lacks entries, earlier messages may be lost: an append, empty if
-   * the window is full, leads to the acknowledgement or rejection that frees the window.
+   * Resumes replication after a heartbeat response. If the follower lacks entries, earlier appends may have been lost.
+   * Another append, which is empty if the window is full, then triggers the acknowledgement or rejection that frees the
+   * window.
    */
   heard(progress: Progress): void {
     if (progress.state === "snapshot") {
@@ -119,7 +120,7 @@ export class Replicator {
     }
   }
 
-  /** Messages to a member were probably lost. */
+  /** Falls back to probing a member, because messages to it were probably lost. */
   unreachable(id: NodeId): void {
     const progress = this.#members.get(id);
     if (progress?.state === "replicate") {
@@ -127,7 +128,7 @@ export class Replicator {
     }
   }
 
-  /** A snapshot reached a member, or failed. Its response, or that to a heartbeat, continues the replication. */
+  /** Records whether a snapshot reached a member. Replication resumes with the member's next append or heartbeat response. */
   snapshotSent(id: NodeId, ok: boolean): void {
     const progress = this.#members.get(id) ?? this.#departing.get(id)?.progress;
     if (progress?.state === "snapshot") {
@@ -235,7 +236,8 @@ export class Replicator {
     if (first <= next && next < first + fetched.length) {
       return first === next ? fetched : fetched.slice(next - first);
     }
-    // A probe finds the first difference of the logs; entries with it would probably be rejected, so it does not read the disk.
+    // A probe only looks for the point where the logs diverge and is likely to be rejected, so no entries are read from
+    // disk for it.
     if (progress.state === "replicate" && progress.readId === 0) {
       progress.readId = fetches.ask(progress, next, Math.min(end, log.stable + 1), options.maxMessageBytes);
     }
@@ -244,7 +246,7 @@ export class Replicator {
 
   #sendSnapshot(progress: Progress): void {
     const { id, log, outbox, snapshot, term } = this.#raft;
-    // Not to an unreachable member, and never from an invalid state machine.
+    // A snapshot is not sent to an unreachable member, and never while this node's state machine is invalid.
     if (!progress.recentlyActive || this.#raft.rebuildFrom !== undefined) {
       return;
     }

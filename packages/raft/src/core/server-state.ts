@@ -6,7 +6,7 @@ import type { RawNodeOptions } from "./options.ts";
 import type { Outbox } from "./outbox.ts";
 import type { Role } from "./role.ts";
 
-/** What the rules of the roles may read and change of a server. `Raft` implements it, and documents each member. */
+/** The part of a server that the role handlers may read and change. `Raft` implements it and documents each member. */
 export interface ServerState {
   readonly id: NodeId;
   readonly options: RawNodeOptions;

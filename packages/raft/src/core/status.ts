@@ -40,7 +40,7 @@ export interface Status {
   readonly confIndex: LogIndex;
   readonly committedConf: ConfState;
   readonly cachedBytes: number;
-  /** The following fields are those of a leader; zero and empty on others. */
+  /** This and the following fields are set only on a leader. On other nodes they are zero or empty. */
   readonly uncommittedBytes: number;
   readonly pendingReads: number;
   readonly transferTarget: NodeId | undefined;

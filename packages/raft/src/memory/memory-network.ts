@@ -38,7 +38,7 @@ export class MemoryNetwork {
     if (sender === undefined) {
       return;
     }
-    // Delivered from here on, even if the sender stops.
+    // From here on, the messages are delivered even if the sender stops.
     this.#clock.setImmediate(() => {
       const receiver = this.#handlers.get(to);
       const passing = messages.filter((message) => this.passes(from, to, message));

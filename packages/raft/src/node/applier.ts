@@ -2,7 +2,7 @@ import type { Application } from "../core/ready.ts";
 import type { Engine } from "./engine.ts";
 import type { Results, StateMachine } from "./state-machine.ts";
 
-/** Called with the results of an application. */
+/** Called with the results after a batch of entries or a snapshot has been applied. */
 export type OnApplied<Result> = (application: Application, results: Results<Result>) => void;
 
 /** Applies entries and snapshots to the state machine, one after the other. */
@@ -10,9 +10,9 @@ export class Applier<Result> {
   readonly #engine: Engine;
   readonly #machine: StateMachine<Result>;
   readonly #onApplied: OnApplied<Result>;
-  /** The next application, until the state machine is free. */
+  /** The next batch or snapshot, which waits until the state machine is free. */
   #waiting: Application | undefined;
-  /** Whether an application is running: then the state machine is ahead of the index that the core knows. */
+  /** Whether work is being applied. Meanwhile the state machine may be ahead of the core's applied index. */
   #applying = false;
 
   constructor(engine: Engine, machine: StateMachine<Result>, onApplied: OnApplied<Result>) {
@@ -26,7 +26,7 @@ export class Applier<Result> {
     return !this.#machine.busy && !this.#applying && this.#waiting === undefined;
   }
 
-  /** Takes the next application; the core sends no second one before the first has ended. */
+  /** Queues the next batch or snapshot. The core does not hand out another until this one has been applied. */
   take(application: Application): void {
     this.#waiting = application;
   }

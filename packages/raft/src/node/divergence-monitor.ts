@@ -10,7 +10,7 @@ import type { SnapshotTaker } from "./snapshot-taker.ts";
 import { StateHashes } from "./state-hashes.ts";
 import { bestSuccessor } from "./successor.ts";
 
-/** What a {@link DivergenceMonitor} works with. */
+/** The dependencies of a {@link DivergenceMonitor}. */
 export interface DivergenceMonitorDeps {
   readonly engine: Engine;
   readonly sender: MessageSender;
@@ -155,7 +155,7 @@ export class DivergenceMonitor {
     onFenced(fencedError());
   }
 
-  /** Keeps leading if no other voter can: a leader that applies nothing is better than none. */
+  /** Transfers leadership to another voter. If none is available, this node stays leader, which is better than no leader. */
   #transferLeadership(): void {
     const { engine } = this.#deps;
     const successor = bestSuccessor(engine.raw.status());

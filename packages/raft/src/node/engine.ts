@@ -30,8 +30,9 @@ export interface EngineHandler {
 }
 
 /**
- * The core of a running node, and what the parts of the node share. Each input schedules a turn of work. A failure of any part
- * fails the node, and after that the core gets no more input.
+ * Holds the core ({@link RawNode}) of a running node, and the state that the node's parts share. Each input schedules a
+ * turn: one pass over all pending work in the next iteration of the event loop. A failure of any part fails the node, and
+ * after that the core gets no more input.
  */
 export class Engine {
   readonly options: RaftNodeOptions;

@@ -1,17 +1,17 @@
 import type { Entry } from "../entry.ts";
 import type { FSM, FsmSnapshot } from "../fsm.ts";
 
-/** The place of a part is one byte. */
+/** A part's index ("place") is encoded in one byte. */
 const partsMax = 256;
-/** Each chunk of a snapshot has a header: the part's place in one byte, and its length in four. */
+/** Each chunk of a snapshot has a header with the part's index (one byte) and the chunk's length (four bytes). */
 const headBytes = 5;
 
 /**
  * Several state machines on one log, with a common order, common snapshots and one quorum. Each part works as it would alone.
  *
- * The first byte of a command is the place of its part. So places never change: a new part is added at the end, and a removed one
- * is replaced by a state machine that does nothing. A snapshot from before a part existed has no chunks for it, and its `restore`
- * gets none.
+ * The first byte of a command is the index of its part, so indexes must never change. Add a new part at the end, and
+ * replace a removed one with a state machine that does nothing. A snapshot from before a part existed has no chunks for it,
+ * so its `restore` gets an empty stream.
  */
 export class FsmParts<Result> implements FSM<Result> {
   readonly #parts: readonly FSM<Result>[];

@@ -85,11 +85,11 @@ export class Inbox {
   }
 
   /**
-   * The messages of a peer that may be used.
+   * Returns those messages of a peer that may be processed.
    *
-   * From a peer with another incarnation than before, these are only the messages of a leader, and those of a candidate whose log
-   * is ahead of this node's. The peer may have been replaced while this node was away, which this node can learn only from the
-   * log of a leader; and that peer may be the only one that can lead.
+   * If the peer's incarnation has changed, only two kinds are admitted: those of a leader, and those of a candidate whose
+   * log is ahead of this node's. The peer may have been legitimately replaced while this node was away. This node can learn
+   * that only from a leader's log, and that peer may be the only one that can lead.
    */
   #admit(peer: Identity, messages: readonly Message[]): readonly Message[] {
     const { peers, raw, stopped } = this.#engine;

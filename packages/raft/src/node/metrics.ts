@@ -1,22 +1,22 @@
 /** Counts since the node was created, unless noted otherwise. */
 export interface RaftMetrics {
   proposals: number;
-  /** The maximum of pending proposals, and of their bytes. */
+  /** The peak number of pending proposals, and the peak of their bytes. */
   pendingProposalsMax: number;
   pendingBytesMax: number;
   /** Proposals, reads and changes that were refused because too many were pending. */
   overloads: number;
   reads: number;
   ticks: number;
-  /** Turns of work. */
+  /** Number of turns, which are passes over all pending work. */
   pumps: number;
   messagesSent: number;
   messagesReceived: number;
   /** The maximum length of the queue of received messages. */
   inboxMessagesMax: number;
-  /** Dropped because the queue was full. */
+  /** Received messages that were dropped because the queue was full. */
   messagesDropped: number;
-  /** Refused because of their content or sender. */
+  /** Received messages that were refused because of their content or sender. */
   messagesRefused: number;
   /** Batches written to the log store, and their entries. */
   appends: number;
@@ -24,7 +24,7 @@ export interface RaftMetrics {
   /** Longest append, in milliseconds. */
   appendMsMax: number;
   appliedEntries: number;
-  /** Longest application, in milliseconds. */
+  /** Longest time to apply one batch or snapshot, in milliseconds. */
   applyMsMax: number;
   snapshotsTaken: number;
   snapshotsSent: number;

@@ -10,8 +10,9 @@ export interface RaftNodeOptions
   readonly tickMs: number;
 
   /**
-   * See {@link RawNodeOptions.heartbeatTicks}. Default 100: ten heartbeats in a row must be lost to begin an election. With 500 it is
-   * two, which happens several times an hour where 5 % of messages are lost; `electionTimeoutMs` should then be 5,000.
+   * See {@link RawNodeOptions.heartbeatTicks}. Default 100, so ten consecutive heartbeats must be lost to trigger an
+   * election. At 500, two are enough, which happens several times an hour with 5 % message loss. In that case, set
+   * `electionTimeoutMs` to 5,000.
    */
   readonly heartbeatMs: number;
 
@@ -24,9 +25,10 @@ export interface RaftNodeOptions
   readonly forwardProposals: boolean;
 
   /**
-   * How long a leader may delay the announcement of a new commit index, to combine it with the next entries. Default 5; 0 sends
-   * it at once. Without a delay, half the messages of a busy cluster are such announcements and their answers. Safety does not need them. The state machines
-   * of followers lag by this time, except on followers that forwarded a proposal or requested a read just before.
+   * How long a leader may delay announcing a new commit index, to combine it with the next entries. Default 5; 0 sends it
+   * at once. Without a delay, half the messages of a busy cluster are such announcements and their responses. The delay
+   * does not affect safety. It makes the state machines of followers lag by this time, except on followers that have just
+   * forwarded a proposal or requested a read.
    */
   readonly commitDelayMs: number;
 
@@ -39,13 +41,13 @@ export interface RaftNodeOptions
   /** The timeout of a read. Default 5,000; then it fails with RAFT_TIMEOUT, and can be repeated safely. */
   readonly readTimeoutMs: number;
 
-  /** Pending proposals. Default 16,384; beyond, they fail with RAFT_OVERLOADED. */
+  /** Limit on pending proposals. Default 16,384. Further ones fail with RAFT_OVERLOADED. */
   readonly maxPendingProposals: number;
 
-  /** Bytes of pending proposals. Default 64 MiB; beyond, they fail with RAFT_OVERLOADED. */
+  /** Limit on the bytes of pending proposals. Default 64 MiB. Further ones fail with RAFT_OVERLOADED. */
   readonly maxPendingBytes: number;
 
-  /** Received messages in the queue. Default 8,192; beyond, the newest are dropped, as a network may do. */
+  /** Limit on queued incoming messages. Default 8,192. Further ones are dropped, which Raft treats like packet loss. */
   readonly maxInboxMessages: number;
 
   /**

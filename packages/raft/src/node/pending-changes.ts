@@ -147,7 +147,7 @@ export class PendingChanges {
     return { deferred, deadline, position: undefined, joint: undefined };
   }
 
-  /** Whether the change has ended. */
+  /** Updates a change for an applied membership entry, and returns whether the change has finished. */
   #advance(change: Change, { index, term }: LogPosition, conf: ConfState, now: number): boolean {
     const position = change.position!;
     if (index < position.index) {

@@ -54,9 +54,9 @@ export interface PendingProposalsLimits {
  * the entry at their index is applied. If that entry has the term of the proposal, it is the proposal; otherwise the proposal is
  * lost.
  *
- * The first applied entry of a term decides about all proposals that earlier leaders got, since none of their entries can follow
- * it. A proposal without an answer from its leader is either among the entries applied so far, or lost, and then it is sent to
- * the next leader.
+ * The first applied entry of a term settles all proposals that went to earlier leaders, since none of their entries can
+ * follow it. A forwarded proposal that was never answered is then either among the applied entries or lost. If it is lost,
+ * it is sent to the new leader.
  */
 export class PendingProposals<Result> {
   readonly #limits: PendingProposalsLimits;

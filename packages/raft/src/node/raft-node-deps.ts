@@ -6,7 +6,7 @@ import type { StableStore } from "../stable-store.ts";
 import type { Transport } from "../transport.ts";
 import type { Clock } from "./clock.ts";
 
-/** What a `RaftNode` works with. The node opens and closes the stores and the transport. */
+/** The dependencies of a `RaftNode`. The node opens and closes the stores and the transport. */
 export interface RaftNodeDeps<Result> {
   readonly fsm: FSM<Result>;
   readonly log: LogStore;

@@ -217,7 +217,7 @@ export class RaftNode<Result = unknown> {
   /**
    * Makes a learner a voter.
    *
-   * @throws {RaftError} RAFT_CHANGE_REFUSED when it is no learner in the membership that this node knows
+   * @throws {RaftError} RAFT_CHANGE_REFUSED when it is not a learner in the membership that this node knows
    */
   async promote(id: NodeId, options?: CallOptions): Promise<ConfState> {
     if (!this.status().conf.learners.includes(id)) {
@@ -372,7 +372,8 @@ export class RaftNode<Result = unknown> {
   #fail(error: RaftError): void {
     this.#failure = error;
     this.#state = "failed";
-    // A hung disk may never answer. The next node to open the storage finds out by the lock.
+    // A hung disk may never respond, so closing is not awaited. The storage lock keeps the next node out until it has
+    // closed.
     this.#stopping ??= this.#close(error.code !== "RAFT_STORAGE_HUNG");
     this.#stopping.catch(() => undefined);
     this.#events.emit("failed", { error });

@@ -88,7 +88,8 @@ export class RunningNode<Result> implements TransportHandler {
     );
     const timeoutTicks = ticksOf(options.proposalTimeoutMs, options);
     this.#changes = new PendingChanges({ timeoutTicks, jointTicks: electionTicks });
-    // The leader cancels a transfer after one election timeout. The second one is for the request and the result.
+    // The leader cancels a transfer after one election timeout. A second timeout allows for forwarding and for learning the
+    // result.
     this.#transfers = new PendingTransfers(2 * electionTicks);
     this.#divergence = new DivergenceMonitor({
       engine,
@@ -184,7 +185,7 @@ export class RunningNode<Result> implements TransportHandler {
     }
   }
 
-  // ── The end ───────────────────────────────────────────────────────────────────────────────────────────────────
+  // ── Shutdown ──────────────────────────────────────────────────────────────────────────────────────────────────
 
   /**
    * Stops the node: transfers the leadership if it leads, and rejects all pending calls.
@@ -368,7 +369,7 @@ export class RunningNode<Result> implements TransportHandler {
     this.#engine.input(() => this.#divergence.hashed(index, hash));
   }
 
-  // ── Inside ────────────────────────────────────────────────────────────────────────────────────────────────────
+  // ── Private ───────────────────────────────────────────────────────────────────────────────────────────────────
 
   #bestSuccessor(): NodeId {
     const status = this.#engine.raw.status();

@@ -11,8 +11,8 @@ export interface ResultCodec<Result> {
 /** Options of {@link withSessions}. They have to be the same on each member, or state machines diverge. */
 export interface SessionOptions<Result> {
   /**
-   * Clients that are remembered. Default 4,096. Beyond, the one that was silent longest is forgotten; if it repeats a command, it
-   * gets `expired`.
+   * Maximum number of sessions. Default 4,096. Above it, the least recently used session is evicted, and that client's
+   * further commands get `expired`.
    */
   readonly maxSessions?: number;
   /** Default: JSON. */
@@ -29,9 +29,7 @@ export type SessionResult<Result> =
     }
   /** Not applied: the client was forgotten, or a later command of it has been applied. */
   | { readonly kind: "expired" }
-  /**
-   * Not applied: the bytes are no command of a session. This is a result and no error, because an error would stop each member.
-   */
+  /** Not applied: the bytes are not a session command. This is a result rather than an error, which would stop every member. */
   | { readonly kind: "malformed" };
 
 /** Numbers the commands of a client, so that each is applied once even if it is proposed several times. Propose one at a time. */
@@ -87,7 +85,7 @@ class SessionMachine<Result> implements FSM<SessionResult<Result>> {
   readonly #fsm: FSM<Result>;
   readonly #maxSessions: number;
   readonly #codec: ResultCodec<Result>;
-  /** The client that was silent longest comes first. */
+  /** The sessions in least recently used order. */
   #sessions = new Map<string, Session>();
 
   constructor(fsm: FSM<Result>, maxSessions: number, codec: ResultCodec<Result>) {

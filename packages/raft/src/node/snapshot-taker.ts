@@ -5,7 +5,7 @@ import type { SnapshotMeta, SnapshotPoint } from "../snapshot.ts";
 import type { SnapshotStore } from "../snapshot-store.ts";
 import { Deferred } from "./deferred.ts";
 
-/** Takes snapshots of this node's state machine. One at a time serves all requests that arrived before it. */
+/** Takes snapshots of this node's state machine, one at a time. Each one serves all requests that arrived before it started. */
 export class SnapshotTaker {
   readonly #snapshots: SnapshotStore;
   readonly #everyEntries: number;

@@ -4,11 +4,11 @@ import type { LogIndex, NodeId } from "../entry.ts";
 
 /** The comparison of the hashes at one index. */
 export interface HashComparison {
-  /** Members outside the largest group of equal hashes; of equally large groups the first one counts. */
+  /** Members outside the largest group of equal hashes. If groups tie, the first one counts as the largest. */
   readonly minority: readonly NodeId[];
   /** The hash of a quorum of the voters, if there is one. */
   readonly quorumHash: string | undefined;
-  /** Members with another hash than the quorum. */
+  /** Members whose hash differs from the quorum's. */
   readonly diverged: readonly NodeId[];
 }
 

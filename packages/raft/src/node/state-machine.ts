@@ -4,7 +4,7 @@ import { RaftError } from "../errors.ts";
 import type { FSM, FsmSnapshot } from "../fsm.ts";
 import type { SnapshotStore } from "../snapshot-store.ts";
 
-/** The results of an application: one for each entry, undefined for entries that are no commands. */
+/** The results of applying a batch: one for each entry, and undefined for entries that are not commands. */
 export type Results<Result> = readonly (Result | undefined)[];
 
 /** Calls the state machine, one method at a time, and wraps its errors. */
@@ -57,7 +57,8 @@ export class StateMachine<Result> {
   }
 
   /**
-   * Applies entries in parts that end where a hash is due, because batches differ between members.
+   * Applies entries, and splits the batch wherever a hash is due. Batches differ between members, but hash indexes must
+   * not.
    */
   async #apply(entries: readonly Entry[]): Promise<Results<Result>> {
     const every = this.#hashEveryEntries;

@@ -5,7 +5,7 @@ import type { Clock, Timer } from "./clock.ts";
 export const systemClock: Clock = {
   now: () => Date.now(),
   setTimeout(callback, delayMs): Timer {
-    // Node would run a longer timer at once.
+    // Node would fire a timer with a longer delay immediately.
     const timer = setTimeout(callback, Math.min(delayMs, 2 ** 31 - 1));
     return { cancel: () => clearTimeout(timer) };
   },

@@ -6,7 +6,7 @@ import type { SimHost } from "./sim-host.ts";
 import type { SimNetwork } from "./sim-network.ts";
 import type { VirtualLoop } from "./virtual-loop.ts";
 
-/** Does faults to a cluster, and ends each in its time. */
+/** Injects faults into a cluster, and ends each one after its duration. */
 export class FaultInjector {
   readonly #loop: VirtualLoop;
   readonly #network: SimNetwork;
@@ -19,12 +19,12 @@ export class FaultInjector {
     this.#cluster = cluster;
   }
 
-  /** Does no more. What is under way is for the caller to undo. */
+  /** Stops injecting faults. The caller must undo those that are still active. */
   stop(): void {
     this.#stopped = true;
   }
 
-  /** @returns whether anything was done */
+  /** Injects a fault. Returns false if it was skipped. */
   inject(fault: Fault): boolean {
     if (this.#stopped) {
       return false;
@@ -48,8 +48,8 @@ export class FaultInjector {
         const { forMs, node: id, wiped } = fault;
         const done = !wiped || this.#wipe(this.#cluster.target(id), forMs / 4);
         if (done) {
-          this.#insist({ kind: "remove", id }, CHANGE_ATTEMPTS, () => {
-            this.#loop.schedule(forMs, () => this.#insist({ kind: "addVoter", id }, CHANGE_ATTEMPTS));
+          this.#retryChange({ kind: "remove", id }, CHANGE_ATTEMPTS, () => {
+            this.#loop.schedule(forMs, () => this.#retryChange({ kind: "addVoter", id }, CHANGE_ATTEMPTS));
           });
         }
         return done;
@@ -93,7 +93,7 @@ export class FaultInjector {
     return this.#cluster.target(LEADER);
   }
 
-  /** Asks for a change of membership; the nodes that join are started. */
+  /** Requests a membership change, and starts the nodes that it adds. */
   #change(steps: readonly ConfChangeStep[]): void {
     if (this.#stopped) {
       return;
@@ -109,13 +109,13 @@ export class FaultInjector {
     });
   }
 
-  /** Asks for a change until it is done, or often enough. */
-  #insist(step: ConfChangeStep, attempts: number, then: () => void = () => undefined): void {
+  /** Retries a membership change until it succeeds or the attempts run out. */
+  #retryChange(step: ConfChangeStep, attempts: number, then: () => void = () => undefined): void {
     if (this.#stopped || attempts === 0) {
       return;
     }
     const again = (): void => {
-      this.#loop.schedule(CHANGE_RETRY_MS, () => this.#insist(step, attempts - 1, then));
+      this.#loop.schedule(CHANGE_RETRY_MS, () => this.#retryChange(step, attempts - 1, then));
     };
     const leader = this.#anyLeader();
     if (leader.node === undefined) {
@@ -138,7 +138,7 @@ export class FaultInjector {
     if (host.up) {
       this.#bootAfter(host, forMs);
       host.call((node) => {
-        // A process that was paused comes to it only later; what comes after the faults is no fault any more.
+        // A paused process runs this late, possibly during recovery, when no more faults may happen.
         if (!this.#stopped) {
           node.stop().catch(() => undefined);
         }
@@ -147,8 +147,8 @@ export class FaultInjector {
   }
 
   /**
-   * Loses a disk, if a quorum stays in every membership that some node follows. The others cannot tell that from a new node
-   * who has not met the one before; so much luck is not asked for.
+   * Wipes a host's disk, but only if every membership in use keeps a quorum and all other nodes know the host's
+   * incarnation. A node that has never met the host could not tell the wiped one from the original.
    */
   #wipe(host: SimHost, forMs: number): boolean {
     if (!host.up || host.wiped || !this.#cluster.isMet(host) || !this.#cluster.canLose(host)) {
@@ -159,7 +159,7 @@ export class FaultInjector {
     return true;
   }
 
-  /** Restarts a machine, unless something else did meanwhile; when the faults have ended, that is for the caller. */
+  /** Restarts a host after a delay, unless it was restarted meanwhile. Once faults have stopped, the caller restarts it. */
   #bootAfter(host: SimHost, afterMs: number): void {
     const { process } = host;
     this.#loop.schedule(afterMs, () => {
@@ -170,7 +170,7 @@ export class FaultInjector {
     });
   }
 
-  /** The nodes in the order that a partition is laid over. */
+  /** Returns the nodes in the order that defines the partition, with the leader first if the fault targets it. */
   #aim({ aimed, nodes }: Extract<Fault, { kind: "partition" }>): readonly NodeId[] {
     const leader = aimed ? this.#cluster.leader()?.id : undefined;
     return leader === undefined ? nodes : [leader, ...nodes.filter((id) => id !== leader)];

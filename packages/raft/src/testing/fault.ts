@@ -6,7 +6,7 @@ import type { SimDiskState } from "./sim-disk.ts";
 /** The shape of a partition. */
 export type PartitionShape = "split" | "isolate" | "oneWayIn" | "oneWayOut" | "bridge" | "ring";
 
-/** Stands for the leader at the time of the fault. */
+/** A placeholder for whichever node is the leader when the fault is injected. */
 export const LEADER: NodeId = "leader";
 
 /**
@@ -22,7 +22,7 @@ export type Fault =
   | { readonly kind: "pause"; readonly atMs: number; readonly forMs: number; readonly node: NodeId }
   /** The disk is lost and replaced by an empty one. */
   | { readonly kind: "wipe"; readonly atMs: number; readonly forMs: number; readonly node: NodeId }
-  /** A node is removed and, after a while, added again; when `wiped`, because its disk is lost. */
+  /** A node is removed and later added again. If `wiped` is set, it also loses its disk. */
   | {
       readonly kind: "replace";
       readonly atMs: number;
@@ -49,14 +49,14 @@ export type Fault =
       readonly atMs: number;
       readonly forMs: number;
       readonly shape: PartitionShape;
-      /** All nodes, in the order that the shape is laid over. */
+      /** All nodes, in the order that `cutLinks` applies the shape to. */
       readonly nodes: readonly NodeId[];
-      /** How many of them the shape sets apart. */
+      /** How many of the first nodes are on the separated side. */
       readonly apart: number;
-      /** Whether the leader of that time takes the first place. */
+      /** Whether the current leader is moved to the front of `nodes`. */
       readonly aimed: boolean;
     }
-  /** Links clog one by one and open in another order (swizzle-clogging). */
+  /** Nodes' links are stalled one by one, and reopened in a different order (FoundationDB's swizzle-clogging). */
   | {
       readonly kind: "swizzle";
       readonly atMs: number;
@@ -89,7 +89,7 @@ export const faultKinds: readonly FaultKind[] = [
 /**
  * Draws the faults of a run.
  *
- * @param gapMsMean - mean time between two of a kind; a kind that is not there does not happen
+ * @param gapMsMean - mean time between two faults of each kind; omitted kinds do not occur
  * @returns ascending by time
  */
 export function drawFaults(
@@ -175,7 +175,7 @@ function drawChange(random: SeededRandom, nodes: readonly NodeId[]): ConfChangeS
     .map((id) => ({ kind: random.pick(["addVoter", "addVoter", "addLearner", "remove"] as const), id }));
 }
 
-/** Short ones are the rule, long ones happen. */
+/** Draws an exponentially distributed duration: usually short, occasionally long. */
 function duration(random: SeededRandom, meanMs: number): number {
   return Math.round(20 + random.exponential(meanMs));
 }

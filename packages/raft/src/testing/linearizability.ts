@@ -30,10 +30,10 @@ export type LinearizabilityVerdict = "linearizable" | "illegal" | "unknown";
  * Whether every operation can have taken effect at some time between its call and its return, so that all outputs are those of
  * the model (Herlihy and Wing 1990).
  *
- * When all operations with an outcome have a revision, their order is known and checking it is a sort, unless
- * operations with unknown outcome leave gaps; then, and without revisions, all orders are tried (Wing and Gong, with
- * the memory of Lowe), which is exponential in the number of concurrent operations: give it the history of one key,
- * of at most some hundred operations.
+ * When all completed operations have a revision, their order is known and the check is a sort, unless operations with an
+ * unknown outcome leave gaps. Otherwise it searches all orders (Wing and Gong's algorithm, with Lowe's memoization). That
+ * is exponential in the number of concurrent operations, so pass the history of a single key, with at most a few hundred
+ * operations.
  *
  * @param maxSteps - the limit of the search; default a million
  */
@@ -52,7 +52,10 @@ export function checkLinearizability<State, Input, Output>(
   return search(history, model, maxSteps);
 }
 
-/** @returns undefined when operations with unknown outcome may explain what the others do not */
+/**
+ * Checks the history in revision order. Returns undefined for a mismatch that an operation with unknown outcome may
+ * explain.
+ */
 function checkByRevision<State, Input, Output>(
   known: readonly Operation<Input, Output>[],
   model: SequentialModel<State, Input, Output>,
@@ -84,7 +87,7 @@ function checkByRevision<State, Input, Output>(
   return "linearizable";
 }
 
-/** A call or a return in the list of events; lifted out while the operation counts as done. */
+/** A call or return in the linked list of events. It is unlinked while its operation is tentatively linearized. */
 interface Event {
   readonly operation: number;
   /** The return that belongs to a call. */
@@ -110,7 +113,7 @@ function search<State, Input, Output>(
       return "unknown";
     }
     if (event === undefined || event.match === undefined) {
-      // A return that was not explained: the last choice was wrong.
+      // An operation returned before it was linearized, so backtrack.
       const last = stack.pop();
       if (last === undefined) {
         return "illegal";
@@ -145,7 +148,7 @@ function search<State, Input, Output>(
   return "linearizable";
 }
 
-/** The events in order of time, after a head; calls before returns of the same instant, unknown returns last. */
+/** Links the events in time order after a sentinel. At equal times calls come first, and unknown returns come last of all. */
 function eventsOf<Input, Output>(history: readonly Operation<Input, Output>[]): Event {
   const timed: { readonly at: number; readonly rank: number; readonly event: Event }[] = [];
   for (const [operation, { calledAt, output, returnedAt }] of history.entries()) {

@@ -3,23 +3,23 @@ import { RaftError } from "../errors.ts";
 import type { FSM, FsmSnapshot } from "../fsm.ts";
 import { TraceHash } from "./trace-hash.ts";
 
-/** Told what a state machine did. */
+/** Receives the events of an {@link ObservedFsm}. */
 export interface FsmObserver {
   /**
    * A command was applied.
    *
-   * @param chain - a fingerprint of all commands so far and what came of them
+   * @param chain - a hash of all commands so far and their results
    */
   applied(entry: Entry, result: unknown, chain: string): void;
-  /** The state of a snapshot was taken over. */
+  /** The state was restored from a snapshot. */
   restored(index: LogIndex, chain: string): void;
-  /** Something is wrong whatever the others did. */
+  /** A local check failed, such as entries being applied out of order. */
   broken(message: string): void;
 }
 
 /**
- * A state machine around another one that carries its history along as a fingerprint, through snapshots too. So
- * members that did not apply the same commands with the same results show at once, whatever their states look like.
+ * Wraps a state machine and keeps a running hash of its commands and results, which snapshots preserve. Members with
+ * different histories are therefore detected at once, even if their states happen to be equal.
  */
 export class ObservedFsm<Result> implements FSM<Result> {
   readonly #fsm: FSM<Result>;

@@ -5,18 +5,18 @@ import type { NetworkWeather } from "./sim-network.ts";
 
 /** The random parameters of a run, so that runs also differ in their kinds of faults (swarm testing). */
 export interface SimulationProfile {
-  /** The first members; the other nodes may join. */
+  /** The numbers of initial voters and learners. The remaining nodes may join later. */
   readonly voters: number;
   readonly learners: number;
   readonly clients: number;
   /** Mean time between a client's operations. */
   readonly thinkMsMean: number;
-  /** How many operations are queries. */
+  /** The fraction of operations that are queries. */
   readonly queryRate: number;
   readonly weather: NetworkWeather;
   readonly diskLatencyMsMean: number;
   readonly options: Partial<RaftNodeOptions>;
-  /** Mean time between faults of a kind; a kind that is not there does not happen. */
+  /** Mean time between faults of each kind. Omitted kinds do not occur. */
   readonly faultGapMsMean: Readonly<Partial<Record<FaultKind, number>>>;
 }
 
@@ -37,7 +37,7 @@ export function drawProfile(random: SeededRandom, nodes: number): SimulationProf
   };
   const clients = random.pick([1, 2, 3, 4, 6, 10, 20]);
   const thinkMsMean = random.pick([10, 50, 200, 800]);
-  // Busy clients use up the steps of a run in little time; faults keep pace, or such runs would have none.
+  // Busy clients use up a run's steps in little virtual time, so faults are made more frequent to match.
   const pace = random.pick([0.3, 1, 1, 2]) / (1 + (10 * clients) / (thinkMsMean + 20));
   const faultGapMsMean: Partial<Record<FaultKind, number>> = {};
   for (const kind of faultKinds) {
@@ -46,17 +46,17 @@ export function drawProfile(random: SeededRandom, nodes: number): SimulationProf
       faultGapMsMean[kind] = kind === "wipe" ? 4 * gap : gap;
     }
   }
-  // Two troubles of many parts, which would hardly ever come together: nodes that come and go all the time, under a
-  // leader that stays, while what they said before is still on its way; and logs that are gone as soon as they are
-  // applied, with leaders that come and go.
-  const trouble = random.pick(["none", "none", "none", "none", "none", "none", "churn", "short logs"]);
-  if (trouble === "short logs") {
+  // Two scenarios need so many conditions that they would rarely arise by chance. In "churn", nodes constantly leave and
+  // rejoin under a stable leader while their old messages are still in flight. In "short logs", entries are compacted as
+  // soon as they are applied, while leaders change often.
+  const scenario = random.pick(["none", "none", "none", "none", "none", "none", "churn", "short logs"]);
+  if (scenario === "short logs") {
     faultGapMsMean.partition = random.between(1000, 4000);
   }
   const voters = Math.min(nodes, random.pick([1, 2, 3, 3, 3, 4, 5, 5, 7]));
-  // Without both of them removed servers disturb for ever, and no peace brings a leader that lasts.
+  // Without pre-vote or the quorum check, removed servers disrupt the cluster forever, so one of the two is always on.
   const preVote = random.chance(0.85);
-  // Drawn apart, so that what else a seed draws stays as it was.
+  // A separate stream keeps these draws from changing the other values of a seed.
   const queues = random.stream("queues");
   return {
     voters,
@@ -64,7 +64,7 @@ export function drawProfile(random: SeededRandom, nodes: number): SimulationProf
     clients,
     thinkMsMean,
     queryRate: random.pick([0.1, 0.5, 0.8]),
-    weather: trouble === "churn" ? { ...weather, tailRate: 0.3, tailMsMax: 10_000 } : weather,
+    weather: scenario === "churn" ? { ...weather, tailRate: 0.3, tailMsMax: 10_000 } : weather,
     diskLatencyMsMean: random.pick([0.1, 1, 5, 20]),
     options: {
       tickMs: 100,
@@ -87,15 +87,15 @@ export function drawProfile(random: SeededRandom, nodes: number): SimulationProf
       maxPendingProposals: queues.pick([2, 1000]),
       maxPendingBytes: queues.pick([50, 1 << 20]),
       maxInboxMessages: queues.pick([10, 1000]),
-      snapshotEveryEntries: trouble === "short logs" ? 1 : random.pick([0, 1, 3, 5, 20, 100]),
-      trailingEntries: trouble === "short logs" ? 0 : random.pick([0, 1, 5, 50]),
+      snapshotEveryEntries: scenario === "short logs" ? 1 : random.pick([0, 1, 3, 5, 20, 100]),
+      trailingEntries: scenario === "short logs" ? 0 : random.pick([0, 1, 5, 50]),
       hashEveryEntries: random.pick([0, 7]),
     },
-    faultGapMsMean: trouble === "churn" ? { replace: random.between(1000, 3000) } : faultGapMsMean,
+    faultGapMsMean: scenario === "churn" ? { replace: random.between(1000, 3000) } : faultGapMsMean,
   };
 }
 
-/** How often a kind of fault is there at all, where it is not every other run. */
+/** The probability that a run includes a kind of fault, for kinds where it is not 0.5. */
 const RATES: Readonly<Partial<Record<FaultKind, number>>> = { wipe: 0.15, replace: 0.2 };
 
 /** The election timeout of all runs, to measure recovery by. */

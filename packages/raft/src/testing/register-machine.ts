@@ -2,14 +2,14 @@ import type { Entry } from "../entry.ts";
 import type { FSM, FsmSnapshot } from "../fsm.ts";
 import type { SequentialModel } from "./linearizability.ts";
 
-/** A command: sets a register, or only if it holds what is expected. */
+/** A command that sets a register. With `expected`, it is a compare-and-set. */
 export interface RegisterCommand {
   readonly key: string;
   readonly value: string;
   readonly expected?: string | undefined;
 }
 
-/** Registers that commands in JSON set; the result is the value before, so that the order of commands shows. */
+/** A map of registers with JSON commands. Each command returns the previous value, which reveals the order of commands. */
 export class RegisterMachine implements FSM<string | null> {
   #values = new Map<string, string>();
 
@@ -51,7 +51,7 @@ export type RegisterInput =
   | { readonly kind: "read" }
   | { readonly kind: "write"; readonly value: string; readonly expected?: string | undefined };
 
-/** One register: a read gives its value, a write the value before. */
+/** The model of one register. A read returns its value, and a write returns the previous value. */
 export const registerModel: SequentialModel<string | null, RegisterInput, string | null> = {
   initial: null,
   apply: (state, input) => {

@@ -1,8 +1,8 @@
 import type { Random } from "../random.ts";
 
 /**
- * A generator that gives the same numbers for the same seed (sfc32). One seed gives any number of independent
- * streams, so that another draw for one concern does not shift the draws of all others.
+ * A seeded pseudo-random generator (sfc32). One seed yields any number of independent streams, so that an extra draw in one
+ * component does not change the draws of the others.
  */
 export class SeededRandom implements Random {
   readonly #seed: number;
@@ -32,7 +32,7 @@ export class SeededRandom implements Random {
     }
   }
 
-  /** Another generator, of the same seed and independent of this one. */
+  /** Returns an independent generator, derived from the same seed and `name`. */
   stream(name: string): SeededRandom {
     return new SeededRandom(this.#seed, `${this.#path}/${name}`);
   }
@@ -52,7 +52,7 @@ export class SeededRandom implements Random {
     return Math.floor(this.next() * count);
   }
 
-  /** A number from `min` up to and without `max`. */
+  /** Returns a number in [min, max). */
   between(min: number, max: number): number {
     return min + this.next() * (max - min);
   }
@@ -62,7 +62,7 @@ export class SeededRandom implements Random {
     return this.next() < probability;
   }
 
-  /** One of the items, of which there is at least one. */
+  /** Returns a random item of a non-empty list. */
   pick<Item>(items: readonly Item[]): Item {
     return items[this.below(items.length)]!;
   }
@@ -77,7 +77,7 @@ export class SeededRandom implements Random {
     return shuffled;
   }
 
-  /** An exponentially distributed number: the time until the next of events that come by chance. */
+  /** Returns an exponentially distributed number, such as the time until the next event of a Poisson process. */
   exponential(mean: number): number {
     return -mean * Math.log(1 - this.next());
   }

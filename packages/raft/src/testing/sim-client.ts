@@ -8,7 +8,7 @@ import type { SimHost } from "./sim-host.ts";
 import type { VirtualLoop } from "./virtual-loop.ts";
 import type { SimulationWorkload, WorkloadCall, WorkloadQuery } from "./workload.ts";
 
-/** What a {@link SimClient} works with. */
+/** The dependencies of a {@link SimClient}. */
 export interface SimClientDeps {
   readonly loop: VirtualLoop;
   readonly random: SeededRandom;
@@ -19,7 +19,7 @@ export interface SimClientDeps {
   readonly queryRate: number;
 }
 
-/** What a client waits for. */
+/** The operation that a client has in progress. */
 type Call =
   | {
       readonly kind: "command";
@@ -30,17 +30,17 @@ type Call =
   | { readonly kind: "query"; readonly query: WorkloadQuery<FSM>; readonly calledAt: number };
 
 /**
- * A client that does one thing after another, on any node, and repeats each until it knows what came of it: commands
- * in a session, so that repeating is safe.
+ * A client that runs one operation at a time on random nodes, and retries each until it knows the outcome. Commands use a
+ * session, so that retries are safe.
  */
 export class SimClient {
-  /** What it called and was told, in order. */
+  /** The completed calls with their results, in order. */
   readonly calls: WorkloadCall[] = [];
   readonly #deps: SimClientDeps;
   readonly #session: ClientSession;
   #serial = 0;
   #call: Call | undefined;
-  /** Counts attempts; an answer to an older one comes too late. */
+  /** The current attempt number. Responses to earlier attempts are ignored. */
   #attempt = 0;
   #stopped = false;
 
@@ -59,7 +59,7 @@ export class SimClient {
     this.#think();
   }
 
-  /** Begins nothing new, but goes on until it knows what came of what it does. */
+  /** Stops starting new operations. The current one is still retried until its outcome is known. */
   finish(): void {
     this.#stopped = true;
   }
@@ -160,7 +160,7 @@ export class SimClient {
     if (result.kind === "applied") {
       const { calledAt, input } = call;
       const output = result.result;
-      // The books know where it took effect only at the end of this step.
+      // The referee learns the request's index only at the end of this step.
       referee.later(() => {
         const revision = referee.machines.indexOf(request);
         this.calls.push({ kind: "command", input, output, calledAt, returnedAt, revision });

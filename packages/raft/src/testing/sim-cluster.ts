@@ -5,7 +5,7 @@ import type { CommitHistory } from "./referee/commit-history.ts";
 import type { SeededRandom } from "./seeded-random.ts";
 import type { SimHost } from "./sim-host.ts";
 
-/** The machines of a simulation, and what can be said of them together. */
+/** The hosts of a simulation, with queries about the cluster as a whole. */
 export class SimCluster {
   readonly hosts: readonly SimHost[];
   readonly #byId: ReadonlyMap<NodeId, SimHost>;
@@ -23,14 +23,13 @@ export class SimCluster {
   }
 
   /**
-   * The machine that a fault is for. Where there is none, because there is no leader or a fault written by hand names
-   * an unknown one, the first.
+   * Returns the host that a fault targets. It falls back to the first host if there is no leader or the id is unknown.
    */
   target(id: NodeId): SimHost {
     return (id === LEADER ? this.leader() : this.#byId.get(id)) ?? this.hosts[0]!;
   }
 
-  /** Who leads the latest term, if anybody does. */
+  /** Returns the leader with the highest term, if any. */
   leader(): SimHost | undefined {
     let best: { host: SimHost; term: number } | undefined;
     for (const host of this.hosts) {
@@ -42,25 +41,25 @@ export class SimCluster {
     return best?.host;
   }
 
-  /** The members whose disks are sound. */
+  /** The committed members whose disks have not been wiped. */
   get members(): SimHost[] {
     const { conf } = this.#commits;
     return this.hosts.filter(({ id, wiped }) => conf !== undefined && isMember(conf, id) && !wiped);
   }
 
-  /** Whether every other machine that was ever used has met this one, in its present incarnation. */
+  /** Returns whether every other host that was ever started has recorded this host's current incarnation. */
   isMet(host: SimHost): boolean {
     return this.hosts.every(
       (other) => other === host || !other.used || other.met(host.id) === host.incarnation,
     );
   }
 
-  /** Whether the nodes that run on sound disks are a quorum, in every membership that one of them follows. */
+  /** Returns whether the running nodes with intact disks form a quorum of every membership in use. */
   hasQuorum(): boolean {
     return this.#isQuorum(this.hosts.filter(({ node, wiped }) => node !== undefined && !wiped));
   }
 
-  /** Whether the others could elect a leader if a machine lost its disk; those that join cannot yet. */
+  /** Returns whether the others could elect a leader if this host lost its disk. Joining nodes do not count. */
   canLose(lost: SimHost): boolean {
     return this.#isQuorum(
       this.hosts.filter((host) => host.used && !host.wiped && !host.joining && host !== lost),
@@ -68,8 +67,8 @@ export class SimCluster {
   }
 
   /**
-   * As many machines as can stay away, by chance: those that are left, and whose disks are sound, are a quorum in every
-   * membership that one of them follows.
+   * Picks as many random hosts as can be down together: the remaining hosts with intact disks must form a quorum of every
+   * membership that one of them uses.
    */
   minority(random: SeededRandom): ReadonlySet<SimHost> {
     let left = random.shuffle(this.hosts.filter(({ used, wiped }) => used && !wiped));
@@ -97,8 +96,8 @@ export class SimCluster {
     );
   }
 
-  /** A node that was removed after its disk was lost may come back as another. */
-  forgiveWiped(): void {
+  /** Clears the `wiped` flag of hosts that have been removed, since they may now rejoin with a new incarnation. */
+  clearRemovedWipes(): void {
     const { conf } = this.#commits;
     for (const host of this.hosts) {
       if (host.wiped && conf !== undefined && !isMember(conf, host.id)) {

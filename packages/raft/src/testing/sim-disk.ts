@@ -14,11 +14,11 @@ import type { SimProcess, VirtualLoop } from "./virtual-loop.ts";
  */
 export type SimDiskState = "fine" | "slow" | "full" | "failing" | "hung";
 
-/** One write that is durable as a whole or not at all, as far as the reader can tell. */
+/** A write that appears atomic to a reader, because a torn one fails its checksum. */
 export interface SimWrite {
-  /** The bytes as they would be on the disk; asked for only when they do not get there whole. */
+  /** Returns the bytes as they would be on disk. It is called only when the write fails or is interrupted. */
   readonly encode: () => Uint8Array;
-  /** Makes it durable. */
+  /** Applies the write to the durable state. */
   readonly sync: () => void;
 }
 
@@ -29,10 +29,10 @@ interface Pending {
 }
 
 /**
- * A disk that keeps what was synced and nothing else. When the power fails during a write, a random part of it is
- * found afterwards, perhaps with zeroes or a wrong bit in it, perhaps whole.
+ * A simulated disk that keeps only synced data. A power failure during a write leaves it complete, absent, truncated,
+ * partly zeroed or with a flipped bit.
  *
- * At most one write is under way to each file.
+ * Each file may have at most one write in progress.
  */
 export class SimDisk {
   readonly #loop: VirtualLoop;
@@ -50,7 +50,7 @@ export class SimDisk {
     this.#random = random;
   }
 
-  /** Gives the disk to a process; a crash ended the one before. */
+  /** Attaches the disk to a new process, after the previous one has crashed. */
   attach(user: SimProcess): void {
     this.#user = user;
   }
@@ -88,7 +88,7 @@ export class SimDisk {
     });
   }
 
-  /** Reads something; what counts is when the read ends. */
+  /** Runs `look` after the read latency, so the result reflects the state at the end of the read. */
   read<Value>(look: () => Value): Promise<Value> {
     const user = this.#user;
     return new Promise((resolve, reject) => {
@@ -107,7 +107,7 @@ export class SimDisk {
     });
   }
 
-  /** Cuts the power: writes under way end where they are. */
+  /** Simulates a power failure, which interrupts all writes in progress. */
   crash(): void {
     for (const [file, pending] of this.#pending) {
       pending.done = true;
@@ -117,9 +117,7 @@ export class SimDisk {
   }
 
   /**
-   * Repairs it. Writes under way take no longer from here than others do.
-   *
-   * @param latencyMsMean - see `latencyMsMean`
+   * Repairs the disk and sets its mean latency. Writes in progress then finish with normal latency.
    */
   heal(latencyMsMean: number): void {
     this.state = "fine";
@@ -129,14 +127,14 @@ export class SimDisk {
     }
   }
 
-  /** Takes what a write that was cut short left in a file; undefined when there was none. */
+  /** Removes and returns the bytes that an interrupted write left in a file, if any. */
   takeTail(file: string): Uint8Array | undefined {
     const tail = this.#tails.get(file);
     this.#tails.delete(file);
     return tail;
   }
 
-  /** Forgets everything, as a new disk. */
+  /** Discards all interrupted writes, as if the disk were replaced. */
   wipe(): void {
     this.crash();
     this.#tails.clear();
@@ -173,7 +171,7 @@ export class SimDisk {
   }
 }
 
-/** A record as it is on a disk: length, checksum, bytes. */
+/** Encodes a record for the disk: length, checksum, payload. */
 export function frame(payload: Uint8Array): Uint8Array {
   const framed = new Uint8Array(HEADER_BYTES + payload.byteLength);
   const view = new DataView(framed.buffer);
@@ -183,7 +181,7 @@ export function frame(payload: Uint8Array): Uint8Array {
   return framed;
 }
 
-/** The bytes of a record; undefined when it is not whole. */
+/** Returns the payload of a record, or undefined if it is truncated or corrupt. */
 export function unframe(framed: Uint8Array): Uint8Array | undefined {
   if (framed.byteLength < HEADER_BYTES) {
     return undefined;

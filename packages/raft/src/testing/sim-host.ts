@@ -16,20 +16,20 @@ import { type SimSnapshotFile, SimSnapshotStore } from "./sim-snapshot-store.ts"
 import { type SimStableFile, SimStableStore } from "./sim-stable-store.ts";
 import { SimProcess, type VirtualLoop } from "./virtual-loop.ts";
 
-/** What a {@link SimHost} is part of. */
+/** The dependencies of a {@link SimHost}. */
 export interface SimHostDeps {
   readonly loop: VirtualLoop;
   readonly network: SimNetwork;
   readonly referee: Referee;
   readonly random: SeededRandom;
-  /** Makes the machine of a workload, and the one around it that the node drives. */
+  /** Creates the workload's state machine, and the session wrapper around it that the node drives. */
   readonly createFsm: () => { machine: FSM; fsm: FSM<SessionResult<unknown>> };
-  /** The request that took effect by a command, if it did. */
+  /** Returns the client request that a command executed, if it took effect. */
   readonly requestOf: (data: Uint8Array, result: unknown) => string | undefined;
   readonly config: Omit<RaftNodeConfig, "id">;
 }
 
-/** A machine with a disk, on which a node runs now and then. */
+/** A simulated machine with a disk. Its node can be started, crashed and restarted. */
 export class SimHost {
   readonly id: NodeId;
   readonly disk: SimDisk;
@@ -38,7 +38,7 @@ export class SimHost {
   #stable: SimStableFile = { state: undefined };
   #snapshots: SimSnapshotFile[] = [];
   #boots = 0;
-  /** Counts its disks. */
+  /** The disk generation, which increases with each wipe. */
   #life = 0;
   #process: SimProcess | undefined;
   #node: RaftNode<SessionResult<unknown>> | undefined;
@@ -55,7 +55,7 @@ export class SimHost {
     this.disk = new SimDisk(deps.loop, deps.random.stream(`disk/${id}`));
   }
 
-  /** Whether a process runs, if only a stopped one. */
+  /** Whether a process exists, even a paused one. */
   get up(): boolean {
     return this.#process !== undefined && this.#process.state !== "dead";
   }
@@ -74,17 +74,17 @@ export class SimHost {
     return this.up && this.#node?.state === "running" ? this.#node : undefined;
   }
 
-  /** Names its disk, once a node wrote its identity to it. */
+  /** The incarnation on its disk, once a node has stored its identity there. */
   get incarnation(): number | undefined {
     return this.#stable.state?.identity.incarnation;
   }
 
-  /** Whether its disk says that it joins. */
+  /** Whether the durable hard state has the `joining` flag. */
   get joining(): boolean {
     return this.#image.hardState?.joining === true;
   }
 
-  /** The membership that its node follows, or would if it started now; undefined when it knows of none. */
+  /** The membership that its node uses, or would use if it started now. Undefined if it has none. */
   get conf(): ConfState | undefined {
     const entry = this.#image.entries.findLast(({ type }) => type === "config");
     return (
@@ -93,17 +93,17 @@ export class SimHost {
     );
   }
 
-  /** The incarnation in which its node met another; undefined when it does not remember any. */
+  /** Returns the incarnation that this node has recorded for a peer, if any. */
   met(id: NodeId): number | undefined {
     return this.#stable.state?.peers[id]?.incarnation;
   }
 
-  /** The last command that its state machine applied, and what the machine then was. */
+  /** The index of the last applied command, the history hash, and the state machine. */
   get state(): { revision: number; chain: string; machine: FSM } {
     return { revision: this.#fsm!.index, chain: this.#fsm!.chain, machine: this.#machine! };
   }
 
-  /** Starts a process over what the disk has. */
+  /** Starts a process from the contents of the disk. */
   boot(): void {
     if (this.up) {
       return;
@@ -146,7 +146,7 @@ export class SimHost {
     });
   }
 
-  /** Cuts the power. */
+  /** Simulates a power failure. */
   crash(): void {
     if (!this.up) {
       return;
@@ -156,7 +156,7 @@ export class SimHost {
     this.disk.crash();
   }
 
-  /** Loses the disk; the machine must be down. */
+  /** Replaces the disk with an empty one. The host must be down. */
   wipe(): void {
     this.disk.wipe();
     this.#deps.network.forget(this.id);
@@ -176,7 +176,7 @@ export class SimHost {
     }
   }
 
-  /** Runs something in the node's process, if it is still there when its turn comes. */
+  /** Schedules work in the node's process. It is skipped if the node has stopped by then. */
   call(work: (node: RaftNode<SessionResult<unknown>>) => void): void {
     const { node } = this;
     if (node !== undefined) {
@@ -210,7 +210,7 @@ export class SimHost {
     });
   }
 
-  /** What a disk does to a node is repaired by a restart, as a supervisor would do it; anything else is a bug. */
+  /** Restarts a node after a disk error, as a supervisor would. Any other failure is reported as a violation. */
   #failed(process: SimProcess, error: RaftError): void {
     const { loop, random, referee } = this.#deps;
     if (process !== this.#process || process.state === "dead") {

@@ -12,8 +12,8 @@ export class SimLogStore implements LogStore {
   #failed = false;
 
   /**
-   * @param image - what is durable; outlives the store
-   * @param onAppend - told of each batch when it is given, before it is durable
+   * @param image - the durable state, which outlives the store
+   * @param onAppend - called with each batch when its append starts
    */
   constructor(disk: SimDisk, image: LogImage, onAppend: (batch: LogBatch) => void = () => {}) {
     this.#disk = disk;
@@ -37,7 +37,7 @@ export class SimLogStore implements LogStore {
     return await this.#disk.read(() => this.#image.state());
   }
 
-  /** Reads a batch that was being written when the machine stopped; undefined when it is not whole. */
+  /** Decodes a batch that was being written at a crash. Returns undefined if it is incomplete or corrupt. */
   recover(tail: Uint8Array): LogBatch | undefined {
     const payload = unframe(tail);
     return payload === undefined ? undefined : decodeBatch(payload);

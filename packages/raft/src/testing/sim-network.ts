@@ -6,22 +6,22 @@ import type { Transport, TransportHandler } from "../transport.ts";
 import type { SeededRandom } from "./seeded-random.ts";
 import type { SimProcess, VirtualLoop } from "./virtual-loop.ts";
 
-/** What a network does to what is sent. */
+/** The loss, duplication and delay of a simulated network. */
 export interface NetworkWeather {
   /** Probability that a send is lost. */
   readonly lossRate: number;
-  /** Probability that it comes twice. */
+  /** Probability that a send is duplicated. */
   readonly duplicateRate: number;
   /** Mean delay; delays are independent, so sends overtake each other. */
   readonly delayMsMean: number;
   /** Probability that a delay is drawn from the tail instead, up to `tailMsMax`. */
   readonly tailRate: number;
   readonly tailMsMax: number;
-  /** Probability that a snapshot breaks off on its way. */
+  /** Probability that a snapshot transfer is interrupted. */
   readonly cutRate: number;
 }
 
-/** A network that does what it should. */
+/** A fast network without faults. */
 export const calmWeather: NetworkWeather = Object.freeze({
   lossRate: 0,
   duplicateRate: 0,
@@ -31,7 +31,7 @@ export const calmWeather: NetworkWeather = Object.freeze({
   cutRate: 0,
 });
 
-/** What a {@link SimNetwork} tells of the traffic on it. */
+/** Observes the traffic of a {@link SimNetwork}. */
 export interface NetworkObserver {
   sent(from: NodeId, messages: readonly Message[]): void;
   delivered(from: NodeId, to: NodeId, messages: readonly Message[]): void;
@@ -43,21 +43,21 @@ interface Endpoint {
 }
 
 /**
- * A network between simulated processes that loses, delays, doubles and reorders, and whose links can be blocked and
- * clogged one direction at a time. Bounded: beyond a number of sends under way it loses them.
+ * A network between simulated processes that drops, delays, duplicates and reorders messages. Each direction of a link can
+ * be blocked (messages are dropped) or clogged (they are held back). Sends above a limit in flight are dropped.
  */
 export class SimNetwork {
   readonly #loop: VirtualLoop;
   readonly #random: SeededRandom;
   readonly #observer: NetworkObserver;
   readonly #endpoints = new Map<NodeId, Endpoint>();
-  /** The disk that each node uses, by its incarnation. */
+  /** The current incarnation of each node. */
   readonly #disks = new Map<NodeId, number>();
-  /** How to find the process of a node when something arrives. */
+  /** For each node, a function that finds its current process when a message arrives. */
   readonly #receivers = new Map<NodeId, () => SimProcess | undefined>();
-  /** How often each link is blocked; partitions overlap. */
+  /** The number of active blocks on each link, since partitions can overlap. */
   readonly #blocked = new Map<string, number>();
-  /** What waits at links that are clogged. */
+  /** The deliveries that are held back on each clogged link. */
   readonly #clogged = new Map<string, (() => void)[]>();
   #underWay = 0;
   weather: NetworkWeather;
@@ -87,17 +87,17 @@ export class SimNetwork {
     };
   }
 
-  /** Ends a node's connections, as its process died. */
+  /** Closes a node's connections because its process died. */
   disconnect(id: NodeId): void {
     this.#endpoints.delete(id);
   }
 
-  /** Ends a node's connections, as it or its disk is lost: nothing that it sent arrives any more. */
+  /** Drops all messages that a node has in flight, because it or its disk is lost. */
   forget(id: NodeId): void {
     this.#disks.delete(id);
   }
 
-  /** Loses everything from one node to another, until it is unblocked as often as it was blocked. */
+  /** Drops everything from one node to another, until each `block` is matched by an `unblock`. */
   block(from: NodeId, to: NodeId): void {
     const link = linkName(from, to);
     this.#blocked.set(link, (this.#blocked.get(link) ?? 0) + 1);
@@ -249,7 +249,7 @@ export class SimNetwork {
     await receiver.handler.receiveSnapshot(from, message, cut(chunks, cutAt));
   }
 
-  /** Lets something arrive, in the receiver's turn. */
+  /** Schedules `arrive` in the receiver's process after a network delay, or holds it back if the link is clogged. */
   #travel(from: NodeId, to: NodeId, arrive: () => void): void {
     const waiting = this.#clogged.size > 0 ? this.#clogged.get(linkName(from, to)) : undefined;
     if (waiting === undefined) {
@@ -280,7 +280,7 @@ export class SimNetwork {
     return this.#blocked.size > 0 && this.#blocked.has(linkName(from, to));
   }
 
-  /** Whether a node's disk was lost since. */
+  /** Returns whether the sender's disk has been lost since it sent the message. */
   #isReplaced({ incarnation, nodeId }: Identity): boolean {
     return this.#disks.get(nodeId) !== incarnation;
   }

@@ -11,13 +11,13 @@ export interface SimSnapshotFile {
   readonly bytes: Uint8Array;
 }
 
-/** A {@link SnapshotStore} on a {@link SimDisk}: written beside, then renamed. */
+/** A {@link SnapshotStore} on a {@link SimDisk}. A snapshot appears atomically, like a temporary file that is renamed. */
 export class SimSnapshotStore implements SnapshotStore {
   readonly #disk: SimDisk;
   readonly #files: SimSnapshotFile[];
   #sinks = 0;
 
-  /** @param files - what is durable, ascending by index and term; outlives the store */
+  /** @param files - the durable snapshots, sorted by index and term; they outlive the store */
   constructor(disk: SimDisk, files: SimSnapshotFile[]) {
     this.#disk = disk;
     this.#files = files;
@@ -103,6 +103,6 @@ function fileName(sink: number): string {
   return `snapshot-${sink}`;
 }
 
-/** One that is taken and one that is received may be written at once. */
+/** Number of temporary files. A local snapshot and a received one may be written at the same time. */
 const MAX_SINKS = 4;
 const CHUNK_BYTES = 256;

@@ -1,12 +1,12 @@
 import type { StableState, StableStore } from "../stable-store.ts";
 import { frame, type SimDisk, unframe } from "./sim-disk.ts";
 
-/** What of a {@link SimStableStore} outlives its process. */
+/** The durable state of a {@link SimStableStore}, which outlives its process. */
 export interface SimStableFile {
   state: StableState | undefined;
 }
 
-/** A {@link StableStore} on a {@link SimDisk}: a new file takes the place of the old one. */
+/** A {@link StableStore} on a {@link SimDisk}. Each save replaces the file atomically. */
 export class SimStableStore implements StableStore {
   readonly #disk: SimDisk;
   readonly #file: SimStableFile;

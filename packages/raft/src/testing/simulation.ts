@@ -62,13 +62,13 @@ export interface SimulationResult {
 /** Counters of a run. */
 export interface SimulationCounts {
   faults: number;
-  /** Without elections during recovery. */
+  /** Number of terms with a leader, excluding those during recovery. */
   elections: number;
   committed: number;
   commands: number;
   queries: number;
   messages: number;
-  /** Whether recovery was required: not when lost disks left no quorum. */
+  /** 1 if the cluster was required to recover, or 0 if lost disks left no quorum. */
   recoveries: number;
 }
 
@@ -254,7 +254,7 @@ class Simulation {
     }
     if (this.#conf !== this.#referee.commits.conf) {
       this.#conf = this.#referee.commits.conf;
-      this.#cluster.forgiveWiped();
+      this.#cluster.clearRemovedWipes();
     }
   }
 
@@ -280,8 +280,8 @@ class Simulation {
   // ── Recovery ──────────────────────────────────────────────────────────────────────────────────────────────────
 
   /**
-   * Undoes all faults and requires that the cluster recovers: first without a minority, which is lost for good as far as the
-   * others know, and then with everybody.
+   * Undoes all faults and requires the cluster to recover: first with a minority of the nodes down, and then with all
+   * nodes.
    */
   async #recover(): Promise<void> {
     this.#injector.stop();
@@ -291,14 +291,14 @@ class Simulation {
     this.#network.heal();
     for (const host of away) {
       host.crash();
-      // Else what it sent before would keep the others from standing for as long as the slowest message takes.
+      // Otherwise its in-flight messages would keep the others from campaigning until the slowest one has arrived.
       this.#network.forget(host.id);
     }
     for (const client of this.#clients) {
       client.finish();
     }
     await this.#start(this.#cluster.hosts.filter((host) => !away.has(host)));
-    // A message that was under way may bring a membership of which they are no quorum.
+    // A message that was still in flight may deliver a membership in which the running nodes are not a quorum.
     await this.#awaitLeader(() => !this.#cluster.hasQuorum());
     this.#options.log?.(`${this.#now} peace`);
     await this.#start(this.#cluster.hosts);
@@ -319,7 +319,7 @@ class Simulation {
     hold(wrong === undefined, "reads are linearizable", () => wrong ?? "");
   }
 
-  /** Repairs machines and has them run. */
+  /** Repairs the hosts and starts their nodes. */
   async #start(hosts: readonly SimHost[]): Promise<void> {
     for (const host of hosts) {
       host.disk.heal(1);
@@ -330,7 +330,7 @@ class Simulation {
         host.boot();
       }
     }
-    // Who is down only now, by what its disk did before, comes back; and then it shows what memberships there are.
+    // Wait for nodes that fail only now, from an earlier disk fault, to restart. Only then are all memberships visible.
     await this.#runFor(ELECTION_TIMEOUT_MS);
     await this.#await(10, "all nodes to run", () =>
       hosts.every(({ node, used }) => node !== undefined || !used),
@@ -339,7 +339,7 @@ class Simulation {
 
   async #awaitLeader(isExcused: () => boolean = () => false): Promise<void> {
     const { preVote = raftNodeDefaults.preVote } = this.#profile.options;
-    const timeouts = preVote ? 10 : RIVALRY_TIMEOUTS;
+    const timeouts = preVote ? 10 : TIMEOUTS_WITHOUT_PRE_VOTE;
     await this.#await(timeouts, "a leader that a quorum follows", () => this.#hasLeader() || isExcused());
   }
 
@@ -369,7 +369,7 @@ class Simulation {
     );
   }
 
-  /** Proposes something until it is applied, to each leader that there is. */
+  /** Returns a function to poll, which proposes a command to the current leader and returns true once it is applied. */
   #proposal(): () => boolean {
     const random = new SeededRandom(this.#seed, "/last");
     const input = this.#workload.command(random);
@@ -380,7 +380,7 @@ class Simulation {
     return () => {
       const leader = this.#cluster.leader();
       const process = leader?.process;
-      // One that died since owes no answer.
+      // A leader that has died will never respond, so each new leader process is asked again.
       if (!done && leader !== undefined && asked !== process) {
         asked = process;
         leader.call((node) => {
@@ -439,7 +439,7 @@ class Simulation {
   }
 }
 
-/** The request that took effect by a command in a session, if it did. */
+/** Returns the name of the client request that a session command executed, unless it was rejected or a duplicate. */
 function requestOf(data: Uint8Array, result: unknown): string | undefined {
   const { kind, repeated } = result as { kind: string; repeated?: boolean };
   if (kind !== "applied" || repeated === true) {
@@ -470,14 +470,14 @@ function describe(message: { readonly type: string; readonly term: number }): st
 }
 
 /**
- * How many election timeouts an election may take where there are no pre-votes. A server that cannot be elected, because
- * a change of membership has not reached it, then goes on to raise the term; and while it does not know of the one that
- * could win, it votes for itself each time before that one asks in the same term (thesis §4.2.3). That is a draw each
- * time: of two such servers one wins within 10 timeouts in four cases of five, within 100 in all but one of 20,000, and
- * few runs have two. A cluster that is stuck needs for ever.
+ * How many election timeouts an election may take without pre-votes. A server that cannot be elected, because a membership
+ * change has not reached it, keeps raising the term. While it does not know the server that could win, it may vote for
+ * itself in each term before that one asks (thesis §4.2.3). Each round is a matter of chance. With two such servers, an
+ * election succeeds within 10 timeouts in 4 of 5 cases, and within 100 in all but 1 of 20,000. Few runs have two. A cluster
+ * that is really stuck exceeds any limit.
  */
-const RIVALRY_TIMEOUTS = 100;
-/** How often everything is looked at again. */
+const TIMEOUTS_WITHOUT_PRE_VOTE = 100;
+/** Steps between two full checks of all logs. */
 const SWEEP_STEPS = 64;
-/** No run gets further in time than this, per step. */
+/** Upper bound on the virtual time per step, which sets how far ahead faults are drawn. */
 const MAX_STEP_MS = 10;

@@ -1,11 +1,11 @@
 import type { Clock, Timer } from "../node/clock.ts";
 
-/** Something that will happen. */
+/** A scheduled callback. */
 class Event implements Timer {
   at: number;
   order: number;
   readonly run: () => void;
-  /** Whose code runs: it does not while that process is stopped, and never when it is dead. */
+  /** The process that runs the callback. The event waits while that process is paused, and is dropped if it is dead. */
   readonly owner: Owner;
   cancelled = false;
 
@@ -24,8 +24,8 @@ class Event implements Timer {
 type Owner = SimProcess | (() => SimProcess | undefined) | undefined;
 
 /**
- * An event loop in virtual time, shared by all processes of a simulation: what is due next happens next, of things
- * due at once that which was scheduled first. Time passes only between events.
+ * An event loop in virtual time, shared by all processes of a simulation. Events run in order of due time, and ties run in
+ * the order in which they were scheduled. Time advances only between events.
  */
 export class VirtualLoop {
   #heap: Event[] = [];
@@ -37,13 +37,14 @@ export class VirtualLoop {
     return this.#now;
   }
 
-  /** Events that are waiting. */
+  /** Number of scheduled events. */
   get size(): number {
     return this.#heap.length;
   }
 
   /**
-   * @param owner - the process whose code runs, or how to find it when it is due; without one nothing can stop it
+   * @param owner - the process that runs the callback, or a function that finds it when the event is due. An event without
+   *   an owner always runs.
    */
   schedule(delayMs: number, run: () => void, owner?: Owner): Timer {
     const event = new Event(this.#now + Math.max(0, delayMs), this.#order++, run, owner);
@@ -52,11 +53,11 @@ export class VirtualLoop {
   }
 
   /**
-   * Lets things happen one after the other, each with all that settles by it without time passing.
+   * Runs events one at a time, and drains the microtask queue after each.
    *
    * @param until - the time to stop at
-   * @param after - told after each thing whose code ran, `null` when it was of no process; false to stop
-   * @returns whether `after` stopped it; else nothing more was due until then
+   * @param after - called after each event with its process, or `null` if it had none; return false to stop
+   * @returns true if `after` stopped the loop, and false if no more events were due by `until`
    */
   async run(until: number, after: (process: SimProcess | null) => boolean): Promise<boolean> {
     for (;;) {
@@ -71,7 +72,7 @@ export class VirtualLoop {
     }
   }
 
-  /** Lets the next thing happen; undefined when nothing is due. */
+  /** Runs the next event and returns its process, or null if it has none. Returns undefined when nothing is due. */
   #next(until: number): SimProcess | null | undefined {
     for (;;) {
       const event = this.#heap[0];
@@ -142,13 +143,13 @@ export class VirtualLoop {
 }
 
 /**
- * A process of a simulation, as far as time goes: its clock may be wrong, it can be stopped and continued (SIGSTOP,
- * SIGCONT), and once it is dead nothing of it happens any more.
+ * The clock and timers of a simulated process. Its clock can be skewed, it can be paused and resumed (SIGSTOP, SIGCONT),
+ * and once it is killed none of its events run.
  */
 export class SimProcess implements Clock {
-  /** Of the machine. */
+  /** The id of the host. */
   readonly id: string;
-  /** Of this process on it. */
+  /** The host id plus the number of this process on that host. */
   readonly name: string;
   /** A number for {@link name}, to be added to a trace. */
   readonly fingerprint: number;
@@ -157,10 +158,10 @@ export class SimProcess implements Clock {
   #held: (() => void)[] = [];
   /** How far the clock is ahead. */
   offsetMs = 0;
-  /** How fast the clock goes; 1 is right. */
+  /** The speed of the clock; 1 means no drift. */
   rate = 1;
 
-  /** @param run - counts the processes of the machine */
+  /** @param run - the number of this process on its host */
   constructor(id: string, run: number, loop: VirtualLoop) {
     this.id = id;
     this.name = `${id}#${run}`;
@@ -188,14 +189,14 @@ export class SimProcess implements Clock {
     return this.#loop.schedule(0, callback, this);
   }
 
-  /** Stops it; what comes due meanwhile waits. */
+  /** Pauses the process. Events that become due meanwhile are held back. */
   pause(): void {
     if (this.#state === "running") {
       this.#state = "paused";
     }
   }
 
-  /** Continues it: what came due meanwhile happens now, in order. */
+  /** Resumes the process. Events that were held back run now, in order. */
   resume(): void {
     if (this.#state === "paused") {
       this.#state = "running";
@@ -210,7 +211,7 @@ export class SimProcess implements Clock {
     this.#held = [];
   }
 
-  /** Keeps something for {@link resume}. */
+  /** Defers `release` until {@link resume}. */
   hold(release: () => void): void {
     this.#held.push(release);
   }

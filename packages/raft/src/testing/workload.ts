@@ -95,7 +95,7 @@ function readOf(key: unknown): { key: string; input: RegisterInput } {
 }
 
 const KEYS = ["x", "y", "z"];
-/** Few enough for some conditions to match. */
+/** Number of distinct values. It is small enough for some compare-and-set operations to succeed. */
 const VALUES = 50;
 const encoder = new TextEncoder();
 const decoder = new TextDecoder();

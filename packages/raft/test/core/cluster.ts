@@ -59,15 +59,15 @@ export class TestNode {
   writing: LogBatch | undefined;
   /** Whether appends wait for {@link finishWrite}. */
   slowDisk: boolean = false;
-  /** Whether committed entries are left alone. */
+  /** Whether applying committed entries is paused. */
   slowFsm: boolean = false;
   applying: Ready["apply"];
   readStates: { requestId: number; index: number }[] = [];
   outcomes: Ready["outcomes"][number][] = [];
-  /** Every ready that was seen, for scripts. */
+  /** Called with every `Ready`, for the message scripts. */
   onReady: ((ready: Ready) => void) | undefined;
 
-  /** Commands by the index of the snapshot that holds them; those of a cluster are equal. */
+  /** The commands in the snapshot at each index. The nodes of a cluster share this map. */
   readonly #snapshots: Map<number, readonly string[]>;
 
   constructor(id: NodeId, options: Options, snapshots: Map<number, readonly string[]>) {
@@ -100,7 +100,7 @@ export class TestNode {
     return this.disk.entries.map(({ term }) => term);
   }
 
-  /** Does what the node wants until it wants nothing. */
+  /** Handles each `Ready` of the node until there is none. */
   process(send: (message: Message) => void): boolean {
     let worked = false;
     for (let ready = this.raw.ready(); ready !== undefined; ready = this.raw.ready()) {
@@ -255,7 +255,7 @@ export class Cluster {
     }
   }
 
-  /** Works and delivers until nothing is left to do. */
+  /** Processes and delivers messages until the cluster is idle. */
   settle(limit = 10_000): void {
     for (let round = 0; ; round++) {
       expect(round, "rounds until quiet").toBeLessThan(limit);
@@ -278,7 +278,7 @@ export class Cluster {
     }
   }
 
-  /** Has a node elected, after the lease of the leader before. */
+  /** Makes a node the leader, by a transfer if it follows a leader, and otherwise by an election. */
   elect(id: NodeId): TestNode {
     const node = this.get(id);
     const transfer = node.raw.status().leaderId;

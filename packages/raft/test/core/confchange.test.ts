@@ -18,7 +18,7 @@ const step: fc.Arbitrary<ConfChangeStep> = fc.record({
 });
 const steps = fc.uniqueArray(step, { maxLength: 5, selector: ({ id }) => id });
 
-/** What members a change should lead to: each step by itself, over plain sets. */
+/** A reference model that applies each step of a change to plain sets. */
 function naive(conf: ConfState, change: readonly ConfChangeStep[]): { voters: string[]; learners: string[] } {
   const roles = new Map<string, "voter" | "learner">();
   for (const id of conf.voters) {

@@ -186,7 +186,7 @@ describe("election", () => {
     raw.step({ type: "voteResponse", from: "b", to: "a", term: 8, granted: false });
     ticks(1);
     expect(raw.status()).toMatchObject({ role: "candidate", term: 9 });
-    // And so for a candidate that learns of a later term.
+    // The same holds for a candidate that learns of a later term.
     ticks(15);
     raw.step(requestVote("b", "a", 11, 0, 0));
     ticks(4);
@@ -396,7 +396,7 @@ it("RawNode does not start from a log that ends before its commit index, or whos
 describe("a node that joins, which may be an old voter whose disk was lost", () => {
   it("gives no vote, and so cannot help to forget what it acknowledged: B and the wiped X do not elect", () => {
     const cluster = new Cluster(["a", "b", "x"]);
-    // b never met the x that was.
+    // b never met x's previous incarnation.
     cluster.partition(["a", "x"]);
     const a = cluster.elect("a");
     cluster.propose("a", "acknowledged");
@@ -431,7 +431,7 @@ describe("a node that joins, which may be an old voter whose disk was lost", () 
     expect(cluster.leader!.status.conf).toMatchObject({ voters: ["a", "x"], votersOutgoing: [] });
   });
 
-  /** Removes voters, takes their disks, adds them again, and brings them the log up to entry `last` only. */
+  /** Removes voters, wipes their disks, adds them again, and replicates the log to them only up to entry `last`. */
   function replace(cluster: Cluster, leader: string, ids: readonly string[], last: number): void {
     cluster.change(leader, ...ids.map((id): ["remove", string] => ["remove", id]));
     cluster.settle();

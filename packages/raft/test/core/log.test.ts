@@ -23,7 +23,7 @@ const stepsOfLog = fc.array(
   { maxLength: 30 },
 );
 
-/** Runs steps on a plain list of terms by index, and on whatever else takes part. */
+/** Applies the steps to a reference list of terms, and through `apply` to the implementation under test. */
 function play(
   steps: readonly Step[],
   apply: (step: "push" | "truncate" | "compact" | "reset", index: number, term: number) => void,

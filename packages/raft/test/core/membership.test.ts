@@ -8,7 +8,7 @@ function conf(voters: string[], rest: Partial<ConfState> = {}): ConfState {
   return { voters, learners: [], votersOutgoing: [], learnersNext: [], ...rest };
 }
 
-/** Lets a leader know who answers, which is who a resigning leader may name. */
+/** Runs heartbeats, so that the leader knows which members are reachable and can pick a successor. */
 function warm(cluster: Cluster): void {
   cluster.tick(2);
 }
@@ -126,7 +126,7 @@ describe("a change of membership (§6)", () => {
     expect(["b", "c"]).toContain(cluster.leader?.id);
     expect(cluster.leader!.status.term).toBe(3);
     expect(cluster.leader!.status.conf).toEqual(conf(["b", "c"]));
-    // What remains needs both, and the old leader is none of them.
+    // A quorum now needs both remaining voters, and the old leader is not one of them.
     cluster.propose(cluster.leader!.id, "x");
     cluster.settle();
     expect(cluster.get("a").commands).toEqual([]);
@@ -148,8 +148,8 @@ describe("a change of membership (§6)", () => {
   it("that removes the leader, which restarts with its end on its own disk only, is finished by it", () => {
     const cluster = new Cluster(["a", "b"], { checkQuorum: false });
     cluster.elect("a");
-    // b has the joint membership, and a alone the end of it. b cannot win, as a's log is longer; a is no voter of
-    // its newest membership.
+    // b has the joint membership, and only a has the entry that ends it. b cannot win, because a's log is longer, and a is
+    // not a voter in its own newest membership.
     cluster.change("a", ["remove", "a"]);
     const joint = cluster.get("a").status.confIndex;
     cluster.passes = (message) =>
@@ -209,7 +209,7 @@ describe("a change of membership (§6)", () => {
     cluster.partition(["a", "c"]);
     cluster.change("a", ["addLearner", "c"]);
     cluster.settle();
-    // a and c commit it by the old majority, but a alone is none of the new one.
+    // a and c are a majority of the old voters, but a alone is not a majority of the new ones.
     expect(cluster.get("a").status).toMatchObject({ committed: 2, conf: { learnersNext: ["c"] } });
     cluster.heal();
     cluster.tick(2);
@@ -243,7 +243,7 @@ describe("a change of membership (§6)", () => {
     cluster.heal();
     cluster.change("a", ["remove", "c"]);
     cluster.settle();
-    // c comes back with nothing of what it acknowledged.
+    // c comes back having lost everything that it acknowledged.
     cluster.addNode("c");
     cluster.passes = ({ to }) => to !== "c";
     cluster.change("a", ["addVoter", "c"]);
@@ -290,7 +290,7 @@ it("a majority of the new membership elects though none of it knows that it is c
   cluster.change("a", ["addLearner", "d"], ["addLearner", "e"]);
   cluster.tick(3, ["a"]);
   cluster.change("a", ["addVoter", "d"], ["addVoter", "e"]);
-  // Every entry gets through, and no word of what is committed after the joint membership.
+  // All entries are delivered, but no commit index that covers the joint membership.
   const joint = cluster.get("a").status.confIndex;
   cluster.passes = (message) =>
     message.type !== "append" || message.commit < joint || message.entries.length > 0;
@@ -386,7 +386,7 @@ it("a change after which most voters may not have joined is refused: they could 
   const cluster = new Cluster(three);
   const a = cluster.elect("a");
   cluster.settle();
-  // c lost its disk, which was not detected: it runs, and joins.
+  // c lost its disk without anyone noticing, so it is running but still joining.
   cluster.nodes.delete("c");
   cluster.addNode("c");
   cluster.partition(["a", "b"]);

@@ -129,7 +129,7 @@ describe("replication", () => {
   ])("follower %s of Figure 7 takes on the leader's log (§5.3)", (_, terms) => {
     const cluster = new Cluster(["l", "m", "z"], { checkQuorum: false, preVote: false });
     const leaderTerms = [1, 1, 1, 4, 4, 5, 5, 6, 6, 6];
-    // The figure's first entry is ours, at index 1.
+    // The first entry in the paper's figure corresponds to the bootstrap entry at index 1.
     lead(cluster, leaderTerms.slice(1));
     give(cluster, "z", terms.slice(1));
     cluster.heal();
@@ -401,7 +401,7 @@ describe("flow control", () => {
     cluster.heal();
     cluster.tick(2);
     cluster.propose("a", "x".repeat(200));
-    // What a leader leaves uncommitted does not weigh on the next.
+    // One leader's uncommitted bytes do not count against the next leader's limit.
     cluster.partition(["b", "c"]);
     cluster.tick(60, ["b", "c"]);
     const next = cluster.leader!;

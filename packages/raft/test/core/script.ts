@@ -2,8 +2,8 @@ import type { ConfChangeStep, ConfState, Entry, LogPosition, Message, Ready } fr
 import { Cluster, type Options, type TestNode, text } from "./cluster.ts";
 
 /**
- * Plays a story: stanzas of commands, each with the output that they made. Returns the text with the output of now
- * in its place.
+ * Runs a script, which consists of blocks of commands, each followed by its expected output. Returns the script with the
+ * actual output filled in.
  *
  *     propose a x
  *     settle

@@ -5,7 +5,7 @@ import { play } from "./script.ts";
 const folder = new URL("../scripts/", import.meta.url);
 const stories = readdirSync(folder).filter((name) => name.endsWith(".txt"));
 
-// REWRITE=1 puts the output of now into the files, to be reviewed as a diff.
+// REWRITE=1 writes the actual output into the files, to be reviewed as a diff.
 it.each(stories)("the story %s goes as it is written", (name) => {
   const file = new URL(name, folder);
   const story = readFileSync(file, "utf8");

@@ -25,7 +25,7 @@ class Referee {
     }
   }
 
-  /** What a message vouches for is durable (R29). */
+  /** Checks that the state which a message acknowledges is durable (R29). */
   sawMessage(message: Message, { disk }: TestNode): void {
     const hardState = disk.hardState ?? { term: 0, votedFor: undefined, commit: 0 };
     if (message.type !== "preVote" && message.type !== "preVoteResponse") {
@@ -46,7 +46,7 @@ class Referee {
   }
 }
 
-/** One run of random events, then peace, in which the cluster must come together. */
+/** Runs random events, then stops the faults and requires the cluster to converge. */
 function run(seed: number, steps: number): string {
   const random = seeded(seed);
   const below = (n: number) => Math.floor(random.next() * n);
@@ -56,7 +56,7 @@ function run(seed: number, steps: number): string {
   const cluster = new Cluster(voters, {
     random,
     electionTicks: 4,
-    // Without both, removed servers disturb for ever, and peace would bring no leader that lasts.
+    // Without pre-vote or the quorum check, removed servers disrupt the cluster forever, so one of the two is always on.
     preVote: seed % 3 !== 0,
     checkQuorum: seed % 3 === 0 || seed % 5 !== 0,
     maxMessageBytes: 120,

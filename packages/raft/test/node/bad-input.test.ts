@@ -10,9 +10,9 @@ interface RunningCluster extends AsyncDisposable {
   readonly leader: RaftNode<number>;
   readonly follower: RaftNode<number>;
   readonly handler: TransportHandler;
-  /** What a follower of the cluster says it is. */
+  /** The identity of one of the followers. */
   readonly peer: Identity;
-  /** Codes that the leader told of. */
+  /** The error codes that the leader has reported. */
   readonly told: string[];
 }
 

@@ -16,7 +16,7 @@ function comparing(config: Partial<RaftNodeConfig> = {}, ids?: readonly string[]
   return trio;
 }
 
-/** Changes what a member's state machine holds, as a bug or a bad bit of memory does. */
+/** Corrupts a member's state machine, as a bug or a memory error would. */
 function corrupt(trio: Trio, id: string): void {
   trio.list(id)[0] = "never proposed";
 }
@@ -65,7 +65,7 @@ describe("a state machine that differs from a quorum", () => {
     const [strange] = trio.others(leader.id);
     const node = trio.get(strange!);
     const waiting: Promise<unknown>[] = [];
-    // No snapshot comes through, so the fence stays.
+    // Snapshot requests are dropped, so the member stays fenced.
     trio.network.passes = (_, __, { type }) => type !== "snapshotRequest";
     node.on("fenced", () => {
       const read = node.read(() => trio.list(strange!));
@@ -170,7 +170,8 @@ describe("a state machine that differs from a quorum", () => {
         const node = trio.get(id);
         switch (below(6)) {
           case 0:
-            // One at a time, so that a quorum stays right; and no leader, which might give its state to others first.
+            // Corrupt one member at a time, so that a quorum stays correct, and never the leader, which might send its
+            // state to others.
             if (
               trio.ids.every((each) => !isFenced(trio.get(each))) &&
               node.status().role === "follower" &&

@@ -8,7 +8,7 @@ async function wipe(trio: Trio, id: string): Promise<void> {
   trio.storages.delete(id);
 }
 
-/** Replaces the disk of c while b is away, and lets c lead, so that b can learn it from c alone. */
+/** Replaces c's disk while b is away, and makes c the leader, so that b can learn of the replacement only from c. */
 async function replaceUnseen(trio: Trio): Promise<void> {
   const leader = await trio.start();
   await trio.run(leader.propose(bytes("x")));
@@ -20,7 +20,7 @@ async function replaceUnseen(trio: Trio): Promise<void> {
   await trio.make("c", { bootstrap: undefined }).start();
   await trio.run(trio.get("a").addVoter("c"));
   await trio.clock.until(() => trio.list("c").length === 1);
-  // The first time c asks d for a vote they only meet.
+  // c's first vote request to d only makes d record c's identity.
   await trio.run(trio.get("a").transferLeadership("c")).catch(() => undefined);
   const next = await trio.elected();
   if (next.id !== "c") await trio.run(next.transferLeadership("c"));
@@ -39,13 +39,13 @@ describe("a disk that was lost under an id that members know", () => {
       trio.make(id).on("degraded", ({ error, peer }) => refused.push(`${error.code} ${peer}`));
       await trio.get(id).start();
     }
-    // It even says that it founds the cluster.
+    // The wiped node is even started with `bootstrap`.
     await trio.make("c").start();
     const next = await trio.elected();
     await trio.run(next.propose(bytes("y")));
     await trio.clock.advance(5000);
     expect(new Set(refused)).toEqual(new Set(["RAFT_WRONG_INCARNATION c"]));
-    // One of two is gone now: the third does not count instead.
+    // One of the two intact voters stops. The wiped third must not count in its place.
     const other = next.id === "a" ? "b" : "a";
     await trio.run(trio.get(other).stop());
     await trio.clock.advance(10_000);
@@ -79,7 +79,7 @@ describe("a disk that was lost under an id that members know", () => {
     const gate = new Promise<void>((resolve) => {
       release = resolve;
     });
-    /** Saves who this node is at once, and whom it met only when told to. */
+    /** Saves the node's own identity at once, but holds back records of peers until the gate opens. */
     class SlowStore extends MemoryStableStore {
       override async save(state: StableState): Promise<void> {
         if (Object.keys(state.peers).length > 0) await gate;

@@ -2,7 +2,7 @@ import { describe, expect, it } from "vitest";
 import type { Message, RaftNode, TransportHandler } from "../../src/index.ts";
 import { bytes, Trio } from "./trio.ts";
 
-/** A follower that restarts while an answer of the leader to its former self is under way. */
+/** Restarts a follower while the leader's response to a request from before the restart is in flight. */
 async function restarted(ask: (follower: RaftNode<number>) => Promise<unknown>, type: Message["type"]) {
   const trio = new Trio();
   const handlers = new Map<string, TransportHandler>();
@@ -44,7 +44,7 @@ describe("an answer to a request from before a restart", () => {
     );
     trio.network.passes = () => true;
     const proposal = follower.propose(bytes("new"));
-    // It asks the leader, and the answer to its former self comes first.
+    // It sends a new request, but the response to its request from before the restart arrives first.
     await Promise.resolve();
     deliver();
     const { result } = await trio.run(proposal);

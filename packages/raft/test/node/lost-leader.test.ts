@@ -2,7 +2,7 @@ import { describe, expect, it } from "vitest";
 import type { RaftNode } from "../../src/index.ts";
 import { bytes, Trio } from "./trio.ts";
 
-/** Waits for the next leader and two heartbeats: by then all that was asked of the one before must be settled. */
+/** Waits for the next leader and two heartbeats. By then, all requests to the previous leader must be settled. */
 async function replaced(trio: Trio): Promise<RaftNode<number>> {
   const leader = await trio.elected();
   await trio.clock.advance(200);

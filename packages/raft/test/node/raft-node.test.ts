@@ -246,7 +246,7 @@ describe("a node", () => {
     if (started) await start();
     trio.network.passes = (_, to, { type }) => !(added.includes(to) && type === "append");
     const steps = added.map((id) => ({ kind: "addVoter", id }) as const);
-    // It is decided, and continues without its caller.
+    // The joint membership is committed, and the change completes without its caller.
     const conf = await trio.run(leader.changeMembership(steps));
     expect(conf).toMatchObject({ voters: ["a", "b", "c", ...added], votersOutgoing: ["a", "b", "c"] });
     await trio.run(leader.stop());

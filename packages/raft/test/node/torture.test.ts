@@ -96,7 +96,7 @@ async function run(seed: number): Promise<void> {
   };
   const kill = async (id: string): Promise<void> => {
     const storage = trio.storages.get(id)!;
-    // What was durable at this moment; what is written later goes to the dead.
+    // The restarted node gets a copy of what is durable now. Later writes go to the killed node's stores.
     const survives = {
       ...storage,
       log: new MemoryLogStore(storage.log.image.clone()),

@@ -21,7 +21,7 @@ export function bytes(text: string): Uint8Array {
   return encoder.encode(text);
 }
 
-/** A list of commands; the result of each is its place. */
+/** A list of commands. Each command returns its position in the list. */
 export class ListMachine implements FSM<number> {
   list: string[] = [];
   /** Indexes of entries, to see that none is applied twice. */
@@ -51,7 +51,7 @@ export class ListMachine implements FSM<number> {
   }
 }
 
-/** What of a member outlives its process. */
+/** The stores of a member, which outlive its process. */
 export interface Storage {
   readonly log: MemoryLogStore;
   readonly stable: MemoryStableStore;
@@ -79,7 +79,7 @@ export class Trio {
     this.ids = ids;
   }
 
-  /** Makes a node, over what it stored before. */
+  /** Creates a node, reusing its storage if it ran before. */
   make(id: NodeId, config: Partial<RaftNodeConfig> = {}): RaftNode<number> {
     const storage = this.storages.get(id) ?? {
       log: new MemoryLogStore(),

@@ -9,13 +9,13 @@ import {
   type WorkloadCall,
 } from "../../src/testing.ts";
 
-/** When the cut comes and how long it stays: several election timeouts each. */
+/** The start and duration of the partition, each several election timeouts. */
 const cut = { atMs: 4000, forMs: 6000 };
-/** How long a leader may be missed, after which clients are served again, cut or not. */
+/** How long the cluster may be without a leader. After that, clients must be served again despite the partition. */
 const missedMs = 3000;
 const seeds = [1, 2, 3];
 
-/** Registers, and what clients were told while the cut lasted. */
+/** The register workload, which also counts the calls that were served during the partition. */
 class ObservedWorkload extends RegisterWorkload {
   served = 0;
 
@@ -30,10 +30,10 @@ class ObservedWorkload extends RegisterWorkload {
 
 interface CutOptions {
   readonly seed: number;
-  /** In the order that the shape is laid over. */
+  /** The node ids, in the order that the partition shape is applied to. */
   readonly ids: readonly string[];
   readonly shape: PartitionShape;
-  /** Whether the leader takes the first place. */
+  /** Whether the leader is moved to the front. */
   readonly aimed?: boolean;
   readonly preVote?: boolean;
 }
@@ -78,12 +78,12 @@ function idsOf(nodes: number): string[] {
   return Array.from({ length: nodes }, (_, at) => `n${at + 1}`);
 }
 
-/** The ids, turned until another comes first. */
+/** Returns all rotations of the ids, so that each comes first once. */
 function rotations(ids: readonly string[]): string[][] {
   return ids.map((_, at) => [...ids.slice(at), ...ids.slice(0, at)]);
 }
 
-/** Elections by the node that the cut is about, ascending. */
+/** Returns the number of elections for each choice of the partitioned node, sorted. */
 async function electionsByNode(options: Omit<CutOptions, "ids">, nodes: number): Promise<number[]> {
   const counts: number[] = [];
   for (const ids of rotations(idsOf(nodes))) {
@@ -93,7 +93,7 @@ async function electionsByNode(options: Omit<CutOptions, "ids">, nodes: number):
 }
 
 describe("in a simulated cluster", () => {
-  // One of the nodes leads, and cutting that one off has another elected: so it is seen that the cut does something.
+  // One of the nodes is the leader. Isolating it causes an election, which shows that the partition has an effect.
   it.each([3, 5])(
     "a node cut off and back does not depose the leader: %i voters (thesis §9.6)",
     async (nodes) => {
@@ -106,7 +106,7 @@ describe("in a simulated cluster", () => {
 
   it("a node cut off and back deposes the leader, once, where there are no pre-votes (§6) (R30)", async () => {
     for (const seed of seeds) {
-      // A leader that was cut off is replaced, and then deposes who took its place.
+      // An isolated leader is replaced, and on its return deposes its successor.
       expect(await electionsByNode({ seed, shape: "isolate", preVote: false }, 3)).toEqual([2, 2, 3]);
     }
   });

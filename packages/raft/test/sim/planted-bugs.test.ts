@@ -3,7 +3,7 @@ import { afterAll, describe, expect, it } from "vitest";
 import { type SimulationResult, simulate } from "../../src/testing.ts";
 import { type PlantedBug, plantedBugs } from "./planted-bugs.ts";
 
-/** By name of a bug, the first seed that finds it. `REWRITE=1 vitest run sim/planted` looks for them again. */
+/** The first seed that finds each bug, by name. `REWRITE=1 vitest run sim/planted` searches for them again. */
 const file = new URL("planted-bugs.json", import.meta.url);
 const found = JSON.parse(readFileSync(file, "utf8")) as Record<string, { seed: number; by: string }>;
 const { REWRITE } = process.env;
@@ -22,7 +22,7 @@ async function runWith(bug: PlantedBug, seed: number): Promise<SimulationResult>
 async function search(bug: PlantedBug): Promise<void> {
   for (let seed = 1; seed <= maxSeeds; seed++) {
     const { violation } = await runWith(bug, seed);
-    // A seed that fails anyhow shows nothing.
+    // A seed that also fails without the bug proves nothing.
     if (violation !== undefined && (await simulate({ seed, steps })).violation === undefined) {
       found[bug.name] = { seed, by: violation.invariant };
       return;
@@ -47,7 +47,7 @@ describe("the simulator finds", () => {
       }
       const { seed, by } = found[name] ?? expect.fail(`expected one of ${maxSeeds} seeds to find it`);
       expect((await runWith(bug, seed)).violation?.invariant).toBe(by);
-      // A seed that fails anyhow shows nothing. Many bugs share a seed.
+      // A seed that also fails without the bug proves nothing. Many bugs share a seed, so each is checked once.
       if (!soundSeeds.has(seed)) expect((await simulate({ seed, steps })).violation).toBeUndefined();
       soundSeeds.add(seed);
     },

@@ -18,14 +18,13 @@ import { decodeBatch, SimLogStore } from "../../src/testing/sim-log-store.ts";
 import type { SimulationOptions } from "../../src/testing.ts";
 
 /**
- * A mistake that was or could be made, put into the running code by replacing methods: nothing of it is in the
- * code that is shipped.
+ * A real or plausible bug that is injected by replacing methods at run time. The shipped code contains none of it.
  */
 export interface PlantedBug {
   readonly name: string;
-  /** How a run must differ to have it. */
+  /** Simulation options that the bug requires. */
   readonly options?: Partial<SimulationOptions>;
-  /** Puts it in; the function that is returned takes it out again. */
+  /** Injects the bug, and returns a function that removes it. */
   plant(): () => void;
 }
 
@@ -61,7 +60,7 @@ function all(...undo: (() => void)[]): () => void {
   };
 }
 
-/** Changes what `name` gives while `during` runs. */
+/** Replaces the method `inner`, but only while the method `outer` is running. */
 function during(
   outer: [{ readonly prototype: object }, string],
   inner: [{ readonly prototype: object }, string],
@@ -93,7 +92,7 @@ function during(
   );
 }
 
-/** Which server a leader's part belongs to. */
+/** The server that each `Leader` belongs to. */
 const raftOf = new WeakMap<object, Raft>();
 
 function knowLeaders(): () => void {
@@ -264,7 +263,7 @@ export const plantedBugs: readonly PlantedBug[] = [
               for (const id of conf.voters) {
                 voters.add(id);
               }
-              // Only the first look is for the quorum; the next ones are for the change of membership.
+              // Only the first access computes the quorum. Later ones are for the membership change.
               const counted = counting ? [...voters] : conf.voters;
               counting = false;
               return { index, conf: { ...conf, voters: counted } };
@@ -364,7 +363,7 @@ export const plantedBugs: readonly PlantedBug[] = [
       ),
   },
   {
-    // A second one there must be first: the one that would win counts as elected.
+    // This bug needs a second leader, so a candidate that would win is also treated as elected.
     name: "a second leader of a term is accepted",
     plant: () =>
       all(
@@ -539,8 +538,8 @@ export const plantedBugs: readonly PlantedBug[] = [
       ),
   },
   {
-    // Connections end with their process, which hides what sessions are for: so acknowledgements of a lost disk are
-    // brought again with what the next one says.
+    // Connections end with their process, which hides the problem that sessions solve. So this bug also replays a lost
+    // disk's acknowledgements together with the next incarnation's messages.
     name: "an acknowledgement of an earlier membership counts",
     plant: () => {
       const acknowledged = new Map<
@@ -589,7 +588,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
 ];
 
-/** Loses what is remembered of clients when a snapshot is restored. */
+/** Wraps a state machine so that it loses its client sessions when it restores a snapshot. */
 function withoutSessions(fsm: FSM<SessionResult<unknown>>): FSM<SessionResult<unknown>> {
   return {
     apply: (entries: readonly Entry[]) => fsm.apply(entries),

@@ -42,7 +42,7 @@ function config(index: number, term: number, next: Partial<ConfState>): Entry {
   return { index, term, type: "config", data: encodeConfState({ ...conf, ...next }), timestampMs: 0 };
 }
 
-/** A history written by hand: what each node wrote, sent and said of itself, as the referee is told. */
+/** A hand-written history that feeds each node's writes, messages and status to the referee. */
 class History {
   readonly referee: Referee = new Referee(bootstrapBatch(voters, []), limits);
   readonly #images = new Map<string, LogImage>();
@@ -54,7 +54,7 @@ class History {
     }
   }
 
-  /** Starts a node over what is durable on it. */
+  /** Starts a node from its durable log. */
   boot(id: string): void {
     const image = this.#images.get(id) ?? new LogImage();
     this.#images.set(id, image);
@@ -71,7 +71,7 @@ class History {
     image.append(batch);
   }
 
-  /** A node says what it is. */
+  /** Reports a node's status to the referee. */
   say(id: string, status: Partial<Status>): void {
     const image = this.#images.get(id)!;
     const { commit, term, votedFor } = image.hardState!;
@@ -104,7 +104,7 @@ class History {
     this.referee.afterStep(undefined);
   }
 
-  /** A leader of term 2 that wrote entry 2, which `has` have too, and committed it. */
+  /** Makes `id` the leader of term 2, and commits entry 2 on it and on the nodes in `has`. */
   lead(id: string, ...has: string[]): void {
     for (const each of [id, ...has]) {
       this.write(each, { term: 2, votedFor: id, entries: [entry(2, 2)] });
@@ -150,7 +150,7 @@ const progress: ProgressStatus = {
 
 type Doctored = [InvariantName, string, (history: History) => unknown];
 
-/** What must be noticed, by invariant. */
+/** Histories that the referee must reject, each with the invariant that it violates. */
 const doctored: readonly Doctored[] = [
   [
     "one leader a term",

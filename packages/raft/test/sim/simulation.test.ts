@@ -13,7 +13,7 @@ import {
 const { MON_SIM_SECONDS, MON_TEST, SEED } = process.env;
 const full = MON_TEST === "full";
 
-/** Runs that failed once, each kept for ever. */
+/** Runs that once failed, kept as regression tests. */
 const regressions = JSON.parse(
   readFileSync(new URL("regressions.json", import.meta.url), "utf8"),
 ) as readonly (SimulationOptions & { readonly seed: number })[];

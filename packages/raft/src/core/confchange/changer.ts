@@ -3,11 +3,11 @@ import { type ConfState, isJoint, isMember, sameConf } from "../../conf-state.ts
 import { RaftError } from "../../errors.ts";
 
 /**
- * The first membership of a change.
+ * Returns the membership that a change leads to first.
  *
- * A change without voters takes effect in one step. A change of voters, even of one, uses a joint membership (§6), which {@link
- * leaveJoint} ends. A joint membership can be changed too: the next one keeps the outgoing half, so that their quorums overlap,
- * and it ends when the voters are the outgoing ones again. Pure.
+ * A change that affects no voters takes effect in one step. A change of voters, even of one, uses a joint membership (§6),
+ * which {@link leaveJoint} ends. A joint membership can itself be changed. The next one keeps the outgoing half, so that
+ * their quorums overlap, and is no longer joint if the voters are the outgoing ones again.
  *
  * @param conf - the current membership
  * @throws {RaftError} RAFT_CHANGE_REFUSED when a node occurs twice, no voter would remain, or nothing would

@@ -9,9 +9,9 @@ function majorityOf(count: number): number {
 }
 
 /**
- * The largest index that a majority of `voters` has acknowledged. Infinity without voters, because an empty half
- * of a joint membership has no effect. O(n²) for n voters, of which there are seven at most in practice; no allocation
- * beyond one small array.
+ * Returns the largest index that a majority of `voters` has acknowledged. Without voters it returns Infinity, so that the
+ * empty half of a joint membership has no effect. It uses insertion sort, which is O(n²) but fast for the seven or fewer
+ * voters of a real cluster.
  *
  * @param acked - the index a voter has acknowledged; 0 when it never did
  */

@@ -43,7 +43,7 @@ export class Progress {
   match: LogIndex = 0;
   /** Whether the follower has had all committed entries, and so has joined; see `HardState.joining`. */
   joined = false;
-  /** The last index of the first message that completes its joining. */
+  /** The follower has joined once it acknowledges this index: the end of the first append that reached the commit index. */
   #completeAt: LogIndex = Number.POSITIVE_INFINITY;
   /** The next entry to send. */
   next: LogIndex;
@@ -71,7 +71,7 @@ export class Progress {
     this.inflights = new Inflights(limits.maxInflightMessages, limits.maxInflightBytes);
   }
 
-  /** Probes again from the last certain index. */
+  /** Switches to probing, starting after the last index that the follower is known to have. */
   becomeProbe(): void {
     // If the follower has restored the snapshot, it has at least `pendingSnapshot`; a probe there costs one message otherwise.
     this.next = Math.max(this.match, this.pendingSnapshot) + 1;

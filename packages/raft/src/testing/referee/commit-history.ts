@@ -4,15 +4,15 @@ import type { EntryHistory } from "./entry-history.ts";
 import { hold } from "./violation.ts";
 
 /**
- * What is committed: what a leader rightly took for committed, and all before it. Never changes once it is here.
+ * The committed log: every entry that a leader has validly committed, and all before it. Recorded entries never change.
  */
 export class CommitHistory {
   readonly #entries: EntryHistory;
-  /** By index: the term of the entry, and that of the leader that committed it first. */
+  /** For each index, the term of the entry, and the term of the leader that first committed it. */
   readonly #terms: Term[] = [0];
   readonly #leaderTerms: Term[] = [0];
   readonly #confs: { readonly index: LogIndex; readonly conf: ConfState }[] = [];
-  /** The last index that the leader of each term committed; ascending by term, but for late news. */
+  /** The last index that the leader of each term committed. Terms may be inserted out of order. */
   readonly #byLeader = new Map<Term, LogIndex>();
 
   constructor(entries: EntryHistory) {
@@ -61,7 +61,7 @@ export class CommitHistory {
   }
 
   /**
-   * Takes note that a leader committed everything up to its entry at `index`.
+   * Records that a leader committed everything up to its entry at `index`.
    *
    * @param term - the term of that entry, and of its leader
    */

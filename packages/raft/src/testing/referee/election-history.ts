@@ -1,12 +1,12 @@
 import type { NodeId, Term } from "../../entry.ts";
 import { hold } from "./violation.ts";
 
-/** Who led and who voted for whom, in every term. */
+/** The leader and the votes of every term. */
 export class ElectionHistory {
   readonly #leaders = new Map<Term, NodeId>();
   readonly #votes = new Map<string, NodeId>();
 
-  /** Terms that had a leader. */
+  /** Number of terms that had a leader. */
   get count(): number {
     return this.#leaders.size;
   }
@@ -16,10 +16,10 @@ export class ElectionHistory {
   }
 
   /**
-   * Takes note of a leader.
+   * Records the leader of a term.
    *
-   * @returns whether this is news
-   * @throws {Violation} when another led the same term (§5.2)
+   * @returns whether this leader was not known before
+   * @throws {Violation} when another node led the same term (§5.2)
    */
   led(term: Term, id: NodeId): boolean {
     const before = this.#leaders.get(term);
@@ -33,10 +33,10 @@ export class ElectionHistory {
   }
 
   /**
-   * Takes note of a vote that left its voter.
+   * Records a vote that a node has sent.
    *
-   * @param voter - the voter with the life of its storage: a disk that was lost took the votes along
-   * @throws {Violation} when it voted otherwise in this term, be it before a crash
+   * @param voter - the node id plus its disk generation, because a node forgets its votes when it loses its disk
+   * @throws {Violation} when it voted for another candidate in this term, even before a crash
    */
   voted(voter: string, term: Term, candidate: NodeId): void {
     const key = `${voter} ${term}`;

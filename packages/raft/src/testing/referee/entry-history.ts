@@ -3,20 +3,20 @@ import type { Entry, LogIndex, Term } from "../../entry.ts";
 import type { LogImage } from "../../memory/log-image.ts";
 import { hold } from "./violation.ts";
 
-/** What is known of the one entry that has an index and a term. */
+/** What is known about the entry with a given index and term. */
 export interface EntryFact {
   readonly entry: Entry;
   /** Term of the entry before it; undefined while it is not known. */
   prevTerm: Term | undefined;
-  /** The membership it brings, if it does. */
+  /** The membership, if it is a `config` entry. */
   readonly conf: ConfState | undefined;
-  /** Whether its membership was compared with the one before. */
+  /** Whether its membership has been checked against the previous one. */
   ruled: boolean;
 }
 
 /**
- * Every entry that any log ever held. Log matching (§5.3) holds exactly when index and term name one entry, and one
- * term before it: the rest follows by induction, so each entry is looked at once and no two logs are compared.
+ * Every entry that any log has ever held. By induction, log matching (§5.3) holds exactly when each (index, term)
+ * identifies one entry and one preceding term. Each entry is therefore checked once, and logs never need to be compared.
  */
 export class EntryHistory {
   readonly #facts: (EntryFact[] | undefined)[] = [];
@@ -64,7 +64,7 @@ export function termIn({ base, entries }: LogImage, index: LogIndex): Term | und
   return index === base.index ? base.term : entries[index - base.index - 1]?.term;
 }
 
-/** Whether two entries of one index and term are one. */
+/** Returns whether two entries with the same index and term have the same content. */
 export function isSame(a: Entry, b: Entry): boolean {
   return a.type === b.type && a.timestampMs === b.timestampMs && Buffer.compare(a.data, b.data) === 0;
 }

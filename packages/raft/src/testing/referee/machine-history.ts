@@ -2,18 +2,18 @@ import type { Entry, LogIndex } from "../../entry.ts";
 import { hold } from "./violation.ts";
 
 /**
- * What the state machines did. All that applied the same command must have the same fingerprint of history, those
- * that were restored from a snapshot too.
+ * What the state machines have applied. All machines must have the same history hash at the same index, including those
+ * that were restored from a snapshot.
  */
 export class MachineHistory {
-  /** By index of the command. */
+  /** The history hash at each command's index. */
   readonly #chains: (string | undefined)[] = [];
-  /** Where each request took effect. */
+  /** The index at which each request took effect. */
   readonly #requests = new Map<string, LogIndex>();
 
   /**
-   * @param request - the request that took effect with it, if any
-   * @throws {Violation} when another machine did something else, or a request took effect before
+   * @param request - the client request that this command executed, if any
+   * @throws {Violation} when another machine has a different history, or the request already took effect
    */
   applied({ index }: Entry, chain: string, request: string | undefined): void {
     if (this.#chains[index] === undefined) {
@@ -36,7 +36,7 @@ export class MachineHistory {
     );
   }
 
-  /** @throws {Violation} when the snapshot holds another history than the log */
+  /** @throws {Violation} when the snapshot's history differs from the log's */
   restored(index: LogIndex, chain: string): void {
     const known = this.#chains[index];
     hold(
@@ -46,7 +46,7 @@ export class MachineHistory {
     );
   }
 
-  /** Where a request took effect; undefined when it did not. */
+  /** Returns the index at which a request took effect, or undefined if it did not. */
   indexOf(request: string): LogIndex | undefined {
     return this.#requests.get(request);
   }

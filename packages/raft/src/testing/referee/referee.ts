@@ -21,7 +21,7 @@ import { EntryHistory, isSame, termIn } from "./entry-history.ts";
 import { MachineHistory } from "./machine-history.ts";
 import { hold, violate } from "./violation.ts";
 
-/** What a node must keep to. */
+/** The limits that a node must stay within. */
 export type RefereeLimits = Pick<
   RaftNodeOptions,
   | "maxEntryBytes"
@@ -35,29 +35,29 @@ export type RefereeLimits = Pick<
   | "maxUncommittedBytes"
 >;
 
-/** A node as the referee knows it. */
+/** The referee's record of a node. */
 interface View {
   readonly id: NodeId;
-  /** Counts the disks it had. */
+  /** The disk generation, which increases each time the disk is wiped. */
   life: number;
-  /** What is durable. */
+  /** The node's durable log. */
   image: LogImage;
-  /** What was durable on disks that are lost; what they vouched for still counts as vouched for. */
+  /** The logs of its wiped disks. Entries that they acknowledged still count towards a quorum. */
   readonly lost: LogImage[];
-  /** Of the present run. */
+  /** This and the following fields are the last status of the current process. */
   term: Term;
   committed: LogIndex;
   applied: LogIndex;
   leads: boolean;
   conf: ConfState | undefined;
-  /** The membership that was compared with its entry. */
-  ruledConf: ConfState | undefined;
+  /** The membership that was last checked against its log entry. */
+  checkedConf: ConfState | undefined;
 }
 
 /**
- * Watches a cluster from outside: what its nodes write, send, apply and answer, and what they say of themselves.
- * Knows what is durable, and checks after each step what that step may have broken; the cost does not grow with the
- * length of the logs or the number of nodes.
+ * Checks Raft's invariants from outside the nodes, by observing their writes, messages, applied entries, responses and
+ * status. It knows what is durable on each node. After each step it checks only what that step could have violated, so the
+ * cost does not grow with the length of the logs or the number of nodes.
  */
 export class Referee {
   readonly elections: ElectionHistory = new ElectionHistory();
@@ -66,13 +66,13 @@ export class Referee {
   readonly machines: MachineHistory = new MachineHistory();
   readonly #limits: RefereeLimits;
   readonly #views = new Map<NodeId, View>();
-  /** What happened in the present step. */
+  /** The appends, messages and deferred checks of the current step. */
   #batches: { readonly id: NodeId; readonly batch: LogBatch }[] = [];
   #messages: { readonly id: NodeId; readonly messages: readonly Message[] }[] = [];
   #checks: (() => void)[] = [];
   #acknowledged: LogIndex = 0;
 
-  /** @param bootstrap - what the logs of the first members begin with */
+  /** @param bootstrap - the first batch in the logs of the initial members */
   constructor(bootstrap: LogBatch, limits: RefereeLimits) {
     this.#limits = limits;
     for (const entry of bootstrap.entries) {
@@ -81,16 +81,16 @@ export class Referee {
     }
   }
 
-  /** The newest index that a caller was told of: what begins now must see it. */
+  /** The highest index that any client has seen. A read that starts now must reflect it. */
   get acknowledged(): LogIndex {
     return this.#acknowledged;
   }
 
   /**
-   * A node begins a run.
+   * Records that a node has started.
    *
-   * @param life - counts its disks
-   * @param image - what is durable on the present one
+   * @param life - its disk generation, which increases with each wipe
+   * @param image - the durable log on its current disk
    */
   booted(id: NodeId, life: number, image: LogImage): void {
     const before = this.#views.get(id);
@@ -108,16 +108,16 @@ export class Referee {
       applied: 0,
       leads: false,
       conf: undefined,
-      ruledConf: undefined,
+      checkedConf: undefined,
     });
   }
 
-  /** A node gave a batch to its log. */
+  /** Records that a node has started to append a batch. */
   appending(id: NodeId, batch: LogBatch): void {
     this.#batches.push({ id, batch });
   }
 
-  /** Messages left a node. */
+  /** Records that a node has sent messages. */
   sent(id: NodeId, messages: readonly Message[]): void {
     this.#messages.push({ id, messages });
   }
@@ -127,7 +127,7 @@ export class Referee {
     this.#checks.push(check);
   }
 
-  /** A caller was told that a proposal was applied. */
+  /** Records that a client was told that its proposal was applied. */
   answered({ index, term }: LogPosition): void {
     this.later(() => {
       hold(
@@ -140,9 +140,9 @@ export class Referee {
   }
 
   /**
-   * A read returned.
+   * Checks that a completed read was not stale.
    *
-   * @param floor - {@link acknowledged} when it was asked for
+   * @param floor - the value of {@link acknowledged} when the read started
    * @param revision - the last command that the state machine had applied
    */
   wasRead(floor: LogIndex, revision: LogIndex): void {
@@ -156,7 +156,7 @@ export class Referee {
     });
   }
 
-  /** A snapshot was taken or is being sent. */
+  /** Checks a snapshot that was taken or is being sent. */
   snapshotSeen(point: SnapshotPoint): void {
     hold(
       this.commits.term(point.index) === point.term,
@@ -173,9 +173,9 @@ export class Referee {
   }
 
   /**
-   * Checks what a step did.
+   * Checks the effects of one step.
    *
-   * @param status - of the node whose code ran; undefined when it does not run or the step was of no node
+   * @param status - the status of the node whose code ran; undefined if it is not running or the step belonged to no node
    */
   afterStep(status: Status | undefined): void {
     const batches = this.#batches;
@@ -214,8 +214,8 @@ export class Referee {
   }
 
   /**
-   * Looks at every entry that is durable anywhere, and not only at what changed: whether it is one that is known, and
-   * what is committed where a node knows of a commit. O(nodes × entries): for every 64th step or so.
+   * Checks every durable entry on every node: it must be a known entry and, up to that node's commit index, the committed
+   * one. This is O(nodes × entries), so it runs only about every 64 steps.
    */
   sweep(): void {
     for (const { id, image } of this.#views.values()) {
@@ -235,7 +235,7 @@ export class Referee {
     }
   }
 
-  /** Checks how much ever waited in a node; it keeps count of that itself, so now and then is enough. */
+  /** Checks a node's peak queue sizes. The node tracks the peaks itself, so an occasional check is enough. */
   measured(id: NodeId, metrics: Readonly<RaftMetrics>): void {
     const { maxEntryBytes, maxInboxMessages, maxPendingBytes, maxPendingProposals } = this.#limits;
     const { inboxMessagesMax, pendingBytesMax, pendingProposalsMax } = metrics;
@@ -302,11 +302,11 @@ export class Referee {
   }
 
   /**
-   * What is committed and durable on a node must stay there, and a leader overwrites nothing.
+   * Checks that a leader overwrites nothing, and that a committed entry that is durable on a node stays there.
    *
-   * Except that a node which has not reached the term of the committing leader, and so was not counted by it, may still
-   * take what a leader of an earlier term sent. That one may have been elected without the entry while it was not committed,
-   * and what it sends now is lost for that; Figure 8 with late messages.
+   * There is one exception (Figure 8, with late messages). A node that has not reached the committing leader's term was not
+   * part of its quorum, and may still accept entries from a leader of an earlier term. That leader may have been elected
+   * without the entry before it was committed. Its entries can never be committed.
    */
   #checkOverwritten({ id, image }: View, { entries, hardState, reset }: LogBatch): void {
     const from = reset?.index ?? entries[0]?.index ?? image.lastIndex + 1;
@@ -342,8 +342,8 @@ export class Referee {
   }
 
   /**
-   * Two memberships in a row share a quorum, and the first is committed before the second is appended (§6), by a leader
-   * that committed an entry of its own term (the bug of 2015 in the thesis).
+   * Checks that consecutive memberships share a quorum, and that the first is committed before the second is appended (§6).
+   * The leader must also have committed an entry of its own term, which is the 2015 correction to the thesis.
    */
   #checkChange({ id, image }: View, batch: LogBatch, entry: Entry): void {
     const fact = this.entries.record(entry, undefined);
@@ -380,7 +380,7 @@ export class Referee {
     );
   }
 
-  // ── What a node says of itself ────────────────────────────────────────────────────────────────────────────────
+  // ── Node status ───────────────────────────────────────────────────────────────────────────────────────────────
 
   #checkStatus(view: View, status: Status): void {
     const { applied, committed, conf, role, term } = status;
@@ -412,7 +412,7 @@ export class Referee {
     if (leads && this.elections.led(term, view.id)) {
       this.#checkComplete(view, term);
     }
-    // It may have committed and stepped down in one turn, to a later term even.
+    // The leader may have committed and stepped down in the same turn, possibly to a later term.
     if (view.leads && committed > (view.term === term ? view.committed : this.commits.last)) {
       this.#checkCommit(view, committed, view.term, conf);
     }
@@ -430,14 +430,14 @@ export class Referee {
     view.conf = conf;
   }
 
-  /** Looks at a membership once its entry is durable: only then is it known which of its index and which term it is. */
+  /** Checks a node's membership against its log entry. This waits until the entry is durable, when its term is known. */
   #checkConf(view: View, { base, conf, confIndex, stable }: Status): void {
-    const { id, image, ruledConf } = view;
+    const { id, image, checkedConf } = view;
     const isBefore = confIndex <= Math.max(base.index, image.base.index);
-    if (ruledConf === conf || isBefore || confIndex > stable) {
+    if (checkedConf === conf || isBefore || confIndex > stable) {
       return;
     }
-    view.ruledConf = conf;
+    view.checkedConf = conf;
     const fact = this.entries.find(confIndex, termIn(image, confIndex) ?? 0);
     if (fact?.conf === undefined || !sameConf(fact.conf, conf)) {
       violate(
@@ -474,13 +474,13 @@ export class Referee {
 
   #isDurable(conf: ConfState, index: LogIndex, term: Term): boolean {
     const isMajority = (voters: readonly NodeId[]): boolean => {
-      const count = voters.filter((id) => this.#vouchesFor(id, index, term)).length;
+      const count = voters.filter((id) => this.#hasStored(id, index, term)).length;
       return count > voters.length / 2;
     };
     return isMajority(conf.voters) && (!isJoint(conf) || isMajority(conf.votersOutgoing));
   }
 
-  #vouchesFor(id: NodeId, index: LogIndex, term: Term): boolean {
+  #hasStored(id: NodeId, index: LogIndex, term: Term): boolean {
     const view = this.#views.get(id);
     const has = (image: LogImage): boolean => image.base.index >= index || termIn(image, index) === term;
     return view !== undefined && (has(view.image) || view.lost.some(has));
@@ -490,7 +490,7 @@ export class Referee {
     if (applied > committed && applied >= base.index) {
       violate("state machine safety", `${id} applied entry ${applied}, beyond its commit index ${committed}`);
     }
-    // Up to its base a snapshot speaks for the log, which may not say so durably yet.
+    // Entries up to the base are covered by a snapshot, even if the durable log does not reflect that yet.
     for (let index = Math.max(before, image.base.index, base.index) + 1; index <= applied; index++) {
       const term = termIn(image, index);
       if (term === undefined || term !== this.commits.term(index)) {
@@ -508,7 +508,7 @@ export class Referee {
     if (uncommittedBytes > Math.max(maxUncommittedBytes, maxEntryBytes) || pendingReads > maxPendingReads) {
       violate("bounds", `${id} exceeds its bounds: ${uncommittedBytes} bytes and ${pendingReads} reads`);
     }
-    // The last message may go over the bytes, and an entry over those of a message.
+    // The last message may exceed the window's byte limit, and a single entry may exceed the message limit.
     const maxBytes = maxInflightBytes + Math.max(maxMessageBytes, maxEntryBytes + ENTRY_OVERHEAD_BYTES);
     for (const { inflightBytes, inflightMessages, match, next } of progress) {
       if (inflightMessages > maxInflightMessages || inflightBytes > maxBytes || match >= next) {
@@ -521,13 +521,13 @@ export class Referee {
     }
   }
 
-  // ── What leaves a node ────────────────────────────────────────────────────────────────────────────────────────
+  // ── Sent messages ─────────────────────────────────────────────────────────────────────────────────────────────
 
   #checkMessage(view: View, message: Message): void {
     const { id, image, life } = view;
     const durable = image.hardState ?? initialHardState;
     const { from, term, to, type } = message;
-    // A pre-vote speaks of a term that no node has joined; a fingerprint of none.
+    // A pre-vote carries a term that no node has adopted yet, and a state hash does not depend on the term.
     if (durable.term < term && type !== "preVote" && type !== "preVoteResponse" && type !== "stateHash") {
       violate(
         "sent is durable",
@@ -550,7 +550,7 @@ export class Referee {
         return;
       case "append":
         this.elections.led(term, id);
-        // The last words of a node that fails may announce commits that were never in its status.
+        // The last messages of a failing node may announce commits that never appeared in its status.
         if (message.commit > this.commits.last) {
           this.#checkCommit(view, message.commit, term, view.conf);
         }
@@ -588,8 +588,8 @@ export class Referee {
 }
 
 /**
- * Whether a membership may come after another (§6): to both, voters are needed who are a majority of one half. While one is
- * joint, the outgoing half stays; it ends with the new voters, or with the old ones when they are to stay after all.
+ * Returns whether one membership may follow another, which requires that they share one half (§6). While the membership is
+ * joint, the outgoing half must stay the same. It ends with the new voters, or with the old ones if the change is undone.
  */
 function follows(before: ConfState, after: ConfState): boolean {
   const same = (a: readonly NodeId[], b: readonly NodeId[]): boolean => a.join("\n") === b.join("\n");

@@ -1,4 +1,4 @@
-/** What must hold in every run. The first fifteen are checked after every step, the last when faults have ended. */
+/** The invariants of every run. Safety is checked after every step, and "liveness" once the faults have ended. */
 export type InvariantName =
   | "one leader a term"
   | "term, vote and commit never go back"
@@ -28,7 +28,7 @@ export class Violation extends Error {
     this.invariant = invariant;
   }
 
-  /** An error of another copy of this package is known by its name: npm installs two where versions differ. */
+  /** Makes `instanceof` match by name, because npm may install several versions of this package side by side. */
   static override [Symbol.hasInstance](error: unknown): boolean {
     return this === Violation
       ? error instanceof Error && error.name === "Violation" && "invariant" in error
@@ -36,14 +36,14 @@ export class Violation extends Error {
   }
 }
 
-/** @throws {Violation} when it does not hold */
+/** Asserts an invariant. @throws {Violation} when the condition is false */
 export function hold(condition: boolean, invariant: InvariantName, message: () => string): asserts condition {
   if (!condition) {
     throw new Violation(invariant, message());
   }
 }
 
-/** As {@link hold} where a closure for each check costs more than the check. */
+/** Throws a violation. Hot paths use it instead of {@link hold}, whose message closure costs more than the check. */
 export function violate(invariant: InvariantName, message: string): never {
   throw new Violation(invariant, message);
 }
