@@ -81,7 +81,9 @@ it("shows a command on the first visit that makes a host appear with its value",
   await using empty = await BrokerProcess.start({ args: ["--set", "alerts.everyMs=1s"] });
   const page = await site.visitor.open(empty.httpUrl, "#/");
   await page.getByText("No host has reported yet.").waitFor();
-  const command = await page.locator(".command code").first().textContent();
+  await page.getByText(`mon-agent --broker '${empty.grpcUrl}'`).waitFor();
+  await page.getByRole("radio", { name: "curl" }).check();
+  const command = await page.locator("pre", { hasText: "curl" }).textContent();
   await promisify(execFile)("sh", ["-c", command!]);
   await page.getByRole("region", { name: "Host map" }).waitFor();
   await page.goto(`${empty.httpUrl}/#/hosts/web-1`);

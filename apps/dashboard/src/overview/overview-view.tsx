@@ -1,7 +1,7 @@
 import "./overview.css";
 import type { VNode } from "preact";
 import { useFleet, useFleetUsage } from "../hosts/use-fleet.ts";
-import { usePageTools } from "../shell/page-context.ts";
+import { AddHost } from "../settings/add-host/add-host.tsx";
 import { PageHeader } from "../ui/page-header.tsx";
 import { Loaded } from "../ui/states.tsx";
 import { HealthSummary } from "./health-summary.tsx";
@@ -9,12 +9,10 @@ import { HostMap } from "./host-map.tsx";
 import { Timeline } from "./timeline.tsx";
 import { TopHosts } from "./top-hosts.tsx";
 import { useWording } from "./use-wording.ts";
-import { Welcome } from "./welcome.tsx";
 
 /** The view at `#/`. */
 export function OverviewView(): VNode {
   const { t } = useWording();
-  const { connection } = usePageTools();
   const hosts = useFleet();
   const usage = useFleetUsage(hosts.data !== undefined);
   return (
@@ -24,7 +22,7 @@ export function OverviewView(): VNode {
       <Loaded query={hosts}>
         {({ fleet }) =>
           fleet.total === 0 ? (
-            <Welcome origin={connection.baseUrl} />
+            <AddHost isFirst />
           ) : (
             <>
               <HostMap fleet={fleet} usage={usage.data} />
