@@ -2,31 +2,31 @@ import { readFile } from "node:fs/promises";
 import { type AlertsChange, AlertsFsm, encodeAlertsCommand } from "@mon/alerts/agreed";
 import { type Logger, writeDurably } from "@mon/runtime";
 
-/** Silences and rules that hold for all brokers. */
+/** The silences and rule files that are replicated to all brokers. */
 export interface AlertAgreement {
-  /** What this broker knows; others may be ahead. */
+  /** This broker's copy of the state, which may lag behind the leader's. */
   readonly machine: Pick<AlertsFsm, "rules" | "silences">;
-  /** @throws {RangeError} with the reason for a change that is refused; other errors when it was not agreed on */
+  /** Commits a change. @throws {RangeError} with the reason if it is rejected; other errors if it could not be committed */
   propose(change: AlertsChange): Promise<void>;
-  /** Has a listener called with each change, and once at the beginning. */
+  /** Registers a listener that is called once the state is known, and after each change. */
   subscribe(listener: () => void): void;
 }
 
-/** The same for a standalone broker, in a file. */
+/** The {@link AlertAgreement} of a standalone broker, which stores the state in a file. */
 export class OwnAgreement implements AlertAgreement {
   readonly machine: AlertsFsm;
   readonly #file: string | undefined;
   readonly #now: () => number;
   #listener: () => void = () => {};
 
-  /** @param file - undefined to keep them in memory */
+  /** @param file - undefined to keep the state only in memory */
   constructor(file: string | undefined, now: () => number) {
     this.#file = file;
     this.#now = now;
     this.machine = new AlertsFsm(() => this.#listener());
   }
 
-  /** Reads the file. What cannot be read is logged, and left out. */
+  /** Loads the file. If it is unreadable, the error is logged and the state stays empty. */
   async open(logger: Logger): Promise<void> {
     if (this.#file === undefined) return;
     try {
@@ -38,7 +38,10 @@ export class OwnAgreement implements AlertAgreement {
       );
     } catch (error) {
       if (Object(error).code !== "ENOENT")
-        logger.error({ file: this.#file, err: error }, "could not read silences and rules: there are none");
+        logger.error(
+          { file: this.#file, err: error },
+          "could not read silences and rules: starting without them",
+        );
     }
   }
 

@@ -3,13 +3,13 @@ import type { ClusterState, PeerHealth } from "@mon/cluster";
 import type { AlertPeerService } from "@mon/proto";
 import type { AlertAgreement } from "./agreement.ts";
 
-/** What this package needs of the cluster that the broker is a member of. */
+/** The part of the broker's cluster that this package uses. */
 export interface AlertCluster {
   readonly state: ClusterState;
   healthOf(nodeId: string): PeerHealth | undefined;
   /** How long ago another member last answered a heartbeat, in milliseconds. */
   silentMsOf?(nodeId: string): number | undefined;
-  /** @throws {ConnectError} UNAVAILABLE at once when it does not answer heartbeats */
+  /** Returns a client for a member. @throws {ConnectError} UNAVAILABLE at once if the member is not answering heartbeats */
   alertPeerOf(nodeId: string): Client<typeof AlertPeerService>;
   readonly alerts: AlertAgreement;
 }

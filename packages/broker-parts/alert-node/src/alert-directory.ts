@@ -6,19 +6,19 @@ import type { DeliveryProblem, LabelFilter } from "./notifiers/delivery-log.ts";
 
 export type GroupMessage = MessageInitShape<typeof RuleGroupSchema>;
 
-/** A problem of one broker with the notifications to one receiver. */
+/** A delivery problem between one broker and one receiver. */
 export interface BrokerDeliveryProblem extends DeliveryProblem {
   readonly brokerId: string;
 }
 
-/** What one broker knows of alerts. */
+/** The rule groups, deliveries and delivery problems of one broker. */
 export interface OwnAlerts {
   readonly groups: readonly GroupMessage[];
   readonly deliveries: readonly DeliveryMessage[];
   readonly deliveryProblems: readonly BrokerDeliveryProblem[];
 }
 
-/** What all brokers know of alerts. */
+/** The merged {@link OwnAlerts} of all brokers. */
 export interface AllAlerts extends OwnAlerts {
   /** Brokers that did not answer. */
   readonly missingBrokerIds: readonly string[];
@@ -26,17 +26,17 @@ export interface AllAlerts extends OwnAlerts {
 
 const timeoutMs = 3_000;
 
-/** What brokers are asked for. */
+/** Options for collecting alerts from the brokers. */
 export interface AlertsRequest {
-  /** Selects the deliveries. */
+  /** Returns only the deliveries that included an alert with these labels. */
   readonly deliveryLabels?: LabelFilter;
-  /** Whether an alert must have no other labels than these. */
+  /** Whether the alert must have exactly these labels and no others. */
   readonly exactLabels?: boolean;
-  /** Whether a broker that has just started loads its rules now, in order to list them. */
+  /** Whether a broker that has just started should load its rules now, so that it can list them. */
   readonly loadRules?: boolean;
 }
 
-/** Asks all brokers of the cluster for their alerts. */
+/** Collects and merges the alerts of all active brokers. */
 export async function collectAlerts(
   nodeId: string,
   own: Promise<OwnAlerts>,
@@ -59,9 +59,11 @@ export async function collectAlerts(
   ]);
   const groups = new Map<string, GroupMessage>();
   for (const group of answers.flatMap((answer) => answer.groups)) {
-    // While a group moves, two brokers may have it. Those on a broker itself are each broker's.
+    // Two brokers may report a group while it moves, so groups are deduplicated. Each broker has its own "broker" starter
+    // group.
     const key = JSON.stringify([group.file, group.name, isOwnOfBroker(group) ? group.brokerId : ""]);
-    // A broker that has just started lists stored alerts of groups that another one still evaluates.
+    // The latest evaluation wins, because a broker that has just started also lists groups that another one still
+    // evaluates.
     const known = groups.get(key);
     if (known === undefined || evaluatedAtMsOf(group) > evaluatedAtMsOf(known)) groups.set(key, group);
   }

@@ -11,16 +11,16 @@ import { type LoadedFile, RuleFiles } from "./rule-files.ts";
 import { ruleMessage, withLateness } from "./rule-group-message.ts";
 import { RuleGroups, type RuleGroupsDeps, type ScopedFile } from "./rule-groups.ts";
 
-/** What rules are evaluated with. */
+/** The dependencies of an {@link AlertEngine}. */
 export interface AlertEngineDeps extends Omit<RuleGroupsDeps, "changed" | "config" | "hasAllRules"> {
   readonly config: AlertsConfig;
   readonly agreement: AlertAgreement;
-  /** The engine notifies, configures and stops them. */
+  /** The engine takes ownership: it notifies, reconfigures and stops the receivers. */
   readonly receivers: Receivers;
 }
 
 const notifyEveryMs = 1_000;
-/** How long the first message about an alert waits for a store that is slow. */
+/** How long the first notification of an alert waits for the alert's state to be stored. */
 const storedMsMax = 5_000;
 
 /** Collects the rules from all sources, evaluates this broker's share of the groups, and notifies receivers of their alerts. */
@@ -32,11 +32,11 @@ export class AlertEngine {
   readonly #notifying: Recurring;
   #config: AlertsConfig;
   #state: "listing" | "evaluating" | "stopped" = "listing";
-  /** Parsed when they are first wanted. */
+  /** The starter rule files, parsed on first use. */
   readonly #starter = new Map<keyof typeof starterRules, ScopedFile>();
   #loaded: readonly LoadedFile[] = [];
   #agreedProblems: readonly string[] = [];
-  /** False until the broker has caught up with its cluster's log, which takes a leader. */
+  /** False until the broker has caught up with the Raft log, which requires a leader. */
   #hasAgreedRules = false;
 
   constructor(deps: AlertEngineDeps) {
@@ -59,12 +59,12 @@ export class AlertEngine {
     this.#notifying = new Recurring(async () => this.#notify(), notifyEveryMs);
   }
 
-  /** What is wrong with rules, for people; empty when all is well. */
+  /** Human-readable problems with the rule files. Empty if there are none. */
   get problems(): readonly string[] {
     return [...this.#files.problems, ...this.#agreedProblems];
   }
 
-  /** The groups that are this broker's. */
+  /** The groups that this broker currently evaluates. */
   get groups(): MessageInitShape<typeof RuleGroupSchema>[] {
     const isSilenced = this.#silencer();
     const nowMs = this.#deps.clock.now();
@@ -77,9 +77,9 @@ export class AlertEngine {
     });
   }
 
-  /** Reads the rules, and resolves when they are listed with their stored alerts. */
+  /** Loads the rules, and resolves once they can be listed with their restored alerts. */
   async start(): Promise<void> {
-    // One at a time, so that callers are answered in between.
+    // Yield to the event loop after parsing each file, so that requests are served meanwhile.
     for (const name of this.#starterNames()) {
       this.#starterFile(name);
       await nextTurn();
@@ -90,7 +90,7 @@ export class AlertEngine {
       this.#hasAgreedRules = true;
       this.#follow();
     });
-    // A broker that starts without a majority goes by the rules that it knows.
+    // A broker that starts without a quorum uses the rules that it has locally.
     if (!this.#hasAgreedRules) this.#follow();
     this.#files.start();
     await this.#groups.idle();
@@ -104,7 +104,7 @@ export class AlertEngine {
     this.#groups.startEvaluating();
   }
 
-  /** Puts other settings in force. Groups that stay keep their alerts, and receivers that stay are not told of them again. */
+  /** Applies a new configuration. Existing groups keep their alerts, and existing receivers are not notified of them again. */
   configure(config: AlertsConfig): void {
     if (this.#state === "stopped") return;
     this.#config = config;
@@ -114,7 +114,7 @@ export class AlertEngine {
     this.#notifySoon();
   }
 
-  /** Breaks off what is under way. */
+  /** Stops evaluating, and aborts notifications that are in flight. */
   async stop(): Promise<void> {
     this.#state = "stopped";
     await this.#notifying.stop();
@@ -179,8 +179,9 @@ export class AlertEngine {
 }
 
 /**
- * Alerts that were restored get their annotations from the first evaluation. Those that begin to fire are stored first: else the next
- * broker would not know that people wait for their end.
+ * Returns the alerts that must not be sent yet. Restored alerts wait for the first evaluation, which fills in their
+ * annotations. Newly firing alerts wait until they are stored, because otherwise a broker that takes over would not send
+ * their resolved notification.
  */
 function unreadyAlertsOf({ health, evaluatedAtMs, alerts }: RuleStatus, nowMs: number): readonly Alert[] {
   if (health === "unknown") return alerts;

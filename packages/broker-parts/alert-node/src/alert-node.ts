@@ -31,7 +31,7 @@ import type { Recorder } from "./recorder.ts";
 import type { Senders } from "./sender-series.ts";
 import type { StoredRuleStoreDeps } from "./stored-rule-store.ts";
 
-/** What alerts need of the broker that they run in. */
+/** The dependencies that the broker provides to an {@link AlertNode}. */
 export interface AlertNodeDeps extends Pick<StoredRuleStoreDeps, "series" | "submit" | "keepsNames"> {
   readonly config: Pick<BrokerConfig, "alerts" | "nodeId" | "query">;
   /** Undefined for a standalone broker. */
@@ -41,13 +41,16 @@ export interface AlertNodeDeps extends Pick<StoredRuleStoreDeps, "series" | "sub
   /** Whether the broker has run on its data directory before, so that alerts may be firing when it starts. Default: false. */
   readonly isRestart?: boolean;
   readonly metrics: Pick<Registry, "getMetricsAsJSON">;
-  /** Of all hosts that the cluster watches. */
+  /** The health of all hosts that the cluster watches. */
   readonly hostStates: HostStates;
   /** The ids of the hosts whose failed scrapes raise no alert. Default: none. */
   readonly mutedHosts?: () => Iterable<string>;
-  /** Of the hosts whose heartbeats come to this broker. */
+  /** The clock offsets and dropped reports of the hosts that send their heartbeats to this broker. */
   readonly senders: Senders;
-  /** The limits that reads of the alert history and replays share with queries. Default: those of `config`, without a queue. */
+  /**
+   * The query limits, which also apply to history reads and replays. Default: those of `config`, without a concurrency
+   * limit.
+   */
   readonly queryLimits?: QueryLimits;
   /** The address of this broker's page, for links while `alerts.externalUrl` is not set. Default: none. */
   readonly pageUrl?: () => string | undefined;
@@ -59,25 +62,25 @@ export interface AlertNodeDeps extends Pick<StoredRuleStoreDeps, "series" | "sub
 
 /** Checks that a call comes from the broker that it names. */
 export interface MemberGate {
-  /** @throws {ConnectError} PERMISSION_DENIED when it does not */
+  /** @throws {ConnectError} PERMISSION_DENIED when the caller is not that broker */
   assertMember(context: HandlerContext, nodeId: string): void;
 }
 
 /**
- * How long after the start rules are evaluated, in intervals. Senders reconnect meanwhile, and the broker needs its processor time to join
- * its cluster. Until then the rules are loaded only when a caller asks for them.
+ * The delay from startup to the first evaluation, in evaluation intervals. It gives senders time to reconnect, and leaves
+ * the CPU to the broker while it joins its cluster. Until then the rules are loaded only when a caller asks for them.
  */
 const startIntervals = { ownRules: 1, starterRules: 4 } as const;
 
-/** How long {@link AlertNode.firing} waits for other brokers; then it gives what they said last. */
+/** How long {@link AlertNode.firing} waits for other brokers before it returns the previous result. */
 const firingMsMax = 500;
 /** How long a listing waits for the rules to be loaded and their alerts to be read from the store. */
 const loadMsMax = 2_500;
 
-/** All that a broker does about alerts: evaluates rules, notifies receivers, and answers questions about both. */
+/** The alerting part of a broker. It evaluates rules, notifies receivers, and serves the APIs for both. */
 export class AlertNode {
   readonly service: ServiceImpl<typeof AlertService>;
-  /** `/api/v1/rules` and `/api/v1/alerts`, as Prometheus has them. */
+  /** The Prometheus-compatible endpoints `/api/v1/rules` and `/api/v1/alerts`. */
   readonly routes: Routes;
   readonly #deps: AlertNodeDeps;
   readonly #own: OwnAgreement;
@@ -85,7 +88,7 @@ export class AlertNode {
   #deliveryProblems: readonly BrokerDeliveryProblem[] = [];
   #asking: Promise<void> | undefined;
   #config: AlertsConfig;
-  /** Set from the start until the rules are evaluated. */
+  /** Set during the startup delay, before the first evaluation. */
   #waiting: { readonly startedAtMs: number; readonly timer: Timer } | undefined;
   #loading: Promise<void> | undefined;
   #engine: AlertEngine | undefined;
@@ -109,7 +112,7 @@ export class AlertNode {
       alertmanagers: () => this.#config.alertmanagers,
       reads: { series: deps.series, limits: deps.queryLimits ?? deps.config.query, draining: deps.draining },
       brokerIds: () => [deps.config.nodeId, ...(deps.cluster?.state.members.keys() ?? [])],
-      externalUrl: () => this.#inForce().externalUrl ?? "",
+      externalUrl: () => this.#effectiveConfig().externalUrl ?? "",
     });
     const answering =
       (endpoint: "alerts" | "rules"): Route =>
@@ -120,17 +123,20 @@ export class AlertNode {
     this.routes = { "GET /api/v1/rules": answering("rules"), "GET /api/v1/alerts": answering("alerts") };
   }
 
-  /** What is wrong with rules, for people; empty when all is well. */
+  /** Human-readable problems with the rule files. Empty if there are none. */
   get problems(): readonly string[] {
     return this.#engine?.problems ?? [];
   }
 
-  /** The problems of all brokers with their notifications, as of the last call of {@link firing}. */
+  /** The delivery problems of all brokers, as of the last call of {@link firing}. */
   get deliveryProblems(): readonly BrokerDeliveryProblem[] {
     return this.#deliveryProblems;
   }
 
-  /** Alerts of the whole cluster that fire, without silenced ones. Does not wait for brokers that are slow to answer. */
+  /**
+   * Returns the firing alerts of the whole cluster, except silenced ones. If a broker is slow, it returns the previous
+   * result.
+   */
   async firing(): Promise<readonly FiringAlert[]> {
     this.#asking ??= this.#all({}).then(({ groups, deliveryProblems }) => {
       this.#firing = firingAlertsOf(groups);
@@ -148,16 +154,16 @@ export class AlertNode {
   }
 
   /**
-   * Puts all keys `alerts.*` in force, before or after {@link start}. Alerts keep their states, and a receiver that stays is not told of
-   * them again; one that is added is told of all that fires. Does nothing when the keys are the same.
+   * Applies the `alerts.*` settings, before or after {@link start}. Alerts keep their states. Existing receivers are not
+   * notified again, and a new receiver is notified of all firing alerts. It does nothing if the settings are unchanged.
    *
-   * @throws {ConfigError} as {@link checkAlertsConfig}; then nothing has changed
+   * @throws {ConfigError} as {@link checkAlertsConfig} does, in which case nothing has changed
    */
   configure(config: Pick<BrokerConfig, "alerts">): void {
     if (isDeepStrictEqual(config.alerts, this.#config)) return;
     checkAlertsConfig(config);
     this.#config = config.alerts;
-    (this.#engine ?? this.#receivers)?.configure(this.#inForce());
+    (this.#engine ?? this.#receivers)?.configure(this.#effectiveConfig());
     this.#recorder?.setInterval(config.alerts.everyMs);
     if (this.#waiting !== undefined) this.#evaluateLater(this.#waiting.startedAtMs);
   }
@@ -169,7 +175,7 @@ export class AlertNode {
     await Promise.all([(this.#engine ?? this.#receivers)?.stop(), this.#recorder?.stop()]);
   }
 
-  /** Adds what other brokers ask to the peer port. */
+  /** Registers `AlertPeerService`, which other brokers call on the peer port. */
   peerRoutes(router: ConnectRouter, gate: MemberGate): void {
     router.service(AlertPeerService, {
       getOwnAlerts: async ({ nodeId, ...request }, context) => {
@@ -181,11 +187,11 @@ export class AlertNode {
   }
 
   /** The configuration, with this broker's own address as the default of the external URL. */
-  #inForce(): AlertsConfig {
+  #effectiveConfig(): AlertsConfig {
     return { ...this.#config, externalUrl: this.#config.externalUrl ?? this.#deps.pageUrl?.() };
   }
 
-  /** How long after the start rules are evaluated. */
+  /** Returns the delay from startup to the first evaluation. */
   #startMs(): number {
     const { everyMs, ruleFiles } = this.#config;
     return everyMs * startIntervals[ruleFiles.length > 0 ? "ownRules" : "starterRules"];
@@ -216,7 +222,7 @@ export class AlertNode {
     const { config, cluster, series, hostStates, submit, metrics, clock, draining, logger } = this.#deps;
     const { mutedHosts = () => [] } = this.#deps;
     const { nodeId, query } = config;
-    // The engine comes first, so that callers and other brokers are answered in between.
+    // The query engine is loaded in a separate step, so that requests are served between the two imports.
     await import("@mon/promql");
     await nextTurn();
     const { AlertEngine, Recorder, StoredRuleStore, withHostStates, withMutedTargets } = await import(
@@ -229,7 +235,7 @@ export class AlertNode {
       new GroupOwners({
         nodeId,
         state: () => cluster.state,
-        // The failure detector calls at most a third of the members down. The groups of the others need an evaluator too.
+        // The failure detector marks at most a third of the members as down. Groups of other silent members must move too.
         isDown: (id) =>
           cluster.healthOf(id) === "down" ||
           (cluster.silentMsOf?.(id) ?? 0) >= defaultFailureDetectorOptions.downAfterMs,
@@ -258,7 +264,7 @@ export class AlertNode {
     });
     this.#engine = new AlertEngine({
       nodeId,
-      config: this.#inForce(),
+      config: this.#effectiveConfig(),
       metrics,
       isOwn,
       clock,
@@ -275,13 +281,18 @@ export class AlertNode {
     await this.#engine.start();
   }
 
-  /** A test message can be sent before the rules are loaded. */
+  /** Loads the receivers separately from the rules, so that a test notification can be sent before the rules are loaded. */
   async #loadReceivers(): Promise<Receivers> {
     const { config, cluster, clock, logger } = this.#deps;
     const { Receivers } = await import("./loaded-later.ts");
     const senders = (): number =>
       [...(cluster?.state.members.values() ?? [])].filter(({ state }) => state === "active").length;
-    this.#receivers ??= new Receivers(this.#inForce(), { nodeId: config.nodeId, senders, clock, logger });
+    this.#receivers ??= new Receivers(this.#effectiveConfig(), {
+      nodeId: config.nodeId,
+      senders,
+      clock,
+      logger,
+    });
     return this.#receivers;
   }
 

@@ -11,7 +11,7 @@ import {
 } from "@mon/proto";
 import type { AllAlerts } from "./alert-directory.ts";
 
-/** What Prometheus's API answers about rules or alerts. */
+/** Writes the response of Prometheus's `/api/v1/rules` or `/api/v1/alerts`. */
 export function answerAlerts(
   endpoint: "alerts" | "rules",
   { groups: given, missingBrokerIds }: AllAlerts,
@@ -107,7 +107,7 @@ function alertData({ labels, annotations, state, activeAtMs, keepFiringSinceMs, 
   };
 }
 
-/** Go's zero time stands for none. */
+/** Formats a timestamp. 0 means "never" and becomes Go's zero time, as in Prometheus. */
 function timeText(ms: number): string {
   return ms === 0 ? "0001-01-01T00:00:00Z" : new Date(ms).toISOString();
 }

@@ -10,12 +10,12 @@ import { refusing } from "./refusing.ts";
 import { matchersFrom, silenceMessage } from "./silence-message.ts";
 import { Silences, type SilencesDeps } from "./silences.ts";
 
-/** What the service works with. */
+/** The dependencies of the alert service. */
 export interface AlertServiceDeps extends SilencesDeps {
   readonly nodeId: string;
   readonly all: (request: AlertsRequest) => Promise<AllAlerts>;
   readonly receivers: () => Promise<Pick<Receivers, "names" | "sendTest">>;
-  /** What is wrong with this broker's rules. */
+  /** Returns the problems with this broker's rule files. */
   readonly problems: () => readonly string[];
   readonly reads: ReadLimits;
   /** The ids of all brokers of the cluster. */
@@ -26,15 +26,15 @@ export interface AlertServiceDeps extends SilencesDeps {
 /** How long a test waits for receivers when the caller has set no deadline. */
 const testTimeoutMs = 30_000;
 
-/** The engine is loaded only by brokers that need it. */
+/** Imports the rule engine lazily, so that only brokers that need it load it. */
 const loadedLater = () => import("./loaded-later.ts");
 
-/** Adds what was asked to the audit line of a call. */
+/** Adds details of the request to the call's audit log line. */
 function audit({ values }: HandlerContext, asked: Readonly<Record<string, unknown>>): void {
   values.get(connectionKey).caller?.describe(asked);
 }
 
-/** `mon.v1.AlertService`. */
+/** Creates the implementation of `mon.v1.AlertService`. */
 export function createAlertService(deps: AlertServiceDeps): ServiceImpl<typeof AlertService> {
   const { nodeId, all, receivers, problems, agreement, alertmanagers, now } = deps;
   const silences = new Silences({ agreement, alertmanagers, now });

@@ -20,13 +20,13 @@ interface ApiSilence {
   readonly comment: string;
 }
 
-/** An Alertmanager chooses ids itself, so the author of a silence that is passed on ends with the id that it has here. */
-const passedOn = /^(.*?) ?\(mon ([0-9a-f-]{36})\)$/s;
+/** Alertmanager assigns its own ids, so a forwarded silence carries mon's id as a suffix of its author: `alice (mon <id>)`. */
+const forwardedAuthor = /^(.*?) ?\(mon ([0-9a-f-]{36})\)$/s;
 
-/** A person waits for these calls, with a deadline of their own. */
+/** The timeout is short, because a user's request with its own deadline waits for these calls. */
 const timeoutMs = 3_000;
 
-/** The silences of one Alertmanager. All methods throw where it does not answer, or refuses. */
+/** A client for the silences of one Alertmanager. All methods throw if it is unreachable or rejects the request. */
 export class AlertmanagerSilences {
   readonly #url: string;
 
@@ -34,7 +34,7 @@ export class AlertmanagerSilences {
     this.#url = url;
   }
 
-  /** Also those that have ended. One that was passed on has its id of here. */
+  /** Lists all silences, including expired ones. Those that mon forwarded are returned with mon's id. */
   async list(): Promise<Silence[]> {
     return (await this.#list()).map(silenceFromApi);
   }
@@ -50,9 +50,9 @@ export class AlertmanagerSilences {
   }
 
   /**
-   * Ends all copies of a silence: Alertmanagers that are a cluster have one from each member.
+   * Expires all copies of a silence. A cluster of Alertmanagers has one copy for each member that it was sent to.
    *
-   * @returns it as it was; undefined where there is none
+   * @returns the silence before it was expired, or undefined if there is none
    */
   async end(id: string): Promise<Silence | undefined> {
     const copies = (await this.#list()).filter((copy) => silenceFromApi(copy).id === id);
@@ -77,7 +77,7 @@ export class AlertmanagerSilences {
 }
 
 function silenceFromApi({ id, matchers, startsAt, endsAt, createdBy, comment }: ApiSilence): Silence {
-  const [, author = createdBy, ownId = id] = passedOn.exec(createdBy) ?? [];
+  const [, author = createdBy, ownId = id] = forwardedAuthor.exec(createdBy) ?? [];
   return {
     id: ownId,
     createdBy: author,

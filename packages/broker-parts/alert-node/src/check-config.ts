@@ -2,8 +2,8 @@ import type { BrokerConfig, ConfigProblem } from "@mon/config";
 import { readNamed } from "@mon/runtime";
 
 /**
- * Checks the keys `alerts.*` against this machine, and changes nothing. Rule files are left out: they may come and change at any time,
- * and a running broker reports their problems in its status.
+ * Checks that the files named in the `alerts.*` settings are readable. Rule files are not checked: they may appear and
+ * change at any time, and a running broker reports their problems in its status.
  *
  * @throws {ConfigError} when the webhook's template cannot be read
  */

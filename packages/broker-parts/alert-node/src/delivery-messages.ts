@@ -6,7 +6,7 @@ export type DeliveryMessage = MessageInitShape<typeof DeliverySchema>;
 
 const alertNamesMax = 20;
 
-/** @param isWanted - selects the alerts that are named and counted */
+/** Converts a delivery to its API message. Only the alerts that `isWanted` selects are named and counted. */
 export function deliveryMessage(
   delivery: Delivery,
   brokerId: string,
@@ -30,7 +30,7 @@ export function deliveryMessage(
   };
 }
 
-/** Applies the conditions of a request to the deliveries of all brokers, which have been filtered by labels already. */
+/** Applies a request's filters and limit to the deliveries of all brokers, which have already filtered them by labels. */
 export function selectDeliveries(
   deliveries: readonly DeliveryMessage[],
   { labels, receiver, failedOnly, limit }: ListDeliveriesRequest,

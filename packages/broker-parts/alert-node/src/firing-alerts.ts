@@ -1,7 +1,7 @@
 import { AlertState } from "@mon/proto";
 import type { OwnAlerts } from "./alert-directory.ts";
 
-/** An alert that fires, for the sentence that says how things are. */
+/** A firing alert, as shown in the cluster's status summary. */
 export interface FiringAlert {
   readonly name: string;
   readonly severity: "critical" | "warning" | "notice";
@@ -11,7 +11,7 @@ export interface FiringAlert {
   readonly isAboutBroker: boolean;
 }
 
-/** What the label `severity` may be, besides `warning` and words that are not known. */
+/** Maps values of the `severity` label to a level. Any other value counts as `warning`. */
 const severities: Readonly<Record<string, FiringAlert["severity"]>> = {
   critical: "critical",
   page: "critical",
@@ -20,7 +20,7 @@ const severities: Readonly<Record<string, FiringAlert["severity"]>> = {
   notice: "notice",
 };
 
-/** The alerts that fire, without silenced ones, and without those that always fire and have the severity `none`. */
+/** Returns the firing alerts, except silenced ones and those with severity `none`, such as the always-firing watchdog. */
 export function firingAlertsOf(groups: OwnAlerts["groups"]): FiringAlert[] {
   return groups.flatMap(({ file, name: group, rules = [] }) =>
     rules.flatMap(({ name = "", alerts = [] }) =>

@@ -1,27 +1,27 @@
 import { type ClusterState, ringOf } from "@mon/cluster";
 import type { HashRing } from "@mon/hashring";
 
-/** What the owners of groups follow from. */
+/** The inputs from which group ownership is computed. */
 export interface GroupOwnersDeps {
   readonly nodeId: string;
   readonly state: () => ClusterState;
-  /** Whether another member has been silent for so long that it counts as down here. */
+  /** Returns whether this broker considers another member down. */
   readonly isDown: (nodeId: string) => boolean;
-  /** How long after its start a broker begins to evaluate. */
+  /** Returns the delay from a broker's startup to its first evaluation. */
   readonly startMs: () => number;
   readonly now: () => number;
 }
 
 /**
- * Which broker evaluates a group: its owner on the ring of the members that answer. Each broker judges by itself, without a majority: where
- * brokers do not see each other, both evaluate a group, so that no alert is missed.
+ * Decides which broker evaluates a group: the group's owner on the hash ring of the reachable members. Each broker decides
+ * on its own, without a quorum. During a partition both sides evaluate the group, so that no alert is missed.
  */
 export class GroupOwners {
   readonly #deps: GroupOwnersDeps;
   #ring: HashRing | undefined;
-  /** What the ring was made of. */
-  #made = "";
-  /** When members that were down will evaluate again, if they have returned since. */
+  /** The cache key of `#ring`: the epoch and the members that it was built from. */
+  #ringKey = "";
+  /** For each member that was down, the time when it will be evaluating again, assuming it has just restarted. */
   readonly #readyAtMs = new Map<string, number>();
 
   constructor(deps: GroupOwnersDeps) {
@@ -34,17 +34,17 @@ export class GroupOwners {
     const answering = ring.members.filter(
       ({ id }) => members.get(id)?.state === "active" && (id === nodeId || this.#evaluates(id)),
     );
-    // A broker without a share evaluates nothing, unless it is the only one that is left.
+    // A broker that is not on the ring evaluates nothing, unless no ring member is reachable.
     if (answering.length === 0) return true;
-    const made = JSON.stringify([ring.epoch, answering.map(({ id }) => id)]);
-    if (made !== this.#made) {
+    const ringKey = JSON.stringify([ring.epoch, answering.map(({ id }) => id)]);
+    if (ringKey !== this.#ringKey) {
       this.#ring = ringOf({ ...ring, members: answering });
-      this.#made = made;
+      this.#ringKey = ringKey;
     }
     return this.#ring!.owner(key) === nodeId;
   }
 
-  /** A broker that returns answers before it has loaded its rules: until then its groups stay where they are. */
+  /** A restarted broker responds before it has loaded its rules, so its groups move back only after its startup delay. */
   #evaluates(id: string): boolean {
     const { isDown, startMs, now } = this.#deps;
     if (isDown(id)) {

@@ -2,10 +2,10 @@ import type { GroupEvaluator } from "@mon/alerts";
 import type { Clock, Timer } from "@mon/base";
 import type { Logger } from "@mon/runtime";
 
-/** A group of rules, or anything else that goes on from what is stored. */
+/** A rule group, or any other periodic job that can restore its state from the store. */
 export type Evaluated = Pick<GroupEvaluator, "evaluate" | "restore">;
 
-/** What a group is evaluated with, and when. */
+/** The dependencies and schedule of a {@link GroupRunner}. */
 export interface GroupRunnerDeps<Evaluator extends Evaluated> {
   /** The group's name, which is the same at every broker. */
   readonly key: string;
@@ -17,15 +17,16 @@ export interface GroupRunnerDeps<Evaluator extends Evaluated> {
   readonly isOwn: () => boolean;
   /** While this returns false the group is restored, and not evaluated. Default: always true. */
   readonly mayEvaluate?: () => boolean;
-  /** Called after each evaluation, and when alerts were taken over. */
+  /** Called after each evaluation and each restore. */
   readonly changed: () => void;
   readonly clock: Clock;
   readonly logger: Logger;
 }
 
 /**
- * Evaluates a group at each interval while it is this broker's, at the same instants as any other broker would. When the group becomes
- * this broker's, it continues from the states that are stored, and is evaluated at the next check, however long its interval is.
+ * Evaluates a group at each interval while this broker owns it. Evaluation times are aligned, so they are the same on every
+ * broker. When this broker becomes the owner, it restores the stored states and evaluates the group at the next ownership
+ * check, however long the interval is.
  */
 export class GroupRunner<Evaluator extends Evaluated = GroupEvaluator> {
   readonly #deps: GroupRunnerDeps<Evaluator>;
@@ -48,16 +49,16 @@ export class GroupRunner<Evaluator extends Evaluated = GroupEvaluator> {
     return this.#intervalMs;
   }
 
-  /** Continues at another interval, or with another time between checks, and with the states that it has. */
+  /** Changes the interval and reschedules the timer. Alert states are kept. */
   setInterval(intervalMs: number): void {
     this.#intervalMs = intervalMs;
-    // The start, or the evaluation that is under way, sets the next timer.
+    // During startup or an evaluation, the next timer is set when that finishes.
     if (this.#timer === undefined || this.#timerAtMs <= this.#deps.clock.now()) return;
     this.#timer.cancel();
     this.#arm();
   }
 
-  /** The group with its states; undefined while it is another broker's. */
+  /** The group's evaluator, or undefined while another broker owns the group. */
   get evaluator(): Evaluator | undefined {
     return this.#evaluator;
   }
@@ -67,9 +68,9 @@ export class GroupRunner<Evaluator extends Evaluated = GroupEvaluator> {
   }
 
   /**
-   * Starts, and has the group listed at once if it is this broker's.
+   * Starts the runner. If this broker owns the group, the evaluator is created at once, so that the group can be listed.
    *
-   * @param replaced - resolves when the runners that this one replaces have stopped; their last states are restored
+   * @param replaced - resolves when the runners that this one replaces have stopped; their last states are then restored
    */
   startRestored(replaced: Promise<unknown>): void {
     const { create, isOwn, clock } = this.#deps;
@@ -79,7 +80,7 @@ export class GroupRunner<Evaluator extends Evaluated = GroupEvaluator> {
       .finally(() => this.#arm());
   }
 
-  /** Waits for the evaluation that is under way. */
+  /** Stops the runner, and waits for the evaluation in progress. */
   async stop(): Promise<void> {
     this.#isStopped = true;
     this.#timer?.cancel();
@@ -96,24 +97,24 @@ export class GroupRunner<Evaluator extends Evaluated = GroupEvaluator> {
     const { clock, checkEveryMs } = this.#deps;
     const intervalMs = this.#intervalMs;
     const checkMs = Math.min(intervalMs, checkEveryMs?.() ?? intervalMs);
-    const dueMs = this.#lastInstant(intervalMs) + intervalMs;
-    const nextMs = Math.min(dueMs, this.#lastInstant(checkMs) + checkMs);
+    const dueMs = this.#lastAlignedMs(intervalMs) + intervalMs;
+    const nextMs = Math.min(dueMs, this.#lastAlignedMs(checkMs) + checkMs);
     this.#timerAtMs = nextMs;
     this.#timer = clock.setTimeout(() => {
       this.#timer = undefined;
-      // A process that stood still continues with the present.
+      // After a stall, missed evaluations are skipped and only the latest one runs.
       const isDue = Math.max(nextMs, clock.now()) >= dueMs;
-      const atMs = Math.max(isDue ? dueMs : nextMs, this.#lastInstant(isDue ? intervalMs : checkMs));
+      const atMs = Math.max(isDue ? dueMs : nextMs, this.#lastAlignedMs(isDue ? intervalMs : checkMs));
       this.#running = this.#try(() => this.#run(atMs, isDue)).finally(() => this.#arm());
     }, nextMs - clock.now());
   }
 
-  /** The last multiple of a period. It is the same for all groups, so that their queries share what they read. */
-  #lastInstant(periodMs: number): number {
+  /** Returns the latest multiple of a period. All groups use the same times, so that their queries can share reads. */
+  #lastAlignedMs(periodMs: number): number {
     return Math.floor(this.#deps.clock.now() / periodMs) * periodMs;
   }
 
-  /** Logs the first of several failures in a row. */
+  /** Runs `work` and catches its error. Of consecutive failures, only the first is logged. */
   async #try(work: () => Promise<void>): Promise<void> {
     const { logger, key } = this.#deps;
     try {
@@ -149,7 +150,7 @@ export class GroupRunner<Evaluator extends Evaluated = GroupEvaluator> {
   async #restore(atMs: number): Promise<void> {
     if (this.#evaluator === undefined || this.#isStopped) return;
     await this.#evaluator.restore(atMs, this.#intervalMs);
-    // The receivers learn what fired before, and so what the first evaluation ends.
+    // Receivers must see the restored alerts, so that they are notified if the first evaluation resolves them.
     this.#deps.changed();
   }
 }

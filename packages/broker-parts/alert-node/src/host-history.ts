@@ -2,21 +2,21 @@ import type { RuleSample, RuleStore } from "@mon/alerts";
 import { Labels } from "@mon/promql";
 import { type HostStates, hostUpName } from "./host-states.ts";
 
-/** Has the value 1, and the state as a label. */
+/** The metric with a host's state in its `state` label. Its value is always 1. */
 const statusName = "mon_host_status";
-/** How often a series is written that has not changed: well within the five minutes that a query looks back. */
+/** How often an unchanged series is rewritten. It is well within the five-minute lookback of queries. */
 export const repeatMs = 60_000;
 const lookBackMs = 300_000;
 
-/** What is stored of a host. */
+/** The values that were last written for a host. */
 interface Written {
   readonly isUp: boolean | undefined;
   readonly states: readonly string[];
 }
 
 /**
- * Stores `mon_host_up` and `mon_host_status` of all hosts: each change at the next evaluation, and all of them once a minute. The series
- * of a host that is forgotten or in maintenance end, and so does that of a state which a host has left.
+ * Records `mon_host_up` and `mon_host_status` for all hosts. Changes are written at the next evaluation, and all series
+ * once a minute. A series gets a stale marker when its host is forgotten or in maintenance, or has left that state.
  */
 export class HostHistory {
   readonly #store: Pick<RuleStore, "select" | "write">;
@@ -29,7 +29,7 @@ export class HostHistory {
     this.#hosts = hosts;
   }
 
-  /** Reads which series another process has left open. @throws errors of the store */
+  /** Reads which series a previous process wrote and did not end. @throws errors of the store */
   async restore(atMs: number): Promise<void> {
     const matchers = [
       { label: "__name__", type: "=", value: statusName },
@@ -46,7 +46,7 @@ export class HostHistory {
     }
   }
 
-  /** O(hosts). @throws where it cannot store: then the next call writes the same changes */
+  /** Writes the changes in O(hosts). @throws if the write fails, in which case the next call writes the same changes */
   async evaluate(atMs: number): Promise<void> {
     const isRepeated = atMs >= this.#repeatAtMs;
     const present = new Map<string, Written>();

@@ -3,7 +3,7 @@ import type { Labels } from "@mon/promql";
 
 const names = new HostNames();
 
-/** The host of a target or an alert, as remote write chooses it; empty if the labels name none. */
+/** Returns the host id for the labels of a target or alert, by the same rule as remote write. Empty if they name no host. */
 export function hostIdOf(labels: Labels): string {
   return names.idOf(labels.get("host_name") || labels.get("host_id") || labels.get("instance"));
 }

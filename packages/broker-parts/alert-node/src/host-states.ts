@@ -2,16 +2,16 @@ import { Labels, type SelectRequest, type SeriesSamples } from "@mon/promql";
 import { compileMatchers } from "@mon/store";
 import type { StoredSeries } from "./shared-reads.ts";
 
-/** Whether each host is up whose health is known, by its id; with the name of its state, such as `suspect`. */
+/** Lists each host whose health is known: its id, whether it is up, and the name of its state, such as `suspect`. */
 export type HostStates = () => Iterable<readonly [instance: string, isUp: boolean, state: string]>;
 
 export const hostUpName = "mon_host_up";
-/** What a query reads of this time or later is the present. */
+/** A query for a time at most this long ago is answered with the current states. */
 const presentMs = 60_000;
 
 /**
- * Gives the present values of `mon_host_up` from memory, where brokers have them of all hosts: an alert about a host does not wait for
- * the store, nor need it. They replace what is stored, also what a Prometheus may have scraped.
+ * Serves the current values of `mon_host_up` from the host states in memory, so that alerts about hosts neither wait for
+ * the store nor depend on it. They replace any stored values, including those that a Prometheus has scraped.
  */
 export function withHostStates(
   { source, missing }: StoredSeries,

@@ -1,6 +1,6 @@
 /**
- * How the brokers of a cluster evaluate rules and notify people of alerts: rule files, groups that move between brokers, receivers,
- * silences, and Prometheus's API of rules and alerts.
+ * Alerting for a broker cluster: rule files, rule groups that fail over between brokers, receivers, silences, and
+ * Prometheus's rules and alerts API.
  *
  * @packageDocumentation
  */

@@ -1,4 +1,4 @@
-/** What a broker loads once it serves, in one piece: without it a broker starts faster. */
+/** The modules that a broker imports lazily, as one chunk, so that it starts faster. */
 export { parseRuleFile } from "@mon/alerts";
 export { AlertEngine } from "./alert-engine.ts";
 export { answerAlerts } from "./alert-routes.ts";

@@ -5,8 +5,9 @@ import type { StoredSeries } from "./shared-reads.ts";
 const mutedName = "mon_target_muted";
 
 /**
- * Gives rules the series `mon_target_muted`: a copy of `up` for each target of a muted host. With it a rule on `up` leaves a dead
- * machine to `HostDown`. PromQL alone cannot do this, because it cannot derive a host's id from the labels of a target.
+ * Provides rules with the virtual metric `mon_target_muted`, which is a copy of `up` for each target on a muted host. A
+ * rule on `up` uses it to leave a dead machine to `HostDown`. PromQL alone cannot do this, because it cannot derive a host
+ * id from the labels of a target.
  *
  * @param mutedHosts - returns the ids of the hosts that are down, suspect or in maintenance now
  */

@@ -3,7 +3,7 @@ import { Labels } from "@mon/promql";
 import type { Registry } from "prom-client";
 import { hostUpName } from "./host-states.ts";
 
-/** How long its values are kept: the starter rules look back 40 minutes. */
+/** How long samples are kept. The starter rules look back 40 minutes. */
 const keptMs = 3_600_000;
 
 /**
@@ -22,7 +22,7 @@ export class OwnMetrics {
     this.#instance = instance;
   }
 
-  /** Takes the values that there are now, once for each instant: all rules ask. */
+  /** Samples the registry, once per timestamp however many rules ask for it. */
   async sample(atMs: number): Promise<void> {
     if (atMs > this.#last.atMs) this.#last = { atMs, done: this.#sample(atMs) };
     await this.#last.done;
@@ -34,13 +34,14 @@ export class OwnMetrics {
   }
 }
 
-/** The present values of a broker's metrics. @param instance - the broker's id */
+/** Returns the current values of a broker's metrics, with the broker's id as `instance`. */
 export async function samplesOfMetrics(
   registry: Pick<Registry, "getMetricsAsJSON">,
   instance: string,
 ): Promise<RuleSample[]> {
   return (await registry.getMetricsAsJSON()).flatMap(({ name, values }) => {
-    // Those of the runtime are many, and no rule reads them. Rules have the states of all hosts elsewhere.
+    // Runtime metrics are skipped, as they are many and no rule reads them. `mon_host_up` is served for all hosts
+    // elsewhere.
     if (!name.startsWith("mon_") || name === hostUpName) return [];
     return values.map((sample) => {
       const metricName =

@@ -1,16 +1,19 @@
-/** How long a query keeps the next one waiting, in milliseconds: one that waits for a disk or a broker must not stall all. */
+/**
+ * How long a query may block the next one, in milliseconds. A query that waits for a disk or a peer must not stall the
+ * rest.
+ */
 const holdMs = 250;
-/** While the event loop is busy, the wait is extended by that much at a time, up to this many times in all. */
+/** While the event loop is busy, a query may block the next one for up to this many periods of `holdMs`. */
 const holdsMax = 12;
-/** The event loop counts as busy when it has worked for this share of a wait. */
+/** The event loop counts as busy when its utilisation during a period exceeds this. */
 const busyShare = 0.75;
 
 /**
- * Runs the queries of rules one after the other. All groups are due at the same instant; side by side they would hold all their series at
- * once, long enough for each to be copied by the garbage collector.
+ * Runs rule queries one at a time. All groups are due at the same moment. If their queries ran concurrently, all their
+ * series would be in memory together, and would live long enough for the garbage collector to copy them.
  *
- * A query that is slow because the processor is busy keeps its turn for longer. Starting the next one would finish neither sooner, and
- * the memory of both would slow the broker further, until its heap is full.
+ * A query that is slow because the CPU is busy keeps its turn for longer. Starting the next one would not finish either
+ * sooner, and their combined memory would slow the broker further, until its heap is full.
  */
 export class QueryQueue {
   readonly #idleMs: () => number;

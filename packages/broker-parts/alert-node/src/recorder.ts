@@ -8,7 +8,7 @@ import type { HostStates } from "./host-states.ts";
 import { samplesOfMetrics } from "./own-metrics.ts";
 import { type Senders, samplesOfSenders } from "./sender-series.ts";
 
-/** What is recorded, and where. */
+/** The sources and the destination of a {@link Recorder}. */
 export interface RecorderDeps {
   readonly nodeId: string;
   readonly store: Pick<RuleStore, "select" | "write">;
@@ -17,15 +17,15 @@ export interface RecorderDeps {
   readonly senders: Senders;
   /** Whether this broker evaluates the group with a key. */
   readonly isOwn: (key: string) => boolean;
-  /** The interval of rules. */
+  /** The evaluation interval of rules. */
   readonly everyMs: number;
   readonly clock: Clock;
   readonly logger: Logger;
 }
 
 /**
- * Stores what brokers know as series, for queries and rules: each broker its own metrics and what its senders say, and one
- * of them the states of hosts.
+ * Records the brokers' own knowledge as series, for queries and rules. Each broker records its metrics and the data from
+ * its senders' heartbeats. One broker also records the states of all hosts.
  */
 export class Recorder {
   readonly #deps: RecorderDeps;
@@ -51,7 +51,7 @@ export class Recorder {
     this.setInterval(everyMs);
   }
 
-  /** Has changes of hosts stored at each evaluation of rules, and metrics at every fourth; both once a minute at least. */
+  /** Records host changes at every rule interval, and metrics at every fourth, but both at least once a minute. */
   setInterval(everyMs: number): void {
     this.#hosts.setInterval(Math.min(everyMs, repeatMs));
     this.#own.setInterval(Math.min(4 * everyMs, repeatMs));

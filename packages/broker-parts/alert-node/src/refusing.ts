@@ -1,7 +1,7 @@
 import { Code, ConnectError } from "@connectrpc/connect";
 import { StoreError } from "@mon/store";
 
-/** Runs a change, and says by a code why it was refused. */
+/** Runs a change and converts its error to a ConnectError: `code` if the change is invalid, and otherwise UNAVAILABLE. */
 export async function refusing(code: Code, change: () => Promise<void>): Promise<void> {
   try {
     await change();
@@ -9,6 +9,6 @@ export async function refusing(code: Code, change: () => Promise<void>): Promise
     if (error instanceof RangeError || error instanceof StoreError)
       throw new ConnectError(error.message, code);
     const reason = error instanceof Error ? error.message : String(error);
-    throw new ConnectError(`the brokers could not agree on it: ${reason}`, Code.Unavailable);
+    throw new ConnectError(`the change could not be committed: ${reason}`, Code.Unavailable);
   }
 }

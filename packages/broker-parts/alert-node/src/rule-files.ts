@@ -12,16 +12,16 @@ export interface LoadedFile {
 }
 
 const readEveryMs = 5_000;
-/** Problems of one file that are listed; the others are counted. */
+/** Maximum number of problems listed for one file. The rest are only counted. */
 const describedMax = 10;
 
 interface Known extends LoadedFile {
   readonly text: string;
-  /** Why the last valid rules are in force instead of those in the file; empty when they are the same. */
+  /** The problems that keep the file's current content from being used. Empty if it is valid. */
   readonly problems: readonly string[];
 }
 
-/** Reads rule files again and again. One with a problem leaves its last valid rules in force. */
+/** Polls rule files for changes. If a file becomes invalid, its last valid rules stay in effect. */
 export class RuleFiles {
   #patterns: readonly string[];
   readonly #changed: (files: readonly LoadedFile[]) => void;
@@ -38,12 +38,12 @@ export class RuleFiles {
     this.#reading = new Recurring(() => this.read(), readEveryMs);
   }
 
-  /** For people; empty when all is well. */
+  /** Human-readable problems with the files. Empty if there are none. */
   get problems(): readonly string[] {
     return [...[...this.#files.values()].flatMap(({ problems }) => problems), ...this.#unmatched];
   }
 
-  /** False while a file has a problem and no earlier rules of it are known. */
+  /** False while some file is invalid and has no earlier valid rules to fall back on. */
   get areAllInForce(): boolean {
     return [...this.#files.values()].every(
       ({ problems, groups }) => problems.length === 0 || groups.length > 0,
@@ -54,7 +54,7 @@ export class RuleFiles {
     if (this.#patterns.length > 0) this.#reading.wake();
   }
 
-  /** Reads other files from now on. Those that stay keep their rules. */
+  /** Changes the file patterns. Files that still match keep their rules. */
   setPatterns(patterns: readonly string[]): void {
     if (isDeepStrictEqual(patterns, this.#patterns)) return;
     this.#patterns = patterns;

@@ -10,7 +10,7 @@ const states = {
   resolved: AlertState.RESOLVED,
 } as const;
 
-/** Says in the status of a rule that it has missed an evaluation. Its alerts stay as they were meanwhile. */
+/** Adds a note to a rule's `lastError` if it has missed an evaluation. Its alerts are left unchanged. */
 export function withLateness(status: RuleStatus, intervalMs: number, nowMs: number): RuleStatus {
   const ageMs = nowMs - status.evaluatedAtMs;
   if (status.health === "unknown" || ageMs <= 2 * intervalMs) return status;
@@ -18,7 +18,7 @@ export function withLateness(status: RuleStatus, intervalMs: number, nowMs: numb
   return { ...status, lastError: status.lastError === "" ? late : `${late}; ${status.lastError}` };
 }
 
-/** A rule as the API has it. */
+/** Converts a rule's status to its API message. */
 export function ruleMessage(
   { rule, health, lastError, evaluatedAtMs, durationMs, alerts }: RuleStatus,
   isSilenced: (labels: Labels) => boolean,
@@ -43,7 +43,7 @@ export function ruleMessage(
   };
 }
 
-/** An alert as the API has it. */
+/** Converts an alert to its API message. */
 export function alertMessage(alert: Alert, silenced: boolean): MessageInitShape<typeof AlertSchema> {
   const { labels, annotations, state, value, activeAtMs, firedAtMs, keepFiringSinceMs, resolvedAtMs } = alert;
   return {

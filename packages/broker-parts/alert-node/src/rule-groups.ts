@@ -18,23 +18,25 @@ import type { LoadedFile } from "./rule-files.ts";
 import { StarterRuleStore } from "./starter-rule-store.ts";
 
 /**
- * What the rules of a file read, and who evaluates them. Each broker evaluates `broker` on its own metrics. The owner of a group evaluates
- * `cluster` on its own metrics, and `data` on what is stored.
+ * Which broker evaluates a file's rules, and on which data:
+ * - `broker`: every broker, on its own metrics.
+ * - `cluster`: the owner of the group, on its own metrics.
+ * - `data`: the owner of the group, on the stored series.
  */
 export type Scope = "broker" | "cluster" | "data";
 export type ScopedFile = LoadedFile & { readonly scope: Scope };
 
-/** What {@link RuleGroups} works with. */
+/** The dependencies of {@link RuleGroups}. */
 export interface RuleGroupsDeps {
   readonly nodeId: string;
   readonly config: () => AlertsConfig;
-  /** The data of the cluster. */
+  /** The cluster's stored series. */
   readonly store: RuleStore;
   /** This broker's own metrics. */
   readonly metrics: Pick<Registry, "getMetricsAsJSON">;
   /** Whether this broker evaluates the group with a key. */
   readonly isOwn: (key: string) => boolean;
-  /** Whether all rules that should be in force are: no file is unread or broken. */
+  /** Returns whether all configured rules are loaded, which is false while any file is unread or invalid. */
   readonly hasAllRules: () => boolean;
   /** Called when alerts may have changed. */
   readonly changed: () => void;
@@ -42,7 +44,7 @@ export interface RuleGroupsDeps {
   readonly logger: Logger;
 }
 
-/** A group that is this broker's now. */
+/** A group that this broker currently evaluates. */
 export interface OwnGroup {
   readonly file: string;
   readonly evaluator: GroupEvaluator;
@@ -55,11 +57,11 @@ interface Running {
   readonly runner: GroupRunner;
 }
 
-/** The owner of this key searches the store for alerts without a rule. */
+/** The broker that owns this key searches the store for orphaned alerts, whose rule no longer exists. */
 const removedKey = "removed rules";
-/** How often it does, and how long such an alert must have been without a sample, in intervals. */
+/** The period of that search, and how long an alert must have had no sample to count as orphaned, in intervals. */
 const collectIntervals = 4;
-/** How far back it looks the first time after a start, which may follow an outage, and later. */
+/** How far back the search looks. The first one after startup looks further, because it may follow an outage. */
 const collectBackMs = { first: 86_400_000, later: 3_600_000 } as const;
 
 /** Runs the groups of all rule files. When the files change, alerts continue under the rules with their name and labels, or are resolved. */
@@ -68,7 +70,7 @@ export class RuleGroups {
   readonly #own: OwnMetrics;
   readonly #removed: RemovedRules;
   readonly #removedRunner: GroupRunner<Evaluated>;
-  /** By file and content, so that a group that has not changed continues. */
+  /** The running groups, keyed by file and content, so that an unchanged group keeps running. */
   #running = new Map<string, Running>();
   /** Resolves when the runners of replaced groups have stopped. */
   #stopping: Promise<unknown> = Promise.resolve();
@@ -98,7 +100,7 @@ export class RuleGroups {
     );
   }
 
-  /** The alerts of this broker's groups and of removed rules. Of several with the same labels, one that fires counts. */
+  /** The alerts of this broker's groups and of removed rules. Among alerts with equal labels, a firing one wins. */
   get alerts(): Alert[] {
     const byKey = new Map<string, Alert>();
     for (const alert of this.#evaluators.flatMap(({ alerts }) => alerts))
@@ -134,7 +136,10 @@ export class RuleGroups {
     this.#removedRunner.setInterval(this.#deps.config().everyMs);
   }
 
-  /** Stores which alerts all receivers know of, so that a broker that takes over neither repeats them nor leaves out their end. */
+  /**
+   * Marks the alerts that all receivers were notified of, so that a broker that takes over neither repeats nor omits a
+   * notification.
+   */
   noteNotified(haveTold: (alert: Alert) => boolean): void {
     const nowMs = this.#deps.clock.now();
     for (const evaluator of this.#evaluators) {
@@ -165,7 +170,7 @@ export class RuleGroups {
 
   #start(group: RuleGroup, scope: Scope, previous: readonly GroupEvaluator[]): GroupRunner {
     const { config, isOwn, changed, clock, logger } = this.#deps;
-    // Brokers may have the same file at different places, so the key is only the group's name.
+    // The same file may have different paths on different brokers, so the key is only the group's name.
     const key = group.name;
     const runner = new GroupRunner({
       key,

@@ -1,28 +1,28 @@
 import { getHeapStatistics } from "node:v8";
 import type { SelectRequest, SeriesSamples, SeriesSource } from "@mon/promql";
 
-/** What a series takes in memory with its labels, and what a sample adds. */
+/** Estimated memory of a series with its labels, and of each sample. */
 const seriesBytes = 600;
 const sampleBytes = 16;
-/** The share of the heap that is kept of an instant, as its inverse. */
+/** The reads cached for one timestamp may use at most 1/16 of the heap limit. */
 const heapDivisor = 16;
-/** Longer windows are read by each query for itself, a part at a time. */
+/** Reads of longer windows are not shared. Each query streams them itself. */
 const windowMsMax = 600_000;
 
-/** What a selector has read. */
+/** The cached result of reading one selector. */
 interface Read {
   readonly batches: readonly (readonly SeriesSamples[])[];
   readonly missing: readonly string[];
 }
 
 interface SharedRead {
-  /** The metric's name; undefined where the selector names none. */
+  /** The metric name, or undefined if the selector has none. */
   readonly name: string | undefined;
-  /** Undefined when it did not fit. */
+  /** Resolves to undefined if the result exceeded the memory limit. */
   readonly read: Promise<Read | undefined>;
 }
 
-/** What was read for one instant. */
+/** The cached reads for one evaluation timestamp. */
 interface Instant {
   readonly atMs: number;
   readonly reads: Map<string, SharedRead>;
@@ -30,18 +30,18 @@ interface Instant {
 }
 
 /**
- * Has queries at the same instant read a selector once: rules are evaluated at the same instants, and many look at the same series. Last
- * values and short windows are shared, for the last two instants: a group that is late would else become later still.
- * What does not fit, each query reads for itself.
+ * Lets queries with the same evaluation timestamp share the reads of identical selectors. Rules are evaluated at the same
+ * times, and many select the same series. Instant selectors and short windows are cached for the last two timestamps, so
+ * that a late group does not fall further behind. If a result exceeds the memory limit, each query reads it separately.
  */
 export class SharedReads {
   readonly #open: () => Promise<StoredSeries>;
   readonly #signal: AbortSignal;
   readonly #bytesMax: number;
-  /** The newest first. */
+  /** The caches of the last two timestamps, newest first. */
   #instants: readonly Instant[] = [];
 
-  /** @param signal - ends reads that are under way */
+  /** @param signal - aborts reads in progress */
   constructor(
     open: () => Promise<StoredSeries>,
     signal: AbortSignal,
@@ -52,7 +52,7 @@ export class SharedReads {
     this.#bytesMax = bytesMax;
   }
 
-  /** What is stored, for a query at an instant. Queries share the samples, and must not change them. */
+  /** Returns the source for a query at a timestamp. Queries share the sample arrays, and must not modify them. */
   async at(atMs: number): Promise<StoredSeries> {
     const [newest] = this.#instants;
     if (newest === undefined || atMs > newest.atMs)
@@ -68,7 +68,7 @@ export class SharedReads {
     return { source: { select }, missing: () => [...found, ...missing()] };
   }
 
-  /** Has the next query read metrics again of which samples were stored. */
+  /** Invalidates the cached reads of metrics that were just written. */
   stored(names: ReadonlySet<string>): void {
     for (const { reads } of this.#instants)
       for (const [key, { name }] of reads) if (name === undefined || names.has(name)) reads.delete(key);
@@ -116,9 +116,9 @@ export class SharedReads {
   }
 }
 
-/** What is stored, for one reader. */
+/** One reader's view of the stored series. */
 export interface StoredSeries {
   readonly source: SeriesSource;
-  /** What could not be read so far, for people. */
+  /** Returns human-readable descriptions of the data that could not be read so far. */
   readonly missing: () => readonly string[];
 }

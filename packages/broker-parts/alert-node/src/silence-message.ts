@@ -3,7 +3,7 @@ import type { Silence } from "@mon/alerts/agreed";
 import type { SilenceMatcher, SilenceSchema } from "@mon/proto";
 import type { Matcher } from "@mon/store";
 
-/** A silence as the API has it. */
+/** Converts a silence to its API message. */
 export function silenceMessage({
   id,
   matchers,

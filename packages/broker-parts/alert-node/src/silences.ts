@@ -14,18 +14,18 @@ export interface SilencesDeps {
   readonly now: () => number;
 }
 
-/** What a call gave, and who did not take part in it, for people. */
+/** The result of a call, with a human-readable problem for each party that failed to take part. */
 export interface Answered<Value> {
   readonly value: Value;
   readonly problems: string[];
 }
 
-/** How long an Alertmanager's silence is listed after its end: as long as the brokers keep theirs. */
+/** How long an Alertmanager's silence is listed after it ends. It matches how long brokers keep their own. */
 const endedListedMs = 86_400_000;
 
 /**
- * The silences of the brokers, for their own receivers and their status, and those of the Alertmanagers, as one list. A change goes to all
- * of them. Methods throw `ConnectError`.
+ * Presents the brokers' silences and those of the Alertmanagers as one list, and applies each change to all of them. The
+ * brokers' silences affect their own receivers and their status. Methods throw `ConnectError`.
  */
 export class Silences {
   readonly #deps: SilencesDeps;
@@ -34,7 +34,10 @@ export class Silences {
     this.#deps = deps;
   }
 
-  /** The one that ends last is first. Of copies that differ, that one counts: it still holds notifications back. */
+  /**
+   * Lists silences, latest end first. If copies of a silence differ, the one that ends last wins, since it still mutes
+   * alerts.
+   */
   async list(): Promise<Answered<Silence[]>> {
     const { agreement, now } = this.#deps;
     const { value: lists, problems } = await this.#ask("did not list its silences", (one) => one.list());
@@ -43,14 +46,14 @@ export class Silences {
     return { value: [...Map.groupBy(all, ({ id }) => id).values()].map(([last]) => last!), problems };
   }
 
-  /** Fails, and has changed nothing here, when there are Alertmanagers and none takes it. */
+  /** Creates a silence everywhere. If Alertmanagers are configured and none accepts it, the call fails without any change. */
   async create(silence: Silence): Promise<Answered<Silence>> {
     const change = { type: "putSilence", silence } as const;
     await refusing(Code.InvalidArgument, async () => {
       compileMatchers(silence.matchers);
       encodeAlertsCommand({ atMs: this.#deps.now(), change });
     });
-    const { value: taken, problems } = await this.#ask("did not take the silence", (one) =>
+    const { value: taken, problems } = await this.#ask("did not accept the silence", (one) =>
       one.create(silence),
     );
     if (taken.length === 0 && problems.length > 0)
@@ -59,7 +62,7 @@ export class Silences {
     return { value: silence, problems: [...problems, ...own] };
   }
 
-  /** Ends a silence wherever that is possible. It may be called again for those that did not answer. */
+  /** Ends a silence wherever possible. It can be called again for Alertmanagers that did not respond. */
   async end(id: string): Promise<Answered<Silence | undefined>> {
     const { agreement, now } = this.#deps;
     const own = (): Silence | undefined => agreement.machine.silences.find((each) => each.id === id);
@@ -74,7 +77,7 @@ export class Silences {
     };
   }
 
-  /** @param isMadeElsewhere - whether an Alertmanager has made the change: then a failure here is only a problem */
+  /** Commits a change among the brokers. If an Alertmanager already made it, a failure is returned as a problem, not thrown. */
   async #propose(change: AlertsChange, code: Code, isMadeElsewhere: boolean): Promise<string[]> {
     try {
       await refusing(code, () => this.#deps.agreement.propose(change));
@@ -82,12 +85,12 @@ export class Silences {
     } catch (error) {
       if (!isMadeElsewhere) throw error;
       const { code: failure, rawMessage } = ConnectError.from(error);
-      // The brokers never had a silence that was made at an Alertmanager.
+      // NOT_FOUND is expected for a silence that was created directly in an Alertmanager.
       return failure === Code.NotFound ? [] : [`only Alertmanager has the change: ${rawMessage}`];
     }
   }
 
-  /** Calls all Alertmanagers at once. @param failure - what is said of one that fails */
+  /** Calls all Alertmanagers concurrently. `failure` is the phrase that describes one that fails. */
   async #ask<Value>(
     failure: string,
     call: (alertmanager: AlertmanagerSilences) => Promise<Value>,

@@ -3,10 +3,10 @@ import type { Clock } from "@mon/base";
 import type { SelectRequest, SeriesSamples } from "@mon/promql";
 import type { OwnMetrics } from "./own-metrics.ts";
 
-/** What a {@link StarterRuleStore} is made of. */
+/** The dependencies of a {@link StarterRuleStore}. */
 export interface StarterRuleStoreDeps {
   readonly metrics: OwnMetrics;
-  /** The data of the cluster. */
+  /** The cluster's stored series. */
   readonly stored: Pick<RuleStore, "select" | "write">;
   /** Set for a group that each broker evaluates on itself: it restores only the alerts with this `instance`. */
   readonly instance: string | undefined;
@@ -17,13 +17,13 @@ export interface StarterRuleStoreDeps {
 const selectTimeoutMs = 2_000;
 
 /**
- * The store of the starter rules about brokers. Queries read this broker's own metrics from memory. The states of alerts go to the data of
- * the cluster, so that an alert is resolved after a restart or a takeover too. These rules must work while that store fails, so no
- * evaluation waits for a write, and a failed read restores nothing.
+ * The store for the starter rules about brokers. Queries read this broker's own metrics from memory. Alert states are
+ * written to the cluster's store, so that an alert still resolves after a restart or takeover. These rules must work while
+ * that store is failing, so evaluations never wait for a write, and a failed read restores nothing.
  */
 export class StarterRuleStore implements RuleStore {
   readonly #deps: StarterRuleStoreDeps;
-  /** The end of the range of the last read that failed. The other rules of the group do not try at that instant. */
+  /** The `untilMs` of the last failed read. The group's other rules skip their read for the same timestamp. */
   #failedAtMs: number | undefined;
 
   constructor(deps: StarterRuleStoreDeps) {
@@ -50,7 +50,7 @@ export class StarterRuleStore implements RuleStore {
   }
 
   async write(samples: readonly RuleSample[], timestampMs: number): Promise<void> {
-    // The alert that always fires never needs to be resolved.
+    // The always-firing watchdog alert is not stored, because it never needs to be resolved.
     const kept = samples.filter(({ labels }) => labels.get("severity") !== "none");
     // The next evaluation writes the states again, and `MonStoreUnavailable` reports a store that fails.
     if (kept.length > 0) this.#deps.stored.write(kept, timestampMs).catch(() => undefined);

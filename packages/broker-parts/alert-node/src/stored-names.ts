@@ -5,8 +5,8 @@ import { isLabelName, Labels } from "@mon/promql";
 const originalNamesLabel = "mon_original_names";
 
 /**
- * Converts the labels of a rule's result to Prometheus's classic names. Rules may use any UTF-8 name; as for OpenTelemetry's names,
- * the stored name has an underscore for other characters. A name that is taken gets further underscores.
+ * Converts the labels of a rule's result to Prometheus's classic names. Rules may use any UTF-8 name. As with OpenTelemetry
+ * names, invalid characters become underscores. If the result collides with another label, more underscores are appended.
  *
  * @param isReversible - whether {@link originalLabels} must be able to undo the conversion
  */
@@ -39,7 +39,7 @@ function parseNames(text: string): ReadonlyMap<string, string> {
   try {
     return new Map(Object.entries(JSON.parse(text)).map(([stored, original]) => [stored, String(original)]));
   } catch {
-    // Any sender can store a label of this name.
+    // The value may be invalid, because any sender can write a label with this name.
     return new Map();
   }
 }

@@ -8,40 +8,41 @@ import { QueryQueue } from "./query-queue.ts";
 import { SharedReads, type StoredSeries } from "./shared-reads.ts";
 import { originalLabels, storedLabels } from "./stored-names.ts";
 
-/** Where rules read and write the data of the cluster. */
+/** The dependencies of a {@link StoredRuleStore}. */
 export interface StoredRuleStoreDeps {
   readonly series: () => Promise<StoredSeries>;
-  /** Stores reports as they are: NaN and the infinities pass. */
+  /** Stores reports without filtering out NaN or infinite values. */
   readonly submit: (reports: readonly PlainReport[]) => Promise<Outcome>;
   /** Whether names are stored as the rules give them. By default they are translated. */
   readonly keepsNames?: (() => boolean) | undefined;
-  /** Whose series it writes. Each has ids of its own, so that the series of many hosts leave room for those of alerts. */
+  /** Which component is writing. Each has its own host ids, so that recorded host series cannot use up the quota for alerts. */
   readonly writer: keyof typeof periods;
   readonly samplesMax: number;
   readonly timeoutMs: number;
-  /** Ends queries that are under way. */
+  /** Aborts queries in progress. */
   readonly signal: AbortSignal;
 }
 
-/** The part of an id that tells writers apart. */
+/** The part of a synthetic host id that identifies the writer. */
 const periods = { rules: "0000-00-00T00", recorder: "0000-00-00T01" } as const;
-/** Hosts that the series of rules are stored under: each may have so many series. */
+/** Number of synthetic hosts that the series are spread over, because the number of series per host is limited. */
 const parts = 8;
-/** When so many series have ended, the others continue under new ids, so that the ended ones can leave the store's memory. */
+/** After this many series have ended, the rest move to new host ids, so that the store can evict the ended ones from memory. */
 const endedSeriesMax = 4_096;
 const samplesPerBatch = 1_000;
 /** Prometheus's stale marker. */
 const stale = { high: 0x7ff0_0000, low: 2 };
 
 /**
- * The data of the cluster. What rules store lies under ids of its own, the same at every broker, so that two that evaluate the same rule
- * write the same series. They have the form of the ids under which brokers store the history of hosts: these are no hosts.
+ * The {@link RuleStore} on the cluster's data. Results are stored under synthetic host ids. These are the same on every
+ * broker, so that two brokers that evaluate the same rule write the same series. The ids have the same form as those for
+ * host history, which marks them as not being real hosts.
  */
 export class StoredRuleStore implements RuleStore {
   readonly #deps: StoredRuleStoreDeps;
   readonly #reads: SharedReads;
   readonly #queue = new QueryQueue();
-  /** When the ids were last changed because of ended series, and how many have ended since. */
+  /** When the host ids were last rotated, and how many series have ended since. */
   #ids = { begunMs: 0, endedSeries: 0 };
 
   constructor(deps: StoredRuleStoreDeps) {
@@ -79,7 +80,7 @@ export class StoredRuleStore implements RuleStore {
     const { begunMs } = this.#ids;
     for (const { value } of samples) if (value === undefined) this.#ids.endedSeries++;
     const problems: { readonly message: string }[] = [];
-    // Batch by batch: the intake limits the samples of each, and other work goes on in between.
+    // Samples are submitted in batches, because the intake limits the batch size and other work can run in between.
     for (let start = 0; start < samples.length; start += samplesPerBatch) {
       const byHost = Map.groupBy(samples.slice(start, start + samplesPerBatch), (one) =>
         hostIdOf(writer, one, timestampMs, begunMs),
@@ -104,7 +105,7 @@ function hostIdOf(
 ): string {
   const name = labels.get("__name__");
   const isPerHost = alertSeriesNames.has(name) || name.startsWith("mon_host_");
-  // A segment lists each pair of an id and an instance, so the series about one host share an id.
+  // A segment indexes each pair of host id and instance, so all series about one instance use the same id.
   const spreadBy = (isPerHost && labels.get("instance")) || labels.key;
   const baseId = `${ruleHostPrefix}${periods[writer]}-${murmur3(Buffer.from(spreadBy)).low % parts}`;
   return isPerHost ? hourlyRuleHostId(baseId, atMs, begunMs) : baseId;

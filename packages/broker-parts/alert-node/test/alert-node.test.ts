@@ -19,9 +19,9 @@ import { TestNode } from "./support/test-node.ts";
 let folder: string;
 let server: Server;
 let engine: AlertEngine | undefined;
-/** What receivers got, by path. */
+/** The requests that receivers got. */
 let received: { readonly path: string; readonly body: string }[];
-/** The status of the next answers; 200 when there are none. */
+/** The HTTP statuses of the next responses. When it is empty, the status is 200. */
 let statuses: number[];
 
 beforeEach(async () => {
@@ -86,7 +86,7 @@ it("evaluates rule files, and sends alerts until receivers accept them", async (
   statuses = [500, 500];
   await engine.start();
   engine.startEvaluating();
-  /** Moves the clock until something is so. */
+  /** Advances the clock until `check` passes. */
   const until = async (check: () => void): Promise<void> => {
     await vi.waitFor(
       () => {

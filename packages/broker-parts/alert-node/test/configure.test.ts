@@ -7,7 +7,7 @@ import { startMailServer } from "./support/mail-server.ts";
 import { TestNode } from "./support/test-node.ts";
 
 const minute = 60_000;
-/** An alert fires from its sample on, however far the clock moves. */
+/** With this rule, one sample keeps an alert firing however far the clock advances. */
 const rules = `groups: [{name: g, rules: [
   {alert: Down, expr: "last_over_time(up[1y]) == 0", annotations: {link: "{{ externalURL }}"}}]}]`;
 
@@ -18,7 +18,7 @@ function setUp(instance: string, value: 0 | 1): void {
   test.store.add(Labels.from(Object.entries({ __name__: "up", instance })), test.clock.now(), value);
 }
 
-/** What a webhook was told, as `firing a, resolved b` for each message. */
+/** Returns the messages that a webhook received, each in the form `firing a, resolved b`. */
 function told(hook = "hook"): string[] {
   return test
     .bodies<WebhookMessage>(hook)
@@ -45,7 +45,7 @@ beforeEach(async () => {
 afterEach(() => test[Symbol.asyncDispose]());
 
 describe("while an alert fires, a node takes", () => {
-  /** Ends the alert: its end is the next message, so none was repeated. */
+  /** Resolves the alert and expects that to be the next message, which shows that none was repeated. */
   async function expectNoRepeat(): Promise<void> {
     await test.pass(0);
     setUp("a", 1);

@@ -49,7 +49,7 @@ it("gives another broker the deliveries of one alert, and its problems", async (
     test.node.peerRoutes(router, { assertMember: () => {} }),
   );
   const state = { members: new Map([["b1", { nodeId: "b1", state: "active" }]]) };
-  // Collecting reads nothing else of a cluster.
+  // `collectAlerts` uses only these members of a cluster.
   const cluster = {
     state,
     alertPeerOf: () => createClient(AlertPeerService, transport),

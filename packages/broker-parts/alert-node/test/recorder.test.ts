@@ -8,7 +8,7 @@ import { TestNode } from "./support/test-node.ts";
 const minute = 60_000;
 type Host = readonly [instance: string, isUp: boolean, state: string];
 
-/** What a query gives, as `labels value`. */
+/** Returns the result of a query as `labels value` strings. */
 async function read(store: MemoryRuleStore, query: string, atMs: number): Promise<string[]> {
   const { samples } = await store.query(query, atMs);
   return samples

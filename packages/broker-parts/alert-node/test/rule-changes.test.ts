@@ -12,7 +12,7 @@ const hour = 60 * minute;
 
 let store: MemoryRuleStore;
 let nowMs: number;
-/** What the webhooks of the brokers that have stopped were told. */
+/** The webhook messages that were sent by brokers which have since stopped. */
 let toldBefore: string[];
 
 beforeEach(() => {
@@ -47,7 +47,7 @@ async function stored(query: string, atMs: number) {
   return (await store.query(query, atMs)).samples.map(({ labels }) => labels.get("alertname") || `${labels}`);
 }
 
-/** Runs a broker on the common store. When the work is done, it stores what it has sent and stops. */
+/** Runs a broker on the shared store. After `work`, the broker stores its notification state and stops. */
 async function run(rules: string, work: (test: TestNode) => Promise<unknown>, settings = {}) {
   await using test = await TestNode.start({}, store);
   test.clock.set(nowMs);

@@ -20,7 +20,7 @@ async function call<Answer>(url: string, path: string, body?: unknown): Promise<
   return (await (await fetch(`${url}/api/v2/${path}`, body === undefined ? {} : post)).json()) as Answer;
 }
 
-/** Whether an Alertmanager holds back an alert with these labels. */
+/** Returns whether an Alertmanager silences an alert with these labels. */
 async function isSilenced({ url }: RunningAlertmanager, labels: Record<string, string>): Promise<boolean> {
   const body = JSON.stringify([{ labels }]);
   await fetch(`${url}/api/v2/alerts`, {
@@ -67,7 +67,7 @@ describe.runIf(hasAlertmanager)("with Alertmanagers", () => {
     for (const other of [{ instance: "web-1" }, { severity: "page" }, { zone: "a" }])
       expect(await isSilenced(first, { ...labels, ...other })).toBe(false);
 
-    // A broker that does not have it yet knows it by the same id.
+    // A broker that has no copy of the silence lists it from the Alertmanager, with the same id.
     await using other = await TestNode.start();
     other.set({ alertmanagers: [first.url] });
     for (const { client } of [test, other]) {

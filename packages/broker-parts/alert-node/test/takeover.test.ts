@@ -19,7 +19,7 @@ const state = {
   },
 } as unknown as ClusterState;
 
-/** The brokers that think that a group is theirs, when these are dead. */
+/** Returns the brokers that consider themselves the owner of a group while the `dead` ones are down. */
 function ownersOf(key: string, dead: ReadonlySet<string>): string[] {
   const isDown = (id: string): boolean => dead.has(id);
   return ids.filter(
@@ -114,7 +114,7 @@ it("the next broker sends the notice of an end that was still waiting, and the o
   const rules = `groups: [{name: g, rules: [
     {alert: A, expr: "last_over_time(up[1d]) == 0", annotations: {summary: "{{ $labels.instance }} is down"}}]}]`;
   let nowMs = startMs;
-  /** Runs a broker until it has done something, and gives what its webhook got. */
+  /** Runs a broker until `work` is done, and returns the messages that its webhook received. */
   const run = async (work: (test: TestNode) => Promise<void>): Promise<unknown[]> => {
     await using test = await TestNode.start({}, store);
     test.clock.set(nowMs);

@@ -25,7 +25,7 @@ import { alertMessage } from "../rule-group-message.ts";
 import { identityOf } from "./history-message.ts";
 import { type LimitedRead, type ReadLimits, withRead } from "./limited-read.ts";
 
-/** What {@link findAlert} works with. */
+/** The dependencies of {@link findAlert}. */
 export interface FindAlertDeps {
   readonly reads: ReadLimits;
   readonly externalUrl: () => string;
@@ -38,7 +38,7 @@ interface Placed {
   readonly rule: AlertRule;
 }
 
-/** What is known of an alert in one period. */
+/** An alert as of the requested period, with its rule and history. */
 interface Found {
   readonly alert: MessageInitShape<typeof AlertSchema>;
   readonly labels: Labels;
@@ -53,7 +53,7 @@ const historyMs = 7 * 24 * hourMs;
 /** The store has no index of fingerprints, so it is searched in growing windows around the requested time. */
 const searchWindowsMs = [hourMs, historyMs, Number.POSITIVE_INFINITY];
 
-/** Which alert is wanted, among which rules. */
+/** The alert to find, and the rules that may have produced it. */
 interface Search {
   readonly rules: readonly Placed[];
   readonly fingerprint: string;
@@ -68,7 +68,7 @@ export async function findAlert(deps: FindAlertDeps, search: Search, gone: Abort
     if (found !== undefined) return found;
   } catch (error) {
     if (present === undefined) throw error;
-    // An alert that says that the store fails must still be shown.
+    // An alert that reports a store failure must still be shown, although its history cannot be read.
     return { ...present, periods: [], missing: [ConnectError.from(error).rawMessage] };
   }
   throw new ConnectError(
@@ -104,7 +104,7 @@ async function findStored(
   const histories = await readAlertHistory(read.alertSource, {
     startMs: seenAtMs - historyMs,
     endMs: Math.min(seenAtMs + historyMs, nowMs),
-    // Other names may be stored in a converted form.
+    // Only classic label names are matched, because others may be stored in a converted form.
     matchers: [...labels]
       .filter(([label]) => isLabelName(label))
       .map(([label, value]) => ({ label, type: "=", value })),
@@ -143,7 +143,7 @@ async function findStored(
   return { ...known, placed, alert: { ...alertMessage(alert, false), ...identityOf(labels) } };
 }
 
-/** Finds the labels that have a fingerprint, and a time near the requested one at which the alert was stored. */
+/** Searches the store for the label set with a fingerprint, and for one of its samples near the requested time. */
 async function searchStore(
   { alertSource }: LimitedRead,
   { fingerprint, atMs }: Search,
@@ -161,7 +161,7 @@ async function searchStore(
   return undefined;
 }
 
-/** Evaluates rules at a time in the past until one raises the alert, because annotations and values are not stored. */
+/** Recovers an alert's annotations and value, which are not stored, by evaluating the candidate rules at a past time. */
 async function raisedAgain(
   candidates: readonly Placed[],
   { labels, atMs }: { readonly labels: Labels; readonly atMs: number },
@@ -193,7 +193,7 @@ async function raisedAgain(
   return undefined;
 }
 
-/** Converts a rule of the API. */
+/** Converts an API rule message to an alerting rule. */
 export function alertingRuleFrom(rule: AlertRule): AlertingRule {
   return {
     kind: "alerting",

@@ -11,7 +11,7 @@ import { alertingRuleFrom, type FindAlertDeps, findAlert } from "./find-alert.ts
 import { periodMessage } from "./history-message.ts";
 import { identifiedGroups, matcherOf } from "./present-alerts.ts";
 
-/** What {@link getAlert} works with. */
+/** The dependencies of {@link getAlert}. */
 export interface GetAlertDeps extends FindAlertDeps {
   readonly all: (request: AlertsRequest) => Promise<AllAlerts>;
   readonly agreement: AlertAgreement;

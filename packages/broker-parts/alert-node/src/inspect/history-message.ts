@@ -4,7 +4,7 @@ import type { Labels } from "@mon/promql";
 import type { AlertHistorySchema, AlertPeriodSchema } from "@mon/proto";
 import { hostIdOf } from "../host-id.ts";
 
-/** The fields by which the API identifies an alert. */
+/** Returns the fields by which the API identifies an alert. */
 export function identityOf(labels: Labels): { fingerprint: string; hostId: string } {
   return { fingerprint: fingerprintOf(labels), hostId: hostIdOf(labels) };
 }

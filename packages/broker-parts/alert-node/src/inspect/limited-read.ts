@@ -13,7 +13,7 @@ export interface QueryLimits {
   readonly limiter?: Pick<ConcurrencyLimiter, "wait">;
 }
 
-/** What a call reads, and within which limits. */
+/** The data source of an API call, and the limits on reading it. */
 export interface ReadLimits {
   readonly series: () => Promise<StoredSeries>;
   readonly limits: QueryLimits;
@@ -23,16 +23,16 @@ export interface ReadLimits {
 
 /** The stored series for one call. It counts as one running query until it is closed. */
 export interface LimitedRead extends StoredSeries {
-  /** For the queries of the call. */
+  /** The options for the call's queries. */
   readonly options: QueryOptions & { readonly signal: AbortSignal };
   /** Reads the series of alerts, with the label names that their rules gave them. */
   readonly alertSource: SeriesSource;
-  /** Says that the call has run out of time; undefined while it has not. */
+  /** Returns an explanation if the call has timed out, and otherwise undefined. */
   readonly timeoutReason: () => string | undefined;
   close(): void;
 }
 
-/** Waits until a query may run. @throws {ConnectError} UNAVAILABLE when too many wait */
+/** Waits for a slot in the query limiter. @throws {ConnectError} UNAVAILABLE when too many queries are waiting */
 export async function openRead(
   { series, limits, draining }: ReadLimits,
   gone: AbortSignal,
@@ -74,7 +74,7 @@ export async function withRead<Result>(
   }
 }
 
-/** Converts the range of a request, which ends now at the latest. @throws {ConnectError} INVALID_ARGUMENT */
+/** Validates a request's time range and caps its end at now. @throws {ConnectError} INVALID_ARGUMENT */
 export function rangeFrom(
   request: { readonly startMs: bigint; readonly endMs: bigint },
   nowMs: number,

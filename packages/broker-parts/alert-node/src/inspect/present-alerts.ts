@@ -8,7 +8,10 @@ import { identityOf } from "./history-message.ts";
 
 const previewedMax = 100;
 
-/** Gives each alert its fingerprint and its host. The called broker does this, because older brokers send neither. */
+/**
+ * Adds the fingerprint and host id to each alert. The broker that serves the call does this, because older peers send
+ * neither.
+ */
 export function identifiedGroups(given: readonly GroupMessage[]): RuleGroup[] {
   const groups = given.map((group) => create(RuleGroupSchema, group));
   for (const alert of groups.flatMap(({ rules }) => rules).flatMap(({ alerts }) => alerts))
@@ -32,7 +35,7 @@ export function previewSilence(
   };
 }
 
-/** Returns the test that a silence applies to the labels of an alert. @throws {ConnectError} INVALID_ARGUMENT */
+/** Returns a function that tests an alert's labels against a silence's matchers. @throws {ConnectError} INVALID_ARGUMENT */
 export function matcherOf(
   matchers: readonly Matcher[],
 ): (labels: Readonly<Record<string, string>>) => boolean {

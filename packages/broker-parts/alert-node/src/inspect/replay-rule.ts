@@ -9,7 +9,7 @@ import { openRead, type ReadLimits, rangeFrom } from "./limited-read.ts";
 
 /** One range query covers this many evaluations, so that a week reports progress 14 times while it is read. */
 const sliceSteps = 720;
-/** After this many evaluations the replay reports progress and lets other work run. */
+/** Evaluations between two progress messages, and between two yields to the event loop. */
 const stepsPerMessage = 120;
 const stepsPerTurn = 10;
 const firingsMax = 5_000;
@@ -26,7 +26,7 @@ export async function* replayRule(
   const range = { startMs: Math.ceil(startMs / stepMs) * stepMs, endMs, stepMs };
   const settings = { externalLabels: Labels.empty, externalUrl: "" };
   const read = await openRead(reads, gone);
-  // A stream whose caller has gone is not resumed, so its `finally` block may never run.
+  // The generator is not resumed after its caller disconnects, so the `finally` block may never run.
   read.options.signal.addEventListener("abort", () => read.close());
   let last = { atMs: startMs, firings: [] as readonly Firing[], stopReason: "" };
   try {

@@ -2,14 +2,19 @@ import { answerOf } from "./http-post.ts";
 
 export interface AlertmanagerCall {
   readonly method: "DELETE" | "GET" | "POST";
-  /** Below `/api/v2/`. */
+  /** The path relative to `/api/v2/`. */
   readonly path: string;
   /** Sent as JSON. */
   readonly body?: unknown;
   readonly signal: AbortSignal;
 }
 
-/** Calls version 2 of an Alertmanager's API. @param url - without the path of the API @throws where it does not answer, or refuses */
+/**
+ * Calls version 2 of an Alertmanager's API.
+ *
+ * @param url - the base URL, without `/api/v2`
+ * @throws if the Alertmanager is unreachable or responds with an error
+ */
 export async function callAlertmanager(
   url: string,
   { method, path, body, signal }: AlertmanagerCall,

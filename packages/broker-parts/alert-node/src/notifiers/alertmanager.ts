@@ -4,16 +4,16 @@ import type { AlertsConfig } from "@mon/config";
 import { callAlertmanager } from "./alertmanager-api.ts";
 import { type AlertSnapshot, type Delivery, type Receiver, reasonOf } from "./receiver.ts";
 
-/** As Prometheus does: an Alertmanager hears each minute of what fires, and takes it for ended after four without. */
+/** As in Prometheus, firing alerts are resent every minute, and expire at the Alertmanager after four minutes. */
 const repeatMs = 60_000;
 const validMs = 4 * repeatMs;
 const alertsPerRequest = 1_000;
 const timeoutMs = 10_000;
-/** The wait before the second try, and the longest. */
+/** The bounds of the exponential backoff for retries. */
 const retryMsMin = 1_000;
 const retryMsMax = 60_000;
 
-/** An Alertmanager, by version 2 of its API. Silences, grouping and routing are its own. */
+/** Sends alerts to an Alertmanager with version 2 of its API. The Alertmanager does its own silencing, grouping and routing. */
 export class Alertmanager implements Receiver {
   readonly waiting = 0;
   readonly #url: string;
@@ -22,7 +22,7 @@ export class Alertmanager implements Receiver {
   #retryAtMs = 0;
   readonly #backoff = new Backoff({ msMin: retryMsMin, msMax: retryMsMax });
 
-  /** @param url - without the path of the API */
+  /** @param url - the base URL, without `/api/v2` */
   constructor(url: string, config: AlertsConfig) {
     this.#url = url;
     this.configure(config);

@@ -8,23 +8,23 @@ const retriedWithinMs = 600_000;
 /** How long the status mentions failures after a receiver has recovered. */
 const recentMs = 3_600_000;
 
-/** Selects the alerts that have all of these labels. */
+/** Labels that an alert must all have in order to match. */
 export type LabelFilter = Readonly<Record<string, string>>;
 
-/** What the status says about a receiver. */
+/** A problem with a receiver, for the broker's status. */
 export interface DeliveryProblem {
   readonly summary: string;
   /** The response or the error of the last failure; empty unless the problem is ongoing. */
   readonly answer: string;
-  /** Whether messages fail now. Otherwise they are only late, or have failed recently. */
+  /** Whether deliveries are currently failing. If false, they are only delayed, or failed recently and have recovered. */
   readonly ongoing: boolean;
 }
 
-/** The latest deliveries of one broker, and the failures that no later delivery has made up for. */
+/** The latest deliveries of one broker, and the failures that have not been followed by a successful retry. */
 export class DeliveryLog {
-  /** The newest first. */
+  /** The deliveries, newest first. */
   #deliveries: readonly Delivery[] = [];
-  /** By receiver, then by group; the newest last. */
+  /** Unresolved failures by receiver and group key, newest last. */
   readonly #failures = new Map<string, Map<string, Delivery>>();
 
   /** @param deliveries - the oldest first */
@@ -100,7 +100,7 @@ export class DeliveryLog {
   }
 }
 
-/** Returns the test of a {@link LabelFilter}. @param isExact - whether an alert must have no other labels */
+/** Returns a predicate for a {@link LabelFilter}. With `isExact`, an alert must also have no other labels. */
 export function hasLabels(
   filter: LabelFilter,
   isExact = false,

@@ -23,7 +23,7 @@ const answerLengthMax = 1_000;
 /** Sends messages by SMTP. A password is sent only over TLS, unless `allowCleartextPassword` is set. */
 export function createEmail(config: EmailConfig, server: string, externalUrl: string): SendMessage {
   const { from, to } = config;
-  /** @param recipients - undefined for all of `to` @param earlier - permanent rejections of earlier attempts */
+  /** Sends to `recipients`, or to all of `to` if undefined. `earlier` holds the permanent rejections of previous attempts. */
   const sendTo =
     (recipients: string[] | undefined, earlier: readonly SmtpError[]): SendMessage =>
     async (notification, signal) => {
@@ -120,7 +120,7 @@ function adviceFor({ message, command, responseCode }: SmtpError, config: EmailC
     : "; see alerts.email.tls.startTls";
 }
 
-/** A server may repeat a command that it rejects, also one with the password in base64. */
+/** Redacts and shortens a server response. A server may echo a rejected command, including the password in base64. */
 function shown(text: string, { username, password }: EmailConfig): string {
   const base64 = (plain: string): string => Buffer.from(plain).toString("base64");
   const secrets =

@@ -18,7 +18,7 @@ export interface GroupedKind {
   sendOf(config: AlertsConfig): SendMessage;
 }
 
-/** What a {@link GroupedReceiver} works with. */
+/** The dependencies of a {@link GroupedReceiver}. */
 export interface GroupedReceiverDeps {
   readonly clock: Clock;
   /** The number of brokers that share a receiver's rate limits. */
@@ -33,23 +33,26 @@ interface Deferred {
   readonly retries: number;
 }
 
-/** The waits before the retries of a {@link Deferred} message. They outlast the greylisting of mail servers. */
+/** The delays before each retry of a {@link Deferred} message. They outlast the greylisting of mail servers. */
 const deferredWaitsMs = [60_000, 300_000, 900_000, 1_800_000];
-/** A test waits this long for a rate limit, and fails if that is not enough. */
+/** A test notification waits at most this long for a rate limit. If it would have to wait longer, it fails. */
 const testWaitMsMax = 3_000;
 
-/** Gets alerts in groups, as people read them: in a chat, by webhook, by e-mail, or in the log. */
+/** A receiver that gets alerts in grouped notifications: a chat, a webhook, e-mail, or the log. */
 export class GroupedReceiver implements Receiver {
   readonly #kind: GroupedKind;
   readonly #clock: Clock;
   readonly #groups: NotificationGroups;
   readonly #limiter: RateLimiter;
-  /** By the key of the group. A newer message of the group replaces it. */
+  /** Deferred messages by group key. A newer message for the group replaces the deferred one. */
   readonly #deferred = new Map<string, Deferred>();
   /** The keys of the groups that the rate limit has held back, in the order in which they became due. */
   #queue: readonly string[] = [];
   #send: SendMessage;
-  /** Waits for the next call of {@link notify}: a message that is under way belongs to the groups as they are. */
+  /**
+   * New grouping options. They are applied at the next {@link notify}, because a message in flight refers to the current
+   * groups.
+   */
   #nextGrouping: GroupingOptions | undefined;
 
   constructor(kind: GroupedKind, config: AlertsConfig, { clock, senders }: GroupedReceiverDeps) {
@@ -67,7 +70,7 @@ export class GroupedReceiver implements Receiver {
   configure(config: AlertsConfig): void {
     this.#send = this.#kind.sendOf(config);
     this.#nextGrouping = config;
-    // The URL may now be that of another bot.
+    // Clear any pause, because the URL may now point to another bot.
     this.#limiter.pause(0);
   }
 
@@ -83,7 +86,7 @@ export class GroupedReceiver implements Receiver {
     const due = this.#inQueueOrder(this.#groups.plan(alerts.filter(isForPeople), isHeld, nowMs));
     const deliveries: Delivery[] = [];
     for (const notification of due) {
-      // What is not sent stays due, and is planned again with the alerts of that time.
+      // Unsent notifications stay due, and are planned again with the alerts that are current then.
       if (this.#limiter.waitMs > 0) break;
       const { delivery, retry } = await this.#attempt(this.#send, notification, signal);
       if (delivery.delivered) this.#groups.taken(notification, nowMs);
@@ -161,7 +164,7 @@ export class GroupedReceiver implements Receiver {
   }
 }
 
-/** Alerts of the severity `none` are for programs, as that which always fires. */
+/** Alerts with severity `none`, such as the always-firing watchdog, are meant only for an Alertmanager. */
 function isForPeople({ labels }: Alert): boolean {
   return labels.get("severity") !== "none";
 }

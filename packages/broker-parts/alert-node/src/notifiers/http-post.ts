@@ -13,7 +13,7 @@ export interface JsonRequest {
   readonly url: URL;
   readonly body: string;
   readonly headers?: Readonly<Record<string, string>>;
-  /** What must not be shown if the response repeats it, in addition to the URL's path and query. */
+  /** Strings to redact if the response echoes them, in addition to the URL's path and query. */
   readonly secrets?: readonly (string | undefined)[];
 }
 
@@ -23,7 +23,7 @@ export interface HttpResponse {
   readonly ok: boolean;
   /** The start of the body. It may contain secrets. */
   readonly text: string;
-  /** The members of the body; empty unless it is a JSON object. */
+  /** The parsed body. It is empty unless the body is a JSON object. */
   readonly json: Readonly<Record<string, unknown>>;
   /** The status and the start of the body on one line, without secrets. */
   readonly answer: string;

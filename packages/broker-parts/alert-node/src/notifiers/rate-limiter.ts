@@ -4,7 +4,7 @@ export interface RateLimit {
   readonly windowMs: number;
 }
 
-/** What a {@link RateLimiter} works with. */
+/** The dependencies of a {@link RateLimiter}. */
 export interface RateLimiterDeps {
   /** A monotonic clock. */
   readonly now: () => number;
@@ -33,7 +33,7 @@ export class RateLimiter {
     const senders = Math.max(1, this.#deps.senders());
     const freeAtMs = this.#limits.map(({ count, windowMs }) => {
       const oldest = this.#requests.at(-Math.max(1, Math.floor(count / senders)));
-      // A share of less than one request stretches the window.
+      // If this broker's share is less than one request per window, the window is lengthened instead.
       return oldest === undefined ? nowMs : oldest.atMs + windowMs * Math.max(1, senders / count);
     });
     return Math.max(nowMs, this.#pausedUntilMs, ...freeAtMs) - nowMs;
@@ -50,7 +50,7 @@ export class RateLimiter {
     }
   }
 
-  /** Allows no request for a time. It replaces an earlier pause, so 0 ends that. */
+  /** Blocks requests for `ms`. It replaces any earlier pause, so 0 clears it. */
   pause(ms: number): void {
     this.#pausedUntilMs = this.#deps.now() + ms;
   }

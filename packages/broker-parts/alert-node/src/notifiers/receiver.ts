@@ -5,7 +5,7 @@ import type { AlertsConfig } from "@mon/config";
 export interface Delivery {
   readonly atMs: number;
   readonly receiver: string;
-  /** What it was about, in one line. */
+  /** A one-line summary of the message. */
   readonly summary: string;
   readonly delivered: boolean;
   /** Whether it was delivered to only some of its recipients. */
@@ -20,32 +20,32 @@ export interface Delivery {
   readonly test: boolean;
 }
 
-/** The alerts at one instant. */
+/** The state of all alerts at one point in time. */
 export interface AlertSnapshot {
-  /** All alerts that this broker speaks for: also pending ones, and those that ended of late. */
+  /** All alerts that this broker is responsible for, including pending and recently resolved ones. */
   readonly alerts: readonly Alert[];
   readonly isSilenced: ReturnType<typeof createSilencer>;
-  /** Whether an alert waits for the end of an evaluation, and is not sent yet. */
+  /** Returns whether an alert must be held back until the current evaluation has finished. */
   readonly isUnready: (labels: Alert["labels"]) => boolean;
   readonly nowMs: number;
   readonly signal: AbortSignal;
 }
 
-/** Gets notifications. */
+/** A destination for notifications. */
 export interface Receiver {
-  /** Sends what is due, and tries again at a later call what was not taken. Never rejects. */
+  /** Sends the notifications that are due. Failed ones are retried in a later call. It never rejects. */
   notify(snapshot: AlertSnapshot): Promise<readonly Delivery[]>;
   /** Sends one firing alert now, without grouping, silences or retries. Never rejects. */
   sendTest(alert: Alert, signal: AbortSignal): Promise<Delivery>;
   /** The number of messages that are due and wait for a rate limit. */
   readonly waiting: number;
-  /** Whether it has accepted that an alert fires or, of a resolved one, that it has ended. */
+  /** Returns whether the receiver has accepted a notification of the alert's current state, firing or resolved. */
   hasTold(alert: Alert): boolean;
-  /** Takes other settings, and keeps what it was told. */
+  /** Applies new settings, and keeps the record of what has been sent. */
   configure(config: AlertsConfig): void;
 }
 
-/** Why a call failed: `fetch` says it in the cause. */
+/** Describes an error, including its cause, which is where `fetch` puts the real reason. */
 export function reasonOf(error: unknown): string {
   if (!(error instanceof Error)) return String(error);
   const { message, cause } = error;

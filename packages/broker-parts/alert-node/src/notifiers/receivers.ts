@@ -11,7 +11,7 @@ import type { SendMessage } from "./send-message.ts";
 import { testAlert } from "./test-alert.ts";
 import { createWebhook } from "./webhook.ts";
 
-/** What {@link Receivers} work with. */
+/** The dependencies of {@link Receivers}. */
 export interface ReceiversDeps extends GroupedReceiverDeps {
   readonly nodeId: string;
   readonly logger: Logger;
@@ -28,14 +28,14 @@ interface Active {
   isNew: boolean;
 }
 
-/** All who get notifications, as the configuration has them, and the log of what they answered. */
+/** Manages all configured receivers and the log of deliveries to them. */
 export class Receivers {
   readonly #deps: ReceiversDeps;
   readonly #log = new DeliveryLog();
   #answered: () => void = () => {};
-  /** By an Alertmanager's URL, or by the kind of the others. */
+  /** The receivers by name, which is the URL for an Alertmanager and the kind for all others. */
   #active = new Map<string, Active>();
-  /** Calls that are under way, one for each receiver at most. */
+  /** The `notify` calls in progress, at most one per receiver. */
   readonly #busy = new Map<Active, Promise<void>>();
 
   constructor(config: AlertsConfig, deps: ReceiversDeps) {
@@ -49,7 +49,7 @@ export class Receivers {
     return [...this.#active.keys()];
   }
 
-  /** Receivers that fail, have failed recently, or hold messages back. */
+  /** The problems of receivers that are failing, failed recently, or have messages delayed by a rate limit. */
   get problems(): readonly DeliveryProblem[] {
     return [...this.#active].flatMap(
       ([
@@ -76,7 +76,10 @@ export class Receivers {
     this.#answered = listener;
   }
 
-  /** A receiver that stays keeps what it was told, also at another address. One that is added is told of all that fires. */
+  /**
+   * Applies new settings. An existing receiver is not notified again, even at a new address. A new one gets all firing
+   * alerts.
+   */
   configure(config: AlertsConfig): void {
     const before = this.#active;
     this.#active = new Map();
@@ -92,7 +95,7 @@ export class Receivers {
     }
   }
 
-  /** Has each receiver that is free take what is due. One that is slow holds no other up. */
+  /** Starts sending due notifications to each idle receiver. A slow receiver does not delay the others. */
   notify(snapshot: Omit<AlertSnapshot, "signal">): void {
     this.#log.retainFailuresOf(snapshot.alerts);
     for (const active of this.#active.values()) {
@@ -100,7 +103,7 @@ export class Receivers {
     }
   }
 
-  /** Sends a test alert to some of {@link names} at the same time. */
+  /** Sends a test alert to the named receivers concurrently. */
   async sendTest(names: readonly string[], signal: AbortSignal): Promise<Delivery[]> {
     const alert = testAlert(this.#deps.nodeId, this.#deps.clock.now());
     return await Promise.all(
@@ -116,17 +119,17 @@ export class Receivers {
     );
   }
 
-  /** Whether all have accepted that an alert fires, or that it has ended. */
+  /** Returns whether all receivers have accepted a notification of the alert's current state. */
   haveTold(alert: Alert): boolean {
     return [...this.#active.values()].every(({ receiver }) => receiver.hasTold(alert));
   }
 
-  /** Resolves when the calls have ended that are under way. */
+  /** Resolves when all calls in progress have finished. */
   async idle(): Promise<void> {
     await Promise.all(this.#busy.values());
   }
 
-  /** Breaks off what is under way. */
+  /** Aborts the requests in flight and waits for them to end. */
   async stop(): Promise<void> {
     for (const { removed } of this.#active.values()) removed.abort();
     await this.idle();
@@ -135,34 +138,34 @@ export class Receivers {
   async #notify(active: Active, snapshot: Omit<AlertSnapshot, "signal">): Promise<void> {
     const { receiver, removed, isNew } = active;
     active.isNew = false;
-    const alerts = isNew ? snapshot.alerts.map(asUntold) : snapshot.alerts;
+    const alerts = isNew ? snapshot.alerts.map(withoutNotificationState) : snapshot.alerts;
     const deliveries = await receiver.notify({ ...snapshot, alerts, signal: removed.signal });
     this.#busy.delete(active);
     if (deliveries.length === 0) return;
-    // Requests that were broken off are no failures of the receiver.
+    // Requests that were aborted here do not count as failures of the receiver.
     const kept = removed.signal.aborted ? deliveries.filter(isComplete) : deliveries;
     for (const { delivered, partial, receiver: name, answer } of kept) {
       const fields = { receiver: name, reason: answer };
-      if (!delivered) this.#deps.logger.warn(fields, "could not notify of alerts: trying again");
-      else if (partial) this.#deps.logger.warn(fields, "could not notify some recipients of alerts");
+      if (!delivered) this.#deps.logger.warn(fields, "could not deliver a notification: it will be retried");
+      else if (partial) this.#deps.logger.warn(fields, "could not deliver a notification to some recipients");
     }
     this.#log.add(kept);
     this.#answered();
   }
 }
 
-/** An alert for a receiver that no broker has told of it: it hears of one that fires, and not of one that has ended. */
-function asUntold(alert: Alert): Alert {
+/** Clears an alert's notification state for a new receiver, which then gets firing alerts but not already resolved ones. */
+function withoutNotificationState(alert: Alert): Alert {
   return { ...alert, notifiedAtMs: undefined, ...(alert.state === "resolved" && { firedAtMs: undefined }) };
 }
 
-/** How to create each receiver of a configuration, by its name. */
+/** Returns a factory for each configured receiver, by name. */
 function receiversOf(config: AlertsConfig, deps: ReceiversDeps): Map<string, () => Receiver> {
   const receivers = new Map<string, () => Receiver>();
   const addGrouped = (kind: GroupedKind): void =>
     void receivers.set(kind.name, () => new GroupedReceiver(kind, config, deps));
   for (const url of config.alertmanagers) receivers.set(url, () => new Alertmanager(url, config));
-  // A receiver is only configured while its address is set.
+  // The non-null assertions below are safe, because a receiver exists only while its address is set.
   if (config.webhook.url !== undefined)
     addGrouped({
       name: "webhook",

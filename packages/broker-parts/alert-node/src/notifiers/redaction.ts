@@ -1,6 +1,6 @@
-/** Shorter texts are no secrets, and replacing them would make responses unreadable. */
+/** Shorter strings are not treated as secrets, because replacing them would make responses unreadable. */
 const secretLengthMin = 4;
-/** Segments of a path that are shorter are words such as `services` and `webhook`, unless they come last. */
+/** Shorter path segments, such as `services` or `webhook`, are not treated as tokens. The last segment has a lower limit. */
 const tokenLengthMin = 12;
 
 /** Returns the parts of a webhook's URL that may be secrets, with and without percent-encoding. */

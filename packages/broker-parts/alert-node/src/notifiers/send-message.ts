@@ -5,7 +5,7 @@ export type SendMessage = (notification: Notification, signal: AbortSignal) => P
 
 /** The result of a message that at least one recipient got. */
 export interface SendResult {
-  /** The receiver's response, for people. */
+  /** The receiver's response, for display. */
   readonly answer: string;
   /** Whether some recipients were rejected. */
   readonly partial?: boolean;
@@ -16,7 +16,7 @@ export interface SendResult {
 /** A receiver has refused a message. */
 export class RefusalError extends Error {
   override readonly name = "RefusalError";
-  /** How long the receiver must get no messages at all; 0 unless it has reported a rate limit. */
+  /** How long to stop sending to the receiver. It is 0 unless the receiver reported a rate limit. */
   readonly pauseMs: number;
 
   constructor(message: string, pauseMs = 0) {

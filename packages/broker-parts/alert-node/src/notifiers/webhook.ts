@@ -17,7 +17,7 @@ export function createWebhook(
   const codeField = target.pathname.startsWith("/open-apis/bot/v2/hook/") ? "code" : "errcode";
   return async (notification, signal) => {
     const message = webhookMessage(notification, externalUrl);
-    // Read each time: a template is tried out by changing it.
+    // The file is read for each message, so that edits to the template take effect at once.
     const body =
       bodyFile === undefined
         ? JSON.stringify(message)

@@ -4,7 +4,7 @@ import { TLSSocket } from "node:tls";
 
 export interface MailServer extends Disposable {
   readonly port: number;
-  /** Headers and text of each. */
+  /** The headers and body of each received message. */
   readonly messages: readonly string[];
   /** The recipients that were accepted, for all messages. */
   readonly recipients: readonly string[];
@@ -21,7 +21,10 @@ export interface MailServerOptions {
   readonly isImplicitTls?: boolean;
 }
 
-/** A mail server that takes all messages. It rejects the password `wrong-password`, and repeats the command in its response. */
+/**
+ * Starts a mail server that accepts all messages. It rejects the password `wrong-password`, and echoes the command when it
+ * does.
+ */
 export async function startMailServer({
   tls,
   isImplicitTls = false,

@@ -17,7 +17,7 @@ import { VirtualClock } from "../../../../../tools/harness/virtual-clock.ts";
 import { AlertNode, type AlertNodeDeps } from "../../src/index.ts";
 import { startMs } from "./start-time.ts";
 
-/** Keys below `alerts`, as a file has them. */
+/** The settings under `alerts`, as in a configuration file. */
 export type Settings = Readonly<Record<string, unknown>>;
 
 export interface Request {
@@ -26,7 +26,7 @@ export interface Request {
   readonly body: string;
 }
 
-/** An {@link AlertNode} on series in memory and a clock that the test moves, with a server that takes all requests. */
+/** An {@link AlertNode} with an in-memory store, a virtual clock, and an HTTP server that records all requests. */
 export class TestNode {
   readonly clock: VirtualClock = new VirtualClock(startMs);
   readonly store: MemoryRuleStore;
@@ -93,13 +93,13 @@ export class TestNode {
     return this.requests.filter((one) => one.path === `/${name}`).map(({ body }) => JSON.parse(body));
   }
 
-  /** @returns its path */
+  /** Writes a temporary file and returns its path. */
   async file(name: string, text: string): Promise<string> {
     await writeFile(path.join(this.#folder, name), text);
     return path.join(this.#folder, name);
   }
 
-  /** Changes some keys; undefined takes one away. */
+  /** Changes some settings. A value of undefined removes the setting. */
   set(settings: Settings): void {
     this.node.configure(configOf({ ...this.#settings, ...settings }));
     this.#settings = { ...this.#settings, ...settings };
@@ -109,7 +109,7 @@ export class TestNode {
     return (await this.client.listRuleGroups({})).groups;
   }
 
-  /** Moves the clock in steps until something is so. */
+  /** Advances the clock in steps until `check` passes. */
   async until(check: () => unknown, stepMs = 1_000): Promise<void> {
     const step = async (): Promise<void> => {
       this.clock.jump(stepMs);
@@ -118,7 +118,7 @@ export class TestNode {
     await vi.waitFor(step, { timeout: 60_000, interval: 5 });
   }
 
-  /** Lets a time pass, and waits until all groups were evaluated after it. */
+  /** Advances the clock, and waits until all groups have been evaluated after that. */
   async pass(ms: number): Promise<void> {
     const endMs = this.clock.now() + ms;
     this.clock.jump(ms);
@@ -149,7 +149,7 @@ export class TestNode {
         this.store.add(all, Number(timestampMs), Number.isNaN(value) ? undefined : Number(value));
       }
     }
-    // The rules read no more of it.
+    // The rule store reads only these two fields of the outcome.
     return { refusals: [], rejections: [] } as unknown as Outcome;
   }
 }

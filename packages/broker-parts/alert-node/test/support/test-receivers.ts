@@ -45,7 +45,7 @@ export class TestReceivers {
     });
   }
 
-  /** Lets a time pass, and sends what is due. @returns the new deliveries, the oldest first */
+  /** Advances the clock and sends the due notifications. Returns the new deliveries, oldest first. */
   async notify(alerts: readonly Alert[], afterMs = 1_000): Promise<Delivery[]> {
     const before = new Set(this.receivers.deliveries());
     this.clock.jump(afterMs);

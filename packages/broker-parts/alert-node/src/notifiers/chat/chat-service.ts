@@ -1,7 +1,7 @@
 import type { HttpResponse, JsonRequest } from "../http-post.ts";
 import type { RateLimit } from "../rate-limiter.ts";
 
-/** The keys of a chat receiver that is configured. */
+/** The settings of a configured chat receiver. */
 export interface ChatBot {
   readonly url: string;
   readonly secret?: string | undefined;
@@ -12,22 +12,22 @@ export interface ChatBot {
 export interface ChatError {
   /** What the operator can do about it. */
   readonly advice: string;
-  /** For rate limits: how long the bot must get no messages. */
+  /** For a rate limit error, how long to stop sending to the bot. */
   readonly pauseMs?: number;
 }
 
 /** The protocol of a chat service's incoming webhooks. */
 export interface ChatService {
-  /** The name of the receiver, and of its group of keys below `alerts`. */
+  /** The name of the receiver, and of its section under `alerts` in the configuration. */
   readonly name: "dingtalk" | "feishu" | "slack" | "wecom";
   readonly rateLimits: readonly RateLimit[];
-  /** The most bytes that the text of a message may have as a JSON string. */
+  /** Maximum size of a message's text in bytes, when encoded as a JSON string. */
   readonly textBytesMax: number;
   readonly errors: ReadonlyMap<number | string, ChatError>;
   /** Keeps the service from reading labels and annotations as markup, such as a mention of everyone. */
   escape(text: string): string;
   /** Builds the request for a text, signed if the bot has a secret. */
   request(bot: ChatBot, text: string, nowMs: number): JsonRequest;
-  /** Reads the result code: 0 for success, and undefined when the response is not one of this service. */
+  /** Returns the result code: 0 for success, or undefined if the response is not in this service's format. */
   codeOf(response: HttpResponse): number | string | undefined;
 }

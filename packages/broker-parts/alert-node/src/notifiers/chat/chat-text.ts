@@ -14,10 +14,10 @@ const linkedAlertsMax = 5;
 /** The labels that name a host, in order of preference. */
 const hostLabels = ["instance", "host", "hostname", "node"];
 
-/** What a message has in addition to its alerts. */
+/** Options for formatting a chat message. */
 export interface ChatTextOptions {
   readonly keyword: string | undefined;
-  /** Empty for none. */
+  /** The base URL for links, or empty to omit them. */
   readonly externalUrl: string;
 }
 
@@ -83,14 +83,14 @@ function timeOf(atMs: number): string {
   return `${new Date(atMs).toISOString().slice(0, 19).replace("T", " ")} UTC`;
 }
 
-/** Puts a text on one line, and cuts it between two characters. */
+/** Collapses a string to one line, and truncates it at a character boundary. */
 function clipped(text: string, bytesMax: number): string {
   const line = text.replace(/[\s\p{Cc}]+/gu, " ").trim();
   const { read } = new TextEncoder().encodeInto(line, new Uint8Array(bytesMax));
   return read === line.length ? line : `${line.slice(0, read)}…`;
 }
 
-/** The size of a line in a JSON string. Its two quotes stand for the escaped line break. */
+/** Returns the size of a line in a JSON string. The two quotes account for the escaped newline that follows it. */
 function bytesOf(line: string): number {
   return Buffer.byteLength(JSON.stringify(line));
 }

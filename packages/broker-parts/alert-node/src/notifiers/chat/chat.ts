@@ -9,7 +9,7 @@ import { wecom } from "./wecom.ts";
 
 export const chatServices: readonly ChatService[] = [dingtalk, wecom, feishu, slack];
 
-/** Sends messages to a bot. A message counts as delivered only if the service confirms it in its own way. */
+/** Sends messages to a bot. A message counts as delivered only if the response has the service's success code. */
 export function createChat(
   service: ChatService,
   bot: ChatBot,

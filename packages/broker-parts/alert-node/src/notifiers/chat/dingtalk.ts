@@ -37,7 +37,7 @@ export const dingtalk: ChatService = {
     [430_102, rejectedContent],
     [430_104, rejectedContent],
   ]),
-  // Mentions need a field of their own, so a text has no markup.
+  // Nothing needs escaping: DingTalk takes mentions from a separate field, so the text has no markup.
   escape: (text) => text,
   request({ url, secret }, text, nowMs) {
     const target = new URL(url);
