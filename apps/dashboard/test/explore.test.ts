@@ -2,6 +2,7 @@ import { parse } from "@mon/promql";
 import { Kind } from "@mon/proto";
 import { expect, it } from "vitest";
 import { relativeChange, verdictOf, windowShares } from "../src/changes/change-summary.ts";
+import { statisticsOf } from "../src/charts/chart-data.ts";
 import { csvOf } from "../src/explore/csv.ts";
 import { catalogueOf } from "../src/explore/metric-catalogue.ts";
 import { type MetricChoice, metricQuery } from "../src/explore/metric-query.ts";
@@ -118,4 +119,8 @@ it("a lack of data is not reported as a quiet window", () => {
 it("the shaded window begins between the last point before it and its first point", () => {
   const series = { points: [1, 1, 5, 5], pointsStartMs: 0n, stepMs: 10n };
   expect(windowShares(series, { startMs: 20n, endMs: 40n })).toEqual([0.5, 1]);
+});
+
+it("a gap in the points of a change does not flatten its chart", () => {
+  expect(statisticsOf([Number.NaN, 1, 5])).toEqual({ last: 5, min: 1, mean: 3, max: 5 });
 });

@@ -29,7 +29,9 @@ export interface StyledLine extends ChartLine {
 export type Statistics = Readonly<Record<"last" | "min" | "mean" | "max", number | undefined>>;
 
 export function statisticsOf(values: readonly ChartValue[]): Statistics {
-  const numbers = values.filter((value) => typeof value === "number");
+  const numbers = values.filter(
+    (value): value is number => typeof value === "number" && !Number.isNaN(value),
+  );
   if (numbers.length === 0) return { last: undefined, min: undefined, mean: undefined, max: undefined };
   return {
     last: numbers.at(-1),
