@@ -52,7 +52,7 @@ export function catalogueOf(metrics: readonly StoredMetric[], metadata: Metadata
       type: isMain ? main.type : isPart ? "counter" : simpleType(name, kind, own?.type),
       help: own?.help || shared?.help || "",
       series,
-      labels: [...new Set([...labels, "instance"])],
+      labels: [...new Set([...labels, "instance"])].sort(),
       isPart,
     };
   });

@@ -3,6 +3,7 @@ import {
   closeBrackets,
   closeBracketsKeymap,
   closeCompletion,
+  completionStatus,
 } from "@codemirror/autocomplete";
 import { defaultKeymap, history, historyKeymap, insertNewlineAndIndent } from "@codemirror/commands";
 import { bracketMatching, HighlightStyle, syntaxHighlighting } from "@codemirror/language";
@@ -130,5 +131,6 @@ function firstProblem(state: EditorState): string | undefined {
     const line = state.doc.lineAt(from);
     problems.push(`${line.number}:${from - line.from + 1}: ${message}`);
   });
-  return state.doc.length === 0 ? undefined : problems[0];
+  // While completions are offered, the user is still typing.
+  return state.doc.length === 0 || completionStatus(state) === "active" ? undefined : problems[0];
 }

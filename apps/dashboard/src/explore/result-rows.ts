@@ -37,14 +37,17 @@ export function resultRows(
   results: Record<"range" | "instant" | "earlier", readonly ResultSeries[]>,
 ): ResultRow[] {
   const rows = new Map<string, ResultRow>();
-  const add = (series: readonly ResultSeries[], figures: (values: number[]) => Partial<ResultRow>): void => {
+  const add = (
+    series: readonly ResultSeries[],
+    figures: (values: readonly number[]) => Partial<ResultRow>,
+  ): void => {
     for (const { labels, values } of series) {
       const key = seriesText(labels);
       rows.set(key, {
         ...rows.get(key),
         key,
         labels,
-        ...figures(values.filter((value) => !Number.isNaN(value))),
+        ...figures(values),
       });
     }
   };

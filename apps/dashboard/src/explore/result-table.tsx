@@ -3,6 +3,7 @@ import { useMemo, useState } from "preact/hooks";
 import { useMessages } from "../i18n/language.ts";
 import type { Unit } from "../i18n/unit.ts";
 import { useFormat } from "../i18n/use-format.ts";
+import { LabelList } from "../ui/badge.tsx";
 import { Button } from "../ui/button.tsx";
 import { EmptyState } from "../ui/states.tsx";
 import { type Column, Table, type TableSort } from "../ui/table.tsx";
@@ -24,38 +25,48 @@ export function ResultTable({ rows, figures, unit }: ResultTableProps): VNode {
   const [sort, setSort] = useState<TableSort>({ column: "value", isDescending: true });
   const [shown, setShown] = useState(PAGE_SIZE);
   const sorted = useMemo(() => sortRows(rows, figures, sort), [rows, figures, sort]);
-  const hasOneMetric = new Set(rows.map(({ labels }) => labels.__name__)).size === 1;
-  const columns: Column<ResultRow>[] = [
-    ...labelNamesOf(rows)
-      .filter((name) => name !== "__name__" || !hasOneMetric)
-      .map(
-        (name): Column<ResultRow> => ({
-          id: `label:${name}`,
-          title: name === "__name__" ? t.metric : name,
-          sorts: "ascending",
-          cell: ({ labels }) => (
-            <span class="explore-label" title={labels[name]}>
-              {labels[name]}
-            </span>
-          ),
-        }),
-      ),
-    ...figures.map(
-      (id): Column<ResultRow> => ({
-        id,
-        title: t.figures[id],
-        isNumeric: true,
-        sorts: "descending",
-        cell: (row) => (
-          <data value={row[id]} title={row[id]?.toString()}>
-            {format.value(row[id], unit)}
-          </data>
+  const first = rows[0]?.labels ?? {};
+  const names = labelNamesOf(rows);
+  const shared =
+    rows.length < 2 ? [] : names.filter((name) => rows.every(({ labels }) => labels[name] === first[name]));
+  const labelColumns = names
+    .filter((name) => !shared.includes(name))
+    .map(
+      (name): Column<ResultRow> => ({
+        id: `label:${name}`,
+        title: name === "__name__" ? t.metric : name,
+        sorts: "ascending",
+        cell: ({ labels }) => (
+          <span class="explore-label" title={labels[name]}>
+            {labels[name]}
+          </span>
         ),
       }),
-    ),
-  ];
+    );
+  const figureColumns = figures.map(
+    (id): Column<ResultRow> => ({
+      id,
+      title: t.figures[id],
+      isNumeric: true,
+      sorts: "descending",
+      cell: (row) => (
+        <data value={row[id]} title={row[id]?.toString()}>
+          {format.value(row[id], unit)}
+        </data>
+      ),
+    }),
+  );
+  // The figures follow the first label, so that they are visible without scrolling however many labels there are.
+  const columns = [...labelColumns.slice(0, 1), ...figureColumns, ...labelColumns.slice(1)];
+  const common = shared.filter((name) => name !== "__name__").map((name) => [name, first[name]!]);
   return (
     <>
+      {common.length > 0 && (
+        <div class="ui-row explore-shared">
+          <span class="explore-caption">{t.sharedLabels}</span>
+          <LabelList labels={Object.fromEntries(common)} />
+        </div>
+      )}
       <Table
         label={t.result}
         columns={columns}
