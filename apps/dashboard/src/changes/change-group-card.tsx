@@ -97,10 +97,11 @@ function ChangeRow({
         </span>
       </div>
       <div class="changes-words">
-        <span>
-          {words[kind]} {relative !== undefined && <Badge>{relative}</Badge>}
+        <span>{words[kind]}</span>
+        <span class="ui-row muted">
+          {relative !== undefined && <Badge>{relative}</Badge>}
+          {t.since(format.time(Number(series.sinceMs)))}
         </span>
-        <span class="muted">{t.since(format.time(Number(series.sinceMs)))}</span>
       </div>
       <Sparkline values={series.points} band={windowShares(series, report)} heightPx={36} />
       <ButtonLink

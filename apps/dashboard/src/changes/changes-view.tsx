@@ -65,6 +65,13 @@ export function ChangesView(): VNode {
         title={t.title}
         parents={[{ label: t.explore, to: "/explore" }]}
         description={description}
+        actions={
+          params.has("start") && (
+            <Button onClick={() => setParams({ start: null, end: null }, { push: true })}>
+              {t.useRange}
+            </Button>
+          )
+        }
       />
       {examined.isInvalid && <Notice tone="warning">{t.invalidWindow}</Notice>}
       <form class="changes-toolbar" onSubmit={submit}>
