@@ -60,6 +60,18 @@ it("a search finds names that contain every word, those that start with it first
   ]);
 });
 
+it("the broker's own metrics come last among equal matches", () => {
+  const metrics = ["ALERTS", "mon_up", "node_up"].map((name) => ({ name, help: "" }));
+  expect(searchMetrics(metrics, "").map(({ name }) => name)).toEqual(["node_up", "ALERTS", "mon_up"]);
+});
+
+it("the help of a sender takes precedence over the built-in help", () => {
+  const metadata = { sent: [{ type: "counter", help: "Own." }] };
+  const fallback = new Map(["sent", "load"].map((name) => [name, "Built in."]));
+  const helps = catalogueOf(stored.slice(0, 3), metadata, fallback).map(({ help }) => help);
+  expect(helps).toEqual(["", "Own.", "Built in."]);
+});
+
 it.each([
   ['sum by (region) (rate(io_bytes_total{host="a-1"}[5m]))', "bytes/s"],
   ["topk(10, cpu_ratio offset 1h)", "ratio"],

@@ -22,8 +22,16 @@ export type Metadata = Readonly<Record<string, readonly { readonly type: string;
 
 type StoredMetric = Pick<Metric, "name" | "kind" | "series" | "labelNames">;
 
-/** Joins metrics with their metadata. Without metadata, the type follows from Prometheus's naming conventions. */
-export function catalogueOf(metrics: readonly StoredMetric[], metadata: Metadata): CatalogueMetric[] {
+/**
+ * Joins metrics with their metadata. Without metadata, the type follows from Prometheus's naming conventions.
+ *
+ * @param fallbackHelp - help texts by name, for metrics whose sender gave none
+ */
+export function catalogueOf(
+  metrics: readonly StoredMetric[],
+  metadata: Metadata,
+  fallbackHelp: ReadonlyMap<string, string> = new Map(),
+): CatalogueMetric[] {
   const labelsByName = new Map(metrics.map(({ name, labelNames }) => [name, labelNames]));
   const descriptions = new Map(Object.entries(metadata).map(([name, [first]]) => [name, first]));
 
@@ -50,7 +58,7 @@ export function catalogueOf(metrics: readonly StoredMetric[], metadata: Metadata
       name,
       family: isMain ? family : name,
       type: isMain ? main.type : isPart ? "counter" : simpleType(name, kind, own?.type),
-      help: own?.help || shared?.help || "",
+      help: own?.help || shared?.help || fallbackHelp.get(name) || "",
       series,
       labels: [...new Set([...labels, "instance"])].sort(),
       isPart,

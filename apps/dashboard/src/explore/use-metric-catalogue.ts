@@ -1,7 +1,9 @@
 import { QueryService } from "@mon/proto";
 import { type Query, useQuery } from "../api/use-query.ts";
 import { useClient } from "../api/use-rpc.ts";
+import { useLanguage } from "../i18n/language.ts";
 import { usePageTools } from "../shell/page-context.ts";
+import { knownMetrics } from "./known-metrics.ts";
 import { type CatalogueMetric, catalogueOf, type Metadata } from "./metric-catalogue.ts";
 
 export interface MetricCatalogue {
@@ -14,6 +16,7 @@ export interface MetricCatalogue {
 /** Loads all metrics with their descriptions. */
 export function useMetricCatalogue(): Query<MetricCatalogue> {
   const { connection } = usePageTools();
+  const language = useLanguage();
   const client = useClient(QueryService);
   const load = async (signal: AbortSignal): Promise<MetricCatalogue> => {
     const [{ metrics, truncated, missing }, metadata] = await Promise.all([
@@ -24,7 +27,8 @@ export function useMetricCatalogue(): Query<MetricCatalogue> {
         .then(async (response): Promise<Metadata> => (await response.json()).data ?? {})
         .catch(() => ({})),
     ]);
-    return { metrics: catalogueOf(metrics, metadata), isTruncated: truncated, missing };
+    const help = new Map(Object.entries(knownMetrics[language]));
+    return { metrics: catalogueOf(metrics, metadata, help), isTruncated: truncated, missing };
   };
-  return useQuery("metrics", load, { intervalMs: 30_000 });
+  return useQuery(`metrics ${language}`, load, { intervalMs: 30_000, keepsPrevious: true });
 }
