@@ -11,7 +11,11 @@ import { forEachDiagnostic } from "@codemirror/lint";
 import { Compartment, type EditorState, type Extension } from "@codemirror/state";
 import { EditorView, keymap, placeholder } from "@codemirror/view";
 import { tags } from "@lezer/highlight";
-import { PromQLExtension } from "@prometheus-io/codemirror-promql";
+import {
+  type CompleteStrategy,
+  newCompleteStrategy,
+  PromQLExtension,
+} from "@prometheus-io/codemirror-promql";
 
 export interface EditorTexts {
   readonly label: string;
@@ -78,9 +82,7 @@ const highlighting = HighlightStyle.define([
 export function createEditor(host: HTMLElement, deps: EditorDeps): PromqlEditor {
   const root = host.attachShadow({ mode: "open" });
   const texts = new Compartment();
-  const promql = new PromQLExtension().setComplete({
-    remote: { httpMethod: "GET", fetchFn: (path, init) => deps.fetch(String(path), init) },
-  });
+  const promql = new PromQLExtension().setComplete({ completeStrategy: completionOf(deps) });
   const run = (view: EditorView): boolean => {
     closeCompletion(view);
     deps.onRun(view.state.doc.toString());
@@ -122,6 +124,24 @@ export function createEditor(host: HTMLElement, deps: EditorDeps): PromqlEditor 
       view.destroy();
       promql.destroy();
     },
+  };
+}
+
+/** Completes from the broker's API. The type `unknown` is not shown, because it reads as if the metric were unknown. */
+function completionOf({ fetch }: EditorDeps): CompleteStrategy {
+  const remote = newCompleteStrategy({
+    remote: { httpMethod: "GET", fetchFn: (path, init) => fetch(String(path), init) },
+  });
+  return {
+    async promQL(context) {
+      const result = await remote.promQL(context);
+      if (result === null) return null;
+      const options = result.options.map((option) =>
+        option.detail === "unknown" ? { ...option, detail: "" } : option,
+      );
+      return { ...result, options };
+    },
+    destroy: () => remote.destroy?.(),
   };
 }
 
