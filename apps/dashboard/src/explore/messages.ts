@@ -65,6 +65,7 @@ const en = {
   sharedLabels: "All series have",
   noSeries: "No series in this time range",
   resolution: (series: string, step: string): string => `${series} series · one value every ${step}`,
+  dragHint: "Drag over the chart to zoom, or to see what changed",
   figures: { value: "Value", min: "Min", mean: "Mean", max: "Max", earlierMean: "Mean yesterday" },
 };
 
@@ -134,6 +135,7 @@ export const messages: Catalogue<typeof en> = {
     sharedLabels: "共同标签",
     noSeries: "该时间范围内没有序列",
     resolution: (series, step) => `${series} 条序列 · 步长 ${step}`,
-    figures: { value: "当前值", min: "最小", mean: "平均", max: "最大", earlierMean: "昨天平均" },
+    dragHint: "在图表上拖动可放大，或查看有何变化",
+    figures: { value: "最新值", min: "最小", mean: "平均", max: "最大", earlierMean: "昨天平均" },
   },
 };

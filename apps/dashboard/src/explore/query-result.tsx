@@ -130,11 +130,14 @@ export function QueryResult({ query, title, emptyHint }: QueryResultProps): VNod
         )}
         {current.data !== undefined && (
           <p class="explore-footnote muted">
-            {t.resolution(
-              format.count(view === "table" ? rows.length : range.length),
-              format.duration(current.data.grid.stepMs),
-            )}
-            {before.data?.series.length === 0 && ` · ${t.noYesterday}`}
+            <span>
+              {t.resolution(
+                format.count(view === "table" ? rows.length : range.length),
+                format.duration(current.data.grid.stepMs),
+              )}
+              {before.data?.series.length === 0 && ` · ${t.noYesterday}`}
+            </span>
+            {view === "chart" && range.length > 0 && <span>{t.dragHint}</span>}
           </p>
         )}
       </section>
