@@ -64,6 +64,15 @@ it("finds hosts and metrics in the command palette, by the keyboard", async () =
   await expect.poll(() => routeOf(page)).toContain("#/explore?metric=http_requests_total");
 });
 
+it("lets the keyboard skip the navigation", async () => {
+  const page = await site.open("#/hosts");
+  await page.getByText("web-eu-01").first().waitFor();
+  await page.keyboard.press("Tab");
+  expect(await page.locator(":focus").textContent()).toBe("Skip to the content");
+  await page.keyboard.press("Enter");
+  expect(await page.locator("main h1:focus").textContent()).toBe("Hosts");
+});
+
 it("speaks the browser's language, remembers another one, and fits a phone", async () => {
   const page = await site.open("#/nowhere", {
     locale: "zh-CN",
