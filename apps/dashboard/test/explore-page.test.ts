@@ -1,17 +1,31 @@
 import { readFile } from "node:fs/promises";
 import { createClient } from "@connectrpc/connect";
-import { BoardService } from "@mon/proto";
+import { hostResourceQueries } from "@mon/promql/host-resources";
+import { BoardService, Kind } from "@mon/proto";
 import type { Page } from "playwright-core";
 import { expect, it } from "vitest";
+import { formatValue } from "../src/i18n/unit.ts";
 import { HOSTILE_TEXTS } from "./support/fleet.ts";
-import { accessibilityProblems, chartValues, countActions, routeOf } from "./support/inspection.ts";
+import { accessibilityProblems, chartValues, countActions, dragOver, routeOf } from "./support/inspection.ts";
+import { rankingOfRows } from "./support/resources.ts";
 import { setUpSite } from "./support/site.ts";
 
-const site = setUpSite();
+const site = setUpSite({ args: ["--set", "alerts.everyMs=1s", "--set", "alerts.starterRules=false"] });
 const waiting = { timeout: 60_000 };
+const MINUTE_MS = 60_000;
+const HOUR_MS = 60 * MINUTE_MS;
 
 function explore(params: Record<string, string>): Promise<Page> {
   return site.open(`#/explore?${new URLSearchParams(params)}`);
+}
+
+/** Evaluates PromQL with the Prometheus API. Returns the values by one label, in the order of the result. */
+async function valuesOfApi(query: string, atMs: number, label: string): Promise<Map<string, number>> {
+  const body = new URLSearchParams({ query, time: `${atMs / 1_000}` });
+  const response = await fetch(`${site.broker.httpUrl}/api/v1/query`, { method: "POST", body });
+  const result: { metric: Record<string, string>; value: [number, string] }[] = (await response.json()).data
+    .result;
+  return new Map(result.map(({ metric, value }) => [metric[label]!, Number(value[1])]));
 }
 
 it("shows a rate summed by region within three actions, with the values of the query API", async () => {
@@ -25,14 +39,72 @@ it("shows a rate summed by region within three actions, with the values of the q
   const query = await page.getByRole("textbox", { name: "PromQL query" }).innerText();
   expect(query).toBe("sum by (region) (rate(http_requests_total[10m]))");
   const [atMs] = lines.get("eu")!.keys();
-  const response = await fetch(
-    `${site.broker.httpUrl}/api/v1/query?${new URLSearchParams({ query, time: `${atMs! / 1_000}` })}`,
-  );
-  const { result } = (await response.json()).data;
+  const expected = await valuesOfApi(query, atMs!, "region");
   expect([...lines.keys()]).toEqual(["eu", "us"]);
-  for (const { metric, value } of result)
-    expect(lines.get(metric.region)!.get(atMs!)).toBeCloseTo(Number(value[1]), 9);
+  for (const [region, values] of lines) expect(values.get(atMs!)).toBeCloseTo(expected.get(region)!, 9);
   expect(await accessibilityProblems(page)).toEqual([]);
+});
+
+it("shows last night from 03:00 to 04:00 within three actions, with the values of the query API", async () => {
+  // The browser is in the zone in which the last full hour ended at 04:00. Names in `Etc` have the opposite sign.
+  const endMs = Math.floor(Date.now() / HOUR_MS) * HOUR_MS;
+  const hoursBehind = ((new Date(endMs).getUTCHours() - 4 + 36) % 24) - 12;
+  const page = await site.open("#/", { timezoneId: `Etc/GMT${hoursBehind < 0 ? "" : "+"}${hoursBehind}` });
+  const actions = await countActions(page);
+  await page.getByRole("button", { name: "Time range" }).click();
+  await page.getByRole("textbox", { name: "From" }).fill("03:00-04:00");
+  await page.keyboard.press("Enter");
+  await page.getByRole("main").getByText("03:00 – 04:00").waitFor();
+  const { cpu } = hostResourceQueries({ rateRange: "1h", meanRange: "1h" });
+  const means = await valuesOfApi(`sort_desc(topk(5, max by (instance) (${cpu})))`, endMs, "instance");
+  const busiest = page.getByRole("region", { name: /CPU/ }).getByRole("listitem");
+  await expect
+    .poll(() => rankingOfRows(busiest, "data"), waiting)
+    .toEqual([...means].map(([hostId, mean]) => [hostId, expect.closeTo(mean, 6)]));
+  expect(await actions()).toBe(3);
+
+  await page.getByRole("navigation").getByRole("link", { name: "Explore" }).click();
+  await page.getByRole("link", { name: "node_load1", exact: true }).click();
+  const load = (await chartValues(page, /^node_load1/)).get("db-eu-01")!;
+  expect(Math.min(...load.keys())).toBeGreaterThanOrEqual(endMs - HOUR_MS);
+  expect(load.get(endMs)).toBe((await valuesOfApi("node_load1", endMs, "instance")).get("db-eu-01"));
+});
+
+it("shows what else changed within three actions, with the values of the query API", async () => {
+  const page = await site.open("#/");
+  const actions = await countActions(page);
+  await page.getByRole("navigation").getByRole("link", { name: "Explore" }).click();
+  await page.getByRole("link", { name: "What changed?" }).click();
+  const row = page
+    .getByRole("region", { name: "db-eu-01" })
+    .getByRole("listitem")
+    .filter({ hasText: "node_load1" });
+  const loadAt = async (atMs: number): Promise<string> =>
+    formatValue((await valuesOfApi("node_load1", atMs, "instance")).get("db-eu-01"), "none");
+  const { startMs } = site.fleet.incident;
+  expect(await row.textContent()).toContain(
+    `Rose from ${await loadAt(startMs - 1)} to ${await loadAt(startMs)}`,
+  );
+  expect(await actions()).toBe(2);
+  const hosts = await page.getByRole("heading", { level: 2 }).allInnerTexts();
+  expect(hosts.slice(0, 4).sort()).toEqual(["api-eu-01", "api-eu-02", "db-eu-01", "db-eu-02"]);
+});
+
+it("opens a released link to a metric with its hosts and its range", async () => {
+  const page = await site.open("#hosts=web-eu-01,db-eu-02&metric=system_cpu_load_average_1m&range=6h");
+  const lines = await chartValues(page, /^system_cpu_load_average_1m/);
+  expect([...lines.keys()]).toEqual(["db-eu-02", "web-eu-01"]);
+  expect(await page.getByRole("button", { name: "Time range" }).textContent()).toMatch(/Last 6\sh/);
+});
+
+it("finds a metric by its help text", async () => {
+  const page = await site.open("#/explore", { locale: "zh-CN" });
+  await page.getByRole("searchbox", { name: "搜索指标" }).fill("内存总量");
+  await page
+    .getByRole("listitem")
+    .filter({ hasText: "node_memory_MemTotal_bytes" })
+    .getByText("内存总量。")
+    .waitFor();
 });
 
 it("completes names from the broker, marks errors, and suggests a misspelt metric", async () => {
@@ -41,6 +113,8 @@ it("completes names from the broker, marks errors, and suggests a misspelt metri
   await editor.pressSequentially("node_lo");
   await page.getByRole("option", { name: "node_load1" }).click();
   await editor.pressSequentially("/2{");
+  // An error is reported once the completions are closed.
+  await editor.press("Escape");
   await page
     .getByRole("status")
     .filter({ hasText: /^1:\d+: / })
@@ -61,7 +135,9 @@ it("picks a metric by the keyboard, and draws a counter of some hosts as its inc
   });
   const lines = await chartValues(page, /^system_network_io_bytes_total/);
   expect([...lines.keys()]).toEqual(["receive"]);
-  for (const value of lines.get("receive")!.values()) expect(value).toBeCloseTo(2_048, 3);
+  // The fleet reports irregularly near the present, where `rate` extrapolates differently.
+  const regular = [...lines.get("receive")!].filter(([atMs]) => atMs < site.fleet.incident.endMs);
+  expect(new Set(regular.map(([, value]) => value.toFixed(3)))).toEqual(new Set(["2048.000"]));
   await page
     .getByText(/2\sKiB\/s|2\.00\sKiB\/s/)
     .first()
@@ -135,4 +211,59 @@ it("zooms into a selection that is made with the keyboard", async () => {
   await page.keyboard.press("Enter");
   await page.getByRole("dialog").getByRole("button", { name: "Zoom" }).press("Enter");
   await expect.poll(() => page.url(), waiting).toMatch(/from=\d{4}-/);
+});
+
+it("ranks the hosts of the incident after a drag over a chart, and says when nothing changed", async () => {
+  const page = await explore({ expr: "max(node_load1)" });
+  await dragOver(page.getByRole("figure"), 0.15, 0.55);
+  await page.getByRole("dialog").getByRole("link", { name: "What changed?" }).click();
+  await page
+    .getByRole("region", { name: "db-eu-01" })
+    .getByText(/^Rose from/)
+    .first()
+    .waitFor();
+  const hosts = await page.getByRole("heading", { level: 2 }).allInnerTexts();
+  expect(hosts.sort()).toEqual(["api-eu-01", "api-eu-02", "db-eu-01", "db-eu-02"]);
+  expect(await accessibilityProblems(page)).toEqual([]);
+
+  await page.getByRole("radio", { name: "By metric" }).check();
+  const errors = page.getByRole("region", { name: "http_requests_total" });
+  await errors.getByRole("link", { name: "Open in Explore" }).first().click();
+  await page
+    .getByRole("figure", { name: /^rate\(http_requests_total/ })
+    .locator("canvas")
+    .waitFor();
+  await page.goBack();
+  await page.getByLabel("Series selector").fill('{region="us"}');
+  await page.keyboard.press("Enter");
+  await page.getByText("Nothing changed noticeably").waitFor();
+});
+
+it("shows what changed with an alert within three actions", async () => {
+  const nowMs = Date.now();
+  const reports = Array.from({ length: 80 }, (_, index) => ({
+    hostId: "queue-01",
+    timestampMs: BigInt(nowMs - (79 - index) * MINUTE_MS),
+    samples: [
+      { name: "queue_length", kind: Kind.GAUGE, value: index < 72 ? 2 : 900 },
+      { name: "queue_workers", kind: Kind.GAUGE, value: index < 72 ? 16 : 1 },
+    ],
+  }));
+  await site.broker.monitor.push({ reports });
+  const rules = [{ alert: "Backlog", expr: "queue_length > 100" }];
+  await site.broker.alerts.applyRules({
+    name: "queue",
+    text: JSON.stringify({ groups: [{ name: "queue", rules }] }),
+  });
+  const page = await site.open("#/");
+  const actions = await countActions(page);
+  await page.getByRole("link", { name: "Backlog" }).first().click();
+  await page.getByRole("heading", { name: "Backlog", level: 1 }).waitFor();
+  await page.getByRole("link", { name: "What changed?" }).click();
+  const workers = page
+    .getByRole("region", { name: "queue-01" })
+    .getByRole("listitem")
+    .filter({ hasText: "queue_workers" });
+  expect(await workers.textContent()).toMatch(/Fell from 16(\.0)? to 1\b/);
+  expect(await actions()).toBe(2);
 });
