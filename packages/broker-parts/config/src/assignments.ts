@@ -2,18 +2,18 @@ import { isDeepStrictEqual } from "node:util";
 import type { Schema } from "./schema.ts";
 import { valueText } from "./value-text.ts";
 
-/** What a program has to be given to be configured as another of the same schema. */
+/** The arguments and variables that start another program with the same configuration. */
 export interface Assignments {
   /** Values of `--set`. */
   readonly set: readonly string[];
-  /** Secrets, as variables of the environment: others can read arguments. */
+  /** Secrets, as environment variables, because other users can read a process's arguments. */
   readonly env: Readonly<Record<string, string>>;
 }
 
 /**
- * Writes a configuration as what to start a program with. Defaults are left out.
+ * Converts a configuration to `--set` values and environment variables. Defaults are left out.
  *
- * @param isWanted - asked for each key, by its path; the others are the new program's own
+ * @param isWanted - returns whether to include the key with this path
  */
 export function assignmentsOf<C>(
   schema: Schema<C>,

@@ -22,7 +22,7 @@ const otherUnits: Units = [
  * Reads a size: a number with a binary unit (`4MiB`, `1.5Gi`), a decimal one (`128MB` is 128,000,000 bytes) or `B`, or
  * a bare whole number of bytes.
  *
- * @returns bytes, or undefined when `text` is no size, no whole number of bytes, or beyond 2⁵³ − 1 bytes
+ * @returns bytes, or undefined if `text` is not a size, is not a whole number of bytes, or exceeds 2⁵³ − 1 bytes
  * @example
  * parseBytes("4MiB") === 4_194_304
  */
@@ -35,7 +35,7 @@ export function formatBytes(bytes: number): string {
   return formatQuantity(bytes, units);
 }
 
-/** As {@link formatBytes}, but whole megabytes that are no whole mebibytes stay as an operator wrote them: `128MB`. */
+/** Like {@link formatBytes}, but whole megabytes that are not whole mebibytes stay as an operator wrote them: `128MB`. */
 export function formatSetBytes(bytes: number): string {
   return bytes % 1e6 === 0 && bytes % 2 ** 20 !== 0 ? formatQuantity(bytes, otherUnits) : formatBytes(bytes);
 }

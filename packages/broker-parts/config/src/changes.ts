@@ -1,9 +1,9 @@
 import { isDeepStrictEqual } from "node:util";
 import type { LoadedConfig } from "./load.ts";
 
-/** Keys by their paths, in the order of the schema. */
+/** The paths of the changed keys, in the order of the schema. */
 export interface Changes {
-  /** Those that the running program may take over. */
+  /** Keys that the running program can apply. */
   readonly live: readonly string[];
   /** Those that take effect at the next start only. */
   readonly restart: readonly string[];
@@ -20,7 +20,7 @@ export function changesBetween<C>(before: LoadedConfig<C>, after: LoadedConfig<C
   return { live, restart };
 }
 
-/** The value of a key in a configuration, also that of a secret. */
+/** Returns the value of a key in a configuration. Secrets are not redacted. */
 export function valueAt(config: unknown, path: string): unknown {
   return path.split(".").reduce((group, name) => (group as Record<string, unknown>)[name], config);
 }

@@ -3,10 +3,10 @@ import type { ProblemList } from "./problem-list.ts";
 import type { Schema } from "./schema.ts";
 import { unknownPath } from "./unknown-key.ts";
 
-/** Where the values of a cluster's version are given. */
+/** The origin of values that come from a cluster's configuration version. */
 export const clusterPlace: TextPlace = { origin: "cluster", source: "cluster" };
 
-/** What a version of the cluster gives, key by key. */
+/** Returns the values that a cluster's configuration version sets. */
 export function givenByCluster<C>(
   schema: Schema<C>,
   settings: Readonly<Record<string, string>>,

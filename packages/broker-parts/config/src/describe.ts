@@ -1,17 +1,17 @@
 import type { Schema, SchemaKey } from "./schema.ts";
 
-/** What documentation says of a key. */
+/** The documentation of a key. */
 export interface KeyDescription {
   readonly path: string;
   /** `integer`, `duration`, `list of range rules` */
   readonly type: string;
-  /** As it is written in a file; for a key without a default, what that means. */
+  /** The default as it is written in a file or, for a key without one, what leaving it out means. */
   readonly default: string;
   /** `0 to 65535`; empty when the type says it all. */
   readonly range: string;
   /** `MON_LISTEN_GRPC_PORT` */
   readonly variable: string;
-  /** `--grpc-port <port>`; undefined when only `--set` reaches the key. */
+  /** For example `--grpc-port <port>`. It is undefined if the key has no flag other than `--set`. */
   readonly flag: string | undefined;
   /** `true`: static, a change needs a restart. `false`: dynamic. */
   readonly restart: boolean;

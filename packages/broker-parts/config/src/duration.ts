@@ -8,7 +8,7 @@ const writtenUnits = durationUnits.filter(([name]) => name !== "y" && name !== "
  * Reads a duration: numbers with `y`, `w`, `d`, `h`, `m`, `s` or `ms`, the largest unit first (`36h30m`, `1.5h`), or a
  * bare whole number of milliseconds.
  *
- * @returns milliseconds, or undefined when `text` is no duration, no whole number of them, or beyond 2⁵³ − 1 ms
+ * @returns milliseconds, or undefined if `text` is not a duration, is not whole milliseconds, or exceeds 2⁵³ − 1 ms
  * @example
  * parseDuration("7d") === 604_800_000
  */

@@ -7,8 +7,8 @@ import { unknownVariable } from "./unknown-key.ts";
 export type Environment = Readonly<Record<string, string | undefined>>;
 
 /**
- * What the environment gives, key by key. Variables without the schema's prefix are not looked at. White space around a
- * value is no part of it, since files of variables leave it behind, and an empty variable is not set.
+ * Returns the values that the environment sets. Variables without the schema's prefix are ignored. Values are trimmed, because
+ * environment files often leave white space, and an empty variable counts as unset.
  */
 export function givenByEnvironment<C>(
   schema: Schema<C>,

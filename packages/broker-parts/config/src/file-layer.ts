@@ -7,20 +7,20 @@ import { joined, nearestNode, plainValue, readYaml, writtenAt, type YamlNode } f
 
 /** A configuration file that the caller has read. */
 export interface ConfigFile {
-  /** What problems and origins call it. */
+  /** The file's name in problems and origins. */
   readonly path: string;
   /** YAML 1.2. */
   readonly text: string;
 }
 
-/** What the file gives, key by key. */
+/** Returns the values that the file sets. */
 export function givenByFile<C>(schema: Schema<C>, file: ConfigFile, problems: ProblemList): Given[] {
   const given: Given[] = [];
   const name = oneLine(file.path);
   const place = (line: number) => ({ origin: "file", source: `${name}:${line}` }) as const;
 
   const takeGroup = (group: SchemaGroup, node: YamlNode): void => {
-    // All that stood below it is commented out.
+    // A group is null when all its keys are commented out.
     if (node.content === null && group !== schema.root) return;
     if (!(node.content instanceof Map)) {
       const expected = `a mapping of ${[...group.children.keys()].join(", ")}`;
@@ -35,7 +35,7 @@ export function givenByFile<C>(schema: Schema<C>, file: ConfigFile, problems: Pr
       } else if (isEntry(child)) {
         const sourceAt = (path: readonly PropertyKey[]) => place(nearestNode(childNode, path).line).source;
         const value = plainValue(childNode);
-        // A number in quotes, as templates write it, is one.
+        // A quoted number, as templates write it, is accepted as a number.
         const raw =
           typeof value === "string" && !child.secretFile ? child.schemaKey.key.type.fromText(value) : value;
         given.push({

@@ -15,7 +15,7 @@ export interface Flag {
   readonly description: string;
 }
 
-/** The flags of a schema, for building a command line of them. Keys without one are reached by `--set`. */
+/** Lists the flags of a schema, for building a command line. Keys without a flag can be set with `--set`. */
 export function listFlags<C>(schema: Schema<C>): Flag[] {
   return schema.keys.flatMap(({ path, key: { options }, flag }) =>
     options.flag === undefined || flag === undefined
@@ -24,15 +24,15 @@ export function listFlags<C>(schema: Schema<C>): Flag[] {
   );
 }
 
-/** What the command line gives. */
+/** The parsed command line. */
 export interface FlagInput {
-  /** Values by {@link Flag.attribute}; others are not looked at, so all that was parsed may be given. */
+  /** Values by {@link Flag.attribute}. Other properties are ignored, so all parsed options may be passed. */
   readonly flags?: Readonly<Record<string, unknown>>;
   /** The values of `--set`: `path=value`. */
   readonly set?: readonly string[];
 }
 
-/** What the flags give, key by key. */
+/** Returns the values that the flags set. */
 export function givenByFlags<C>(schema: Schema<C>, input: FlagInput, problems: ProblemList): Given[] {
   return [
     ...givenByNamedFlags(schema, input.flags ?? {}, problems),

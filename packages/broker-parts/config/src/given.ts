@@ -3,7 +3,7 @@ import type { ProblemList } from "./problem-list.ts";
 import type { SchemaEntry } from "./schema.ts";
 import { plainValue, readYaml, writtenAt } from "./yaml-document.ts";
 
-/** What one layer gives for one key, not yet validated. */
+/** One layer's value for one key, not yet validated. */
 export interface Given {
   readonly entry: SchemaEntry;
   readonly raw: unknown;
@@ -14,15 +14,14 @@ export interface Given {
   writtenAt?(path: readonly PropertyKey[]): string | undefined;
 }
 
-/** Where text outside of the file was given. */
+/** The origin of a value that was given as a string, outside the file. */
 export interface TextPlace {
   readonly origin: Origin;
   readonly source: string;
 }
 
 /**
- * What text from a flag or the environment gives for a key; undefined when it is YAML that cannot be read, which is
- * then among `problems`.
+ * Parses a key's value from a flag or the environment. If it is invalid YAML, this adds to `problems` and returns undefined.
  */
 export function givenByText(
   entry: SchemaEntry,

@@ -2,7 +2,7 @@
  * One schema for a program's configuration: its type, validation, defaults and documentation, and for each value
  * where it came from (flag > environment > YAML file > default).
  *
- * Pure: file text, environment and flags come in by hand.
+ * The package does no I/O: the caller passes in the file's text, the environment and the flags.
  *
  * @packageDocumentation
  */

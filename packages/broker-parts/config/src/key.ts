@@ -1,6 +1,6 @@
 import type { ValueType } from "./value-type.ts";
 
-/** What every key says of itself. */
+/** The options that every key has. */
 export interface KeyOptions {
   /** One sentence or two for operators: what it does, and what goes wrong at the extremes. */
   readonly description: string;
@@ -11,8 +11,8 @@ export interface KeyOptions {
   /** A flag of its own as command lines write it: `--grpc-port <port>`, or `--insecure` for a boolean. */
   readonly flag?: string;
   /**
-   * Never shown, and accepted by reference too: `<key>File` in a file and `<VARIABLE>_FILE` in the environment name
-   * a file that holds it.
+   * Whether the value is a secret. It is never shown, and may also be read from a file that is named by `<key>File` in the
+   * configuration or by `<VARIABLE>_FILE` in the environment.
    */
   readonly secret?: boolean;
 }

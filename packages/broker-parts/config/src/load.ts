@@ -19,13 +19,13 @@ export interface ConfigInput extends FlagInput {
   /** Values for the keys that the schema leaves to the caller, by path. They are validated like any other. */
   readonly defaults?: Readonly<Record<string, unknown>>;
   /**
-   * Reads the file that a secret is given by. Needed only for schemas with secrets, called once for each reference
-   * in force. White space around a secret is no part of it. An error thrown becomes a problem of the key.
+   * Reads a secret's file. It is needed only for schemas with secrets, and is called once for each reference that is not
+   * overridden. The result is trimmed. A thrown error is reported as a problem of the key.
    */
   readonly readSecret?: (path: string) => string;
 }
 
-/** A valid configuration; immutable, all the way down. */
+/** A valid, deeply frozen configuration. */
 export interface LoadedConfig<C> {
   readonly config: C;
   /** Each key's effective value and where it came from, by path, in the order of the schema. */
@@ -46,7 +46,7 @@ export interface LoadedConfig<C> {
 export function loadConfig<C>(schema: Schema<C>, input: ConfigInput = {}): LoadedConfig<C> {
   for (const path of Object.keys(input.defaults ?? {})) {
     if (schema.entriesByPath.get(path)?.schemaKey.key.absence.kind !== "supplied") {
-      throw new TypeError(`defaults are only for keys that the caller supplies: ${path} is none`);
+      throw new TypeError(`defaults are only for keys that the caller supplies: ${path} is not one of them`);
     }
   }
   const problems = new ProblemList();
@@ -64,7 +64,7 @@ export function loadConfig<C>(schema: Schema<C>, input: ConfigInput = {}): Loade
   const settings = new Map<string, Setting>();
   for (const schemaKey of schema.keys) {
     const { path } = schemaKey;
-    const settled = settle(schemaKey, given.get(path) ?? [], input, problems);
+    const settled = resolveKey(schemaKey, given.get(path) ?? [], input, problems);
     place(config, path, settled.value);
     const value =
       schemaKey.key.options.secret === true && settled.value !== undefined ? redacted : settled.value;
@@ -78,8 +78,8 @@ export function loadConfig<C>(schema: Schema<C>, input: ConfigInput = {}): Loade
   return Object.freeze({ config: typed, settings, schema });
 }
 
-/** Validates everything given for a key and returns what is in force. */
-function settle(
+/** Validates the values of all layers for a key, and returns the effective one. */
+function resolveKey(
   schemaKey: SchemaKey,
   given: readonly Given[],
   input: ConfigInput,
@@ -93,7 +93,7 @@ function settle(
       const expected = `one value, and ${previous.sourceAt([])} gives one`;
       problems.add({ path: schemaKey.path, value: "another", expected, origin: one.origin, source });
     }
-    // A hidden reference is not followed: its file may not exist here.
+    // An overridden reference to a secret's file is not read, because the file may not exist here.
     const hiddenReference = one.entry.secretFile && inForce !== undefined;
     const settled = hiddenReference ? undefined : valid(one, input, problems);
     inForce ??= settled;
@@ -141,7 +141,7 @@ function absent(schemaKey: SchemaKey, input: ConfigInput, problems: ProblemList)
       return { value: undefined, origin, source };
     case "supplied": {
       const raw = input.defaults?.[path];
-      // Already spoilt: what was given is the problem, not what would have stood in for it.
+      // If the given value was invalid, that is already reported, and the fallback is not validated.
       if (problems.spoils(path)) return { value: raw, origin, source };
       const entry = { schemaKey, secretFile: false };
       return (

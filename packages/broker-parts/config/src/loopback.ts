@@ -14,7 +14,7 @@ export function isLoopback(address: string): boolean {
   return isIpv6(address) && /^[0:]*:0*1$/.test(address);
 }
 
-/** Whether a text can be listened on: an IPv4 or IPv6 address, or a host name. */
+/** Whether a string is a valid listen address: an IPv4 or IPv6 address, or a host name. */
 export function isListenable(address: string): boolean {
   // Of all-numeric forms only the dotted quad is taken: systems disagree on what `127.1` means.
   const isName = isHostName(address) && !/(^|\.)[0-9.]+$/.test(address);

@@ -10,11 +10,11 @@ export interface PrintOptions {
   /** Whether each value is followed by a comment that says where it came from. Default false. */
   readonly origins?: boolean;
   /**
-   * Whether a secret is the reference to its file, or a comment that names its flag or variable. One that stands in
-   * the configuration file itself stays `<redacted>`, so that no program starts without it by mistake. Default false.
+   * Whether a secret is printed as the reference to its file, or as a comment that names its flag or variable. A secret that is
+   * in the configuration file itself stays `<redacted>`, so that no program starts without it by mistake. Default false.
    */
   readonly secretReferences?: boolean;
-  /** Keys whose default the program adjusts. They are comments unless set, since a value would end the adjusting. */
+  /** Keys whose default the program adjusts at run time. Unless set, they are printed as comments, because a value would fix them. */
   readonly adjusted?: readonly string[];
 }
 

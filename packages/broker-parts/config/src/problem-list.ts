@@ -9,7 +9,7 @@ export class ProblemList {
   readonly #spoilt = new Set<string>();
   #omitted = 0;
 
-  /** @param spoilt - path of the key or group that the problem spoils, when not its own; empty for everything */
+  /** @param spoilt - the key or group that the problem invalidates, if it is not the problem's path; empty for everything */
   add(problem: ConfigProblem, spoilt: string = problem.path): void {
     this.#spoilt.add(spoilt);
     if (this.#problems.length >= problemsMax) {
@@ -19,7 +19,7 @@ export class ProblemList {
     this.#problems.push(problem);
   }
 
-  /** Whether a problem spoils the key at `path`, a group that it is in, or everything. */
+  /** Whether a problem invalidates the key at `path`, one of its groups, or the whole configuration. */
   spoils(path: string): boolean {
     const names = path.split(".");
     return [...names.keys(), names.length].some((depth) => this.#spoilt.has(names.slice(0, depth).join(".")));

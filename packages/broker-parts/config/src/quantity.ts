@@ -12,13 +12,13 @@ export function parseWholeNumber(text: string): number | undefined {
 /**
  * Reads a whole number of base units, or a number with a unit.
  *
- * @returns the number in base units, or undefined when `text` is none, or no safe whole number of them
+ * @returns the number in base units, or undefined if `text` is invalid or the result is not a safe integer
  */
 export function parseQuantity(text: string, units: Units): number | undefined {
   const [, whole = "", fraction = "", unit] = quantityPattern.exec(text) ?? [];
   const size = units.find(([name]) => name === unit)?.[1];
   if (size === undefined) return parseWholeNumber(text);
-  // In integers, since 1.1 × 1000 is not 1100 in floating point.
+  // This uses integers, because decimal fractions are not exact in floating point.
   const scaled = BigInt(whole + fraction) * BigInt(size);
   const scale = 10n ** BigInt(fraction.length);
   return scaled % scale === 0n ? safe(scaled / scale) : undefined;

@@ -12,13 +12,13 @@ export type Keys<C> = {
 /** A condition over several keys. */
 export interface Rule<C> {
   /**
-   * The keys it looks at; it is only checked when each of them is valid by itself. A breach is reported at the first
-   * of them that is not left to its default.
+   * The keys that the rule reads. It is checked only if each of them is valid. A violation is reported at the first of them that
+   * is set explicitly.
    */
   readonly paths: readonly string[];
   /**
-   * What was expected, when `config` breaks the rule: of one value, or, with `isMessage`, what is wrong and what to do. May read only
-   * the keys of `paths`.
+   * Returns undefined if `config` satisfies the rule. Otherwise it returns the expected value or, with `isMessage`, what is wrong
+   * and what to do. It may read only the keys in `paths`.
    */
   check(config: C): string | undefined;
   /** Whether `check` gives a sentence about several keys, such as `needs tls.keyFile as well`. Default false. */
@@ -35,7 +35,7 @@ export interface SchemaDefinition<C> {
   readonly environmentIgnored?: (name: string) => boolean;
 }
 
-/** A key in its place. */
+/** A key with its path, variable and flag. */
 export interface SchemaKey {
   /** `listen.grpcPort` */
   readonly path: string;

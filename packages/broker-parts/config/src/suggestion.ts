@@ -1,4 +1,4 @@
-/** Longer names are not compared: typing errors are shorter, and the comparison is quadratic. */
+/** Longer names get no suggestions: they are unlikely to be typing errors, and the comparison is quadratic. */
 const nameLengthMax = 64;
 const suggestionsMax = 3;
 
@@ -41,7 +41,7 @@ export function suggestions(name: string, candidates: readonly string[]): string
   ];
   for (const search of searches) {
     const found = search();
-    // Where programs have one `port`, it is that of HTTP.
+    // Where other programs have a single `port` it is the HTTP port, so HTTP keys come first.
     if (found.length > 0) return found.sort((a, b) => isHttp(b) - isHttp(a)).slice(0, suggestionsMax);
   }
   return [];

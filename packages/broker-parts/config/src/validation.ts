@@ -48,8 +48,8 @@ export function checked(given: Given, problems: ProblemList): Settled | undefine
 }
 
 /**
- * Takes numbers and booleans of YAML as they are written wherever a text is expected: `0123456789` and `72044e0` are
- * names and passwords as good as others.
+ * Where a string is expected, replaces a YAML number or boolean with its source text. `0123456789` and `72044e0` are valid names
+ * and passwords.
  */
 function withWrittenTexts(given: Given): Given {
   const { entry, writtenAt } = given;
@@ -63,7 +63,7 @@ function withWrittenTexts(given: Given): Given {
   return { ...given, raw };
 }
 
-/** A copy of `value` with another one at `path`, which leads to a member that is there. */
+/** Returns a copy of `value` in which the member at `path` is replaced. The member must exist. */
 function replacedAt(value: unknown, [step, ...rest]: readonly PropertyKey[], by: unknown): unknown {
   if (step === undefined) return by;
   const copy = Array.isArray(value) ? [...value] : { ...(value as Record<PropertyKey, unknown>) };

@@ -1,6 +1,6 @@
 import type { ValueType } from "./value-type.ts";
 
-/** A value as `--set` and variables take it; empty for none. */
+/** Formats a value for `--set` or an environment variable. Undefined becomes the empty string. */
 export function valueText<T>(type: ValueType<T>, value: T | undefined): string {
   if (value === undefined) return "";
   const raw = type.toFile(value);

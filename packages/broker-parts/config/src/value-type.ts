@@ -14,11 +14,11 @@ export interface ValueType<T> {
   readonly check: z.ZodType<T>;
   /** Whether text from a flag or the environment is YAML (or JSON, which is YAML). */
   readonly structured: boolean;
-  /** The raw value that text stands for, wherever it was given; the text itself when it stands for none. */
+  /** Converts a string from any layer to a raw value. An invalid string is returned unchanged, for `check` to report. */
   fromText(text: string): unknown;
   /** The value as it is written in a file. */
   toFile(value: T): unknown;
-  /** The part of a text that may be shown. By default that is nothing of a secret, and all of any other text. */
+  /** Returns the part of a string that may be shown. By default, secrets are hidden and all other strings are shown in full. */
   shown?(raw: string): string;
 }
 
@@ -93,15 +93,15 @@ export function oneOf<const T extends string>(...words: readonly T[]): ValueType
 export interface TextOptions {
   /** What it is, with its article: `a path`, `a host name`. */
   readonly what: string;
-  /** The most UTF-16 code units. The fewest is one: an empty text is always refused. */
+  /** The maximum length in UTF-16 code units. An empty string is always refused. */
   readonly lengthMax: number;
   /** A further test; the length and the absence of control characters are checked before it. */
   readonly accepts?: (text: string) => boolean;
-  /** What of a text may be shown; all of it by default. */
+  /** Returns the part of a string that may be shown. By default all of it is. */
   readonly shown?: (text: string) => string;
 }
 
-/** A text without control characters, neither empty nor longer than `lengthMax`. */
+/** A non-empty string of at most `lengthMax` characters, without control characters. */
 export function text(options: TextOptions): ValueType<string> {
   const expected = `${options.what} of 1 to ${options.lengthMax} characters`;
   const error = { error: expected };
@@ -164,7 +164,7 @@ function boundedInteger(
 interface QuantityText {
   parse(text: string): number | undefined;
   format(value: number): string;
-  /** Examples for the writer of a text that cannot be read. */
+  /** Examples for the error message about a string that cannot be parsed. */
   readonly forms: string;
 }
 

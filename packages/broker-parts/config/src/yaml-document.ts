@@ -8,7 +8,7 @@ import { reservedNames } from "./reserved-names.ts";
 export interface YamlNode {
   readonly line: number;
   readonly content: string | number | boolean | null | readonly YamlNode[] | ReadonlyMap<string, YamlNode>;
-  /** What stands there, where YAML takes it for a number or a boolean: `0123`, `7e4`. */
+  /** The source text of a value that YAML reads as a number or a boolean, such as `0123` or `7e4`. */
   readonly written?: string;
 }
 
@@ -28,13 +28,12 @@ export interface YamlReading {
   readonly faults: readonly YamlFault[];
 }
 
-/** Longer texts are refused unread. A configuration by hand is a thousandth of this. */
+/** Longer documents are refused without parsing. A hand-written configuration is a thousandth of this size. */
 const charactersMax = 4 * 2 ** 20;
 
 /**
- * Reads one YAML 1.2 document and keeps the line of each value. Duplicate names, names that mean something to every
- * object, aliases and tags are faults: each has surprised operators, and aliases let a small text stand for a huge
- * one. Never throws.
+ * Parses one YAML 1.2 document, and records the line of each value. Duplicate keys, reserved names such as `__proto__`, aliases
+ * and tags are faults: they surprise operators, and aliases let a small document expand to a huge one. Never throws.
  */
 export function readYaml(text: string): YamlReading {
   if (text.length > charactersMax) {
@@ -80,7 +79,7 @@ export function nearestNode(node: YamlNode, path: readonly PropertyKey[]): YamlN
   return nearest;
 }
 
-/** What stands in the file at `path` below `node`, where YAML takes it for a number or a boolean. */
+/** Returns the source text at `path` below `node`, if YAML reads it as a number or a boolean. */
 export function writtenAt(node: YamlNode, path: readonly PropertyKey[]): string | undefined {
   return path.reduce<YamlNode | undefined>((at, step) => at && memberAt(at, step), node)?.written;
 }
@@ -94,7 +93,7 @@ function isList(content: YamlNode["content"]): content is readonly YamlNode[] {
   return Array.isArray(content);
 }
 
-/** Turns parsed YAML into {@link YamlNode}s. What has a fault is left out, with all of the list it is in. */
+/** Converts parsed YAML to {@link YamlNode}s. A faulty node is left out, and so is any list that contains it. */
 class Walk {
   readonly faults: YamlFault[] = [];
   readonly #lines: LineCounter;
@@ -155,7 +154,7 @@ class Walk {
 
 type ParsedPair = Pair<ParsedNode, ParsedNode | null>;
 
-/** `path` and a name below it. */
+/** Appends a name to a dotted path. */
 export function joined(path: string, name: string): string {
   return path === "" ? name : `${path}.${name}`;
 }

@@ -9,8 +9,8 @@ export function keyLines(name: string, value: unknown, comment: string = ""): st
 /** A value on one line. */
 function inline(value: unknown): string {
   const options = { collectionStyle: "flow", lineWidth: 0, compat: "yaml-1.1" } as const;
-  // Only the line's end: a text may end with white space that YAML writes without quotes, such as U+00A0.
+  // Only the newline is removed, because a string may end with white space that YAML does not quote, such as U+00A0.
   const text = stringify(value, options).replace(/\n$/, "");
-  // YAML writes a text with line breaks as a block; JSON, which is YAML too, keeps it on its line.
+  // YAML writes a string with line breaks as a block. JSON, which is valid YAML, keeps it on one line.
   return text.includes("\n") ? JSON.stringify(value) : text;
 }

@@ -273,7 +273,7 @@ describe("loading", () => {
 
   test("takes no defaults for keys that have their own", () => {
     expect(() => load({ defaults: { nodeId: "a", dataDir: "b" } })).toThrow(
-      new TypeError("defaults are only for keys that the caller supplies: dataDir is none"),
+      new TypeError("defaults are only for keys that the caller supplies: dataDir is not one of them"),
     );
   });
 

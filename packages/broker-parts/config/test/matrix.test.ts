@@ -57,7 +57,7 @@ function outside({ type, range }: KeyDescription): BadValue[] {
   ]);
 }
 
-// By hand, so that the test does not lean on the parser it tests.
+// Parsed separately, so that the test does not depend on the parser that it tests.
 function boundOf(type: string, text: string): number {
   const sizes: Record<string, number> = {
     ms: 1,

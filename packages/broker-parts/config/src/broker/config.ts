@@ -8,13 +8,13 @@ export interface RangeRule {
   readonly min?: number | undefined;
   /** Inclusive; undefined: no upper bound. */
   readonly max?: number | undefined;
-  /** `drop`: the sample is rejected by name. `mark`: it is stored with the outlier flag. */
+  /** `drop` rejects the sample, and the rejection names it. `mark` stores it with the outlier flag. */
   readonly action: "drop" | "mark";
 }
 
-/** The unit of some metrics whose names are OpenTelemetry's. */
+/** Assigns a unit to metrics with OpenTelemetry names. */
 export interface UnitRule {
-  /** Such a name, in which `*` stands for any characters and `?` for one. */
+  /** An OpenTelemetry metric name, in which `*` stands for any characters and `?` for one. */
   readonly metric: string;
   /** In UCUM's notation; empty for none. */
   readonly unit: string;
@@ -33,7 +33,7 @@ export interface RetentionRule {
   /** A host id in which `*` stands for any characters and `?` for one. */
   readonly hosts: string;
   readonly retentionMs: number;
-  /** How long what is known of them outlives their newest data; undefined: `store.redis.hostRetentionMs`. */
+  /** How long these hosts stay listed after their newest sample. Defaults to `store.redis.hostRetentionMs`. */
   readonly hostRetentionMs?: number | undefined;
 }
 
@@ -50,14 +50,14 @@ export interface BrokerConfig {
     readonly grpcPort: number;
     /** 0: any free port. */
     readonly httpPort: number;
-    /** Undefined: closed. 0: any free port. */
+    /** Undefined disables the port, and 0 picks a free one. */
     readonly otlpGrpcPort: number | undefined;
     readonly otlpHttpPort: number | undefined;
-    /** `*.` at the beginning of one stands for any one part. */
+    /** A leading `*.` matches any one label of a host name. */
     readonly hostNames: readonly string[];
   };
   readonly insecure: boolean;
-  /** Certificate and key: both or neither. */
+  /** `certFile` and `keyFile` must be set together. */
   readonly tls: {
     readonly certFile: string | undefined;
     readonly keyFile: string | undefined;
@@ -69,12 +69,12 @@ export interface BrokerConfig {
     readonly tokenLifetimeMs: number;
     readonly joinTokenLifetimeMs: number;
   };
-  /** A broker without `bootstrap` and `join`, and with a `dataDir` that was never in a cluster, is alone. */
+  /** A broker is standalone if it has neither `bootstrap` nor `join`, and its `dataDir` was never in a cluster. */
   readonly cluster: {
     readonly bootstrap: boolean;
     /** Peer ports, `host:port`, or names of services, `srv:name`, separated by commas. */
     readonly join: string | undefined;
-    /** Outlives `dataDir`. */
+    /** A second copy of the peers' addresses, which survives the loss of `dataDir`. */
     readonly peersFile: string | undefined;
     readonly listenAddress: string;
     /** 0: any free port. */
@@ -82,7 +82,7 @@ export interface BrokerConfig {
     readonly advertisedHost: string | undefined;
     readonly zone: string | undefined;
     readonly weightPercent: number;
-    /** These two hold for the whole cluster, and only the broker that forms it is asked. */
+    /** `copies` and `shardBucketMs` apply to the whole cluster, and are read only from the broker that forms it. */
     readonly copies: number;
     /** 1 or a multiple of an hour. */
     readonly shardBucketMs: number;
@@ -91,7 +91,7 @@ export interface BrokerConfig {
     readonly replaceAfterMs: number;
     /** 1, 3, 5 or 7. */
     readonly votersMax: number;
-    /** All or none; `caKeyFile` goes with the others. */
+    /** `certFile`, `keyFile` and `caFile` must be set together, and `caKeyFile` requires them. */
     readonly tls: {
       readonly certFile: string | undefined;
       readonly keyFile: string | undefined;
@@ -102,12 +102,12 @@ export interface BrokerConfig {
   readonly store: {
     readonly kind: "level" | "memory" | "redis";
     readonly retentionMs: number;
-    /** The first rule that names a host holds; `retentionMs` for all others. Empty where `kind` is not `redis`. */
+    /** The first rule that matches a host applies, and `retentionMs` applies to all others. It is empty unless `kind` is `redis`. */
     readonly retentionRules: readonly RetentionRule[];
     /** How long the previous retention stays in force after it was shortened; 0 for no grace period. The schema always sets it. */
     readonly retentionGraceMs?: number;
     readonly backup: {
-      /** 0: none are made. */
+      /** 0 disables scheduled backups. */
       readonly everyMs: number;
       readonly keep: number;
       /** Undefined: `backups` in `dataDir`. */
@@ -121,7 +121,7 @@ export interface BrokerConfig {
       readonly openCheckBytes: number;
       readonly compression: boolean;
     };
-    /** Exactly one of `url`, `sentinels` and `nodes` where `kind` is `redis`; `masterName` goes with `sentinels`. */
+    /** If `kind` is `redis`, exactly one of `url`, `sentinels` and `nodes` is set. `sentinels` requires `masterName`. */
     readonly redis: {
       /** Without user and password. */
       readonly url: string | undefined;
@@ -137,7 +137,7 @@ export interface BrokerConfig {
       readonly tls: {
         readonly enabled: boolean;
         readonly caFile: string | undefined;
-        /** Both or neither. */
+        /** `certFile` and `keyFile` must be set together. */
         readonly certFile: string | undefined;
         readonly keyFile: string | undefined;
         readonly servername: string | undefined;
@@ -208,14 +208,14 @@ export interface BrokerConfig {
   };
   readonly hosts: {
     readonly file: string | undefined;
-    /** Empty: all but loopback and what is never touched. */
+    /** The ranges that checks and scans may connect to. Empty allows all but loopback and link-local addresses. */
     readonly ranges: readonly string[];
     readonly checks: readonly HostCheckRule[];
     /** Absolute paths; empty: no scripts are run. */
     readonly scriptFolders: readonly string[];
     readonly shortLivedMs: number;
     readonly scan: {
-      /** Looked through by themselves; empty: none are. */
+      /** The ranges that are scanned periodically. Empty disables periodic scans. */
       readonly ranges: readonly string[];
       readonly excludes: readonly string[];
       readonly port: number;
@@ -223,7 +223,7 @@ export interface BrokerConfig {
       readonly probesPerSecond: number;
     };
     readonly multicast: {
-      /** Without it no beacons are heard. */
+      /** Without a secret, beacons are disabled. */
       readonly secret: string | undefined;
       readonly group: string;
       readonly port: number;
@@ -236,17 +236,17 @@ export interface BrokerConfig {
   readonly alerts: AlertsConfig;
 }
 
-/** Which rules the broker evaluates, and whom it tells of alerts. */
+/** Which rules the broker evaluates, and where it sends alerts. */
 export interface AlertsConfig extends ReceiversConfig {
-  /** `*` in one stands for any characters. */
+  /** A `*` in a path matches any characters. */
   readonly ruleFiles: readonly string[];
   readonly starterRules: boolean;
   readonly everyMs: number;
-  /** Undefined: messages have no link. */
+  /** The base URL of links in messages. Defaults to the broker's own address. */
   readonly externalUrl: string | undefined;
   readonly log: boolean;
   readonly alertmanagers: readonly string[];
-  /** These four hold for all but Alertmanagers, which group by themselves. */
+  /** `groupBy` and the three durations after it do not apply to Alertmanagers, which do their own grouping. */
   readonly groupBy: readonly string[];
   readonly groupWaitMs: number;
   readonly groupIntervalMs: number;
@@ -264,9 +264,9 @@ export interface ReceiversConfig {
   readonly wecom?: { readonly url: string | undefined };
   readonly feishu?: SignedBotConfig;
   readonly slack?: { readonly url: string | undefined };
-  /** `server`, `from` and `to`: all or none; `username` goes with `password`. */
+  /** `server`, `from` and `to` must be set together, and so must `username` and `password`. */
   readonly email: {
-    /** `smtp://host:port`, or `smtps://` for TLS from the beginning. */
+    /** `smtp://host:port`, or `smtps://` for implicit TLS. */
     readonly server: string | undefined;
     readonly username: string | undefined;
     readonly password: string | undefined;
@@ -278,7 +278,7 @@ export interface ReceiversConfig {
   };
 }
 
-/** How the cluster gets and loses brokers by itself. The leader's holds, so all brokers should have the same. */
+/** How the cluster adds and removes brokers automatically. The leader's settings apply, so all brokers should have the same. */
 export interface ScalingConfig {
   readonly provider: "process" | "webhook" | "kubernetes";
   readonly everyMs: number;
@@ -303,11 +303,11 @@ export interface ScalingConfig {
   readonly attemptsMax: number;
   readonly retryDelayMs: number;
   readonly pollMs: number;
-  /** Where `provider` is `process` and this is not there, people add and remove brokers. */
+  /** If `provider` is `process` and no directory is set, automatic scaling is off. */
   readonly process: { readonly directory: string | undefined };
-  /** There where `provider` is `webhook`. */
+  /** Required if `provider` is `webhook`. */
   readonly webhook: { readonly url: string | undefined; readonly secret: string | undefined };
-  /** There where `provider` is `kubernetes`. */
+  /** Required if `provider` is `kubernetes`. */
   readonly kubernetes: { readonly statefulSet: string | undefined };
 }
 
@@ -327,7 +327,7 @@ export interface EmailTlsConfig {
   readonly caFile: string | undefined;
   readonly serverName: string | undefined;
   readonly insecureSkipVerify: boolean;
-  /** Both or none. */
+  /** `certFile` and `keyFile` must be set together. */
   readonly certFile: string | undefined;
   readonly keyFile: string | undefined;
 }

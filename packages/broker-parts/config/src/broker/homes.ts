@@ -2,12 +2,12 @@
 export type KeyHome =
   /** In each broker's flags, variables and file. */
   | "node"
-  /** There until it is set for the cluster, then in the cluster's versions. */
+  /** In each broker's own sources until it is set for the cluster, and then in the cluster's configuration versions. */
   | "cluster"
-  /** In the ring. Flags, variables and files count when a broker forms or joins a cluster. */
+  /** In the ring. Flags, variables and files apply only when a broker forms or joins a cluster. */
   | "ring";
 
-/** Keys and groups of keys. The longest match counts; all others are a node's: addresses, paths, certificates, secrets. */
+/** The homes of keys and groups. The longest match wins. Unlisted keys, such as addresses, paths and secrets, belong to the node. */
 const homes: ReadonlyMap<string, KeyHome> = new Map(
   Object.entries({
     "access.tokenLifetimeMs": "cluster",
@@ -61,7 +61,7 @@ const homes: ReadonlyMap<string, KeyHome> = new Map(
   } as const),
 );
 
-/** The home of a broker's key. A key may name a broker, as `cluster.zone@mon-1` does. */
+/** Returns where a key is kept. A key may end with a broker's id, as in `cluster.zone@mon-1`. */
 export function homeOf(key: string): KeyHome {
   const names = key.replace(/@.*/s, "").split(".");
   for (; names.length > 0; names.pop()) {

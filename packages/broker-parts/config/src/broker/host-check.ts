@@ -2,15 +2,15 @@ import * as z from "zod";
 import { duration } from "../value-type.ts";
 
 /**
- * How some hosts are checked. In `host`, `url` and `args` stands `{host}` for a host's id, and `{address}` for the address that is
- * known of it, without its port.
+ * A health check for some hosts. In `host`, `url` and `args`, `{host}` is replaced by the host's id, and `{address}` by its known
+ * address without the port.
  */
 export type HostCheckRule = {
   /** A host id in which `*` stands for any characters and `?` for one. */
   readonly hosts: string;
   /** Labels that a host must have, too. */
   readonly labels?: Readonly<Record<string, string>> | undefined;
-  /** Names the check among those of a host. Of two rules with the same the first holds that is for the host. */
+  /** Identifies the check among a host's checks. If several matching rules have the same id, the first one applies. */
   readonly checkId: string;
   readonly intervalMs?: number | undefined;
   /** Less than the interval. */

@@ -8,7 +8,7 @@ import { areAddresses, hasMulticast } from "./values.ts";
 
 const listenPorts = ["grpcPort", "httpPort", "otlpGrpcPort", "otlpHttpPort"] as const;
 
-/** What holds between keys. */
+/** Constraints that involve several keys. */
 export const rules: readonly Rule<BrokerConfig>[] = [
   {
     paths: ["tls.certFile", "tls.keyFile"],
@@ -37,7 +37,7 @@ export const rules: readonly Rule<BrokerConfig>[] = [
     paths: ["listen.address", "tls.certFile", "tls.clientCaFile", "access.adminToken", "cluster.join"],
     isMessage: true,
     check({ listen, tls, access, cluster }) {
-      // Without TLS it is on loopback, or open on purpose.
+      // Without TLS, the broker is either on loopback or deliberately insecure.
       if (isLoopback(listen.address) || tls.certFile === undefined) return undefined;
       const ways = [tls.clientCaFile, access.adminToken, cluster.join];
       if (ways.some((way) => way !== undefined)) return undefined;

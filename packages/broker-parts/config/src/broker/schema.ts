@@ -21,8 +21,8 @@ import { path } from "./values.ts";
 const othersVariable = /^MON_(CONFIG|BROKER|TIMEOUT|CA|CERT|KEY|TOKEN(_FILE)?|(AGENT|TOOLS)_[A-Z_]+)$/;
 
 /**
- * The names that Kubernetes gives every pod for a service called `mon` or `mon-…`: `MON_PORT_7400_TCP_ADDR`. They are
- * no settings.
+ * Matches the variables that Kubernetes gives every pod for a service named `mon` or `mon-…`, such as `MON_PORT_7400_TCP_ADDR`.
+ * They are not settings.
  */
 const serviceLink = /_(SERVICE_(HOST|PORT(_[A-Z0-9_]+)?)|PORT(_\d+_(TCP|UDP|SCTP)(_(PROTO|PORT|ADDR))?)?)$/;
 

@@ -21,7 +21,7 @@ function isAddress(text: string): boolean {
   return parseHostAndPort(text) !== undefined;
 }
 
-/** Whether a list names everything by host and port. */
+/** Whether every entry of a comma-separated list is `host:port`. */
 export function areAddresses(text: string): boolean {
   return text.split(",").every((address) => isAddress(address.trim()));
 }
@@ -35,7 +35,7 @@ export function hasMulticast(seeds: string): boolean {
   return seeds.split(",").some((seed) => seed.trim() === "multicast");
 }
 
-/** Anyone who receives beacons can try to guess it offline. */
+/** Whether a beacon secret is long enough. Anyone who receives beacons can try to guess it offline. */
 export function isSecret(text: string): boolean {
   return text.length >= 16;
 }
@@ -44,14 +44,14 @@ export function isGroup(text: string): boolean {
   return /^(22[4-9]|23\d)\./.test(text) && z.ipv4().safeParse(text).success;
 }
 
-/** A password belongs into a key that is never shown. */
+/** Whether a string is a Redis URL without credentials. The password must go into its own key, which is never shown. */
 export function isRedisUrl(text: string): boolean {
   const url = URL.canParse(text) ? new URL(text) : undefined;
   if (url === undefined || !/^rediss?:$/.test(url.protocol) || url.hostname === "") return false;
   return `${url.username}${url.password}${url.search}${url.hash}` === "" && /^\/?\d{0,7}$/.test(url.pathname);
 }
 
-/** What a URL is without what may be a user and a password. Linear in its length. */
+/** Redacts everything in a URL that could be a user name or password. Linear in its length. */
 export function withoutPassword(url: string): string {
   const at = url.lastIndexOf("@");
   return at < 0 ? url : `<redacted>${url.slice(at)}`;
@@ -59,7 +59,7 @@ export function withoutPassword(url: string): string {
 
 export const httpUrl = "an http or https URL without user and password";
 
-/** Whether a text is a URL with one of some protocols, and without user and password. */
+/** Whether a string is a URL with one of the given protocols, and without credentials. */
 export function isPlainUrl(url: string, protocols: RegExp): boolean {
   const parsed = URL.parse(url);
   return parsed !== null && protocols.test(parsed.protocol) && `${parsed.username}${parsed.password}` === "";

@@ -9,11 +9,11 @@ export type VersionsCommand =
       readonly base: number;
       readonly draft: VersionDraft;
       readonly isRollback: boolean;
-      /** When it is undone without a confirmation, in milliseconds since the Unix epoch. */
+      /** When the version is rolled back unless it has been confirmed, in milliseconds since the Unix epoch. */
       readonly confirmByMs?: number | undefined;
     }
   | { readonly type: "confirm"; readonly version: number }
-  /** Undoes the newest version by another one. A `lapse` does so only while the version waits for its confirmation. */
+  /** Rolls the newest version back by adding another. A `lapse` applies only while the version still waits for confirmation. */
   | {
       readonly type: "revert" | "lapse";
       readonly version: number;
@@ -60,7 +60,12 @@ export function encodeVersionsCommand(command: VersionsCommand): Uint8Array {
   return bytes;
 }
 
-/** @returns the command, or why there is none @throws {Error} for a newer format: then this member has to be upgraded */
+/**
+ * Decodes a command.
+ *
+ * @returns the command, or the reason why it is invalid
+ * @throws {Error} for a newer format, which means that this member must be upgraded
+ */
 export function decodeVersionsCommand(bytes: Uint8Array): VersionsCommand | string {
   if (bytes.length > versionLimits.commandBytes)
     return `the version has ${bytes.length} bytes, and may have ${versionLimits.commandBytes}: keep long lists in the brokers' files`;
@@ -68,7 +73,7 @@ export function decodeVersionsCommand(bytes: Uint8Array): VersionsCommand | stri
   try {
     json = Object(JSON.parse(Buffer.from(bytes).toString()));
   } catch {
-    return "the command is no JSON";
+    return "the command is not JSON";
   }
   if (typeof json.format === "number" && json.format > format)
     throw new Error(

@@ -24,7 +24,7 @@ export function assertKey<C>(schema: Schema<C>, key: string): void {
   if (!schema.entriesByPath.has(key)) throw new ConfigError([unknownPath(schema, key, clusterPlace)]);
 }
 
-/** The one text that versions have for a value of a known key: `14d` for `336h`. @throws {ConfigError} for an invalid value */
+/** Returns the canonical form of a known key's value, such as `14d` for `336h`. @throws {ConfigError} for an invalid value */
 export function shortestForm<C>(schema: Schema<C>, key: string, text: string): string {
   const problems = new ProblemList();
   const entry = schema.entriesByPath.get(key)!;
@@ -35,9 +35,9 @@ export function shortestForm<C>(schema: Schema<C>, key: string, text: string): s
 }
 
 /**
- * The keys of a file.
+ * Reads the settings of a configuration file.
  *
- * @param isWanted - asked for each key; the values of the others are not looked at
+ * @param isWanted - returns whether to read a key; the others are only listed in `otherKeys`, and are not validated
  * @throws {ConfigError} with every problem
  */
 export function settingsOfFile<C>(

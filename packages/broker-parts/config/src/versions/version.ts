@@ -24,20 +24,20 @@ export interface VersionDraft {
 
 /** A committed version of the configuration. */
 export interface ConfigVersion extends VersionDraft {
-  /** From 1; 0 stands for the time before the first change. */
+  /** Versions are numbered from 1. Version 0 is the state before the first change. */
   readonly number: number;
-  /** Set where a broker has undone the version before. */
+  /** Set if a broker created this version to roll back the previous one. */
   readonly isRevert?: true;
 }
 
 /** The author of a version that records a change of a standalone broker's file, flags or variables. */
 export const fileAuthor = "file";
 
-/** Limits of what is replicated. They are no options, because members with different limits would diverge. */
+/** Limits of the replicated state. They are not configurable, because members with different limits would diverge. */
 export const versionLimits = {
   /** Versions that the history keeps. */
   versions: 100,
-  /** A command as JSON. */
+  /** The maximum size of a command as JSON. */
   commandBytes: 131_072,
   commentCharacters: 500,
 } as const;

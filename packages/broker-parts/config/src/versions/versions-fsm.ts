@@ -38,7 +38,7 @@ export class VersionsFsm {
     return { chunks: () => [bytes] };
   }
 
-  /** A snapshot without chunks is older than this state machine, and has nothing. @throws {RangeError} for one of a newer format */
+  /** An empty snapshot predates this state machine, and restores no versions. @throws {RangeError} for a newer format */
   async restore(chunks: AsyncIterable<Uint8Array>): Promise<void> {
     const parts: Uint8Array[] = [];
     for await (const chunk of chunks) parts.push(chunk);

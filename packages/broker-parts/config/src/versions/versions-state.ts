@@ -4,7 +4,7 @@ import { type ConfigVersion, type Settings, versionLimits } from "./version.ts";
 
 /** The versions of a configuration; immutable. */
 export interface VersionsState {
-  /** The last ones, the oldest first; never empty. */
+  /** The most recent versions, oldest first. It is never empty. */
   readonly versions: readonly ConfigVersion[];
   /** When the newest is undone unless it is confirmed, in milliseconds since the Unix epoch. */
   readonly confirmByMs?: number | undefined;
@@ -39,7 +39,7 @@ export function nextState(state: VersionsState, command: VersionsCommand): Versi
   if (command.type !== "revert" && !isWaiting) return `version ${newest.number} waits for no confirmation`;
   if (command.type === "confirm") return { ...state, confirmByMs: undefined };
   const previous = state.versions.at(-2);
-  // Brokers that can use neither content would go back and forth for ever.
+  // A revert cannot be reverted, because brokers that can apply neither version would alternate forever.
   if (previous === undefined || newest.isRevert) return `version ${newest.number} cannot be undone`;
   const { atMs, author, comment } = command;
   return withVersion(state, {

@@ -46,7 +46,7 @@ export const listenKeys: Keys<BrokerConfig["listen"]> = {
   }),
 };
 
-/** The certificates of those ports. */
+/** The certificates of the gRPC and HTTP ports. */
 export const tlsKeys: Keys<BrokerConfig["tls"]> = {
   certFile: key(path, {
     optional: "no TLS",
@@ -70,7 +70,7 @@ export const tlsKeys: Keys<BrokerConfig["tls"]> = {
 export const accessKeys: Keys<BrokerConfig["access"]> = {
   adminToken: key(
     text({
-      what: "a token as monctl makes them",
+      what: "a token created by monctl",
       lengthMax: 64,
       accepts: (token) => /^mon_[0-9a-f]{16}_[A-Za-z0-9_-]{43}$/.test(token),
     }),

@@ -5,7 +5,7 @@ import { duration, integer, oneOf, text } from "../../value-type.ts";
 import type { BrokerConfig, ScalingConfig } from "../config.ts";
 import { serverOfWebhook } from "../values.ts";
 
-/** What providers cannot do without, and cannot mean to. */
+/** The keys that each provider requires. */
 const needs = [
   ["webhook", ["scaling.webhook.url", "scaling.webhook.secret"]],
   ["kubernetes", ["scaling.kubernetes.statefulSet"]],
@@ -199,7 +199,7 @@ function isSecret(secret: string): boolean {
   return secret.length >= 32;
 }
 
-/** What is shares, and has other names, where it is decided by. */
+/** The options that the scaler takes in another form: percentages as fractions, and some keys under other names. */
 interface ScalingShares {
   readonly targetCpu: number;
   readonly targetMemory: number;
