@@ -22,7 +22,7 @@ import type { VersionLog } from "./version-log.ts";
 
 type PendingRetentions = readonly MessageInitShape<typeof PendingRetentionSchema>[];
 
-/** Says what the retention of a configuration would delete, and when. It changes nothing and does not reject. */
+/** Reports what the retention of a configuration would delete, and when. It changes nothing, and never rejects. */
 export type PreviewRetention = (config: BrokerConfig) => Promise<PendingRetentions>;
 
 /** What {@link ConfigChanges} works with. */
@@ -32,7 +32,7 @@ export interface ConfigChangesDeps {
   readonly peers: ConfigPeers;
   /** Undefined for a standalone broker. */
   readonly cluster: ConfigCluster | undefined;
-  /** Resolves when the versions are as wanted, or after a few seconds. */
+  /** Resolves when the versions satisfy a predicate, or after a few seconds. */
   readonly until: (isWanted: (state: VersionsState) => boolean) => Promise<void>;
   readonly previewRetention: PreviewRetention;
   readonly now: () => number;
@@ -51,10 +51,10 @@ export interface ChangeOptions {
 
 /** The result of a change. */
 export interface ChangeOutcome {
-  /** Number 0 when nothing was committed. */
+  /** The new version. Its number is 0 if nothing was committed. */
   readonly version: ConfigVersion;
   readonly brokers: readonly BrokerReport["status"][];
-  /** The version that undid it at once. */
+  /** The version that rolled it back immediately, if any. */
   readonly rollback?: ConfigVersion | undefined;
   readonly confirmByMs?: number | undefined;
   readonly pendingRetentions?: PendingRetentions;
@@ -68,12 +68,12 @@ const retentionKeys: ReadonlySet<string> = new Set([
   "store.redis.hostRetentionMs",
 ]);
 
-/** How often a commit is proposed whose outcome is unknown, as when the leader dies. */
+/** Maximum proposals of a commit whose outcome is unknown, for example because the leader died. */
 const attemptsMax = 3;
 
 /**
- * Takes a change from its author to all brokers: each validates it, the log commits it, each applies it and answers. The methods throw
- * `ConnectError`s, with the codes that `AdminService` documents.
+ * Applies a configuration change to all brokers: each validates it, the log commits it, and each applies it and reports back. The
+ * methods throw `ConnectError`s, with the codes that `AdminService` documents.
  */
 export class ConfigChanges {
   readonly #deps: ConfigChangesDeps;
@@ -95,7 +95,12 @@ export class ConfigChanges {
     });
   }
 
-  /** @param number - 0 for the newest version @returns the number of the version that stays */
+  /**
+   * Confirms a version, so that it is not rolled back.
+   *
+   * @param number - 0 for the newest version
+   * @returns the number of the confirmed version
+   */
   async confirm(number: number): Promise<number> {
     const { log } = this.#deps;
     await log.catchUp();

@@ -10,7 +10,7 @@ export interface ConfigCluster {
   /** Whether this broker has formed the cluster, or is its only member. */
   readonly isFounder: boolean;
   raftStatus(): { readonly leaderId: string | undefined } | undefined;
-  /** @throws {ClusterRefusal} when it is refused; other errors when it may not be committed */
+  /** @throws {ClusterRefusal} if the command is refused; other errors if its outcome is unknown */
   propose(command: ClusterCommand): Promise<unknown>;
   /** @throws {ConnectError} UNAVAILABLE at once when the member does not answer heartbeats */
   configPeerOf(nodeId: string): Client<typeof ConfigPeerService>;

@@ -1,14 +1,15 @@
 import { readFile } from "node:fs/promises";
 
 /**
- * Notices when a file has changed and is complete, however it was replaced: written in place, renamed, or behind a symbolic link that
- * was swapped, as Kubernetes does for a ConfigMap. It compares content, for events and inodes differ in each of these ways.
+ * Detects that a file has changed and is complete, however it was replaced: written in place, renamed, or behind a swapped
+ * symbolic link, as Kubernetes does for a ConfigMap. It compares the content, because file events and inodes differ between these
+ * methods.
  */
 export class ConfigFileWatch {
   readonly #path: string;
   /** The content that was reported last, or that the broker started with. */
   #known: string;
-  /** What the last look saw. */
+  /** The content at the last poll. */
   #seen: string | undefined;
 
   constructor(path: string, text: string) {
@@ -17,8 +18,8 @@ export class ConfigFileWatch {
   }
 
   /**
-   * Reads the file. Content counts when two looks in a row have seen it, and an empty or missing file never does: an editor may be
-   * halfway, and half a file can be valid.
+   * Polls the file. New content is reported only after two consecutive polls have seen it, and never for an empty or missing
+   * file, because an editor may still be writing, and half a file can be valid.
    *
    * @returns the content, when it is new
    */

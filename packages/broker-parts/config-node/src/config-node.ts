@@ -24,9 +24,9 @@ export interface ConfigNodeDeps {
   readonly logger: Logger;
 }
 
-/** What an operator should know of a broker's configuration. */
+/** The status of a broker's configuration, for operators. */
 export interface ConfigFacts {
-  /** Why it cannot use the newest version, or its changed file. */
+  /** The reasons why the broker cannot apply the newest version or its changed file. */
   readonly problems: readonly string[];
   readonly restartKeys: readonly string[];
   readonly overridden: LocalConfig["overridden"];
@@ -34,14 +34,14 @@ export interface ConfigFacts {
   readonly unconfirmed: { readonly version: number; readonly leftMs: number } | undefined;
 }
 
-/** How often the file is read, and what is due is done. */
+/** How often the file is polled and the reconciler runs. */
 const periodMs = 1_000;
-/** How long a start waits for the newest version. Without a majority the broker then serves by the version that it has saved. */
+/** How long startup waits for the newest version. Without a majority, the broker then serves with its saved version. */
 const catchUpMs = 3_000;
 /** How long a call waits for a version to be applied, or rolled back. */
 const waitMs = 5_000;
 
-/** All that a running broker does about its configuration: it follows its file and the cluster's versions, and takes changes. */
+/** Manages the configuration of a running broker: it follows the file and the cluster's versions, and accepts changes. */
 export class ConfigNode {
   readonly service: ConfigService;
   readonly #deps: ConfigNodeDeps;
@@ -50,7 +50,7 @@ export class ConfigNode {
   readonly #reconciler: VersionReconciler;
   readonly #fileWatch: ConfigFileWatch | undefined;
   readonly #reconciling: Recurring = new Recurring(() => this.#reconcile(), periodMs);
-  readonly #watching: Recurring = new Recurring(() => this.#lookAtFile(), periodMs);
+  readonly #watching: Recurring = new Recurring(() => this.#pollFile(), periodMs);
   /** Emits `round` after each attempt to reconcile. */
   readonly #events = new EventEmitter().setMaxListeners(0);
   #fileProblems: readonly string[] = [];
@@ -86,7 +86,10 @@ export class ConfigNode {
     this.#fileWatch = local.configFile && new ConfigFileWatch(local.configFile.path, local.configFile.text);
   }
 
-  /** Whether the broker has the newest version, and that version will stay. Until then no data may be deleted for its age. */
+  /**
+   * Whether the broker has applied the newest version, and that version needs no confirmation. Until then, retention must not
+   * delete data.
+   */
   get isSettled(): boolean {
     return this.#reconciler.isSettled;
   }
@@ -143,13 +146,13 @@ export class ConfigNode {
     await this.#until(() => this.#reconciler.isCaughtUp, catchUpMs);
   }
 
-  /** Begins nothing more. A round that waits for a majority ends when the log is closed. */
+  /** Stops scheduling work. A round that is waiting for a majority ends when the log is closed. */
   stop(): void {
     void this.#watching.stop();
     void this.#reconciling.stop();
   }
 
-  /** Reads the broker's file again. One that has a problem changes nothing. */
+  /** Reloads the broker's configuration file. An invalid file changes nothing. */
   reload(): void {
     const { local, configure, logger } = this.#deps;
     try {
@@ -163,7 +166,7 @@ export class ConfigNode {
     }
   }
 
-  /** Adds what other brokers ask to the peer port. */
+  /** Registers `ConfigPeerService` on the peer port. */
   routes(router: ConnectRouter, gate: MemberGate): void {
     this.#peers.routes(router, gate);
   }
@@ -172,15 +175,15 @@ export class ConfigNode {
     try {
       await this.#reconciler.reconcile(() => this.#events.emit("round"));
     } catch (error) {
-      // Without a majority, or another broker was first. The next round sees what is still due.
+      // Either there is no majority, or another broker proposed first. The next round retries whatever is still needed.
       this.#deps.logger.debug({ err: error }, "could not reconcile the configuration");
     }
   }
 
-  async #lookAtFile(): Promise<void> {
+  async #pollFile(): Promise<void> {
     const text = await this.#fileWatch?.look();
     if (text === undefined) return;
-    // SIGHUP may have been first.
+    // A SIGHUP may already have reloaded this content.
     if (text !== this.#deps.local.configFile?.text || this.#fileProblems.length > 0) this.reload();
   }
 
@@ -212,7 +215,7 @@ export class ConfigNode {
 
   async #until(isDone: () => boolean, timeoutMs: number): Promise<void> {
     const signal = AbortSignal.timeout(timeoutMs);
-    // The caller goes on with what there is when the time is over.
+    // On timeout, the caller continues with the current state.
     while (!isDone() && !signal.aborted) await once(this.#events, "round", { signal }).catch(() => {});
   }
 

@@ -11,7 +11,7 @@ export interface BrokerReport {
   readonly values: readonly OwnValue[];
 }
 
-/** What a broker answers, to itself and to others. */
+/** This broker's handlers for configuration requests, whether they come from itself or from peers. */
 export interface OwnAnswers {
   /** @returns why it cannot use a version; empty when it can */
   validate(versionId: string, settings: Settings): readonly string[];
@@ -28,7 +28,7 @@ export interface MemberGate {
 /** How long a member may take to answer. One that misses its heartbeats is not asked at all. */
 const timeoutMs = 6_000;
 
-/** Asks all brokers, this one included. Brokers that do not answer hold nothing up. */
+/** Sends a request to all brokers, including this one. A broker that does not respond does not block the change. */
 export class ConfigPeers {
   readonly #nodeId: string;
   readonly #cluster: ConfigCluster | undefined;
@@ -41,7 +41,7 @@ export class ConfigPeers {
     this.#own = own;
   }
 
-  /** @returns by broker why it cannot use a version; undefined for one that does not answer */
+  /** @returns for each broker, the reasons why it cannot use the version, or undefined if it did not respond */
   async validate(versionId: string, settings: Settings): Promise<Map<string, readonly string[] | undefined>> {
     const request = { nodeId: this.#nodeId, versionId, settings };
     return await this.#askAll(
@@ -50,7 +50,7 @@ export class ConfigPeers {
     );
   }
 
-  /** @param version - brokers answer when they have applied it, or failed to @returns sorted by broker */
+  /** Collects the brokers' reports, sorted by broker id. Each responds once it has applied `version` or failed to. */
   async reports(version: number): Promise<BrokerReport[]> {
     const reports = await this.#askAll<BrokerReport>(
       () => this.#own.report(version),
@@ -64,7 +64,7 @@ export class ConfigPeers {
     );
   }
 
-  /** Adds what other brokers ask to the peer port. */
+  /** Registers `ConfigPeerService` on the peer port. */
   routes(router: ConnectRouter, gate: MemberGate): void {
     router.service(ConfigPeerService, {
       validateConfig: ({ nodeId, versionId, settings }, context) => {
@@ -95,7 +95,7 @@ export class ConfigPeers {
       try {
         return await askPeer(this.#cluster!.configPeerOf(id));
       } catch {
-        // The answer names it, and it catches up when it is back.
+        // The result lists the broker as not responding, and it catches up when it returns.
         return undefined;
       }
     };
@@ -103,7 +103,7 @@ export class ConfigPeers {
   }
 }
 
-/** The status of a broker that has said nothing of its version. */
+/** Returns the status of a broker that has not reported its version. */
 export function plainStatus(brokerId: string, hasResponded: boolean): BrokerReport["status"] {
   return { brokerId, hasResponded, version: 0, problems: [], restartKeys: [] };
 }

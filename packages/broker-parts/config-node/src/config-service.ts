@@ -37,7 +37,10 @@ export interface ConfigServiceDeps {
 
 const confirmWithinMsMax = 86_400_000n;
 
-/** Reads answer from what this broker knows, so that they work without a majority; a change names the version that was read. */
+/**
+ * Creates the service. Reads use this broker's local state, so they work without a majority. A change names the version that it
+ * is based on.
+ */
 export function createConfigService({
   nodeId,
   local,
@@ -90,7 +93,7 @@ function optionsOf(options: ConfigChangeOptions | undefined, { values }: Handler
   return { author, comment, baseVersion, confirmWithinMs: Number(confirmWithinMs), isDryRun: dryRun };
 }
 
-/** @param ring - undefined for a standalone broker, whose keys of the ring are its own */
+/** @param ring - undefined for a standalone broker, which takes the ring's keys from its own sources */
 function keyMessages(loaded: Loaded, ring: Settings | undefined): MessageInitShape<typeof ConfigKeySchema>[] {
   return brokerSchema.keys.flatMap(({ path, key: { type, options } }) => {
     const about = { description: options.description, allowed: type.expected };

@@ -17,11 +17,11 @@ import { type Loaded, problemLines } from "./local-config.ts";
 /** What an author wants to change. */
 export interface Edit {
   readonly set: Settings;
-  /** Keys for which each broker's own sources count again. */
+  /** Keys that revert to each broker's own flags, variables and file. */
   readonly unset: readonly string[];
 }
 
-/** What an edit is made against. */
+/** The configuration that an edit is applied to. */
 export interface EditBase {
   readonly settings: Settings;
   /** The keys of the ring; undefined for a standalone broker. */
@@ -32,7 +32,7 @@ export interface EditBase {
   readonly file: string | undefined;
 }
 
-/** Keys that one edit may name: more than there are, with weights and zones of the largest cluster. */
+/** Maximum keys in one edit. It exceeds the number of keys, including the weights and zones of the largest cluster. */
 const keysMax = 2_500;
 
 /**
@@ -74,7 +74,7 @@ export function rollbackEdit(state: VersionsState, number: number, { ring, own }
   const ofFile = new Set(
     later.flatMap(({ author, changes }) => (author === fileAuthor ? changes.map(({ key }) => key) : [])),
   );
-  // No version has these values in its settings: the ring has them, or an earlier file had.
+  // No version has these values in its settings, because they are stored in the ring or came from an earlier file.
   const restored = differenceOf(later).filter(({ key, before }) =>
     ofFile.has(key) ? before !== "" && before !== shownValueOf(own, key) : ring?.[key] !== undefined,
   );
@@ -82,7 +82,7 @@ export function rollbackEdit(state: VersionsState, number: number, { ring, own }
   return { set, unset: Object.keys(newestOf(state).settings).filter((key) => !Object.hasOwn(set, key)) };
 }
 
-/** A refusal of a change; past ten lines they are counted. */
+/** Returns the error that refuses a change. It lists up to ten problems, and counts the rest. */
 export function refusal(problems: readonly string[]): ConnectError {
   const more = problems.length > 10 ? [`and ${problems.length - 10} more`] : [];
   return new ConnectError([...problems.slice(0, 10), ...more].join("\n"), Code.InvalidArgument);
@@ -90,7 +90,7 @@ export function refusal(problems: readonly string[]): ConnectError {
 
 function clusterChange(key: string, text: string | undefined, base: EditBase): KeyChange | undefined {
   const { settings, own } = base;
-  // The value of a broker's own key may be a secret, so it is not looked at.
+  // A node-local key may hold a secret, so it is refused before its value is parsed or shown.
   assertKey(brokerSchema, key);
   if (homeOf(key) === "node") throw new Error(`${key} is each broker's own: ${whereToChange(key, base)}`);
   const after = text === undefined ? undefined : shortestForm(brokerSchema, key, text);
@@ -123,7 +123,7 @@ function ringChange(key: string, text: string | undefined, { ring }: EditBase): 
     const problem = nodeId === undefined ? `${path} needs a broker` : `the ring has no key ${key}`;
     throw new Error(`${problem}: write ${known.slice(0, 3).join(" or ")}`);
   }
-  // An empty zone is a broker's own.
+  // An empty zone is valid, and means that the broker is its own failure domain.
   const after = path === "cluster.zone" && text === "" ? "" : shortestForm(brokerSchema, path, text);
   return after === before ? undefined : { key, before, after };
 }

@@ -22,10 +22,10 @@ export interface ConfigSources {
   checkFiles(loaded: Loaded): void;
 }
 
-/** Puts the live keys of a configuration in force. @throws when it cannot */
+/** Applies the keys of a configuration that need no restart. @throws if it cannot */
 export type Configure = (loaded: Loaded) => void;
 
-/** What a broker's own flag, variable, file or default says of a key. */
+/** The value of a key according to a broker's own flags, variables, file or defaults. */
 export interface OwnValue {
   readonly key: string;
   readonly value: string;
@@ -35,7 +35,7 @@ export interface OwnValue {
 /** What the configuration in force is made of. */
 interface Layers {
   readonly input: ConfigInput;
-  /** Without the version. */
+  /** The configuration from the broker's own sources, without the version. */
   readonly own: Loaded;
   /** Undefined while the broker runs without some keys of its saved version. */
   readonly version: ConfigVersion | undefined;
@@ -55,8 +55,8 @@ export class LocalConfig {
   #layers: Layers;
 
   /**
-   * Reads the broker's own sources, and the version that it has saved. Keys of that version that do not fit the sources any more are
-   * left out: a broker has to run for `monctl config` to correct them.
+   * Reads the broker's own sources and its saved version. Keys of that version that now conflict with the sources are left out,
+   * because the broker must be running for `monctl config` to correct them.
    *
    * @throws {ConfigError} when its own sources are invalid
    */
@@ -68,7 +68,7 @@ export class LocalConfig {
     const version = newestOf(this.file.saved.state);
     let settings = version.settings;
     let loaded = own;
-    // Each round leaves out a key at least.
+    // Each iteration drops at least one key, so the loop ends.
     while (Object.keys(settings).length > 0 && loaded === own) {
       try {
         loaded = this.#load(input, settings);
@@ -107,7 +107,7 @@ export class LocalConfig {
     return this.#layers.input.file;
   }
 
-  /** What the broker's own sources say of each of the cluster's keys. */
+  /** The values of the cluster's keys according to the broker's own sources. */
   get ownValues(): readonly OwnValue[] {
     const { own } = this;
     return clusterKeys.map((key) => ({
@@ -127,13 +127,13 @@ export class LocalConfig {
     });
   }
 
-  /** Changed keys that take effect at the next start. Those of the ring do not: they count when a broker joins. */
+  /** Changed keys that take effect at the next start. Ring keys are excluded, because they apply only when a broker joins. */
   get restartKeys(): readonly string[] {
     return changesBetween(this.started, this.loaded).restart.filter((key) => homeOf(key) !== "ring");
   }
 
   /**
-   * The configuration that the broker would have with other keys of the cluster. Changes nothing.
+   * Returns the configuration that the broker would have with other cluster settings. It changes nothing.
    *
    * @throws {ConfigError} when it could not use them
    */
@@ -159,7 +159,7 @@ export class LocalConfig {
     return this.#sources.load({ ...input, cluster: settings });
   }
 
-  /** Files that are broken already do not count: they would block every change, also the one that ends an incident. */
+  /** Checks the files that a configuration names. Existing problems are ignored, or they would block every change, even an urgent fix. */
   #checked(loaded: Loaded): Loaded {
     const problems = this.#fileProblemsOf(loaded);
     if (problems.length === 0) return loaded;
@@ -185,7 +185,7 @@ export class LocalConfig {
     try {
       if (live.length + restart.length > 0) configure(layers.loaded);
     } catch (error) {
-      // Some parts of the broker may have the new values.
+      // Some parts of the broker may already have the new values, so the old ones are applied again.
       configure(before);
       throw error;
     }
@@ -201,7 +201,7 @@ export function problemLines(error: unknown): string[] {
   return [error instanceof Error ? error.message : String(error)];
 }
 
-/** Without the keys that problems name; without all where they name none of them. */
+/** Removes the keys that the problems name. If they name none of the settings, all are removed. */
 function withoutProblems(settings: Settings, { problems }: ConfigError): Settings {
   const named = new Set(problems.map(({ path }) => path.replace(/\[.*/, "")));
   const others = Object.entries(settings).filter(([key]) => !named.has(key));

@@ -6,15 +6,15 @@ import { makeDataDirectory, writeDurably } from "@mon/runtime";
 
 /** What a broker keeps of its configuration from one start to the next. */
 export interface Saved {
-  /** All versions of a standalone broker; of a member only the one in force. */
+  /** All versions on a standalone broker, and only the current one on a cluster member. */
   readonly state: VersionsState;
-  /** What a standalone broker's own sources said of the cluster's keys when its newest version was made. */
+  /** On a standalone broker, the values that its own sources had for the cluster's keys when the newest version was created. */
   readonly own?: Settings | undefined;
 }
 
 const format = 1;
 
-/** `config.json` in the data directory. A start needs it before the cluster's log is open: some keys are read only then. */
+/** `config.json` in the data directory. Some keys are read at startup before the cluster's log is open, so they must be saved locally. */
 export class SavedVersions {
   /** Undefined with a store in memory, which has no directory. */
   readonly #dataDir: string | undefined;

@@ -14,9 +14,9 @@ export interface VersionLog {
   readonly state: VersionsState;
   /** Resolves when {@link state} has all that was committed before. @throws {ConnectError} UNAVAILABLE without a majority */
   catchUp(): Promise<void>;
-  /** @throws {ConnectError} UNAVAILABLE when the command may not be committed; another code when it is refused */
+  /** @throws {ConnectError} UNAVAILABLE if the outcome is unknown; another code if the command is refused */
   propose(command: VersionsCommand): Promise<void>;
-  /** Has a listener called after each change. It must not throw. */
+  /** Registers a listener that is called after each change. It must not throw. */
   subscribe(listener: () => void): void;
 }
 
@@ -26,7 +26,7 @@ export class StandaloneLog implements VersionLog {
   readonly #own: () => Settings;
   #listener: () => void = () => {};
 
-  /** @param own - what the broker's own sources say of the cluster's keys; saved with each new version */
+  /** @param own - returns the values of the cluster's keys in the broker's own sources; they are saved with each new version */
   constructor(file: SavedVersions, own: () => Settings) {
     this.#file = file;
     this.#own = own;
@@ -42,7 +42,7 @@ export class StandaloneLog implements VersionLog {
     const { saved } = this.#file;
     let state: VersionsState | string;
     try {
-      // A broker may become a cluster, so its versions have a cluster's limits.
+      // A standalone broker may later form a cluster, so its versions must respect the cluster's size limits.
       encodeVersionsCommand(command);
       state = nextState(saved.state, command);
     } catch (error) {

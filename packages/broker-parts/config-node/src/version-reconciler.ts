@@ -28,16 +28,16 @@ export interface VersionReconcilerDeps {
   readonly logger: Logger;
 }
 
-/** Ids of validated versions that are remembered: changes that race each other are few. */
+/** How many ids of validated versions are remembered. Few changes are ever concurrent. */
 const validatedMax = 64;
-/** Of the reason in the comment of a rollback. */
+/** The maximum length of the reason in a rollback's comment. */
 const reasonCharactersMax = 300;
 
 /**
  * Keeps a broker on the newest version, and proposes what follows from a version: its rollback, or its change of the ring.
  *
- * Every step follows from the committed state and can be repeated. So nothing depends on the broker that took the change, or on one
- * leader.
+ * Every step is derived from the committed state, and is idempotent. So no step depends on the broker that received the change,
+ * or on a particular leader.
  */
 export class VersionReconciler {
   readonly #deps: VersionReconcilerDeps;
@@ -59,7 +59,7 @@ export class VersionReconciler {
     return (this.#failure?.version ?? this.#deps.local.version)?.number ?? 0;
   }
 
-  /** Whether the broker has the newest version, and that version will stay. */
+  /** Whether the broker has applied the newest version, and that version needs no confirmation. */
   get isSettled(): boolean {
     const { local, log } = this.#deps;
     return (
@@ -75,21 +75,21 @@ export class VersionReconciler {
     );
   }
 
-  /** Notes that this broker has said yes to a version. Only such a broker rolls it back: one that was away had no say. */
+  /** Records that this broker accepted a version in validation. Only such a broker may roll it back, not one that was absent then. */
   noteValidated(versionId: string): void {
     this.#validated.add(versionId);
     if (this.#validated.size > validatedMax) this.#validated.delete(this.#validated.values().next().value!);
   }
 
   /**
-   * Does all that is due.
+   * Applies the newest version, and proposes the next command that it requires, if any.
    *
    * @param followed - called when the newest version was tried, before anything is proposed
    * @throws when the cluster does not answer; call it again then
    */
   async reconcile(followed: () => void): Promise<void> {
     const { log } = this.#deps;
-    // What a member reads from its own log after a start may be older than the version that it has saved.
+    // After a restart, a member's own log may be older than its saved version.
     if (!this.#isCaughtUp) await log.catchUp();
     this.#isCaughtUp = true;
     const due = this.#foundingVersion() ?? this.#follow();
@@ -120,7 +120,7 @@ export class VersionReconciler {
       try {
         applied(version, local.apply(version, configure));
       } catch (error) {
-        // It is tried again and again: the cause may be a file that is yet to come.
+        // Every round retries, because the cause may be a file that does not exist yet.
         this.#failure = { version, problems: problemLines(error) };
         if (isNewFailure) logger.error({ problems: this.problems }, "could not apply the configuration");
       }
@@ -130,7 +130,7 @@ export class VersionReconciler {
     try {
       local.file.save({ state: { versions: [version], ringChanges: {} } });
     } catch (error) {
-      // A full disk has findings of its own. The next round tries again, and a start catches up.
+      // A full disk is reported elsewhere. The next round retries, and after a restart the broker catches up from the log.
       logger.debug({ err: error }, "could not save the configuration");
     }
   }
@@ -141,7 +141,7 @@ export class VersionReconciler {
     return { type, version: number, atMs: now(), author: `broker:${nodeId}`, comment };
   }
 
-  /** A broker that forms a cluster brings its settings along: falling back to a shorter retention would delete data. */
+  /** A broker that forms a cluster proposes its saved settings, because falling back to a shorter retention would delete data. */
   #foundingVersion(): VersionsCommand | undefined {
     const { nodeId, local, log, cluster, now } = this.#deps;
     const { settings } = newestOf(local.file.saved.state);
@@ -158,7 +158,7 @@ export class VersionReconciler {
     return { type: "commit", base: 0, draft, isRollback: false };
   }
 
-  /** A standalone broker follows its file: a changed key is a new version, and ends what `monctl config set` said of it. */
+  /** On a standalone broker, editing a key in the file overrides an earlier `monctl config set` and creates a new version. */
   #fileVersion(state: VersionsState): VersionsCommand | undefined {
     const { local, cluster, now } = this.#deps;
     const known = local.file.saved.own;
