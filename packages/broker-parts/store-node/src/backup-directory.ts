@@ -4,17 +4,17 @@ import { join } from "node:path";
 import { syncDirectoryOf } from "@mon/runtime";
 import { type BackupSummary, verifyBackup } from "@mon/store/backup";
 
-/** A backup that stands in a directory. */
+/** A complete backup file. */
 export interface KeptBackup {
   readonly path: string;
-  /** When it was begun, in milliseconds since the Unix epoch, by its name. */
+  /** When the backup was started, in milliseconds since the Unix epoch, as parsed from its file name. */
   readonly createdAtMs: number;
 }
 
-/** What a read of a backup takes from its file at a time. */
+/** The size of each read from a backup file. */
 const pieceBytes = 131_072;
 
-/** Backups of one broker in a directory, which may hold others': `mon-<broker>-<time>.backup`. */
+/** Manages one broker's backups, `mon-<broker>-<time>.backup`, in a directory that other brokers may share. */
 export class BackupDirectory {
   readonly #path: string;
   readonly #brokerId: string;
@@ -39,12 +39,12 @@ export class BackupDirectory {
   }
 
   /**
-   * Writes a backup, syncs it, reads it back, and gives it its name: it stands whole or not at all. Only its owner may read it.
+   * Writes a backup atomically: it is synced and verified under a temporary name, and then renamed. Only its owner may read it.
    *
-   * What one that was cut has left goes first, if it can: it may take the room that this one needs.
+   * Partial files of interrupted backups are removed first, because they may take up the space that this one needs.
    *
-   * @param signal - ends the reading back; `pieces` end by themselves
-   * @throws what `pieces` throws, what the file system says, and a {@link BackupError} when what was read back is no backup
+   * @param signal - aborts the verification; the caller must abort `pieces` separately
+   * @throws errors of `pieces` and of the file system, and a {@link BackupError} if the file fails verification
    */
   async add(
     createdAtMs: number,
@@ -77,11 +77,11 @@ export class BackupDirectory {
   }
 
   /**
-   * Deletes all but the newest; those dated after the last one, by a clock that was wrong, count as the oldest.
+   * Deletes all but the newest `keep` backups. Those dated after `lastMs` come from a wrong clock, and count as the oldest.
    *
-   * @param lastMs - when the last one was begun
-   * @returns how many went
-   * @throws what the file system says of one of them; the others are deleted all the same
+   * @param lastMs - when the latest backup was started
+   * @returns the number of deleted backups
+   * @throws the file system's error if one cannot be deleted; the others are still deleted
    */
   async prune(keep: number, lastMs: number): Promise<number> {
     const all = await this.list();

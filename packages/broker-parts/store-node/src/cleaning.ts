@@ -1,19 +1,19 @@
 import type { CleanResult, RedisStore } from "@mon/redis-store";
 import type { Logger } from "@mon/runtime";
 
-/** What cleaning from time to time needs. */
+/** The dependencies of {@link Cleaning}. */
 export interface CleaningDeps {
   /** The store; undefined while it is not open. */
   readonly store: () => Pick<RedisStore, "clean" | "health"> | undefined;
-  /** Until {@link Cleaning.setInterval}. */
+  /** The initial interval, which {@link Cleaning.setInterval} changes. */
   readonly intervalMs: number;
-  /** Whether it is this broker's to do: of those that share a store one is enough. */
+  /** Whether this broker is responsible for cleaning. Only one of the brokers that share a store needs to do it. */
   readonly isMine: () => boolean;
   readonly now: () => number;
   readonly logger: Pick<Logger, "info" | "warn">;
 }
 
-/** What cleanings by themselves have done since the start. */
+/** Totals of the background cleanings since the broker started. */
 export interface CleaningCounters {
   runs: number;
   failures: number;
@@ -23,13 +23,13 @@ export interface CleaningCounters {
   seriesRemoved: number;
   hostsRemoved: number;
   hostsFound: number;
-  /** When the last one that succeeded ended, in milliseconds since the epoch; 0 when none did. */
+  /** When the last successful cleaning ended, in milliseconds since the Unix epoch, or 0 if there was none. */
   endedAtMs: number;
-  /** How long that one took. */
+  /** How long the last successful cleaning took. */
   tookMs: number;
 }
 
-/** Has a store in Redis cleaned from time to time, and says what that did. */
+/** Cleans a Redis store periodically, and logs and counts the results. */
 export class Cleaning {
   readonly counters: CleaningCounters = {
     runs: 0,
@@ -46,7 +46,7 @@ export class Cleaning {
   readonly #deps: CleaningDeps;
   readonly #stopped = new AbortController();
   #intervalMs: number;
-  /** Set while the next one is waited for. */
+  /** The timer for the next cleaning. It is undefined while a scheduled one runs. */
   #timer: NodeJS.Timeout | undefined;
   #running: Promise<void> = Promise.resolve();
 
@@ -65,7 +65,7 @@ export class Cleaning {
     }, this.#intervalMs).unref();
   }
 
-  /** Cleans once more, after any cleaning that is under way. @param isForced - also when it is another broker's to do */
+  /** Queues an extra cleaning after any that is running. @param isForced - cleans even if another broker is responsible */
   runNow(isForced: boolean): void {
     this.#running = this.#running.then(() => this.#run(isForced));
   }
@@ -79,7 +79,7 @@ export class Cleaning {
     this.start();
   }
 
-  /** Ends one that is under way, and begins no more. */
+  /** Aborts a running cleaning, and schedules no more. */
   async stop(): Promise<void> {
     this.#stopped.abort();
     clearTimeout(this.#timer);
@@ -102,7 +102,7 @@ export class Cleaning {
       logger.info({ ...result, tookMs, servers }, "cleaned the store");
     } catch (error) {
       if (signal.aborted) return;
-      // The next one tries again; until then more is kept than needed.
+      // The next cleaning retries. Until then, expired data stays in the store.
       this.counters.failures++;
       logger.warn({ err: error }, "could not clean the store");
     }

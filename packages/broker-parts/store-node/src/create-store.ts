@@ -11,20 +11,20 @@ import { RedisPart, type RedisPartDeps } from "./redis-part.ts";
 import { Retention } from "./retention.ts";
 import { limitsOf } from "./series-limits.ts";
 
-/** A broker's store, and what is to know of it. */
+/** A broker's store, and the objects that belong to it. */
 export interface CreatedStore {
   readonly store: MetricStore;
-  /** The same, if it is one whose data brokers of a cluster can keep copies of. */
+  /** The same store, if it is a local one that a cluster can replicate. */
   readonly ownStore?: LevelStore;
-  /** What knows more of the same, if it is in Redis. */
+  /** The Redis-specific part, if the store is in Redis. */
   readonly redis?: RedisPart;
   /** How long it keeps data. */
   readonly retention: Retention;
   /** Delays a shorter retention. A store without it applies one at once. */
   readonly grace?: GracePeriod;
-  /** Where it is, for people; without passwords. */
+  /** A human-readable location, without passwords. */
   readonly location: string;
-  /** What names its content; empty when nothing does. Asked while the store is open. */
+  /** Returns the id of the store's content, or "" if it has none. Call it only while the store is open. */
   readonly storeId: () => string;
 }
 
@@ -34,7 +34,8 @@ export type StoreDeps = RedisPartDeps & Pick<LevelStoreDeps, "directoryFormat">;
 /**
  * Makes the store that the configuration asks for; it is not open yet.
  *
- * @throws {ConfigError | StoreError} when it cannot be
+ * @throws {ConfigError
+ * StoreError} if the store cannot be created
  */
 export function createStore(config: BrokerConfig, deps: StoreDeps): CreatedStore {
   const limits = limitsOf(config);
@@ -71,7 +72,10 @@ export function createStore(config: BrokerConfig, deps: StoreDeps): CreatedStore
   }
 }
 
-/** Stores that keep all hosts equally long have no use for rules, which may be another's. */
+/**
+ * Creates the retention of a memory or LevelDB store. Rules are dropped: only Redis supports them, and they may be meant for
+ * another store.
+ */
 function localRetention(
   { nodeId, store: config }: BrokerConfig,
   recorded: RecordedStore,

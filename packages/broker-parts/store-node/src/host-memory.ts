@@ -1,24 +1,24 @@
 import { getHeapStatistics } from "node:v8";
 
-/** What the program, queries, rules and garbage need of the heap, however few hosts there are. */
+/** The heap that the program, queries, rules and garbage need, regardless of the number of hosts. */
 const reservedBytes = 144 * 1024 * 1024;
 
-/** What may be in memory of what the store knows of hosts, in bytes: half of the heap that is not reserved, at least an eighth of all. */
+/** Returns the memory budget for the store's host data, in bytes: half of the unreserved heap, but at least an eighth of the heap. */
 export function hostBytesMax(heapBytes: number = getHeapStatistics().heap_size_limit): number {
   return Math.floor(Math.max((heapBytes - reservedBytes) / 2, heapBytes / 8));
 }
 
-/** What series of remote write and OTLP add to a generation of LevelDB's journal at most, in bytes. */
+/** Returns the maximum bytes that series of remote write and OTLP may add to one generation of LevelDB's journal. */
 export function scrapeBytesMax(): number {
   return Math.min(hostBytesMax() / 2, 2 ** 30);
 }
 
-/** The share of the heap that hosts take which are written to in Redis, as its inverse; what one takes, and how many there are at most. */
+/** The cache of hosts for writes to Redis takes 1/8 of the heap, at about 2,500 bytes for each host, up to 200,000 hosts. */
 const writtenShare = 8;
 const writtenHostBytes = 2_500;
 const writtenMax = 200_000;
 
-/** Hosts whose series are remembered for writes to Redis; one more costs a question each time it is written to. */
+/** Returns how many hosts have their series cached for writes to Redis. Each write to an uncached host costs an extra request. */
 export function rememberedHostsMax(heapBytes: number = getHeapStatistics().heap_size_limit): number {
   return Math.min(writtenMax, Math.floor(heapBytes / writtenShare / writtenHostBytes));
 }

@@ -1,5 +1,5 @@
 /**
- * A store in a running broker: opened again after failures, cleaned, backed up, moved, its queue drained.
+ * Runs a store in a broker: reconnection, cleaning, backups, migration, and draining of its queue.
  *
  * @packageDocumentation
  */

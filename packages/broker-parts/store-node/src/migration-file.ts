@@ -5,11 +5,11 @@ import { makeDirectory, syncDirectoryOf, writeDurably } from "@mon/runtime";
 import { StoreError } from "@mon/store";
 import * as z from "zod";
 
-/** What the file says: how far a migration is, and where to. */
+/** The content of the migration file: the progress, the target and the source. */
 export interface NotedMigration {
-  /** As the operator named the store that data goes to; without passwords. */
+  /** The target as the operator specified it, without passwords. */
   readonly spec: string;
-  /** The same of the store that it comes from; undefined when the configuration names that. */
+  /** The source in the same form, or undefined if it is the configured store. */
   readonly source: string | undefined;
   readonly record: MigrationRecord;
 }
@@ -32,7 +32,7 @@ const schema = z.object({
   switchedAtMs: z.number().optional(),
 });
 
-/** The file that a migration is noted in, in the broker's data directory: it survives whatever becomes of the broker. */
+/** `migration.json` in the broker's data directory, which preserves the state of a migration across crashes and restarts. */
 export class MigrationFile {
   readonly path: string;
 
@@ -40,7 +40,7 @@ export class MigrationFile {
     this.path = join(resolve(dataDir), "migration.json");
   }
 
-  /** @returns undefined when there is none @throws {StoreError} STORE_UNUSABLE when it cannot be read */
+  /** Reads the file. @returns undefined if it does not exist @throws {StoreError} STORE_UNUSABLE if it cannot be read */
   read(): NotedMigration | undefined {
     if (!existsSync(this.path)) return undefined;
     try {
@@ -64,7 +64,7 @@ export class MigrationFile {
     }
   }
 
-  /** The journal of a migration between stores that an operator named so. */
+  /** Returns the journal for a migration between the given stores. */
   journal({ spec, source }: Pick<NotedMigration, "spec" | "source">): MigrationJournal {
     return {
       save: async (record) => this.#save({ spec, source, record }),
@@ -72,7 +72,7 @@ export class MigrationFile {
     };
   }
 
-  /** Forgets the migration that is under way; the store that an earlier one has switched to stays the broker's. */
+  /** Forgets the current migration. If an earlier migration switched the broker to its present store, that record is restored. */
   giveUp(): void {
     const noted = this.read();
     if (noted?.source === undefined) {
@@ -90,7 +90,7 @@ export class MigrationFile {
   }
 
   #save({ spec, source, record }: NotedMigration): void {
-    // A broker whose store is elsewhere may have kept nothing yet.
+    // A broker with a remote store may not have a data directory yet.
     makeDirectory(dirname(this.path));
     writeDurably(this.path, `${JSON.stringify({ version: 1, spec, source, ...record }, undefined, 2)}\n`);
   }

@@ -10,7 +10,7 @@ const anyUrl = /^[a-z]+:\/\//i;
  *
  * @param spec - `level`, `redis://host:port/database` or `rediss://…`, optionally followed by `?layout=plain` or `?layout=packed`,
  * or the path of a configuration file
- * @throws {ConfigError} when it names none
+ * @throws {ConfigError} if `spec` does not name a valid store
  */
 export function configWithStore(config: BrokerConfig, spec: string): BrokerConfig {
   if (spec === "level") return { ...config, store: { ...config.store, kind: "level" } };
@@ -18,7 +18,7 @@ export function configWithStore(config: BrokerConfig, spec: string): BrokerConfi
   return withFile(config, spec);
 }
 
-/** What the configuration file has to say for the broker to be with that store. */
+/** Returns the YAML that configures a broker to use the store `spec`. */
 export function configTextOf(spec: string): string {
   if (spec === "level") return "store:\n  kind: level\n";
   if (!anyUrl.test(spec)) return `# store: as in ${spec}\n`;
@@ -26,7 +26,7 @@ export function configTextOf(spec: string): string {
   return `store:\n  kind: redis\n  redis:\n${lines.join("")}`;
 }
 
-/** The same within a sentence. */
+/** Like {@link configTextOf}, but as a phrase for use in a sentence. */
 export function configPhraseOf(spec: string): string {
   if (spec === "level") return "store.kind to level";
   if (!anyUrl.test(spec)) return `store as in ${spec}`;
@@ -44,7 +44,7 @@ function redisSettingsOf(spec: string): { readonly url: string; readonly layout?
 
 function withRedis(config: BrokerConfig, spec: string): BrokerConfig {
   const { url, layout: name = config.store.redis.layout ?? "packed" } = redisSettingsOf(spec);
-  // Says what is wrong with the address or the layout, if something is.
+  // Loading these values validates the address and the layout.
   const set = ["store.kind=redis", `store.redis.url=${url}`, `store.redis.layout=${name}`];
   const { layout = "packed" } = loaded(config, { set }).config.store.redis;
   const redis = {

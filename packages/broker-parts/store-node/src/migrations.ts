@@ -26,36 +26,36 @@ export interface MigrationsDeps {
   readonly logger: Logger;
 }
 
-/** What the rest of a broker does when its store changes. */
+/** The hooks by which the rest of the broker follows a migration. */
 export interface MigrationsUse {
-  /** What the store holds may be something else: what was seen before may not be there (R9). */
+  /** Called when the store's content may have changed, so that data which was written earlier may be missing (R9). */
   readonly changed: () => void;
-  /** The store is another one. */
+  /** Called after the switch to the target. */
   readonly switched: () => void;
-  /** Whether a migration is under way. */
+  /** Called when a migration starts or stops. */
   readonly moving: (isMoving: boolean) => void;
-  /** Whether nothing is left beside the first store that belongs into it. */
+  /** Whether no data is still waiting to be written to the source, for example in its queue. */
   readonly isReady: () => Promise<boolean>;
-  /** Has reports written to another store. Resolves when none is being written to the one before. */
+  /** Redirects reports to another store. Resolves when no write to the previous one is in flight. */
   readonly writeTo: (store: Pick<MetricStore, "write">) => Promise<void>;
-  /** The time that ages are counted from, where that is not the clock's. */
+  /** The time from which the age of data is measured, if it differs from the clock's. */
   readonly knownNow?: (() => number) | undefined;
 }
 
-/** How a migration is begun. */
+/** The parameters of a new migration. */
 export interface MigrationStart {
   readonly to: string;
   readonly order: MigrationOrder;
   readonly bytesPerSecondMax: number | undefined;
 }
 
-/** How a migration is, or how it ended. */
+/** The state of a running or ended migration. */
 export interface MigrationState {
   readonly progress: MigrationProgress;
   readonly end: "cancelled" | "failed" | undefined;
-  /** Why it has stopped; for people. */
+  /** A human-readable reason why the migration has stopped or is waiting. */
   readonly problem: string | undefined;
-  /** What the configuration has to say from the switch on. */
+  /** The YAML to put into the configuration after the switch. It is empty before the switch. */
   readonly config: string;
 }
 
@@ -65,34 +65,35 @@ interface ReadyMigration {
   readonly target: CreatedStore;
 }
 
-/** Waits between attempts to open the target of a migration that was cut: they double. */
+/** The first and the longest delay between attempts to open the target of an interrupted migration. */
 const retryDelayMsMin = 250;
 const retryDelayMsMax = 15_000;
 
-/** Why a migration leaves off that goes on when the broker starts again. */
+/** The reason for halting a migration at shutdown. It resumes when the broker starts again. */
 const stopping = new Error("the broker is stopping");
 
 /**
- * The store of a broker that is alone, and its moves to other ones. A file in the data directory says how far a move is: the
- * broker goes on with it when it starts again, and after the switch stays with the new store, whatever its configuration says.
+ * Manages the store of a standalone broker, and its migrations to other stores. Progress is saved in a file in the data
+ * directory, so the broker resumes a migration after a restart. After the switch it keeps using the new store, even if its
+ * configuration names the old one.
  */
 export class Migrations {
-  /** Stays the same when the data moves. Only during a migration do reports have to go through it. */
+  /** A proxy that stays the same across migrations. Reports have to go through it only while a migration runs. */
   readonly store: SwitchableStore;
   readonly #deps: MigrationsDeps;
   #config: BrokerConfig;
   readonly #file: MigrationFile;
   #created: CreatedStore;
-  /** Where the store is that the configuration names. */
+  /** The location of the store that the configuration names. */
   #configured: string;
-  /** The store in use, where the configuration named another one at the start. */
+  /** The store in use, if a migration has made it differ from the configured one. */
   #moved: { readonly spec: string; readonly to: string } | undefined;
-  /** A migration that was cut and does not go on yet, or was given up before it did. */
-  #cut: NotedMigration | undefined;
+  /** An interrupted migration that has not resumed yet, or was cancelled before it could. */
+  #interrupted: NotedMigration | undefined;
   /** The migration that has led to the store in use, when it ended before this start. */
   #ended: MigrationRecord | undefined;
-  /** Aborted when what was cut is not to go on any more. */
-  readonly #leftOff = new AbortController();
+  /** Aborted to stop the attempts to resume an interrupted migration. */
+  readonly #resumeAborted = new AbortController();
   #use: MigrationsUse | undefined;
   #migration: Migration | undefined;
   #spec = "";
@@ -112,9 +113,9 @@ export class Migrations {
   }
 
   /**
-   * Finds out which store a broker is with.
+   * Determines which store the broker uses, from its configuration and the migration file.
    *
-   * @throws {StoreError} STORE_UNUSABLE when its configuration names another one than that and the one it was moved from
+   * @throws {StoreError} STORE_UNUSABLE if the configuration names neither the source nor the target of the saved migration
    */
   static of(deps: MigrationsDeps): Migrations {
     const { config, create, logger } = deps;
@@ -141,8 +142,8 @@ export class Migrations {
       migrations.#spec = spec;
       for (const warning of migrations.warnings) logger.warn({ from, to }, warning);
     } else {
-      // Its source needs no name any more when the configuration has come to name that.
-      migrations.#cut = isBack ? noted : { ...noted, source: undefined };
+      // The saved source is dropped if the configuration now names it.
+      migrations.#interrupted = isBack ? noted : { ...noted, source: undefined };
       if (isBack) migrations.#moved = { spec: source, to: from };
     }
     return migrations;
@@ -150,7 +151,7 @@ export class Migrations {
 
   /** @throws {StoreError} STORE_UNUSABLE when the store in use is not the configured one, or is being moved */
   assertSettled(): void {
-    if (this.#moved === undefined && this.#cut === undefined) return;
+    if (this.#moved === undefined && this.#interrupted === undefined) return;
     throw new StoreError(
       "STORE_UNUSABLE",
       `a broker in a cluster cannot use a store that was moved or is being moved, see ${this.#file.path}: ` +
@@ -163,19 +164,19 @@ export class Migrations {
     return this.#created;
   }
 
-  /** The same as upkeep sees it, also after a switch. */
+  /** The store as upkeep uses it. It stays valid after a switch. */
   get kept(): KeptStore {
     const nothing = { beforeMs: 0, hostsRemoved: 0, seriesRemoved: 0 };
     return {
       pack: (closedBeforeMs) => this.store.pack(closedBeforeMs),
       verify: (options) => this.store.verify(options),
-      // A store in Redis lets what is past retention expire.
+      // Redis expires old data by itself.
       trim: async (beforeMs) =>
         this.#created.redis === undefined ? await this.store.trim(beforeMs) : nothing,
     };
   }
 
-  /** What an operator should see to; for people. */
+  /** Human-readable warnings that need an operator's attention. */
   get warnings(): readonly string[] {
     if (this.#moved === undefined || this.#moved.to === this.#configured) return [];
     const { spec, to } = this.#moved;
@@ -184,9 +185,9 @@ export class Migrations {
     ];
   }
 
-  /** The migration of now, or the last one; undefined when there was none. */
+  /** The current or most recent migration, or undefined if there was none. */
   get state(): MigrationState | undefined {
-    const resting = this.#cut?.record ?? this.#ended;
+    const resting = this.#interrupted?.record ?? this.#ended;
     const progress = this.#migration?.progress ?? (resting && restingProgress(resting));
     if (progress === undefined) return undefined;
     const config = progress.record.phase === "switched" ? configTextOf(this.#spec) : "";
@@ -197,8 +198,9 @@ export class Migrations {
   /**
    * Puts a configuration in force for the next migrations.
    *
-   * @returns it as it holds for the store in use, which it may not name yet
-   * @throws {ConfigError | StoreError} when the store that it names, or the one in use, cannot be made of it
+   * @returns the effective configuration for the store in use, which `changed` may not name yet
+   * @throws {ConfigError
+   * StoreError} if the configured store, or the one in use, cannot be created from it
    */
   configure(changed: BrokerConfig): BrokerConfig {
     const config = { ...changed, dataDir: this.#config.dataDir };
@@ -211,25 +213,25 @@ export class Migrations {
     return inForce;
   }
 
-  /** Tells it who uses the store. */
+  /** Registers the broker's hooks. */
   use(use: MigrationsUse): void {
     this.#use = use;
   }
 
-  /** Goes on with a migration that was cut, if there is one, as soon as its target can be used; call it when the store is open. */
+  /** Resumes an interrupted migration, if there is one, as soon as its target is usable. Call it once the store is open. */
   resume(): void {
-    const noted = this.#cut;
+    const noted = this.#interrupted;
     if (noted === undefined) return;
-    this.#deps.logger.info({ from: noted.record.from, to: noted.record.to }, "going on with a migration");
+    this.#deps.logger.info({ from: noted.record.from, to: noted.record.to }, "resuming a migration");
     this.#running = this.#resume(noted);
   }
 
   /**
-   * Begins a migration, or goes on with one to the same store that was cut.
+   * Starts a migration, or resumes an interrupted one to the same target.
    *
    * @throws {MigrationError} MIGRATION_UNDER_WAY
    * @throws {ConfigError} when `to` names no store
-   * @throws {StoreError} STORE_UNUSABLE when it is the store in use, or cannot be opened; STORE_UNAVAILABLE when not for now
+   * @throws {StoreError} STORE_UNUSABLE if the target is the store in use or cannot be opened; STORE_UNAVAILABLE if it is down
    */
   async start({ to: spec, order, bytesPerSecondMax }: MigrationStart): Promise<void> {
     const { clock, create } = this.#deps;
@@ -244,7 +246,7 @@ export class Migrations {
         `the configuration has to name the store in use first: ${warning}`,
       );
     const before = this.#file.read()?.record;
-    const goesOn = before?.to === to && before.from === from && before.phase !== "switched";
+    const resumes = before?.to === to && before.from === from && before.phase !== "switched";
     const fresh: MigrationRecord = {
       phase: "copying",
       from,
@@ -258,19 +260,19 @@ export class Migrations {
       repaired: 0,
       switchedAtMs: undefined,
     };
-    const record = goesOn ? { ...before, bytesPerSecondMax } : fresh;
+    const record = resumes ? { ...before, bytesPerSecondMax } : fresh;
     const ready = await this.#prepare({ spec, source: this.#moved?.spec, record });
     this.#running = this.#follow(ready);
   }
 
   /**
-   * Gives up the migration that is under way, waits to go on, or has failed.
+   * Cancels the migration, whether it is running, waiting to resume, or has failed.
    *
    * @returns false when there is none, or it was too late
    */
   async cancel(): Promise<boolean> {
-    this.#leftOff.abort();
-    const isCancelled = (await this.#migration?.cancel()) ?? this.#cut !== undefined;
+    this.#resumeAborted.abort();
+    const isCancelled = (await this.#migration?.cancel()) ?? this.#interrupted !== undefined;
     await this.#running;
     if (!isCancelled) return false;
     if (this.#migration === undefined) this.#file.giveUp();
@@ -280,21 +282,21 @@ export class Migrations {
     return true;
   }
 
-  /** Leaves off; a migration that is under way goes on when the broker starts again. */
+  /** Pauses a running migration. It resumes when the broker starts again. */
   async stop(): Promise<void> {
-    this.#leftOff.abort();
+    this.#resumeAborted.abort();
     await this.#migration?.halt(stopping);
     await this.#running;
   }
 
   get isMoving(): boolean {
-    const isWaiting = this.#cut !== undefined && !this.#leftOff.signal.aborted;
+    const isWaiting = this.#interrupted !== undefined && !this.#resumeAborted.signal.aborted;
     return isWaiting || this.#isStarting || this.#isFollowing;
   }
 
-  /** Never rejects: what keeps the target from being used is shown, and may go by. */
+  /** Retries until the target can be opened, and then runs the migration. It never rejects: failures are shown in `state`. */
   async #resume(noted: NotedMigration): Promise<void> {
-    const { signal } = this.#leftOff;
+    const { signal } = this.#resumeAborted;
     const backoff = new Backoff({ msMin: retryDelayMsMin, msMax: retryDelayMsMax });
     while (!signal.aborted) {
       try {
@@ -312,7 +314,7 @@ export class Migrations {
     }
   }
 
-  /** Opens the target of a migration. @throws what says that it cannot be used now */
+  /** Opens the target of a migration. @throws if the target cannot be used now */
   async #prepare(noted: NotedMigration): Promise<ReadyMigration> {
     this.#isStarting = true;
     try {
@@ -327,15 +329,15 @@ export class Migrations {
     }
   }
 
-  /** Never rejects: how it ended is kept. */
+  /** Runs a migration to its end. It never rejects: the outcome is kept for `state`. */
   async #follow({ noted, target }: ReadyMigration): Promise<void> {
     const { clock, logger } = this.#deps;
     const { spec, source, record } = noted;
     const { retention } = this.#created;
-    // The migration counts from the clock's time.
+    // The migration measures age by `clock`, so the retention is extended by however far that is ahead of `knownNow`.
     const lateMs = (): number => clock.now() - (this.#use?.knownNow?.() ?? clock.now());
     this.#isFollowing = true;
-    this.#cut = undefined;
+    this.#interrupted = undefined;
     this.#spec = spec;
     this.#end = undefined;
     this.#problem = undefined;
@@ -354,7 +356,7 @@ export class Migrations {
     this.#migration = migration;
     logger.info({ from: record.from, to: record.to, phase: record.phase }, "moving the store");
     try {
-      // What is still on its way to the first store alone has to be there before it is copied.
+      // Writes that bypass the proxy must reach the source before the copy starts.
       await this.#use?.writeTo(this.store);
       await migration.run();
       this.#created = target;
@@ -372,7 +374,7 @@ export class Migrations {
       this.#end = isCancelled ? "cancelled" : "failed";
       if (!isCancelled) {
         this.#problem = error instanceof Error ? error.message : String(error);
-        logger.error({ err: error }, "the migration has stopped: begin it again to go on");
+        logger.error({ err: error }, "the migration has stopped: start it again to resume");
       }
     } finally {
       this.#isFollowing = false;
@@ -390,7 +392,7 @@ function unexpected({ phase, from, to }: MigrationRecord, got: string, path: str
   return new StoreError("STORE_UNUSABLE", reason);
 }
 
-/** Opens a store that has to answer now, and to be another than the one in use. @throws {StoreError} and leaves it closed */
+/** Opens a target, and checks that it responds and is not the store in use. @throws {StoreError} after closing it */
 async function openNow({ store, storeId, location, grace }: CreatedStore, idInUse: string): Promise<void> {
   try {
     await store.open();

@@ -31,35 +31,35 @@ import {
   type WriteFate,
 } from "@mon/store";
 
-/** What a late store is made of. */
+/** The dependencies of a {@link ReconnectingStore}. */
 export interface LateStoreDeps<S extends MetricStore> {
-  /** As the store's own. */
+  /** The `kind` and `durability` of the wrapped store, which are needed before it exists. */
   readonly kind: string;
   readonly durability: Durability;
   /** Makes a store that is not open yet; one for each attempt. */
   readonly create: () => Promise<S>;
   /** Runs after a store has opened and before anything else uses it. It must not reject. */
   readonly prepare?: (store: S) => Promise<void>;
-  /** Told of a store that has opened. */
+  /** Called when the store has opened. */
   readonly opened: (store: S) => void;
-  /** Asked before it is closed, to end what uses it. */
+  /** Called before the store is closed, to stop its users. */
   readonly closing: () => Promise<void>;
   readonly logger: Pick<Logger, "warn" | "info">;
-  /** From 0 to less than 1; varies the waits. */
+  /** Returns a number from 0 to less than 1, for the jitter of retry delays. */
   readonly random: () => number;
-  /** Resolves after so many milliseconds; rejects when the signal aborts. */
+  /** Resolves after `delayMs`, or rejects when the signal aborts. */
   readonly sleep: (delayMs: number, signal: AbortSignal) => Promise<void>;
 }
 
 /** How long the start of a broker waits for the first attempt. */
 const patienceMs = 2_000;
-/** Waits between attempts: they double, and vary by half. */
+/** The first and the longest retry delay. The delay doubles with each attempt, and jitter shortens it by up to half. */
 const retryDelayMsMin = 250;
 const retryDelayMsMax = 10_000;
 
 /**
- * A store elsewhere, which may be there later than the broker: until it is, reports are refused retryably, questions as
- * unavailable, and it is tried again and again to open it.
+ * Wraps a remote store that may be unreachable when the broker starts, and keeps trying to open it. Until then, writes get a
+ * retryable refusal, and reads fail with `STORE_UNAVAILABLE`.
  */
 export class ReconnectingStore<S extends MetricStore> implements MetricStore {
   readonly kind: string;
@@ -68,7 +68,7 @@ export class ReconnectingStore<S extends MetricStore> implements MetricStore {
   readonly #closed = new AbortController();
   #store: S | undefined;
   #limits: StoreLimits = {};
-  #why = "it is not open yet";
+  #unavailableReason = "it is not open yet";
   #opening: Promise<void> = Promise.resolve();
 
   constructor(deps: LateStoreDeps<S>) {
@@ -83,21 +83,21 @@ export class ReconnectingStore<S extends MetricStore> implements MetricStore {
   }
 
   /**
-   * Resolves when the store is open, when it is not to be reached for now, or when it takes its time.
+   * Resolves when the store is open, has turned out to be unreachable, or has not responded within `patienceMs`.
    *
-   * @throws {StoreError} when it will not open whatever the time: another kind of deployment, a wrong password
+   * @throws {StoreError} for a permanent failure, such as a wrong password or the wrong kind of deployment
    */
   async open(): Promise<void> {
     const first = this.#attempt(await this.#deps.create());
     this.#opening = first.then(
-      (isOpen) => (isOpen ? undefined : this.#goOn()),
+      (isOpen) => (isOpen ? undefined : this.#retryOpen()),
       () => {},
     );
     const patience = this.#deps.sleep(patienceMs, this.#closed.signal).then(
       () => "late" as const,
       () => "late" as const,
     );
-    // No caller waits for it any more.
+    // The caller no longer waits for the first attempt, so its failure is logged here.
     if ((await Promise.race([first, patience])) === "late")
       first.catch((error: Error) => this.#noteFailure(error, 0));
   }
@@ -113,7 +113,7 @@ export class ReconnectingStore<S extends MetricStore> implements MetricStore {
     await this.close();
   }
 
-  /** @returns whether it is open; false when it may be another time. @throws what no time mends */
+  /** Tries to open a store. @returns false if it is temporarily unavailable @throws any other failure */
   async #attempt(store: S): Promise<boolean> {
     try {
       await store.open();
@@ -133,7 +133,7 @@ export class ReconnectingStore<S extends MetricStore> implements MetricStore {
     return true;
   }
 
-  async #goOn(): Promise<void> {
+  async #retryOpen(): Promise<void> {
     const { signal } = this.#closed;
     for (let attempt = 0; !signal.aborted; attempt++) {
       const fullMs = backoffMs(attempt, retryDelayMsMin, retryDelayMsMax);
@@ -145,20 +145,20 @@ export class ReconnectingStore<S extends MetricStore> implements MetricStore {
           return;
         }
       } catch (error) {
-        // What is wrong with it now may be put right: the broker says so, and goes on.
+        // An operator may fix even a permanent failure, so it is logged and the attempts continue.
         if (!signal.aborted) this.#noteFailure(error as Error, delayMs);
       }
     }
   }
 
   #noteFailure(error: Error, retryInMs: number): void {
-    if (this.#why === error.message) return;
-    this.#why = error.message;
+    if (this.#unavailableReason === error.message) return;
+    this.#unavailableReason = error.message;
     this.#deps.logger.warn({ err: error, retryInMs: Math.round(retryInMs) }, "could not open the store yet");
   }
 
   #opened(): S {
-    if (this.#store === undefined) throw new StoreError("STORE_UNAVAILABLE", this.#why);
+    if (this.#store === undefined) throw new StoreError("STORE_UNAVAILABLE", this.#unavailableReason);
     return this.#store;
   }
 
@@ -168,7 +168,7 @@ export class ReconnectingStore<S extends MetricStore> implements MetricStore {
 
   async write(fragments: readonly Fragment[]): Promise<readonly WriteFate[]> {
     if (this.#store !== undefined) return this.#store.write(fragments);
-    const fate = { status: "retry", reason: this.#why, retryDelayMs: 1_000 } as const;
+    const fate = { status: "retry", reason: this.#unavailableReason, retryDelayMs: 1_000 } as const;
     return fragments.map(() => fate);
   }
 
@@ -223,7 +223,7 @@ export class ReconnectingStore<S extends MetricStore> implements MetricStore {
     this.#store?.forgetSeries?.();
   }
 
-  /** One that is not open yet has nothing to pack. */
+  /** A store that is not open yet has nothing to pack. */
   async pack(closedBeforeMs: number): Promise<PackResult> {
     return (await this.#store?.pack(closedBeforeMs)) ?? { blocks: 0, bytesBefore: 0, bytesAfter: 0 };
   }
@@ -243,7 +243,7 @@ export class ReconnectingStore<S extends MetricStore> implements MetricStore {
   async stats(): Promise<StoreStats> {
     if (this.#store !== undefined) return this.#store.stats();
     const none = { hosts: 0, series: 0, seriesOverLimit: 0, bytes: 0, conflicts: 0, damage: [] };
-    return { ...none, unavailable: this.#why };
+    return { ...none, unavailable: this.#unavailableReason };
   }
 
   configure(limits: StoreLimits): void {

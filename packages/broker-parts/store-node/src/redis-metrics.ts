@@ -4,10 +4,10 @@ import type { Registry } from "prom-client";
 import type { CleaningCounters } from "./cleaning.ts";
 import type { RedisPart } from "./redis-part.ts";
 
-/** The store in use, if it is in Redis; what it has been moved away from has no values. */
+/** Returns the store in use if it is in Redis. After a migration away from Redis, it returns undefined. */
 type InUse = () => RedisPart | undefined;
 
-/** Adds what there is to say of a store in Redis and its servers. */
+/** Registers the metrics of a Redis store and its servers. */
 export function addRedisMetrics(registry: Registry, redis: InUse): void {
   addServerMetrics(registry, redis);
   addLinkMetrics(registry, redis);
@@ -65,7 +65,7 @@ function addLinkMetrics(registry: Registry, redis: InUse): void {
     addCounters(registry, { name, help, labelNames }, () => each(read));
   gauge(
     "mon_redis_breaker_open",
-    "Whether a server is left alone after failures in a row: 1, or 0.5 while one attempt is let through.",
+    "State of a server's circuit breaker: 0 closed, 0.5 half-open, 1 open.",
     ({ breaker }) => ({ closed: 0, "half-open": 0.5, open: 1 })[breaker],
   );
   gauge("mon_redis_connections", "Connections to a server that are open.", (use) => use.connections);
@@ -87,7 +87,7 @@ function addCleaningMetrics(registry: Registry, redis: InUse): void {
   const add = (name: string, help: string, read: (cleaned: Readonly<CleaningCounters>) => number): void =>
     addCounter(registry, name, help, () => countOf(redis, read));
   add("mon_clean_runs_total", "Cleanings of the store.", ({ runs }) => runs);
-  add("mon_clean_failures_total", "Cleanings that did not come to their end.", ({ failures }) => failures);
+  add("mon_clean_failures_total", "Cleanings that failed.", ({ failures }) => failures);
   add("mon_clean_keys_removed_total", "Keys that cleaning removed.", ({ keysRemoved }) => keysRemoved);
   add("mon_clean_expiries_set_total", "Keys that got another expiry.", ({ expiriesSet }) => expiriesSet);
   add("mon_clean_blocks_removed_total", "Blocks taken out of indexes.", ({ blocksRemoved }) => blocksRemoved);
@@ -102,7 +102,7 @@ function addCleaningMetrics(registry: Registry, redis: InUse): void {
   });
 }
 
-/** A count of cleanings; 0 where there are none. */
+/** Reads a counter of the cleanings, or returns 0 if the store is not in Redis. */
 function countOf(redis: InUse, read: (cleaned: Readonly<CleaningCounters>) => number): number {
   const part = redis();
   return part === undefined ? 0 : read(part.cleaned);

@@ -6,7 +6,7 @@ import { assertUsable, readPem } from "@mon/runtime";
 
 type RedisConfig = BrokerConfig["store"]["redis"];
 
-/** Which servers, and how to talk to them. @throws {ConfigError} that names the key whose file cannot be used */
+/** Returns the connection options for the Redis servers. @throws {ConfigError} naming the key whose file cannot be used */
 export function redisServersOptions(redis: RedisConfig): ServersOptions {
   const { url, sentinels, masterName, nodes, connectionsPerNode, commandTimeoutMs } = redis;
   const { username, password, sentinelUsername, sentinelPassword } = redis;
@@ -26,7 +26,7 @@ export function redisServersOptions(redis: RedisConfig): ServersOptions {
   };
 }
 
-/** Where it is, for people, and the same however the URL says that it is the first database. */
+/** Returns a human-readable location. It is the same whether a URL ends in `/0`, `/` or neither. */
 export function redisLocation({ url, sentinels, masterName, nodes, prefix, layout }: RedisConfig): string {
   const where =
     url?.replace(/\/0?$/, "") ??

@@ -17,13 +17,13 @@ import type { KeptStore } from "./upkeep.ts";
 /** A store in Redis, of either layout. */
 export type AnyRedisStore = RedisStore | PlainRedisStore;
 
-/** What a Redis store needs, its configuration apart. */
+/** The dependencies of a Redis store, other than its configuration. */
 export interface RedisPartDeps {
   readonly now: () => number;
   readonly logger: Logger;
-  /** The cluster that the broker is in; empty while it is in none. */
+  /** Returns the id of the broker's cluster, or "" while it has none. */
   readonly cluster: () => string;
-  /** The newest version of chunks that all brokers read that may get them; default 1. */
+  /** Returns the newest chunk version that every broker which may read the chunks supports. Default 1. */
   readonly chunkVersion?: () => ChunkVersion;
   /** Whether all members of the cluster read segments; by default they do. */
   readonly allowsSegments?: () => boolean;
@@ -31,20 +31,20 @@ export interface RedisPartDeps {
 
 /** What a Redis store learns from the broker that uses it. */
 export interface RedisStoreUse {
-  /** Whether a block is this broker's to pack. */
+  /** Whether this broker is responsible for packing a block. */
   readonly owns: (partition: Partition) => boolean;
-  /** Told when servers, or what they hold, may be others: what was seen before may be gone (R9). */
+  /** Called when the servers or their content may have changed, so that data which was written earlier may be gone (R9). */
   readonly changed: () => void;
-  /** Whether cleaning is this broker's to do: of those that share a store one is enough. */
+  /** Whether this broker is responsible for cleaning. Only one of the brokers that share a store needs to do it. */
   readonly isCleaner: () => boolean;
 }
 
-/** The Redis that a broker keeps its data in, for those parts of it that know that it is one. */
+/** A broker's Redis store, with the Redis-specific services around it: reconnection, cleaning and clock checks. */
 export class RedisPart {
   readonly store: ReconnectingStore<AnyRedisStore>;
   readonly retention: Retention;
   readonly grace: GracePeriod;
-  /** Where it is, for people. */
+  /** A human-readable location. */
   readonly location: string;
   /** Servers that must have a report before it is acknowledged. */
   readonly copies: number;
@@ -84,7 +84,7 @@ export class RedisPart {
       kind: "redis",
       durability: "process",
       create: async () => {
-        // Brokers with another store do not load it.
+        // The import is dynamic, so that brokers with another store do not load the Redis client.
         const { PlainRedisStore, RedisStore } = await import("@mon/redis-store");
         const Store = redis.layout === "plain" ? PlainRedisStore : RedisStore;
         return new Store({
@@ -115,7 +115,7 @@ export class RedisPart {
       opened: (store) => {
         last.note(store.storeId!);
         store.servers?.on("changed", changed);
-        if (store.servers !== undefined) tellOf(store.servers, logger);
+        if (store.servers !== undefined) logConnectionChanges(store.servers, logger);
         this.#cleaning.start();
         void warn(store, logger);
       },
@@ -141,25 +141,25 @@ export class RedisPart {
     return this.#cleaning.counters;
   }
 
-  /** What names the store's content; empty while it is not open. */
+  /** The id of the store's content, or "" while the store is not open. */
   get storeId(): string {
     return this.store.current?.storeId ?? "";
   }
 
-  /** Says that this clock is too far from the servers'; undefined when it is not, or not known yet. */
+  /** A message if the local clock is too far from the servers' clocks. It is undefined if the skew is small or unknown. */
   get clockProblem(): string | undefined {
     const aheadMs = -(this.store.current?.servers?.clockSkewMs ?? 0);
     if (Math.abs(aheadMs) <= defaultFailureDetectorOptions.skewMsMax) return undefined;
     return `this clock is ${Math.round(aheadMs / 1_000)} s from the store's`;
   }
 
-  /** The store as upkeep sees it: data goes by its expiry, and what that misses is cleaned. */
+  /** The store as upkeep uses it. It has no `trim`, because Redis expires data and cleaning removes the rest. */
   get kept(): KeptStore {
     return { pack: (closedBeforeMs) => this.store.pack(closedBeforeMs) };
   }
 
   /**
-   * Has the store be the cluster's, now that the broker is in one. Servers that cannot be asked now are when the store opens next.
+   * Marks the store as belonging to the broker's cluster. If its servers are unreachable, that happens when the store next opens.
    *
    * @throws {StoreError} STORE_UNUSABLE when it is another cluster's
    */
@@ -168,43 +168,43 @@ export class RedisPart {
       await this.store.current?.claim();
     } catch (error) {
       if (!(error instanceof StoreError) || error.code !== "STORE_UNAVAILABLE") throw error;
-      this.#logger.warn({ err: error }, "could not ask the store whose it is");
+      this.#logger.warn({ err: error }, "could not check which cluster the store belongs to");
     }
   }
 
-  /** Has the store cleaned at another interval, in milliseconds. */
+  /** Changes the interval between cleanings, in milliseconds. */
   setCleanInterval(intervalMs: number): void {
     this.#cleaning.setInterval(intervalMs);
   }
 
-  /** Starts a cleaning now. @param isForced - also when cleaning is another broker's to do */
+  /** Starts a cleaning now. @param isForced - cleans even if another broker is responsible */
   cleanNow(isForced: boolean): void {
     this.#cleaning.runNow(isForced);
   }
 
-  /** Tells it who uses it. */
+  /** Registers the broker's hooks. */
   use(use: RedisStoreUse): void {
     this.#use = use;
   }
 }
 
-/** Says when a server that takes writes goes away, and when it, or the one in its place, is there. */
-function tellOf(servers: ServersStatus, logger: Logger): void {
+/** Logs when the connection to a primary is lost, and when it or its replacement is connected. */
+function logConnectionChanges(servers: ServersStatus, logger: Logger): void {
   const writers = () => servers.use().filter(({ purpose }) => purpose === "write");
-  const areThere = new Map(writers().map(({ name, connections }) => [name, connections > 0]));
+  const wereConnected = new Map(writers().map(({ name, connections }) => [name, connections > 0]));
   servers.on("changed", () => {
     for (const { name, connections, failure } of writers()) {
-      const isThere = connections > 0;
-      // One that is just being connected to is neither.
-      if (isThere === areThere.get(name) || (!isThere && failure === undefined)) continue;
-      areThere.set(name, isThere);
-      if (isThere) logger.info({ server: name }, "connected to a server of the store");
+      const isConnected = connections > 0;
+      // A server whose first connection is still being established is neither connected nor lost.
+      if (isConnected === wereConnected.get(name) || (!isConnected && failure === undefined)) continue;
+      wereConnected.set(name, isConnected);
+      if (isConnected) logger.info({ server: name }, "connected to a server of the store");
       else logger.warn({ server: name, reason: failure }, "lost a server of the store");
     }
   });
 }
 
-/** Says at the start what an operator should see to; never rejects, as {@link RedisStore.stats} does not while it is open. */
+/** Logs the store's warnings at startup. It never rejects, because {@link RedisStore.stats} does not while the store is open. */
 async function warn(store: AnyRedisStore, logger: Logger): Promise<void> {
   const { warnings = [], unavailable, damage } = await store.stats();
   for (const warning of [...warnings, ...damage, ...(unavailable === undefined ? [] : [unavailable])])

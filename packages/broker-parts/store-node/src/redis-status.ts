@@ -3,7 +3,7 @@ import type { StoreServerSchema } from "@mon/proto";
 import type { ServerFacts } from "@mon/redis-store";
 import type { AnyRedisStore } from "./redis-part.ts";
 
-/** How each primary of an open store is, as `monctl status` and the page show it. */
+/** Returns the status of each primary of an open store, for `monctl status` and the console. */
 export async function redisServers(
   store: AnyRedisStore | undefined,
 ): Promise<MessageInitShape<typeof StoreServerSchema>[]> {
@@ -33,7 +33,7 @@ export async function redisServers(
   });
 }
 
-/** What outlives a server, in words. */
+/** Describes a server's persistence. */
 function persistenceOf({ appendOnly, appendFsync, save }: ServerFacts): string {
   if (appendOnly) return `append-only file${appendFsync === undefined ? "" : `, synced ${appendFsync}`}`;
   if (save === undefined) return "";

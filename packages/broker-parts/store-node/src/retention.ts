@@ -8,8 +8,8 @@ type RetentionConfig = Pick<BrokerConfig["store"], "retentionMs" | "retentionRul
 export const longestRetentionMs: number = 3_650 * 86_400_000;
 
 /**
- * How long the data of each host is kept: the longest of what the configuration says and what it said before, while that is in its
- * grace period. It can change at any time.
+ * The retention of each host: the longest of the configured one and any earlier ones that are still in their grace period. It can
+ * change at any time.
  */
 export class Retention {
   #config: RetentionConfig;
@@ -21,7 +21,7 @@ export class Retention {
     this.#policies = [policyOf(config)];
   }
 
-  /** Holds for what is written, and cleaned, from now on. */
+  /** Sets the configured retention, which applies to all further writes and cleanings. */
   set(config: RetentionConfig): void {
     this.#config = config;
     this.#policies = this.#policies.with(0, policyOf(config));
@@ -39,19 +39,19 @@ export class Retention {
     return longestMs;
   }
 
-  /** How long what Redis knows of a host outlives its newest data, in milliseconds. O(rules). */
+  /** How long a host stays listed in Redis after its newest sample, in milliseconds. O(rules). */
   ofHost(hostId: string): number {
     let longestMs = 0;
     for (const policy of this.#policies) longestMs = Math.max(longestMs, hostRetentionOf(policy, hostId));
     return longestMs;
   }
 
-  /** How long reports are kept that are queued, in milliseconds. */
+  /** How long queued reports are kept, in milliseconds. */
   get queueMs(): number {
     return this.#config.redis.queueRetentionMs;
   }
 
-  /** How long data is kept that no rule names. */
+  /** The retention of hosts that match no rule. */
   get defaultMs(): number {
     return Math.max(...this.#policies.map(({ retentionMs }) => retentionMs));
   }
@@ -71,7 +71,7 @@ export class Retention {
     );
   }
 
-  /** Whether the data of some hosts may be kept otherwise. */
+  /** Whether some hosts may have a retention other than the default. */
   get hasRules(): boolean {
     return this.#policies.some(({ rules }) => rules.length > 0);
   }

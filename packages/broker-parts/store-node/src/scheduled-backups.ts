@@ -20,24 +20,24 @@ export interface ScheduledBackupsDeps {
   /** What backups include in addition to the store. */
   readonly documents?: readonly BackupDocument[] | undefined;
   readonly directory: BackupDirectory;
-  /** Until {@link ScheduledBackups.configure}. */
+  /** The initial schedule, which {@link ScheduledBackups.configure} changes. */
   readonly schedule: BackupSchedule;
   readonly brokerId: string;
   readonly monVersion: string;
-  /** What names the store's content; empty when nothing does. */
+  /** Returns the id of the store's content, or "" if it has none. */
   readonly storeId: () => string;
   readonly clock: Clock;
-  /** Whether old backups may go now: not while the clock may be wrong, or the schedule may be rolled back. */
+  /** Whether old backups may be deleted now. They may not while the clock is in doubt or the schedule could be rolled back. */
   readonly mayDelete?: (() => boolean) | undefined;
   readonly logger: Logger;
 }
 
-/** How long after a failure it is tried again, in milliseconds, unless the next one is due before. */
+/** The retry delay after a failed backup, in milliseconds, unless the next one is due earlier. */
 const retryDelayMs = 60_000;
 
 /**
- * Backs a store up from time to time, and keeps some. When the last one was made is read off the files, so that a restart
- * makes none too early or too late.
+ * Backs up a store periodically, and deletes old backups. The time of the last backup is read from the file names, so a restart
+ * does not shift the schedule.
  */
 export class ScheduledBackups {
   readonly #deps: ScheduledBackupsDeps;
@@ -68,7 +68,7 @@ export class ScheduledBackups {
     if (isOtherPeriod && this.#isStarted) this.start();
   }
 
-  /** Ends one that is under way; what it has written is removed. */
+  /** Stops the schedule. A running backup is aborted, and its partial file is removed. */
   async stop(): Promise<void> {
     this.#stopped.abort();
     this.#timer?.cancel();
@@ -91,12 +91,12 @@ export class ScheduledBackups {
     };
     gauge(
       "mon_backup_age_seconds",
-      "Since when the newest scheduled backup was begun; absent while there is none.",
+      "Time since the newest scheduled backup was started; absent while there is none.",
       () => (this.#lastMs === undefined ? undefined : (this.#deps.clock.now() - this.#lastMs) / 1_000),
     );
     gauge(
       "mon_backup_interval_seconds",
-      "How often a backup is to be made.",
+      "The configured interval between backups.",
       () => this.#schedule.everyMs / 1_000,
     );
     gauge("mon_backup_bytes", "Bytes of the newest scheduled backup.", () => this.#lastBytes);
@@ -118,7 +118,7 @@ export class ScheduledBackups {
     this.#timer?.cancel();
     if (everyMs === 0) return;
     try {
-      // One from the future would hold up the next until then.
+      // Backups dated in the future are ignored, because they would delay the next one until then.
       const last = (await directory.list()).findLast(({ createdAtMs }) => createdAtMs <= clock.now());
       if (last !== undefined) {
         this.#lastMs = last.createdAtMs;
@@ -167,7 +167,7 @@ export class ScheduledBackups {
     }
   }
 
-  /** Never rejects: the new backup stands, and the next one tries again. */
+  /** Deletes old backups. It never rejects, because the new backup is complete and the next run retries. */
   async #prune(createdAtMs: number): Promise<number> {
     const { directory, mayDelete, logger } = this.#deps;
     if (mayDelete?.() === false) return 0;
@@ -191,7 +191,7 @@ export class ScheduledBackups {
       signal,
     })) {
       yield piece;
-      // Reports come first.
+      // Yield to the event loop, so that the backup does not delay reports.
       await nextTurn();
     }
   }

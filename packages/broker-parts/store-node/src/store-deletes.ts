@@ -6,7 +6,7 @@ import type { QueueDrain } from "./queue/queue-drain.ts";
 export interface StoreDeletesDeps {
   readonly store: MetricStore;
   readonly queue: Pick<QueueDrain, "holdsOlderThan">;
-  /** Whether the data is being moved to another store, or will be as soon as that can be used. */
+  /** Whether a migration is running, or is waiting to resume. */
   readonly isMoving: () => boolean;
   /** Called after samples may have been deleted. */
   readonly contentChanged: () => void;
@@ -14,11 +14,11 @@ export interface StoreDeletesDeps {
   readonly draining: AbortSignal;
 }
 
-/** How long a delete waits for reports that were queued before it, and how often it looks. */
+/** How long a delete waits for reports that were queued before it, and how often it polls the queue. */
 const queueTimeoutMs = 45_000;
 const queuePeriodMs = 50;
 
-/** Deletes from a broker's store, with what has to happen before and after. */
+/** Deletes samples from a broker's store, including the checks before and the clean-up after. */
 export class StoreDeletes {
   readonly #deps: StoreDeletesDeps;
 
@@ -27,8 +27,8 @@ export class StoreDeletes {
   }
 
   /**
-   * Checks that the store can delete now, and converts its chunks. In a cluster reports wait while a delete is applied, so that
-   * must not take long.
+   * Checks that the store can delete now, and finishes converting its chunks to segments. This is done in advance because, in a
+   * cluster, reports wait while a delete is applied.
    *
    * @throws {StoreError} STORE_UNAVAILABLE; ConnectError ABORTED during a migration
    */

@@ -11,12 +11,12 @@ const noted = z.object({
 });
 type Noted = z.infer<typeof noted>;
 
-/** How often it is noted when the store was last written to, in milliseconds. */
+/** The minimum interval between saves of the store's last writes, in milliseconds. */
 const writesIntervalMs = 10_000;
 
 /**
- * Remembers over restarts which store there was at a place elsewhere, and when it was last written to: one that was emptied meanwhile
- * has another name, and one that fell back to an older copy lacks what came last.
+ * Remembers the id and the last writes of a remote store across restarts, in order to detect data loss. A store that was emptied
+ * has a new id, and one that was restored from an older copy lacks the last writes.
  */
 export class StoreIdFile {
   readonly #path: string;
@@ -31,22 +31,22 @@ export class StoreIdFile {
     this.#logger = logger;
   }
 
-  /** What named the store's content; undefined when it was not known, or was that of another place. */
+  /** The saved id of the store, or undefined if none is saved for this location. */
   get storeId(): string | undefined {
     return this.#noted?.storeId;
   }
 
-  /** When it was last written to; undefined when that is not known. */
+  /** The saved marks of the last writes, or undefined if there are none. */
   get lastWrites(): LastWrites | undefined {
     return this.#noted?.lastWrites;
   }
 
-  /** Never throws: a broker whose store is elsewhere does without a disk. */
+  /** Saves the store's id. It never throws, because a broker with a remote store must work without a disk. */
   note(storeId: string): void {
     if (storeId !== this.storeId) this.#write({ location: this.#location, storeId });
   }
 
-  /** As {@link note}, at most every ten seconds. @param isLast - whether the store is being closed */
+  /** Saves the last writes, at most every ten seconds. @param isLast - true when the store is closing, to save regardless */
   noteWrites(lastWrites: LastWrites, isLast: boolean): void {
     const known = this.#noted;
     const nowMs = performance.now();
@@ -69,7 +69,7 @@ export class StoreIdFile {
       makeDirectory(dirname(this.#path));
       writeDurably(this.#path, `${JSON.stringify(found)}\n`);
     } catch (error) {
-      this.#logger.warn({ err: error }, "could not note which store this is");
+      this.#logger.warn({ err: error }, "could not save the id of the store");
     }
   }
 }

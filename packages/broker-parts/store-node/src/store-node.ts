@@ -35,29 +35,29 @@ export interface StoreNodeDeps {
   readonly created: CreatedStore;
   /** Undefined for a broker in a cluster, whose store cannot be moved. */
   readonly migrations: Migrations | undefined;
-  /** What backups are restored into, where that is not the store. */
+  /** The target of restores, if it is not the store itself. */
   readonly restoreTarget: RestoreTarget | undefined;
   /** What backups include in addition to the store. */
   readonly backupDocuments?: readonly BackupDocument[] | undefined;
-  /** Has reports written to another store. Resolves when none is being written to the one before. */
+  /** Redirects reports to another store. Resolves when no write to the previous one is in flight. */
   readonly writeTo: (store: Pick<MetricStore, "write">) => Promise<void>;
   /** Stores reports that were queued. */
   readonly take: (fragments: readonly Fragment[]) => Promise<readonly WriteFate[]>;
   /** Whether the broker takes no reports now. */
   readonly isRefusing: () => boolean;
-  /** Which of the work on a shared store is this broker's; undefined for one that is alone. */
+  /** This broker's part of the maintenance of a shared store. It is undefined for a standalone broker. */
   readonly share: StoreShare | undefined;
   /** The clock that ages are counted from. */
   readonly clock: Clock;
-  /** Says that the clock is off, against brokers or the store; undefined when it is not. */
+  /** Returns a message if the clock differs too much from those of the other brokers or the store. */
   readonly clockProblem: () => string | undefined;
-  /** What else speaks against the clock. */
+  /** Reports jumps of the local clock. */
   readonly clockCheck: ClockDoubt;
-  /** Whether the configuration is the newest, and will stay. Until then nothing is deleted for its age. */
+  /** Whether the configuration is the newest version, and needs no confirmation. Until then, retention must not delete anything. */
   readonly isConfigSettled: () => boolean;
   /** Called when what was written before may be gone. */
   readonly contentChanged: () => void;
-  /** Called when the store is another one: how long it keeps data may have changed, too. */
+  /** Called after a migration has switched to another store, whose retention may differ. */
   readonly switched: () => void;
   /** Called when a grace period has begun or ended, which changes how long data is kept. */
   readonly retentionChanged?: () => void;
@@ -70,17 +70,17 @@ export interface StoreNodeDeps {
 
 /** What one broker does for a store that several share. */
 export interface StoreShare {
-  /** Whether a partition is this broker's to pack. */
+  /** Whether this broker is responsible for packing a partition. */
   owns(partition: Partition): boolean;
-  /** Whether it cleans the store. */
+  /** Whether this broker is responsible for cleaning the store. */
   readonly isCaretaker: boolean;
 }
 
-/** What a clock that jumps leaves behind. */
+/** The state of the local clock after a jump. */
 export interface ClockDoubt {
-  /** Whether it is ahead: data looks older than it is. */
+  /** Whether the clock is ahead, which makes data look older than it is. */
   readonly isAhead: boolean;
-  /** For people; undefined when all is well. */
+  /** A human-readable description of the problem, or undefined if there is none. */
   readonly problem: string | undefined;
 }
 
@@ -89,11 +89,11 @@ type Handlers<Call extends keyof ServiceImpl<typeof AdminService>> = Pick<
   Call
 >;
 
-/** A broker's store with all that runs beside it: upkeep, the queue, backups, moves to another store. */
+/** Runs a broker's store and its background services: upkeep, the queue, backups and migrations. */
 export class StoreNode {
-  /** `StartMigration` and its like. */
+  /** The migration calls of `AdminService`. */
   readonly migrationService: Handlers<"startMigration" | "getMigration" | "cancelMigration">;
-  /** Calls that stream for long. */
+  /** The long-running streaming calls of `AdminService`. */
   readonly streamingService: Handlers<"backup" | "restore" | "cleanStore">;
   /** `ApplyRetention`. */
   readonly retentionService: Handlers<"applyRetention">;
@@ -104,7 +104,7 @@ export class StoreNode {
   readonly #grace: GraceNode;
   readonly #upkeep: Upkeep;
   readonly #backups: ScheduledBackups;
-  /** What begins as soon as the store is one in Redis. */
+  /** Callbacks that run as soon as the store is in Redis. */
   readonly #awaitingRedis: (() => void)[] = [];
 
   constructor(deps: StoreNodeDeps) {
@@ -170,7 +170,7 @@ export class StoreNode {
     };
   }
 
-  /** Stays the same when the data moves to another one. */
+  /** The store. This object stays the same across migrations. */
   get store(): MetricStore {
     return this.#deps.migrations?.store ?? this.#deps.created.store;
   }
@@ -185,12 +185,12 @@ export class StoreNode {
     return this.#inUse.retention;
   }
 
-  /** How long data is kept that no rule names, in milliseconds. */
+  /** The retention of hosts that match no rule, in milliseconds. */
   get retentionMs(): number {
     return this.retention.defaultMs;
   }
 
-  /** How old the data may be that is copied between brokers. Nothing is left out while the retention in force is not known. */
+  /** The maximum age of data that is copied between brokers. It is unlimited in effect until the retention in force is known. */
   get copyRetentionMs(): number {
     return this.#grace.isKnown ? this.retentionMs : longestRetentionMs;
   }
@@ -200,7 +200,7 @@ export class StoreNode {
     return this.#grace.pending;
   }
 
-  /** Where the store is, for people. */
+  /** The human-readable location of the store. */
   get location(): string {
     return this.#inUse.location;
   }
@@ -210,12 +210,12 @@ export class StoreNode {
     return this.redis?.copies ?? 1;
   }
 
-  /** What an operator should see to, for people. */
+  /** Human-readable warnings that need an operator's attention. */
   get warnings(): readonly string[] {
     return this.#deps.migrations?.warnings ?? [];
   }
 
-  /** How the servers are that the store is on; none where it is on this machine. */
+  /** Returns the status of the store's Redis servers, or none for a local store. */
   servers(): ReturnType<typeof redisServers> {
     return redisServers(this.redis?.store.current);
   }
@@ -225,7 +225,7 @@ export class StoreNode {
     return this.#grace.preview(config);
   }
 
-  /** Adds what other brokers ask to the peer port. */
+  /** Registers `RetentionPeerService` on the peer port. */
   routes(router: ConnectRouter, gate: PeerGate): void {
     this.#grace.routes(router, gate);
   }
@@ -237,15 +237,15 @@ export class StoreNode {
     this.#onceInRedis(() => addRedisMetrics(registry, () => this.redis));
   }
 
-  /** Opens the store, and puts the retention in force that it was last used with, if that is longer. */
+  /** Opens the store. If it was last used with a longer retention, that retention stays in force for its grace period. */
   async open(): Promise<void> {
     await this.store.open();
-    // After a failure nothing is deleted, and the grace node tries again and logs it. A Redis has read its records when it opened.
+    // If the read fails, nothing is deleted, and `GraceNode` retries and logs it. A Redis store reads its records when it opens.
     if (this.redis === undefined) await this.#inUse.grace?.read().catch(() => {});
     this.#deps.retentionChanged?.();
   }
 
-  /** Begins all that runs beside the store, which is open. */
+  /** Starts the background services. The store must be open. */
   start(): void {
     this.#grace.start();
     this.#upkeep.start();
@@ -255,9 +255,9 @@ export class StoreNode {
   }
 
   /**
-   * Checks what a changed configuration says of the store.
+   * Validates the store settings of a changed configuration.
    *
-   * @returns what puts it in force
+   * @returns a function that applies them
    * @throws {ConfigError | StoreError} when a store that it names cannot be made
    */
   prepare(config: BrokerConfig): () => void {
@@ -329,7 +329,7 @@ export class StoreNode {
     });
   }
 
-  /** Calls back when the store is one in Redis: at once, or after it has been moved there. */
+  /** Runs a callback once the store is in Redis: immediately, or after a migration to Redis. */
   #onceInRedis(begin: () => void): void {
     if (this.redis === undefined) this.#awaitingRedis.push(begin);
     else begin();

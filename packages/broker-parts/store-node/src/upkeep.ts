@@ -5,17 +5,17 @@ import type { MetricStore } from "@mon/store";
 const packIntervalMs = 60_000;
 
 /**
- * How long after the start, and then how often, what is too old is removed, in milliseconds. The first time is late enough for a
- * broker in a cluster to know whether its clock is right.
+ * The delay before the first trim, and the interval between trims, in milliseconds. The delay gives a broker in a cluster time to
+ * learn whether its clock is right.
  */
 const trimDelayMs = 10_000;
 const trimIntervalMs = 300_000;
 
-/** How long after the start, and then after the end of one, what is stored is verified, in milliseconds. */
+/** The delay before the first verification, and from the end of one to the next, in milliseconds. */
 const verifyDelayMs = 60_000;
 const verifyIntervalMs = 86_400_000;
 
-/** How long after its end a block counts as closed, in milliseconds: most of what comes late has come by then. */
+/** How long after its end a block counts as closed, in milliseconds. Most late reports have arrived by then. */
 const closingMs = 600_000;
 
 /** What upkeep asks of a store. One without `trim` removes what is past retention by itself. */
@@ -24,17 +24,17 @@ export type KeptStore = Pick<MetricStore, "pack" | "verify"> & Partial<Pick<Metr
 /** What the upkeep of a store needs. */
 export interface UpkeepDeps {
   readonly store: KeptStore;
-  /** How long data is kept; asked each time. */
+  /** Returns the current retention. */
   readonly retentionMs: () => number;
   readonly now: () => number;
-  /** Whether data may be deleted now: nothing is past retention by a wrong clock, or by a retention that may be outdated. */
+  /** Whether data may be deleted now. It may not while the clock is in doubt, or the retention may be outdated. */
   readonly mayDelete: () => boolean;
   readonly logger: Logger;
 }
 
 /**
- * Keeps a store small, one thing at a time: packs closed blocks, and removes what is past retention. Beside that it has the
- * store verify what it holds, slowly, once a day.
+ * Runs a store's periodic maintenance. It packs closed blocks and removes expired data, one task at a time. Independently, it has
+ * the store verify its data at a low rate once a day.
  */
 export class Upkeep {
   readonly #deps: UpkeepDeps;
@@ -61,7 +61,7 @@ export class Upkeep {
     if (this.#deps.store.verify !== undefined) this.#verifyAfter(verifyDelayMs);
   }
 
-  /** Begins nothing more. What is under way ends by itself, or when the store is closed. */
+  /** Stops scheduling work. Running work ends by itself, or when the store is closed. */
   stop(): void {
     this.#isStopped = true;
     this.#stopped.abort();
@@ -100,7 +100,7 @@ export class Upkeep {
   }
 
   #beginPack(): void {
-    // A packing may take longer than the time between two.
+    // Packing may take longer than its interval, so at most one run is queued.
     if (this.#isPackDue) return;
     this.#isPackDue = true;
     this.#running = this.#running.then(async () => {
@@ -131,7 +131,7 @@ export class Upkeep {
       const { blocks, bytesBefore, bytesAfter } = await store.pack(now() - closingMs);
       if (blocks > 0) logger.info({ blocks, bytesBefore, bytesAfter }, "packed closed blocks");
     } catch (error) {
-      // A store that is closed leaves off in the middle.
+      // Closing the store interrupts packing, which is not a failure.
       if (this.#isStopped) return;
       // The next round tries again; until then the blocks take more room.
       logger.warn({ err: error }, "could not pack closed blocks");

@@ -12,7 +12,7 @@ import { Retention } from "../src/retention.ts";
 type Start = Parameters<Migrations["start"]>[0];
 const toA: Start = { to: "redis://a:1", order: "newest", bytesPerSecondMax: undefined };
 
-/** A broker's migrations between stores in memory that are the same each time; `redis://…` names one, `memory` is the first. */
+/** Creates migrations between memory stores that survive a restart. `memory` is the source, and `redis://…` names a target. */
 function migrationsOf(
   dataDir: string,
   url: string | undefined,
@@ -59,7 +59,7 @@ async function opened(store: MemoryStore): Promise<MemoryStore> {
   return store;
 }
 
-/** A store that takes nothing for now. */
+/** A store that refuses all writes with a retryable result. */
 function busyStore(): MemoryStore {
   const store = new MemoryStore();
   store.importPartition = async () => {
@@ -77,7 +77,7 @@ it("a migration is begun by a broker that has kept nothing in its directory yet"
   await expect
     .poll(() => migrations.state)
     .toMatchObject({ end: undefined, progress: { record: { phase: "switched" } } });
-  // Also after a restart it is known what has to be put into the configuration.
+  // After a restart, the broker still reports what to put into the configuration.
   const again = migrationsOf(`${temp.path}/not/yet`, undefined).migrations;
   expect(again.state?.config).toContain("url: redis://a:1");
   expect(await again.cancel()).toBe(false);
@@ -104,7 +104,7 @@ it("a migration waits for reports on their way to its source, and loses none bef
   isWritten.resolve();
   expect((await before).samplesStored).toBe(1);
   await expect.poll(() => moving).toEqual([true, false]);
-  // The store that can be switched has no part in reports any more.
+  // Reports no longer go through the switchable store.
   migrations.store.write = () => Promise.reject(new Error("not in use"));
   expect((await submit("after")).samplesStored).toBe(1);
   const hosts = await target.hosts({ limit: 10 });

@@ -10,7 +10,7 @@ afterEach(() => {
   vi.useRealTimers();
 });
 
-/** A late store over others in memory, whose opening goes as told, one after the other, then well. */
+/** Creates a reconnecting store over memory stores. Its attempts to open have the given outcomes, and later ones succeed. */
 function late(...openings: (Error | Promise<void>)[]) {
   const opened: MemoryStore[] = [];
   const made: MemoryStore[] = [];

@@ -136,7 +136,7 @@ describe("scheduled backups", () => {
   it("are made, and not again and again, though an old one and what one has left cannot be deleted", async () => {
     await using temp = await TempDirectory.create();
     await using store = await storeOf();
-    // As one that is immutable: what `rm` says of either is an error.
+    // A directory stands in for an undeletable backup, because `rm` fails on both.
     await mkdir(`${temp.path}/mon-b1-2020-01-01T000000.000Z.backup`);
     await mkdir(`${temp.path}/mon-b1-2021-01-01T000000.000Z.backup.partial`);
     const clock = new VirtualClock(startMs);

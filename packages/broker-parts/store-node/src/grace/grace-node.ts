@@ -13,7 +13,7 @@ import type { Survey } from "./survey.ts";
 /** What a {@link GraceNode} needs of the broker that it runs in. */
 export interface GraceNodeDeps {
   readonly brokerId: string;
-  /** That of the store in use, which a migration may replace; undefined for a store without one. */
+  /** Returns the grace period of the store in use, which a migration may replace, or undefined if that store has none. */
   readonly grace: () => GracePeriod | undefined;
   /** Undefined for a standalone broker. */
   readonly cluster: GraceCluster | undefined;
@@ -21,7 +21,7 @@ export interface GraceNodeDeps {
   readonly now: () => number;
   /** Why the clock cannot be trusted; undefined when it can. */
   readonly clockProblem: () => string | undefined;
-  /** Whether the configuration is the newest, and will stay. */
+  /** Whether the broker has the newest configuration version, and that version needs no confirmation. */
   readonly isConfigSettled: () => boolean;
   /** Called when the retention in force may have changed. */
   readonly changed: () => void;
@@ -36,13 +36,13 @@ export type PendingMessage = MessageInitShape<typeof PendingRetentionSchema> & {
   readonly consequence: string;
 };
 
-/** Records are read and exchanged in every period until the broker has made its own, and then in every tenth. */
+/** Records are read and exchanged in every period until the broker has created its own record, and then in every tenth. */
 const periodMs = 1_000;
 const periodsPerRound = 10;
 /** How long the estimate of a pending retention is used before the store is surveyed again. */
 const surveyAgeMsMax = 60_000;
 
-/** The grace period in a running broker: it keeps records stored and exchanged, reports what is pending, and ends it on request. */
+/** Runs the retention grace period in a broker: stores and exchanges records, reports pending changes, and applies them on request. */
 export class GraceNode {
   readonly service: Pick<ServiceImpl<typeof AdminService>, "applyRetention"> = {
     applyRetention: ({ dryRun }) => this.#apply(dryRun),
@@ -70,7 +70,7 @@ export class GraceNode {
         : undefined;
   }
 
-  /** Whether the broker knows of all earlier retentions that apply to its data. Until then it deletes nothing for its age. */
+  /** Whether the broker knows all earlier retentions that apply to its data. Until then, retention must not delete anything. */
   get isKnown(): boolean {
     const grace = this.#deps.grace();
     if (grace === undefined) return true;
@@ -82,7 +82,7 @@ export class GraceNode {
     return this.#messagesOf(this.#pending);
   }
 
-  /** The same as it would be with another configuration. Changes nothing. */
+  /** Returns what {@link pending} would be with another configuration. It changes nothing. */
   async preview({ store: config }: BrokerConfig): Promise<PendingMessage[]> {
     const grace = this.#deps.grace();
     if (grace === undefined || grace.pending(undefined, { config }).length === 0) return [];
@@ -98,14 +98,14 @@ export class GraceNode {
     );
   }
 
-  /** Adds what other brokers ask to the peer port. */
+  /** Registers `RetentionPeerService` on the peer port. */
   routes(router: ConnectRouter, gate: PeerGate): void {
     this.#peers?.routes(router, gate, () => {
       if (this.#deps.grace()?.record !== this.#seen) this.wake();
     });
   }
 
-  /** Starts to drive the store in use. Call it again when that is another one. */
+  /** Starts driving the grace period of the store in use. Call it again after a switch to another store. */
   start(): void {
     const { cluster, now, clockProblem, isConfigSettled } = this.#deps;
     this.#deps.grace()?.use({
@@ -119,7 +119,7 @@ export class GraceNode {
     this.wake();
   }
 
-  /** Has a round run now, as after a change of the configuration. */
+  /** Triggers a round now, for example after a configuration change. */
   wake(): void {
     this.#periodsLeft = 0;
     if (this.#isStarted) this.#rounds.wake();

@@ -42,7 +42,7 @@ export interface GraceUse {
 
 /** The default of `store.retentionGraceMs`. */
 const defaultGraceMs = 86_400_000;
-/** A record that was not renewed for so long belongs to a broker that is stopped or gone. */
+/** A record that has not been renewed for this long belongs to a broker that is stopped or gone. */
 const abandonedAfterMs = 3 * renewalMs;
 
 /**
@@ -60,7 +60,7 @@ export class GracePeriod {
   #own: RetentionRecord | undefined;
   /** The record in force. Before the first is made, it is recomputed from what is known so far. */
   #current: RetentionRecord | undefined;
-  /** What the storage has of this broker. */
+  /** This broker's record as it is currently stored. */
   #stored: string | undefined;
   readonly #others = new Map<string, RetentionRecord>();
   /** The survey of a store without any record, until the first is made. */
@@ -87,13 +87,13 @@ export class GracePeriod {
     return this.#own;
   }
 
-  /** Tells it who uses the store. */
+  /** Connects the grace period to the broker that uses the store. */
   use(use: GraceUse): void {
     this.#use = use;
     this.advance();
   }
 
-  /** Names the store. Call {@link read} when it is open. */
+  /** Sets the store and its record storage. Call {@link read} once the store is open. */
   attach(recorded: RecordedStore): void {
     this.#recorded = recorded;
   }
@@ -179,7 +179,7 @@ export class GracePeriod {
     }
   }
 
-  /** Surveys the store, and drops inferred holds whose data the settings keep by now. @throws when the store cannot be read */
+  /** Surveys the store, and drops inferred holds that the current settings make unnecessary. @throws if the store cannot be read */
   async survey(): Promise<Survey | undefined> {
     const survey = this.#recorded && (await this.#surveyOf(this.#recorded.store));
     if (survey === undefined || this.#own === undefined) return survey;

@@ -8,7 +8,7 @@ import { type Loss, lossOf, type Survey } from "./survey.ts";
 export interface PendingRetention {
   /** The broker that the change was made on. */
   readonly brokerId: string;
-  /** What is shortened, for people. */
+  /** A human-readable description of what is shortened. */
   readonly summary: string;
   /** When it takes effect, in milliseconds since the Unix epoch. */
   readonly effectiveAtMs: number;
@@ -16,7 +16,7 @@ export interface PendingRetention {
   readonly loss: Loss | undefined;
 }
 
-/** A summary names so many changes. */
+/** Maximum changes that a summary names. */
 const shorteningsMax = 3;
 
 /**

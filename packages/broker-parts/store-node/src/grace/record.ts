@@ -11,7 +11,7 @@ export interface Hold {
   readonly isInferred: boolean;
 }
 
-/** What the configuration says. */
+/** The configured retention and grace period. */
 export interface RetentionSettings {
   readonly policy: RetentionPolicy;
   readonly graceMs: number;
@@ -21,7 +21,7 @@ export interface RetentionSettings {
 export interface RetentionRecord extends RetentionSettings {
   /** Sorted by their end. */
   readonly holds: readonly Hold[];
-  /** An operator has ended all holds that began until this time, on all brokers; 0 when that never happened. */
+  /** An operator has ended all holds that began up to this time, on all brokers. It is 0 if that never happened. */
   readonly appliedAtMs: number;
   readonly updatedAtMs: number;
 }
@@ -39,7 +39,7 @@ export interface RecordInputs {
   readonly mayExpire: boolean;
 }
 
-/** A running broker renews its record so often, which tells it from a broker that is gone. */
+/** How often a running broker renews its record, which distinguishes it from a broker that is gone. */
 export const renewalMs = 3_600_000;
 /** More holds than this are merged into one. */
 const holdsMax = 8;
@@ -54,7 +54,7 @@ export function nextRecord(inputs: RecordInputs): RetentionRecord {
   const { settings, own, others, inferred, nowMs, mayExpire } = inputs;
   const appliedAtMs = Math.max(own?.appliedAtMs ?? 0, ...others.map((other) => other.appliedAtMs));
   const earlier = own === undefined ? others.filter(({ updatedAtMs }) => updatedAtMs > appliedAtMs) : [own];
-  // The clock of the broker that applied may be ahead of this one.
+  // The clock of the broker that set `appliedAtMs` may be ahead of this one.
   const sinceMs = Math.max(nowMs, appliedAtMs + 1);
   const holds = [
     // The earlier grace period counts too: the mistake that shortened the retention may have shortened it as well.

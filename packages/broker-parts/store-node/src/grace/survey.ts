@@ -28,7 +28,10 @@ export interface Loss {
 /** These bound a survey to about a second, however large the store is. */
 const partitionsMax = 20_000;
 const hostsMax = 10_000;
-/** Data may be this much past its retention without a change: it is deleted by blocks, from time to time, and not during a restart. */
+/**
+ * How far data may be past its retention without implying a change. Deletion works on whole blocks, periodically, and pauses
+ * during a restart.
+ */
 const overdueMsMax = 3 * blockMs;
 
 /** @throws {StoreError} when the store cannot be read */
@@ -102,7 +105,7 @@ export function lossOf(
     deletedMs += Math.max(0, Math.min(endMs, toMs) - Math.max(startMs, fromMs));
   }
   const share = deletedMs === 0 ? 0 : deletedMs / storedMs;
-  // A host that still reports is as old at `atMs` as it is now.
+  // A host that still reports will keep doing so, so its age does not grow until `atMs`.
   const forgotten = survey.hosts.filter(({ hostId, lastSeenMs }) => {
     const ageMs = (survey.atMs - lastSeenMs > blockMs ? atMs : survey.atMs) - lastSeenMs;
     return ageMs > knownMsOf(staying, hostId) && ageMs <= knownMsOf([ending], hostId);

@@ -3,7 +3,7 @@ import type { QueuedReports, ReportQueue } from "@mon/redis-store";
 import { type Logger, pause } from "@mon/runtime";
 import { type Fragment, StoreError, type WriteFate } from "@mon/store";
 
-/** What of a queue is used. */
+/** The methods of a queue that a drain uses. */
 export type DrainedQueue = Pick<
   ReportQueue,
   "offer" | "take" | "finish" | "postpone" | "reclaim" | "stats" | "holdsOlderThan"
@@ -11,41 +11,41 @@ export type DrainedQueue = Pick<
 
 /** What a drain works with. */
 export interface QueueDrainDeps {
-  /** The queue beside the store; undefined while there is none. */
+  /** Returns the store's queue, or undefined while there is none. */
   readonly queue: () => DrainedQueue | undefined;
-  /** Writes fragments the way of all others; never rejects. */
+  /** Writes fragments through the normal write path. It never rejects. */
   readonly write: (fragments: readonly Fragment[]) => Promise<readonly WriteFate[]>;
-  /** Whether this broker would store nothing now, whatever it is: others may, so what is queued is left to them. */
+  /** Whether this broker is refusing all writes. Queued reports are then left to other brokers. */
   readonly isRefusing: () => boolean;
   readonly logger: Pick<Logger, "error">;
 }
 
 /** What a drain has done since it began. */
 export interface QueueCounters {
-  /** Reports put into the queue, and refused for lack of room or because it could not be asked. */
+  /** Reports that were queued, and those that were refused because the queue was full or unreachable. */
   reportsQueued: number;
   reportsRefused: number;
   /** Reports taken out and stored, or rejected by the store. */
   reportsStored: number;
   reportsRejected: number;
-  /** Reports that the store refused for now, each time. */
+  /** Reports that the store refused with a retryable result, counted once for each attempt. */
   reportsPostponed: number;
-  /** Items put back: of consumers that fell silent, and of reports that had been postponed. */
+  /** Items that were requeued, because their consumer fell silent or their reports had been postponed. */
   itemsReclaimed: number;
-  /** Items that were none. */
+  /** Malformed items, which were dropped. */
   itemsDamaged: number;
 }
 
-/** How long it waits when there was nothing: it doubles up to the second. */
+/** The first and the longest delay between polls of an empty partition. */
 const idleMsMin = 10;
 const idleMsMax = 500;
-/** How often it looks for what is to be put back, in milliseconds. */
+/** How often abandoned and postponed items are requeued, in milliseconds. */
 const reclaimIntervalMs = 5_000;
-/** The wait before a partition that could not be asked is asked again: it doubles up to the second. */
+/** The first and the longest delay before an unreachable partition is retried. */
 const retryMsMin = 100;
 const retryMsMax = 5_000;
 
-/** Takes reports out of one partition of the queue and writes them, as long as there are any. */
+/** Takes reports from one partition of the queue, and writes them to the store. */
 export class PartitionDrain {
   readonly #deps: QueueDrainDeps;
   readonly #partition: number;
@@ -59,12 +59,12 @@ export class PartitionDrain {
     this.#counters = counters;
   }
 
-  /** Looks at once whether there is something. */
+  /** Polls the partition now, instead of after the idle delay. */
   wake(): void {
     this.#wake?.();
   }
 
-  /** Ends, once the signal aborts, when what is under way is stored or cannot be now. Never rejects. */
+  /** Runs until the signal aborts, and then finishes or postpones the batch in progress. Never rejects. */
   async run(signal: AbortSignal): Promise<void> {
     const idleBackoff = new Backoff({ msMin: idleMsMin, msMax: idleMsMax });
     const retryBackoff = new Backoff({ msMin: retryMsMin, msMax: retryMsMax });
@@ -81,7 +81,8 @@ export class PartitionDrain {
         }
         await this.#idle(idleBackoff.next(), signal);
       } catch (error) {
-        // It goes on when the partition can be asked again; those who report hear of it from the queue itself.
+        // The loop retries until the partition is reachable. Store errors are not logged, because senders get them from the
+        // queue.
         if (!(error instanceof StoreError))
           this.#deps.logger.error({ err: error }, "could not drain the queue");
         await pause(retryBackoff.next(), signal);
@@ -96,13 +97,13 @@ export class PartitionDrain {
     this.#counters.itemsReclaimed += await queue.reclaim(this.#partition);
   }
 
-  /** Stores what was taken, and then removes it from the queue. Reports that are refused for now do not delay the rest. */
+  /** Stores a batch, and then removes it from the queue. Reports with a retryable failure are postponed, and do not block the rest. */
   async #store(queue: DrainedQueue, taken: QueuedReports): Promise<void> {
     const { write, logger } = this.#deps;
     const { fragments, damage } = taken;
     if (damage.length > 0) {
       this.#counters.itemsDamaged += damage.length;
-      logger.error({ damage }, "dropped from the queue what is no report");
+      logger.error({ damage }, "dropped malformed items from the queue");
     }
     const fates = fragments.length === 0 ? [] : await write(fragments);
     const refused: Fragment[] = [];
@@ -115,7 +116,7 @@ export class PartitionDrain {
     await (refused.length === 0 ? queue.finish(taken) : queue.postpone(taken, refused));
   }
 
-  /** Waits until it is stopped or woken. */
+  /** Waits for `ms`, or until the drain is stopped or woken. */
   async #idle(ms: number, signal: AbortSignal): Promise<void> {
     const { promise, resolve } = Promise.withResolvers<void>();
     this.#wake = resolve;

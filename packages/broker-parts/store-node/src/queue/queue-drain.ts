@@ -4,9 +4,9 @@ import type { Fragment, WriteFate } from "@mon/store";
 import { PartitionDrain, type QueueCounters, type QueueDrainDeps } from "./partition-drain.ts";
 
 /**
- * Takes reports out of the queue and writes them, as long as there are any: each partition by itself, since some may lie on
- * servers that are gone. It removes reports only when the store has them; what is left when it stops or crashes, other
- * brokers take. A queue that is full or cannot be reached refuses reports.
+ * Drains the report queue into the store. Each partition is drained independently, because some may be on servers that are down.
+ * Reports are removed only after the store has them, so other brokers take over whatever is left after a stop or crash. A queue
+ * that is full or unreachable refuses reports.
  */
 export class QueueDrain implements IntakeQueue {
   readonly counters: QueueCounters = {
@@ -32,14 +32,14 @@ export class QueueDrain implements IntakeQueue {
     return !this.#isClosed && this.#deps.queue() !== undefined;
   }
 
-  /** Takes no more into the queue, or does so again; what is in it is drained. */
+  /** Closes the queue to new reports, or reopens it. Draining continues either way. */
   setClosed(isClosed: boolean): void {
     this.#isClosed = isClosed;
   }
 
   async write(fragments: readonly Fragment[]): Promise<readonly WriteFate[]> {
     const queue = this.#deps.queue();
-    // It was there when the reports came.
+    // The queue has gone since the reports arrived, so they are written directly.
     if (queue === undefined) return this.#deps.write(fragments);
     const fates = await queue.offer(fragments);
     for (const { status } of fates) {
@@ -55,7 +55,7 @@ export class QueueDrain implements IntakeQueue {
   }
 
   async #run(): Promise<void> {
-    // Brokers with another store do not load it.
+    // The import is dynamic, so that brokers with another store do not load the Redis client.
     const { queuePartitions } = await import("@mon/redis-store");
     this.#partitions = Array.from(
       { length: queuePartitions },
@@ -64,13 +64,13 @@ export class QueueDrain implements IntakeQueue {
     await Promise.all(this.#partitions.map((partition) => partition.run(this.#stopped.signal)));
   }
 
-  /** Ends when what is under way is stored, or cannot be now. */
+  /** Stops draining, after the batches in progress have been stored or postponed. */
   async stop(): Promise<void> {
     this.#stopped.abort();
     await this.#running;
   }
 
-  /** Whether nothing is on its way through the queue. @throws {StoreError} when it cannot be asked */
+  /** Whether the queue has no waiting or taken items, and all partitions are reachable. @throws {StoreError} if it is unreachable */
   async isEmpty(): Promise<boolean> {
     const stats = await this.stats();
     if (stats === undefined) return true;
@@ -82,7 +82,7 @@ export class QueueDrain implements IntakeQueue {
     return (await this.#deps.queue()?.holdsOlderThan(ageMs)) ?? false;
   }
 
-  /** How the queue is; undefined when there is none. @throws {StoreError} when it cannot be asked */
+  /** Returns the queue's statistics, or undefined if there is no queue. @throws {StoreError} if it is unreachable */
   async stats(): Promise<QueueStats | undefined> {
     return await this.#deps.queue()?.stats();
   }

@@ -4,7 +4,7 @@ import { Gauge, type Registry } from "prom-client";
 import type { QueueCounters } from "./partition-drain.ts";
 import type { QueueDrain } from "./queue-drain.ts";
 
-/** Adds what there is to say of the queue and of how it is drained; gauges have no value while there is no queue. */
+/** Registers the metrics of the queue and its drain. The gauges have no value while there is no queue. */
 export function addQueueMetrics(registry: Registry, drain: QueueDrain): void {
   const gauge = (name: string, help: string, read: (stats: QueueStats) => number): void => {
     new Gauge({
@@ -13,7 +13,7 @@ export function addQueueMetrics(registry: Registry, drain: QueueDrain): void {
       registers: [registry],
       async collect() {
         this.reset();
-        // Without an answer of the queue its metrics are absent.
+        // If the queue does not respond, its gauges are omitted.
         const stats = await drain.stats().catch(() => undefined);
         if (stats === undefined) this.remove();
         else this.set(read(stats));
@@ -29,7 +29,7 @@ export function addQueueMetrics(registry: Registry, drain: QueueDrain): void {
   );
   gauge(
     "mon_queue_bytes",
-    "Bytes of the queue, those that are taken and not stored yet among them.",
+    "Bytes in the queue, including items that are taken and not stored yet.",
     ({ bytes }) => bytes,
   );
   gauge("mon_queue_bytes_max", "The bound of mon_queue_bytes.", ({ bytesMax }) => bytesMax);
@@ -40,7 +40,7 @@ export function addQueueMetrics(registry: Registry, drain: QueueDrain): void {
   );
   gauge(
     "mon_queue_partitions_unreachable",
-    "Partitions of the queue, of 16, that lie on servers that cannot be asked; the other gauges leave them out.",
+    "Partitions of the queue, of 16, whose servers are unreachable; the other gauges leave them out.",
     ({ partitionsUnreachable }) => partitionsUnreachable,
   );
   counter("mon_queue_reports_total", "Reports that were put into the queue.", "reportsQueued");
@@ -61,5 +61,5 @@ export function addQueueMetrics(registry: Registry, drain: QueueDrain): void {
     "Items put back into the queue: taken by brokers that fell silent, or postponed.",
     "itemsReclaimed",
   );
-  counter("mon_queue_items_damaged_total", "Items that were no reports and were dropped.", "itemsDamaged");
+  counter("mon_queue_items_damaged_total", "Malformed items that were dropped.", "itemsDamaged");
 }

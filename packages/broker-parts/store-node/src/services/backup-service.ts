@@ -24,9 +24,9 @@ export interface BackupDeps {
   readonly target: RestoreTarget;
   /** What backups include in addition to the store. */
   readonly documents?: readonly BackupDocument[] | undefined;
-  /** What names the store's content; empty when nothing does. */
+  /** Returns the id of the store's content, or "" if it has none. */
   readonly storeId: () => string;
-  /** How long the store keeps data; what is older is not restored. */
+  /** Returns the store's retention. Older data is not restored. */
   readonly retention: () => Retention;
   readonly clock: Clock;
   readonly logger: Logger;
@@ -88,7 +88,7 @@ async function* piecesOf(
   for await (const chunk of pieces) {
     bytes += chunk.length;
     yield { chunk, progress: { bytes: BigInt(bytes), ...progressOf(counts) } };
-    // Reports come first: compressing one piece after another would keep them waiting.
+    // Yield to the event loop, because compressing pieces back to back would delay reports.
     await nextTurn();
   }
   logger.info({ bytes, ...counts }, "made a backup");
@@ -146,7 +146,7 @@ async function* chunksOf(first: IteratorResult<RestoreRequest>, messages: AsyncI
   }
 }
 
-/** Rejects when the broker stops, until it is told to forget. */
+/** Returns a promise that rejects when the broker stops, and a function that removes its listener. */
 function drain(draining: AbortSignal): { readonly promise: Promise<never>; readonly forget: () => void } {
   const { promise, reject } = Promise.withResolvers<never>();
   const onAbort = (): void => reject(stopping());
@@ -155,7 +155,7 @@ function drain(draining: AbortSignal): { readonly promise: Promise<never>; reado
   return { promise, forget: () => draining.removeEventListener("abort", onAbort) };
 }
 
-/** An error as a caller should see it. */
+/** Converts an error to the one that the caller should receive. */
 function callError({ draining }: BackupDeps, error: unknown): unknown {
   if (draining.aborted) return stopping();
   if (!(error instanceof StoreError)) return error;

@@ -10,12 +10,12 @@ import { redisServers } from "../redis-status.ts";
 export interface CleanDeps {
   /** The store; undefined where it is not in Redis. */
   readonly redis: () => RedisPart | undefined;
-  /** Why the clock cannot tell what is old, for people; undefined when it can. */
+  /** Returns why the clock cannot be trusted to determine the age of data, or undefined if it can. */
   readonly clockProblem: () => string | undefined;
   readonly draining: AbortSignal;
 }
 
-/** How often it is said how far it is, in milliseconds. */
+/** How often progress is sent, in milliseconds. */
 const progressMs = 1_000;
 
 const nothing: CleanResult = {
@@ -71,7 +71,7 @@ export function createCleanService({
         throw error;
       } finally {
         left.abort();
-        // Ended, or refused: the callers know.
+        // Wait for the cleaning to stop. The caller has already received its error, or has disconnected.
         await done.catch(() => {});
       }
     },

@@ -14,7 +14,7 @@ const phases = {
 /**
  * `StartMigration`, `GetMigration` and `CancelMigration` of `mon.v1.AdminService`.
  *
- * @param migrations - undefined for a broker in a cluster, whose store is not its alone
+ * @param migrations - undefined for a broker in a cluster, which cannot migrate its store
  */
 export function createMigrationService(
   migrations: Migrations | undefined,
@@ -53,7 +53,10 @@ export function createMigrationService(
       if (stateOf().end === "cancelled")
         throw new ConnectError("the migration is cancelled already", Code.NotFound);
       if (!(await own().cancel()))
-        throw new ConnectError("it was too late: the broker is with the other store", Code.Aborted);
+        throw new ConnectError(
+          "it was too late: the broker has already switched to the new store",
+          Code.Aborted,
+        );
       return { migration: messageOf(stateOf()) };
     },
   };
