@@ -130,7 +130,7 @@ describe.concurrent("a broker's store is moved", { timeout }, () => {
 
       await using second = await start();
       writer.broker = second;
-      await second.logged("going on with a migration");
+      await second.logged("resuming a migration");
       // Faster, now that it has been caught in the middle.
       expect(await runMonctl(second, "migrate", "cancel")).toMatchObject({ phase: "cancelled" });
       const moved = await runMonctl(second, "migrate", "--to", redisUrl);
@@ -177,7 +177,7 @@ describe.concurrent("a broker's store is moved", { timeout }, () => {
 
       await using fifth = await start(...onRedis);
       writer.broker = fifth;
-      await fifth.logged("going on with a migration");
+      await fifth.logged("resuming a migration");
       await fifth.logged("moved the store");
       await writer.stop();
       expect((await fifth.admin.status({})).store).toMatchObject({
@@ -237,7 +237,7 @@ describe.concurrent("a broker's store is moved", { timeout }, () => {
       // How far it is cannot be written down any more.
       const blocked = `${dataDir}/migration.json.next`;
       await mkdir(blocked);
-      await third.logged("the migration has stopped: begin it again to go on");
+      await third.logged("the migration has stopped: start it again to resume");
       expect((await third.admin.getMigration({})).migration).toMatchObject({ phase: MigrationPhase.FAILED });
       expect(isNoted()).toBe(true);
       expect(await third.admin.cancelMigration({})).toMatchObject(cancelled);
