@@ -87,7 +87,7 @@ export class GroupRunner<Evaluator extends Evaluated = GroupEvaluator> {
     await this.idle();
   }
 
-  /** Resolves when no evaluation is under way. */
+  /** Resolves when no evaluation is in progress. */
   async idle(): Promise<void> {
     await this.#running;
   }

@@ -150,7 +150,7 @@ export class RuleGroups {
     }
   }
 
-  /** Resolves when the restores and evaluations that are under way have ended. */
+  /** Resolves when the restores and evaluations in progress have finished. */
   async idle(): Promise<void> {
     await Promise.all([...this.#running.values()].map(({ runner }) => runner.idle()));
   }

@@ -7,7 +7,7 @@ import { Progress } from "./tracker/progress.ts";
  * Replicates the log to each other member independently.
  *
  * A removed member still receives entries for some time, without a vote, so that it learns about its removal and does not start
- * elections for ever.
+ * elections forever.
  */
 export class Replicator {
   readonly #raft: ServerState;
