@@ -3,7 +3,7 @@ import { Labels } from "@mon/promql";
 import { BrokerSource } from "./broker-source.ts";
 import type { Context } from "./context.ts";
 import { MonctlError } from "./errors.ts";
-import { parseInstant } from "./instant.ts";
+import { parseInterval } from "./instant.ts";
 import { readRuleFiles } from "./rule-files.ts";
 import { formatTable } from "./table.ts";
 import { printable } from "./text.ts";
@@ -21,8 +21,9 @@ export async function replayView(
 ): Promise<View> {
   const groups = await readRuleFiles(files);
   const note = (message: string): void => context.output.note(message);
-  const startMs = parseInstant(since, context.now(), "--since", note);
-  const endMs = parseInstant(until, context.now(), "--until", note);
+  const nowMs = context.now();
+  const fields = { start: "--since", end: "--until" };
+  const { startMs = nowMs, endMs = nowMs } = parseInterval({ start: since, end: until }, nowMs, note, fields);
   if (startMs >= endMs) throw new MonctlError("MONCTL_USAGE", "expected --since to be before --until");
   const stepMs = replayStepMs(startMs, endMs);
   const source = new BrokerSource(await context.broker(), context);

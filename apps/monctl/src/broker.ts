@@ -5,6 +5,7 @@ import {
   AccessService,
   AdminService,
   AlertService,
+  ChangeService,
   EnrollService,
   ExportService,
   HostService,
@@ -29,6 +30,7 @@ export interface Broker {
   readonly promql: Client<typeof PromqlService>;
   readonly export: Client<typeof ExportService>;
   readonly usage: Client<typeof UsageService>;
+  readonly changes: Client<typeof ChangeService>;
   readonly monitor: Client<typeof MonitorService>;
   readonly enroll: Client<typeof EnrollService>;
   readonly hosts: Client<typeof HostService>;
@@ -92,6 +94,7 @@ export async function connectBroker(
     promql: createClient(PromqlService, transport),
     export: createClient(ExportService, transport),
     usage: createClient(UsageService, transport),
+    changes: createClient(ChangeService, transport),
     monitor: createClient(MonitorService, transport),
     enroll: createClient(EnrollService, transport),
     hosts: createClient(HostService, transport),

@@ -6,7 +6,8 @@ export function examples(...lines: string[]): string {
 }
 
 /** How an instant may be written. */
-export const instantHelp = '1h (ago), yesterday, 2026-11-23 or "2026-11-23 17:26" (local time), RFC 3339';
+export const instantHelp =
+  'now-1h, 03:00, yesterday, 2026-11-23 or "2026-11-23 17:26" (local time), RFC 3339';
 
 /** `--watch[=interval]`. The program turns a bare `--watch` into the default interval, so no argument is swallowed. */
 export function watchOption(): Option {

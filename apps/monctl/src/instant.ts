@@ -5,6 +5,12 @@ import { MonctlError } from "./errors.ts";
 /** Gets a note on how an ambiguous instant was read. */
 export type Note = (message: string) => void;
 
+/** The ends of an interval, as they were typed. */
+export interface IntervalFlags {
+  readonly start?: string | undefined;
+  readonly end?: string | undefined;
+}
+
 const dayMs = 86_400_000;
 const minuteMs = 60_000;
 
@@ -23,10 +29,19 @@ const compactHour = /^20\d{2}(?:0[1-9]|1[0-2])(?:0[1-9]|[12]\d|3[01])(?:[01]\d|2
 const dated =
   /^(?:(?<word>today|yesterday)|(?<date>\d{4}-\d{2}-\d{2}))(?:[T ](?<hour>\d{1,2})(?<rest>:\d{2}(?::\d{2}(?:\.\d+)?)?)(?: ?(?<zone>Z|UTC|[+-]\d{2}(?::?\d{2})?))?)?$/i;
 
+const timeOfDay = /^(?<hour>\d{1,2}):(?<minute>\d{2})(?::(?<second>\d{2}))?$/;
+
+/** Which day a time of day is on: it is the latest such time up to a timestamp, or the first one after it. */
+interface Anchor {
+  readonly side: "until" | "after";
+  readonly atMs: number;
+}
+
 /**
  * Reads an instant as people type it, in milliseconds since the Unix epoch:
  *
- * - `now`, and durations back from now: `1h`, `-15m`, `2h ago`; `+5m` is ahead;
+ * - `now`, and durations back from now: `now-1h`, `1h`, `-15m`, `2h ago`; `now+5m` and `+5m` are ahead;
+ * - a time of day, `03:00`, which is the most recent such time;
  * - a day, which stands for its start, or a time of it: `yesterday`, `2026-12-24`, `"2026-12-24 03:00"`;
  * - RFC 3339, and `+0200`;
  * - an integer since the epoch in seconds, milliseconds, microseconds or nanoseconds: its number of digits tells.
@@ -37,11 +52,39 @@ const dated =
  * @throws {MonctlError} MONCTL_USAGE when it is none of these
  */
 export function parseInstant(text: string, nowMs: number, field: string, note: Note): number {
+  return parseAnchored(text, nowMs, field, note, { side: "until", atMs: nowMs });
+}
+
+/**
+ * Reads both ends of an interval, each as {@link parseInstant} does. An end that was not given is absent, and the order is not checked.
+ *
+ * As in the console, a time of day is near the other end: the start is the latest such time before the end, and the end is the first
+ * one after the start. So `23:00` to `01:00` is the most recent such interval that has begun.
+ */
+export function parseInterval(
+  { start, end }: IntervalFlags,
+  nowMs: number,
+  note: Note,
+  fields: { readonly start: string; readonly end: string } = { start: "--start", end: "--end" },
+): { readonly startMs?: number; readonly endMs?: number } {
+  if (start === undefined)
+    return end === undefined ? {} : { endMs: parseInstant(end, nowMs, fields.end, note) };
+  if (end !== undefined && timeOfDay.test(start) && !timeOfDay.test(end)) {
+    const endMs = parseInstant(end, nowMs, fields.end, note);
+    const anchor = { side: "until", atMs: Math.min(endMs - 1, nowMs) } as const;
+    return { startMs: parseAnchored(start, nowMs, fields.start, note, anchor), endMs };
+  }
+  const startMs = parseInstant(start, nowMs, fields.start, note);
+  if (end === undefined) return { startMs };
+  return { startMs, endMs: parseAnchored(end, nowMs, fields.end, note, { side: "after", atMs: startMs }) };
+}
+
+function parseAnchored(text: string, nowMs: number, field: string, note: Note, anchor: Anchor): number {
   const instantMs =
-    fromDistance(text, nowMs) ?? fromEpoch(text, nowMs) ?? fromCalendar(text, nowMs, field, note);
+    fromDistance(text, nowMs) ?? fromEpoch(text, nowMs) ?? fromCalendar(text, nowMs, field, note, anchor);
   if (instantMs !== undefined && Number.isSafeInteger(instantMs)) return instantMs;
   throw new MonctlError("MONCTL_USAGE", `expected ${field} to be an instant, got "${text}"`, {
-    hint: 'write 1h (ago), yesterday, 2026-11-23, "2026-11-23 17:26" (local time) or 2026-11-23T17:26:00Z',
+    hint: 'write now-1h, 03:00, yesterday, 2026-11-23, "2026-11-23 17:26" (local time) or 2026-11-23T17:26:00Z',
   });
 }
 
@@ -53,7 +96,7 @@ export function isDay(text: string): boolean {
 
 function fromDistance(text: string, nowMs: number): number | undefined {
   if (text.toLowerCase() === "now") return nowMs;
-  const [, sign, distance, ago] = /^([+-]?)(\S+)( ago)?$/.exec(text) ?? [];
+  const [, sign, distance, ago] = /^(?:now(?=[+-]))?([+-]?)(\S+)( ago)?$/i.exec(text) ?? [];
   const distanceMs = parseDuration(distance ?? "");
   if (distanceMs === undefined || (sign !== "" && ago !== undefined)) return undefined;
   return sign === "+" ? nowMs + distanceMs : nowMs - distanceMs;
@@ -67,8 +110,14 @@ function fromEpoch(text: string, nowMs: number): number | undefined {
   return instantMs > nowMs && compactHour.test(text) ? undefined : instantMs;
 }
 
-function fromCalendar(text: string, nowMs: number, field: string, note: Note): number | undefined {
-  const groups = dated.exec(text)?.groups;
+function fromCalendar(
+  text: string,
+  nowMs: number,
+  field: string,
+  note: Note,
+  anchor: Anchor,
+): number | undefined {
+  const groups = dated.exec(withDay(text, anchor))?.groups;
   if (groups === undefined) return undefined;
   const { word, date = dayOf(word!, nowMs), hour = "00", rest = ":00", zone } = groups;
   const shown = `${date}T${hour.padStart(2, "0")}${rest.length === 3 ? `${rest}:00` : rest}`;
@@ -90,6 +139,16 @@ function fromCalendar(text: string, nowMs: number, field: string, note: Note): n
   const instantMs = instants[0] ?? shownMs - localOffsetMs(shownMs - dayMs);
   note(`${field} "${text}" is in local time: ${formatLocal(instantMs)}`);
   return instantMs;
+}
+
+/** Puts the local date before a time of day, and returns any other text as it is. */
+function withDay(text: string, { side, atMs }: Anchor): string {
+  const groups = timeOfDay.exec(text)?.groups;
+  if (groups === undefined) return text;
+  const { hour, minute, second = 0 } = groups;
+  const timeMs = (60 * Number(hour) + Number(minute)) * minuteMs + 1_000 * Number(second);
+  const day = new Date(atMs + localOffsetMs(atMs) - timeMs + (side === "after" ? dayMs : 0));
+  return Number.isNaN(day.getTime()) ? text : `${day.toISOString().slice(0, 10)} ${text}`;
 }
 
 /** The date here of a word for a day. */

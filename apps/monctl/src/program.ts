@@ -1,6 +1,7 @@
 import { Command, CommanderError } from "commander";
 import { addAlert } from "./commands/alert.ts";
 import { addBackup } from "./commands/backup.ts";
+import { addChanges } from "./commands/changes.ts";
 import { addCluster } from "./commands/cluster.ts";
 import { addCompletion } from "./commands/completion.ts";
 import { addConfig } from "./commands/config.ts";
@@ -74,6 +75,7 @@ export function createProgram(version: string, choose: Choose, write: (text: str
     addMetrics,
     addUsage,
     addQuery,
+    addChanges,
     addExport,
     addPush,
     addImport,

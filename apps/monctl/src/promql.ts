@@ -1,9 +1,10 @@
-import { type Labels, PromqlError, parse, typeOf } from "@mon/promql";
+import { type Expression, type Labels, PromqlError, parse, typeOf } from "@mon/promql";
 import { Kind, type Label } from "@mon/proto";
 import { type Context, showOnce } from "./context.ts";
 import { MonctlError } from "./errors.ts";
 import { type Evaluation, evaluate, type Times } from "./evaluation.ts";
 import { latestView } from "./latest.ts";
+import { metricSuggestions } from "./metric-suggestions.ts";
 import type { QueryOptions } from "./query-options.ts";
 import { type Range, resolveRange } from "./range.ts";
 import { rangeView, summaryDocument, summaryNotes } from "./range-view.ts";
@@ -38,23 +39,51 @@ export async function queryPromql(context: Context, query: string, options: Quer
       )
     : undefined;
   const nowMs = context.now();
-  const result = await checkedEvaluation(
-    context,
-    query,
-    range ?? { startMs: nowMs, endMs: nowMs, stepMs: 0 },
-  );
+  const times = range ?? { startMs: nowMs, endMs: nowMs, stepMs: 0 };
+  const result = await checkedEvaluation(context, query, times);
   for (const warning of result.warnings) context.output.note(printable(warning));
   const isCount = isCounting(query);
-  if (range === undefined) return await showOnce(context, async () => instantView(result, nowMs, isCount));
   const { format, quiet } = context.settings;
-  if (!quiet && (format === "jsonl" || format === "csv")) return await writeLines(context, result);
-  return await showOnce(context, async () => overRange(result, range, options.points ?? false, isCount));
+  if (range === undefined) await showOnce(context, async () => instantView(result, nowMs, isCount));
+  else if (!quiet && (format === "jsonl" || format === "csv")) await writeLines(context, result);
+  else await showOnce(context, async () => overRange(result, range, options.points ?? false, isCount));
+  if (result.series.length === 0)
+    for (const note of await metricSuggestions(context, metricsIn(parsed(query, times))))
+      context.output.note(note);
+  return 0;
+}
+
+function parsed(query: string, { startMs, endMs, stepMs }: Times): Expression {
+  return parse(query, { stepMs, rangeMs: endMs - startMs });
+}
+
+/** Returns the names of the metrics that an expression selects. */
+function metricsIn(expression: Expression): string[] {
+  switch (expression.kind) {
+    case "vectorSelector":
+      return expression.matchers
+        .filter(({ label, type }) => label === "__name__" && type === "=")
+        .map(({ value }) => value);
+    case "matrixSelector":
+      return metricsIn(expression.selector);
+    case "aggregation":
+    case "parentheses":
+    case "subquery":
+    case "unary":
+      return metricsIn(expression.body);
+    case "binary":
+      return [expression.left, expression.right].flatMap(metricsIn);
+    case "call":
+      return expression.arguments.flatMap(metricsIn);
+    default:
+      return [];
+  }
 }
 
 /** Checks the query here first, so that a mistake in it has the same message whichever broker is asked. */
 async function checkedEvaluation(context: Context, query: string, times: Times): Promise<Evaluation> {
   try {
-    const type = typeOf(parse(query, { stepMs: times.stepMs, rangeMs: times.endMs - times.startMs }));
+    const type = typeOf(parsed(query, times));
     if (type === "scalar" || type === "vector") return await evaluate(context, query, times);
     throw new MonctlError(
       "MONCTL_USAGE",
@@ -88,7 +117,7 @@ function overRange({ series, summary }: Evaluation, range: Range, points: boolea
 }
 
 /** Writes a line for each value, in the form that a selector's values have. */
-async function writeLines({ settings, output }: Context, { series, summary }: Evaluation): Promise<number> {
+async function writeLines({ settings, output }: Context, { series, summary }: Evaluation): Promise<void> {
   const csv = settings.format === "csv";
   if (csv && settings.headers) await output.write(sampleCsvHeader);
   for (const { labels, timestampsMs, values } of series) {
@@ -101,7 +130,6 @@ async function writeLines({ settings, output }: Context, { series, summary }: Ev
   }
   if (!csv) await output.write(`${JSON.stringify({ summary: summaryDocument(summary) })}\n`);
   for (const note of summaryNotes(summary)) output.note(note);
-  return 0;
 }
 
 /** Whether a query counts series or samples. `count by (__name__)` keeps the name of a metric, but not its unit. */

@@ -1,6 +1,6 @@
 import { Aggregation } from "@mon/proto";
 import { MonctlError } from "./errors.ts";
-import { isDay, type Note, parseInstant } from "./instant.ts";
+import { type IntervalFlags, isDay, type Note, parseInterval } from "./instant.ts";
 import { autoStep, formatDuration, parseDuration } from "./time.ts";
 
 /** The options of a range query, as they were typed. */
@@ -43,6 +43,8 @@ export interface Range {
   ageMsMax: number;
 }
 
+const rangeMsDefault = 3_600_000;
+
 /** The greatest age that a request can name, in milliseconds. */
 const ageMsLimit = 0xffff_ffff;
 
@@ -57,9 +59,38 @@ const stepsMax = 11_000;
  * @throws {MonctlError} MONCTL_USAGE, naming the option and what it was
  */
 export function resolveRange(flags: RangeFlags, nowMs: number, note: Note): Range {
-  const { start = "-1h", end = "now" } = flags;
-  const startMs = parseInstant(start, nowMs, "--start", note);
-  const endMs = parseInstant(end, nowMs, "--end", note);
+  const { startMs = nowMs - rangeMsDefault, endMs = nowMs } = parseInterval(flags, nowMs, note);
+  assertOrder(startMs, endMs, flags.end);
+  const stepMs = resolveStep(flags, endMs - startMs);
+  return {
+    startMs,
+    endMs,
+    stepMs,
+    aggregation: flags.agg === undefined ? Aggregation.UNSPECIFIED : aggregations[flags.agg],
+    aggregationName: flags.agg,
+    ageMsMax: flags.maxAge === undefined ? 0 : resolveAge(flags.maxAge),
+  };
+}
+
+/**
+ * Resolves `--start` and `--end` for a request that covers all time unless it has them.
+ *
+ * @throws {MonctlError} MONCTL_USAGE
+ */
+export function resolveBounds(
+  flags: IntervalFlags,
+  nowMs: number,
+  note: Note,
+): { startMs?: bigint; endMs?: bigint } {
+  const { startMs, endMs } = parseInterval(flags, nowMs, note);
+  if (endMs !== undefined) assertOrder(startMs ?? 0, endMs, flags.end);
+  return {
+    ...(startMs !== undefined && { startMs: BigInt(startMs) }),
+    ...(endMs !== undefined && { endMs: BigInt(endMs) }),
+  };
+}
+
+function assertOrder(startMs: number, endMs: number, end = "now"): void {
   if (endMs === startMs && isDay(end)) {
     throw new MonctlError("MONCTL_USAGE", `--start and --end both mean the start of ${end}`, {
       hint: `for all of it write --end "${end} 23:59:59"`,
@@ -71,15 +102,6 @@ export function resolveRange(flags: RangeFlags, nowMs: number, note: Note): Rang
       `expected --end after --start, got ${formatDuration(startMs - endMs)} before`,
     );
   }
-  const stepMs = resolveStep(flags, endMs - startMs);
-  return {
-    startMs,
-    endMs,
-    stepMs,
-    aggregation: flags.agg === undefined ? Aggregation.UNSPECIFIED : aggregations[flags.agg],
-    aggregationName: flags.agg,
-    ageMsMax: flags.maxAge === undefined ? 0 : resolveAge(flags.maxAge),
-  };
 }
 
 function resolveAge(text: string): number {

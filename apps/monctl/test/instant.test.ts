@@ -1,6 +1,6 @@
 import fc from "fast-check";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { parseInstant } from "../src/instant.ts";
+import { parseInstant, parseInterval } from "../src/instant.ts";
 import { property } from "./support/seed.ts";
 
 /** 18:26 in Berlin, where these tests are. */
@@ -23,6 +23,8 @@ describe("an instant", () => {
     ["now", now],
     ["-1h", now - hour],
     ["1h", now - hour],
+    ["now-1h", now - hour],
+    ["now+5m", now + 300_000],
     ["1h30m ago", now - 1.5 * hour],
     ["+5m", now + 300_000],
     ["2026-11-23T17:26:00Z", now],
@@ -48,6 +50,10 @@ describe("an instant", () => {
     ["today", "2026-11-23T00:00:00+01:00"],
     ["yesterday", "2026-11-22T00:00:00+01:00"],
     ["Yesterday 3:00", "2026-11-22T03:00:00+01:00"],
+    ["03:00", "2026-11-23T03:00:00+01:00"],
+    ["18:26", "2026-11-23T18:26:00+01:00"],
+    ["18:26:01", "2026-11-22T18:26:01+01:00"],
+    ["0:30", "2026-11-23T00:30:00+01:00"],
     ["2026-12-24", "2026-12-24T00:00:00+01:00"],
     ["2026-12-24 03:00", "2026-12-24T03:00:00+01:00"],
     ["2026-07-24T03:00:15.5", "2026-07-24T03:00:15+02:00"],
@@ -69,7 +75,9 @@ describe("an instant", () => {
     ["20261224030000", "a date and time, or the year 2612"],
     ["12/24/2026", "an order of its own"],
     ["24.12.2026", "an order of its own"],
-    ["03:00", "no day"],
+    ["25:00", "no such hour"],
+    ["now1h", "no sign"],
+    ["now-", "no duration"],
     ["2026-12-24 3", "no minutes"],
     ["2026-12-24-03", "an hour, or a distance from UTC"],
     ["yesterday 03:00Z", "a day of here with a time of elsewhere"],
@@ -110,6 +118,30 @@ describe("an instant", () => {
         },
       ),
       property,
+    );
+  });
+});
+
+describe("an interval", () => {
+  it.each([
+    ["03:00", "04:00", "2026-11-23T03:00+01:00", "2026-11-23T04:00+01:00"],
+    ["23:00", "01:00", "2026-11-22T23:00+01:00", "2026-11-23T01:00+01:00"],
+    ["18:00", "19:00", "2026-11-23T18:00+01:00", "2026-11-23T19:00+01:00"],
+    ["yesterday", "06:00", "2026-11-22T00:00+01:00", "2026-11-22T06:00+01:00"],
+    ["18:00", "now-1h", "2026-11-22T18:00+01:00", "2026-11-23T17:26+01:00"],
+    ["2026-10-24 23:00", "04:00", "2026-10-24T23:00+02:00", "2026-10-25T04:00+01:00"],
+    ["03:00", undefined, "2026-11-23T03:00+01:00", undefined],
+    [undefined, "19:00", undefined, "2026-11-22T19:00+01:00"],
+  ])("from %s to %s is %s to %s", (start, end, from, to) => {
+    expect(parseInterval({ start, end }, now, () => {})).toEqual({
+      startMs: from && Date.parse(from),
+      endMs: to && Date.parse(to),
+    });
+  });
+
+  it("cannot end at a time of day that the clocks show twice", () => {
+    expect(() => parseInterval({ start: "2026-10-24 23:00", end: "02:30" }, now, () => {})).toThrow(
+      'expected --end to be one instant, got "02:30"',
     );
   });
 });

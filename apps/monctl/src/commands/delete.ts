@@ -1,8 +1,10 @@
 import type { Command } from "commander";
 import { type Choose, type Context, commonFormats, showOnce } from "../context.ts";
-import { type DeleteFlags, type DeleteTarget, deleteSamples, deleteView } from "../deletion.ts";
+import { type DeleteFlags, deleteSamples, deleteView } from "../deletion.ts";
 import { examples, instantHelp } from "../help.ts";
-import { resolveRange } from "../range.ts";
+import { selectedMetrics, withSuggestions } from "../metric-suggestions.ts";
+import { resolveBounds } from "../range.ts";
+import type { View } from "../view.ts";
 
 interface DeleteOptions extends DeleteFlags {
   readonly start?: string;
@@ -32,19 +34,12 @@ export function addDelete(program: Command, choose: Choose): void {
       ),
     )
     .action((selectors: string[], options: DeleteOptions) =>
-      choose(commonFormats, (context) =>
-        showOnce(context, async () =>
-          deleteView(await deleteSamples(context, { selectors, ...rangeOf(context, options) }, options)),
-        ),
-      ),
+      choose(commonFormats, (context) => showOnce(context, () => runDelete(context, selectors, options))),
     );
 }
 
-function rangeOf(context: Context, { start, end }: DeleteOptions): Pick<DeleteTarget, "startMs" | "endMs"> {
-  const flags = { start: start ?? "0", end: end ?? "+1000d" };
-  const { startMs, endMs } = resolveRange(flags, context.now(), (note) => context.output.note(note));
-  return {
-    ...(start !== undefined && { startMs: BigInt(startMs) }),
-    ...(end !== undefined && { endMs: BigInt(endMs) }),
-  };
+async function runDelete(context: Context, selectors: string[], options: DeleteOptions): Promise<View> {
+  const bounds = resolveBounds(options, context.now(), (note) => context.output.note(note));
+  const outcome = await deleteSamples(context, { selectors, ...bounds }, options);
+  return await withSuggestions(context, selectedMetrics(selectors), deleteView(outcome));
 }

@@ -8,7 +8,8 @@ import { eachMessageWithin } from "../broker.ts";
 import { type Choose, type Context, commonFormats, showOnce } from "../context.ts";
 import { MonctlError } from "../errors.ts";
 import { examples, instantHelp } from "../help.ts";
-import { resolveRange } from "../range.ts";
+import { metricSuggestions, selectedMetrics } from "../metric-suggestions.ts";
+import { resolveBounds } from "../range.ts";
 import { printable } from "../text.ts";
 import { formatBytes } from "../units.ts";
 import type { View } from "../view.ts";
@@ -90,7 +91,10 @@ async function runExport(context: Context, selectors: string[], options: ExportO
     output.endProgress();
   }
   for (const reason of totals.missing) output.note(`the export is incomplete: ${printable(reason)}`);
-  if (totals.samples === 0) output.note("no sample matches");
+  if (totals.samples === 0) {
+    output.note("no sample matches");
+    for (const note of await metricSuggestions(context, selectedMetrics(selectors))) output.note(note);
+  }
   if (file !== undefined) await showOnce(context, async () => exportView(file, format, totals));
   return totals.missing.length === 0 ? 0 : 1;
 }
@@ -141,13 +145,10 @@ async function* fetchChunks(
   totals: Totals,
 ): AsyncGenerator<Uint8Array> {
   const { output, settings, stop } = context;
-  const range = resolveRange({ start: start ?? "0", end: end ?? "+1000d" }, context.now(), (note) =>
-    output.note(note),
-  );
   const request = {
     selectors,
-    startMs: BigInt(range.startMs),
-    ...(end !== undefined && { endMs: BigInt(range.endMs) }),
+    startMs: 0n,
+    ...resolveBounds({ start, end }, context.now(), (note) => output.note(note)),
     format: formats[format],
     allowPartial: allowPartial ?? false,
   };

@@ -12,7 +12,7 @@ import { findStartMs, ServerSource } from "../import/server-source.ts";
 import { type AccessOptions, sourceAccess } from "../import/source-access.ts";
 import { shownUrl } from "../import/source-client.ts";
 import { connectSource } from "../import/source-protocols.ts";
-import { parseInstant } from "../instant.ts";
+import { parseInterval } from "../instant.ts";
 import { parseSelector } from "../selector.ts";
 
 interface ImportOptions extends FileOptions, Partial<AccessOptions> {
@@ -169,10 +169,8 @@ async function serverJob(context: Context, options: ImportOptions & AccessOption
 }
 
 function rangeOf({ now, output }: Context, { start, end }: ImportOptions, defaultEndMs: number): TimeRange {
-  const instantOf = (text: string, field: string): number =>
-    parseInstant(text, now(), field, (note) => output.note(note));
-  const startMs = start === undefined ? Number.MIN_SAFE_INTEGER : instantOf(start, "--start");
-  const endMs = end === undefined ? defaultEndMs : instantOf(end, "--end");
+  const given = parseInterval({ start, end }, now(), (note) => output.note(note));
+  const { startMs = Number.MIN_SAFE_INTEGER, endMs = defaultEndMs } = given;
   if (startMs <= endMs) return { startMs, endMs };
   throw new MonctlError(
     "MONCTL_USAGE",

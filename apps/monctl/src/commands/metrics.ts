@@ -5,6 +5,7 @@ import { type Choose, type Context, commonFormats, showOnce } from "../context.t
 import { examples, gather } from "../help.ts";
 import { enumWord } from "../json.ts";
 import { matchersFromSelector } from "../matchers.ts";
+import { selectedMetrics, withSuggestions } from "../metric-suggestions.ts";
 import { formatTable } from "../table.ts";
 import { printable } from "../text.ts";
 import type { View } from "../view.ts";
@@ -42,7 +43,7 @@ async function fetchMetrics(context: Context, selector: string | undefined, host
   const broker = await context.broker();
   const answer = await broker.query.listMetrics({ hosts, matchers: conditions }, broker.call);
   if (answer.metrics.length === 0) await assertKnownHosts(broker, hosts);
-  return metricsView(answer);
+  return await withSuggestions(context, selectedMetrics([selector]), metricsView(answer));
 }
 
 /** Builds what `metrics` shows. */

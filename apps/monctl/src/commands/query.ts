@@ -6,6 +6,7 @@ import { MonctlError } from "../errors.ts";
 import { examples, gather, instantHelp } from "../help.ts";
 import { fetchLatest } from "../latest.ts";
 import { matchersFromSelector, type SeriesChoice } from "../matchers.ts";
+import { metricSuggestions, selectedMetrics, withSuggestions } from "../metric-suggestions.ts";
 import type { QueryOptions } from "../query-options.ts";
 import { aggregationNames, type Range, resolveRange } from "../range.ts";
 import { rangeView, summaryDocument, summaryNotes } from "../range-view.ts";
@@ -29,7 +30,7 @@ export function addQuery(program: Command, choose: Choose): void {
       'which series: name{label="value",other=~"regexp"}; __host__ is the host, __name__ the name; or PromQL',
     )
     .option("--host <id>", "only of this host; may be repeated", gather)
-    .option("--start <when>", `${instantHelp} (default: 1h)`)
+    .option("--start <when>", `${instantHelp} (default: now-1h)`)
     .option("--end <when>", "the last instant, included, as --start (default: now)")
     .option(
       "--step <duration>",
@@ -61,13 +62,13 @@ export function addQuery(program: Command, choose: Choose): void {
         "monctl query system_memory_usage_bytes --latest",
         "monctl query 'topk(5, system_filesystem_utilization_ratio)'",
         "monctl query 'sum by (instance) (rate(system_network_io_bytes_total[5m]))' --start -6h",
-        `monctl query up --start yesterday --end "yesterday 06:00"`,
+        "monctl query up --start 03:00 --end 04:00",
         "monctl query up --start 2026-11-23T17:00:00Z --end 2026-11-23T18:00:00Z --output csv > up.csv",
       ),
     )
     .action((selector: string, options: QueryOptions) =>
       choose([...commonFormats, "csv"], async (context) => {
-        if (isSelector(selector)) return await query(context, matchersFromSelector(selector), options);
+        if (isSelector(selector)) return await query(context, selector, options);
         const { queryPromql } = await import("../promql.ts");
         return await queryPromql(context, selector, options);
       }),
@@ -84,15 +85,19 @@ function isSelector(text: string): boolean {
   }
 }
 
-async function query(context: Context, choice: SeriesChoice, options: QueryOptions): Promise<number> {
+async function query(context: Context, selector: string, options: QueryOptions): Promise<number> {
+  const choice = matchersFromSelector(selector);
+  const names = selectedMetrics([selector]);
   const hosts = options.host ?? [];
-  if (options.latest) return await showOnce(context, () => fetchLatest(context, choice, hosts));
+  const show = (view: View): Promise<number> =>
+    showOnce(context, () => withSuggestions(context, names, view));
+  if (options.latest) return await show(await fetchLatest(context, choice, hosts));
   const range = resolveRange(options, context.now(), (message) => context.output.note(message));
   const broker = await context.broker();
   const answer = readRange(broker, context, choice, hosts, range);
   const { format, quiet } = context.settings;
-  if (!quiet && (format === "jsonl" || format === "csv")) return await stream(context, answer);
-  return await showOnce(context, () => collect(answer, range, options.points ?? false));
+  if (!quiet && (format === "jsonl" || format === "csv")) return await stream(context, answer, names);
+  return await show(await collect(answer, range, options.points ?? false));
 }
 
 /** Hands over the parts of an answer and returns its summary. */
@@ -140,7 +145,8 @@ async function collect(answer: RangeAnswer, range: Range, points: boolean): Prom
 }
 
 /** Writes values as they come and holds none: in order of host, and within a host in slices of time. */
-async function stream({ settings, output }: Context, answer: RangeAnswer): Promise<number> {
+async function stream(context: Context, answer: RangeAnswer, names: readonly string[]): Promise<number> {
+  const { settings, output } = context;
   const csv = settings.format === "csv";
   if (csv && settings.headers) await output.write(sampleCsvHeader);
   for (;;) {
@@ -148,6 +154,8 @@ async function stream({ settings, output }: Context, answer: RangeAnswer): Promi
     if (part.done) {
       if (!csv) await output.write(`${JSON.stringify({ summary: summaryDocument(part.value) })}\n`);
       for (const note of summaryNotes(part.value)) output.note(note);
+      if (part.value.series === 0)
+        for (const note of await metricSuggestions(context, names)) output.note(note);
       return 0;
     }
     await output.write(messageText(part.value, csv));

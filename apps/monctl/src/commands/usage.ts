@@ -3,6 +3,7 @@ import { type Command, Option } from "commander";
 import { type Choose, type Context, commonFormats, showOnce } from "../context.ts";
 import { MonctlError } from "../errors.ts";
 import { examples } from "../help.ts";
+import { selectedMetrics, withSuggestions } from "../metric-suggestions.ts";
 import type { Style } from "../output.ts";
 import { formatTable } from "../table.ts";
 import { printable } from "../text.ts";
@@ -65,7 +66,8 @@ async function fetchUsage(context: Context, selector: string, options: UsageOpti
     { selector, limit, order: orders[options.sort] },
     { ...broker.call, timeoutMs },
   );
-  return usageView(answer, options.by === undefined ? dimensions : [options.by]);
+  const view = usageView(answer, options.by === undefined ? dimensions : [options.by]);
+  return await withSuggestions(context, selectedMetrics([selector]), view);
 }
 
 function usageView(answer: GetUsageResponse, shown: readonly Dimension[]): View {

@@ -1,0 +1,195 @@
+import { type ChangedSeries, type ChangeGroup, ChangeKind, type FindChangesResponse } from "@mon/proto";
+import { enumWord, jsonNumber } from "./json.ts";
+import { labelsDocument } from "./sample.ts";
+import { formatSeries } from "./selector.ts";
+import { sparkline } from "./sparkline.ts";
+import { type Column, formatTable } from "./table.ts";
+import { printable } from "./text.ts";
+import { formatDuration, formatInstant } from "./time.ts";
+import { formatValue, unitFromName } from "./units.ts";
+import type { View } from "./view.ts";
+
+/** The words of `changes --by`. */
+export const changeGroupings = ["host", "metric"] as const;
+
+export type ChangeGrouping = (typeof changeGroupings)[number];
+
+/** The most characters of a sparkline. */
+const trendWidthMax = 20;
+
+/** Builds what `changes` shows. The document has both rankings; the other forms have the one that was chosen. */
+export function changesView(response: FindChangesResponse, by: ChangeGrouping): View {
+  const groups = response[`${by}s`];
+  const groupDocument = (group: ChangeGroup) => {
+    const { name, score, changed, examined } = group;
+    return { name, score, changed, examined, series: seriesOf(response, group).map(seriesDocument) };
+  };
+  const { seriesTotal, seriesExamined, seriesSparse, seriesChanged, sampled, missing } = response;
+  return {
+    document: {
+      baselineStartMs: Number(response.baselineStartMs),
+      startMs: Number(response.startMs),
+      endMs: Number(response.endMs),
+      seriesTotal,
+      seriesExamined,
+      seriesSparse,
+      seriesChanged,
+      hostsChanged: response.hostsChanged,
+      metricsChanged: response.metricsChanged,
+      sampled,
+      partial: missing.length > 0,
+      missing,
+      hosts: response.hosts.map(groupDocument),
+      metrics: response.metrics.map(groupDocument),
+    },
+    rows: groups.map((group) => ({ by, ...groupDocument(group) })),
+    ids: groups.map(({ name }) => printable(name)),
+    notes: notesOf(response),
+    table: ({ headers, style }) => {
+      const table = formatTable(columnsOf(by), tableRows(response, groups, by), {
+        headers,
+        styleHeader: (line) => style("dim", line),
+      });
+      const summary = headers && seriesExamined > 0 ? summaryText(response) : "";
+      return [summary, table].filter((part) => part !== "").join("\n");
+    },
+  };
+}
+
+function seriesOf({ series }: FindChangesResponse, group: ChangeGroup): ChangedSeries[] {
+  return group.series.map((index) => series[index]!);
+}
+
+function seriesDocument(series: ChangedSeries): Record<string, unknown> {
+  return {
+    host: series.host,
+    name: series.metric,
+    labels: labelsDocument(series.labels),
+    expression: series.expression,
+    isRate: series.isRate,
+    change: enumWord(ChangeKind, series.kind),
+    score: series.score,
+    before: series.before ?? null,
+    during: series.during ?? null,
+    sinceMs: Number(series.sinceMs),
+    points: pointTimesMs(series).map((timeMs, index) => [timeMs, jsonNumber(series.points[index]!)]),
+  };
+}
+
+function pointTimesMs({ points, pointsStartMs, stepMs }: ChangedSeries): number[] {
+  return points.map((_, index) => Number(pointsStartMs) + index * Number(stepMs));
+}
+
+function notesOf({
+  seriesTotal,
+  seriesExamined,
+  seriesSparse,
+  sampled,
+  missing,
+}: FindChangesResponse): string[] {
+  const notes = missing.map((reason) => `the answer is partial: ${printable(reason)}`);
+  if (sampled)
+    notes.push(
+      `only a sample of ${seriesExamined} of about ${seriesTotal} series was examined: give a selector or a shorter window`,
+    );
+  else if (seriesExamined === 0) notes.push("no series matches");
+  if (2 * seriesSparse > seriesExamined)
+    notes.push(`${seriesSparse} series have too few samples to compare: give a longer window or --baseline`);
+  return notes;
+}
+
+function summaryText(response: FindChangesResponse): string {
+  const { seriesChanged, seriesExamined, hostsChanged } = response;
+  const [startMs, endMs] = [Number(response.startMs), Number(response.endMs)];
+  const found =
+    seriesChanged === 0
+      ? `None of ${seriesExamined} series changed`
+      : `${seriesChanged} of ${seriesExamined} series on ${hostsChanged} ${hostsChanged === 1 ? "host" : "hosts"} changed`;
+  const baseline = formatDuration(startMs - Number(response.baselineStartMs));
+  return `${found} from ${formatInstant(startMs)} to ${formatInstant(endMs)}, compared with the ${baseline} before.\n`;
+}
+
+function columnsOf(by: ChangeGrouping): Column[] {
+  const right = (title: string): Column => ({ title, align: "right" });
+  return [
+    { title: by.toUpperCase() },
+    right("SCORE"),
+    right("CHANGED"),
+    { title: "TREND" },
+    right("BEFORE"),
+    right("DURING"),
+    right("ONSET"),
+    { title: "SERIES" },
+  ];
+}
+
+/** A row for each series. Only the first row of a group names it. */
+function tableRows(
+  response: FindChangesResponse,
+  groups: readonly ChangeGroup[],
+  by: ChangeGrouping,
+): string[][] {
+  const startMs = Number(response.startMs);
+  // One width for all rows keeps the bars in line, and the fewest points decide it, so that only real gaps are blank.
+  const width = Math.min(
+    trendWidthMax,
+    ...groups.flatMap((group) => seriesOf(response, group).map(({ points }) => points.length - 2)),
+  );
+  return groups.flatMap((group) =>
+    seriesOf(response, group).map((series, index) => {
+      const { metric, isRate, before, during } = series;
+      const write = (value: number): string => formatValue(value, unitFromName(metric), isRate);
+      const onsetMs = Number(series.sinceMs) - startMs;
+      const heading = [
+        printable(group.name) || "-",
+        group.score.toFixed(2),
+        `${group.changed}/${group.examined}`,
+      ];
+      return [
+        ...(index === 0 ? heading : ["", "", ""]),
+        trendOf(response, series, Math.max(2, width)),
+        before === undefined ? "absent" : write(before),
+        during === undefined ? "stopped" : write(during),
+        formatOnset(onsetMs),
+        nameOf(series, by),
+      ];
+    }),
+  );
+}
+
+/** Names a series without what its group has already named. */
+function nameOf({ host, metric, labels }: ChangedSeries, by: ChangeGrouping): string {
+  if (by === "host") return formatSeries(metric, labels);
+  return labels.length === 0 ? printable(host) : `${printable(host)} ${formatSeries("", labels)}`;
+}
+
+/** Draws the baseline and the window on one scale, with a bar between them. */
+function trendOf(response: FindChangesResponse, series: ChangedSeries, width: number): string {
+  const [fromMs, startMs, endMs] = [
+    Number(response.baselineStartMs),
+    Number(response.startMs),
+    Number(response.endMs),
+  ];
+  const baselineWidth = Math.min(
+    width - 1,
+    Math.max(1, Math.round((width * (startMs - fromMs)) / (endMs - fromMs))),
+  );
+  // Each point is placed by its share of its own period, so that the bar is exactly at the window's start.
+  const timesMs = pointTimesMs(series);
+  const baselinePoints = timesMs.filter((timeMs) => timeMs < startMs).length;
+  const places = timesMs.map((_, index) =>
+    index < baselinePoints
+      ? (baselineWidth * (index + 0.5)) / baselinePoints
+      : baselineWidth +
+        ((width - baselineWidth) * (index - baselinePoints + 0.5)) / (timesMs.length - baselinePoints),
+  );
+  const line = sparkline({ timesMs: places, values: series.points }, 0, width, width);
+  return `${line.slice(0, baselineWidth)}│${line.slice(baselineWidth)}`;
+}
+
+/** The onset is only as exact as the points, so whole minutes are enough beyond the first. */
+function formatOnset(onsetMs: number): string {
+  const unitMs = Math.abs(onsetMs) < 60_000 ? 1_000 : 60_000;
+  const sizeMs = Math.round(Math.abs(onsetMs) / unitMs) * unitMs;
+  return sizeMs === 0 ? "0s" : `${onsetMs < 0 ? "-" : "+"}${formatDuration(sizeMs)}`;
+}

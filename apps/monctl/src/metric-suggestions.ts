@@ -1,0 +1,65 @@
+import { ConnectError } from "@connectrpc/connect";
+import { closestNames } from "@mon/base";
+import type { Context } from "./context.ts";
+import { MonctlError } from "./errors.ts";
+import { parseSelector } from "./selector.ts";
+import { printable } from "./text.ts";
+import type { View } from "./view.ts";
+
+const suggestionsMax = 3;
+/** A shorter name is a part of too many others. */
+const partLengthMin = 3;
+
+/** Returns the names of the metrics that selectors ask for. */
+export function selectedMetrics(selectors: readonly (string | undefined)[]): string[] {
+  return selectors.flatMap((text) => {
+    try {
+      const { name, matchers } = parseSelector(text ?? "{}");
+      const named = matchers.filter(({ label, operator }) => label === "__name__" && operator === "=");
+      return [name, ...named.map(({ value }) => value)].filter((one) => one !== "");
+    } catch (error) {
+      // The broker accepts some forms that this parser does not, such as comments.
+      if (error instanceof MonctlError) return [];
+      throw error;
+    }
+  });
+}
+
+/** Returns a note for each of the names that the broker does not have, if it has similar ones. It is meant for an empty result. */
+export async function metricSuggestions(context: Context, names: readonly string[]): Promise<string[]> {
+  if (names.length === 0) return [];
+  const known = await knownMetrics(context);
+  return [...new Set(names)].flatMap((name) => {
+    const similar = known.includes(name) ? [] : similarNames(name, known);
+    return similar.length === 0
+      ? []
+      : [printable(`did you mean ${similar.join(" or ")} instead of ${name}?`)];
+  });
+}
+
+/** Adds suggestions to the notes of a view that lists nothing. */
+export async function withSuggestions(context: Context, names: readonly string[], view: View): Promise<View> {
+  if (view.ids.length > 0) return view;
+  return { ...view, notes: [...view.notes, ...(await metricSuggestions(context, names))] };
+}
+
+async function knownMetrics(context: Context): Promise<string[]> {
+  const broker = await context.broker();
+  try {
+    return (await broker.query.listMetrics({}, broker.call)).metrics.map(({ name }) => name);
+  } catch (error) {
+    // The command itself has succeeded, and must not fail for a hint.
+    if (error instanceof ConnectError) return [];
+    throw error;
+  }
+}
+
+/** Finds names with a few other letters, or else the shortest names that contain this one, as `http_requests_total` does `requests`. */
+function similarNames(name: string, known: readonly string[]): string[] {
+  const closest = closestNames(name, known, suggestionsMax);
+  if (closest.length > 0 || name.length < partLengthMin) return closest;
+  return known
+    .filter((other) => other.toLowerCase().includes(name.toLowerCase()))
+    .sort((a, b) => a.length - b.length)
+    .slice(0, suggestionsMax);
+}
