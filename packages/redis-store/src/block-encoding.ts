@@ -13,6 +13,9 @@ import type { Segment } from "./segments/sections.ts";
 import { SegmentBuilder } from "./segments/segment-builder.ts";
 import type { ValueRow } from "./segments/value-rows.ts";
 
+// Packing and deleting turn stored data into new segments or chunks. That is CPU work without I/O, so it is described as a job of
+// plain data, which runs either in the calling thread or in the encoder thread.
+
 /** Whole fragments and chunks of one block. */
 export interface BlockParts {
   /** Sorted by timestamp. */
@@ -20,13 +23,13 @@ export interface BlockParts {
   readonly chunks: readonly Pick<FoundChunk, "header" | "columns">[];
 }
 
-/** Asks for one chunk with all samples of a block. */
+/** A job that encodes all samples of a block as one chunk. */
 export interface ChunkJob extends BlockParts {
   readonly format: "chunk";
   readonly version: ChunkVersion;
 }
 
-/** Asks for one segment with some hours of other segments, and with the unpacked samples of at most one block. */
+/** A job that builds one segment from selected hours of other segments, and from the unpacked samples of at most one block. */
 export interface SegmentJob {
   readonly format: "segment";
   readonly id: string;
@@ -35,17 +38,17 @@ export interface SegmentJob {
   readonly segments: readonly Segment[];
   readonly hours: number;
   readonly block?: BlockParts & {
-    /** Fragments that are stored by their values alone. */
+    /** Fragments that are stored as values only, grouped by series list. */
     readonly lists: readonly { readonly seriesList: Uint8Array; readonly rows: readonly ValueRow[] }[];
   };
 }
 
-/** Asks for a segment without a range of some of its series. */
+/** A job that rewrites a segment without the samples that some series have in a time range. */
 export interface CutJob {
   readonly format: "cut";
   readonly id: string;
   readonly segment: Segment;
-  /** The keys of their ids. */
+  /** The ids of the series to cut, as string keys. */
   readonly seriesIds: readonly string[];
   readonly range: TimeRange;
 }
@@ -56,11 +59,11 @@ export type EncodingJob = ChunkJob | SegmentJob | CutJob;
 export type Encoding =
   | { readonly kind: "chunk"; readonly chunk: EncodedChunk }
   | { readonly kind: "segment"; readonly segment: Segment }
-  /** The input is better left as it is: it has no samples, or its names and labels are too long. */
+  /** The input must stay as it is: it has no samples, or its names and labels are too long to encode. */
   | { readonly kind: "left" }
-  /** A cut has found nothing to remove, or has left nothing. */
+  /** A cut found no samples to remove (`unchanged`), or removed all of them (`empty`). */
   | { readonly kind: "unchanged" | "empty" }
-  /** What could not be read must not be deleted. */
+  /** The input could not be decoded, so the caller must not delete it. */
   | { readonly kind: "damaged"; readonly reason: string };
 
 export function encode(job: EncodingJob): Encoding {

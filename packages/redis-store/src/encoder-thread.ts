@@ -2,24 +2,24 @@ import { Worker } from "node:worker_threads";
 import { StoreError } from "@mon/store";
 import { bytesOfJob, type Encoding, type EncodingJob, encode } from "./block-encoding.ts";
 
-/** What the thread is asked. */
+/** A message to the encoder thread. */
 export interface EncoderRequest {
   readonly id: number;
   readonly job: EncodingJob;
 }
 
-/** What it answers. */
+/** The encoder thread's response to the request with the same id. */
 export interface EncoderAnswer {
   readonly id: number;
   readonly encoding: Encoding;
 }
 
-/** What has fewer bytes than this is encoded on the spot: it takes a few milliseconds. */
+/** Jobs smaller than this are encoded in the calling thread, because they take only a few milliseconds. */
 const threadBytesMin = 32 * 1024;
 
 /**
- * Makes segments and chunks in a thread. It is started with the first block that is worth it, ends with {@link close}, and does not keep
- * the process alive otherwise; when it dies, pending calls fail, and the next block starts another.
+ * Encodes segments and chunks in a worker thread. The first large job starts the thread, and {@link close} stops it. The thread
+ * does not keep the process alive. If it dies, pending calls fail and the next large job starts a new one.
  */
 export class EncoderThread {
   readonly #pending = new Map<number, PromiseWithResolvers<Encoding>>();
@@ -28,7 +28,7 @@ export class EncoderThread {
   #isClosed = false;
 
   /**
-   * Encodes a copy of a job; nothing after {@link close}.
+   * Runs a job. A large job is copied to the thread; after {@link close}, its result is `left`.
    *
    * @throws {StoreError} STORE_UNAVAILABLE when the thread cannot start, or dies
    */
@@ -44,12 +44,12 @@ export class EncoderThread {
   }
 
   #start(): Worker {
-    // From source or built, the thread's file is beside this one.
+    // The worker's file is in the same folder as this one, both in the sources and in the build.
     const isSource = import.meta.url.endsWith(".ts");
     const worker = new Worker(new URL(`./encoder-worker.${isSource ? "ts" : "js"}`, import.meta.url), {
-      // Flags of the process may not be for threads; where packages resolve to sources they must here, too.
+      // Some flags of the process are invalid for threads, so none are inherited. A run from sources still needs its condition.
       execArgv: isSource ? ["--conditions=@mon/source"] : [],
-      // For what is new; left to itself it grows to 192 MiB where there is much memory.
+      // Without a limit, V8's young generation grows to 192 MiB on machines with much memory.
       resourceLimits: { maxYoungGenerationSizeMb: 12 },
     });
     worker.unref();
@@ -70,7 +70,7 @@ export class EncoderThread {
     return worker;
   }
 
-  /** Ends the thread; blocks that are under way are left as they are. Idempotent. */
+  /** Stops the thread. Pending jobs resolve with `left`, so their blocks stay unpacked. Idempotent. */
   async close(): Promise<void> {
     this.#isClosed = true;
     await this.#worker?.terminate();

@@ -1,10 +1,10 @@
-/** The thread in which blocks become segments or chunks, so that the thread that serves is not held up. It has no connections. */
+/** The worker thread that encodes blocks as segments or chunks, so that the main thread stays responsive. It does no I/O. */
 import { getPriority, setPriority } from "node:os";
 import { parentPort } from "node:worker_threads";
 import { encode } from "./block-encoding.ts";
 import type { EncoderAnswer, EncoderRequest } from "./encoder-thread.ts";
 
-/** A third of what another thread gets, where both want a processor. Niceness is a thread's on Linux only. */
+/** Gives this thread a third of a normal thread's CPU share under contention. Only Linux has a niceness for each thread. */
 const niceness = 5;
 if (process.platform === "linux" && getPriority() < niceness) setPriority(niceness);
 

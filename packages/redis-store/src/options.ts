@@ -2,63 +2,65 @@ import type { ServerAddress } from "./wire/link.ts";
 import type { TlsOptions } from "./wire/tls-options.ts";
 
 /**
- * Which servers, and how to talk to them. Exactly one of `url`, `sentinels` and `cluster` says what kind of deployment it
- * is; that is checked against the servers themselves.
+ * The Redis servers and the settings of the connections to them. Exactly one of `url`, `sentinels` and `cluster` must be set. It
+ * selects the kind of deployment, which is verified against the servers.
  */
 export interface ServersOptions {
-  /** One server: `redis://user:password@host:6379/0`; `rediss://` encrypts. User and password percent-encoded. */
+  /** A single server: `redis://user:password@host:6379/0`, or `rediss://` for TLS. User and password are percent-encoded. */
   readonly url?: string;
-  /** Sentinels that know where the primary is: `host:26379`; several, for any may be gone. Needs `masterName`. */
+  /** Addresses of sentinels, as `host:26379`. List several, because any of them may be down. Requires `masterName`. */
   readonly sentinels?: readonly string[];
-  /** The name that the sentinels know the primary by. */
+  /** The name under which the sentinels monitor the primary. */
   readonly masterName?: string;
-  /** Nodes of a cluster: `host:6379`; several, for any may be gone. The others are found through them. */
+  /** Seed nodes of a cluster, as `host:6379`. List several, because any of them may be down. The others are discovered. */
   readonly cluster?: readonly string[];
-  /** The user of an ACL; without one the password is the server's own (`requirepass`). Not beside one in `url`. */
+  /** The ACL user. Without it, `password` is the server's `requirepass`. It must not also be set in `url`. */
   readonly username?: string;
   readonly password?: string;
-  /** The same for sentinels, which have their own users and passwords; none by default. */
+  /** The ACL user for sentinels, which have their own users and passwords. By default there is none. */
   readonly sentinelUsername?: string;
   readonly sentinelPassword?: string;
-  /** The numbered database, 0; a cluster has no other. Not beside one in `url`. */
+  /** The database number. Default 0, which is the only database of a cluster. It must not also be set in `url`. */
   readonly database?: number;
-  /** Encrypts, to sentinels as well: `true`, or certificates as Node's `tls` takes them. */
+  /** Enables TLS, also to sentinels: `true`, or certificates in the form that Node's `tls` accepts. */
   readonly tls?: boolean | TlsOptions;
-  /** Shown by CLIENT LIST, `mon`; without spaces. */
+  /** The connection name that CLIENT LIST shows, without spaces. Default `mon`. */
   readonly name?: string;
   /**
-   * Connections to each server for writes, 1; reads have as many of their own. Slots are spread over them. One carries more
-   * than a server can do; more help only where one socket is slow, such as over TLS to many cores.
+   * The number of write connections to each server, and also of read connections. Default 1. Slots are spread over them. One
+   * connection can saturate a server, so more help only if a single socket is the bottleneck, as with TLS to a server with many
+   * cores.
    */
   readonly connectionsPerNode?: number;
-  /** How long connecting and logging in may take, 5,000 ms. */
+  /** Timeout for connecting and authenticating. Default 5,000 ms. */
   readonly connectTimeoutMs?: number;
   /**
-   * How long a server may say nothing while something waits for its answer, 5,000 ms; the connection is cut then, and what was under way is in doubt. Below
-   * the time of a slow fsync or fork it cuts healthy servers; high values hold writers up when a server hangs.
+   * How long a server may send nothing while a reply is pending. Default 5,000 ms. After that the connection is closed, and the
+   * outcome of its pending commands is unknown. A value below the duration of a slow fsync or fork disconnects healthy servers. A
+   * high value blocks writers for longer when a server hangs.
    */
   readonly commandTimeoutMs?: number;
-  /** How long WAIT may wait for replicas, 1,000 ms; less than `commandTimeoutMs`. */
+  /** Timeout of the WAIT for replicas. Default 1,000 ms. It must be less than `commandTimeoutMs`. */
   readonly waitTimeoutMs?: number;
-  /** Bytes of commands sent to one server and not answered, 32 MiB; what would exceed it is refused, retryably. */
+  /** Limit on the bytes of unanswered commands for each server. Default 32 MiB. Further commands get a retryable error. */
   readonly inFlightBytesMax?: number;
-  /** Bytes of one bulk string of a reply, 64 MiB. */
+  /** Maximum size of a bulk string in a reply. Default 64 MiB. */
   readonly bulkBytesMax?: number;
-  /** The first wait before a connection is opened again, 50 ms; it doubles, and is varied by half at random. */
+  /** The initial delay before reconnecting. Default 50 ms. It doubles after each failure, with up to 50% jitter. */
   readonly reconnectDelayMsMin?: number;
-  /** The longest such wait, 2,000 ms. */
+  /** The maximum delay before reconnecting. Default 2,000 ms. */
   readonly reconnectDelayMsMax?: number;
-  /** Failures in a row that open a server's breaker, 5. */
+  /** The number of consecutive failures that opens a server's circuit breaker. Default 5. */
   readonly breakerFailures?: number;
-  /** How long a breaker stays open before it lets one attempt through, 1,000 ms. */
+  /** How long a circuit breaker stays open before it allows one attempt. Default 1,000 ms. */
   readonly breakerOpenMs?: number;
-  /** How often MOVED, ASK and TRYAGAIN are followed for one batch, 8. */
+  /** How many times one batch is resent after MOVED, ASK or TRYAGAIN. Default 8. */
   readonly redirectionsMax?: number;
-  /** How often topology and facts are looked at without any occasion, 30,000 ms. */
+  /** The interval of the periodic refresh of the topology and the server facts. Default 30,000 ms. */
   readonly refreshIntervalMs?: number;
 }
 
-/** The kind of deployment and where to begin. */
+/** The kind of deployment, and the addresses to connect to first. */
 export type Endpoint =
   | { readonly deployment: "standalone"; readonly address: ServerAddress }
   | {
@@ -74,7 +76,7 @@ type Numbers = {
     : never]-?: number;
 };
 
-/** Options with defaults filled in and addresses read. */
+/** Options with defaults applied and addresses parsed. */
 export interface ResolvedServersOptions extends Readonly<Numbers> {
   readonly endpoint: Endpoint;
   readonly username: string | undefined;
@@ -87,7 +89,7 @@ export interface ResolvedServersOptions extends Readonly<Numbers> {
 
 const MiB = 1024 * 1024;
 
-/** What holds where an option is not given. */
+/** The default values of {@link ServersOptions}. */
 export const serversDefaults: Readonly<Numbers & { name: string }> = Object.freeze({
   database: 0,
   name: "mon",
@@ -122,10 +124,10 @@ const ranges: Readonly<Record<keyof Numbers, readonly [min: number, max: number]
 };
 
 /**
- * Fills in defaults and reads addresses.
+ * Applies defaults and parses addresses.
  *
- * @throws {RangeError} naming the number that is out of range, with the value it got
- * @throws {TypeError} naming what is missing, doubled or no address; passwords are not repeated
+ * @throws {RangeError} if a number is out of range; the message names the option and its value
+ * @throws {TypeError} if an option is missing, set twice or not a valid address; the message never includes a password
  */
 export function resolveServersOptions(options: ServersOptions): ResolvedServersOptions {
   const fromUrl = options.url === undefined ? undefined : urlParts(options.url);
@@ -210,7 +212,7 @@ function endpointOf(options: ServersOptions, address: ServerAddress | undefined)
   return { deployment: "cluster", nodes: addressesOf("cluster", cluster ?? [], 6379) };
 }
 
-/** A host, in brackets when it is an IPv6 address, and a port; the rest is `URL`'s to check. */
+/** Matches a host (in brackets if it is an IPv6 address) and an optional port. `URL` does the rest of the validation. */
 const hostAndPort = /^(\[[^\]]+\]|[\w.-]+)(:\d+)?$/;
 
 function addressesOf(name: string, texts: readonly string[], defaultPort: number): ServerAddress[] {

@@ -61,24 +61,24 @@ import * as scripts from "./write/scripts.ts";
 
 /** Statistics of a Redis store. */
 export interface RedisStoreStats extends StoreStats {
-  /** Hosts that all is known of in memory: those that reported lately. */
+  /** The number of hosts whose series and metadata are in memory. These are the hosts that reported recently. */
   readonly hostsInMemory: number;
 }
 
 type State = "new" | "opening" | "open" | "closing" | "closed";
 
-/** Hosts asked about in one round trip. */
+/** The number of hosts that are read in one round trip. */
 const hostsPerPage = 512;
-/** Such round trips under way at once: a server answers the next while what it said is taken in. */
+/** The number of pages requested concurrently, so that the server works on the next while this process decodes the previous. */
 const pagesAtOnce = 4;
-/** With more series a host, on average, instant queries select their series instead of reading whole reports. */
+/** If hosts have more series than this on average, instant queries select single series instead of reading whole reports. */
 const wideHostSeries = 100;
 /** How long to wait for a count of hosts and series; after that the last count is returned. */
 const countMsMax = 1_000;
 
 /**
- * A {@link MetricStore} in Redis: one server, one watched by sentinels, or a cluster. Brokers share it: each sees what
- * the others write, without messages between them.
+ * A {@link MetricStore} in Redis: a single server, a primary under sentinels, or a cluster. Several brokers can share it. Each
+ * sees the writes of the others through Redis alone, without exchanging messages.
  */
 export class RedisStore implements MetricStore {
   readonly kind = "redis";
@@ -107,12 +107,16 @@ export class RedisStore implements MetricStore {
     return this.#parts?.servers;
   }
 
-  /** The queue of reports beside the store; undefined while the store is not open. */
+  /** The report queue, which is kept on the same servers; undefined while the store is not open. */
   get queue(): ReportQueue | undefined {
     return this.#parts?.queue;
   }
 
-  /** Where brokers record the retention that they use this store with. @throws {StoreError} STORE_NOT_OPEN */
+  /**
+   * The records in which each broker publishes its retention settings.
+   *
+   * @throws {StoreError} STORE_NOT_OPEN
+   */
   get retentionRecords(): RetentionRecords {
     return new RetentionRecords(commandsOf(this.#usable().servers), this.#keys.retention());
   }
@@ -123,7 +127,7 @@ export class RedisStore implements MetricStore {
   }
 
   /**
-   * Connects, and checks that the servers are what the options say.
+   * Connects to the servers, and verifies that they are the kind of deployment that the options describe.
    *
    * @throws {StoreError} STORE_UNUSABLE, STORE_UNAVAILABLE, STORE_VERSION_UNKNOWN
    */
@@ -166,9 +170,9 @@ export class RedisStore implements MetricStore {
   }
 
   /**
-   * Has the servers say that the store is the cluster's, now that this has a name.
+   * Records on the servers that the store belongs to this cluster of brokers. Call it once the cluster has a name.
    *
-   * @throws {StoreError} STORE_UNUSABLE when it is another cluster's; STORE_UNAVAILABLE when they cannot be asked
+   * @throws {StoreError} STORE_UNUSABLE if the store belongs to another cluster; STORE_UNAVAILABLE if the servers do not respond
    */
   async claim(): Promise<void> {
     await this.#usable().watch.claim();
@@ -237,7 +241,7 @@ export class RedisStore implements MetricStore {
     yield* this.#usable().reader.read(request);
   }
 
-  /** Up to 128 hosts at a time, in as many round trips as one takes. It fetches only what it needs of the selected series. */
+  /** Reads up to 128 hosts in the round trips that a single host needs. It fetches only the data of the selected series. */
   async *select(selector: SampleSelector): AsyncGenerator<HostRuns> {
     const { mirror, reader } = this.#usable();
     const hosts = selectSeriesInTurns(
@@ -253,7 +257,7 @@ export class RedisStore implements MetricStore {
     yield* listUsage({ ...this.#usable(), keys: this.#keys }, selector);
   }
 
-  /** `latest` fetches the newest report of every series list that a host has had, whole. */
+  /** Whether `latest` is expensive. It fetches the whole newest report of every series list that a host has had. */
   get isLatestCostly(): boolean {
     const catalogue = this.#parts?.mirror.catalogue;
     return catalogue !== undefined && catalogue.series > wideHostSeries * catalogue.hosts;
@@ -269,7 +273,7 @@ export class RedisStore implements MetricStore {
     return this.cacheUse;
   }
 
-  /** In three round trips to each server for some hundred hosts, and as many for those whose series have changed. */
+  /** Takes three round trips to each server for a page of hosts, and three more for the hosts whose series have changed. */
   async latest(hostIds: readonly string[], matchers?: CompiledMatchers): Promise<readonly HostLatest[]> {
     const { mirror } = this.#usable();
     const { catalogue, stored } = mirror;
@@ -291,7 +295,7 @@ export class RedisStore implements MetricStore {
   async hosts(request: HostsRequest): Promise<readonly HostEntry[]> {
     const { mirror } = this.#usable();
     await mirror.refresh();
-    // Each host that is listed costs a read of its newest values.
+    // Each listed host costs a read of its newest values, so hosts that cannot match are excluded first.
     const skipped = await hostsWithoutMatch(mirror, request);
     const page = await listHostsWhole(mirror.catalogue, request, mirror.stored, skipped);
     const entries: HostEntry[] = [];
@@ -335,7 +339,7 @@ export class RedisStore implements MetricStore {
     return { beforeMs, hostsRemoved: hosts, seriesRemoved: series };
   }
 
-  /** Rewrites the fragments, chunks and segments that have such samples, host by host. Any broker may write and pack meanwhile. */
+  /** Rewrites the fragments, chunks and segments with matching samples, host by host. Any broker may write and pack meanwhile. */
   async deleteSamples(deletion: Deletion): Promise<void> {
     const { chunkVersion = () => 1, now } = this.#deps;
     const { retentionMs } = this.#options;
@@ -349,10 +353,10 @@ export class RedisStore implements MetricStore {
   }
 
   /**
-   * Removes what expiry has missed, and mends what leads to data, slowly; see {@link CleanResult}. Data goes by its host's
-   * retention as it is now.
+   * Removes data that key expiry has missed and repairs indexes, at a limited rate; see {@link CleanResult}. It applies the
+   * current retention of each host.
    *
-   * @throws {StoreError} STORE_UNAVAILABLE when one is under way, or servers do not answer; what was done stays done
+   * @throws {StoreError} STORE_UNAVAILABLE if a clean is already running or servers do not respond; completed work is kept
    */
   async clean(options: CleanOptions = {}): Promise<CleanResult> {
     const { cleaner } = this.#usable();
@@ -366,7 +370,7 @@ export class RedisStore implements MetricStore {
     try {
       return await packer.pack(closedBeforeMs, this.#closed.signal);
     } finally {
-      // Hosts of servers that are away stay in memory until the next time.
+      // If a server is unreachable, its hosts stay in memory until the next call.
       await mirror.evictIdle().catch(() => {});
     }
   }
@@ -391,10 +395,10 @@ export class RedisStore implements MetricStore {
     return { fragments: count, durability: this.durability };
   }
 
-  /** Answers within a second or so, whatever the servers do: what they do not say now is as they said it last. */
+  /** Returns within about a second. For servers that do not respond in that time, it reports the last known values. */
   async stats(): Promise<RedisStoreStats> {
     const { mirror, servers, watch, reader } = this.#usable();
-    // `unavailable` says why the count is old.
+    // If the refresh fails, the counts are stale, and the `unavailable` field of the result gives the reason.
     const counted = mirror.refresh().catch(() => {});
     const [ofServers] = await Promise.all([
       watch.stats(),
@@ -412,7 +416,7 @@ export class RedisStore implements MetricStore {
     };
   }
 
-  /** How each primary is, as {@link stats} sees it; empty while the store is not open. */
+  /** Returns the health of each primary, on which {@link stats} is based. The list is empty while the store is not open. */
   async health(): Promise<readonly ServerHealth[]> {
     return (await this.#parts?.watch.health()) ?? [];
   }

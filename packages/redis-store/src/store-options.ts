@@ -3,46 +3,47 @@ import { assertBucketMs } from "./keys/host-buckets.ts";
 
 /** How a Redis store keeps data. */
 export interface RedisStoreOptions {
-  /** What all keys begin with, `monitor`. Stores with different prefixes share a Redis without meeting. */
+  /** The prefix of all keys. Default `monitor`. Stores with different prefixes can share a Redis without interfering. */
   readonly prefix?: string;
   /**
-   * Length of a bucket, whose fragments share a hash, 3,600,000 ms; it divides that. With 1 each instant has its own key, which costs
-   * about twice the server's CPU, and half as much memory again until it is packed. It may be changed: older data is still found.
+   * The duration of a bucket, whose fragments share one hash. It must divide 3,600,000 ms, which is the default. With 1, each
+   * timestamp has its own key, which about doubles the server's CPU time and takes 50% more memory until the data is packed. The
+   * value may be changed later: older data remains readable.
    */
   readonly bucketMs?: number;
   /**
-   * How long data is kept from the end of its bucket, by its own time, 604,800,000 ms (7 days); infinite to keep it until
-   * it is trimmed. A function is called for each bucket of a host, so it may differ by host and change over time: what was
-   * written before keeps its expiry until the store is cleaned.
+   * How long data is kept, counted from the end of its bucket, not from its arrival. Default 604,800,000 ms (7 days). `Infinity`
+   * keeps data until it is trimmed. A function is called for each bucket of a host, so retention may differ between hosts and
+   * change over time. Existing keys keep their old expiry until the store is cleaned.
    */
   readonly retentionMs?: number | ((hostId: string) => number);
   /**
-   * How long what is known of a host outlives its newest data, 2,592,000,000 ms (30 days); never less than the data. A function
-   * may differ by host and change over time.
+   * How long a host's series and metadata are kept after its newest data. Default 2,592,000,000 ms (30 days), and never less than
+   * `retentionMs`. With a function, it may differ between hosts and change over time.
    */
   readonly hostRetentionMs?: number | ((hostId: string) => number);
-  /** Servers that must have a write before it is acknowledged, the primary among them, 1. */
+  /** The number of servers, primary included, that must have a write before it is acknowledged. Default 1. */
   readonly copies?: number;
-  /** Series that a host may have before new ones are refused, 50,000. */
+  /** The number of series that a host may have before new ones are refused. Default 50,000. */
   readonly maxSeriesPerHost?: number;
-  /** The same for series with a label `instance`, 1,000,000. */
+  /** The corresponding limit for series that have an `instance` label. Default 1,000,000. */
   readonly maxSeriesPerSource?: number;
   /**
-   * Hosts whose series a writer remembers, 200,000; one that is forgotten costs a round trip when it is written to
-   * again.
+   * The number of hosts whose series the writer caches. Default 200,000. A write to an evicted host costs an extra round trip.
    */
   readonly rememberedHosts?: number;
   /**
-   * How long what is known of a host stays in memory after its last report, 3,600,000 ms; looked at when something is packed.
-   * After that it takes some hundred bytes, and is read from Redis when the host reports or is asked for.
+   * How long a host's series and metadata stay in memory after its last report. Default 3,600,000 ms. `pack` checks it. An
+   * evicted host takes a few hundred bytes, and is read from Redis again when it reports or is queried.
    */
   readonly hostIdleMs?: number;
   /**
-   * What queries know of hosts in memory, roughly, 1 GiB: some 15 KiB for one with 20 series of its own. Beyond it a quarter of
-   * them leaves, those first that reported longest ago, and is read from Redis for each answer that needs it.
+   * Approximate limit on the memory for the host catalogue that queries use. Default 1 GiB. A host with 20 series that no other
+   * host shares takes about 15 KiB. Above the limit, the quarter of the hosts that reported least recently is evicted, and each
+   * query that needs them reads them from Redis.
    */
   readonly hostBytesMax?: number;
-  /** Bytes of each of the three caches of reads, 32 MiB; 0 for none. They hold the indexes and names of series lists, and chunks. */
+  /** The size of each of the three read caches (series list indexes, series names, chunks). Default 32 MiB; 0 disables them. */
   readonly chunkCacheBytesMax?: number;
 }
 
@@ -51,17 +52,17 @@ export interface ResolvedStoreOptions
   extends Required<Omit<RedisStoreOptions, keyof Retentions>>,
     Retentions {}
 
-/** How long what is written is kept, in milliseconds; infinite for ever. */
+/** Retention periods in milliseconds. `Infinity` means that nothing expires. */
 export interface Retentions {
-  /** Data, from the end of its bucket. */
+  /** The retention of a host's samples, counted from the end of their bucket. */
   readonly retentionMs: (hostId: string) => number;
-  /** What is known of a host, from its newest data; at least as long as that. */
+  /** The retention of a host's series and metadata, counted from its newest data. It is at least `retentionMs`. */
   readonly hostRetentionMs: (hostId: string) => number;
 }
 
 const dayMs = 86_400_000;
 
-/** What holds where an option is not given. */
+/** The default values of {@link RedisStoreOptions}. */
 export const storeDefaults: Readonly<Required<RedisStoreOptions>> = Object.freeze({
   prefix: "monitor",
   bucketMs: 3_600_000,
@@ -86,12 +87,16 @@ const ranges = {
   chunkCacheBytesMax: [0, 2 ** 40],
 } as const;
 
-/** Fills in the defaults. @throws {RangeError} naming the option that is out of range, with the value it got */
+/**
+ * Applies the defaults.
+ *
+ * @throws {RangeError} if an option is out of range; the message names the option and its value
+ */
 export function resolveStoreOptions(options: RedisStoreOptions = {}): ResolvedStoreOptions {
   const resolved = { ...storeDefaults, ...given(options) };
   assertBucketMs(resolved.bucketMs);
   for (const [name, [min, max]] of Object.entries(ranges)) {
-    // Object.entries forgets that the names are those of `ranges`.
+    // Object.entries widens the keys of `ranges` to string.
     const value = resolved[name as keyof typeof ranges];
     if (!Number.isInteger(value) || value < min || value > max)
       throw new RangeError(`expected ${name} to be an integer from ${min} to ${max}, got ${value}`);

@@ -26,11 +26,11 @@ import { WriterHosts } from "./write/writer-hosts.ts";
 
 /** Collaborators and options of a Redis store. */
 export interface RedisStoreDeps extends ServerWatchDeps {
-  /** Which servers, and how to talk to them. */
+  /** The Redis servers and the settings of the connections to them. */
   readonly servers: ServersOptions;
   /**
-   * Whether a block is this broker's to pack; by default all are. Brokers that share a Redis share the work by the ring; two
-   * that pack the same block do no harm.
+   * Whether this broker should pack a block. By default it packs all. Brokers that share a Redis divide the work by the hash
+   * ring. It is harmless if two of them pack the same block.
    */
   readonly owns?: (partition: Partition) => boolean;
   /**
@@ -38,14 +38,14 @@ export interface RedisStoreDeps extends ServerWatchDeps {
    * case it waits until no process of release 0.2.0 has used the servers for ten minutes.
    */
   readonly allowsSegments?: () => boolean;
-  /** The version of the chunks that are written until then: the newest that all read who share the servers. Default 1. */
+  /** The chunk version to write until segments are allowed: the newest that every process on these servers reads. Default 1. */
   readonly chunkVersion?: () => ChunkVersion;
   readonly options?: RedisStoreOptions;
-  /** Bounds of the queue of reports beside the store. */
+  /** Limits of the report queue. */
   readonly queue?: ReportQueueOptions;
 }
 
-/** What an open store works with. */
+/** The components of an open store. */
 export interface StoreParts {
   readonly servers: Servers;
   readonly keys: KeySpace;
@@ -66,17 +66,17 @@ export interface StoreParts {
   readonly queue: ReportQueue;
 }
 
-/** What the parts need of their store. */
+/** What the components need from the store that owns them. */
 export interface PartsOwner {
   readonly keys: KeySpace;
   readonly options: ResolvedStoreOptions;
   readonly limits: SeriesLimits;
-  /** Writes fragments, whatever their hosts' limits of series. */
+  /** Writes fragments without enforcing the series limits of their hosts. */
   readonly write: (fragments: readonly Fragment[]) => Promise<readonly WriteFate[]>;
   readonly isWriting: () => boolean;
 }
 
-/** Packing takes a quarter of the time while there is something to write. */
+/** Packing may take a quarter of the time while writes are pending. */
 const packingDutyCycle = { restsPerWork: 3, restMsMax: 1_000 };
 
 /** Connects the parts of a store with each other. It starts none of them. */

@@ -15,35 +15,35 @@ import { keepScript, unlinkOrphanScript } from "../write/scripts.ts";
 import { createCleaningDutyCycle, finish, type RestoreSeriesDeps, restoreSeries } from "./restore-series.ts";
 import { Restorer, type RestorerDeps } from "./restorer.ts";
 
-/** How a cleaning goes about. */
+/** Options of a clean. */
 export interface CleanOptions {
-  /** Looks and counts, and changes nothing. */
+  /** Makes it a dry run, which counts what it would do and changes nothing. */
   readonly isDry?: boolean;
-  /** Has each server give memory back to its machine at the end. */
+  /** Runs MEMORY PURGE on each server at the end, which returns free memory to the operating system. */
   readonly purgesMemory?: boolean;
   /** Called after every step. */
   readonly onProgress?: (progress: CleanResult) => void;
-  /** Ends it with the signal's reason. */
+  /** Aborts the clean, which then rejects with the signal's reason. */
   readonly signal?: AbortSignal;
 }
 
-/** What a cleaning did; of one that is dry, what it would have done. */
+/** What a clean did, or what a dry run would have done. */
 export interface CleanResult {
-  /** Keys looked at. */
+  /** The number of keys examined. */
   readonly keys: number;
-  /** Keys that the servers had at the beginning, those of others included. */
+  /** The number of keys that the servers had at the start, including those of other applications. */
   readonly keysTotal: number;
-  /** Keys removed: of data past retention, or that nothing leads to. */
+  /** The number of keys removed because they were past retention or orphaned. */
   readonly keysRemoved: number;
-  /** Keys whose expiry was set, because they had none, or another than retention asks for now. */
+  /** The number of keys whose expiry was set, because it was missing or did not match the current retention. */
   readonly expiriesSet: number;
-  /** Blocks taken out of indexes. */
+  /** The number of blocks removed from indexes. */
   readonly blocksRemoved: number;
   readonly seriesRemoved: number;
   readonly hostsRemoved: number;
-  /** Hosts with data that the registry did not know, or whose series were lost. */
+  /** The number of hosts that had data but were missing from the registry, or had lost their series. */
   readonly hostsFound: number;
-  /** Blocks with data that indexes had lost. */
+  /** The number of blocks that had data but were missing from the indexes. */
   readonly blocksFound?: number;
 }
 
@@ -55,14 +55,14 @@ export interface CleanerDeps extends Retentions, RestorerDeps, RestoreSeriesDeps
 
 type Counts = { -readonly [Name in keyof CleanResult]-?: CleanResult[Name] };
 
-/** Keys that a server looks at in one step: less than a millisecond of its time. */
+/** The number of keys scanned in one step, which takes the server less than a millisecond. */
 const keysPerStep = 250;
-/** How far an expiry may be from where it belongs: buckets may have been shorter than an hour. */
+/** The tolerated error of an expiry. The key name does not give the bucket's length, which may be less than an hour. */
 const expiryToleranceMs = 2 * blockMs;
 
 /**
- * Removes what expiry has missed, and mends what leads to data: one small step at a time on each primary in turn, with
- * rests. Whatever it does is right at any time, beside any writer, packer, and other cleaner.
+ * Removes keys that expiry has missed, corrects expiries, and repairs the indexes and the registry. It scans one primary after
+ * another in small steps, with pauses. Every step is safe to run concurrently with writers, packers and other cleaners.
  */
 export class Cleaner {
   readonly #deps: CleanerDeps;
@@ -73,10 +73,10 @@ export class Cleaner {
   }
 
   /**
-   * Cleans once.
+   * Runs one clean.
    *
-   * @throws {StoreError} STORE_UNAVAILABLE when one is under way, servers do not answer, or the clock of one is more than
-   * {@link clockSkewMsMax} from this one; what was done stays done
+   * @throws {StoreError} STORE_UNAVAILABLE if a clean is already running, servers do not respond, or a server's clock differs
+   * from the local one by more than {@link clockSkewMsMax}; completed work is kept
    */
   async clean(options: CleanOptions = {}): Promise<CleanResult> {
     if (this.#isRunning) throw new StoreError("STORE_UNAVAILABLE", "another cleaning is under way");
@@ -145,14 +145,14 @@ export class Cleaner {
     return counts;
   }
 
-  /** The time that all primaries say it is at least. */
+  /** Returns the earliest of the primaries' current times. */
   async #agreedTime(): Promise<number> {
     return Math.min(...(await this.#deps.servers.forEachPrimary((primary) => this.#timeOf(primary))));
   }
 
   /**
-   * The time by a server's clock, which decides expiry. When two clocks differ, either may be wrong, and by one that is days
-   * ahead all data would be past retention: then it throws.
+   * Returns a server's time, which is what expiry uses. It throws if that differs too much from the local time: either clock may
+   * be wrong, and one that is days ahead would put all data past retention.
    */
   async #timeOf(primary: Primary): Promise<number> {
     const { now } = this.#deps;
@@ -167,7 +167,7 @@ export class Cleaner {
     );
   }
 
-  /** Looks at some keys of a server. @returns where to go on; "0" at the end */
+  /** Scans and repairs one page of a server's keys. Returns the next SCAN cursor, which is "0" at the end. */
   async #step(
     primary: Primary,
     cursor: string,
@@ -190,7 +190,7 @@ export class Cleaner {
     return textOf(next) ?? "0";
   }
 
-  /** Removes what is past retention or belongs to nothing, and sets expiries. @returns the others */
+  /** Removes keys that are past retention or orphaned, and corrects expiries. Returns the keys that are within retention. */
   async #mend(
     found: readonly { readonly key: string; readonly hostKey: HostKey }[],
     nowMs: number,
@@ -214,7 +214,7 @@ export class Cleaner {
     const changes = found.flatMap(({ key, hostKey }, i): Change[] => {
       const [ttl, besides] = replies[i]!;
       const ttlMs = numberOf(ttl);
-      // It has gone by itself.
+      // The key no longer exists.
       if (ttlMs === -2) return [];
       const { hostId } = hostKey;
       const slot = slotOf(hostId);
@@ -260,7 +260,7 @@ export class Cleaner {
     return "endMs" in hostKey ? hostKey.endMs + retentionMs(hostId) : nowMs + hostRetentionMs(hostId);
   }
 
-  /** When what is known of a host expires, by when it was last seen: retention may have been raised since. */
+  /** Computes a host's expiry from its last report and the current retention, which may have been raised since. */
   #hostExpiryOf(hostId: string, lastSeenMs = 0): number {
     return new HostBuckets(hostId, 1).blockOf(lastSeenMs) + blockMs + this.#deps.hostRetentionMs(hostId);
   }
@@ -290,7 +290,7 @@ export class Cleaner {
   }
 }
 
-/** A command that mends something. */
+/** A repair command, and the counter that it increments. */
 interface Change {
   readonly slot: number;
   readonly counts: "keysRemoved" | "expiriesSet";
@@ -309,7 +309,7 @@ async function call(primary: Primary, ...parts: readonly string[]): Promise<Repl
   return reply!;
 }
 
-/** A text as a pattern of SCAN that stands for nothing else. */
+/** Escapes the glob characters in a string, so that it matches literally in a SCAN pattern. */
 function escaped(text: string): string {
   return text.replace(/[\\*?[\]^]/g, "\\$&");
 }

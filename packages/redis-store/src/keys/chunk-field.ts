@@ -7,7 +7,7 @@ export interface ChunkName {
   readonly idLow: number;
 }
 
-/** Bytes of the field of a chunk's header; a column's has its number behind it, in four bytes. */
+/** The size of the field name of a chunk's header. The field name of a column appends the column's number in four bytes. */
 const chunkFieldBytes = 16;
 
 export function chunkField({ blockStartMs, idHigh, idLow }: ChunkName): Buffer {
@@ -25,7 +25,7 @@ export function columnField(chunk: Uint8Array, index: number): Buffer {
   return field;
 }
 
-/** Which chunk a header's field names; undefined when it is none of ours. */
+/** Parses the field name of a chunk's header. Returns undefined for any other field. */
 export function readChunkField(field: Uint8Array): ChunkName | undefined {
   if (field.length !== chunkFieldBytes) return undefined;
   return { blockStartMs: instantAt(field, 0), idHigh: wordAt(field, 8), idLow: wordAt(field, 12) };

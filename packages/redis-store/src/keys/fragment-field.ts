@@ -1,22 +1,22 @@
 import type { Fragment } from "@mon/store";
 
-/** Bytes of a field that has a whole fragment: its instant and its id. */
+/** The size of the field name of a whole fragment, which consists of its timestamp and its id. */
 export const fragmentFieldBytes = 16;
-/** Where the id of the series list begins in the field of a fragment stored by its values alone; the pointer writer's id follows. */
+/** The offset of the series list id in the field name of a values-only fragment. The id of the pointer writer follows it. */
 export const seriesListStart = 16;
-/** Its bytes. */
+/** The size of the field name of a values-only fragment. */
 export const valuesFieldBytes = 30;
 
 const two32 = 2 ** 32;
 
-/** Writes an instant as a signed 64-bit integer, big-endian: what Lua's `struct.unpack('>i8', …)` reads. */
+/** Writes a timestamp as a signed big-endian 64-bit integer, which Lua reads with `struct.unpack('>i8', …)`. */
 export function putInstant(target: Buffer, position: number, timestampMs: number): void {
   const high = Math.floor(timestampMs / two32);
   target.writeInt32BE(high, position);
   target.writeUInt32BE(timestampMs - high * two32, position + 4);
 }
 
-/** The instant at a place, as {@link putInstant} wrote it. */
+/** Reads a timestamp that {@link putInstant} wrote. */
 export function instantAt(bytes: Uint8Array, position: number): number {
   const high =
     (bytes[position]! << 24) |
@@ -26,7 +26,7 @@ export function instantAt(bytes: Uint8Array, position: number): number {
   return high * two32 + wordAt(bytes, position + 4);
 }
 
-/** The unsigned 32-bit integer at a place, big-endian. */
+/** Reads an unsigned big-endian 32-bit integer. */
 export function wordAt(bytes: Uint8Array, position: number): number {
   return (
     ((bytes[position]! << 24) |
@@ -47,7 +47,11 @@ export function putFragmentField(
   target.writeUInt32BE(idLow, 12);
 }
 
-/** Writes the field of a fragment stored by its values alone. @param ids - of its series list and its pointer writer */
+/**
+ * Writes the field name of a values-only fragment.
+ *
+ * @param ids - the id of its series list, followed by the id of its pointer writer
+ */
 export function putValuesField(
   target: Buffer,
   fragment: Pick<Fragment, "timestampMs" | "idHigh" | "idLow">,
@@ -57,7 +61,7 @@ export function putValuesField(
   target.set(ids, seriesListStart);
 }
 
-/** Which fragment a field names; undefined when it is none of ours. */
+/** Parses the field name of a whole or values-only fragment. Returns undefined for any other field. */
 export function readFragmentField(
   field: Uint8Array,
 ): Pick<Fragment, "timestampMs" | "idHigh" | "idLow"> | undefined {
@@ -65,22 +69,26 @@ export function readFragmentField(
   return { timestampMs: instantAt(field, 0), idHigh: wordAt(field, 8), idLow: wordAt(field, 12) };
 }
 
-/** The field that has the bytes of a series list. @param seriesListId - in Latin-1 */
+/**
+ * Returns the name of the field that stores a series list.
+ *
+ * @param seriesListId - in Latin-1
+ */
 export function seriesListField(seriesListId: string): Buffer {
   return Buffer.from(`s${seriesListId}`, "latin1");
 }
 
-/** Whether a field has the values of a fragment alone. */
+/** Whether a field holds a values-only fragment, whose names and labels are in a separate series list. */
 export function hasValuesAlone(field: Uint8Array): boolean {
   return field.length === valuesFieldBytes;
 }
 
-/** The series list of a fragment stored by its values alone, in Latin-1. */
+/** Returns the series list id from the field name of a values-only fragment, in Latin-1. */
 export function seriesListIdOf(field: Uint8Array): string {
   return idAt(field, seriesListStart);
 }
 
-/** Returns eight bytes as Latin-1. It is several times as fast as a Buffer for them. */
+/** Returns eight bytes as a Latin-1 string. For this length it is several times as fast as `Buffer.toString`. */
 export function idAt(bytes: Uint8Array, at: number): string {
   return String.fromCharCode(
     bytes[at]!,

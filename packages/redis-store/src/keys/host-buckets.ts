@@ -7,12 +7,12 @@ export function assertBucketMs(bucketMs: number): void {
 }
 
 /**
- * The buckets of one host: stretches of `bucketMs` that share a hash. They are shifted as the host's blocks are (R6), so
- * that each lies in one block.
+ * Computes the buckets of one host. A bucket is an interval of `bucketMs` whose fragments share a hash. Buckets have the same
+ * offset as the host's blocks (R6), so that each lies within one block.
  */
 export class HostBuckets {
   readonly bucketMs: number;
-  /** Where blocks, and with them buckets, begin against the clock. */
+  /** The offset of the host's blocks and buckets from the full hour. */
   readonly #offsetMs: number;
 
   constructor(hostId: string, bucketMs: number) {
@@ -20,18 +20,18 @@ export class HostBuckets {
     this.#offsetMs = blockStart(hostId, blockMs) % blockMs;
   }
 
-  /** The start of the bucket that holds an instant. */
+  /** Returns the start of the bucket that contains a timestamp. */
   startOf(timestampMs: number): number {
     return timestampMs - remainder(timestampMs - this.#offsetMs, this.bucketMs);
   }
 
-  /** The start of the block that holds an instant. */
+  /** Returns the start of the block that contains a timestamp. */
   blockOf(timestampMs: number): number {
     return timestampMs - remainder(timestampMs - this.#offsetMs, blockMs);
   }
 }
 
-/** Of floored division. Exact for times and lengths of up to an hour; quicker than `%`. */
+/** Returns the remainder of floored division. It is faster than `%`, and exact for timestamps with a modulus of up to an hour. */
 function remainder(value: number, modulus: number): number {
   return value - Math.floor(value / modulus) * modulus;
 }

@@ -1,24 +1,24 @@
 import { blockMs } from "@mon/store";
 import { dayMs, isHostId } from "./key-space.ts";
 
-/** What a key of a host is. */
+/** The parsed name of a key that belongs to a host. */
 export type HostKey =
-  /** Fragments, chunk headers or columns: keys for a stretch of time. */
+  /** A key for a time range: it holds fragments, chunk headers or columns. */
   | {
       readonly kind: "metrics" | "chunks" | "columns";
       readonly hostId: string;
       /** The start of the bucket or the day. */
       readonly startMs: number;
-      /** When its newest data ends, at the latest. */
+      /** An upper bound on the timestamps in the key. */
       readonly endMs: number;
     }
-  /** What lives as long as the host. */
+  /** A key that exists for as long as the host does. */
   | { readonly kind: "hosts" | "series" | "index" | "unpacked"; readonly hostId: string };
 
 const pattern =
   /^(?:(metrics|chunks|columns):\{([^{}]+)\}:(-?\d{1,16})|(hosts|series|unpacked|index:metrics):\{([^{}]+)\})$/;
 
-/** Reads the name of a key. @returns undefined when it is no host's, or another's than of this prefix */
+/** Parses the name of a key. Returns undefined if the key has another prefix or does not belong to a host. */
 export function hostKeyFrom(prefix: string, key: string): HostKey | undefined {
   if (!key.startsWith(`${prefix}:`)) return undefined;
   const match = pattern.exec(key.slice(prefix.length + 1));
@@ -28,7 +28,7 @@ export function hostKeyFrom(prefix: string, key: string): HostKey | undefined {
     return isHostId(host) ? { kind: named.split(":")[0] as "hosts", hostId: host } : undefined;
   if (!isHostId(timedHost)) return undefined;
   const startMs = Number(start);
-  // A bucket is an hour at most, whatever it was written with; a day's last block ends an hour after it.
+  // A bucket lasts at most an hour, whatever `bucketMs` was. The last block of a day ends up to an hour after the day.
   const lengthMs = timed === "metrics" ? blockMs : dayMs + blockMs;
   return { kind: timed as "metrics", hostId: timedHost, startMs, endMs: startMs + lengthMs };
 }

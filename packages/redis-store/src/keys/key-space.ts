@@ -1,23 +1,23 @@
-/** Parts that the registry of hosts has. A constant of the key space: brokers must agree. */
+/** The number of partitions of the host registry. It is part of the key format, so all brokers must use the same value. */
 export const registryPartitions = 16;
 
-/** Parts that the queue has. A constant of the key space: brokers must agree. */
+/** The number of partitions of the queue. It is part of the key format, so all brokers must use the same value. */
 export const queuePartitions = 16;
 
-/** The stretch of time whose chunks share a key. */
+/** The chunks and segments of one day share a key. */
 export const dayMs = 86_400_000;
 
-/** What a host's id may be; nothing that matches can leave its hash tag or collide with another host's keys. */
+/** Valid host ids. They contain no braces or colons, so an id cannot escape its hash tag or collide with another host's keys. */
 const hostIdPattern = /^[A-Za-z0-9][A-Za-z0-9._-]{0,127}$/;
 
-/** Whether keys can be made of an id. */
+/** Whether a string is a valid host id, and so safe to use in a key. */
 export function isHostId(text: string): boolean {
   return hostIdPattern.test(text);
 }
 
 /**
- * The names of all keys. The braces are literal: all keys of one host share the hash tag `{hostId}` and so a slot, all
- * of one partition of the registry `{p}`.
+ * Builds the names of all keys. The braces are literal hash tags: all keys of a host have the tag `{hostId}` and are therefore in
+ * one slot, and all keys of registry partition `p` have the tag `{p}`.
  */
 export class KeySpace {
   readonly prefix: string;
@@ -31,22 +31,22 @@ export class KeySpace {
     this.prefix = prefix;
   }
 
-  /** String: the mark of a primary, under a tag of one of its slots. */
+  /** String: the store mark of a primary. `tag` must hash to one of the primary's slots. */
   mark(tag: string): string {
     return `${this.prefix}:meta:{${tag}}`;
   }
 
-  /** Hash: when each process last wrote to a primary, under the same tags. */
+  /** Hash: the time of each process's last write to a primary. `tag` is as for {@link mark}. */
   written(tag: string): string {
     return `${this.prefix}:written:{${tag}}`;
   }
 
-  /** Set: times of which a primary has lost what was written, under the same tags. */
+  /** Set: the time ranges whose writes a primary has lost. `tag` is as for {@link mark}. */
   gaps(tag: string): string {
     return `${this.prefix}:gaps:{${tag}}`;
   }
 
-  /** String: written to find out whether a primary takes writes, under the same tags. */
+  /** String: written only to test whether a primary accepts writes. `tag` is as for {@link mark}. */
   probe(tag: string): string {
     return `${this.prefix}:probe:{${tag}}`;
   }
@@ -116,18 +116,18 @@ export class KeySpace {
     return `${this.prefix}:queue:{${partition}}:leases`;
   }
 
-  /** Hash: how many bytes one partition of the queue holds, what is taken among them. */
+  /** Hash: the size in bytes of one partition of the queue, including reports that consumers have taken. */
   queueState(partition: number): string {
     return `${this.prefix}:queue:{${partition}}:state`;
   }
 
-  /** Hash: how many changes one partition of the registry has had, and which count it is. */
+  /** Hash: the change counter of one registry partition, and an epoch that changes when the counter restarts. */
   registryLog(partition: number): string {
     return `${this.prefix}:hosts:log:{${partition}}`;
   }
 }
 
-/** The day on which a block begins, in UTC. */
+/** Returns the start of the UTC day on which a block begins. */
 export function dayStart(blockStartMs: number): number {
   return Math.floor(blockStartMs / dayMs) * dayMs;
 }

@@ -1,20 +1,20 @@
 import { instantAt, readFragmentField } from "./fragment-field.ts";
 
 /**
- * Names the newest fragment of a series list in an open block, among those of one writer. It is stored in the hash of the block's
- * first bucket, so that a report and its pointer are one command where buckets are an hour long.
+ * Points to the newest fragment that one writer has stored for a series list in an open block. The pointer is stored in the hash
+ * of the block's first bucket, so that with one-hour buckets a single command writes both a report and its pointer.
  */
 export interface LatestPointer {
   readonly timestampMs: number;
-  /** The fragment's, in its bucket. */
+  /** The field name of the fragment in its bucket's hash. */
   readonly field: Uint8Array;
   readonly bucketStartMs: number;
 }
 
-/** Bytes of a pointer after the fragment's field: the start of its bucket. */
+/** The size of the bucket start, which follows the fragment's field name in a stored pointer. */
 export const pointerStartBytes = 8;
 
-/** @returns undefined when it is none of ours */
+/** Parses a stored pointer. Returns undefined if the value is malformed. */
 export function readPointer(value: Uint8Array): LatestPointer | undefined {
   const fieldBytes = value.length - pointerStartBytes;
   const field = value.subarray(0, Math.max(fieldBytes, 0));
@@ -25,7 +25,7 @@ export function readPointer(value: Uint8Array): LatestPointer | undefined {
 
 const pointerLetter = Buffer.from("t");
 
-/** Returns the field of a pointer, from the field of the host's hash that leads to it: a letter, the series list, the name. */
+/** Returns a pointer's field name, given the field in the host's hash that refers to it (`o`, series list id, pointer name). */
 export function pointerFieldOf(hostField: Uint8Array): Buffer {
   return Buffer.concat([pointerLetter, hostField.subarray(9)]);
 }

@@ -14,9 +14,9 @@ export interface SegmentName {
   readonly hours: number;
   readonly firstMs: number;
   readonly lastMs: number;
-  /** The size of all its values. */
+  /** The total size of its series list and sections. */
   readonly bytes: number;
-  /** It has 2 to this power groups. */
+  /** The segment has 2 ** groupBits groups of series. */
   readonly groupBits: number;
   /** Whether more fragments of its block were expected when it was written. */
   readonly isPartial: boolean;
@@ -38,7 +38,7 @@ export function segmentField(name: SegmentName): Buffer {
   return field;
 }
 
-/** The most groups of a segment are 2 to this power. */
+/** The largest valid {@link SegmentName.groupBits}. */
 export const groupBitsMax = 16;
 
 /** Returns undefined if the field is not that of a segment. */
@@ -73,7 +73,7 @@ export function originOf(blockStartMs: number): number {
   return blockStartMs - Math.floor((blockStartMs - dayStart(blockStartMs)) / blockMs) * blockMs;
 }
 
-/** Returns the bits of those blocks that are on the day that begins at `originMs`. */
+/** Returns a bit mask with the hours of the given blocks. Blocks outside the day that begins at `originMs` are ignored. */
 export function hoursOf(originMs: number, blocks: Iterable<number>): number {
   let hours = 0;
   for (const blockStartMs of blocks) {

@@ -1,14 +1,14 @@
 import { decodeSamples, encodeSamples, Kind, type Series } from "@mon/store";
 import { hasInstance, murmur3 } from "@mon/store/driver";
 
-/** A series as the hash of a host's series has it. */
+/** One entry of a host's series hash. */
 export interface SeriesEntry {
   /** Its id: 64 bits of a hash of its name and labels, as eight characters of Latin-1. */
   readonly id: string;
   readonly kind: Kind;
   /** The kind as a byte, then the series as the canonical bytes of a sample whose value is 0 (R2). */
   readonly value: Buffer;
-  /** Whether it has that label: hosts may have more of these. */
+  /** Whether the series has an `instance` label. Such series count against a separate, higher limit. */
   readonly hasInstance: boolean;
 }
 
@@ -22,23 +22,27 @@ export function seriesEntry(series: Series): SeriesEntry {
   return { id: idText(nameless), kind, value, hasInstance: hasInstance(series) };
 }
 
-/** @throws {StoreError} STORE_FRAGMENT_INVALID when it is no entry of ours */
+/**
+ * Decodes a stored entry.
+ *
+ * @throws {StoreError} STORE_FRAGMENT_INVALID if the entry is malformed
+ */
 export function seriesOfEntry(value: Uint8Array): Series {
   const [sample] = decodeSamples(value.subarray(1));
   const { name, labels, kind } = sample!;
   return { name, labels, kind };
 }
 
-/** The name field of a label `instance`, as canonical bytes have it. */
+/** The bytes with which a label named `instance` begins in the canonical encoding. */
 const instanceField = Buffer.from("\x0a\x08instance\x12");
 
-/** Whether the series of a stored entry has a label `instance`; not for one that is damaged, or of a newer version. */
+/** Whether a stored entry's series has an `instance` label. Returns false if the entry is damaged or has a newer format. */
 export function entryHasInstance(value: Uint8Array): boolean {
   if (!Buffer.from(value.buffer, value.byteOffset, value.length).includes(instanceField)) return false;
   try {
     return hasInstance(seriesOfEntry(value));
   } catch {
-    // Readers report the entry; it must not keep the host from being written to.
+    // Readers report the damaged entry. It must not block writes to the host.
     return false;
   }
 }

@@ -4,31 +4,30 @@ import { CommandWriter } from "../wire/command-writer.ts";
 import { type Reply, ReplyError } from "../wire/reply.ts";
 import type { ReadServers } from "./replica-view.ts";
 
-/** A question to the server of one slot: commands that change nothing. */
+/** A request of read-only commands on keys of one slot. */
 export interface Question {
   readonly slot: number;
   /** Encodes the commands. */
   readonly encode: (commands: CommandWriter) => void;
 }
 
-/** How questions are asked. */
 export interface AskOptions {
   readonly from?: "primary" | "replica";
   readonly signal?: AbortSignal | undefined;
 }
 
-/** Commands of one batch, where questions of several hosts may share one. */
+/** Requests for several hosts share a batch until it has this many commands. */
 const batchCommandsMax = 512;
 
-/** What became of one question. */
+/** The replies to one request, or its error. */
 export type Answer =
   | { readonly replies: readonly Reply[]; readonly error?: undefined }
   | { readonly replies?: undefined; readonly error: StoreError };
 
 /**
- * Asks all questions in one round trip to each server.
+ * Sends all requests in one round trip to each server, and returns their replies.
  *
- * @throws {StoreError} what stood in the way of the first question that was not answered
+ * @throws {StoreError} the error of the first request that failed
  * @throws the signal's reason when it aborts
  */
 export async function ask(
@@ -45,9 +44,9 @@ export async function ask(
 }
 
 /**
- * As {@link ask}, with what became of each question: some servers may answer where others do not.
+ * Like {@link ask}, but returns a result for each request, because some servers may respond while others fail.
  *
- * @throws the signal's reason when it has aborted before
+ * @throws the signal's reason if it was aborted before the call
  */
 export async function askEach(
   servers: ReadServers,
@@ -90,28 +89,28 @@ export async function askEach(
   });
 }
 
-/** Turns an error reply into the failure of its question. */
+/** Returns a request's replies, or an error if any of them is an error reply. */
 export function answerOf(replies: readonly Reply[]): Answer {
   const refusal = replies.find((reply) => reply instanceof ReplyError);
   if (refusal === undefined) return { replies };
   return { error: new StoreError("STORE_UNAVAILABLE", `redis refused a read: ${refusal.message}`) };
 }
 
-/** A reply that is an array of bytes, as lists, hashes and sets of members come. */
+/** Checks that a reply is an array of bulk strings, as the replies for lists, hashes and sets are. */
 export function bytesOf(reply: Reply | undefined): readonly Uint8Array[] {
   if (!Array.isArray(reply) || !reply.every((item) => item instanceof Uint8Array))
     throw new StoreError("STORE_CORRUPT", "the reply is not an array of bulk strings");
   return reply;
 }
 
-/** A reply that is a bulk string, as Latin-1; undefined when there is none. */
+/** Decodes a bulk string as Latin-1. Returns undefined for any other reply. */
 export function textOf(reply: Reply | undefined): string | undefined {
   return reply instanceof Uint8Array
     ? Buffer.from(reply.buffer, reply.byteOffset, reply.length).toString("latin1")
     : undefined;
 }
 
-/** A reply that is an integer. */
+/** Checks that a reply is an integer. */
 export function numberOf(reply: Reply | undefined): number {
   if (typeof reply === "number") return reply;
   throw new StoreError("STORE_CORRUPT", `expected an integer, got ${String(reply)}`);

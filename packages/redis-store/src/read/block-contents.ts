@@ -22,11 +22,11 @@ import { MatchingSeries } from "./wanted-series.ts";
 /** Fragments fetched in one round trip. */
 const fragmentsPerPage = 1_024;
 
-/** What a block consists of. */
+/** The locations of a block's fragments, chunks and segments. */
 export interface BlockListing extends PackedList {
   /** The starts of the buckets that the index has. */
   readonly buckets: readonly number[];
-  /** Sorted by timestamp and id. One fragment may be there both whole and by its values. */
+  /** The fragments, sorted by timestamp and id. The same fragment may be stored both whole and as values only. */
   readonly places: readonly FragmentPlace[];
 }
 
@@ -34,9 +34,9 @@ export interface BlockListing extends PackedList {
 export interface BlockContents extends Pick<BlockListing, "buckets" | "places"> {
   /** Sorted by timestamp and id. */
   readonly fragments: readonly Fragment[];
-  /** Those that can be read. */
+  /** The chunks that are not damaged. */
   readonly chunks: readonly FoundChunk[];
-  /** What segments have of the block. A series may have several columns. */
+  /** The block's samples from segments. A series may have several columns. */
   readonly segmentColumns: readonly SeriesColumn[];
   /** Describes the chunks and segments that are damaged, or of a newer version. */
   readonly damage: readonly string[];
@@ -106,7 +106,7 @@ async function fetchFragments(
   return { fragments, places };
 }
 
-/** Columns of one series each, folded into one for each series (R4), by series key. */
+/** Merges the columns of each series into one (R4), and sorts the result by series key. */
 export function foldColumns(columns: Iterable<SeriesColumn>): SeriesColumn[] {
   const parts = new Map<string, SeriesColumn[]>();
   for (const column of columns) {
@@ -120,7 +120,11 @@ export function foldColumns(columns: Iterable<SeriesColumn>): SeriesColumn[] {
     .map(([, same]) => (same.length === 1 ? same[0]! : mergeColumns(same).column));
 }
 
-/** Returns the columns that can be read of a block's segments and chunks. @param missing - gets the others */
+/**
+ * Yields the readable columns of a block's segments and chunks.
+ *
+ * @param missing - collects a description of each damaged column
+ */
 export function* packedColumnsOf(
   { segmentColumns, chunks }: BlockContents,
   missing: string[],

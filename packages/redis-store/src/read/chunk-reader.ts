@@ -6,7 +6,7 @@ import type { LruCache } from "./lru-cache.ts";
 import { areStored, type ChunkPlace } from "./packed-list.ts";
 import type { CachedChunk } from "./read-caches.ts";
 
-/** A chunk, and those of its columns outside the header that were asked for. */
+/** A chunk with its location. Of the columns that are stored outside its header, only the requested ones are loaded. */
 export interface FoundChunk extends CachedChunk {
   readonly place: ChunkPlace;
 }
@@ -114,7 +114,11 @@ function cacheKeyOf({ hostId }: HostLink, { field }: ChunkPlace): string {
   return `${hostId} ${textOf(field)}`;
 }
 
-/** A chunk of what was read of it. A column that is not there reads as a damaged one. @throws {StoreError} as `Chunk.of` */
+/**
+ * Builds a chunk from its header and the fetched columns. Reading any other column fails as if it were damaged.
+ *
+ * @throws {StoreError} the same errors as `Chunk.of`
+ */
 export function chunkFrom(header: Uint8Array, columns: ReadonlyMap<number, Uint8Array>): Chunk {
   return Chunk.of(header, (index) => columns.get(index) ?? nothing);
 }

@@ -1,11 +1,11 @@
 import type { SeriesColumn, TimeRange } from "@mon/store";
 
-/** Columns of a stretch of time. */
+/** The columns of a time range. */
 export interface CutColumns extends TimeRange {
   readonly columns: readonly SeriesColumn[];
 }
 
-/** Cuts columns between instants, so that no part has more samples than it may, but for those of one instant. */
+/** Splits columns by time into parts of at most `samplesMax` samples. The samples of one timestamp are never split. */
 export function* cutColumns(
   columns: readonly SeriesColumn[],
   { startMs, endMs }: TimeRange,
@@ -28,7 +28,7 @@ export function* cutColumns(
   if (left.length > 0) yield { startMs: beginMs, endMs, columns: left };
 }
 
-/** The index of the first of rising numbers that is not below another. */
+/** Returns the index of the first element of an ascending array that is at least `least`. */
 export function firstFrom(rising: ArrayLike<number>, least: number): number {
   let low = 0;
   let high = rising.length;
@@ -44,7 +44,7 @@ function samplesOf(columns: readonly SeriesColumn[]): number {
   return columns.reduce((sum, { timestampsMs }) => sum + timestampsMs.length, 0);
 }
 
-/** The last instant up to which there are at most so many samples; the first instant when it alone has more. */
+/** Returns the latest timestamp up to which there are at most `samplesMax` samples, or the first timestamp if that has more. */
 function lastInstantWithin(columns: readonly SeriesColumn[], samplesMax: number): number {
   let low = Number.POSITIVE_INFINITY;
   let high = Number.NEGATIVE_INFINITY;

@@ -3,13 +3,13 @@ import { hasValuesAlone, readFragmentField, seriesListIdOf } from "../keys/fragm
 import { bytesOf, integerOf } from "./ask.ts";
 import type { HostLink } from "./host-link.ts";
 
-/** Where a fragment is, and when. */
+/** The location, timestamp and id of a stored fragment. */
 export interface FragmentPlace extends Pick<Fragment, "timestampMs" | "idHigh" | "idLow"> {
   readonly bucketStartMs: number;
   readonly field: Uint8Array;
 }
 
-/** Returns the starts of the buckets that the index has from one start to another, both included, ascending. */
+/** Returns the starts of the indexed buckets from `fromMs` to `toMs`, both included, in ascending order. */
 export async function listBuckets(link: HostLink, fromMs: number, toMs: number): Promise<number[]> {
   const [reply] = await link.each([link.keys.index(link.hostId)], (commands, key) =>
     commands.begin(4).text("ZRANGEBYSCORE").text(key).integer(fromMs).integer(toMs),
@@ -20,7 +20,7 @@ export async function listBuckets(link: HostLink, fromMs: number, toMs: number):
 /**
  * Returns the fragments that some buckets have in a range, sorted by timestamp and id.
  *
- * @param isUnwanted - whether the fragments of a series list may be left out; asked once for each list
+ * @param isUnwanted - whether the fragments of a series list can be skipped; called once for each list
  */
 export async function listFragments(
   link: HostLink,

@@ -10,7 +10,7 @@ export class HostLink {
   readonly hostId: string;
   readonly keys: KeySpace;
   readonly slot: number;
-  /** To be awaited before a fetch whose size depends on all series of the host, and not only on the wanted ones. */
+  /** Await this before a fetch whose size depends on all series of the host. It limits how many such fetches run at once. */
   readonly mayFetchAll: () => Promise<void>;
   readonly #deps: Pick<BucketDeps, "servers">;
   readonly #signal: AbortSignal | undefined;

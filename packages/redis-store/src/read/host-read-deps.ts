@@ -1,8 +1,7 @@
 import type { ReadCaches } from "./read-caches.ts";
 import type { BucketDeps } from "./stored-fragments.ts";
 
-/** What reading a host needs. */
 export interface HostReadDeps extends BucketDeps {
-  /** Without it, everything is fetched. */
+  /** Without caches, every read fetches everything that it needs from Redis. */
   readonly caches?: ReadCaches;
 }

@@ -15,7 +15,7 @@ import { type Stretch, stretchesOf, windowsOf } from "./stretches.ts";
 import { fetchUnpacked } from "./unpacked-reader.ts";
 import { MatchingSeries, type WantedSeries } from "./wanted-series.ts";
 
-/** The times that a `Date` can hold, in milliseconds to either side of the epoch. */
+/** The largest absolute timestamp that a `Date` can hold, in milliseconds. */
 const timeMsMax = 8.64e15;
 
 /** Reads the series of one host that `request.wants` accepts, in slices of limited size. */
@@ -45,9 +45,9 @@ export async function* readHost(deps: HostReadDeps, request: ReadRequest): Async
 }
 
 /**
- * Reads some series of one host: the index, then fragments, then segments and chunks (R15). A fragment that is gone when it is
- * fetched has been packed, and the segment that has it is listed afterwards. A segment or chunk that is gone has been merged with
- * others, and its stretch is read again.
+ * Reads the wanted series of one host in the order in which packing moves data: the index, then fragments, then segments and
+ * chunks (R15). If a listed fragment is gone when it is fetched, it has been packed, and its segment is listed afterwards. If a
+ * segment or chunk is gone, it has been merged with others, and that part of the range is read again.
  */
 export async function* readStretches(
   deps: HostReadDeps,

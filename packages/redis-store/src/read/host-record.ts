@@ -3,11 +3,11 @@ import { instantAt, wordAt } from "../keys/fragment-field.ts";
 import type { KnownSeriesLists } from "../series-lists/known-series-lists.ts";
 import { textOf } from "./ask.ts";
 
-/** The newest fragment of a host with one series list. There may be several for a list; the newest of them counts. */
+/** A host's newest fragment for one series list. If several are stored for a list, the newest of them applies. */
 export interface LatestFragment {
   /** Its field in the host's hash: a letter, the hash of its series list, and a suffix that makes it unique. */
   readonly field: Uint8Array;
-  /** Whether an open block has it, and the host's hash only a pointer to it. */
+  /** Whether the fragment is in an open block, and the host's hash holds only a reference to its pointer. */
   readonly isPointer: boolean;
   readonly timestampMs: number;
   readonly bytes: Uint8Array;
@@ -18,7 +18,7 @@ export function seriesListOf({ field }: Pick<LatestFragment, "field">): string {
   return bufferOf(field).toString("latin1", 1, 9);
 }
 
-/** The samples of a fragment; undefined when it is damaged, which reads of its time report. */
+/** Decodes a fragment. Returns undefined if it is damaged; range reads that cover it report the damage. */
 export function samplesOf({ bytes }: Pick<LatestFragment, "bytes">): Sample[] | undefined {
   try {
     return decodeSamples(bytes);
@@ -28,7 +28,7 @@ export function samplesOf({ bytes }: Pick<LatestFragment, "bytes">): Sample[] | 
   }
 }
 
-/** Where the latest pointer of a series list is: in the first bucket of an open block. */
+/** The location of a series list's latest pointer, which is in the first bucket of an open block. */
 export interface PointerPlace {
   readonly field: Uint8Array;
   readonly blockStartMs: number;
@@ -36,7 +36,7 @@ export interface PointerPlace {
 
 /** The hash of a host, decoded. */
 export interface HostRecord {
-  /** Empty when the host is not there. */
+  /** The host's version; empty if the host does not exist. */
   readonly version: string;
   readonly latestFragments: readonly LatestFragment[];
   readonly pointers: readonly PointerPlace[];
@@ -48,7 +48,11 @@ const n = 0x6e;
 const o = 0x6f;
 const m = 0x6d;
 
-/** Reads the hash of a host, without following its pointers. @param entries - fields and values in turn */
+/**
+ * Decodes the hash of a host, without following its pointers.
+ *
+ * @param entries - alternating fields and values
+ */
 export function readHostRecord(entries: readonly Uint8Array[], seriesLists: KnownSeriesLists): HostRecord {
   let version = "";
   const metadata: [name: string, value: string][] = [];
@@ -77,7 +81,10 @@ export function readHostRecord(entries: readonly Uint8Array[], seriesLists: Know
   return { version, latestFragments, pointers, metadata: Object.fromEntries(metadata) };
 }
 
-/** The bytes of a fragment after its instant: canonical ones; or 0, the length of its values, the values, its series list. */
+/**
+ * Returns the canonical bytes of the fragment in an `n` field. After the timestamp, the value has either these bytes, or a zero
+ * byte followed by the size of the values, the values and the series list.
+ */
 function fragmentIn(
   value: Uint8Array,
   field: Uint8Array,
@@ -92,8 +99,8 @@ function fragmentIn(
 }
 
 /**
- * When a host was last seen; undefined when there is metadata only. Of a block that expired before its pointers were resolved,
- * only its start is known.
+ * Returns the timestamp of a host's newest report, or undefined if the host has only metadata. If a block expired before its
+ * pointers were resolved, the block's start is used.
  */
 export function lastSeenOf({ latestFragments, pointers }: HostRecord): number | undefined {
   let lastMs: number | undefined;

@@ -21,16 +21,16 @@ import { addPages, chooseSlots, fetchExcerpts } from "./segment-reader.ts";
 import { type FragmentRun, fetchSeriesLists, fetchUnpacked, runsOf } from "./unpacked-reader.ts";
 import { SelectedSeries, type Slot } from "./wanted-series.ts";
 
-/** A fragment that is stored by its values alone has a double for each sample. */
+/** A values-only fragment stores one double for each sample. */
 const valueBytes = 8;
-/** How often a host is counted again because its segments were replaced meanwhile. */
+/** The maximum number of attempts to count a host whose segments are being replaced. */
 const attemptsMax = 3;
 
 /**
  * Counts the usage of one host from the names of its fragments and segments, and from their series lists. The size of a segment is divided
  * evenly among its series. For the recent samples it also reads the headers of the newest pages.
  *
- * @param today - those of the host's series that have samples today; the catalogue knows that better than a segment of a whole day
+ * @param today - the host's series that have samples today; the catalogue knows this more precisely than a day-long segment
  * @throws {StoreError} STORE_UNAVAILABLE
  */
 export async function readHostUsage(
@@ -92,7 +92,7 @@ class HostCounter {
     const wanted = this.#wanted;
     const { seriesListId, places } = run;
     if (seriesListId === undefined) {
-      // Only its content tells the series of a whole fragment.
+      // A whole fragment names no series list, so it has to be fetched and decoded to find its series.
       for (const { rows } of await fetchUnpacked(this.#link, places, wanted, this.missing)) {
         for (const { timestampMs, bytes } of rows) {
           const samples = decodeSamples(bytes);
@@ -153,7 +153,7 @@ class HostCounter {
     const { startMs, endMs } = this.#periods.yesterday;
     const chosen = await chooseSlots(this.#link, segments, this.#wanted, this.missing);
     if (chosen === undefined) return false;
-    // A segment that reaches far into today would hide series that began today. It counts only when there is no other.
+    // A segment that extends far into today would make today's new series look old, so it is used only if there is no other.
     const touching = segments.filter(({ firstMs, lastMs }) => firstMs <= endMs && lastMs >= startMs);
     const ended = touching.filter(({ lastMs }) => lastMs <= endMs + blockMs);
     const ofYesterday = ended.length > 0 ? ended : touching;

@@ -3,7 +3,7 @@ import type { HostsRequest } from "@mon/store";
 import { selectSeriesInTurns } from "@mon/store/driver";
 import type { Mirror } from "./mirror.ts";
 
-/** Returns the hosts in memory that have no series that matches, at least up to the end of the requested page. */
+/** Returns the in-memory hosts that have no matching series. It stops searching once the requested page is full. */
 export async function hostsWithoutMatch(
   { catalogue, stored }: Mirror,
   { matchers, prefix = "", after = "", limit }: HostsRequest,

@@ -5,18 +5,18 @@ import { ask, bytesOf } from "./ask.ts";
 import { type HostRecord, type LatestFragment, type PointerPlace, readHostRecord } from "./host-record.ts";
 import { type BucketDeps, fragmentsAt, valuesAt } from "./stored-fragments.ts";
 
-/** A host and what its hash says. */
+/** A host and its decoded hash. */
 export interface ReadHost {
   readonly hostId: string;
   readonly record: HostRecord;
 }
 
-/** How often a host's hash is read again because its pointers were resolved meanwhile. */
+/** The maximum number of attempts to read a host whose pointers keep changing. */
 const attemptsMax = 8;
 
 /**
- * Adds the fragments that latest pointers lead to, in two round trips for all hosts. When the pointers of a block are resolved
- * meanwhile, the host's hash is read again; version and metadata stay those of the first read.
+ * Adds the fragments that latest pointers refer to, in two round trips for all hosts. If a block's pointers are resolved
+ * meanwhile, it reads the host's hash again, but keeps the version and metadata of the first read.
  *
  * @throws {StoreError} STORE_UNAVAILABLE
  */
@@ -42,7 +42,7 @@ export async function withPointers(deps: BucketDeps, hosts: readonly ReadHost[])
       deps,
       gone.map(({ hostId }) => hostId),
     );
-    // A hash that still leads to what is not there will go on doing so: the bucket has expired.
+    // If the hash still has the same dangling pointers, their bucket has expired, and another attempt would not help.
     open = gone.flatMap((host, i) =>
       areSame(host.record.pointers, now[i]!.pointers) ? [] : [{ ...host, record: now[i]! }],
     );
@@ -65,7 +65,7 @@ export async function readHashes(
   return replies.map(([reply]) => readHostRecord(bytesOf(reply), seriesLists));
 }
 
-/** The fragments that pointers lead to, without those that are gone. */
+/** Fetches the fragments that the hosts' pointers refer to, and omits those that are gone. */
 async function latestFragmentsAt(deps: BucketDeps, hosts: readonly ReadHost[]): Promise<LatestFragment[][]> {
   const latestFragments: LatestFragment[][] = hosts.map(() => []);
   let places = hosts.flatMap(({ hostId, record }, host) =>

@@ -1,8 +1,8 @@
-/** How a cache is used. */
+/** Statistics of a cache. */
 export interface CacheUse {
   readonly lookups: number;
   readonly hits: number;
-  /** Estimated. */
+  /** The estimated size of all entries. */
   readonly bytes: number;
 }
 

@@ -18,21 +18,20 @@ import {
   updateLatest,
 } from "./stored-hosts.ts";
 
-/** Hosts asked about in one round trip. */
+/** The number of hosts that are read in one round trip. */
 const hostsPerPage = 512;
-/** How often a partition of the registry that changes while it is read is read again. */
+/** The maximum number of attempts to read a registry partition that changes during the read. */
 const attemptsMax = 4;
-/** The series of silent hosts that queries may bring back into memory. A host counts as at least so many. */
+/** The limit on the series of evicted hosts that queries may load back into memory. A host counts as at least `perHostMin`. */
 const recalledSeries = { max: 131_072, perHostMin: 64 } as const;
 
-/** What a mirror is updated from. */
 export interface MirrorDeps {
   readonly servers: Servers;
   readonly keys: KeySpace;
   readonly seriesLists: KnownSeriesLists;
   /** Hosts that this process has written to, with their partitions of the registry. */
   readonly written: () => Iterable<{ readonly hostId: string; readonly partition: number }>;
-  /** Says in the registry that hosts have changed. */
+  /** Marks hosts as changed in the registry. */
   readonly register: (hostIds: readonly string[]) => Promise<void>;
   readonly now: () => number;
 }
@@ -41,40 +40,40 @@ export interface MirrorDeps {
 export interface MirrorOptions extends CatalogueOptions {
   /** After how long without a report a host leaves memory, in milliseconds. */
   readonly hostIdleMs: number;
-  /** What hosts may take in memory, in bytes, roughly. */
+  /** The approximate memory limit for all hosts, in bytes. */
   readonly hostBytesMax: number;
 }
 
-/** What is known of a partition of the registry. */
+/** The mirror's copy of one registry partition. */
 interface Partition {
   readonly number: number;
   readonly slot: number;
-  /** Which count of changes it is; null before it was first read. */
+  /** The epoch of the partition's change counter; null before the first read. */
   epoch: string | undefined | null;
-  /** The links that there were when it was read last, and what names the history of the data behind them. */
+  /** The link incarnations at the last read, and the server's replication id, which is read again when they change. */
   links: string;
   history: string | undefined;
-  /** The last change that was read; 0 to read all of them. */
+  /** The highest change number that has been read; 0 to read the whole partition. */
   change: number;
-  /** The last change of each host. */
+  /** The latest change number of each host; -1 forces a reload. */
   hosts: Map<string, number>;
 }
 
 /**
- * A copy of the hosts and series in Redis, for queries over many hosts. It is updated before each answer: the registry lists the
- * hosts that have changed since, and only those are read again (R20). Of silent hosts it keeps an outline, and reads the rest
- * for each answer that needs it.
+ * An in-memory copy of the hosts and series in Redis, for queries over many hosts. It is refreshed before each query: the
+ * registry lists the hosts that have changed since the last refresh, and only those are read again (R20). For idle hosts it keeps
+ * only a summary, and each query that needs more reads it from Redis.
  */
 export class Mirror {
   readonly catalogue: Catalogue;
-  /** What Redis has of the hosts that the catalogue has evicted. */
+  /** Reads the hosts that the catalogue has evicted from Redis. */
   readonly stored: StoredHosts;
   readonly #deps: MirrorDeps;
   readonly #options: MirrorOptions;
-  /** Of hosts in memory. */
+  /** The version of each host in memory. */
   readonly #versions = new Map<string, string>();
   readonly #partitions: readonly Partition[];
-  /** Silent hosts that a query has brought back into memory, where they stay for `hostIdleMs`. */
+  /** Idle hosts that a query has loaded back into memory, where they stay for `hostIdleMs`. */
   readonly #recalled = new Map<string, { readonly atMs: number; readonly series: number }>();
   #recalledSeries = 0;
   readonly #probe: NewestProbe;
@@ -98,7 +97,7 @@ export class Mirror {
     }));
   }
 
-  /** Hosts in the registry, with the last change of each; some of them may have data and no series any more. */
+  /** Yields the hosts in the registry with their change numbers. Some may still have data but no series. */
   *registered(): Generator<{ readonly hostId: string; readonly change: number }> {
     for (const { hosts } of this.#partitions) for (const [hostId, change] of hosts) yield { hostId, change };
   }
@@ -109,7 +108,7 @@ export class Mirror {
   }
 
   /**
-   * Takes over what has changed until now. Those who ask while one is under way share the next.
+   * Loads all changes made before this call. Callers that arrive during a refresh share the next one.
    *
    * @throws {StoreError} STORE_UNAVAILABLE
    */
@@ -140,10 +139,10 @@ export class Mirror {
     }
   }
 
-  /** @returns those that must be read again, from their beginning */
+  /** Reads the changes of partitions, and returns the partitions that must be read again in full. */
   async #refreshPartitions(partitions: readonly Partition[]): Promise<Partition[]> {
     const { servers } = this.#deps;
-    // All of them: questions to one server may share a link, and an idle link may not notice for a while that the server is gone.
+    // Watch the links of all partitions: requests may share one link, and an idle link may notice a lost server only later.
     const links = partitions.map(({ slot }) => servers.incarnation(slot, "read")).join();
     const replies = await ask(
       servers,
@@ -170,7 +169,7 @@ export class Mirror {
     );
     const again: Partition[] = [];
     const changed: string[] = [];
-    /** Partitions that were read from their beginning, with the hosts that they had before. */
+    /** The partitions that were read in full, with the hosts that they had before. */
     const whole = new Map<Partition, Iterable<string>>();
     for (const [i, partition] of partitions.entries()) {
       const [epochReply, changesReply, sizeReply, infoReply] = replies[i]!;
@@ -178,8 +177,8 @@ export class Mirror {
       const history =
         infoReply === undefined ? partition.history : infoFrom(textOf(infoReply)!).get("master_replid");
       if (partition.epoch !== null && (epoch !== partition.epoch || history !== partition.history)) {
-        // Another count of changes has begun, or a server that restarted or was promoted continues from an earlier one: the
-        // numbers read before are void.
+        // The change counter was reset, or a restarted or promoted server continues from an earlier value. The change numbers
+        // read so far are invalid.
         partition.change = 0;
         for (const hostId of partition.hosts.keys()) partition.hosts.set(hostId, -1);
         again.push(partition);
@@ -190,7 +189,7 @@ export class Mirror {
           whole.set(partition, partition.hosts.keys());
           partition.hosts = hosts;
         } else for (const [hostId, change] of hosts) partition.hosts.set(hostId, change);
-        // Fewer than there were: which ones is seen when all are read.
+        // Some hosts were removed from the partition. Only a full read shows which ones.
         if (!isWhole && partition.hosts.size !== numberOf(sizeReply)) {
           partition.change = 0;
           again.push(partition);
@@ -203,7 +202,7 @@ export class Mirror {
     const missing = this.#missingFrom(whole);
     try {
       await this.load([...changed, ...missing.keys()]);
-      // The registry has lost those that are still there; the others are gone.
+      // Hosts that still exist were lost from the registry, so register them again. The others have been removed.
       const { catalogue } = this;
       const isThere = (id: string): boolean => catalogue.host(id) !== undefined || catalogue.evicted.has(id);
       const lost = [...missing.keys()].filter(isThere);
@@ -220,7 +219,7 @@ export class Mirror {
     return again;
   }
 
-  /** Hosts that are known and that partitions of the registry do not have. */
+  /** Returns the known hosts that are absent from the partitions that were read in full. */
   #missingFrom(whole: ReadonlyMap<Partition, Iterable<string>>): Map<string, Partition> {
     const missing = new Map<string, Partition>();
     const look = (partition: Partition, hostId: string): void => {
@@ -236,7 +235,7 @@ export class Mirror {
     return missing;
   }
 
-  /** Hosts and their changes as a reply lists them. Those with a change that is news are added to `changed`. */
+  /** Parses hosts and their change numbers from a reply, and appends the hosts whose number is new to `changed`. */
   #changesOf(reply: readonly Uint8Array[], partition: Partition, changed: string[]): Map<string, number> {
     const hosts = new Map<string, number>();
     for (let at = 0; at < reply.length; at += 2) {
@@ -249,7 +248,7 @@ export class Mirror {
     return hosts;
   }
 
-  /** Reads hosts again that are not known in the versions given. */
+  /** Reads hosts from Redis into the catalogue, then evicts idle hosts and enforces the memory limit. */
   async load(hostIds: readonly string[]): Promise<void> {
     for (let begin = 0; begin < hostIds.length; begin += hostsPerPage) {
       const page = hostIds.slice(begin, begin + hostsPerPage);
@@ -294,7 +293,7 @@ export class Mirror {
     return host !== undefined && !this.#recalled.has(hostId) && this.#isLongAgo(host.lastSeenMs);
   }
 
-  /** Whether an instant is far from now: a host's clock may be ahead, too. */
+  /** Whether a timestamp is at least `hostIdleMs` from now, in either direction, because a host's clock may be ahead. */
   #isLongAgo(instantMs: number): boolean {
     return Math.abs(this.#deps.now() - instantMs) >= this.#options.hostIdleMs;
   }
@@ -303,7 +302,7 @@ export class Mirror {
     return this.catalogue.memoryBytes > this.#options.hostBytesMax;
   }
 
-  /** Lets a quarter of the hosts leave memory, those first that are known to have reported longest ago. */
+  /** Evicts the quarter of the hosts that reported least recently. */
   #makeRoom(): void {
     const { catalogue } = this;
     const seenMs = (hostId: string): number => catalogue.host(hostId)!.lastSeenMs;
@@ -317,7 +316,11 @@ export class Mirror {
     for (const hostId of hostIds) this.#versions.delete(hostId);
   }
 
-  /** Lets hosts leave memory that have been silent for long. @throws {StoreError} STORE_UNAVAILABLE */
+  /**
+   * Evicts hosts that have been idle for `hostIdleMs`.
+   *
+   * @throws {StoreError} STORE_UNAVAILABLE
+   */
   async evictIdle(): Promise<void> {
     for (const [hostId, { atMs, series }] of this.#recalled) {
       if (!this.#isLongAgo(atMs)) continue;
@@ -334,8 +337,8 @@ export class Mirror {
   }
 
   /**
-   * Reads the newest values of hosts in memory, and more of those whose series have changed; of the others, when they were last
-   * seen. Those that report again come back into memory.
+   * Updates the newest values of hosts in memory, and reloads those whose series have changed. For evicted hosts it updates only
+   * the last-seen time, and reloads those that are reporting again.
    *
    * @param isProbed - whether later queries may skip these hosts until their newest fragments change
    */
@@ -359,7 +362,7 @@ export class Mirror {
     if (stale.length > 0) await this.load(stale);
   }
 
-  /** The newest instants of hosts; undefined for one that has no data. */
+  /** Returns the newest timestamp of each host, or undefined for a host without data. */
   async lastSeenOf(hostIds: readonly string[]): Promise<(number | undefined)[]> {
     return (await this.#records(hostIds)).map(lastSeenOf);
   }
@@ -372,7 +375,7 @@ export class Mirror {
     );
   }
 
-  /** Brings last-seen times and newest values up to date where a range in a selector may depend on them. */
+  /** Refreshes the mirror. If the selector has a range, it also updates the last-seen times and newest values that affect it. */
   async refreshFor({ hostIds, range }: SeriesSelector): Promise<void> {
     await this.refresh();
     if (range === undefined) return;
@@ -392,8 +395,8 @@ export class Mirror {
   }
 
   /**
-   * Prepares a selection of samples, and returns the selector for its series. That one has no range: to look for a series that has
-   * ended costs less than to read the newest values of its host.
+   * Refreshes the mirror for a selection of samples, and returns the selector for its series. That selector has no range, because
+   * searching for the samples of an ended series is cheaper than reading the newest values of its host.
    */
   async refreshForSamples({ hostIds, matchers, range, signal }: SampleSelector): Promise<SeriesSelector> {
     await this.refresh();
@@ -405,7 +408,8 @@ export class Mirror {
       ...(signal && { signal }),
     };
     if (evicted.size === 0) return selector;
-    // A host that is in memory now may be evicted meanwhile, and when it was last seen is not up to date.
+    // Decide now which hosts are evicted. A host that is evicted later has a stale last-seen time, and must not be filtered by
+    // it.
     const all = hostIds ?? [...catalogue.hostIds(), ...evicted.ids()];
     const wereEvicted = all.map((hostId) => evicted.has(hostId));
     await this.#refreshEvicted(hostIds, range);

@@ -7,7 +7,7 @@ import { ask, bytesOf, textOf } from "./ask.ts";
 import type { HostRecord, PointerPlace } from "./host-record.ts";
 import type { BucketDeps } from "./stored-fragments.ts";
 
-/** Returns each field of a host's hash that has or leads to a newest fragment, and the first eight bytes of its value. KEYS: host. */
+/** Returns the `n` and `o` fields of a host's hash. Each `n` field is followed by its fragment's timestamp. KEYS: host. */
 export const newestScript: Script = new Script(`
 local found = {}
 for _, field in ipairs(redis.call('HKEYS', KEYS[1])) do
@@ -20,7 +20,7 @@ return found
 
 /** The newest fragments of a host when they were last read. */
 interface Snapshot {
-  /** By field of the host's hash; negative infinity for a pointer that led to nothing. */
+  /** The timestamp for each field of the host's hash; negative infinity for a dangling pointer. */
   readonly timestampsMs: ReadonlyMap<string | undefined, number>;
   readonly pointers: readonly PointerPlace[];
 }
@@ -44,7 +44,7 @@ export class NewestProbe {
     this.#snapshots.delete(host);
   }
 
-  /** Returns the hosts of which a series list that had ended before `startMs` may have continued. */
+  /** Returns the hosts that may have resumed a series list that had ended before `startMs`. */
   async changed(hosts: readonly HostState[], startMs: number): Promise<string[]> {
     const { servers, keys } = this.#deps;
     const known = hosts.flatMap((host) => {

@@ -50,7 +50,8 @@ export async function listPacked(link: HostLink, blocks: readonly number[]): Pro
 }
 
 /**
- * Whether chunks or segments still exist. They are deleted together with their values, so a value that one of them lacks is lost.
+ * Whether chunks or segments still exist. They are deleted atomically with their values, so a value that is missing from one that
+ * still exists has been lost.
  *
  * @throws {StoreError} STORE_UNAVAILABLE
  */

@@ -4,10 +4,10 @@ import { foldColumns, packedColumnsOf, readBlock } from "./block-contents.ts";
 import type { HostReadDeps } from "./host-read-deps.ts";
 
 /**
- * Fragments that hold all of a partition, by instant: those that are there as they were written, and for what is packed
- * a new one for each instant. A block of a host is held in memory meanwhile.
+ * Yields all samples of a partition as fragments, ordered by timestamp. Unpacked fragments are yielded as they were written, and
+ * packed samples as one new fragment for each timestamp. The whole block is held in memory meanwhile.
  *
- * @throws {StoreError} STORE_UNAVAILABLE; STORE_CORRUPT after all that can be read, when some cannot
+ * @throws {StoreError} STORE_UNAVAILABLE; STORE_CORRUPT if some data is damaged, after everything readable has been yielded
  */
 export async function* exportPartition(deps: HostReadDeps, partition: Partition): AsyncGenerator<Fragment> {
   const contents = await readBlock(deps, partition);

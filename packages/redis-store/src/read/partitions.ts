@@ -4,7 +4,7 @@ import { slotOf } from "../servers/slot.ts";
 import { ask, bytesOf, integerOf } from "./ask.ts";
 import type { BucketDeps } from "./stored-fragments.ts";
 
-/** Hosts asked about in one round trip. */
+/** The number of hosts that are read in one round trip. */
 const hostsPerPage = 512;
 
 /** Lists the blocks of hosts that have data in any form. @throws {StoreError} STORE_UNAVAILABLE */

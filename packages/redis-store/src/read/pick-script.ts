@@ -1,11 +1,11 @@
 import { Script } from "../servers/script.ts";
 
 /**
- * Returns some of the values of fragments that are stored by their values alone. It writes nothing.
+ * Extracts the wanted values from values-only fragments on the server, so that the others are not sent. It writes nothing.
  *
- * KEYS: the bucket. ARGV: the number of series in the list, the ascending places of the wanted series as `u32`, then the fields.
- * For each field it returns the values as those of a list that has only the wanted series, nil if the field is gone, or an empty
- * string if it is damaged.
+ * KEYS: the bucket. ARGV: the number of series in the list, the ascending indexes of the wanted series as `u32`, then the fields.
+ * For each field it returns a values-only encoding of just the wanted series, nil if the field is gone, or an empty string if it
+ * is damaged.
  */
 export const pickScript: Script = new Script(`
 local bit_bytes, places = math.ceil(tonumber(ARGV[1]) / 8), {}

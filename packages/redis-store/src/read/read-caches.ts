@@ -6,17 +6,17 @@ import type { NamedSeries, SeriesListIndex } from "./series-list-index.ts";
 export interface CachedChunk {
   readonly chunk: Chunk;
   readonly header: Uint8Array;
-  /** By number; grows. */
+  /** The columns by number. Later reads add to this map. */
   readonly columns: Map<number, Uint8Array>;
 }
 
-/** What reads keep for later ones. Each entry is named by its content, so none can become outdated (R20). */
+/** The caches of the read path. Each key identifies immutable content, so entries never need to be invalidated (R20). */
 export class ReadCaches {
-  /** By host and field. */
+  /** Chunks, by host and field. */
   readonly chunks: LruCache<CachedChunk>;
-  /** By the id of a series list, for reads that know their series. */
+  /** Indexes of series lists, by list id, for reads that already know their series. */
   readonly indexes: LruCache<SeriesListIndex>;
-  /** By the id of a series list, for reads that choose their series from the lists. */
+  /** Decoded series lists, by list id, for reads that choose their series with a predicate. */
   readonly names: LruCache<readonly NamedSeries[]>;
 
   /** @param bytesMax - for each of the caches */

@@ -1,12 +1,12 @@
 import type { ReadBatch, ReadOptions, ReadOutcome, Servers } from "../servers/servers.ts";
 
-/** What reads of one host see of the servers. */
+/** The part of {@link Servers} that reads use. */
 export type ReadServers = Pick<Servers, "deployment" | "read" | "incarnation">;
 
 /**
- * The servers for one read of one host that may be answered by a replica. It stays with the replica that answered first
- * (R15); when another one answers, the link counts as another, so that the read begins again. A replica that is too old, and
- * all that came of it, is left for the primary.
+ * Routes one read of one host to a replica. It sticks to the replica that responded first (R15). If another one responds, the
+ * incarnation changes, which restarts the read. If the replica lags too far, its replies are discarded and the read moves to the
+ * primary.
  */
 export class ReplicaView implements ReadServers {
   readonly deployment: Servers["deployment"];
@@ -14,7 +14,7 @@ export class ReplicaView implements ReadServers {
   readonly #ageMsMax: number;
   #from: "primary" | "replica" = "replica";
   #replica: string | undefined;
-  /** Counts down with each other server, below all numbers of links. */
+  /** The incarnation while replicas are used. It is negative to differ from real ones, and decreases with each new replica. */
   #turns = -1;
   #ageMs = 0;
 
@@ -24,7 +24,7 @@ export class ReplicaView implements ReadServers {
     this.#ageMsMax = ageMsMax;
   }
 
-  /** How old what has been read is, at most; 0 when all of it came from the primary. */
+  /** An upper bound on the staleness of the data read so far; 0 if all of it came from the primary. */
   get ageMs(): number {
     return this.#ageMs;
   }

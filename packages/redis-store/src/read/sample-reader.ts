@@ -31,9 +31,9 @@ export interface SampleReaderDeps extends HostReadDeps {
   readonly seriesOf: (hostId: string) => number;
 }
 
-/** The hosts that are read side by side. */
+/** The number of hosts that are read concurrently. */
 const hostsPerBatch = 128;
-/** All series of those of them that fetch series lists, the headers of chunks, or fragments with flags, which are stored whole. */
+/** The limit on the total series of the hosts that concurrently fetch series lists, chunk headers or whole fragments. */
 const seriesAtOnce = 65_536;
 /** The approximate number of samples in a batch: 16 MiB. */
 const samplesPerRead = 1_048_576;
@@ -47,7 +47,7 @@ export class SampleReader {
     this.#deps = deps;
   }
 
-  /** The timestamps at which reads have found samples that disagree. */
+  /** The number of timestamps at which reads have found conflicting samples. */
   get conflicts(): number {
     return this.#conflicts;
   }
@@ -100,7 +100,7 @@ export class SampleReader {
         const reads = batch.map((host) =>
           allowance.run(deps.seriesOf(host.hostId), (admitted) => runsOf(host, stretch, admitted)),
         );
-        // None goes on after a failure.
+        // Wait for all reads, so that none is still running when an error is thrown.
         await Promise.allSettled(reads);
         return await Promise.all(reads);
       },

@@ -18,11 +18,11 @@ import type { Slot, WantedSeries } from "./wanted-series.ts";
 /** The sections of a segment that hold some series. */
 export interface SegmentExcerpt {
   readonly place: SegmentPlace;
-  /** Sorted by id. */
+  /** The wanted series, sorted by id. */
   readonly slots: readonly Slot[];
-  /** Their numbers, ascending, beginning with that of the time sets. */
+  /** The section numbers in ascending order, starting with section 0, which holds the time sets. */
   readonly sections: readonly number[];
-  /** Undefined for those that are lost. */
+  /** The bytes of each section; undefined if the section is lost. */
   readonly values: readonly (Uint8Array | undefined)[];
 }
 
@@ -31,7 +31,7 @@ const nothing = new Uint8Array(0);
 /**
  * Fetches the groups of the wanted series. That takes one round trip, and one more if series lists have to be read.
  *
- * @param missing - gets what cannot be read
+ * @param missing - collects a description of anything that cannot be read
  * @returns undefined if one of the segments has been replaced meanwhile
  * @throws {StoreError} STORE_UNAVAILABLE
  */
@@ -110,7 +110,11 @@ export async function chooseSlots(
   return chosen;
 }
 
-/** Adds the pages that an excerpt has in some blocks to its slots. @param missing - gets what cannot be read */
+/**
+ * Adds an excerpt's pages in the given blocks to its slots.
+ *
+ * @param missing - collects a description of anything damaged
+ */
 export function addPages(excerpt: SegmentExcerpt, blocks: readonly number[], missing: string[]): void {
   const { place, slots, sections, values } = excerpt;
   const open = (i: number) => openSection(place, sections[i]!, values[i] ?? nothing);

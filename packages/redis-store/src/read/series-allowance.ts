@@ -1,6 +1,7 @@
 /**
- * Limits the hosts of one selection that fetch data of all their series at the same time, by the number of these series. Hosts are
- * admitted in the order in which they ask. One that has more series than the limit is admitted alone.
+ * A weighted semaphore that bounds the memory of a selection. Some fetches grow with all series of a host, so each host that
+ * makes one is weighted by its number of series. Hosts are admitted in FIFO order. A host that exceeds the limit is admitted
+ * alone.
  */
 export class SeriesAllowance {
   readonly #seriesMax: number;
@@ -11,7 +12,7 @@ export class SeriesAllowance {
     this.#seriesMax = seriesMax;
   }
 
-  /** Runs the read of a host. The read awaits `admitted` before each such fetch, and counts from the first one until it ends. */
+  /** Runs the read of a host. The read awaits `admitted` before each such fetch, and holds its share from then until it ends. */
   async run<Result>(
     series: number,
     read: (admitted: () => Promise<void>) => Promise<Result>,

@@ -13,7 +13,7 @@ export function namedSeries(list: Uint8Array): NamedSeries[] {
 
 /** Finds series in a series list by their ids. It keeps no names, and takes 16 bytes for each series. */
 export class SeriesListIndex {
-  /** For each series, in the order of ids: the two halves of the id, the place in the list, and the kind. */
+  /** Four words for each series, sorted by id: the two halves of the id, the series' index in the list, and its kind. */
   readonly #words: Uint32Array;
 
   constructor(list: Uint8Array) {

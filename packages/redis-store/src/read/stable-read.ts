@@ -1,17 +1,17 @@
 import { StoreError } from "@mon/store";
 import type { ReadServers } from "./replica-view.ts";
 
-/** How often a read is made again because what it reads was packed, or a server took over, meanwhile. */
+/** The maximum number of attempts for a read that packing or a failover interrupts. */
 const attemptsMax = 8;
 
 /**
- * Reads something of a host, all of it from one server (R15): a new primary may not have received yet what its predecessor
- * packed. Then fragments that are gone there and chunks that are not here would both be missing. When the link changes, the
- * read starts again.
+ * Runs a read of one host so that all of it comes from the same server (R15), and restarts it if the link changes. Otherwise a
+ * read across a failover could miss data: the old primary has already deleted the packed fragments, and the new one has not yet
+ * received their chunk.
  *
- * @param read - returns undefined when something that it had found is gone; then it is called again. Its argument says whether a server
- * took over since it was called last
- * @throws {StoreError} STORE_UNAVAILABLE when that happens again and again
+ * @param read - returns undefined if something that it had listed is gone, and is then called again. Its argument says whether
+ * the link has changed since the previous call.
+ * @throws {StoreError} STORE_UNAVAILABLE if every attempt is interrupted
  */
 export async function stableRead<T>(
   servers: ReadServers,

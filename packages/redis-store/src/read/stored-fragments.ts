@@ -6,7 +6,6 @@ import type { Reply } from "../wire/reply.ts";
 import { ask, type Question } from "./ask.ts";
 import type { ReadServers } from "./replica-view.ts";
 
-/** What buckets are read with. */
 export interface BucketDeps {
   readonly servers: ReadServers;
   readonly keys: KeySpace;
@@ -21,8 +20,9 @@ export interface BucketField {
 }
 
 /**
- * The bytes of fragments, in order; undefined for those that are gone by now; of a damaged one, what is stored. One round trip,
- * and another one for series lists that this process has not seen. Fastest when fragments of one bucket are adjacent.
+ * Fetches the canonical bytes of fragments, in order. The result is undefined for a fragment that is gone, and the stored bytes
+ * for a damaged one. It takes one round trip, and another for series lists that are not cached. It is fastest when the fragments
+ * of each bucket are adjacent.
  *
  * @throws {StoreError} STORE_UNAVAILABLE
  */
@@ -48,7 +48,7 @@ export async function fragmentsAt(
   const asked = [...unknown.values()];
   for (const [i, bytes] of (await valuesAt(deps, asked, signal)).entries()) {
     const { id, fragments: own } = asked[i]!;
-    // Without its list a fragment came from a link that was cut, and was never acknowledged.
+    // A fragment without its series list arrived late from a broken link, and was never acknowledged.
     if (bytes === undefined) continue;
     const seriesList = deps.seriesLists.learn(id, bytes);
     for (const one of own) fragments[one] = seriesList?.frame.fill(bodies[one]!) ?? bodies[one];
@@ -56,14 +56,14 @@ export async function fragmentsAt(
   return fragments;
 }
 
-/** A series list that has to be read to decode fragments stored by their values alone. */
+/** A series list that has to be fetched to decode values-only fragments. */
 interface UnknownSeriesList extends BucketField {
   readonly id: string;
-  /** Places of these fragments. */
+  /** The indexes of these fragments in the request. */
   readonly fragments: number[];
 }
 
-/** What fields of buckets have, in order; undefined for those that are not there. */
+/** Fetches the values of bucket fields, in order. The result is undefined for a field that does not exist. */
 export async function valuesAt(
   { servers, keys }: Omit<BucketDeps, "seriesLists">,
   places: readonly BucketField[],

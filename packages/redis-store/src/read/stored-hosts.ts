@@ -6,19 +6,19 @@ import { type HostRecord, lastSeenOf, readHostRecord, samplesOf, seriesListOf } 
 import { readHashes, withPointers } from "./latest-pointers.ts";
 import type { BucketDeps } from "./stored-fragments.ts";
 
-/** All that Redis has of a host except its data. */
+/** Everything that Redis stores about a host except its samples. */
 export interface StoredHost {
   readonly hostId: string;
-  /** Its version is empty when the host is not there. */
+  /** The host's hash. Its version is empty if the host does not exist. */
   readonly record: HostRecord;
-  /** Ids of its series and their entries in turn. */
+  /** Alternating series ids and entries. */
   readonly series: readonly Uint8Array[];
 }
 
-/** Series lists of a host that are kept for the next update. With more of them, decoding is faster than finding the match. */
+/** The maximum number of a host's series lists that an update reuses. With more, decoding is faster than searching them. */
 const seriesListsKept = 32;
 
-/** What Redis has of hosts that are not in memory, read for one answer. */
+/** Reads evicted hosts from Redis for a single query, without caching them. */
 export class StoredHosts implements HostArchive {
   readonly #deps: BucketDeps;
 
@@ -37,7 +37,7 @@ export class StoredHosts implements HostArchive {
     return catalogue;
   }
 
-  /** Of the series those alone that have all texts: no other can be what is looked for. */
+  /** Returns only the series whose stored bytes contain all of `texts`. No other series can match the query. */
   async seriesOf(hostIds: readonly string[], texts: readonly string[]): Promise<Iterable<StoredSeries>> {
     const { servers, keys } = this.#deps;
     const replies = await ask(
@@ -74,7 +74,7 @@ function* seriesWith(
   }
 }
 
-/** Reads hosts in their order, in a round trip, and two more for those whose newest values open blocks have. */
+/** Reads hosts in order. It takes one round trip, and two more if some have their newest values in open blocks. */
 export async function readStoredHosts(
   deps: BucketDeps,
   hostIds: readonly string[],
@@ -84,7 +84,7 @@ export async function readStoredHosts(
     servers,
     hostIds.map((hostId) => ({
       slot: slotOf(hostId),
-      // The version first: what changes afterwards is read again.
+      // Read the version before the series, so that a change in between causes another read later.
       encode: (commands) =>
         commands
           .begin(2)
@@ -108,7 +108,7 @@ export function addSeries(catalogue: Catalogue, host: HostState, { series }: Sto
   for (let i = 1; i < series.length; i += 2) catalogue.addSeries(host, seriesOfEntry(series[i]!));
 }
 
-/** Has a host's state say what its record does. */
+/** Replaces a host's metadata and newest values in the catalogue with those of its record. */
 export function takeRecord(catalogue: Catalogue, host: HostState, record: HostRecord): void {
   host.metadata = record.metadata;
   host.seriesLists.length = 0;

@@ -8,12 +8,12 @@ import type { Stretch } from "./stretches.ts";
 import { addValues, type FetchedRun, WholeFragments } from "./unpacked-reader.ts";
 import type { WantedSeries } from "./wanted-series.ts";
 
-/** What Redis has sent for a stretch. */
+/** The data that was fetched from Redis for a stretch. */
 export interface FetchedStretch {
   readonly unpacked: readonly FetchedRun[];
   readonly excerpts: readonly SegmentExcerpt[];
   readonly chunks: readonly FoundChunk[];
-  /** What could not be read. The decoder adds to it. */
+  /** Descriptions of data that could not be read. The decoder appends to it. */
   readonly missing: string[];
 }
 
@@ -28,7 +28,7 @@ export interface DecodedStretch extends TimeRange {
   readonly missing: readonly string[];
 }
 
-/** The work for a series, however few samples it has, and for a byte of a whole fragment. The unit is a decoded sample. */
+/** The fixed cost of decoding a series, and the cost of one byte of a whole fragment, in units of one decoded sample. */
 const work = { series: 200, fragmentByte: 0.5 } as const;
 
 /** Decodes the stretches of one selection. */
@@ -36,7 +36,7 @@ export class StretchDecoder {
   readonly #turns: DecodeTurns;
   readonly #signal: AbortSignal | undefined;
   readonly #joiner = new PartJoiner();
-  /** The timestamps that were cut last, so that series go on sharing them. */
+  /** The last timestamps that were cut to the range. It is cached so that series that shared timestamps still share them. */
   #cut: { whole: Float64Array; from: number; to: number; timestampsMs: Float64Array } | undefined;
 
   constructor(turns: DecodeTurns, signal: AbortSignal | undefined) {
@@ -91,7 +91,7 @@ export class StretchDecoder {
           if (!(error instanceof StoreError)) throw error;
           missing.push(`${seriesKey(series)} in the block at ${place.blockStartMs}: ${error.message}`);
         }
-        // The columns of chunks may be compressed with zstd, which takes longer than all else.
+        // Chunk columns are charged more, because they may need zstd decompression, which is the slowest step.
         if (this.#turns.isSpent(20 * work.series)) await this.#turns.rest(this.#signal);
       }
     }

@@ -3,7 +3,10 @@ import type { HostBuckets } from "../keys/host-buckets.ts";
 import { dayStart } from "../keys/key-space.ts";
 import type { FragmentPlace } from "./fragment-reader.ts";
 
-/** Blocks, in order, whose fragments are listed at once, and their buckets. */
+// A read of a long range must not hold all of its data in memory. The range is therefore split into windows, whose fragments are
+// listed together, and each window into stretches, which are fetched and decoded together.
+
+/** Consecutive blocks whose fragments are listed in one round trip, and their buckets. */
 export interface Window {
   readonly blocks: number[];
   readonly buckets: number[];
@@ -19,7 +22,7 @@ export interface Stretch extends TimeRange {
 /** A range of 24 hours overlaps 25 blocks. */
 const blocksPerWindow = 25;
 const bucketsPerWindow = 4_096;
-/** The fragments of a stretch, unless more have the same timestamp. */
+/** The maximum number of fragments in a stretch. It is exceeded only to keep fragments with the same timestamp together. */
 const fragmentsPerStretch = 1_024;
 
 /** Cuts the buckets of a read into windows. A long read is cut between days, so that no segment is fetched twice. */

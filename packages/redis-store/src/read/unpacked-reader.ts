@@ -27,15 +27,15 @@ export interface FetchedRun {
   readonly rows: readonly ValueRow[];
 }
 
-/** One command. */
+/** One command that fetches fragments of a run. */
 interface Request extends Omit<FetchedRun, "rows">, Omit<FragmentRun, "seriesListId"> {}
 
-/** Redis picks the values if that saves this many from being sent, and at most one in so many is wanted. */
+/** Redis filters the values itself if that saves sending at least 4,096 of them, and at most one in 16 is wanted. */
 const picking = { unwantedValuesMin: 4_096, valuesPerWantedMin: 16 } as const;
-/** The values that one call of the script looks at. It takes about two milliseconds for them. */
+/** The number of values that one call of the pick script scans, which takes about two milliseconds. */
 const valuesPerCall = 131_072;
 
-/** Groups fragments that are sorted by timestamp. */
+/** Groups fragments, which must be sorted by timestamp, by bucket and series list. */
 export function runsOf(places: readonly FragmentPlace[]): FragmentRun[] {
   const runs = new Map<string, FragmentRun & { readonly places: FragmentPlace[] }>();
   let run: (FragmentRun & { readonly places: FragmentPlace[] }) | undefined;
@@ -53,8 +53,8 @@ export function runsOf(places: readonly FragmentPlace[]): FragmentRun[] {
 }
 
 /**
- * Fetches the series lists of runs that have one. A list is missing if its fragments have been packed meanwhile, or came from a
- * link that was cut and were never acknowledged.
+ * Fetches the series list of each run of values-only fragments. A list is missing if its fragments have been packed meanwhile, or
+ * if they arrived late from a broken link and were never acknowledged.
  *
  * @throws {StoreError} STORE_UNAVAILABLE
  */
@@ -76,9 +76,9 @@ export async function fetchSeriesLists(
 }
 
 /**
- * Fetches what fragments have of the wanted series. That takes one round trip, and one more for series lists that are not cached.
+ * Fetches the samples of the wanted series from fragments. It takes one round trip, and another for uncached series lists.
  *
- * @param missing - gets what cannot be read
+ * @param missing - collects a description of anything that cannot be read
  * @throws {StoreError} STORE_UNAVAILABLE
  */
 export async function fetchUnpacked(
@@ -152,7 +152,11 @@ function encodeRequest(commands: CommandWriter, link: HostLink, request: Request
   for (const { field } of places) commands.bytes(field);
 }
 
-/** Adds the wanted series of a run of values to their slots. @param missing - gets what cannot be read */
+/**
+ * Adds the wanted series of a values-only run to their slots.
+ *
+ * @param missing - collects a description of each damaged fragment
+ */
 export function addValues({ isPicked, rows }: FetchedRun, { length, picks }: Picks, missing: string[]): void {
   const rowLength = isPicked ? picks.length : length;
   const intact = rows.filter(({ timestampMs, bytes }) => {
@@ -177,7 +181,11 @@ export class WholeFragments {
     this.#builder = new ColumnBuilder((series) => wanted.slotOf(series) !== undefined);
   }
 
-  /** Adds a fragment that is not older than the one before. @param missing - gets what cannot be read */
+  /**
+   * Adds a fragment. Fragments must be added in time order.
+   *
+   * @param missing - collects a description of a damaged fragment
+   */
   add({ timestampMs, bytes }: ValueRow, missing: string[]): void {
     try {
       this.#builder.add(timestampMs, bytes);
@@ -187,7 +195,7 @@ export class WholeFragments {
     }
   }
 
-  /** Hands the columns to the slots. @returns the number of conflicts among the fragments */
+  /** Adds the collected columns to their slots, and returns the number of conflicts among the fragments. */
   finish(): number {
     for (const column of this.#builder.take())
       this.#wanted.slotOf(column.series)!.decoded.push(samplesOfColumn(column));

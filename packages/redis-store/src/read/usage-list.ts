@@ -12,7 +12,7 @@ interface UsageDeps extends Pick<BucketDeps, "servers" | "keys"> {
   readonly caches: ReadCaches;
 }
 
-/** The hosts that are counted side by side, and all their series. */
+/** The limits on the hosts that are counted concurrently, and on their total series. */
 const batchMax = { hosts: 32, series: 10_000 } as const;
 
 /** Implements `MetricStore.usage`. @throws {StoreError} STORE_UNAVAILABLE, STORE_MATCHER_INVALID */
@@ -33,7 +33,7 @@ export async function* listUsage(deps: UsageDeps, selector: UsageSelector): Asyn
         today: today.get(host.hostId) ?? [],
       }),
     );
-    // None goes on after a failure.
+    // Wait for all reads, so that none is still running when an error is thrown.
     await Promise.allSettled(reads);
     return await Promise.all(reads);
   };

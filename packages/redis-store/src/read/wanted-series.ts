@@ -4,22 +4,22 @@ import { compareIds, keyOfId, type SeriesId, seriesIdOf } from "../segments/seri
 import type { ReadCaches } from "./read-caches.ts";
 import { type NamedSeries, namedSeries, SeriesListIndex } from "./series-list-index.ts";
 
-/** A series that a read wants, and what has been found of it in the current stretch. */
+/** A wanted series, and the parts found for it in the current stretch. It is unrelated to the hash slots of Redis. */
 export interface Slot extends NamedSeries, SeriesParts {}
 
 /** The wanted series of one series list. */
 export interface Picks {
   /** The number of series in the list. */
   readonly length: number;
-  /** Sorted by place. */
+  /** The wanted series, sorted by `place`, which is their index in the list. */
   readonly picks: readonly { readonly slot: Slot; readonly place: number; readonly kind: Kind }[];
 }
 
 /** The series of one host that a read wants. */
 export interface WantedSeries {
-  /** Those that are known so far. */
+  /** The wanted series that are known so far. */
   readonly slots: readonly Slot[];
-  /** All of them, sorted by id; undefined if they have to be chosen from the stored series lists. */
+  /** All wanted series, sorted by id; undefined if they have to be chosen from the stored series lists. */
   readonly sorted: readonly Slot[] | undefined;
   /** Returns undefined if the series is not wanted. */
   slotOf(series: Series): Slot | undefined;
@@ -32,7 +32,7 @@ export interface WantedSeries {
 const entryBytes = 256;
 const namedSeriesBytes = 200;
 
-/** Series that the catalogue has named. They are found by their ids, so no name is fetched or decoded. */
+/** Wanted series that were already selected from the catalogue. They are found by id, so no names need to be decoded. */
 export class SelectedSeries implements WantedSeries {
   readonly slots: readonly Slot[];
   readonly sorted: readonly Slot[];
@@ -75,13 +75,13 @@ export class SelectedSeries implements WantedSeries {
   }
 }
 
-/** Series that a predicate accepts. It is called once for each series. */
+/** Wanted series that are defined by a predicate, which is called once for each series. */
 export class MatchingSeries implements WantedSeries {
   readonly slots: Slot[] = [];
   readonly sorted: undefined = undefined;
   readonly #wants: (series: Series) => boolean;
   readonly #caches: ReadCaches;
-  /** Undefined for those that are not wanted. */
+  /** The slot of each series seen so far; undefined if the predicate rejected it. */
   readonly #byId = new Map<string, Slot | undefined>();
   readonly #picks = new Map<string, Picks>();
 

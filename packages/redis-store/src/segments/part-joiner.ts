@@ -11,14 +11,14 @@ export interface Samples {
   readonly flags: Uint32Array | undefined;
 }
 
-/** What has been found of one series. */
+/** The encoded pages and decoded samples that have been found for one series. */
 export interface SeriesParts {
   readonly pages: Page[];
   readonly decoded: Samples[];
 }
 
 export interface JoinedSamples extends Samples {
-  /** The timestamps at which parts disagreed. */
+  /** The number of timestamps at which the parts had different values. */
   readonly conflicts: number;
 }
 
@@ -30,7 +30,7 @@ interface JoinedTimestamps {
 
 /** The most combinations of time sets that are remembered. */
 const recentMax = 8;
-/** The largest slab, in samples. From 256 KiB on, glibc maps new pages for each allocation. */
+/** The maximum size of the shared buffer, in samples. From 256 KiB on, glibc maps new pages for each allocation. */
 const slabSamplesMax = 16_000;
 
 /** Joins the parts of a series, and folds them where they overlap (R4). Series with the same time sets share their timestamps. */
@@ -96,7 +96,7 @@ export class PartJoiner {
     return this.#recent[0]!.timestampsMs;
   }
 
-  /** Cuts an array from a slab. An allocation for each series would cost more than decoding a short one. */
+  /** Returns a view of a shared buffer. An allocation for each series would cost more than decoding a short one. */
   #allocate(length: number): Float64Array {
     if (this.#used + length > this.#slab.length) {
       const grown = Math.min(4 * Math.max(this.#slab.length, length), slabSamplesMax);

@@ -9,10 +9,10 @@ import type { SegmentName } from "../keys/segment-field.ts";
 import { seriesListIdFrom } from "../series-lists/series-list-id.ts";
 import type { SeriesId } from "./series-id.ts";
 
-/** All values of a segment. */
+/** A whole segment: its name and all its stored values. */
 export interface Segment {
   readonly name: SegmentName;
-  /** Compressed. */
+  /** The series list, compressed with zstd. */
   readonly seriesList: Uint8Array;
   /** The time sets, then the groups. */
   readonly sections: readonly Uint8Array[];

@@ -17,7 +17,7 @@ interface Entry extends SeriesParts {
  */
 export class SegmentBuilder {
   readonly #originMs: number;
-  /** By id, in the order in which the series came. That order is nearly sorted by name, so the list compresses well. */
+  /** The series by id, in insertion order. That order is nearly sorted by name, so the series list compresses well. */
   readonly #entries = new Map<string, Entry>();
   readonly #seriesListIds = new Set<string>();
 
@@ -25,7 +25,7 @@ export class SegmentBuilder {
     this.#originMs = originMs;
   }
 
-  /** Adds some hours of a segment. Segments are best added in the order of time. */
+  /** Adds the hours of a segment that the bit mask `hours` selects. Adding segments in time order is fastest. */
   addSegment({ name, seriesList, sections }: Segment, hours: number): void {
     if (!this.#seriesListIds.has(name.seriesListId))
       for (const series of listedSeries(openSeriesList(name, seriesList))) this.#entryOf(series);
@@ -40,7 +40,11 @@ export class SegmentBuilder {
       readPages(openSection(name, section, sections[section]!), timeSets, pagesOf);
   }
 
-  /** Adds fragments that are stored by their values alone. @param rows - sorted by timestamp */
+  /**
+   * Adds values-only fragments.
+   *
+   * @param rows - sorted by timestamp
+   */
   addRows(seriesList: Uint8Array, rows: readonly ValueRow[]): void {
     const listed = listedSeries(seriesList);
     const damaged = rows.find(({ bytes }) => !isIntactRow(bytes, listed.length));
@@ -61,7 +65,7 @@ export class SegmentBuilder {
     this.#entryOf(series!).decoded.push(samplesOfColumn(column));
   }
 
-  /** Removes a range from the pages of some series, given by the keys of their ids. @returns whether it had any samples */
+  /** Removes a time range from the pages of the given series (see `keyOfId`). Returns whether any sample was removed. */
   cut(seriesIds: readonly string[], range: TimeRange): boolean {
     let isCut = false;
     for (const entry of seriesIds.flatMap((id) => this.#entries.get(id) ?? [])) {

@@ -14,7 +14,7 @@ export interface ListedSeries extends SeriesId {
   readonly bytes: Uint8Array;
 }
 
-/** Queries get the same objects from the catalogue again and again. */
+/** Caches ids by object identity, because queries get the same `Series` objects from the catalogue repeatedly. */
 const knownIds = new WeakMap<Series, SeriesId>();
 
 export function seriesIdOf(series: Series): SeriesId {

@@ -1,4 +1,4 @@
-/** Turns fragments that are stored by their values alone into columns, without restoring their bytes. */
+/** Transposes values-only fragments into columns, without rebuilding their canonical bytes. */
 
 /** The values of one fragment: a bit for each series of its list, then the values whose bits are set. */
 export interface ValueRow {
@@ -9,11 +9,11 @@ export interface ValueRow {
 /** Columns with the same timestamps. */
 export interface ValueColumns {
   readonly timestampsMs: Float64Array;
-  /** One for each of the places that were asked for. */
+  /** One column for each requested series. */
   readonly columns: readonly Float64Array[];
 }
 
-/** The number of bits that are set, by byte. */
+/** The population count of each byte value. */
 const ones = new Uint8Array(256);
 for (let byte = 1; byte < 256; byte++) ones[byte] = ones[byte >>> 1]! + (byte & 1);
 
@@ -32,7 +32,7 @@ export function isIntactRow(bytes: Uint8Array, length: number): boolean {
  *
  * @param rows - intact, of one series list, and sorted by timestamp
  * @param length - the number of series in the list
- * @param places - of the wanted series in the list, ascending
+ * @param places - the indexes of the wanted series in the list, ascending
  */
 export function columnsOfRows(
   rows: readonly ValueRow[],

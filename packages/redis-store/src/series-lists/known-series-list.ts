@@ -3,13 +3,13 @@ import { type Layout, SampleFrame } from "@mon/store/driver";
 import { seriesListStart } from "../keys/fragment-field.ts";
 import { type SeriesEntry, seriesEntry } from "../keys/series-entry.ts";
 
-/** Names, labels and kinds of a list of series that programs send again and again, on any number of hosts. */
+/** A series list: the names, labels and kinds that a program repeats in every report. Any number of hosts may share it. */
 export class KnownSeriesList {
-  /** The first eight bytes of the SHA-256 of the frame's bytes, as characters of Latin-1. */
+  /** The first eight bytes of the SHA-256 of the frame's bytes, as a Latin-1 string. */
   readonly id: string;
-  /** What its fragments have in common. */
+  /** The canonical samples with all values 0. Filling in values rebuilds a fragment. */
   readonly frame: SampleFrame;
-  /** They take ten times what the frame does, and are needed while hosts are new. */
+  /** Held weakly, because the entries take ten times the memory of the frame and are needed only for new hosts. */
   #entries: WeakRef<readonly SeriesEntry[]> | undefined;
 
   constructor(id: string, bytes: Uint8Array) {
@@ -17,7 +17,7 @@ export class KnownSeriesList {
     this.frame = new SampleFrame(bytes);
   }
 
-  /** The series as a host's hash has them; in the order of the fragment. */
+  /** The entries of these series for a host's series hash, in the order of the fragment's samples. */
   get entries(): readonly SeriesEntry[] {
     const known = this.#entries?.deref();
     if (known !== undefined) return known;
@@ -26,7 +26,7 @@ export class KnownSeriesList {
     return entries;
   }
 
-  /** Whether a field that has values alone names this series list. */
+  /** Whether the field name of a values-only fragment refers to this series list. */
   isNamedBy(field: Uint8Array): boolean {
     const { id } = this;
     for (let i = 0; i < id.length; i++) if (field[seriesListStart + i] !== id.charCodeAt(i)) return false;
@@ -34,29 +34,32 @@ export class KnownSeriesList {
   }
 }
 
-/** Where values are put together. */
+/** The buffer that {@link KnownLayout.valuesOf} reuses. */
 let scratch = new DataView(new ArrayBuffer(1_024));
 
-/** Fragments of one series list that differ in values only. */
+/** Describes the fragments of one series list whose bytes differ only in their values. */
 export class KnownLayout {
   readonly seriesList: KnownSeriesList;
   readonly layout: Layout;
   /** Undefined when samples have flags, which cannot be stored as values alone. */
   readonly #presence: Uint8Array | undefined;
 
-  /** @param presence - which samples have a value, as `SampleFrame.fill` takes it */
+  /** @param presence - a bitmap of the samples with a non-zero value, in the form that `SampleFrame.fill` expects */
   constructor(seriesList: KnownSeriesList, layout: Layout, presence: Uint8Array | undefined) {
     this.seriesList = seriesList;
     this.layout = layout;
     this.#presence = presence;
   }
 
-  /** Whether series list and values are all there is to a fragment. */
+  /** Whether the series list and the values fully describe a fragment, so that it can be stored as values only. */
   get isPlain(): boolean {
     return this.#presence !== undefined;
   }
 
-  /** What `SampleFrame.fill` takes for a fragment of this layout, if it {@link isPlain}. Good until the next call. O(values). */
+  /**
+   * Returns the values-only encoding of a fragment, which `SampleFrame.fill` reverses. The layout must be {@link isPlain}. The
+   * result is valid until the next call. O(values).
+   */
   valuesOf(bytes: Uint8Array): Uint8Array {
     const presence = this.#presence!;
     const size = presence.length + 8 * this.layout.valueOffsets.length;

@@ -4,20 +4,20 @@ import { seriesListIdOf } from "../keys/fragment-field.ts";
 import { KnownLayout, KnownSeriesList } from "./known-series-list.ts";
 import { seriesListIdFrom } from "./series-list-id.ts";
 
-/** Bytes of layouts that are recognised by their serial; all are forgotten beyond it. */
+/** The size limit of the layout cache. The whole cache is cleared when it is exceeded. */
 const layoutsBytesMax = 32 * 1024 * 1024;
-/** Bytes of series lists that are known by their id; beyond it the oldest are dropped. */
+/** The size limit of the series list cache. The oldest lists are evicted when it is exceeded. */
 const seriesListsBytesMax = 32 * 1024 * 1024;
 
-/** Finds the series list of a fragment; when its layout is known, without reading its bytes. */
+/** Caches series lists. It finds the list of a fragment with a known layout without reading the fragment's bytes. */
 export class KnownSeriesLists {
   readonly #bySerial = new Map<number, KnownLayout>();
   #layoutsBytes = 0;
-  /** For fragments that come without one. */
+  /** Computes the layouts of fragments that arrive without one. */
   readonly #layouts = new Layouts();
   readonly #byId = new Map<string, KnownSeriesList>();
   #seriesListsBytes = 0;
-  /** The one that a field has named last: mostly the next one names it again. */
+  /** The list that {@link in} returned last. Consecutive fields usually refer to the same list. */
   #last: KnownSeriesList | undefined;
 
   /** @throws {StoreError} STORE_FRAGMENT_INVALID when the bytes are not canonical */
@@ -35,7 +35,7 @@ export class KnownSeriesLists {
     return known;
   }
 
-  /** Each scraped host has layouts of its own, more than can be kept, so only a new series list is decoded. */
+  /** Layout misses are frequent, because each scraped host has its own layouts. So samples are decoded only for a new list. */
   #read(bytes: Uint8Array, layout: Layout): KnownLayout {
     const stripped = bytes.length === 0 ? undefined : stripValues(bytes);
     const known = stripped && this.withId(seriesListIdFrom(stripped.bytes));
@@ -45,7 +45,7 @@ export class KnownSeriesLists {
     return new KnownLayout(this.ofSeries(samples), layout, hasFlags ? undefined : stripped?.presence);
   }
 
-  /** The series list of some series, in any order. */
+  /** Returns the series list of the given series, which may be in any order. */
   ofSeries(series: readonly Series[]): KnownSeriesList {
     const blank = series.map(({ name, labels, kind }) => ({ name, labels, kind, value: 0, flags: 0 }));
     const bytes = encodeSamples(blank);
@@ -53,12 +53,12 @@ export class KnownSeriesLists {
     return this.withId(id) ?? this.#keep(new KnownSeriesList(id, bytes));
   }
 
-  /** The series list with an id, when it is known. */
+  /** Returns the cached series list with an id, if there is one. */
   withId(id: string): KnownSeriesList | undefined {
     return this.#byId.get(id);
   }
 
-  /** The series list that a field with values alone names, when it is known. */
+  /** Returns the cached series list that a values-only field name refers to, if there is one. */
   in(field: Uint8Array): KnownSeriesList | undefined {
     if (this.#last?.isNamedBy(field) === true) return this.#last;
     const seriesList = this.withId(seriesListIdOf(field));
@@ -87,7 +87,7 @@ export class KnownSeriesLists {
   }
 }
 
-/** What a layout takes, about: its bytes, a mask for them, and where its values stand. */
+/** Estimates the memory of a layout: its bytes, a mask of the same size, and the offsets of its values. */
 function layoutSizeOf({ length, valueOffsets }: Layout): number {
   return 1_024 + 2 * length + 8 * valueOffsets.length;
 }

@@ -8,10 +8,10 @@ import { ServerError, type ServerErrorFacts } from "./server-error.ts";
 import { nameOf } from "./server-links.ts";
 import { tlsMismatchOf } from "./tls-mismatch.ts";
 
-/** What to log in to: servers with data, or sentinels, which have their own users. */
+/** Selects the credentials: data servers and sentinels have separate users. */
 export type Login = "server" | "sentinel";
 
-/** How to connect. */
+/** The options that an administrative connection needs. */
 export type Connection = Pick<
   ResolvedServersOptions,
   | "username"
@@ -23,14 +23,15 @@ export type Connection = Pick<
   | "connectTimeoutMs"
   | "commandTimeoutMs"
 > & {
-  /** Hangs up, whatever is being asked. */
+  /** Closes the connection, even if a command is pending. */
   readonly signal?: AbortSignal;
 };
 
 /**
- * Runs a task on one server over a new connection, and closes it. For rare commands, so that they never delay others.
+ * Opens a new connection to one server, runs a task on it, and closes it. Infrequent commands use this so that they never delay
+ * reads and writes.
  *
- * @throws {ServerError} what the task threw, or why the server could not be asked
+ * @throws {ServerError} the task's error, or the reason why the server could not be reached
  */
 export async function ask<T>(
   address: ServerAddress,
@@ -40,7 +41,7 @@ export async function ask<T>(
 ): Promise<T> {
   const redis = new Redis(redisOptions(address, login, connection));
   let failure: Error | undefined;
-  // Emitted in addition to the rejection, and more exact: a wrong password rejects as a closed connection.
+  // The error event is more precise than the rejection, which reports a wrong password as a closed connection.
   redis.on("error", (error: Error) => {
     failure ??= error;
   });
@@ -68,7 +69,8 @@ export class SentinelWatch {
   readonly #clients: readonly Redis[];
 
   /**
-   * @param onSwitch - sentinels have agreed on another primary, or may have while they were not heard
+   * @param onSwitch - called when the sentinels announce a new primary, and after each subscription, since an announcement may
+   * have been missed
    */
   constructor(
     sentinels: readonly ServerAddress[],
@@ -80,16 +82,16 @@ export class SentinelWatch {
     this.#clients = sentinels.map((address) => {
       const redis = new Redis({
         ...redisOptions(address, "sentinel", connection),
-        // It would do so but once, and a failure of that would end the process.
+        // ioredis would try to resubscribe only once, and a failure would be an unhandled rejection that ends the process.
         autoResubscribe: false,
         retryStrategy: (times: number) => backoffMs(times, reconnectDelayMsMin, reconnectDelayMsMax),
       });
-      // A sentinel that is gone is no error as long as another answers, and that is found out by asking.
+      // One unreachable sentinel is not an error. Topology requests detect when none responds.
       redis.on("error", () => {});
       redis.on("message", (_channel: string, message: string) => {
         if (message.startsWith(`${masterName} `)) onSwitch();
       });
-      // One that fails with its connection is made on the next.
+      // If the subscription fails with its connection, the next `ready` event repeats it.
       redis.on("ready", () => void redis.subscribe("+switch-master").then(onSwitch, () => {}));
       redis.connect().catch(() => {});
       return redis;
@@ -115,7 +117,7 @@ function redisOptions(
       ? {}
       : { username: user ?? defaultUser, password: secret ?? "" }),
     ...(tls === undefined ? {} : { tls: tlsOptionsTo(host, tls) }),
-    // Sentinels know CLIENT SETNAME as well.
+    // Sentinels also support CLIENT SETNAME.
     connectionName: `${name}-administration`,
     protocol: 2,
     // CLIENT SETINFO would need a permission of its own.
@@ -126,7 +128,7 @@ function redisOptions(
     autoResendUnfulfilledCommands: false,
     maxRetriesPerRequest: 0,
     retryStrategy: () => null,
-    // A server that hangs does not hang up.
+    // Destroy the socket at once, because a server that hangs would never close its side.
     disconnectTimeout: 0,
     connectTimeout: connection.connectTimeoutMs,
     commandTimeout: connection.commandTimeoutMs,

@@ -2,15 +2,15 @@ import type { BreakerState } from "./servers.ts";
 
 /** When a breaker opens, and for how long. */
 export interface BreakerOptions {
-  /** Failures in a row that open it. */
+  /** The number of consecutive failures that opens the breaker. */
   readonly failures: number;
-  /** How long it refuses everything then. */
+  /** How long the breaker stays open. */
   readonly openMs: number;
 }
 
 /**
- * Keeps callers from a server that fails: closed, it lets all through; after some failures in a row it opens and refuses;
- * after a while it is half-open and lets one attempt through, whose result closes it or opens it again. Times are the caller's.
+ * A circuit breaker for one server. While closed, it allows all requests. After several consecutive failures it opens and refuses
+ * them. After `openMs` it is half-open and allows one attempt, whose result closes or reopens it. The caller supplies the time.
  */
 export class Breaker {
   readonly #options: BreakerOptions;
@@ -29,8 +29,8 @@ export class Breaker {
   }
 
   /**
-   * Whether an attempt may be made now; it must end in {@link succeeded} or {@link failed}. One that never does is
-   * forgotten after as long as the breaker stays open.
+   * Whether an attempt may be made now. The caller must report its result with {@link succeeded} or {@link failed}. If a
+   * half-open breaker gets no result within `openMs`, it allows another attempt.
    */
   allows(nowMs: number): boolean {
     switch (this.state(nowMs)) {

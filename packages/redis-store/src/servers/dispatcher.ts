@@ -10,37 +10,37 @@ import { ServerError } from "./server-error.ts";
 import type { ServerLinks } from "./server-links.ts";
 import type { SlotBatch, SlotOutcome } from "./servers.ts";
 
-/** What a dispatcher needs to know of servers. */
+/** The dispatcher's access to the topology and the connections. */
 export interface DispatcherDeps {
-  /** The server that serves a slot, as far as is known; undefined when none does. */
+  /** Returns the server that owns a slot in the known topology, or undefined if none does. */
   readonly ownerOf: (slot: number) => ServerLinks | undefined;
-  /** Links to a server that a redirection named; made when there are none. */
+  /** Returns the links to a server that a redirection named, and creates them if necessary. */
   readonly serverAt: (address: ServerAddress) => ServerLinks;
-  /** A server has said that another serves the slot. */
+  /** Called when a server replies with MOVED. */
   readonly onMoved: (slot: number, address: ServerAddress) => void;
-  /** What is known of who serves what is out of date. */
+  /** Called when the known topology may be out of date. */
   readonly onStale: () => void;
-  /** A server that should be a primary has said that it is a replica. */
+  /** Called when a supposed primary replies that it is a replica. */
   readonly onDemoted: (server: ServerLinks) => void;
-  /** Gives a server the scripts that batches call. */
+  /** Loads the Lua scripts into a server. */
   readonly loadScripts: (server: ServerLinks, lane: Lane) => Promise<void>;
 }
 
 export interface DispatcherOptions {
-  /** How often a batch is sent elsewhere, or again, because servers say so. */
+  /** How many times a batch is resent after a redirection, TRYAGAIN or NOSCRIPT. */
   readonly redirectionsMax: number;
   readonly waitTimeoutMs: number;
 }
 
-/** Batches that go out in one write, in order. */
+/** Batches that are sent in one socket write, in order. */
 interface Group {
   readonly server: ServerLinks;
   readonly lane: Lane;
-  /** Where each stands among all that were given. */
+  /** The indexes of these batches in the caller's list. */
   readonly indices: number[];
 }
 
-/** A unit that was not done and where it goes next. */
+/** A unit that still has to be executed, and the server to send it to. */
 interface Pending {
   readonly unit: CommandUnit;
   readonly server: ServerLinks;
@@ -50,11 +50,11 @@ interface Pending {
 
 const asking = new CommandWriter().begin(1).text("ASKING").take();
 
-/** The wait before a batch is sent again to where a slot is under way: it doubles up to the second. */
+/** The range of the exponential backoff before a batch is resent while its slot is migrating. */
 const tryAgainDelayMsMin = 5;
 const tryAgainDelayMsMax = 100;
 
-/** Sends batches to who serves their slots, and follows what servers say of it. */
+/** Sends each batch to the server that owns its slot, and follows redirections. */
 export class Dispatcher {
   readonly #deps: DispatcherDeps;
   readonly #options: DispatcherOptions;
@@ -64,7 +64,7 @@ export class Dispatcher {
     this.#deps = deps;
   }
 
-  /** One outcome for each batch, in order. Never rejects. */
+  /** Returns one outcome for each batch, in order. It never rejects. */
   async dispatch(batches: readonly SlotBatch[]): Promise<SlotOutcome[]> {
     const outcomes = new Array<SlotOutcome>(batches.length);
     const groups = new Map<Lane, Group>();
@@ -99,7 +99,7 @@ export class Dispatcher {
       const isTransient = members.every((batch) => batch.isTransient === true);
       exchange = await server.exchange(lane, commands, count, isTransient);
     } catch (error) {
-      // An exchange throws nothing else.
+      // `exchange` throws only ServerError.
       for (const i of indices) outcomes[i] = { error: error as ServerError };
       this.#deps.onStale();
       return;
@@ -152,8 +152,8 @@ export class Dispatcher {
   }
 
   /**
-   * Brings a batch to its end that a server did not do all of. Only the units that were not done go on: to send a unit
-   * again that the old server of a moving slot has done would make its key at the new one, where it is not yet, and the two
+   * Completes a batch that the server did not fully execute. Only the units that failed are resent. If a unit that succeeded on
+   * the old server of a migrating slot were resent, it would create its key on the new server too, and the migration of that key
    * would conflict.
    */
   async #pursue(
@@ -208,7 +208,7 @@ export class Dispatcher {
     }
   }
 
-  /** Where a redirected unit goes. */
+  /** Returns the server to which a redirected unit must be sent. */
   #targetOf(
     error: ReplyError,
     slot: number,
@@ -224,7 +224,7 @@ export class Dispatcher {
     return owner === undefined ? undefined : { server: owner, isAsking: false };
   }
 
-  /** Sends units to one server and puts their replies where they belong. */
+  /** Sends units to one server, and stores their replies at the units' positions in `replies`. */
   async #resend(
     group: readonly Pending[],
     { commands, slot, copies = 1 }: SlotBatch,
@@ -255,7 +255,7 @@ export class Dispatcher {
       return undefined;
     } catch (error) {
       this.#deps.onStale();
-      // An exchange throws nothing else. Other units of the batch may have been done before.
+      // `exchange` throws only ServerError. Other units of the batch may already have been executed.
       return (error as ServerError).inDoubt();
     }
   }
@@ -275,13 +275,13 @@ function copiesOf(batches: readonly SlotBatch[]): number {
   return most;
 }
 
-/** How many servers have what was written, by the reply to WAIT. */
+/** Converts the reply to WAIT to the number of servers that have the write, including the primary. */
 function copiesFrom(reply: Reply): number | ReplyError {
   if (typeof reply === "number") return reply + 1;
   return reply instanceof ReplyError ? reply : new ReplyError("ERR expected a number of replicas from WAIT");
 }
 
-/** What holds for all of a batch's units. */
+/** Returns the lowest number of copies that any unit reached, or the first error from WAIT. */
 function fewest(reached: readonly (number | ReplyError)[]): number | ReplyError {
   const numbers: number[] = [];
   for (const copies of reached) {
@@ -291,7 +291,7 @@ function fewest(reached: readonly (number | ReplyError)[]): number | ReplyError 
   return Math.min(...numbers);
 }
 
-/** All commands in one piece: without copying when they lie one behind the other in one buffer. */
+/** Concatenates encoded commands. It does not copy them if they are adjacent in one buffer. */
 function joined(
   parts: readonly { readonly commands: Uint8Array }[],
   last: Uint8Array | undefined,
@@ -325,7 +325,7 @@ function byServer(pending: readonly Pending[]): readonly (readonly Pending[])[] 
   return [...groups.values()];
 }
 
-/** Commands that the server's state refused; others of the batch may have been done. */
+/** Returns the error for a command that the server refused because of its state. Other commands may have been executed. */
 function refusal(server: ServerLinks, { error, fault }: StateError, isInDoubt: boolean): ServerError {
   const facts = { fault: fault.fault, isRetryable: true, isInDoubt, retryDelayMs: fault.retryDelayMs };
   return new ServerError("STORE_UNAVAILABLE", `redis at ${server.name}: ${error.message}`, facts);

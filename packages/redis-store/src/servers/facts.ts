@@ -1,31 +1,31 @@
 import type { ServerAddress } from "../wire/link.ts";
 import { clockSkewMsMax, describeSkew } from "./clock-skew.ts";
 
-/** What a primary says of itself that decides what an acknowledgement is worth. */
+/** The settings and state of a primary that determine how durable an acknowledged write is. */
 export interface ServerFacts {
   readonly address: ServerAddress;
   /** `host:port`. */
   readonly name: string;
-  /** `7.0.15` */
+  /** The server's version, such as `7.0.15`. */
   readonly version: string;
   /** Replicas that are connected and in sync. */
   readonly replicas: number;
-  /** Whether it writes an append-only file, and when that is synced; undefined when the user may not ask. */
+  /** Whether the server writes an append-only file. `appendFsync` is undefined if the user may not run CONFIG GET. */
   readonly appendOnly: boolean;
   readonly appendFsync: "always" | "everysec" | "no" | undefined;
-  /** When it saves snapshots, as in redis.conf; empty: never; undefined when the user may not ask. */
+  /** The snapshot schedule, as in redis.conf. It is empty if snapshots are off, and undefined without CONFIG GET. */
   readonly save: string | undefined;
-  /** Bytes it may use; 0: no limit. */
+  /** The `maxmemory` setting; 0 means no limit. */
   readonly maxMemoryBytes: number;
-  /** What it does at that limit: anything but `noeviction` throws acknowledged data away. */
+  /** The `maxmemory-policy` setting. Any policy but `noeviction` discards acknowledged data at the memory limit. */
   readonly evictionPolicy: string;
-  /** Replicas below which it refuses writes; undefined when the user may not ask. */
+  /** The server refuses writes if it has fewer replicas than this. It is undefined without CONFIG GET. */
   readonly minReplicasToWrite: number | undefined;
-  /** How far its clock is ahead of this one, in milliseconds; negative when it is behind. */
+  /** How far the server's clock is ahead of the local clock, in milliseconds; negative if it is behind. */
   readonly clockSkewMs: number;
 }
 
-/** What of a primary's configuration an operator should know of, in words; empty when nothing. */
+/** Returns warnings for operators about a primary's configuration. */
 export function warningsOf(facts: ServerFacts): string[] {
   const warnings: string[] = [];
   const { name, evictionPolicy, maxMemoryBytes, clockSkewMs } = facts;

@@ -5,7 +5,7 @@ import type { ServerFacts } from "./facts.ts";
 import { ServerError } from "./server-error.ts";
 import { nameOf } from "./server-links.ts";
 
-/** The oldest server that has all that is used. */
+/** The oldest Redis version that has all the commands that the store uses. */
 const versionMin = [6, 2] as const;
 
 /** The fields of an INFO reply. */
@@ -21,7 +21,7 @@ export function infoFrom(text: string): Info {
   );
 }
 
-/** What kind of server it says it is, in the words of the configuration. */
+/** Descriptions of the server modes, for error messages. */
 const modes: Readonly<Record<string, string>> = {
   standalone: "a single server",
   sentinel: "a sentinel",
@@ -32,12 +32,12 @@ const modes: Readonly<Record<string, string>> = {
 export type Mode = "standalone" | "sentinel" | "cluster";
 
 /**
- * Checks that a server is of the kind that the configuration takes it for, and new enough.
+ * Checks that a server runs in the configured mode and has a supported version.
  *
- * @throws {ServerError} STORE_UNUSABLE, naming what was expected and what came
+ * @throws {ServerError} STORE_UNUSABLE, with the expected and the actual value
  */
 export function assertMode(address: ServerAddress, info: Info, expected: Mode): void {
-  // Valkey has another name for it from version 8 on.
+  // Valkey 8 and newer call this field `server_mode`.
   const mode = info.get("redis_mode") ?? info.get("server_mode") ?? "standalone";
   if (mode !== expected) {
     const hint = { standalone: "url", sentinel: "sentinels and masterName", cluster: "cluster nodes" }[mode];
@@ -46,26 +46,26 @@ export function assertMode(address: ServerAddress, info: Info, expected: Mode): 
       `expected ${modes[expected]}, got ${modes[mode] ?? mode}; that is configured as ${hint ?? "nothing known"}`,
     );
   }
-  // Valkey says here which Redis it does as much as.
+  // Valkey reports in this field the Redis version that it is compatible with.
   const version = info.get("redis_version") ?? "0";
   const [major = 0, minor = 0] = version.split(".").map(Number);
   if (major < versionMin[0] || (major === versionMin[0] && minor < versionMin[1]))
     throw mismatch(address, `expected version ${versionMin.join(".")} or later, got ${version}`);
 }
 
-/** Whether a server says that it is a replica: by the old word or the new one. */
+/** Whether a server reports the role of a replica, under its old or its new name. */
 export function isReplica(info: Info): boolean {
   const role = info.get("role");
   return role === "slave" || role === "replica";
 }
 
-/** Whether a server says that it is a primary; a sentinel says nothing of the kind. */
+/** Whether a server reports the role of a primary. A sentinel reports no role. */
 export function isPrimary(info: Info): boolean {
   const role = info.get("role");
   return role === "master" || role === "primary";
 }
 
-/** Replicas that a primary has in sync. */
+/** Returns the number of a primary's replicas that are online. */
 export function replicasInSync(info: Info): number {
   return [...info].filter(([name, value]) => /^(slave|replica)\d+$/.test(name) && /state=online/.test(value))
     .length;
@@ -79,7 +79,7 @@ export function assertPrimary(address: ServerAddress, info: Info): void {
 /** Why a connection is closed when its server responds with READONLY. */
 export const demotedReason = "it has become a replica: name the new primary, or promote this server again";
 
-/** Says that a server is a replica, and what to do about it. */
+/** Returns the error message, with the remedy, for a server that is a replica. */
 export function replicaProblem(info: Info): string {
   return `it is a replica of ${info.get("master_host")}:${info.get("master_port")}: name the primary`;
 }
@@ -90,9 +90,9 @@ function mismatch(address: ServerAddress, message: string): ServerError {
 }
 
 /**
- * What a primary says of itself; what its user may not ask is undefined.
+ * Reads the settings and state of a primary. Settings that the user may not read are undefined.
  *
- * @param now - this clock, milliseconds since the Unix epoch
+ * @param now - the local clock, in milliseconds since the Unix epoch
  */
 export async function factsOf(redis: Redis, address: ServerAddress, now: () => number): Promise<ServerFacts> {
   const askedAtMs = now();
@@ -101,11 +101,11 @@ export async function factsOf(redis: Redis, address: ServerAddress, now: () => n
   const info = infoFrom(await redis.info());
   const setting = async (name: string): Promise<string | undefined> => {
     try {
-      // The types know no reply to CONFIG GET.
+      // ioredis types the reply to CONFIG GET as unknown.
       const [, value] = (await redis.config("GET", name)) as string[];
       return value;
     } catch {
-      // Managed servers, and users with few rights, have no CONFIG; what INFO says must do.
+      // CONFIG is unavailable on managed servers and to restricted users. The facts from INFO are still returned.
       return undefined;
     }
   };

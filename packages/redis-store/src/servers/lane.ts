@@ -5,25 +5,25 @@ import type { Link, LinkError } from "../wire/link.ts";
 export interface LaneDeps {
   /** Opens a link that can be used at once. */
   readonly open: (signal: AbortSignal) => Promise<Link>;
-  /** A number that no link had before. */
+  /** Returns a new, unique number to identify a link. */
   readonly nextIncarnation: () => number;
-  /** From 0 to less than 1. */
+  /** Returns a random number in [0, 1). */
   readonly random: () => number;
-  /** A link has been opened. */
+  /** Called when a link has been opened. */
   readonly onOpened: () => void;
-  /** A link has ended, or could not be opened. */
+  /** Called when a link has ended, or could not be opened. */
   readonly onFailed: (error: LinkError) => void;
 }
 
-/** The waits between attempts. */
+/** The range of the delay between attempts to connect. */
 export interface LaneOptions {
   readonly reconnectDelayMsMin: number;
   readonly reconnectDelayMsMax: number;
 }
 
 /**
- * A place for one link to a server, which is opened again whenever it ends, after waits that double and vary by half, so
- * that many clients do not come back at once.
+ * Maintains one link to a server, and reconnects whenever the link ends. It uses exponential backoff with jitter, so that many
+ * clients do not reconnect at the same time.
  */
 export class Lane {
   readonly #deps: LaneDeps;
@@ -49,7 +49,7 @@ export class Lane {
     return this.#link?.isOpen ? this.#link : undefined;
   }
 
-  /** The number of the present link; 0 while there is none. */
+  /** The unique number of the current link; 0 while there is none. */
   get incarnation(): number {
     return this.link === undefined ? 0 : this.#incarnation;
   }
@@ -59,27 +59,27 @@ export class Lane {
     return this.link === undefined ? this.#failure : undefined;
   }
 
-  /** How long until the next attempt, in milliseconds; 0 while one is under way. */
+  /** Returns the time until the next attempt to connect, in milliseconds; 0 during an attempt. */
   waitMs(): number {
     return Math.max(0, this.#nextAttemptAtMs - performance.now());
   }
 
-  /** Resolves, and never rejects, when the attempt under way has ended. */
+  /** Resolves when the current attempt to connect has ended. It never rejects. */
   get attempt(): Promise<void> {
     return this.#attempt;
   }
 
-  /** Cuts the link, if there is one, and opens another. */
+  /** Closes the current link, if there is one, which makes the lane reconnect. */
   renew(reason: string): void {
     this.#link?.close(reason);
   }
 
-  /** Gives the present link another number: what was remembered of it counts no more. */
+  /** Gives the current link a new incarnation, which invalidates all state that was cached for it. */
   forget(): void {
     this.#incarnation = this.#deps.nextIncarnation();
   }
 
-  /** Disconnects and stays so. Idempotent. */
+  /** Disconnects and stops reconnecting. Idempotent. */
   close(): void {
     this.#stopped.abort();
     clearTimeout(this.#timer);
@@ -93,7 +93,7 @@ export class Lane {
       link = await this.#deps.open(signal);
     } catch (error) {
       if (signal.aborted) return;
-      // `open` rejects with nothing else.
+      // `open` rejects only with LinkError.
       this.#again(error as LinkError);
       return;
     }

@@ -1,12 +1,12 @@
 import type { Info } from "./inspection.ts";
 
-/** How far a primary's stream of changes had come, at the latest, at an instant. */
+/** At `atMs`, the primary's replication offset was at most `offset`. */
 interface Position {
   readonly atMs: number;
   readonly offset: number;
 }
 
-/** Positions that are kept: at one a second, ten minutes. A replica that is further behind is not used. */
+/** The number of positions kept, which is ten minutes at one a second. A replica that lags further is not used. */
 const positionsMax = 600;
 
 /**
@@ -14,12 +14,16 @@ const positionsMax = 600;
  * connection to the primary is fine.
  */
 export class PrimaryProgress {
-  /** Names the stream; after a failover it is another one, and its offsets are no measure for the old. */
+  /** The primary's replication id. It changes after a failover, and offsets under different ids are not comparable. */
   #stream = "";
-  /** In order; of those with one offset the newest. */
+  /** Positions in ascending order. Only the newest is kept for each offset. */
   readonly #positions: Position[] = [];
 
-  /** @param askedAtMs - before the primary said it */
+  /**
+   * Records the offset from a primary's INFO.
+   *
+   * @param askedAtMs - when the request was sent
+   */
   note(info: Info, askedAtMs: number): void {
     const stream = info.get("master_replid") ?? "";
     const offset = Number(info.get("master_repl_offset"));
@@ -31,8 +35,8 @@ export class PrimaryProgress {
   }
 
   /**
-   * How long ago the primary had no more than a replica has, at most, in whole milliseconds from 1 on; undefined when that is not
-   * known.
+   * Returns an upper bound on a replica's lag: the time since the primary was last known to have no more data than the replica
+   * has now. The result is in whole milliseconds and at least 1, or undefined if the lag is unknown.
    */
   ageOf(replica: Info, nowMs: number): number | undefined {
     if (replica.get("master_replid") !== this.#stream) return undefined;

@@ -30,22 +30,22 @@ import type { Shard, Topology } from "./topology.ts";
 import { TopologyKeeper } from "./topology-keeper.ts";
 import { createTopologySource } from "./topology-source.ts";
 
-/** What comes by hand. */
+/** Injected dependencies of the servers. */
 export interface ServersDeps {
-  /** Given to every server before anything else is sent to it, and again when it has forgotten them. */
+  /** Scripts to load on each new connection, and again when a server replies with NOSCRIPT. */
   readonly scripts?: readonly Script[];
-  /** From 0 to less than 1; varies the waits. */
+  /** Returns a random number in [0, 1), for the jitter of reconnection delays. */
   readonly random?: () => number;
-  /** The clock that servers' are compared with, milliseconds since the Unix epoch. */
+  /** The local clock, in milliseconds since the Unix epoch. The servers' clocks are compared with it. */
   readonly now?: () => number;
 }
 
 /**
- * Finds the servers, checks that they are what the options say, and connects to every primary.
+ * Discovers the servers, verifies that they match the options, and connects to every primary.
  *
- * @throws {RangeError | TypeError} an option that cannot be
- * @throws {ServerError} STORE_UNUSABLE: another kind of deployment, too old, the password is wrong; STORE_UNAVAILABLE:
- * no server answers
+ * @throws {RangeError | TypeError} if an option is invalid
+ * @throws {ServerError} STORE_UNUSABLE for another kind of deployment, an old version or a wrong password; STORE_UNAVAILABLE if
+ * no server responds
  */
 export async function openServers(options: ServersOptions, deps: ServersDeps = {}): Promise<Servers> {
   const servers = new RedisServers(resolveServersOptions(options), deps);
@@ -58,10 +58,10 @@ export async function openServers(options: ServersOptions, deps: ServersDeps = {
   return servers;
 }
 
-/** Questions about topology, at most so often however many hints there are. */
+/** The minimum interval between topology refreshes that errors and redirections trigger. */
 const hintGapMs = 200;
 const answerTimeoutMs = 1000;
-/** Sentinels and nodes exchange what they know every second or two. */
+/** How long the topology is polled after a change, because sentinels and cluster nodes gossip only every second or two. */
 const steadyMs = 5000;
 
 class RedisServers implements Servers {
@@ -79,7 +79,7 @@ class RedisServers implements Servers {
   readonly #writeLinks = new Map<string, ServerLinks>();
   readonly #readLinks = new Map<string, ServerLinks>();
   readonly #replicaLinks = new Map<string, ServerLinks>();
-  /** Who serves each slot. */
+  /** The address of the primary that owns each slot. */
   readonly #owners = new Array<ServerAddress | undefined>(slotCount).fill(undefined);
   readonly #writeOwners = new Array<ServerLinks | undefined>(slotCount).fill(undefined);
   #shards: readonly Shard[] = [];
@@ -99,7 +99,7 @@ class RedisServers implements Servers {
     this.#now = now;
     this.deployment = options.endpoint.deployment;
     const hint = (): void => {
-      // The address of a single server is all there is to know.
+      // A standalone server has no topology to refresh.
       if (this.deployment !== "standalone") this.#keeper.hint();
     };
     const source = createTopologySource(this.#options, hint);
@@ -110,7 +110,7 @@ class RedisServers implements Servers {
       onMoved: (slot: number, address: ServerAddress) => this.#move(slot, address),
       onStale: hint,
       onDemoted: ({ name }: ServerLinks) => {
-        // An operator who moves a name from one server to another leaves connections to the old one open.
+        // Reconnect, because an operator may have pointed the DNS name to a new primary while these links stay on the old one.
         if (this.deployment !== "standalone") return;
         this.#writeLinks.get(name)?.renew(demotedReason);
         this.#readLinks.get(name)?.renew(demotedReason);
@@ -149,7 +149,7 @@ class RedisServers implements Servers {
     );
     await this.refreshFacts();
     this.#factsTimer = setInterval(() => {
-      // What it said last stays until it answers again.
+      // After a failure, the previous facts stay in use until the next refresh.
       this.refreshFacts().catch(() => {});
     }, this.#options.refreshIntervalMs).unref();
   }
@@ -261,7 +261,7 @@ class RedisServers implements Servers {
       for (const [first, last] of slots) this.#owners.fill(primary, first, last + 1);
     }
     const primaries = new Set(shards.map(({ primary }) => nameOf(primary)));
-    // An old primary may yet answer, and an OK of it would be worth nothing.
+    // A former primary may still acknowledge writes that would then be lost, so its links are closed.
     closeOthers(this.#writeLinks, primaries);
     closeOthers(this.#readLinks, primaries);
     closeOthers(this.#replicaLinks, new Set(shards.flatMap(({ replicas }) => replicas.map(nameOf))));
@@ -275,7 +275,7 @@ class RedisServers implements Servers {
       this.refreshFacts().catch(() => {});
   }
 
-  /** A server has said where a slot is; the rest will be learnt by asking. */
+  /** Applies a MOVED reply to one slot. The next topology refresh updates the other slots. */
   #move(slot: number, address: ServerAddress): void {
     const links = this.#linksTo(this.#writeLinks, address, "write");
     if (this.#writeOwners[slot] === links) return;
@@ -359,7 +359,7 @@ class RedisServers implements Servers {
     };
   }
 
-  /** Scripts come first; a server that refuses them for now gets them when it says that it does not know one. */
+  /** Loads the scripts on a new link. Error replies are ignored, because a later NOSCRIPT reply loads the scripts again. */
   async #prepare(link: Link): Promise<void> {
     if (this.#scripts.length > 0) await link.send(this.#scriptLoads(), this.#scripts.length);
   }
@@ -383,7 +383,7 @@ class RedisServers implements Servers {
     if (!this.#isClosed) this.#events.emit("changed");
   }
 
-  /** Outcomes, or an error in the place of each when the caller gives up first. */
+  /** Returns the outcomes of `work`, or an error for each batch if the signal aborts first. */
   async #unlessAborted<T>(
     signal: AbortSignal | undefined,
     batches: readonly unknown[],

@@ -17,21 +17,21 @@ export interface ReplicaReaderDeps {
 
 const info = new CommandWriter().begin(2).text("INFO").text("replication").take();
 
-/** How old what is known of a primary's progress may be before it is asked again, and how long a read waits for that. */
+/** The maximum age of a primary's known replication offset, and how long a read waits for a newer one. */
 const lookEveryMs = 1_000;
 const lookWaitMs = 250;
-/** Primaries whose progress is kept; the one that was met first goes. */
+/** The number of primaries whose progress is tracked. Beyond it, the oldest entry is evicted. */
 const primariesMax = 1_000;
 
-/** What is known of a primary, and the look that was begun last. */
+/** The replication progress of a primary, and the most recent request for it. */
 interface Watched {
   readonly progress: PrimaryProgress;
   lookedAtMs: number;
-  /** Resolves when the primary has answered, or its time is over. */
+  /** Resolves when the primary has responded or the wait has timed out. */
   looking: Promise<unknown>;
 }
 
-/** Reads from replicas in turn, and from the primary when none answers. Each answer says how old it may be. */
+/** Reads from replicas in round-robin order, and falls back to the primary. Each result includes a bound on its staleness. */
 export class ReplicaReader {
   readonly #deps: ReplicaReaderDeps;
   readonly #watched = new Map<string, Watched>();
@@ -41,7 +41,7 @@ export class ReplicaReader {
     this.#deps = deps;
   }
 
-  /** @param prefer - the name of the replica to be asked first, where it is one */
+  /** @param prefer - the name of the replica to try first; it is ignored for shards that do not have this replica */
   async read(batches: readonly ReadBatch[], prefer?: string): Promise<ReadOutcome[]> {
     const outcomes = new Array<ReadOutcome>(batches.length);
     const shards = new Map<Shard | undefined, number[]>();
@@ -83,7 +83,7 @@ export class ReplicaReader {
     );
   }
 
-  /** What a primary had written when, up to a second ago; while it does not answer, up to when it did last. */
+  /** Returns a primary's replication progress, which is at most a second old unless the primary does not respond. */
   async #progressOf({ primary }: Shard, slot: number): Promise<PrimaryProgress> {
     const name = nameOf(primary);
     let watched = this.#watched.get(name);
@@ -113,7 +113,7 @@ export class ReplicaReader {
     if (fields !== undefined && !isReplica(fields)) progress.note(fields, askedAtMs);
   }
 
-  /** @returns undefined when this replica cannot answer all of it, or the age of its data is not known */
+  /** Reads from one replica. Returns undefined if the replica cannot serve all batches or its lag is unknown. */
   async #ask(
     replica: ServerAddress,
     batches: readonly ReadBatch[],
@@ -121,16 +121,16 @@ export class ReplicaReader {
   ): Promise<ReadOutcome[] | undefined> {
     const links = this.#deps.linksTo(replica);
     const lane = links.laneOf(batches[0]!.slot);
-    // The first link is waited for; while a replica is away others answer.
+    // Wait only for the first attempt to connect. Once a replica has failed, the read moves on to the next one.
     if (lane.failure === undefined) await lane.attempt;
-    // How far it has come is asked first: what is read after that is no older.
+    // INFO goes first, so the data that follows is at least as new as the offset that it reports.
     const commands = Buffer.concat([info, ...batches.map((batch) => batch.commands)]);
     const count = batches.reduce((sum, batch) => sum + batch.count, 1);
     let replies: readonly Reply[];
     try {
       replies = (await links.exchange(lane, commands, count)).replies;
     } catch {
-      // Another answers; use and breaker show that this one does not.
+      // The caller tries the next server. The connection statistics and the circuit breaker record the failure.
       return undefined;
     }
     const stateError = stateErrorIn(replies, 0, replies.length);

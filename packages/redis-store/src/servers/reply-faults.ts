@@ -3,22 +3,22 @@ import type { ServerFault } from "./server-error.ts";
 
 /** What to do about an error reply. */
 export type Treatment =
-  /** Send it where the reply says, or here again: none of it was done. */
+  /** The command was not executed. Resend it to the server that the reply names, or to the slot's owner. */
   | "follow"
-  /** Give the server its scripts and send it again: none of it was done. */
+  /** The command was not executed. Load the scripts and resend it. */
   | "reload"
-  /** The server's state refuses it; it goes back to the caller. */
+  /** The server cannot execute the command in its current state. Return the error to the caller. */
   | "refuse";
 
-/** What an error reply means. Each is worth trying again. */
+/** The classification of an error reply. All of these errors are retryable. */
 export interface ReplyFault {
   readonly fault: ServerFault;
   readonly treatment: Treatment;
   /** Whether the topology should be read again. */
   readonly isStale: boolean;
-  /** Whether the server as a whole is of no use for now, which counts for its breaker. */
+  /** Whether the whole server is unavailable, which counts as a failure for its circuit breaker. */
   readonly isOutage: boolean;
-  /** How long the caller should wait. */
+  /** How long the caller should wait before it retries. */
   readonly retryDelayMs: number;
 }
 
@@ -27,15 +27,15 @@ export interface ReplyFault {
  * errors (WRONGTYPE, CROSSSLOT, ERR) are returned to the caller as replies.
  */
 const faults: ReadonlyMap<string, ReplyFault> = new Map([
-  // A redirection says that who serves which slot has changed.
+  // MOVED means that the assignment of slots has changed.
   row("MOVED", "follow", "unserved", { retryDelayMs: 100, isStale: true }),
-  // A slot on its way: the asked server has the key no more, or has only some of the keys.
+  // The slot is migrating: the server no longer has the key (ASK), or has only some of the keys (TRYAGAIN).
   row("ASK", "follow", "unserved", { retryDelayMs: 100 }),
   row("TRYAGAIN", "follow", "unserved", { retryDelayMs: 100 }),
   row("NOSCRIPT", "reload", "unexpected", { retryDelayMs: 100 }),
   row("CLUSTERDOWN", "refuse", "unserved", { retryDelayMs: 500, isStale: true }),
   row("READONLY", "refuse", "read-only", { retryDelayMs: 250, isStale: true }),
-  // WAIT and the like, when the server has just become a replica.
+  // Blocking commands such as WAIT get this reply when the server becomes a replica.
   row("UNBLOCKED", "refuse", "read-only", { retryDelayMs: 250, isStale: true }),
   row("LOADING", "refuse", "busy", { retryDelayMs: 500, isStale: true, isOutage: true }),
   row("MASTERDOWN", "refuse", "busy", { retryDelayMs: 500, isStale: true, isOutage: true }),
@@ -43,7 +43,7 @@ const faults: ReadonlyMap<string, ReplyFault> = new Map([
   row("OOM", "refuse", "out-of-memory", { retryDelayMs: 1000 }),
   row("NOREPLICAS", "refuse", "too-few-replicas", { retryDelayMs: 500 }),
   row("MISCONF", "refuse", "cannot-persist", { retryDelayMs: 1000 }),
-  // Retrying is right all the same: reports must not be thrown away because an operator mistyped a password.
+  // These are retried too, so that reports are not dropped because an operator mistyped a password.
   row("NOAUTH", "refuse", "not-permitted", { retryDelayMs: 1000 }),
   row("NOPERM", "refuse", "not-permitted", { retryDelayMs: 1000 }),
   row("WRONGPASS", "refuse", "not-permitted", { retryDelayMs: 1000 }),
@@ -59,8 +59,10 @@ function row(
 }
 
 /**
- * What an error reply says of the server; undefined when it is the command's own. Before Redis 7 an error within a script is quoted in
- * one that begins with ERR. EXEC quotes what has changed since the transaction began, such as memory that has run out.
+ * Classifies an error reply. Returns undefined if the error concerns the command, not the server's state.
+ *
+ * Two replies wrap the real error. Before Redis 7, an error within a script is wrapped in ERR. EXECABORT wraps a condition that
+ * arose after the transaction began, such as OOM.
  */
 export function faultOf(error: ReplyError): ReplyFault | undefined {
   if (error.code !== "ERR" && error.code !== "EXECABORT") return faults.get(error.code);
@@ -76,9 +78,7 @@ export interface StateError {
   readonly fault: ReplyFault;
 }
 
-/**
- * The first error about the server's state among replies `from` to before `to`, also within a transaction's array.
- */
+/** Returns the first error about the server's state in `replies[from..to)`. It also searches the results of transactions. */
 export function stateErrorIn(replies: readonly Reply[], from: number, to: number): StateError | undefined {
   for (let i = from; i < to; i++) {
     const reply = replies[i]!;
@@ -94,7 +94,7 @@ function stateError(error: ReplyError): StateError | undefined {
   return fault === undefined ? undefined : { error, fault };
 }
 
-/** Where MOVED and ASK lead; undefined when the reply is none or names no server. */
+/** Parses a MOVED or ASK reply. Returns undefined for any other reply. */
 export function redirectionOf(
   error: ReplyError,
   askedHost: string,
@@ -102,6 +102,6 @@ export function redirectionOf(
   const parts = /^(?:MOVED|ASK) (\d+) (.*):(\d+)$/.exec(error.message);
   if (parts === null) return undefined;
   const [, slot, host, port] = parts;
-  // A node that does not know its own name means the host that was asked.
+  // An empty host or `?` stands for the host to which the command was sent.
   return { slot: Number(slot), host: host === "" || host === "?" ? askedHost : host!, port: Number(port) };
 }

@@ -1,9 +1,9 @@
 import { createHash } from "node:crypto";
 
-/** A script that servers keep by the SHA-1 of its text. */
+/** A Lua script, which servers cache under the SHA-1 of its source. */
 export class Script {
   readonly source: string;
-  /** In hexadecimal: what EVALSHA takes. */
+  /** The SHA-1 of the source in hexadecimal, for EVALSHA. */
   readonly sha: string;
 
   /** @param source - ASCII */
@@ -14,8 +14,8 @@ export class Script {
 }
 
 /**
- * Lua that removes nothing from a hash. A server that is out of memory refuses a script only at its first write, and never refuses a
- * removal. So a script that begins with this can run there, which a delete needs.
+ * Returns a Lua statement that lets the rest of a script run on a server that is out of memory, as a delete must. Redis checks
+ * memory only at a script's first write, and always allows removals. The statement is therefore an HDEL that removes nothing.
  */
 export function evenWhenFull(hashKey: string): string {
   return `redis.call('HDEL', ${hashKey}, '')`;

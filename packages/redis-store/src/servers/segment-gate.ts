@@ -2,9 +2,9 @@ import { StoreError } from "@mon/store";
 import type { ServerWatch } from "./server-watch.ts";
 
 /**
- * Decides whether segments may be written, which earlier releases would not see. The cluster has to allow it, and no process of
- * an earlier release may be using the servers, whether it is a member or not. Before the first segment, the marks get a version
- * that those releases refuse.
+ * Decides whether segments may be written. Earlier releases cannot read them, so the cluster has to allow it, and no process of
+ * an earlier release may be using the servers, whether it is a member or not. Before the first segment is written, the store
+ * marks get a version that those releases refuse.
  */
 export class SegmentGate {
   readonly #watch: Pick<ServerWatch, "isUpgraded" | "hasOlderProcesses" | "upgrade">;
@@ -27,12 +27,12 @@ export class SegmentGate {
     try {
       if (await watch.hasOlderProcesses()) return false;
       await watch.upgrade();
-      // One may have started just before the marks changed.
+      // Check again, because an older process may have started just before the marks changed.
       this.#isOpen = watch.isUpgraded && !(await watch.hasOlderProcesses());
       return this.#isOpen;
     } catch (error) {
       if (!(error instanceof StoreError)) throw error;
-      // Some servers are away. Those that answer are packed in the format that their marks name.
+      // Some servers are unreachable. Data on the others is packed in the format that their marks specify.
       return watch.isUpgraded;
     }
   }

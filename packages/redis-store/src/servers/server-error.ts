@@ -4,44 +4,44 @@ import { StoreError, type StoreErrorCode } from "@mon/store";
 export type ServerFault =
   /** No connection to the server; it is being opened again. */
   | "disconnected"
-  /** The breaker is open: the server has failed too often of late. */
+  /** The circuit breaker is open, because the server has failed repeatedly. */
   | "broken-circuit"
-  /** Too many bytes are under way to this server. */
+  /** Too many bytes are in flight to this server. */
   | "congested"
   /** The connection broke, or the server did not answer in time. */
   | "cut"
-  /** No server has the slot, or redirections did not end. */
+  /** No server owns the slot, or the limit on redirections was reached. */
   | "unserved"
-  /** The server takes no writes for now: it is a replica, out of memory, cannot save, has too few replicas. */
+  /** The server refuses writes: it is a replica, is out of memory, cannot persist its data, or has too few replicas. */
   | "read-only"
   | "out-of-memory"
   | "cannot-persist"
   | "too-few-replicas"
-  /** It is loading its data, runs a long script, or has lost its primary. */
+  /** The server is loading its data, is running a long script, or has lost its primary. */
   | "busy"
-  /** Fewer copies than asked for in time. */
+  /** Too few replicas confirmed the write in time. */
   | "too-few-copies"
-  /** The user or its permissions are not what is needed. */
+  /** Authentication failed, or the user lacks a permission. */
   | "not-permitted"
-  /** A script is not known even after it was loaded, a reply that none of our commands can have. */
+  /** The server sent an unexpected reply, or does not know a script even after it was loaded. */
   | "unexpected"
-  /** The caller gave up. */
+  /** The caller aborted the request. */
   | "aborted"
-  /** The deployment is not what the configuration says, or too old. */
+  /** The deployment does not match the configuration, or its version is too old. */
   | "mismatch";
 
 /** Further facts about the error. */
 export interface ServerErrorFacts {
   readonly fault: ServerFault;
-  /** Whether trying again may help, without anybody doing anything. */
+  /** Whether a retry may succeed without action by an operator. */
   readonly isRetryable: boolean;
-  /** Whether some of it may have been done. */
+  /** Whether the server may have executed some of the commands. */
   readonly isInDoubt: boolean;
-  /** How long to wait before it, in milliseconds. */
+  /** How long to wait before a retry, in milliseconds. */
   readonly retryDelayMs?: number;
 }
 
-/** An error of talking to servers. */
+/** An error in the communication with a Redis server. */
 export class ServerError extends StoreError {
   readonly fault: ServerFault;
   readonly isRetryable: boolean;
@@ -56,14 +56,14 @@ export class ServerError extends StoreError {
     this.retryDelayMs = facts.retryDelayMs ?? 0;
   }
 
-  /** As for {@link StoreError}. */
+  /** Makes `instanceof` work across several copies of this package, as it does for {@link StoreError}. */
   static override [Symbol.hasInstance](error: unknown): boolean {
     return this === ServerError
       ? error instanceof StoreError && "fault" in error
       : super[Symbol.hasInstance](error);
   }
 
-  /** The same, of commands of which some may have been done. */
+  /** Returns a copy of this error with `isInDoubt` set. */
   inDoubt(): ServerError {
     const { code, message, fault, isRetryable, retryDelayMs } = this;
     const facts = { fault, isRetryable, isInDoubt: true, retryDelayMs };

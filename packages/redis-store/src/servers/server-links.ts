@@ -19,23 +19,23 @@ export interface ServerLinksOptions {
 }
 
 export interface ServerLinksDeps {
-  /** Makes a link that has logged in ready for use, or rejects. */
+  /** Prepares an authenticated link for use. If it rejects, the attempt to connect has failed. */
   readonly prepare: (link: Link) => Promise<void>;
   readonly nextIncarnation: () => number;
   readonly random: () => number;
-  /** A link has been opened. */
+  /** Called when a link has been opened. */
   readonly onOpened: () => void;
-  /** A link has ended, or could not be opened. */
+  /** Called when a link has ended, or could not be opened. */
   readonly onFailed: () => void;
 }
 
-/** Replies, and on what they came. */
+/** Replies, and the incarnation of the link on which they arrived. */
 export interface Exchange {
   readonly replies: readonly Reply[];
   readonly incarnation: number;
 }
 
-/** The links to one server for one purpose, with the bound on what is under way to it and its breaker. */
+/** The read or write connections to one server, with a shared limit on bytes in flight and a shared circuit breaker. */
 export class ServerLinks {
   readonly address: ServerAddress;
   readonly name: string;
@@ -81,7 +81,7 @@ export class ServerLinks {
     );
   }
 
-  /** Which of the lanes carries a slot: always the same, so that its commands keep their order. */
+  /** Returns the lane for a slot. A slot always uses the same lane, so that its commands stay in order. */
   laneOf(slot: number): Lane {
     return this.#lanes[slot % this.#lanes.length]!;
   }
@@ -94,7 +94,7 @@ export class ServerLinks {
   /**
    * Sends commands on a lane and waits for their replies.
    *
-   * @throws {ServerError} refused before anything was sent, or in doubt when the link broke
+   * @throws {ServerError} if the commands were refused before sending, or, with `isInDoubt`, if the link broke
    */
   async exchange(lane: Lane, commands: Uint8Array, count: number, isTransient = false): Promise<Exchange> {
     const { link, incarnation } = lane;
@@ -102,7 +102,7 @@ export class ServerLinks {
       throw this.#refusal("disconnected", "is not connected", lane.waitMs(), lane.failure);
     const { inFlightBytesMax } = this.#options;
     const bytes = commands.length;
-    // One batch that is larger than the bound may go alone, or it would never go.
+    // A batch that exceeds the limit by itself is allowed when nothing else is in flight. Otherwise it could never be sent.
     if (this.#inFlightBytes > 0 && this.#inFlightBytes + bytes > inFlightBytesMax)
       throw this.#refusal("congested", `has ${this.#inFlightBytes} bytes under way`, 50);
     const nowMs = performance.now();
@@ -115,7 +115,7 @@ export class ServerLinks {
       else this.#breaker.succeeded();
       return { replies, incarnation };
     } catch (error) {
-      // A link rejects with nothing else.
+      // `send` rejects only with LinkError.
       const { message } = error as LinkError;
       const facts = { fault: "cut", isRetryable: true, isInDoubt: true, retryDelayMs: 100 } as const;
       throw new ServerError("STORE_UNAVAILABLE", message, facts, { cause: error });
@@ -141,17 +141,17 @@ export class ServerLinks {
     };
   }
 
-  /** Cuts the links and opens others: the server's name may lead elsewhere by now. */
+  /** Closes the links so that they reconnect, because the server's name may now resolve to another address. */
   renew(reason: string): void {
     for (const lane of this.#lanes) lane.renew(reason);
   }
 
-  /** Gives the links other numbers: what was remembered of them counts no more. */
+  /** Gives the links new incarnations, which invalidates all state that was cached for them. */
   forget(): void {
     for (const lane of this.#lanes) lane.forget();
   }
 
-  /** Disconnects and stays so. What is under way is in doubt. Idempotent. */
+  /** Disconnects and stops reconnecting. The outcome of unanswered commands is unknown. Idempotent. */
   close(): void {
     for (const lane of this.#lanes) lane.close();
   }

@@ -7,7 +7,7 @@ import { slotOf } from "./slot.ts";
 import { type RedisLayout, StoreMarks, type StoreMarksReport } from "./store-marks.ts";
 import { describeGap, type LastWrites, touches, WriteMarks } from "./write-marks.ts";
 
-/** Logs what the store notices by itself; pino's loggers fit. */
+/** Receives the warnings of the store's background checks. A pino logger implements this interface. */
 export interface RedisStoreLogger {
   warn(facts: object, message: string): void;
 }
@@ -18,20 +18,24 @@ export interface ServerWatchDeps {
   readonly now: () => number;
   readonly logger?: RedisStoreLogger;
   /**
-   * The name of the cluster of brokers whose store it is, empty while there is none; by default there is never one. A store of
-   * another cluster is refused, one without a cluster is claimed for this one. Call the store's `claim` when the name changes.
+   * Returns the name of the broker cluster that uses the store, or an empty string if there is none, which is the default. A
+   * store that belongs to another cluster is refused, and an unclaimed store is claimed. Call the store's `claim` when the name
+   * changes.
    */
   readonly cluster?: () => string;
   /**
-   * Some primaries have come back without the data they had (R27). The store goes on: hosts are made known again as they are
-   * written to.
+   * Called when primaries have come back without their data (R27). The store keeps working, and registers each host again on its
+   * next write.
    */
   readonly onEmptied?: (report: StoreMarksReport) => void;
-  /** A process that is in no cluster has deleted samples. Call the store's `forgetSeries`, and clear what knows of written reports. */
+  /**
+   * Called when a standalone process has deleted samples. The handler should call the store's `forgetSeries`, and clear any cache
+   * of reports that were already written.
+   */
   readonly onDeleted?: () => void;
   /** The store's `storeId` as the previous process knew it. If it has changed, the data is gone as well. */
   readonly lastStoreId?: string | undefined;
-  /** The last value that `onLastWrites` gave to the process before this one: shows what servers have lost meanwhile. */
+  /** The last value that the previous process received from `onLastWrites`. It reveals data that servers have lost since. */
   readonly lastWrites?: LastWrites | undefined;
   /** Called with the time of this process's last write, once a second while it writes, and before it closes. */
   readonly onLastWrites?: (last: LastWrites) => void;
@@ -149,7 +153,7 @@ export class ServerWatch {
     return this.#health.look();
   }
 
-  /** Returns the part of a store's statistics that is about its servers, within about a second. */
+  /** Returns the statistics that concern the servers, within about a second. */
   async stats(): Promise<Pick<StoreStats, "bytes" | "damage" | "unavailable">> {
     const primaries = await this.#health.look();
     const problems = primaries.flatMap(({ problem }) => problem ?? []);

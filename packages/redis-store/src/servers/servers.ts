@@ -3,61 +3,61 @@ import type { Reply } from "../wire/reply.ts";
 import type { ServerFacts } from "./facts.ts";
 import type { ServerError } from "./server-error.ts";
 
-/** Slots that keys hash to; those of a deployment that is no cluster belong to its one primary. */
+/** The number of hash slots. In a deployment that is not a cluster, the single primary owns all of them. */
 export const slotCount = 16_384;
 
 /**
- * Commands on keys of one slot, sent whole and in order on one link.
+ * Commands on keys of one slot, which are sent together and in order on one link.
  *
- * A unit is a command, or a transaction from MULTI to EXEC. Units must be idempotent, for one that was cut off or
- * redirected is sent again, and must not count on units before them of the same batch: one that the server redirects is
- * done after those that it took.
+ * A unit is a single command, or a transaction from MULTI to EXEC. Units must be idempotent, because a unit is resent after a
+ * lost connection or a redirection. A unit must not depend on earlier units of its batch, because a redirected unit runs after
+ * those that the first server accepted.
  */
 export interface SlotBatch {
   readonly slot: number;
-  /** Encoded commands. Not to be changed until the promise has settled; may be a view of a larger buffer. */
+  /** Encoded commands, possibly a view of a larger buffer. They must not be modified until the promise has settled. */
   readonly commands: Uint8Array;
-  /** How many commands they are, MULTI and EXEC counted; at least 1. */
+  /** The number of commands, including MULTI and EXEC; at least 1. */
   readonly count: number;
-  /** Servers that must have it before it counts as done, the primary among them; 1, which asks nothing of replicas. */
+  /** The number of servers, primary included, that must have the write. Default 1, which does not wait for replicas. */
   readonly copies?: number;
   /** Set when the caller copies what it keeps of the replies. They may then be views of a receive buffer, which saves an allocation each. */
   readonly isTransient?: boolean;
 }
 
-/** A batch that was done. */
+/** The result of a batch that was executed. */
 export interface SlotAnswer {
   /**
-   * One reply for each command, in order. Errors among them, and within a transaction's array, are of the commands
-   * themselves (WRONGTYPE, what a script raised); what a server's state refuses makes the whole batch an error.
+   * One reply for each command, in order. Error replies here, also within a transaction's array, are caused by the commands
+   * themselves (WRONGTYPE, an error in a script). An error about the server's state fails the whole batch instead.
    */
   readonly replies: readonly Reply[];
-  /** Servers that have it: `copies` of the batch or more when it asked for more than one, else 1. */
+  /** The number of servers that have the write. It is at least the batch's `copies`, and 1 if the batch did not wait. */
   readonly copies: number;
   /**
-   * On which incarnation of the slot's link all of it was done; 0 when it took several, and nothing may be remembered.
+   * The incarnation of the link that executed the whole batch. It is 0 if parts were resent; the caller must then cache nothing.
    */
   readonly incarnation: number;
   readonly error?: undefined;
 }
 
-/** What became of a batch. */
+/** The result of a batch, or its error. */
 export type SlotOutcome = SlotAnswer | { readonly error: ServerError };
 
-/** Commands on keys of one slot that change nothing. */
+/** Read-only commands on keys of one slot. */
 export type ReadBatch = Omit<SlotBatch, "copies">;
 
-/** What was read. */
+/** The result of a read batch. */
 export interface ReadAnswer {
   readonly replies: readonly Reply[];
-  /** How old it may be, in milliseconds: 0 from a primary; from a replica, the time since its primary had no more than it. */
+  /** An upper bound on the staleness of the data, in milliseconds: 0 from a primary, and the replication lag from a replica. */
   readonly ageMs: number;
   /** The replica that answered; absent when it was the primary. */
   readonly replica?: string;
   readonly error?: undefined;
 }
 
-/** What became of a reading batch. */
+/** The result of a read batch, or its error. */
 export type ReadOutcome = ReadAnswer | { readonly error: ServerError };
 
 /** A server that takes writes for some slots. */
@@ -67,13 +67,13 @@ export interface Primary {
   readonly name: string;
   /** Its slots as ranges, both ends included, in order. */
   readonly slots: readonly (readonly [first: number, last: number])[];
-  /** A hash tag, without braces, of one of its slots: a key with it lies on this server. */
+  /** A hash tag, without braces, that maps to one of its slots. A key with this tag is stored on this server. */
   readonly tag: string;
   /**
-   * Sends commands to this server and no other; nothing is redirected or sent again.
+   * Sends commands to this server only, without following redirections or retrying.
    *
-   * @returns their replies, in order, error replies among them
-   * @throws {ServerError} the server could not be asked; in doubt when the link broke
+   * @returns the replies in order, including error replies
+   * @throws {ServerError} if the server could not be reached, or, with `isInDoubt`, if the link broke
    */
   call(commands: Uint8Array, count: number, options?: CallOptions): Promise<readonly Reply[]>;
 }
@@ -81,33 +81,33 @@ export interface Primary {
 /** From where to read. */
 export interface ReadOptions extends CallOptions {
   readonly from?: "primary" | "replica";
-  /** Of the replicas the one to be asked first, by name; without it they take turns. */
+  /** The name of the replica to try first. Without it, replicas are used in round-robin order. */
   readonly prefer?: string | undefined;
 }
 
 export interface CallOptions {
-  /** Gives up waiting; what was sent is in doubt. */
+  /** Aborts the wait. Commands that were already sent may still be executed. */
   readonly signal?: AbortSignal;
 }
 
 /** The state of a breaker: `open` refuses, `half-open` lets one attempt through. */
 export type BreakerState = "closed" | "open" | "half-open";
 
-/** Use of the connections to one server. */
+/** Statistics of the connections to one server. */
 export interface ServerUse {
   readonly name: string;
-  /** Whether they carry {@link Servers.send}, or reads and calls: a primary has connections for each. */
+  /** Whether these connections carry {@link Servers.send} or reads and calls. A primary has separate connections for each. */
   readonly purpose: "write" | "read";
   readonly breaker: BreakerState;
-  /** Connections that are open, of so many. */
+  /** The number of open connections, out of `connectionsMax`. */
   readonly connections: number;
   readonly connectionsMax: number;
-  /** Why one of them is not open; undefined when all are. */
+  /** The error of a connection that is not open; undefined if all are open. */
   readonly failure: string | undefined;
   /** Bytes of commands sent and not answered. */
   readonly inFlightBytes: number;
   readonly inFlightBytesMax: number;
-  /** Since the start: connections opened; those that broke or could not be opened; writes refused before they were sent. */
+  /** Counters since the start: connections opened, connections that broke or failed to open, and requests refused unsent. */
   readonly opened: number;
   readonly broken: number;
   readonly refused: number;
@@ -115,61 +115,70 @@ export interface ServerUse {
 
 /** Events of the servers. */
 export interface ServersEvents {
-  /** The link of some slots, or their primary, is another: incarnations have changed. */
+  /** The link or the primary of some slots has been replaced, so their incarnations have changed. */
   readonly changed: [];
 }
 
 /**
- * The servers of one deployment, found and watched: where each slot lives now, open links to each server, and what to do
- * with what they answer. `openServers` makes one.
+ * The connections to one Redis deployment. It tracks which server owns each slot, keeps links to the servers open, and handles
+ * redirections and errors. `openServers` creates it.
  */
 export interface Servers extends AsyncDisposable {
   readonly deployment: "standalone" | "sentinel" | "cluster";
 
   /**
-   * Sends each batch to the primary of its slot, those for one server in one write, and waits for their outcomes, in
-   * order; it never rejects. MOVED, ASK and TRYAGAIN are followed within bounds, scripts that a server does not know are
-   * loaded. What finds no open link, or too many bytes under way, is refused at once, not queued;
-   * a retry has to wait for `retryDelayMs` of the error first, or it spins.
+   * Sends each batch to the primary of its slot, with one socket write for each link, and returns the outcomes in order. It never
+   * rejects. It follows MOVED, ASK and TRYAGAIN up to a limit, and loads scripts that a server lacks.
+   *
+   * If there is no open link, or too many bytes are in flight, a batch fails immediately instead of being queued. The caller must
+   * wait for the error's `retryDelayMs` before it retries, or it will spin.
    */
   send(batches: readonly SlotBatch[], options?: CallOptions): Promise<readonly SlotOutcome[]>;
 
-  /** As {@link send}, for batches that change nothing. A slot without a replica that answers is read from its primary. */
+  /** Like {@link send}, for read-only batches. A read from replicas falls back to the primary if no replica responds. */
   read(batches: readonly ReadBatch[], options?: ReadOptions): Promise<readonly ReadOutcome[]>;
 
   /**
-   * A number for the slot's present link, that of writes unless said otherwise; another one as soon as its primary, or
-   * the socket to it, is another; 0 while there is none.
+   * Returns a number that identifies the slot's current link, by default the write link. The number changes whenever the slot's
+   * primary or the socket to it is replaced. It is 0 while there is no link.
    */
   incarnation(slot: number, purpose?: "write" | "read"): number;
 
-  /** The primaries of now, in order of their first slots. */
+  /** Returns the current primaries, ordered by their first slots. */
   primaries(): readonly Primary[];
 
-  /** Runs a task for each primary at once. @throws what tasks threw, when all have settled: the first */
+  /**
+   * Runs a task for all primaries concurrently.
+   *
+   * @throws the first error of a task, after all tasks have settled
+   */
   forEachPrimary<T>(task: (primary: Primary) => Promise<T>): Promise<T[]>;
 
-  /** What the primaries said of themselves when they were last looked at. */
+  /** Returns the facts of the primaries, as of the last refresh. */
   facts(): readonly ServerFacts[];
   /**
-   * How far the servers' clock is ahead of this one, in milliseconds, as of the last {@link facts}; negative when it is behind,
-   * undefined while that is unknown. Of several primaries half differ by no more.
+   * How far the servers' clock is ahead of the local clock, in milliseconds, as of the last {@link facts}. It is negative if the
+   * servers are behind, and undefined while unknown. With several primaries, it is the median by magnitude.
    */
   readonly clockSkewMs: number | undefined;
-  /** Asks again what {@link facts} says. @throws {ServerError} */
+  /**
+   * Reads the {@link facts} from the primaries again.
+   *
+   * @throws {ServerError} if no primary responds
+   */
   refreshFacts(): Promise<readonly ServerFacts[]>;
 
-  /** Use of the connections to every server that is known. */
+  /** Returns the connection statistics of every known server. */
   use(): readonly ServerUse[];
 
   on(event: keyof ServersEvents, listener: () => void): this;
   off(event: keyof ServersEvents, listener: () => void): this;
 
-  /** Hangs up everywhere; what is under way becomes an error in doubt. Idempotent. */
+  /** Closes all connections. Unanswered batches fail with `isInDoubt`. Idempotent. */
   close(): Promise<void>;
 }
 
-/** What the servers of a store of either layout tell about themselves, for status and metrics. */
+/** The state of the servers that both layouts expose, for status and metrics. */
 export interface ServersStatus extends Pick<Servers, "deployment" | "facts" | "clockSkewMs" | "use"> {
   primaries(): readonly Omit<Primary, "call">[];
   on(event: keyof ServersEvents, listener: () => void): unknown;

@@ -8,8 +8,8 @@ const table = Uint16Array.from({ length: 256 }, (_, byte) => {
 });
 
 /**
- * The slot of a hash tag, or of a key that has none: of what lies between the first `{` and the next `}` of a key. Host
- * ids hold no braces, so the slot of all keys with `{hostId}` is that of the id.
+ * Returns the slot of a hash tag (the part of a key between the first `{` and the next `}`), or of a key without a tag. Host ids
+ * contain no braces, so all keys with `{hostId}` are in the slot of the id.
  *
  * @param tag - in Latin-1
  * @see https://redis.io/docs/latest/operate/oss_and_stack/reference/cluster-spec/#hash-tags
@@ -21,7 +21,7 @@ export function slotOf(tag: string): number {
   return crc % slotCount;
 }
 
-/** The shortest decimal number whose slot is this one: a hash tag that leads there. Made once, 16,384 entries. */
+/** Returns the smallest decimal number that hashes to a slot, for use as a hash tag. The first call builds the whole table. */
 export function tagOf(slot: number): string {
   if (tags.length === 0) {
     let missing = slotCount;

@@ -8,24 +8,24 @@ export type RedisLayout = "packed" | "plain";
 
 /** The content of a mark. */
 export interface StoreMark {
-  /** Of the key space. */
+  /** The version of the key format. */
   readonly version: number;
   /** Absent in the packed layout. */
   readonly layout?: string | undefined;
-  /** The cluster of brokers whose store it is; empty when they have no name. */
+  /** The name of the broker cluster that owns the store; empty until a cluster claims it. */
   readonly cluster: string;
-  /** Random, the same on all primaries: made with the store's first mark. */
+  /** The id of the store. It is chosen at random with the first mark, and is the same on all primaries. */
   readonly store: string;
-  /** Random, unique to this mark: a different value shows that the mark before is gone. */
+  /** A random id of this mark. If it changes, the previous mark was lost. */
   readonly mark: string;
 }
 
-/** What a look at the marks found. */
+/** The result of a check of the marks. */
 export interface StoreMarksReport {
   readonly store: string;
-  /** Primaries that answer without a mark that was there before: their data is gone. */
+  /** Primaries whose earlier mark is missing, which means that they have lost their data. */
   readonly emptied: readonly string[];
-  /** Primaries that have got a mark now. */
+  /** Primaries that this check has marked. */
   readonly marked: readonly string[];
 }
 
@@ -33,17 +33,17 @@ export interface StoreMarksDeps {
   readonly servers: ServerCommands;
   /** A store of another layout is refused. Default `packed`. */
   readonly layout?: RedisLayout;
-  /** The key of the mark with a hash tag: `monitor:meta:{tag}`. */
+  /** Returns the key of the mark with a hash tag: `monitor:meta:{tag}`. */
   readonly keyOf: (tag: string) => string;
-  /** A name that no store, and no mark, had before. */
+  /** Returns a new unique id for a store or a mark. */
   readonly newStoreId: () => string;
-  /** The cluster of brokers, as far as is known now; empty when it has no name. */
+  /** Returns the current name of the broker cluster; empty if it has none. */
   readonly cluster: () => string;
-  /** Called with what a look that a change of links led to has found, when data is gone, and still is a moment later. */
+  /** Called when a background check has found that data is gone, and a second check has confirmed it. */
   readonly onEmptied: (report: StoreMarksReport) => void;
 }
 
-/** What the marks of each layout say. Brokers that only know the packed layout ignore `layout`, and refuse version 2. */
+/** The mark's fields for each layout. Brokers that know only the packed layout ignore `layout`, and refuse version 2. */
 const formats = {
   packed: { version: 1 },
   plain: { version: 2, layout: "plain" },
@@ -55,7 +55,7 @@ const segmentsVersion = 3;
 /** Writes the cluster's name or a newer version into a mark, unless it has changed meanwhile. */
 const renameScript = "if redis.call('GET', KEYS[1]) == ARGV[1] then redis.call('SET', KEYS[1], ARGV[2]) end";
 
-/** How long after a change of links it is looked, and again when a look failed. */
+/** The delay of a check after links have changed, and the delay before a failed check is retried. */
 const lookDelayMs = 100;
 const retryDelayMs = 1000;
 /**
@@ -65,22 +65,22 @@ const retryDelayMs = 1000;
 const confirmDelayMs = 2000;
 
 /**
- * Marks that show whether a server still has the store's data or came back empty (R27): a key on each primary, under a hash tag
- * of one of its slots, which moves with its slot and is never deleted. It is checked when links or primaries have changed. When
- * it is missing, the other data of the server is gone too.
+ * Detects a server that has come back without the store's data (R27). Each primary has a mark: a key under a hash tag of one of
+ * its slots, which migrates with that slot and is never deleted. The marks are checked whenever links or primaries change. If a
+ * mark is missing, the server's other data is gone too.
  */
 export class StoreMarks {
   readonly #deps: StoreMarksDeps;
-  /** Tags whose keys have been seen, and the marks that were there. */
+  /** The id of each known mark, by hash tag. */
   readonly #tags = new Map<string, string>();
-  /** Tags whose marks are gone, until a look that came to its end has said so. */
+  /** Tags whose marks are missing. They stay here until a check completes and reports them. */
   readonly #lost = new Set<string>();
-  /** The marks that were gone, by tag: when one is there again its data is, too. */
+  /** The ids of the missing marks, by tag. If such a mark reappears, its data is back as well. */
   readonly #missed = new Map<string, string>();
-  /** Found by the last look, and reported if the next one confirms it. */
+  /** A loss that the last check found. It is reported if the next check confirms it. */
   #doubted: StoreMarksReport | undefined;
   #store: string | undefined;
-  /** The version that all marks are to have, and the newest one that a mark has had. */
+  /** The version to which all marks must be raised, and the highest version found in any mark. */
   #wantedVersion: number;
   #foundVersion = 0;
   #timer: NodeJS.Timeout | undefined;
@@ -94,11 +94,11 @@ export class StoreMarks {
   }
 
   /**
-   * Looks for the marks, sets those that are missing, and goes on looking whenever something changes. While a part of a cluster is
-   * away, others that have marks are enough.
+   * Checks the marks, creates the missing ones, and repeats the check whenever links change. It succeeds while part of a cluster
+   * is unreachable, provided that another primary has a mark.
    *
-   * @throws {StoreError} STORE_VERSION_UNKNOWN, STORE_UNUSABLE when it is another cluster's store or has another layout, or a
-   * {@link ServerError}
+   * @throws {StoreError} STORE_VERSION_UNKNOWN; STORE_UNUSABLE if the store belongs to another cluster or has another layout; or
+   * a {@link ServerError}
    */
   async start(): Promise<StoreMarksReport> {
     const report = await this.look().catch((error: unknown) => {
@@ -110,17 +110,21 @@ export class StoreMarks {
     return report;
   }
 
-  /** The name of the store; undefined before {@link start}. */
+  /** The id of the store; undefined before {@link start}. */
   get store(): string | undefined {
     return this.#store;
   }
 
-  /** Whether a mark has said that the store may have segments. */
+  /** Whether any mark has the version that allows segments. */
   get isUpgraded(): boolean {
     return this.#foundVersion >= segmentsVersion;
   }
 
-  /** Has the marks of a packed store say that it may have segments. @throws as {@link start} */
+  /**
+   * Raises the marks of a packed store to the version that allows segments.
+   *
+   * @throws the same errors as {@link start}
+   */
   async upgrade(): Promise<void> {
     this.#wantedVersion = segmentsVersion;
     // A check that was already running may not have known the version.
@@ -128,7 +132,11 @@ export class StoreMarks {
     await this.look();
   }
 
-  /** Looks now; one look at a time. @throws as {@link start} */
+  /**
+   * Checks the marks now, or joins a check that is already running.
+   *
+   * @throws the same errors as {@link start}
+   */
   look(): Promise<StoreMarksReport> {
     this.#look ??= this.#find().finally(() => {
       this.#look = undefined;
@@ -148,7 +156,7 @@ export class StoreMarks {
       this.#timer = undefined;
       this.look().then(
         (report) => this.#weigh(report),
-        // A server that does not answer now is looked at when it does.
+        // Retry until the server responds.
         () => this.#plan(retryDelayMs),
       );
     }, afterMs).unref();
@@ -169,7 +177,7 @@ export class StoreMarks {
     const present = await this.#read([
       ...new Set([...this.#tags.keys(), ...primaries.map(({ tag }) => tag)]),
     ]);
-    // The first broker that finds a server empty marks it again: to the others that mark is a different one.
+    // Compare the ids, not just the presence: another broker may already have found the server empty and marked it again.
     for (const [tag, mark] of [...this.#tags]) {
       if (present.get(tag)?.mark === mark) continue;
       this.#tags.delete(tag);
@@ -188,7 +196,7 @@ export class StoreMarks {
     );
     let store = this.#store;
     if (store === undefined) {
-      // Brokers that begin at once agree on the name at one server, or each would name some.
+      // Mark one server first, so that brokers that start concurrently agree on a single store id there.
       store = await this.#set(unmarked.slice(0, 1), this.#deps.newStoreId());
       this.#store = store;
       await this.#set(unmarked.slice(1), store);
@@ -230,7 +238,11 @@ export class StoreMarks {
     return marks;
   }
 
-  /** Claims a store without a cluster, and raises older versions. @throws {StoreError} STORE_UNUSABLE when another cluster was first */
+  /**
+   * Writes the cluster's name into unclaimed marks, and raises older versions.
+   *
+   * @throws {StoreError} STORE_UNUSABLE if another cluster claimed the store first
+   */
   async #claim(present: ReadonlyMap<string, StoreMark>): Promise<void> {
     const { servers, keyOf } = this.#deps;
     const cluster = this.#deps.cluster();
@@ -248,7 +260,7 @@ export class StoreMarks {
     await this.#read(outdated.map(([tag]) => tag));
   }
 
-  /** Marks primaries. @returns the store's name there: another broker may have been first, and then its marks hold */
+  /** Marks primaries, and returns the store id in their marks. If another broker marked them first, its id wins. */
   async #set(primaries: readonly PrimarySlots[], store: string): Promise<string> {
     if (primaries.length === 0) return store;
     const { servers, keyOf, cluster, newStoreId, layout = "packed" } = this.#deps;
@@ -306,7 +318,7 @@ function hasTag({ slots }: PrimarySlots, tag: string): boolean {
   return slots.some(([first, last]) => first <= slot && slot <= last);
 }
 
-/** A mark as it stands on servers. */
+/** Serializes a mark. The order of the keys is fixed, because the update script compares marks as strings. */
 function encoded({ version, layout, cluster, store, mark }: StoreMark): string {
   return JSON.stringify({ version, layout, cluster, store, mark });
 }

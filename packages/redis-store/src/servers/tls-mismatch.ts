@@ -35,7 +35,7 @@ export async function tlsMismatchOf(
 async function respondsWithoutTls({ host, port }: ServerAddress): Promise<boolean> {
   const socket = createConnection({ host, port });
   socket.write("PING\r\n");
-  // A server with a password responds with an error, which is as good.
+  // A server that requires a password replies with an error, which also shows that it does not use TLS.
   return await firstEvent(socket, "data").then(
     ([reply]) => /^[+-][A-Z]+/.test(String(reply)),
     () => false,

@@ -5,39 +5,39 @@ import type { Topology } from "./topology.ts";
 import type { TopologySource } from "./topology-source.ts";
 
 export interface TopologyKeeperOptions {
-  /** How often it is asked without any hint. */
+  /** The interval of the periodic refresh. */
   readonly refreshIntervalMs: number;
   /** The shortest interval between two reads of the topology, however many signs of a change there are. */
   readonly hintGapMs: number;
-  /** How long an answer is waited for before it is asked again; a late one counts all the same. */
+  /** How long to wait for a response before the next request. A late response is still applied. */
   readonly answerTimeoutMs: number;
-  /** How long all answers must have had a lower epoch before epochs can be taken to have restarted. */
+  /** How long all responses must report a lower epoch before the epochs may be considered reset. */
   readonly steadyMs: number;
 }
 
 /**
- * Reads the topology at intervals, and soon after each sign of a change. A view with an older epoch is dropped, so that a server
- * that has just come back does not undo what the others have agreed on.
+ * Refreshes the topology periodically, and soon after each sign of a change. A view with an older epoch is dropped, so that a
+ * server that has just come back does not undo what the others have agreed on.
  *
- * When sentinels or a cluster are set up again, their epochs restart from the beginning, and the newest view looks old. Such a
- * view is accepted when there has been no other answer for a while, a quorum supports it, and no known primary contradicts it:
- * it names the known primaries, or one of them has become a replica or is gone.
+ * When sentinels or a cluster are rebuilt, their epochs restart, so the newest view looks old. Such a view is accepted if there
+ * has been no other response for a while, a quorum supports it, and no known primary contradicts it: either it names all known
+ * primaries, or one of those that it omits has become a replica or is unreachable.
  */
 export class TopologyKeeper {
   readonly #source: TopologySource;
   readonly #options: TopologyKeeperOptions;
   readonly #onTopology: (topology: Topology) => void;
   #timer: NodeJS.Timeout | undefined;
-  /** Also until the first answer. */
+  /** Whether a request is in flight. It starts as true, so that hints wait for the first response. */
   #isAsking = true;
   #isHinted = false;
   #isClosed = false;
   #askedAtMs = Number.NEGATIVE_INFINITY;
   #topology: Topology | undefined;
-  /** The lower epoch that was answered last, and since when. */
+  /** The lower epoch that responses currently report, and when it was first seen. */
   #lower: { readonly epoch: number; readonly sinceMs: number } | undefined;
 
-  /** @param onTopology - called with every answer that is not out of date, whether it changes anything or not */
+  /** @param onTopology - called with every view that is not out of date, even if nothing has changed */
   constructor(
     source: TopologySource,
     options: TopologyKeeperOptions,
@@ -48,14 +48,18 @@ export class TopologyKeeper {
     this.#onTopology = onTopology;
   }
 
-  /** Reads the topology for the first time, and keeps it up to date. @throws {ServerError} when no server knows it, or it is another deployment */
+  /**
+   * Reads the topology for the first time, and starts refreshing it.
+   *
+   * @throws {ServerError} if no server returns a topology, or the deployment is of another kind
+   */
   async start(): Promise<void> {
     this.#take(await this.#source.discover());
     this.#isAsking = false;
     this.#plan(this.#isHinted ? this.#options.hintGapMs : this.#options.refreshIntervalMs);
   }
 
-  /** Something seems to have changed. */
+  /** Requests an early refresh, because the topology may have changed. */
   hint(): void {
     if (this.#isHinted || this.#isClosed) return;
     this.#isHinted = true;
@@ -79,7 +83,7 @@ export class TopologyKeeper {
     this.#askedAtMs = performance.now();
     const isKnown = await Promise.race([
       this.#discover(),
-      // A server that hangs, and that others still name, holds up one question and not the next.
+      // Without this timeout, a server that hangs but is still part of the topology would block all later refreshes.
       delay(this.#options.answerTimeoutMs, false, { ref: false }),
     ]);
     this.#isAsking = false;
@@ -88,7 +92,7 @@ export class TopologyKeeper {
     this.#plan(this.#isHinted || !isKnown ? hintGapMs : refreshIntervalMs);
   }
 
-  /** @returns whether there is nothing to be asked again for */
+  /** Reads the topology once. Returns false if the request should be retried soon. */
   async #discover(): Promise<boolean> {
     try {
       const topology = await this.#source.discover();
@@ -96,12 +100,12 @@ export class TopologyKeeper {
       if ((!isOld || (await this.#haveEpochsRestarted(topology))) && !this.#isClosed) this.#take(topology);
       return true;
     } catch (error) {
-      // No server answers for now: callers learn it from their links, and the topology is read again.
+      // No server responds. Callers notice that on their own links, so the error only decides whether to retry.
       return !(error as ServerError).isRetryable;
     }
   }
 
-  /** Whether a view of a lower epoch than the last is newer all the same. */
+  /** Whether a view with a lower epoch is nevertheless newer than the current view. */
   async #haveEpochsRestarted({ epoch, shards, isAgreed }: Topology): Promise<boolean> {
     const nowMs = performance.now();
     if (this.#lower?.epoch !== epoch) this.#lower = { epoch, sinceMs: nowMs };
@@ -110,7 +114,7 @@ export class TopologyKeeper {
     const named = new Set(shards.map(({ primary }) => nameOf(primary)));
     const others = this.#topology!.shards.filter(({ primary }) => !named.has(nameOf(primary)));
     const arePrimaries = await Promise.all(others.map(({ primary }) => this.#source.isPrimary(primary)));
-    // Another answer may have come meanwhile.
+    // Another response may have arrived meanwhile.
     return lower === this.#lower && (others.length === 0 || arePrimaries.includes(false));
   }
 

@@ -12,17 +12,17 @@ type Options = ResolvedServersOptions & Pick<Connection, "signal">;
 /** Finds out which server has which slots. */
 export interface TopologySource {
   /**
-   * Asks several servers at once, and returns the best answer.
+   * Queries several servers concurrently, and returns the newest view.
    *
-   * @throws {ServerError} STORE_UNUSABLE when it is another kind of deployment, STORE_UNAVAILABLE when no server answers
+   * @throws {ServerError} STORE_UNUSABLE if the deployment is of another kind; STORE_UNAVAILABLE if no server responds
    */
   discover(): Promise<Topology>;
-  /** Asks a server itself whether it is a primary; one that does not answer is none. Never rejects. */
+  /** Asks a server directly whether it is a primary. Returns false if it does not respond. Never rejects. */
   isPrimary(address: ServerAddress): Promise<boolean>;
   close(): void;
 }
 
-/** @param onHint - something has changed, and it is worth asking */
+/** @param onHint - called when the topology may have changed */
 export function createTopologySource(options: Options, onHint: () => void): TopologySource {
   const isPrimary = (address: ServerAddress): Promise<boolean> =>
     ask(address, "server", options, (redis) => redis.info("replication")).then(
@@ -72,9 +72,9 @@ async function sentinelTopology(
 ): Promise<Topology> {
   const [primary, master, replicas, isAgreed] = await ask(sentinel, "sentinel", options, async (redis) => {
     assertMode(sentinel, infoFrom(await redis.info()), "sentinel");
-    // Lists of names and values in turn; the types know no reply to SENTINEL.
+    // The reply alternates names and values. ioredis types it as unknown.
     const state = (await redis.call("SENTINEL", "MASTER", masterName)) as string[];
-    // The sentinel that leads a failover names the new primary here first, seconds before it does so above.
+    // During a failover, the leading sentinel reports the new primary here seconds before it does in SENTINEL MASTER.
     const [host = "", port] = (await redis.call(
       "SENTINEL",
       "GET-MASTER-ADDR-BY-NAME",
@@ -87,7 +87,7 @@ async function sentinelTopology(
     );
     return [{ host, port: Number(port) }, recordFrom(state), others.map(recordFrom), hasQuorum] as const;
   });
-  // Sentinels may not know yet that their primary is one no more, or only again.
+  // Verify the role with the server itself, because the sentinels' view may lag behind it.
   const info = await ask(primary, "server", options, async (redis) => infoFrom(await redis.info()));
   assertMode(primary, info, "standalone");
   if (isReplica(info)) {
@@ -120,7 +120,7 @@ function clusterFinder(seeds: readonly ServerAddress[], options: Options): Finde
   };
 }
 
-/** Nodes that are asked at once beside those that are configured: in a large cluster some are enough. */
+/** How many discovered nodes are queried in addition to the configured ones. A sample is enough in a large cluster. */
 const knownAskedMax = 16;
 
 async function clusterTopology(address: ServerAddress, options: Options): Promise<Topology> {
@@ -131,7 +131,7 @@ async function clusterTopology(address: ServerAddress, options: Options): Promis
     const hosts = hostsFromSlots(await redis.call("CLUSTER", "SLOTS"), address.host);
     const shards = shardsFromNodes(nodes, address.host, hosts);
     const isAgreed = info.get("cluster_state") === "ok";
-    // A node that is cut off from the others knows it, and knows nothing better.
+    // A node that is partitioned from the others still returns its view, which `isAgreed` marks as less reliable.
     if (isAgreed || shards.length > 0)
       return { shards, epoch: Number(info.get("cluster_current_epoch")), isAgreed };
     const facts = { fault: "unserved", isRetryable: true, isInDoubt: false, retryDelayMs: 500 } as const;
@@ -143,14 +143,14 @@ async function clusterTopology(address: ServerAddress, options: Options): Promis
   });
 }
 
-/** How long to wait for other answers after the first. */
+/** How long to wait for further responses after the first. */
 const othersMs = 100;
 
 /**
- * Of the answers that come in time, the one of the highest epoch: only the sentinel that leads a failover knows of it at first.
- * An answer from a server that is cut off from the others counts only when all are: it may be out of date.
+ * Returns the view with the highest epoch among those that arrive in time, because at first only the sentinel that leads a
+ * failover knows of it. Views from servers without a quorum may be stale, and are used only if there are no others.
  *
- * @throws {ServerError} as {@link firstOf}
+ * @throws {ServerError} the same errors as {@link firstOf}
  */
 async function newestOf(
   addresses: readonly ServerAddress[],
@@ -171,15 +171,15 @@ async function newestOf(
 }
 
 /**
- * The first answer that is any good.
+ * Returns the first successful response.
  *
- * @throws {ServerError} a mismatch when there was one, else the first failure
+ * @throws {ServerError} if all fail: the first error that is not retryable, or else the first error
  */
 async function firstOf(answers: readonly Promise<Topology>[]): Promise<Topology> {
   try {
     return await Promise.any(answers);
   } catch (error) {
-    // `ask` throws nothing else, and Promise.any collects.
+    // `ask` throws only ServerError, and Promise.any wraps the errors in an AggregateError.
     const errors = (error as AggregateError).errors as ServerError[];
     throw errors.find(({ isRetryable }) => !isRetryable) ?? errors[0]!;
   }

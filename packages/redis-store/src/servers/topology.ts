@@ -1,7 +1,7 @@
 import type { ServerAddress } from "../wire/link.ts";
 import { slotCount } from "./servers.ts";
 
-/** Slots in a row, both ends included. */
+/** A range of slots, both ends included. */
 export type SlotRange = readonly [first: number, last: number];
 
 /** A primary with its slots and replicas. */
@@ -9,15 +9,15 @@ export interface Shard {
   readonly primary: ServerAddress;
   readonly replicas: readonly ServerAddress[];
   readonly slots: readonly SlotRange[];
-  /** Grows whenever a server becomes primary: the same address with another epoch has been a replica in between. */
+  /** Increases with each promotion. The same address with another epoch has been a replica in between. */
   readonly epoch: number;
 }
 
-/** Who serves what, as one server sees it. */
+/** The assignment of slots to servers, as one server sees it. */
 export interface Topology {
   /** In order of their first slots; primaries without slots are left out. */
   readonly shards: readonly Shard[];
-  /** Grows with each change that was agreed on; a view with a lower one is out of date, unless epochs restarted. */
+  /** Increases with each agreed change. A view with a lower epoch is out of date, unless the epochs were reset. */
   readonly epoch: number;
   /** Whether the server that answered is connected to a quorum, so that it would know of another primary. */
   readonly isAgreed: boolean;
@@ -35,26 +35,26 @@ export function singleShard(
 }
 
 /**
- * Reads the host of each node, a name or an address, from the reply to CLUSTER SLOTS; by the node's id. MOVED and ASK use the same
- * hosts. CLUSTER NODES has addresses, which may be unreachable from here, and which certificates may not name.
+ * Returns the host name or address of each node, by node id, from the reply to CLUSTER SLOTS. MOVED and ASK use the same hosts.
+ * CLUSTER NODES has only IP addresses, which may be unreachable from here, and which certificates may not name.
  *
  * @param askedHost - used for a node that does not announce a host
  * @see https://redis.io/docs/latest/commands/cluster-slots/
  */
 export function hostsFromSlots(reply: unknown, askedHost: string): ReadonlyMap<string, string> {
-  // First and last slot, then host, port and id of each node.
+  // Each range has its first and last slot, then the host, port and id of each node.
   const ranges = reply as [number, number, ...[host: string | null, port: number, id: string][]][];
   const nodes = ranges.flatMap(([, , ...nodes]) => nodes);
-  // A question mark is a name that is missing: then the address must do.
+  // `?` means that the node has announced no host name, so its address from CLUSTER NODES is used.
   return new Map(nodes.flatMap(([host, , id]) => (host === "?" ? [] : [[id, host || askedHost]])));
 }
 
 /**
  * Reads the reply to CLUSTER NODES: lines of id, address, flags, primary's id, ping, pong, epoch, link state, slots.
  *
- * @param askedHost - stands for a node that does not know its own address
+ * @param askedHost - used for a node that does not know its own address
  * @param hosts - see {@link hostsFromSlots}
- * @returns in order of their first slots
+ * @returns the shards, ordered by their first slots
  * @see https://redis.io/docs/latest/commands/cluster-nodes/
  */
 export function shardsFromNodes(
@@ -108,7 +108,7 @@ function nodeFromLine(line: string, askedHost: string, hosts: ReadonlyMap<string
     primaryId,
     epoch: Number(epoch),
     isLinked: isMyself || linkState === "connected",
-    // What is on its way is in brackets and listed separately.
+    // Entries in brackets describe slot migrations, not ownership.
     slots: slots
       .filter((slot) => !slot.startsWith("["))
       .map(rangeFrom)

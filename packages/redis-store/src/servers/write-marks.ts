@@ -5,15 +5,15 @@ import { evenWhenFull } from "./script.ts";
 import { pairsOf, type ServerCommands } from "./server-commands.ts";
 import { slotOf } from "./slot.ts";
 
-/** When a process last wrote to each server, as it noted there itself. Kept over restarts, it shows what was lost meanwhile. */
+/** The last write mark that a process has set on each server. The next process uses it to detect data lost in between. */
 export interface LastWrites {
-  /** Names the process and those before it in its place. */
+  /** The writer id, which stays the same across restarts. */
   readonly writer: string;
-  /** By hash tag, in milliseconds since the Unix epoch. */
+  /** The time of each mark by hash tag, in milliseconds since the Unix epoch. */
   readonly marks: Readonly<Record<string, number>>;
 }
 
-/** A time of which a server has lost what was written then. */
+/** A time range whose writes a server has lost. */
 export interface Gap extends TimeRange {
   /** The server's slots, as ranges. */
   readonly slots: readonly (readonly [first: number, last: number])[];
@@ -22,14 +22,14 @@ export interface Gap extends TimeRange {
 
 export interface WriteMarksDeps {
   readonly servers: ServerCommands;
-  /** The keys of the marks, and of the gaps that were found, with a hash tag. */
+  /** Return the key of the marks and the key of the gaps for a hash tag. */
   readonly marksKey: (tag: string) => string;
   readonly gapsKey: (tag: string) => string;
   readonly now: () => number;
   readonly last: LastWrites | undefined;
   /** Whether each mark also says that this process reads segments. */
   readonly readsSegments?: boolean;
-  /** Called with the value that the next process has to be given. */
+  /** Called after each check with the state that the next process needs as `last`. */
   readonly onMarked: (last: LastWrites) => void;
   /** Called with each gap that this process has found. */
   readonly onGap: (gap: Gap) => void;
@@ -40,30 +40,32 @@ export interface WriteMarksDeps {
 /** How often a mark is set while there are writes, and while there are none, in milliseconds. */
 const intervalMs = 1_000;
 const idleIntervalMs = 10_000;
-/** Gaps that a server keeps: one that crashes again and again needs no more. */
+/** The maximum number of gaps stored for a server. It bounds the set if the server crashes repeatedly. */
 const gapsMax = 100;
 /** A process that reads segments repeats its mark in a field with this prefix. */
 const segmentsPrefix = "segments:";
-/** The field that gets another value with each delete that is announced. */
+/** The field whose value changes with each announced delete. */
 const deletedField = "deleted";
-/** How long a running process may take to set its next mark, and how often an announcement looks for that. */
+/** How long a running process may take to set its next mark, and how often `announceDelete` polls for that. */
 const noticeMs = idleIntervalMs + 2 * intervalMs;
 const noticePeriodMs = 100;
-/** A process whose mark is this old has ended. */
+/** A process whose mark is this old is assumed to have exited. */
 const endedMs = 600_000;
 
 /**
- * Detects a server that fell back to an older copy of its data: a snapshot after a crash, or a replica that lagged. While reports
- * are written, a mark on each primary has the time. A mark older than the last acknowledgement shows where the data ends; the gap
- * is stored on the server, for all readers.
+ * Detects a server that fell back to an older copy of its data: a snapshot after a crash, or a replica that lagged.
+ *
+ * While reports are written, each process regularly stores the current time on each primary. This is its write mark. If it then
+ * reads back an older mark than it wrote, the writes since that older mark are lost. The gap is stored on the server, so that all
+ * readers see it.
  */
 export class WriteMarks {
   readonly #deps: WriteMarksDeps;
   readonly #writer: string;
   readonly #marks: Map<string, number>;
-  /** By hash tag, as each server has them. */
+  /** The gaps that each server stores, by hash tag. */
   readonly #gaps = new Map<string, readonly Gap[]>();
-  /** By hash tag, the value of {@link deletedField} at the last look. */
+  /** The value of {@link deletedField} at the last check, by hash tag. */
   readonly #deleted = new Map<string, unknown>();
   #writtenAtMs = 0;
   #isDue = true;
@@ -81,12 +83,12 @@ export class WriteMarks {
     this.#writtenAtMs = Math.max(0, ...this.#marks.values());
   }
 
-  /** All that are known: this process's finds and others'. */
+  /** All known gaps, whether this process or another found them. */
   get gaps(): readonly Gap[] {
     return [...this.#gaps.values()].flat();
   }
 
-  /** Looks for the first time, and goes on from then. */
+  /** Runs the first check, and starts the periodic ones. */
   async start(): Promise<void> {
     this.#deps.servers.on("changed", this.#onChanged);
     await this.look();
@@ -100,7 +102,7 @@ export class WriteMarks {
     this.#deps.servers.off("changed", this.#onChanged);
   }
 
-  /** Something was written and acknowledged. */
+  /** Records that a write was acknowledged. */
   written(): void {
     this.#writtenAtMs = this.#deps.now();
     this.#isDue = true;
@@ -121,7 +123,8 @@ export class WriteMarks {
   }
 
   /**
-   * Tells the other processes of a delete, and waits until those that are running have set a mark since, and so have read it.
+   * Announces a delete to the other processes, and waits until each running process has set a new mark, which shows that it has
+   * read the announcement.
    *
    * @throws {ServerError}
    */
@@ -145,7 +148,10 @@ export class WriteMarks {
     return new Map(pairsOf(reply).filter(([field]) => field !== deletedField));
   }
 
-  /** Compares marks, and sets new ones; one look at a time. Servers that are away are looked at when they are there. Never rejects. */
+  /**
+   * Compares the stored marks with the known ones and sets new marks, or joins a check that is already running. Unreachable
+   * servers are retried by the next check. Never rejects.
+   */
   look(): Promise<void> {
     this.#looking ??= this.#look().finally(() => {
       this.#looking = undefined;
@@ -188,7 +194,7 @@ export class WriteMarks {
       const known = this.#marks.get(tag);
       this.#marks.set(tag, marks[i]!);
       this.#gaps.set(tag, (gaps as readonly string[]).flatMap(gapFrom));
-      // A server without any mark is empty, which the store's own marks show.
+      // A server without any write mark came back empty, which `StoreMarks` reports.
       if (before === null || known === undefined) continue;
       const beforeMs = Number(before);
       if (beforeMs < known) await this.#note(tag, { startMs: beforeMs, endMs: Math.max(endMs, known) });
@@ -212,7 +218,7 @@ export class WriteMarks {
   }
 }
 
-/** Reads a gap as it stands on a server; none when it is none. */
+/** Parses a stored gap. Returns an empty array if it is malformed. */
 function gapFrom(text: string): Gap[] {
   try {
     const { startMs, endMs, slots, server } = JSON.parse(text) as Gap;
@@ -224,7 +230,7 @@ function gapFrom(text: string): Gap[] {
   }
 }
 
-/** Whether a gap may have data of a slot in a range. */
+/** Whether a gap overlaps a time range of a slot. */
 export function touches(gap: Gap, slot: number, { startMs, endMs }: TimeRange): boolean {
   return (
     gap.startMs <= endMs &&

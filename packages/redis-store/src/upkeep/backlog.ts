@@ -8,7 +8,7 @@ export interface BlockWrite extends Partition {
   readonly samples: number;
 }
 
-/** The samples that may wait to be packed, about 8 MiB in Redis. Above it, writes of old samples wait. */
+/** The limit on samples waiting to be packed, about 8 MiB in Redis. Above it, writes of old samples are delayed. */
 const waitingSamplesMax = 1_048_576;
 /** The hosts whose current block is remembered. Beyond it, their blocks are left to the next `pack`. */
 const hostsMax = 100_000;
@@ -20,7 +20,7 @@ const hostsMax = 100_000;
 export class Backlog {
   readonly #pack: (partition: Partition) => Promise<void>;
   readonly #now: () => number;
-  /** By host: the closed block that it is writing to. */
+  /** The closed block that each host is currently writing to, by host id. */
   readonly #current = new Map<string, BlockWrite>();
   readonly #waiting: BlockWrite[] = [];
   #waitingSamples = 0;

@@ -6,7 +6,7 @@ import { HostLink } from "../read/host-link.ts";
 import { readDeleteToken, replaceInClosedBlock, valuesOfChunk, writePacked } from "./replacement.ts";
 import type { PackingDeps, PackOutcome } from "./segment-packing.ts";
 
-/** A block of more than this stays as it is: packing it would take that much memory a few times over. */
+/** A larger block stays unpacked, because packing needs several times its size in memory. */
 const packBytesMax = 64 * 1024 * 1024;
 
 /**

@@ -2,24 +2,24 @@ import { setTimeout as delay, setImmediate as nextTurn } from "node:timers/promi
 
 /** The clock of a duty cycle. */
 export interface DutyCycleClock {
-  /** In milliseconds. */
+  /** Returns the current time in milliseconds. */
   now(): number;
-  /** Resolves after a while, or when the signal aborts. */
+  /** Resolves after `ms`, or when the signal aborts. */
   wait(ms: number, signal: AbortSignal | undefined): Promise<void>;
 }
 
 export interface DutyCycleOptions {
-  /** How many times as long as a piece of work took to rest after it, where others want the time. */
+  /** The length of the pause after a step, as a multiple of the step's duration. */
   readonly restsPerWork: number;
-  /** The longest rest, so that work goes on however long a piece of it took; in milliseconds. */
+  /** The maximum pause in milliseconds, so that work continues even after a very slow step. */
   readonly restMsMax: number;
-  /** Whether there is something to do now that people wait for; absent, it is taken that there is. */
+  /** Whether foreground work is pending. Without this function, it is assumed to be. */
   readonly isBusy?: () => boolean;
-  /** The machine's, by default. */
+  /** Defaults to the system clock. */
   readonly clock?: DutyCycleClock;
 }
 
-/** A timer that is late by so much shows that others have the processor. */
+/** A timer that fires this late shows that the CPU is contended. */
 const latenessMsMin = 10;
 
 const machineClock: DutyCycleClock = {
@@ -28,8 +28,8 @@ const machineClock: DutyCycleClock = {
 };
 
 /**
- * Runs background work in steps, with a pause after each in proportion to its duration: a busy server answers late, and so gets
- * longer pauses. While there is no other work, there are none.
+ * Throttles background work. It runs the work in steps, and pauses after each in proportion to its duration, so a busy server
+ * that responds slowly gets longer pauses. There are no pauses while no foreground work is pending and timers fire on time.
  */
 export class DutyCycle {
   readonly #options: DutyCycleOptions;
@@ -41,7 +41,11 @@ export class DutyCycle {
     this.#clock = options.clock ?? machineClock;
   }
 
-  /** Does a piece of work. @throws the signal's reason when it is aborted before; a rest ends then */
+  /**
+   * Runs one step, then pauses. An abort ends the pause early.
+   *
+   * @throws the signal's reason if it was aborted before the step
+   */
   async step<T>(work: () => Promise<T>, signal?: AbortSignal): Promise<T> {
     signal?.throwIfAborted();
     const begunMs = this.#clock.now();

@@ -17,11 +17,10 @@ import type { DutyCycle } from "./duty-cycle.ts";
 import { isWorthASegment, RepackSchedule } from "./repack-schedule.ts";
 import { mergeSegments, type PackingDeps, type PackOutcome, packSegment } from "./segment-packing.ts";
 
-/** What packing needs. */
 export interface PackerDeps extends PackingDeps {
   readonly mirror: Mirror;
   readonly now: () => number;
-  /** Whether a block is this broker's to pack. Two that pack the same one do no harm, only work. */
+  /** Whether this broker should pack a block. If two brokers pack the same block, they only waste work. */
   readonly owns: (partition: Partition) => boolean;
   /** Whether all brokers read segments. Until then, blocks are packed into chunks of `chunkVersion`. */
   readonly writesSegments: () => Promise<boolean>;
@@ -29,23 +28,26 @@ export interface PackerDeps extends PackingDeps {
   readonly dutyCycle: DutyCycle;
 }
 
-/** Hosts asked about in one round trip. */
+/** The number of hosts that are read in one round trip. */
 const hostsPerPage = 512;
-/** The chunks that one pass converts, about, so that it does not keep new blocks waiting. */
+/** The approximate number of chunks that one pass converts to segments. The limit keeps new blocks from waiting. */
 const conversionsPerPass = 1_000;
-/** The days that wait for a merge. Beyond it, a day waits for the next block that is packed, or for a restart. */
+/** The maximum size of the merge queue. A day that does not fit is queued when its next block is packed, or after a restart. */
 const unmergedDaysMax = 1_000_000;
 
 /**
- * Decides what is packed: closed blocks, the older fragments of large open blocks, segments into longer ones, and the chunks of
- * earlier releases. No lock is needed. Two packers make segments that fold, and a crash leaves copies, never a hole (R13).
+ * Schedules packing. It packs closed blocks and the older fragments of large open blocks into segments, merges segments into
+ * longer ones, and converts the chunks of earlier releases.
+ *
+ * No lock is needed. If two packers write overlapping segments, readers fold them. The result is written before its input is
+ * deleted, so a crash can leave duplicates but never loses data (R13).
  */
 export class Packer {
   readonly #deps: PackerDeps;
   readonly #schedule: RepackSchedule;
-  /** By host and day: a block that has been packed since the day's segments were last merged. */
+  /** The days whose segments may need a merge, keyed by host and day. The value is any block of that day. */
   readonly #unmerged = new Map<string, Partition>();
-  /** The hosts whose days have all been looked at since the start. */
+  /** The hosts that have been fully surveyed since this process started. */
   #surveyed = new Set<string>();
 
   constructor(deps: PackerDeps) {
@@ -54,9 +56,9 @@ export class Packer {
   }
 
   /**
-   * Packs blocks that ended at or before an instant: while some servers are gone, those of the others.
+   * Packs the blocks that ended at or before `closedBeforeMs`. If some servers are down, it still packs the blocks of the others.
    *
-   * @throws {StoreError} STORE_UNAVAILABLE, at the end, when some could not be packed; the others stay packed
+   * @throws {StoreError} STORE_UNAVAILABLE, after all other work, if some blocks could not be packed
    */
   async pack(closedBeforeMs: number, signal?: AbortSignal): Promise<PackResult> {
     const { mirror, owns, dutyCycle } = this.#deps;
@@ -69,7 +71,7 @@ export class Packer {
     const step = async <T>(work: () => Promise<T>): Promise<T | undefined> =>
       signal?.aborted === true ? undefined : await dutyCycle.step(work, signal).catch(note);
     const writesSegments = await this.#deps.writesSegments();
-    // Without it, the hosts are those that were known before.
+    // If the refresh fails, the pass continues with the hosts that are already known.
     await mirror.refresh().catch(note);
     const hostIds = Array.from(mirror.registered(), ({ hostId }) => hostId);
     for (let begin = 0; begin < hostIds.length && signal?.aborted !== true; begin += hostsPerPage) {
@@ -109,7 +111,11 @@ export class Packer {
     this.#markUnmerged(partition);
   }
 
-  /** Returns the blocks that may have fragments, up to the open ones. @param onFailure - called for hosts that cannot be asked */
+  /**
+   * Returns the blocks that may have fragments, including open ones.
+   *
+   * @param onFailure - called for each host that cannot be read
+   */
   async #unpacked(
     hostIds: readonly string[],
     closedBeforeMs: number,
@@ -148,7 +154,7 @@ export class Packer {
       ? await packSegment(this.#deps, partition, listing, true)
       : await packChunk(this.#deps, partition, this.#deps.chunkVersion?.() ?? 1);
     if (outcome === "left") {
-      // Its buckets may expire long before the host does.
+      // The block stays unpacked and its buckets may expire long before the host does, so save its newest fragments now.
       await resolvePointers(this.#deps, hostId, blockStartMs);
       this.#schedule.leave(partition, size);
     } else {
@@ -186,7 +192,7 @@ export class Packer {
     return isWorthASegment(fragments, fragments * this.#deps.mirror.seriesOf(hostId));
   }
 
-  /** Packs the fragments of an open block, except those that latest pointers lead to. */
+  /** Packs the fragments of an open block, except those that latest pointers refer to. */
   async #packOpen(partition: Partition): Promise<void> {
     const { hostId, blockStartMs } = partition;
     const link = new HostLink(this.#deps, hostId);
@@ -207,7 +213,7 @@ export class Packer {
       await packSegment(this.#deps, partition, { ...listing, places }, false);
   }
 
-  /** Looks at all days of each host once: it converts their chunks, and finds merges that an earlier process did not finish. */
+  /** Visits all days of each host once per process, to convert chunks and to find merges that an earlier process left undone. */
   async #survey(
     hostIds: readonly string[],
     closedBeforeMs: number,
@@ -217,7 +223,7 @@ export class Packer {
     let conversions = 0;
     for (const hostId of hostIds) {
       if (conversions >= conversionsPerPass) return;
-      // The owner of one fixed block does it for the whole host.
+      // The owner of block 0 surveys the whole host, so that only one broker does it.
       if (this.#surveyed.has(hostId) || !this.#deps.owns({ hostId, blockStartMs: 0 })) continue;
       const blocks = await step(() => this.#surveyHost(hostId));
       if (blocks === undefined) continue;
@@ -229,7 +235,7 @@ export class Packer {
     }
   }
 
-  /** Marks the days of a host that have several segments. @returns the blocks that have chunks, the newest first */
+  /** Queues a host's days that have several segments for a merge. Returns the blocks that have chunks, newest first. */
   async #surveyHost(hostId: string): Promise<number[]> {
     const link = new HostLink(this.#deps, hostId);
     const host = new HostBuckets(hostId, 1);

@@ -3,14 +3,14 @@ import type { Partition } from "@mon/store";
 /** What a closed block holds. */
 export interface BlockSize {
   readonly fragments: number;
-  /** The chunks and segments with its samples, except segments that were written while it was open. */
+  /** The number of chunks and segments with samples of the block, not counting segments that were written while it was open. */
   readonly packed: number;
 }
 
-/** A packed block is packed again when so many fragments came late, or when the last of them is so old (R17). */
+/** A packed block is repacked once it has 64 late fragments, or an hour after the last late fragment arrived (R17). */
 const lateFragments = 64;
 const lateMs = 3_600_000;
-/** Blocks whose late fragments are remembered; beyond it they count as new, and wait an hour more. */
+/** The maximum number of tracked blocks. When it is reached, all are forgotten, so they wait up to another hour. */
 const lateBlocksMax = 100_000;
 
 /** Whether unpacked fragments are enough for a segment, without waiting for more: 32 KiB of values, in columns of 8 or more. */
@@ -21,22 +21,22 @@ export function isWorthASegment(fragments: number, samples: number): boolean {
 /** Decides when a closed block is packed, or packed again (R17). */
 export class RepackSchedule {
   readonly #now: () => number;
-  /** What was left in each block when it was last looked at, and since when. */
+  /** The size of each block that was left as it is, and since when it has had that size. */
   readonly #leftovers = new Map<string, BlockSize & { readonly sinceMs: number }>();
 
   constructor(now: () => number) {
     this.#now = now;
   }
 
-  /** Whether a block has to be packed now. Remembers since when it has this many late fragments. */
+  /** Whether a block should be packed now. It also records when the block's size last changed. */
   isDue(partition: Partition, size: BlockSize): boolean {
     const { fragments, packed } = size;
     if (fragments === 0 && packed < 2) return false;
     const leftover = this.#leftovers.get(nameOf(partition));
     const isSame = leftover?.fragments === fragments && leftover.packed === packed;
-    // One that was better left as it is would be read for nothing, as long as nothing comes.
+    // If an earlier attempt left the block unpacked, another attempt is pointless until the block changes.
     if (packed !== 1 || fragments >= lateFragments) return !isSame;
-    // Either way: one that is far ahead was noted before the clock was set back.
+    // The absolute value also covers a time in the future, which was recorded before the clock was set back.
     if (isSame && Math.abs(this.#now() - leftover.sinceMs) >= lateMs) return true;
     if (!isSame) this.leave(partition, size);
     return false;

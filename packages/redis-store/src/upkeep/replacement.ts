@@ -1,4 +1,4 @@
-/** The two steps of packing (R13): write the result, then delete what it was made of. */
+/** The two steps of packing (R13): write the new chunk or segment, then delete the data that it replaces. */
 import { blockMs, type EncodedChunk, type Partition, StoreError } from "@mon/store";
 import { chunkField, columnField } from "../keys/chunk-field.ts";
 import { dayMs, dayStart, type KeySpace } from "../keys/key-space.ts";
@@ -30,20 +30,21 @@ export interface PackedValues {
   readonly columns: readonly (readonly [field: Uint8Array, value: Uint8Array])[];
 }
 
-/** What a chunk or a segment was made of. */
+/** The stored data that a new chunk or segment replaces. */
 export interface Replaced {
   readonly chunks?: readonly FoundChunk[];
   readonly segments?: readonly SegmentPlace[];
   readonly fragments?: readonly FragmentPlace[];
 }
 
-/** Fragments deleted in one call of a script, which holds up the server. */
+/** The maximum number of fragments that one script call deletes, because a script blocks the server. */
 const fragmentsPerCall = 2_000;
 
 /**
- * Adds the header of a chunk or segment unless the host's delete token has changed; then it removes the columns again. KEYS: delete
- * token, chunks, columns. ARGV: the token that was read, field, header, the fields of the columns. It is sent whole, because it runs in
- * a transaction.
+ * Adds the header of a chunk or segment if the host's delete token is unchanged. Otherwise it removes the columns that were just
+ * written. KEYS: delete token, chunks, columns. ARGV: the token that was read, field, header, the fields of the columns.
+ *
+ * It is sent with EVAL instead of EVALSHA, because a NOSCRIPT error would not undo the rest of its transaction.
  */
 const publishScript = `
 if (redis.call('GET', KEYS[1]) or '') == ARGV[1] then return redis.call('HSET', KEYS[2], ARGV[2], ARGV[3]) end
@@ -73,8 +74,8 @@ export async function readDeleteToken(link: HostLink): Promise<string> {
 }
 
 /**
- * Writes a chunk or a segment, all of it or nothing (R16). It writes nothing if samples of the host were deleted since the token was
- * read, and the second step then finds no cover.
+ * Writes a chunk or a segment atomically (R16). It writes nothing if samples of the host were deleted since the token was read.
+ * The second step then does not find the replacement, and so deletes nothing.
  *
  * @throws {StoreError} STORE_UNAVAILABLE
  */
@@ -116,11 +117,11 @@ export async function writePacked(
 }
 
 /**
- * Deletes what was packed of a closed block, and resolves its latest pointers.
+ * Deletes the data of a closed block that a chunk or segment replaces, and resolves the block's latest pointers.
  *
- * @param cover - the field of the chunk or segment that replaces it
+ * @param cover - the field of the replacement
  * @param buckets - all buckets of the block
- * @returns false if the server does not have `cover`, and has therefore deleted nothing more
+ * @returns false if the server does not have the replacement; deleting then stops
  */
 export async function replaceInClosedBlock(
   { servers, keys }: ReplacementDeps,
@@ -132,7 +133,7 @@ export async function replaceInClosedBlock(
   const day = dayStart(blockStartMs);
   const pages = pagesOf(replaced.fragments ?? []);
   for (const page of pages) {
-    // Chunks and segments go with the last page. The block is packed when none of its buckets has anything left.
+    // Chunks and segments are deleted with the last page. That call also checks whether all buckets are now empty.
     const isLast = page === pages.at(-1);
     const reply = await callWithBuckets(servers, hostId, (commands, others) => {
       const starts = [...new Set([...others, ...(isLast ? buckets : page.keys())])];
@@ -163,11 +164,11 @@ export async function replaceInClosedBlock(
 }
 
 /**
- * Deletes chunks, segments, and fragments that no latest pointer leads to. Writers of an open block are not disturbed.
+ * Deletes chunks, segments, and fragments that no latest pointer refers to. It is safe while an open block is being written.
  *
- * @param partition - a block of the day; that of the fragments, if there are any
- * @param cover - the field of the segment that replaces them; empty to delete them in any case
- * @returns false if the server does not have `cover`, and has therefore deleted nothing more
+ * @param partition - the block of the fragments, or any block of the day if there are none
+ * @param cover - the field of the segment that replaces them; empty to delete them unconditionally
+ * @returns false if the server does not have the replacement; deleting then stops
  */
 export async function deletePacked(
   { servers, keys }: ReplacementDeps,
@@ -220,7 +221,7 @@ function encodeLists(commands: CommandWriter, lists: readonly Fields[]): void {
   }
 }
 
-/** Returns the fields of fragments by bucket, in as many pages as calls are needed; at least one. */
+/** Splits fragments into pages, one for each script call, and groups their fields by bucket. There is at least one page. */
 function pagesOf(places: readonly FragmentPlace[]): Map<number, Fields>[] {
   const pages: Map<number, Fields>[] = [];
   for (let begin = 0; begin < places.length || begin === 0; begin += fragmentsPerCall) {

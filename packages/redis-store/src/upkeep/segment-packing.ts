@@ -29,18 +29,18 @@ export interface PackingDeps extends BucketDeps {
   readonly encoder: EncoderThread;
 }
 
-/** `left`: the input is damaged, or would not get smaller. `changed`: another packer or a failover came in between. */
+/** `left`: the input is damaged, or packing would not shrink it. `changed`: another packer or a failover interfered. */
 export type PackOutcome = Omit<PackResult, "blocks"> | "left" | "changed";
 
-/** An open block with this many segments gets one segment for all of them, so that a query of it reads few. */
+/** Once an open block has this many segments, the next one replaces them all, so that queries read few segments. */
 const partialSegmentsMax = 3;
-/** The fragments that are packed at once, and those that are fetched in one round trip. */
+/** The maximum bytes of fragments for one segment, and the number of fragments fetched in one round trip. */
 const fragmentBytesMax = 32 * 1024 * 1024;
 const fragmentsPerPage = 64;
 
 /**
- * Packs the listed fragments and chunks of a block into a segment, together with the segments that have only this block. Those of
- * an open block are included only when there are several. Exactly what was read is deleted (R13).
+ * Packs the listed fragments and chunks of a block into a segment. Existing segments that cover only this block are merged in:
+ * always for a closed block, and for an open block once there are several. Only the data that was read is deleted (R13).
  *
  * @throws {StoreError} STORE_UNAVAILABLE
  */
@@ -101,7 +101,8 @@ export async function packSegment(
 }
 
 /**
- * Replaces segments of one day by one that has some hours of them; by default all. Damaged segments stay as they are.
+ * Replaces segments of one day with a single segment. It keeps the hours in the bit mask `hours`, by default all. If a segment is
+ * damaged, nothing changes.
  *
  * @throws {StoreError} STORE_UNAVAILABLE
  */
@@ -149,13 +150,13 @@ async function writeSegment(
 
 /** Fragments as they are stored. */
 interface Unpacked extends Pick<NonNullable<SegmentJob["block"]>, "fragments" | "lists"> {
-  /** Where they were. */
+  /** The locations of the fetched fragments. */
   readonly places: readonly FragmentPlace[];
-  /** False if there were too many, and the newest were not fetched. */
+  /** False if the size limit was reached, so that the newest fragments were not fetched. */
   readonly isComplete: boolean;
 }
 
-/** Fetches fragments without restoring those that are stored by their values. @returns undefined if a series list is damaged */
+/** Fetches fragments without expanding the values-only ones. Returns undefined if a series list is damaged. */
 async function fetchUnpacked(
   link: HostLink,
   listed: readonly FragmentPlace[],

@@ -6,13 +6,13 @@ import type { PrimarySlots, ServerCommands } from "../servers/server-commands.ts
 export interface ServerHealth {
   /** `host:port`. */
   readonly name: string;
-  /** Why it takes no writes now, as text; undefined when it takes them. */
+  /** The reason why the server does not accept writes; undefined if it does. */
   readonly problem: string | undefined;
-  /** Bytes of memory that its data takes, by its last answer. */
+  /** The server's `used_memory` in bytes, as of its last response. */
   readonly usedBytes: number;
-  /** Memory that its process holds for each byte of that, by its last answer; 0 before the first. */
+  /** The server's `mem_fragmentation_ratio`, as of its last response; 0 before the first. */
   readonly fragmentation: number;
-  /** Replicas that are connected and in sync, by its last answer. */
+  /** The number of replicas that are connected and in sync, as of the server's last response. */
   readonly replicas: number;
 }
 
@@ -21,25 +21,26 @@ export interface ServerHealthDeps {
   readonly keys: Pick<KeySpace, "probe">;
   /** Servers that must have a write before it is acknowledged. */
   readonly copies: number;
-  /** How long an answer is waited for, in milliseconds; 1,000 unless told. */
+  /** The timeout of a check, in milliseconds. Default 1,000. */
   readonly patienceMs?: number;
 }
 
-/** What a look has found. */
+/** The result of checking one primary. */
 interface Look extends ServerHealth {
-  /** Whether the server did not answer this time, and had before: the other fields are from its last answer. */
+  /** Whether this check timed out after a healthy one. The other fields are then those of the previous check. */
   readonly isLate: boolean;
 }
 
-/** How long an answer is good for, when all is well and when it is not. */
+/** How long a result is cached while all primaries are healthy, and while one is not. */
 const ageMsMax = 1_000;
 const worryAgeMsMax = 200;
-/** How long the key that is written to find out stays there. */
+/** The time to live of the probe key. */
 const probeMs = 60_000;
 
 /**
- * Knows whether each primary takes writes: it writes a small key there, by the way that reports go. One look at a time, and
- * what it found is good for a second. One slow answer is no problem yet: a server that saves its data has such moments.
+ * Checks whether each primary accepts writes, by writing a small key over the connection that reports use. Only one check runs at
+ * a time, and its result is cached for a second. A single timeout is tolerated, because a server may stall while it saves its
+ * data.
  */
 export class ServerHealthWatch {
   readonly #deps: ServerHealthDeps;
@@ -51,7 +52,7 @@ export class ServerHealthWatch {
     this.#deps = deps;
   }
 
-  /** How each primary is; within `patienceMs`, whatever they do. Never rejects. */
+  /** Returns the health of each primary. It returns within the timeout even if servers hang, and never rejects. */
   look(): Promise<readonly ServerHealth[]> {
     const isWell = this.#known.every(({ problem, isLate }) => problem === undefined && !isLate);
     const ageMs = performance.now() - this.#lookedAtMs;

@@ -21,7 +21,6 @@ import type { DutyCycle } from "./duty-cycle.ts";
 import { deletePacked } from "./replacement.ts";
 import { mergeSegments, type PackingDeps } from "./segment-packing.ts";
 
-/** What trimming needs. */
 export interface TrimDeps extends PackingDeps {
   readonly mirror: Mirror;
   readonly registry: Registry;
@@ -29,21 +28,21 @@ export interface TrimDeps extends PackingDeps {
   readonly now: () => number;
 }
 
-/** What goes. */
+/** Specifies what a trim removes. */
 export interface TrimBounds {
-  /** Blocks of a host that ended at or before this instant. */
+  /** Returns a host's cutoff for blocks: those that ended at or before it are removed. */
   readonly blocksBefore: (hostId: string) => number;
-  /** Series of a host, and the host, whose newest sample is before this instant. */
+  /** Returns a host's cutoff for series: those whose newest sample is older are removed, and the host too if none remain. */
   readonly seriesBefore: (hostId: string) => number;
-  /** Whether a host is known to have data, though its index may have lost it: it stays in the registry. */
+  /** Whether a host is known to have data that its index may have lost. Such a host stays in the registry. */
   readonly hasData?: (hostId: string) => boolean;
   /** Counts what would be removed, and changes nothing. */
   readonly isDry?: boolean;
-  /** Rests between pages of hosts. */
+  /** Throttles the trim by pausing between pages of hosts. */
   readonly dutyCycle?: DutyCycle;
-  /** Ends it with its reason, between pages. */
+  /** Aborts the trim between pages. */
   readonly signal?: AbortSignal | undefined;
-  /** Called with what was removed of each page of hosts. */
+  /** Called after each page of hosts with what was removed from them. */
   readonly onPage?: (removed: Trimmed) => void;
 }
 
@@ -54,22 +53,22 @@ export interface Trimmed {
   readonly hosts: number;
 }
 
-/** Hosts looked at in one round trip. */
+/** The number of hosts that are read in one round trip. */
 const hostsPerPage = 256;
-/** Buckets removed in one call: their keys are arguments of a script. */
+/** The maximum number of buckets removed in one call, because each key is an argument of the script. */
 const bucketsPerCall = 1_000;
-/** How often a host that is written to meanwhile is looked at again. */
+/** The maximum number of attempts for a host that is written to during the trim. */
 const attemptsMax = 8;
 
-/** A host as trimming sees it. */
+/** A host and its change number in the registry. */
 interface HostView {
   readonly hostId: string;
   readonly change: number;
 }
 
 /**
- * Removes blocks that ended at or before an instant, and series and hosts whose newest sample is older. Each host is
- * compared with what was read of it in the script that forgets its series, so that nothing that came meanwhile is lost.
+ * Removes blocks that ended at or before a cutoff, and series and hosts whose newest sample is older than a cutoff. The script
+ * that removes series first checks that the host has not changed since it was read, so concurrent writes are never lost.
  */
 export class Trimmer {
   readonly #deps: TrimDeps;
@@ -102,7 +101,7 @@ export class Trimmer {
     return all;
   }
 
-  /** @returns how many blocks went, of each host that has lost any */
+  /** Removes old blocks, and returns their number for each host that had any. */
   async #trimBlocks(
     page: readonly HostView[],
     { blocksBefore, isDry = false }: TrimBounds,
@@ -136,7 +135,7 @@ export class Trimmer {
     return removed;
   }
 
-  /** Chunks and segments first, then buckets with their places in the index: what is in the index is looked at again. */
+  /** Removes chunks and segments first, and buckets with their index entries last, so that the next trim finds any leftovers. */
   async #removeBlocks(hostId: string, starts: readonly number[], blocks: ReadonlySet<number>): Promise<void> {
     await removeChunks(this.#deps, hostId, blocks);
     await removeFromSegments(this.#deps, hostId, blocks);
@@ -184,15 +183,15 @@ export class Trimmer {
           emptied.add(host.hostId);
         }
         if (done.series > 0 && !done.isGone) changed.push(host.hostId);
-        // Data may outlive the series, in a block that is not over: the registry leads to it.
+        // A host stays in the registry while it has data, which may outlive its series in a block that has not ended.
         const hasNothing = state.buckets === 0 && !hasData(host.hostId);
         if (hasNothing && (done.isGone || state.record.version === "")) gone.push(host);
         else if (done.isGone) changed.push(host.hostId);
       }
       left = again;
     }
-    // One whose keys have expired is taken out of the registry, with nothing left to remove. One that had blocks until now was
-    // counted when its series went.
+    // A host whose keys had already expired counts as removed when it leaves the registry. A host that still had blocks was
+    // counted earlier, when its series were removed.
     removed.hosts += gone.filter(({ hostId }) => !emptied.has(hostId) && !blocksRemoved.has(hostId)).length;
     if (isDry) return removed;
     await this.#deps.registry.registerHosts(changed);
@@ -246,7 +245,7 @@ export class Trimmer {
     for (const { timestampMs, bytes } of latestFragments) {
       if (timestampMs < beforeMs) continue;
       const samples = bytes === nothing ? undefined : samplesOf({ bytes });
-      // It is unknown which of its series are in use.
+      // The fragment cannot be read, so it is unknown which series are still in use. Keep them all.
       if (samples === undefined) return { series: 0, isGone: false };
       for (const sample of samples) freshIds.add(seriesEntry(sample).id);
     }
@@ -254,7 +253,7 @@ export class Trimmer {
     const isGone = staleIds.length === seriesIds.length && stale.length === latestFragments.length;
     if (isDry) return { series: staleIds.length, isGone };
     if (stale.some(({ isPointer, bytes }) => isPointer && bytes !== nothing)) {
-      // A writer would take a pointer as proof that its series exist.
+      // Resolve the pointers first, because a writer treats an existing pointer as proof that its series exist.
       await resolvePointers(this.#deps, hostId);
       return undefined;
     }
@@ -288,7 +287,7 @@ export class Trimmer {
 const instant = Buffer.alloc(8);
 const nothing = Buffer.alloc(0);
 
-/** Blocks that expired before their pointers were resolved: only their starts are known. */
+/** Returns placeholders for pointers whose block expired before they were resolved. The block's start is used as their time. */
 function expiredIn({ latestFragments, pointers }: HostRecord): LatestFragment[] {
   const known = new Set(latestFragments.map(({ field }) => textOf(field)));
   return pointers
@@ -301,11 +300,11 @@ function expiredIn({ latestFragments, pointers }: HostRecord): LatestFragment[] 
     }));
 }
 
-/** All that Redis has of a host except its data. */
+/** Everything that Redis stores about a host except its samples. */
 interface HostState {
   readonly record: HostRecord;
   readonly seriesIds: readonly string[];
-  /** Buckets in its index. */
+  /** The number of buckets in the host's index. */
   readonly buckets: number;
 }
 
@@ -358,7 +357,7 @@ async function removeFromSegments(
       await deletePacked(deps, { hostId, blockStartMs: originMs }, nothing, { segments: [segment] });
     else if (kept !== hours) {
       await mergeSegments(deps, hostId, [segment], kept).catch((error: unknown) => {
-        // A full server must still be able to delete the rest. The blocks leave the index, and the next cleaning finds them again.
+        // Ignore OOM, so that a full server can still delete the rest. The blocks leave the index, and the next clean finds them.
         if (!(error instanceof ServerError && error.fault === "out-of-memory")) throw error;
       });
     }

@@ -1,9 +1,9 @@
 /** A command, or a transaction from MULTI to EXEC, within encoded commands. */
 export interface CommandUnit {
-  /** Where its bytes begin and end. */
+  /** The byte offsets of the unit in the encoded commands. */
   readonly start: number;
   readonly end: number;
-  /** The first of its commands among all, and how many they are: so its replies lie. */
+  /** The index of the unit's first command, and the number of its commands. Its replies have the same indexes. */
   readonly first: number;
   readonly count: number;
 }
@@ -11,9 +11,9 @@ export interface CommandUnit {
 const dollar = 0x24;
 
 /**
- * Finds the units in commands that {@link CommandWriter} encoded: what a server redirects one by one. O(arguments).
+ * Splits commands that {@link CommandWriter} encoded into units, which a server redirects individually. O(arguments).
  *
- * @param commands - trusted; what is not encoded commands gives nonsense or throws RangeError
+ * @param commands - not validated: malformed input gives a meaningless result or a RangeError
  */
 export function commandUnits(commands: Uint8Array): CommandUnit[] {
   const bytes = Buffer.from(commands.buffer, commands.byteOffset, commands.byteLength);

@@ -1,11 +1,11 @@
-/** Most writers hold a command or two, and a query makes thousands of them. */
+/** The initial buffer size. It is small because most writers hold one or two commands, and a query creates thousands. */
 const firstBytes = 256;
 /** Up to this length, as that of a command's name or a field, a loop writes a string faster than `Buffer.write`. */
 const shortTextLength = 24;
 
 /**
- * Encodes commands in RESP2 into one growing buffer. A command is {@link begin} followed by as many arguments as it said;
- * nothing checks that, since it would cost as much as the encoding.
+ * Encodes commands in RESP2 into one growing buffer. Each {@link begin} must be followed by as many arguments as it declared.
+ * This is not checked, because the check would cost as much as the encoding.
  *
  * @see https://redis.io/docs/latest/develop/reference/protocol-spec/
  */
@@ -19,12 +19,12 @@ export class CommandWriter {
     return this.#length;
   }
 
-  /** Commands begun since {@link take}: so many replies will come. */
+  /** The number of commands begun since {@link take}, which is also the number of replies to expect. */
   get commands(): number {
     return this.#commands;
   }
 
-  /** Begins a command of `count` parts, its name among them. */
+  /** Begins a command of `count` parts, including its name. */
   begin(count: number): this {
     this.#commands++;
     this.#reserve(16);
@@ -34,7 +34,7 @@ export class CommandWriter {
     return this;
   }
 
-  /** Appends what was encoded before: commands, which count for nothing then, or arguments with their lengths. */
+  /** Appends bytes that are already encoded as RESP: arguments, or whole commands. They are not counted in {@link commands}. */
   encoded(bytes: Uint8Array): this {
     this.#reserve(bytes.length);
     this.#bytes.set(bytes, this.#length);
@@ -42,7 +42,7 @@ export class CommandWriter {
     return this;
   }
 
-  /** An argument of bytes. */
+  /** Appends a binary argument. */
   bytes(argument: Uint8Array): this {
     this.#reserve(argument.length + 20);
     this.#head(argument.length);
@@ -52,7 +52,7 @@ export class CommandWriter {
     return this;
   }
 
-  /** An argument of two pieces, one behind the other. */
+  /** Appends one argument that is the concatenation of two byte arrays. */
   joined(first: Uint8Array, second: Uint8Array): this {
     const length = first.length + second.length;
     this.#reserve(length + 20);
@@ -64,7 +64,7 @@ export class CommandWriter {
     return this;
   }
 
-  /** An argument of text in Latin-1, such as a key made of a host id. */
+  /** Appends a string argument, encoded in Latin-1. */
   text(argument: string): this {
     this.#reserve(argument.length + 20);
     this.#head(argument.length);
@@ -75,12 +75,12 @@ export class CommandWriter {
     return this;
   }
 
-  /** An integer argument, in decimal. */
+  /** Appends an integer argument, in decimal. */
   integer(argument: number): this {
     return this.text(String(argument));
   }
 
-  /** Returns what was written, and starts a new buffer. The bytes are the caller's to keep. */
+  /** Returns a copy of the encoded commands, and resets the writer. */
   take(): Uint8Array {
     const taken = Buffer.from(this.#bytes.subarray(0, this.#length));
     this.#length = 0;

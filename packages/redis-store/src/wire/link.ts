@@ -12,41 +12,44 @@ export interface ServerAddress {
   readonly port: number;
 }
 
-/** Who connects, and how. */
+/** The credentials and settings of a connection. */
 export interface LinkOptions {
-  /** The user of an ACL; without one the password is the server's own. */
+  /** The ACL user. Without it, `password` is the server's `requirepass`. */
   readonly username?: string;
   readonly password?: string;
-  /** The numbered database; 0 when it is not given. */
+  /** The database number. Default 0. */
   readonly database?: number;
-  /** Encrypts. */
+  /** Enables TLS. */
   readonly tls?: TlsOptions;
-  /** Says READONLY: a replica in a cluster then answers reads. */
+  /** Whether to send READONLY, which makes a replica in a cluster serve reads. */
   readonly isReadOnly?: boolean;
-  /** Shown by CLIENT LIST; without spaces. */
+  /** The connection name that CLIENT LIST shows, without spaces. */
   readonly name: string;
   /** How long connecting and logging in may take together. */
   readonly connectTimeoutMs: number;
-  /** How long a server may send nothing while a reply is due. Then the link is closed: replies are matched by their order alone. */
+  /**
+   * How long a server may send nothing while a reply is pending. A timeout closes the link, because replies are matched to
+   * commands only by their order.
+   */
   readonly replyTimeoutMs: number;
-  /** Bytes of one bulk string in a reply. */
+  /** Maximum size of a bulk string in a reply. */
   readonly bulkBytesMax: number;
 }
 
-/** Why a link is of no use. What was sent and not answered is in doubt: it may have been done. */
+/** Why a link ended. Commands that were sent but not answered are in doubt: the server may have executed them. */
 export type LinkErrorCode =
-  /** The server could not be reached, or hung up. */
+  /** The server could not be reached, or closed the connection. */
   | "LINK_CLOSED"
-  /** It did not answer in time. */
+  /** The server did not respond in time. */
   | "LINK_TIMEOUT"
-  /** It refused the password, or the user may not connect. */
+  /** The server rejected the password, or the user is not allowed to connect. */
   | "LINK_REFUSED";
 
-/** The end of a link. */
+/** The error with which a link ended. */
 export class LinkError extends Error {
   override readonly name = "LinkError";
   readonly code: LinkErrorCode;
-  /** The message without the server. */
+  /** The message without the server's address. */
   readonly reason: string;
 
   constructor(code: LinkErrorCode, { host, port }: ServerAddress, reason: string, options?: ErrorOptions) {
@@ -56,7 +59,7 @@ export class LinkError extends Error {
   }
 }
 
-/** A batch that has been sent. */
+/** A batch that has been sent and is waiting for its replies. */
 interface Flight {
   readonly replies: Reply[];
   readonly count: number;
@@ -67,29 +70,29 @@ interface Flight {
 }
 
 /**
- * The user of a password without a user name. It is sent, since a server without a password refuses a lone password; so a
- * password can be set while the server is in use.
+ * The user name for AUTH when only a password is configured. A server without a password rejects `AUTH password` but accepts
+ * `AUTH default password`, so operators can configure clients first and then set the password on a running server.
  */
 export const defaultUser = "default";
 
-/** Most elements of one reply; no command of this package gets as many. */
+/** Maximum number of elements in an array reply. No command of this package returns that many. */
 const elementsMax = 10_000_000;
 
-/** Milliseconds of silence before TCP keep-alive probes: firewalls drop connections that are silent for minutes. */
+/** Idle time in milliseconds before TCP keep-alive probes start. Firewalls drop connections that are idle for minutes. */
 const keepAliveInitialDelay = 30_000;
 
 /** Errors that a server returns to every command for a while; they do not mean that the login failed. */
 const passingStates: ReadonlySet<string> = new Set(["LOADING", "BUSY", "MASTERDOWN"]);
 
 /**
- * One connection to one server. It never reconnects, so code that depends on earlier commands of the connection (R10) only has to
- * check that the link is the same.
+ * One connection to one server. A link never reconnects, so code that depends on earlier commands of the connection (R10) only
+ * has to check that the link is the same.
  *
- * Batches are written whole and answered in order. Any number may be under way; the sender bounds them.
+ * Batches are pipelined: each is written whole, and replies arrive in order. The caller limits how many are in flight.
  */
 export class Link {
   readonly address: ServerAddress;
-  /** Resolves, never rejects, when the link has ended. */
+  /** Resolves when the link has ended. It never rejects. */
   readonly ended: Promise<LinkError>;
   readonly #socket: Socket;
   readonly #options: LinkOptions;
@@ -99,7 +102,7 @@ export class Link {
   #end: LinkError | undefined;
   #resolveEnded: (error: LinkError) => void = () => {};
   #timer: NodeJS.Timeout | undefined;
-  /** When it sent the last piece. */
+  /** When data last arrived from the server. */
   #heardAtMs = 0;
 
   private constructor(socket: Socket, address: ServerAddress, options: LinkOptions) {
@@ -119,10 +122,10 @@ export class Link {
   }
 
   /**
-   * Connects and logs in.
+   * Connects and authenticates.
    *
-   * @throws {LinkError} any code
-   * @throws the signal's reason when it aborts first
+   * @throws {LinkError} with any of its codes
+   * @throws the signal's reason if the signal aborts first
    */
   static async open(address: ServerAddress, options: LinkOptions, signal?: AbortSignal): Promise<Link> {
     signal?.throwIfAborted();
@@ -156,18 +159,18 @@ export class Link {
     return this.#end === undefined;
   }
 
-  /** Batches that are not answered yet. */
+  /** The number of batches that are waiting for replies. */
   get inFlight(): number {
     return this.#flights.length - this.#head;
   }
 
   /**
-   * Writes encoded commands and resolves with their replies, in order; an error reply is one of them.
+   * Sends encoded commands and resolves with their replies, in order. Error replies are returned, not thrown.
    *
-   * @param commands - not to be changed until the promise has settled
-   * @param count - how many commands they are; at least 1
+   * @param commands - must not be modified until the promise has settled
+   * @param count - the number of commands, at least 1
    * @param isTransient - whether the caller soon drops the replies, which may then be views of a larger buffer
-   * @throws {LinkError} LINK_CLOSED, LINK_TIMEOUT: nothing is known of what became of them
+   * @throws {LinkError} LINK_CLOSED or LINK_TIMEOUT; the commands may or may not have been executed
    */
   send(commands: Uint8Array, count: number, isTransient = false): Promise<readonly Reply[]> {
     if (this.#end !== undefined) return Promise.reject(this.#end);
@@ -178,7 +181,7 @@ export class Link {
     });
   }
 
-  /** Hangs up. What is not answered is in doubt. Idempotent. */
+  /** Closes the connection. The outcome of unanswered commands is unknown. Idempotent. */
   close(reason = "it was closed on this side"): void {
     this.#cut("LINK_CLOSED", reason);
   }
@@ -191,7 +194,7 @@ export class Link {
         .begin(3)
         .text("AUTH")
         .bytes(Buffer.from(username ?? defaultUser))
-        // A user may have none, and takes any then.
+        // A `nopass` user accepts any password, including an empty one.
         .bytes(Buffer.from(password ?? ""));
     if (database !== 0) writer.begin(2).text("SELECT").integer(database);
     if (isReadOnly) writer.begin(1).text("READONLY");
@@ -201,7 +204,7 @@ export class Link {
     for (const [i, reply] of replies.entries()) {
       if (!(reply instanceof ReplyError)) continue;
       const isPassing = passingStates.has(reply.code);
-      // The name is for operators; without the rest the link would be another than configured.
+      // A failed CLIENT SETNAME is harmless. If any other command failed, the link would not be set up as configured.
       if (isPassing && i === count - 1) continue;
       throw new LinkError(isPassing ? "LINK_CLOSED" : "LINK_REFUSED", this.address, reply.message);
     }

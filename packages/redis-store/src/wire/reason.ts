@@ -1,6 +1,6 @@
 /**
- * The reason of a failure as text. When none of a name's addresses can be reached, the error has no message itself; those that it
- * collects do.
+ * Returns the message of an error. If all addresses of a host name are unreachable, Node throws an AggregateError with an empty
+ * message, so the messages of its inner errors are joined instead.
  */
 export function reasonOf(cause: unknown): string {
   if (cause instanceof AggregateError) return cause.errors.map(reasonOf).join(", ");

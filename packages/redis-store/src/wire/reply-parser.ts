@@ -1,35 +1,35 @@
 import { type Reply, ReplyError } from "./reply.ts";
 
-/** What a server sent is not RESP2, or larger than any reply of ours may be. The connection is of no use any more. */
+/** The server sent invalid RESP2, or a reply that exceeds the limits. The connection must be closed. */
 export class ProtocolError extends Error {
   override readonly name = "ProtocolError";
 }
 
 /** How large replies may be. */
 export interface ReplyLimits {
-  /** Bytes of one bulk string. */
+  /** Maximum size of a bulk string. */
   readonly bulkBytesMax: number;
-  /** Elements of one array. */
+  /** Maximum number of elements in an array. */
   readonly elementsMax: number;
 }
 
-/** How deep arrays may nest; no command of ours is answered deeper. */
+/** Maximum nesting depth of arrays. No command of this package returns a deeper reply. */
 const depthMax = 8;
 
-/** The longest line: an error message, a number, a length. */
+/** Maximum size of a line, such as an error message, an integer or a length prefix. */
 const lineBytesMax = 64 * 1024;
 
 const shortLineBytes = 16;
 
-/** Up to this length, as that of a hash's fields, a loop copies a bulk string faster than a view can be made. */
+/** Up to this length, which covers hash field names, copying a bulk string in a loop is faster than creating a view. */
 const shortBulkBytes = 64;
 
-/** Lines that come again and again: no text is made for each. */
+/** Common status replies. The parser returns these constants instead of allocating a string each time. */
 const frequentLines: readonly { readonly text: string; readonly bytes: Uint8Array }[] = ["QUEUED", "OK"].map(
   (text) => ({ text, bytes: Buffer.from(text) }),
 );
 
-/** An array whose elements are still coming. */
+/** An array whose elements have not all arrived yet. */
 interface OpenArray {
   readonly elements: Reply[];
   readonly size: number;
@@ -44,15 +44,15 @@ const carriageReturn = 0x0d;
 const lineFeed = 0x0a;
 
 /**
- * Reads replies from pieces of a stream, wherever it is cut. What has been read of an unfinished array is kept, so that
- * no byte is looked at twice but those of one unfinished line.
+ * An incremental RESP2 parser. The input may be split at any byte. The parser keeps the elements of unfinished arrays, so it
+ * scans no byte twice except those of an unfinished line.
  */
 export class ReplyParser {
   readonly #limits: ReplyLimits;
   readonly #mayShare: () => boolean;
   #rest: Buffer = Buffer.alloc(0);
   #position = 0;
-  /** Pieces that wait for the bulk string or line they belong to, and how many bytes they are to be looked at again. */
+  /** Buffered input of an incomplete line or bulk string. Parsing resumes once `#neededBytes` are buffered. */
   #waiting: Buffer[] = [];
   #waitingBytes = 0;
   #neededBytes = 0;
@@ -65,9 +65,9 @@ export class ReplyParser {
   }
 
   /**
-   * Takes a piece, and calls back with each reply that it completes, in order.
+   * Parses the next piece of input, and calls `onReply` for each reply that it completes, in order.
    *
-   * @throws {ProtocolError} the parser is of no use then
+   * @throws {ProtocolError} the parser must not be used afterwards
    */
   push(piece: Buffer, onReply: (reply: Reply) => void): void {
     this.#waiting.push(piece);
@@ -95,7 +95,7 @@ export class ReplyParser {
     this.#waitingBytes = left.length;
   }
 
-  /** A value, or the array that has just been opened; undefined when more bytes are needed. */
+  /** Parses the next value or array header. Returns undefined if more input is needed. */
   #value(): Reply | OpenArray | undefined {
     const rest = this.#rest;
     if (this.#position >= rest.length) return undefined;
@@ -165,7 +165,7 @@ export class ReplyParser {
     this.#position = end + 2;
     const rest = this.#rest;
     if (this.#mayShare()) return new Uint8Array(rest.buffer, rest.byteOffset + body, length);
-    // A view would keep all bytes that arrived with it in memory.
+    // The bytes are copied, because a view would keep the whole receive buffer in memory.
     if (length > shortBulkBytes) return new Uint8Array(rest.subarray(body, end));
     const bytes = new Uint8Array(length);
     for (let i = 0; i < length; i++) bytes[i] = rest[body + i]!;
@@ -188,10 +188,10 @@ export class ReplyParser {
     return array;
   }
 
-  /** Puts a value where it belongs. @returns the reply that it completes */
+  /** Appends a value to the innermost open array, if any. Returns the top-level reply if the value completes one. */
   #place(value: Reply | OpenArray): Reply | undefined {
     if (value === this.#arrays.at(-1)) return undefined;
-    // What is no open array is a reply.
+    // Any value other than the array that was just opened is a complete reply.
     let complete = value as Reply;
     for (let array = this.#arrays.at(-1); array !== undefined; array = this.#arrays.at(-1)) {
       array.elements.push(complete);

@@ -1,10 +1,7 @@
-/**
- * A reply of a server in RESP2. Bulk strings are bytes, owned by the receiver of the reply; a null bulk string or array is
- * null.
- */
+/** A RESP2 reply. Bulk strings are byte arrays that the receiver owns. A null bulk string or null array is `null`. */
 export type Reply = number | string | Uint8Array | null | ReplyError | readonly Reply[];
 
-/** An error reply: a value, because one command's failure is no failure of those around it. */
+/** An error reply. It is returned as a value, because the other commands of the batch may have succeeded. */
 export class ReplyError {
   /** The first word: `OOM`, `MOVED`, `ERR`. */
   readonly code: string;

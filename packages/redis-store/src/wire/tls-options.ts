@@ -1,7 +1,7 @@
 import { isIP } from "node:net";
 import type { SecureContextOptions } from "node:tls";
 
-/** How to encrypt: certificates and keys as `tls.connect` takes them. */
+/** TLS settings: certificates and keys in the form that `tls.connect` accepts. */
 export interface TlsOptions
   extends Pick<SecureContextOptions, "ca" | "cert" | "key" | "passphrase" | "minVersion"> {
   /** The name that the server's certificate must have; by default the host that is connected to. */
@@ -9,8 +9,8 @@ export interface TlsOptions
 }
 
 /**
- * The options for one host. Its name is said when connecting (SNI), which Node leaves to its callers: proxies lead on by it, and
- * servers of several names choose their certificate.
+ * Returns the TLS options for one host. It sets the server name (SNI), which Node does not do by default. Proxies route by that
+ * name, and servers with several names use it to select a certificate.
  */
 export function tlsOptionsTo(host: string, options: TlsOptions): TlsOptions {
   return isIP(host) === 0 ? { servername: host, ...options } : options;

@@ -10,7 +10,9 @@ import { CommandWriter } from "../wire/command-writer.ts";
 import { resolvePointers } from "./resolve-pointers.ts";
 import { condenseScript } from "./scripts.ts";
 
-/** What condensing needs. */
+// A host's hash keeps the newest fragment of every series list that the host has sent. If its series change often, there are many
+// lists, and most of their samples are outdated. Condensing removes those samples, which bounds the size of the hash.
+
 export interface CondenseDeps {
   readonly servers: Servers;
   readonly keys: KeySpace;
@@ -18,10 +20,10 @@ export interface CondenseDeps {
 }
 
 /**
- * Reduces the newest fragments in a host's hash to what readers use: each series once, at its newest instant. A fragment is
- * replaced only if it is unchanged, so writers need not wait.
+ * Rewrites the newest fragments in a host's hash so that they hold only the newest sample of each series. The script replaces
+ * fragments only if they are unchanged, so writers need not wait.
  *
- * @returns how many fragments there are now, or undefined when they changed meanwhile
+ * @returns the new number of fragments, or undefined if they changed meanwhile
  * @throws {StoreError} STORE_UNAVAILABLE
  */
 export async function condense(
@@ -46,7 +48,7 @@ export async function condense(
 
 const name = Buffer.alloc(fragmentFieldBytes);
 
-/** Returns the field and the value by which a host's hash has some samples as a newest fragment. */
+/** Returns the field and value that store samples as a newest fragment in a host's hash. */
 export function latestEntry(
   seriesLists: KnownSeriesLists,
   hostId: string,
@@ -92,7 +94,7 @@ function condensed(latestFragments: readonly LatestFragment[]): Condensed {
   const left = new Map<number, Sample[]>();
   for (const { latest, samples } of decoded) {
     const own = samples.filter((sample) => newest.get(seriesKey(sample))!.of === latest);
-    // One without samples says when the host was last seen.
+    // An empty fragment is kept if it is the newest, because it records when the host was last seen.
     if (own.length === samples.length && (own.length > 0 || latest.timestampMs === lastMs)) continue;
     gone.push(latest);
     const together = left.get(latest.timestampMs) ?? [];

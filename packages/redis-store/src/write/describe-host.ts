@@ -11,7 +11,7 @@ export interface HostDescription {
   readonly hostId: string;
   readonly metadata: Readonly<Record<string, string>>;
   readonly nowMs: number;
-  /** When it is forgotten, unless newer data comes; undefined for never. */
+  /** When the host's hash expires unless newer data arrives; undefined for never. */
   readonly expireAtMs: number | undefined;
 }
 

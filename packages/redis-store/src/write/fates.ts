@@ -1,6 +1,6 @@
 import type { WriteFate } from "@mon/store";
 
-/** The result of a report that the server's clock has expired at once, although it is within retention by this clock. */
+/** The result for a report that is within retention by the local clock, but already expired by the server's clock. */
 export const clocksDiffer: WriteFate = {
   status: "retry",
   reason:
@@ -18,7 +18,7 @@ export function olderThanRetention(timestampMs: number, keepFromMs: number): Wri
   return fate;
 }
 
-/** Whether a fragment was rejected because its data is not kept for so long. */
+/** Whether a fragment was rejected because it is older than the retention. */
 export function isOlderThanRetention(fate: WriteFate): boolean {
   return tooOld.has(fate);
 }

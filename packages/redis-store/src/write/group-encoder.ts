@@ -15,25 +15,23 @@ import { encodePointer, type PointerWriter, type SentPointer } from "./pointer-w
 import { writeScript } from "./scripts.ts";
 import type { Unit } from "./unit.ts";
 
-/** How a writer behaves. */
 export interface WriterOptions extends Retentions {
   /** Servers that must have a write before it is acknowledged. */
   readonly copies: number;
 }
 
-/** What groups are encoded with. */
 export interface GroupEncoderDeps {
   readonly servers: Servers;
   readonly now: () => number;
   readonly options: WriterOptions;
 }
 
-/** Groups on their way to who serves a slot. */
+/** Encoded groups for the server that owns a slot. */
 export interface GroupBatch extends SlotBatch {
   readonly units: readonly Unit[];
 }
 
-/** A batch that is being made. */
+/** A batch that is still being encoded. */
 interface OpenBatch {
   readonly slot: number;
   readonly incarnation: number;
@@ -43,34 +41,36 @@ interface OpenBatch {
   readonly units: Unit[];
 }
 
-/** What groups of a host are encoded for. */
+/** The context in which the groups of a host are encoded. */
 interface Encoding {
   readonly admitted: readonly Fragment[];
   readonly nowMs: number;
   readonly batch: OpenBatch;
 }
 
-/** Bytes after which another batch is begun, so that a server's replies to the first come early. */
+/** A new batch is started at this size, so that the replies to the first one arrive early. */
 const batchBytesMax = 1 << 20;
-/** Fragments that a transaction takes: it holds up the server. */
+/** The maximum number of fragments in a transaction, which blocks the server while it runs. */
 const transactionFragmentsMax = 1_000;
-/** The script stores a single fragment by its values from this size on. */
+/** From this size on, the script stores even a single fragment as values only. */
 const valuesBytesMin = 1_024;
-/** Replaces the name of a pointer in a closed block, which has none. */
+/** The placeholder for the pointer name in a closed block, which has no pointers. */
 const noPointer = "\0".repeat(8);
 
 /**
- * Encodes groups. One HSET stores a report and moves the latest pointer of its series list; reports of one host that do not fit
- * into one command share a transaction. A script replaces both where the server has to decide or more has to be set: for new
- * series, closed blocks, and once for each open block, series list and link (R14, R18, R19).
+ * Encodes groups as Redis commands, in the cheapest of three forms (R14, R18, R19).
+ *
+ * In the common case, one HSET stores a report and moves the latest pointer of its series list. Reports of one host that need
+ * several commands share a transaction. The write script is used when the server has to check a condition or more keys have to be
+ * set: for new series, for closed blocks, and once for each combination of open block, series list and link.
  */
 export class GroupEncoder {
   readonly #deps: GroupEncoderDeps;
   readonly #commands = new CommandWriter();
   #batch: OpenBatch | undefined;
-  /** The last version given, so that none is given twice. */
+  /** The last host version that this writer assigned, so that it never assigns one twice. */
   #version = 0;
-  /** What versions of this writer end with, so that no other gives the same. */
+  /** A random suffix that makes this writer's versions differ from those of other writers. */
   readonly #mark = randomInt(1e9, 1e10);
 
   constructor(deps: GroupEncoderDeps) {
@@ -78,9 +78,10 @@ export class GroupEncoder {
   }
 
   /**
-   * One batch for each host of a cluster, since each host has its own slot; else a few large ones for each link.
+   * Encodes groups as batches. In a cluster, each host has its own slot and so its own batch. Otherwise there are a few large
+   * batches for each link.
    *
-   * @param groups - those of a host one after another
+   * @param groups - the groups of each host must be adjacent
    */
   encode(groups: readonly Group[], admitted: readonly Fragment[]): GroupBatch[] {
     const { copies } = this.#deps.options;
@@ -106,7 +107,7 @@ export class GroupEncoder {
     }));
   }
 
-  /** Groups whose hosts share a link one after another, for a batch goes over one. */
+  /** Reorders groups so that those that use the same link are adjacent, because a batch is sent on one link. */
   #byLink(groups: readonly Group[]): readonly Group[] {
     const { servers } = this.#deps;
     const linkOf = ({ writerHost }: Group): number => servers.incarnation(writerHost.slot);
@@ -154,7 +155,7 @@ export class GroupEncoder {
   }
 
   /**
-   * The writer that moves the latest pointers of some groups of a host by plain commands; undefined when the script has to.
+   * Returns the pointer writer with which plain commands can store these groups of a host, or undefined if they need the script.
    */
   #plainPointerWriter(
     groups: readonly Group[],
@@ -176,7 +177,7 @@ export class GroupEncoder {
       if (!fits || fragments > transactionFragmentsMax) return undefined;
     }
     if (groups.length === 1) return pointerWriter;
-    // Two groups of one bucket have different fragments of one instant, which cannot share a pointer.
+    // Two groups of one bucket have different fragments with the same timestamp, which cannot share a pointer.
     const starts = new Set(groups.map(({ bucketStartMs }) => bucketStartMs));
     return starts.size === groups.length ? pointerWriter : undefined;
   }
@@ -202,7 +203,7 @@ export class GroupEncoder {
     } else this.#encodeTransaction(groups, pointerWriter, encoding);
   }
 
-  /** Whether a bucket is in the index and expires, as far as that can be remembered (R14). */
+  /** Whether a bucket is known to be in the index and to have an expiry. Only the last open bucket is remembered (R14). */
   #isBucketSet({ writerHost, bucketStartMs }: Group, pointerWriter: PointerWriter, nowMs: number): boolean {
     return (
       pointerWriter.bucketStartMs === bucketStartMs && bucketStartMs + writerHost.buckets.bucketMs > nowMs
@@ -221,7 +222,8 @@ export class GroupEncoder {
     commands.begin(1).text("MULTI");
     for (const group of groups) {
       const { bucketStartMs, places, layouts, newest } = group;
-      // Series lists are stored beside the pointers.
+      // Series lists are stored with the pointers in the block's first bucket, so only that bucket can hold values-only
+      // fragments.
       const isBesidePointers = bucketStartMs === pointerWriter.blockStartMs;
       const isSet = this.#isBucketSet(group, pointerWriter, nowMs);
       const key = writerHost.bucketKey(bucketStartMs);
@@ -279,7 +281,11 @@ export class GroupEncoder {
     if (pointerWriter !== undefined) writerHost.begin();
   }
 
-  /** @param pointerWriter - undefined in a closed block, whose newest fragments are in the host's hash */
+  /**
+   * Encodes a group as a call of the write script.
+   *
+   * @param pointerWriter - undefined in a closed block, whose newest fragments are in the host's hash
+   */
   #encodeScript(
     group: Group,
     pointerWriter: PointerWriter | undefined,
@@ -323,7 +329,7 @@ export class GroupEncoder {
       .integer(newSeries.length);
     for (const { id, value } of newSeries) commands.text(id).bytes(value);
     commands.integer(newest.length);
-    // Values need their series list in the same bucket, which costs more than it saves for one small fragment.
+    // A values-only fragment needs its series list in the same bucket, which costs more than it saves for one small fragment.
     const mayStoreValues =
       bucketStartMs === blockStartMs &&
       (places.length > 1 || admitted[places[0]!]!.bytes.length >= valuesBytesMin);
@@ -352,7 +358,10 @@ export class GroupEncoder {
     this.#addUnit(batch, [group], "script", pointerWriter, 1);
   }
 
-  /** When a bucket expires (R18); infinite for never. The first one of a block has its pointers, and lasts as long as the block. */
+  /**
+   * Returns when a bucket expires (R18), or infinity. A block's first bucket holds its pointers, so it lasts as long as the
+   * block.
+   */
   #bucketExpiry({ writerHost, bucketStartMs }: Group): number {
     const { buckets } = writerHost;
     const isFirst = buckets.blockOf(bucketStartMs) === bucketStartMs;
@@ -365,14 +374,14 @@ export class GroupEncoder {
     this.#commands.bytes(fragmentField).bytes(fragment.bytes);
   }
 
-  /** Encodes a plain fragment by its values alone; its series list is stored beside it. */
+  /** Encodes a fragment without flags as values only. Its series list is stored in the same hash. */
   #encodeValues(fragment: Fragment, layout: KnownLayout, ids: Uint8Array): void {
     putValuesField(valuesField, fragment, ids);
     this.#commands.bytes(valuesField).bytes(layout.valuesOf(fragment.bytes));
   }
 }
 
-/** Returns the suffix of a field with values alone in a closed block: the id of the series list, and six zero bytes. */
+/** Returns the suffix of a values-only field name in a closed block: the id of the series list, and six zero bytes. */
 function closedIdsOf({ seriesList }: KnownLayout): Uint8Array {
   closedIds.write(seriesList.id, "latin1");
   return closedIds;

@@ -4,19 +4,19 @@ import type { KnownLayout } from "../series-lists/known-series-list.ts";
 import type { GroupFragments } from "./group-fragments.ts";
 import type { WriterHost } from "./writer-host.ts";
 
-/** Fragments that are written at once: Lua passes no more than some thousand arguments on. */
+/** The maximum number of fragments in a group. Lua's `unpack` handles only a few thousand arguments. */
 const groupFragmentsMax = 1_000;
 
-/** Fragments of one bucket of one host, which are written together: all of them or none. */
+/** Fragments of one bucket of one host, which are written atomically. */
 export interface Group extends GroupFragments {
   readonly writerHost: WriterHost;
-  /** To be made durable with it. */
+  /** New series that are stored together with the fragments. */
   newSeries: SeriesEntry[];
-  /** The group before it of the same host. */
+  /** The previous group of the same host in this write. */
   readonly previous: Group | undefined;
 }
 
-/** @param previous - the group before it of the same host */
+/** @param previous - the previous group of the same host in this write */
 export function emptyGroup(
   writerHost: WriterHost,
   bucketStartMs: number,
@@ -26,8 +26,8 @@ export function emptyGroup(
 }
 
 /**
- * Whether a group can take a fragment. It has at most one fragment of each series list and instant: the script compares
- * fragments with what the host had before, not with each other.
+ * Whether a fragment can be added to a group. It must not have the same series list and timestamp as a different newest fragment
+ * of the group, because the script compares fragments only with stored ones, not with each other.
  */
 export function hasRoom(
   { bucketStartMs, places, layouts, newest }: Group,

@@ -2,25 +2,31 @@ import type { Kind } from "@mon/store";
 import type { SeriesEntry } from "../keys/series-entry.ts";
 import type { KnownSeriesList } from "../series-lists/known-series-list.ts";
 
-/** Successors that a set remembers, so that hosts of one program share their sets. */
+/** The number of results of {@link KnownSeries.with} that a set caches, so that hosts that run the same program share sets. */
 const successorsMax = 64;
 
 /**
- * The series that a host is known to have. Sets never change; one with more series is another one, and hosts that came
- * to have the same series in the same way share it.
+ * An immutable set of the series that a host is known to have. Adding series returns a new set, which is shared by all hosts that
+ * added the same series lists in the same order.
  */
 export class KnownSeries {
   static readonly none: KnownSeries = new KnownSeries(0, new Map());
   readonly #kinds: ReadonlyMap<string, Kind>;
-  /** Those that came since, or have a smaller kind by now. Each successor copies them, so they are few: at most the root of all. */
+  /**
+   * Series that were added, or whose kind was lowered, since `#kinds` was built. Each successor copies this map, so it is merged
+   * into `#kinds` when its size exceeds the square root of that map's size.
+   */
   readonly #recent: ReadonlyMap<string, Kind>;
   readonly size: number;
-  /** How many of them have a label `instance`. */
+  /** The number of series that have an `instance` label. */
   readonly withInstance: number;
   readonly #covered = new WeakSet<KnownSeriesList>();
   readonly #successors = new Map<KnownSeriesList, WeakRef<KnownSeries>>();
 
-  /** @param kinds - by id; kept, as is `recent`, which goes before it */
+  /**
+   * @param kinds - the kind of each series, by id; not copied
+   * @param recent - entries that override those of `kinds`; not copied
+   */
   constructor(
     withInstance: number,
     kinds: ReadonlyMap<string, Kind>,
@@ -38,7 +44,7 @@ export class KnownSeries {
     return this.#recent.has(id) || this.#kinds.has(id);
   }
 
-  /** Whether all series of a list are known, with these kinds or smaller ones. O(1) for a list asked for before. */
+  /** Whether the set has all series of a list, with the same or a lower kind. O(1) once it has returned true for a list. */
   covers(seriesList: KnownSeriesList): boolean {
     if (this.#covered.has(seriesList)) return true;
     if (seriesList.entries.some((entry) => this.#isNew(entry))) return false;
@@ -46,12 +52,12 @@ export class KnownSeries {
     return true;
   }
 
-  /** The series of a list that are new, or come with a smaller kind (R4). */
+  /** Returns the series of a list that are new, or have a lower kind than the known one (R4). */
   missing(seriesList: KnownSeriesList): SeriesEntry[] {
     return seriesList.entries.filter((entry) => this.#isNew(entry));
   }
 
-  /** This set and the series of a list. O(√size) for each new one, amortised. */
+  /** Returns the union of this set and a series list. Amortised O(√size) for each new series. */
   with(seriesList: KnownSeriesList): KnownSeries {
     const known = this.#successors.get(seriesList)?.deref();
     if (known !== undefined) return known;

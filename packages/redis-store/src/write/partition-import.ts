@@ -1,7 +1,7 @@
 import { blockStart, type Fragment, type Partition, StoreError, type WriteFate } from "@mon/store";
 import { isOlderThanRetention } from "./fates.ts";
 
-/** Fragments that an import writes at once, and their bytes. */
+/** The maximum number of fragments, and of bytes, in one write of an import. */
 const importFragments = 500;
 const importBytes = 1 << 20;
 
@@ -42,7 +42,7 @@ function assertBelongs(fragment: Fragment, { hostId, blockStartMs }: Partition):
 
 function assertStored(fates: readonly WriteFate[]): void {
   for (const fate of fates) {
-    // What is too old by the time that it comes would be gone as soon as it was there.
+    // A fragment that is older than the retention would expire immediately, so skipping it loses nothing.
     if (fate.status === "stored" || isOlderThanRetention(fate)) continue;
     const code = fate.status === "retry" ? "STORE_UNAVAILABLE" : "STORE_FRAGMENT_INVALID";
     throw new StoreError(code, `the partition could not be stored: ${fate.reason}`);

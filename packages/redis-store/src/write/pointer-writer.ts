@@ -12,43 +12,45 @@ import type { KnownSeriesList } from "../series-lists/known-series-list.ts";
 import { CommandWriter } from "../wire/command-writer.ts";
 import type { GroupFragments } from "./group-fragments.ts";
 
-/** The latest pointer of one series list as it was sent last. */
+/** The value that was last sent for the latest pointer of one series list. */
 export interface SentPointer {
   timestampMs: number;
   idHigh: number;
   idLow: number;
   bucketStartMs: number;
-  /** Whether the values of the fragment are there alone. */
+  /** Whether the fragment is stored as values only. */
   hasValuesAlone: boolean;
-  /** In Latin-1. */
+  /** The name of the pointer, in Latin-1. */
   readonly name: string;
-  /** Its field as an argument, encoded. */
+  /** The pointer's field name, encoded as a RESP argument. */
   readonly field: Uint8Array;
-  /** The suffix of fields that have values alone: the ids of the series list and of this writer. */
+  /** The suffix of values-only field names: the id of the series list, then the id of this writer. */
   readonly ids: Uint8Array;
 }
 
-/** Series lists of one writer; beyond it a new one replaces it. */
+/** The maximum number of series lists of a pointer writer. A full writer is replaced by a new one. */
 const seriesListsMax = 1_024;
 
 /**
  * Writes the latest pointers of one host in one open block over one link, in fields that no other writer uses (R19). A pointer
- * never moves back to an older instant. The writer is dropped as soon as it is in doubt whether something that was sent has been
- * done, so a command that arrives late from a link that was cut finds no field still in use.
+ * never moves back to an older timestamp.
+ *
+ * The writer is discarded as soon as the outcome of one of its commands is unknown. A command that arrives late from a broken
+ * link therefore cannot overwrite a pointer that is still in use.
  */
 export class PointerWriter {
   readonly incarnation: number;
   readonly blockStartMs: number;
   /** Prefix of the names of its pointers, in Latin-1, unique to this writer. */
   readonly id: string = randomBytes(6).toString("latin1");
-  /** The id of the writer that it replaces, whose pointers are removed once there are newer ones; empty for none. */
+  /** The id of the writer that this one replaces, or empty. That writer's pointers are removed once newer ones exist. */
   readonly former: string;
-  /** The bucket that was last said to be in the index and to expire (R14). */
+  /** The start of the last bucket that is known to be in the index and to have an expiry (R14). */
   bucketStartMs: number = Number.NaN;
-  /** By id of the series list. */
+  /** The pointers, by series list id. */
   readonly #pointers = new Map<string, SentPointer>();
 
-  /** @param incarnation - the link's */
+  /** @param incarnation - the incarnation of the link that this writer uses */
   constructor(incarnation: number, blockStartMs: number, former: string) {
     this.incarnation = incarnation;
     this.blockStartMs = blockStartMs;
@@ -60,7 +62,7 @@ export class PointerWriter {
     return this.#pointers.size >= seriesListsMax;
   }
 
-  /** Whether it has a pointer for each series list of a group, which it can move or leave where it is. */
+  /** Whether this writer has a pointer for each series list of a group, and none of them conflicts (see {@link hasRivalIn}). */
   covers({ newest, layouts, places }: GroupFragments, admitted: readonly Fragment[]): boolean {
     for (const position of newest) {
       const pointer = this.#pointerOf(layouts[position]!.seriesList);
@@ -69,7 +71,10 @@ export class PointerWriter {
     return true;
   }
 
-  /** Whether a group has a different fragment of the same instant as a pointer: readers need both (R4), so they cannot share a field. */
+  /**
+   * Whether a group has a fragment with the same timestamp as a pointer's fragment, but different content. Readers need both
+   * (R4), so they cannot share a pointer.
+   */
   hasRivalIn({ newest, layouts, places }: GroupFragments, admitted: readonly Fragment[]): boolean {
     return newest.some((position) => {
       const pointer = this.#pointerOf(layouts[position]!.seriesList);
@@ -77,17 +82,17 @@ export class PointerWriter {
     });
   }
 
-  /** Whether a fragment is newer than all that were sent with its series list: then its field is new to the bucket. */
+  /** Whether a fragment is newer than all that were sent for its series list. If so, its field is new in the bucket. */
   isNewest(seriesList: KnownSeriesList, { timestampMs }: Fragment): boolean {
     return timestampMs > this.#pointerOf(seriesList)!.timestampMs;
   }
 
-  /** The suffix of fields that have values alone, see {@link SentPointer.ids}. */
+  /** Returns the suffix of values-only field names; see {@link SentPointer.ids}. */
   idsOf(seriesList: KnownSeriesList): Uint8Array {
     return this.#pointerOf(seriesList)!.ids;
   }
 
-  /** Records that a fragment is being sent, whole or by its values. @returns the pointer of its series list now */
+  /** Records that a fragment is being sent, and returns the updated pointer of its series list. */
   send(
     seriesList: KnownSeriesList,
     fragment: Fragment,

@@ -17,14 +17,14 @@ export class Registry {
   readonly #keys: KeySpace;
   readonly #copies: number;
 
-  /** @param copies - servers that must know of what is written: as many as must have it */
+  /** @param copies - the number of servers that must have a registration, which is the same as for the data */
   constructor(servers: Servers, keys: KeySpace, copies: number) {
     this.#servers = servers;
     this.#keys = keys;
     this.#copies = copies;
   }
 
-  /** Registers hosts whose version is newer than the registered one. @returns those that could not be registered, and why */
+  /** Registers the stored version of each host. Returns the error for each host that could not be registered. */
   async register(writerHosts: readonly WriterHost[]): Promise<ReadonlyMap<WriterHost, ServerError>> {
     const versions = writerHosts.map(({ storedVersion }) => storedVersion);
     const failures = await this.#registerEach(writerHosts, this.#copies, ({ hostId }) => hostId);
@@ -40,7 +40,11 @@ export class Registry {
     for (const failure of failures.values()) throw failure;
   }
 
-  /** Takes hosts out that have not changed since. @throws {ServerError} */
+  /**
+   * Removes hosts from the registry, unless they have changed since the given change number.
+   *
+   * @throws {ServerError}
+   */
   async unregister(hosts: readonly { readonly hostId: string; readonly change: number }[]): Promise<void> {
     const failures = await this.#callEach(
       hosts,
@@ -61,7 +65,7 @@ export class Registry {
   ): Promise<Map<T, ServerError>> {
     return this.#callEach(items, copies, hostIdOf, (commands, partition, members) => {
       this.#begin(commands, registerScript.sha, partition, 1 + members.length);
-      // A new name each time: a log that was lost and starts again is a different log.
+      // The script uses this random epoch only if the log has none, so readers can tell when a log was lost and recreated.
       commands.text(randomBytes(8).toString("hex"));
       for (const item of members) commands.text(hostIdOf(item));
     });

@@ -7,15 +7,15 @@ import { CommandWriter } from "../wire/command-writer.ts";
 import { type Reply, ReplyError } from "../wire/reply.ts";
 import { resolveScript } from "./scripts.ts";
 
-/** How often a script is called because it lacks buckets. A pointer is in its block's first bucket, and leads to another. */
+/** The maximum number of calls. Normally three suffice: one finds the block's first bucket, the next the pointer's target. */
 const attemptsMax = 8;
 
 /**
- * Calls a script that resolves latest pointers, and again with the buckets that it reports as missing: a script may touch only
- * the keys that it is given, and pointers have to be read to know where they lead.
+ * Calls a script that resolves latest pointers, and repeats the call with the buckets that it reports as missing. A script may
+ * touch only the keys that it is given, but the buckets are known only after the pointers have been read.
  *
- * @param encode - writes the call, with the buckets that begin then among its keys
- * @returns the reply to the call that had all
+ * @param encode - encodes the call, with the keys of the buckets that start at `bucketStarts`
+ * @returns the reply to the call that had all its buckets
  * @throws {StoreError} STORE_UNAVAILABLE
  */
 export async function callWithBuckets(
@@ -45,8 +45,8 @@ export async function callWithBuckets(
 }
 
 /**
- * Moves the fragments that latest pointers lead to into the host's hash, for blocks up to the one that begins at an instant; by
- * default for all. Writers of these blocks learn it from the next reply.
+ * Copies the targets of latest pointers into the host's hash and removes the pointers, for all blocks that start at or before
+ * `lastBlockMs`. A writer that still uses such a pointer notices it in its next reply.
  *
  * @throws {StoreError} STORE_UNAVAILABLE
  */

@@ -2,8 +2,8 @@ import { evenWhenFull, Script } from "../servers/script.ts";
 import { expiredStatus, lostStatus } from "./unit.ts";
 
 /**
- * Moves a key's expiry forward to `at`, never back, or away for an empty text: EXPIREAT … GT would do nothing on a key without
- * one, and is not in Redis 6.2.
+ * Lua prelude that defines `keep(key, at)`. It extends a key's expiry to `at` and never shortens it; an empty string removes the
+ * expiry. EXPIREAT … GT cannot be used: it ignores keys without an expiry, and Redis 6.2 does not have it.
  */
 const keep = `
 local time = redis.call('TIME')
@@ -16,34 +16,31 @@ local function keep(key, at)
 end
 `;
 
-/**
- * Moves the expiry of keys forward to an instant, never back. KEYS: any of one slot. ARGV: the instant, or an empty text for
- * never.
- */
+/** Extends the expiry of keys, and never shortens it. KEYS: any keys of one slot. ARGV: the new expiry, or empty for never. */
 export const keepScript: Script = new Script(`${keep}
 for _, key in ipairs(KEYS) do keep(key, ARGV[1]) end
 return redis.status_reply('OK')
 `);
 
 /**
- * The newest fragments of a host, by series list (R19). They are in one of two places:
+ * Lua prelude that maintains the newest fragment of each series list of a host (R19). That fragment is in one of two places:
  *
- * - In the host's hash: field `n`, series list and id of the fragment; value its instant and bytes.
- * - In an open block, by a latest pointer in the hash of its first bucket: field `t` and a name; value the fragment's field and the
- *   start of its bucket. The host's hash leads to the pointer: field `o`, series list and name; value the start of the block. A name
- *   is the id of a pointer writer, six bytes, and two more. Beside the pointer are the bytes of the series list, in field `s` and
- *   its id: as long as they exist, fragments of that bucket may have values alone, in longer fields that name the list.
+ * - In the host's hash. The field is `n` + series list id + fragment id, and the value is the timestamp and the bytes.
+ * - In a bucket of an open block, where a latest pointer refers to it. The pointer is in the hash of the block's first bucket: its
+ *   field is `t` + name, and its value is the fragment's field and bucket start. The host's hash refers to the pointer with the
+ *   field `o` + series list id + name, whose value is the block start. A name is a pointer writer's six-byte id and a two-byte
+ *   number. The first bucket also holds the series list, in the field `s` + id, so its fragments may be stored as values only.
  *
- * `supersede` takes a fragment for each series list, removes what is older, and returns the lists that have something newer. It
- * leaves fields of `own` alone, and pointers of the same block, which other writers move; except those of the pointer writer that
- * was replaced, and those beyond four of a list.
+ * `supersede` takes one fragment for each series list, removes older entries, and returns the lists that have a newer entry. It
+ * keeps the fields in `own`. It also keeps the pointers of the same block, which other writers still move, unless they belong to
+ * the replaced pointer writer `former` or their list has more than four.
  *
- * `resolve` copies the fragments that the pointers of some blocks lead to into the host's hash, and removes the pointers. The
- * buckets that it needs are among the keys from `from` on. When some are missing it changes nothing and returns their starts, and
- * the script returns them: while a slot moves, only keys given to a script are certain to be on the server that runs it.
+ * `resolve` copies the targets of the pointers in a range of blocks into the host's hash, and removes the pointers. It expects the
+ * buckets in KEYS from index `from` on, because during a slot migration only declared keys are certain to be on this server. If
+ * any are missing, it changes nothing and returns their starts.
  *
- * `delete` removes fields of a bucket or of chunks and returns how many are left. The server that a slot is moving away from refuses
- * to touch a key once the script has emptied it, so nothing may be asked of one that has none left.
+ * `delete` removes fields from a hash and returns how many remain. It tracks the length itself, because a server that is migrating
+ * the slot away refuses any access to a key that the script has emptied.
  */
 const newest = `
 local lengths = {}
@@ -139,19 +136,26 @@ end
 `;
 
 /**
- * Stores fragments of one bucket with all that may have to be set beside them: the newest fragments (R19), the bucket's place in
- * the index, the note that its block has something to pack, expiries, new series (R14, R18, R28). Once that is done for a series
- * list in an open block, plain commands are enough: as long as the pointer exists, so does all that the script has set.
+ * Stores the fragments of one bucket, and updates everything that refers to them: the newest fragments (R19), the bucket index,
+ * the set of unpacked blocks, expiries and new series (R14, R18, R28). After it has run for a series list in an open block, plain
+ * commands suffice, because everything that the script has set exists for as long as the pointer does.
  *
- * KEYS: host, bucket, the first bucket of the block, index, series, unpacked. ARGV: the version that the writer knows the host by, the
- * new version or an empty text, the starts of the bucket and of its block, when the bucket expires, when the rest does, how long
- * ago, by the server's clock, buckets began that leave the index (each of the three may be empty), the pointer writer that was
- * replaced (or an empty text), whether the host has series (1) or may have none, how many new ones there are, id and value of
- * each, how many series lists, these, each with the name of its pointer and its bytes (in a closed block: with eight zero
- * bytes and its bytes if it has fragments that are stored by their values, else alone), then field and
- * bytes of each fragment, first of the newest one of each list.
- * Returns the host's version when it is another, and a status when what the writer knows of the host is gone, or when the bucket would
- * expire at once; it has done nothing then. Else how many fields the host's hash has.
+ * KEYS: host, bucket, the first bucket of the block, index, series, unpacked.
+ *
+ * ARGV:
+ * - 1, 2: the host version that the writer expects, and the new version (empty if unchanged)
+ * - 3, 4: the start of the bucket, and the start of its block
+ * - 5, 6: the expiry of the bucket, and the expiry of the host's other keys (empty for never)
+ * - 7: the age, by the server's clock, at which entries are removed from the index (empty for never)
+ * - 8: the id of the replaced pointer writer, or empty
+ * - 9: `1` if the host is known to have series, otherwise empty
+ * - 10: the number of new series, followed by the id and value of each
+ * - the number of series lists, followed by one argument for each: its id, pointer name and bytes. In a closed block the name is
+ *   eight zero bytes, and both name and bytes are omitted if the list has no values-only fragments.
+ * - the field and bytes of each fragment, starting with the newest fragment of each list
+ *
+ * Returns the number of fields in the host's hash. It writes nothing and returns the host's version if that is not the expected
+ * one, `LOST` if the host's hash or series have disappeared, and `EXPIRED` if the bucket would expire immediately.
  */
 export const writeScript: Script = new Script(`${keep}${newest}
 local host, bucket, first, index, series, unpacked = unpack(KEYS)
@@ -213,8 +217,8 @@ return redis.call('HLEN', host)
 `);
 
 /**
- * Resolves latest pointers. KEYS: host, buckets. ARGV: the start of the last block whose pointers are resolved. Returns the starts of
- * buckets that it lacks, when it has done nothing.
+ * Resolves latest pointers. KEYS: host, buckets. ARGV: the start of the last block whose pointers are resolved. If it needs
+ * buckets that are not in KEYS, it changes nothing and returns their starts.
  */
 export const resolveScript: Script = new Script(`${newest}
 ${evenWhenFull("KEYS[1]")}
@@ -222,8 +226,8 @@ return resolve(KEYS[1], 2, -math.huge, tonumber(ARGV[1])) or redis.status_reply(
 `);
 
 /**
- * Registers hosts as changed. KEYS: registry, its log. ARGV: a name for the log, should it have none, then host ids. A log that
- * was lost continues after the changes that the registry still has.
+ * Registers hosts as changed. KEYS: registry, its log. ARGV: an epoch to use if the log has none, then host ids. If the log was
+ * lost, its counter continues from the highest change number in the registry.
  */
 export const registerScript: Script = new Script(`
 ${evenWhenFull("KEYS[2]")}
@@ -238,8 +242,8 @@ return redis.status_reply('OK')
 `);
 
 /**
- * Takes hosts out of the registry unless they have changed since. KEYS: registry, its log. ARGV: the change that was
- * seen and the id, of each host.
+ * Removes hosts from the registry unless they have changed again. KEYS: registry, its log. ARGV: for each host, the change number
+ * that the caller saw, and the host id.
  */
 export const unregisterScript: Script = new Script(`
 local gone = {}
@@ -253,8 +257,9 @@ return redis.call('ZREM', KEYS[1], unpack(gone))
 `);
 
 /**
- * Replaces newest fragments of a host by condensed ones. KEYS: host. ARGV: how many to remove, field and instant of each, then
- * field and value of those to add. Does nothing and returns 0 when one of those to remove has changed.
+ * Replaces newest fragments of a host with condensed ones. KEYS: host. ARGV: the number of fragments to remove, the field and
+ * timestamp of each, then the field and value of each fragment to add. If a fragment to remove has changed, it does nothing and
+ * returns 0.
  */
 export const condenseScript: Script = new Script(`
 local host = KEYS[1]
@@ -275,8 +280,8 @@ return 1
 `);
 
 /**
- * Sets metadata of a host. KEYS: host. ARGV: the new version, unless the host's is as high, when the host expires (or
- * empty), then field and value of each.
+ * Sets metadata of a host. KEYS: host. ARGV: the new version (raised above the stored one if necessary), the host's expiry (or
+ * empty for never), then the field and value of each entry.
  */
 export const describeScript: Script = new Script(`${keep}
 local version = redis.call('HGET', KEYS[1], 'v')
@@ -289,9 +294,11 @@ return redis.status_reply('OK')
 `);
 
 /**
- * Removes buckets and their places in the index; what is newest stays. KEYS: host, index, unpacked, buckets that go, others. ARGV: the
- * start of the last of their blocks, up to which nothing is to be packed any more, then of each bucket that goes. Returns the starts
- * of buckets that it lacks, when it has done nothing.
+ * Removes buckets and their index entries, but first copies the host's newest fragments into its hash. If it needs buckets that
+ * are not in KEYS, it changes nothing and returns their starts.
+ *
+ * KEYS: host, index, unpacked, the buckets to remove, further buckets that pointers lead to. ARGV: the start of the last affected
+ * block (it and all earlier blocks leave the unpacked set), then the start of each bucket to remove.
  */
 export const trimBucketsScript: Script = new Script(`${newest}
 local missing = resolve(KEYS[1], 4, -math.huge, tonumber(ARGV[1]))
@@ -305,11 +312,12 @@ return redis.status_reply('OK')
 `);
 
 /**
- * Forgets series of a host whose newest samples are older than others, as long as the host is what was read of it.
+ * Removes old series and their newest fragments from a host, or the whole host. Returns 1, or does nothing and returns 0 if the
+ * host has changed since the caller read it.
  *
- * KEYS: host, series. ARGV: the version read, the new version (empty: the host goes altogether), how many fields say what is
- * newest, each of them and its instant (empty for one that leads to a pointer), how many of them go, these, then the ids of series that
- * go. Returns 1, or 0 when the host has changed and nothing was done.
+ * KEYS: host, series. ARGV: the version that was read; the new version (empty to remove the host); the number of `n` and `o`
+ * fields that were read, then each field and its timestamp (empty for an `o` field); the number of fields to remove, then those
+ * fields; finally the ids of the series to remove.
  */
 export const trimHostScript: Script = new Script(`
 local host, series = KEYS[1], KEYS[2]
@@ -338,12 +346,16 @@ return 1
 `);
 
 /**
- * Deletes what a chunk or segment has replaced in a closed block, if it is there (R13); what is newest stays. KEYS: host, chunks, columns,
- * unpacked, index, the first bucket of the block, buckets. ARGV: the field of the chunk, start and end of its block (the end is empty
- * when more is to be deleted after this), how many other chunks go, their fields, how many columns, their fields, then for each
- * bucket how many fragments go, and their fields. Returns whether the chunk was there, or the starts of buckets that it lacks, when it
- * has done nothing.
- * The block is packed when these are all the buckets that the index has of it, and all are empty.
+ * Deletes the data that a new chunk or segment replaces in a closed block, provided that the replacement exists (R13). The host's
+ * newest fragments are first copied into its hash. The block leaves the unpacked set if KEYS has all of its indexed buckets and
+ * they are now empty.
+ *
+ * KEYS: host, chunks, columns, unpacked, index, the first bucket of the block, buckets. ARGV: the field of the replacement; the
+ * start and end of the block (the end is empty if another call follows); then a count and that many fields to delete for chunks,
+ * for columns, and for each bucket.
+ *
+ * Returns 1, or 0 if the replacement does not exist. If it needs buckets that are not in KEYS, it changes nothing and returns
+ * their starts.
  */
 export const replaceScript: Script = new Script(`${newest}
 if redis.call('HEXISTS', KEYS[2], ARGV[1]) == 0 then return 0 end
@@ -382,9 +394,12 @@ return 1
 `);
 
 /**
- * Deletes what a segment has replaced, if it is there (R13), and leaves latest pointers and their fragments alone. KEYS: chunks,
- * columns, and if there are fragments the first bucket of their block, then their buckets. ARGV: the field of the segment (empty to
- * delete in any case), then for each key but the first bucket how many fields go, and these. Returns whether the segment was there.
+ * Deletes the data that a segment replaces, provided that the segment exists (R13). It keeps latest pointers and their fragments.
+ * Returns 1, or 0 if the segment does not exist.
+ *
+ * KEYS: chunks, columns, and, if there are fragments, the first bucket of their block and then their buckets. ARGV: the field of
+ * the segment (empty to delete unconditionally), then a count and that many fields to delete for each key except the first
+ * bucket.
  */
 export const deletePackedScript: Script = new Script(`${newest}
 if ARGV[1] ~= '' and redis.call('HEXISTS', KEYS[1], ARGV[1]) == 0 then return 0 end
@@ -409,8 +424,8 @@ return 1
 `);
 
 /**
- * Removes the columns of a day that has no chunks. KEYS: chunks, columns. Returns how many keys went: a packer may have
- * written both meanwhile.
+ * Removes the columns key of a day that has no chunks key. KEYS: chunks, columns. Returns the number of keys removed, which is 0
+ * if a packer has written both keys meanwhile.
  */
 export const unlinkOrphanScript: Script = new Script(`
 if redis.call('EXISTS', KEYS[1]) == 1 then return 0 end

@@ -2,55 +2,59 @@ import { type Reply, ReplyError } from "../wire/reply.ts";
 import type { Group } from "./group.ts";
 import type { PointerWriter } from "./pointer-writer.ts";
 
-/** What a server does in one go for one host. */
+/** A write for one host that the server executes atomically. */
 export interface Unit {
   readonly groups: readonly Group[];
   /** A call of the script for one group, one HSET for one fragment, or a transaction of plain commands. */
   readonly way: "script" | "command" | "transaction";
-  /** The writer whose pointers it moves; undefined in a closed block, which has none. */
+  /** The writer whose pointers the unit moves; undefined in a closed block, which has no pointers. */
   readonly pointerWriter: PointerWriter | undefined;
-  /** Index of the decisive reply among those of its batch. */
+  /** The index, among the batch's replies, of the reply that gives the unit's result. */
   readonly replyIndex: number;
-  /** The host's when it is stored. */
+  /** The version that the host has once the unit is stored. */
   readonly version: string;
 }
 
-/** What became of a unit. */
+/** The result of a unit. */
 export type Answer =
-  /** It is stored. A script says how many fields the hash of its host has. */
+  /** The unit was stored. The script also returns the number of fields in the host's hash. */
   | { readonly kind: "stored"; readonly hostFields?: number }
-  /** The host is not what the writer took it for, and what was written does not count. */
+  /** The writer's cached state of the host is out of date, so the unit must be written again. */
   | { readonly kind: "mistaken" }
-  /** Neither is what was written, and keys of the host are gone: what was written before may not be found any more. */
+  /** Keys of the host have disappeared. The unit must be written again, and earlier writes may be missing from the indexes. */
   | { readonly kind: "lost" }
-  /** It is past its retention, and was not written. */
+  /** The bucket is past its retention, so nothing was written. */
   | { readonly kind: "expired" }
   | { readonly kind: "failed"; readonly reason: string };
 
 /** The script's reply when a host's hash or its series are gone. */
 export const lostStatus = "LOST";
-/** The script's reply to what would expire at once. */
+/** The script's reply when the bucket would expire immediately. */
 export const expiredStatus = "EXPIRED";
 
-/** What a server says to a unit. @param replies - those of the batch */
+/**
+ * Interprets the server's reply to a unit.
+ *
+ * @param replies - all replies of the unit's batch
+ */
 export function answerTo({ way, replyIndex }: Unit, replies: readonly Reply[]): Answer {
   const reply = replies[replyIndex]!;
   switch (way) {
     case "script":
-      // Its version, if that is another.
+      // The script returns the host's version if it differs from the expected one.
       if (reply instanceof Uint8Array) return mistaken;
       if (reply === lostStatus) return { kind: "lost" };
       if (reply === expiredStatus) return { kind: "expired" };
       return typeof reply === "number" ? { kind: "stored", hostFields: reply } : failed(reply);
     case "command":
-      // The fragment's field is new; the pointer must have existed.
+      // HSET counts new fields. The fragment's field is new and the pointer must already exist, so the count must be 1.
       if (typeof reply !== "number") return failed(reply);
       return reply === 1 ? stored : mistaken;
     case "transaction": {
       if (!Array.isArray(reply)) return failed(reply);
       const wrong = reply.find((result) => typeof result !== "number");
       if (wrong !== undefined) return failed(wrong);
-      // The last command sets the pointers: all must have existed.
+      // The last command sets the pointers. They must all exist already, so its count of new fields must be 0.
       return reply.at(-1) === 0 ? stored : mistaken;
     }
   }

@@ -9,17 +9,17 @@ import type { GroupFragments } from "./group-fragments.ts";
 import type { KnownSeries } from "./known-series.ts";
 import { PointerWriter } from "./pointer-writer.ts";
 
-/** What is loaded of a host before the first write. */
+/** The state of a host that is read from Redis before the first write. */
 export interface LoadedHost {
   readonly atMs: number;
-  /** Empty when the host is not there. */
+  /** The host's version; empty if the host does not exist. */
   readonly version: string;
   readonly series: KnownSeries;
-  /** Fields in its hash. */
+  /** The number of fields in the host's hash. */
   readonly fields: number;
 }
 
-/** What a writer knows of one host, as of a version that Redis checks with each write. */
+/** A writer's cached state of one host. The write script checks its version against Redis, which detects stale state. */
 export class WriterHost {
   readonly hostId: string;
   readonly slot: number;
@@ -29,28 +29,28 @@ export class WriterHost {
   readonly indexKey: string;
   readonly seriesKey: string;
   readonly unpackedKey: string;
-  /** By the writer's clock. */
+  /** When the state was loaded, by the writer's clock. */
   loadedAtMs: number;
-  /** When something was last to be written to it, by the same clock. */
+  /** When the last write to the host began, by the writer's clock. */
   usedAtMs: number;
-  /** As of the last write that was sent; empty when the host is not there. */
+  /** The host's version after the last write that was sent; empty if the host does not exist. */
   version: string;
-  /** As of the last write that is known to be stored. */
+  /** The host's version after the last write that was confirmed. */
   storedVersion: string;
   series: KnownSeries;
-  /** Those of {@link series} that have ended; read only when the host would exceed its limit otherwise. */
+  /** The members of {@link series} that have ended. They are read only if the host would otherwise exceed its limit. */
   ended: EndedSeriesIds | undefined;
-  /** Whether the host is known to have any series: those of {@link series} may be on their way. */
+  /** Whether Redis is known to have any series of the host. {@link series} also includes unconfirmed ones. */
   hasSeries: boolean;
   /** The version that was registered last. */
   registeredVersion: string | undefined;
-  /** Fields in the host's hash, about. */
+  /** The approximate number of fields in the host's hash. */
   fields: number;
-  /** Above so many, what it says of the newest values is condensed. */
+  /** When {@link fields} exceeds this, the host's newest fragments are condensed. */
   fieldsMax: number;
   /** Writes the latest pointers of its open block; undefined before there are any. */
   pointerWriter: PointerWriter | undefined;
-  /** Units that move pointers and were sent, but not answered. */
+  /** The number of units in flight that move pointers. */
   #underWay = 0;
   #settled: PromiseWithResolvers<void> | undefined;
   readonly #keys: KeySpace;
@@ -77,12 +77,12 @@ export class WriterHost {
     this.#keys = keys;
   }
 
-  /** Whether commands that move pointers are under way. Later ones have to wait: the earlier may be done late, or not at all. */
+  /** Whether commands that move pointers are in flight. Later ones must wait, because these may be executed late or never. */
   get isBusy(): boolean {
     return this.#underWay > 0;
   }
 
-  /** Resolves when that is answered. */
+  /** Resolves when no such command is in flight any more. */
   get settled(): Promise<void> {
     this.#settled ??= Promise.withResolvers();
     return this.#settled.promise;
@@ -93,7 +93,7 @@ export class WriterHost {
     this.#underWay++;
   }
 
-  /** It is answered, or never will be. */
+  /** Records that such a unit was answered or has failed. */
   end(): void {
     if (--this.#underWay > 0) return;
     this.#settled?.resolve();
@@ -109,7 +109,7 @@ export class WriterHost {
     if (this.pointerWriter === pointerWriter) this.pointerWriter = undefined;
   }
 
-  /** The beginning of an HSET of one fragment with its pointer, encoded; the arguments follow. */
+  /** Returns the encoded start of the HSET that stores one fragment and its pointer. The caller appends the four arguments. */
   commandHead(bucketStartMs: number): Uint8Array {
     if (bucketStartMs === this.#headBucketMs) return this.#head;
     this.#head = scratch.begin(6).text("HSET").text(this.bucketKey(bucketStartMs)).take();
@@ -118,8 +118,8 @@ export class WriterHost {
   }
 
   /**
-   * The writer of a group's pointers by a script (R19): a new one for each block and link, and when a different fragment has the
-   * instant of a pointer.
+   * Returns the pointer writer for a group that the script stores (R19). It creates a new writer if the block or link has
+   * changed, the current writer is full, or a different fragment has the same timestamp as a pointer.
    */
   pointerWriterFor(incarnation: number, group: GroupFragments, admitted: readonly Fragment[]): PointerWriter {
     const blockStartMs = this.buckets.blockOf(group.bucketStartMs);
@@ -137,7 +137,7 @@ export class WriterHost {
 
 const scratch = new CommandWriter();
 
-/** Fields that are always allowed; and twice those that were left the last time. */
+/** Returns the number of fields above which a host's hash is condensed next, given the number that it has now. */
 export function fieldsMaxAfter(fields: number): number {
   return 2 * fields + 32;
 }

@@ -9,28 +9,27 @@ import { condense } from "./condense.ts";
 import { KnownSeries } from "./known-series.ts";
 import { fieldsMaxAfter, type LoadedHost, WriterHost } from "./writer-host.ts";
 
-/** What loading and remembering hosts needs. */
 export interface WriterHostsDeps {
   readonly servers: Servers;
   readonly keys: KeySpace;
   readonly seriesLists: KnownSeriesLists;
   readonly bucketMs: number;
   readonly now: () => number;
-  /** Hosts that are remembered; the oldest are dropped, and loaded when they are written again. */
+  /** The maximum number of cached hosts. The oldest is evicted first, and is loaded again on its next write. */
   readonly hostsMax: number;
 }
 
-/** Hosts loaded at a time. */
+/** The number of hosts loaded in one round trip. */
 const hostsPerLoad = 1_000;
 
-/** What a writer knows of the hosts that it has written to. */
+/** The writer's cache of the hosts that it has written to. */
 export class WriterHosts {
   readonly #deps: WriterHostsDeps;
   readonly #writerHosts = new Map<string, WriterHost>();
-  /** Sets of series that hosts were loaded with, by a text that identifies them. */
+  /** The series sets of loaded hosts, keyed by their content, so that hosts with equal series share one set. */
   readonly #shared = new Map<string, WeakRef<KnownSeries>>();
   readonly #condensing = new Map<string, Promise<void>>();
-  /** Hosts that have been written to since they were last taken out, with the bucket of the last report. */
+  /** Hosts written to since the lost-keys check last took them from this map, with the bucket of their last report. */
   readonly written: Map<WriterHost, number> = new Map();
   /** Hosts that have lost keys: their series have to be restored from their data. */
   readonly lost: Set<string> = new Set();
@@ -43,35 +42,35 @@ export class WriterHosts {
     return this.#writerHosts.get(hostId);
   }
 
-  /** Hosts that are in the registry because they have been written to. */
+  /** Yields the cached hosts that this writer has registered. */
   *registered(): Generator<WriterHost> {
     for (const writerHost of this.#writerHosts.values())
       if (writerHost.registeredVersion !== undefined) yield writerHost;
   }
 
-  /** Forgets a host, unless it was loaded again. */
+  /** Evicts a host's state, unless a newer load has already replaced it. */
   forget(writerHost: WriterHost): void {
     if (this.#writerHosts.get(writerHost.hostId) === writerHost) this.#writerHosts.delete(writerHost.hostId);
   }
 
-  /** Drops what is known of a host, because it has lost series. */
+  /** Evicts a host's state, because some of its series were removed. */
   drop(hostId: string): void {
     this.#writerHosts.delete(hostId);
   }
 
-  /** Has hosts loaded again before a series is refused for them, because another process may have deleted some. */
+  /** Forces a reload of each host before its next series is refused, because another process may have deleted series. */
   doubtLimits(): void {
     for (const writerHost of this.#writerHosts.values()) writerHost.loadedAtMs = Number.NEGATIVE_INFINITY;
   }
 
-  /** Forgets hosts that nothing has been written to for so long. */
+  /** Evicts hosts that have not been written to for `idleMs`. */
   forgetIdle(idleMs: number): void {
     const nowMs = this.#deps.now();
     for (const writerHost of this.#writerHosts.values())
       if (!writerHost.isBusy && Math.abs(nowMs - writerHost.usedAtMs) >= idleMs) this.forget(writerHost);
   }
 
-  /** Hosts of some fragments that are not loaded, each once. */
+  /** Returns the distinct ids of the hosts that are not cached, among the fragments at the indexes `places`. */
   unknownOf(fragments: readonly Fragment[], places: readonly number[]): readonly string[] {
     let unknown: Set<string> | undefined;
     for (const place of places) {
@@ -81,7 +80,7 @@ export class WriterHosts {
     return unknown === undefined ? none : [...unknown];
   }
 
-  /** Loads hosts (R28). @returns those that could not be loaded, and why */
+  /** Loads hosts from Redis (R28). Returns the error for each host that could not be loaded. */
   async load(hostIds: readonly string[]): Promise<ReadonlyMap<string, StoreError>> {
     const { servers, keys, now } = this.#deps;
     const failures = new Map<string, StoreError>();
@@ -91,7 +90,7 @@ export class WriterHosts {
         servers,
         page.map((hostId) => ({
           slot: slotOf(hostId),
-          // The version first: series that come after it make the first write try again.
+          // Read the version first. If series are added after that, the first write finds a newer version and retries.
           encode: (commands) =>
             commands
               .begin(3)
@@ -112,7 +111,7 @@ export class WriterHosts {
           failures.set(hostId, answer.error);
           continue;
         }
-        // Another write may have loaded it meanwhile, and changed it since.
+        // A concurrent write may have loaded and updated the host meanwhile, so its state must not be overwritten.
         if (this.#writerHosts.has(hostId)) continue;
         const [version, length, series] = answer.replies;
         this.#add(hostId, {
@@ -139,7 +138,7 @@ export class WriterHosts {
     if (entries.length === 0) return KnownSeries.none;
     const kinds: [id: string, kind: Kind][] = [];
     for (let i = 0; i < entries.length; i += 2) {
-      // The first byte of an entry is a kind; a newer version may know more of them.
+      // The first byte of an entry is its kind. A newer release may have written kinds that this one does not know.
       kinds.push([textOf(entries[i])!, entries[i + 1]![0] as Kind]);
     }
     kinds.sort(([a], [b]) => (a < b ? -1 : 1));
@@ -178,6 +177,6 @@ export class WriterHosts {
 }
 
 const none: readonly string[] = [];
-/** Sets of series that are shared among hosts, and how large they may be; larger ones are hardly alike. */
+/** The maximum number of shared series sets, and the maximum length of a set's key. Larger sets are rarely equal. */
 const sharedMax = 1_024;
 const sharedTextMax = 64 * 1024;

@@ -24,7 +24,6 @@ import { answerTo, type Unit } from "./unit.ts";
 import type { WriterHost } from "./writer-host.ts";
 import type { WriterHosts } from "./writer-hosts.ts";
 
-/** What a writer is made of. */
 export interface WriterDeps {
   readonly servers: Servers;
   readonly seriesLists: KnownSeriesLists;
@@ -36,27 +35,33 @@ export interface WriterDeps {
   readonly options: WriterOptions;
 }
 
-/** How old what is known of a host may be when series are refused for it. */
+/** Series are refused only if the host's cached state is at most this old. Otherwise the host is reloaded first. */
 const limitAgeMsMax = 60_000;
-/** How often a fragment is written again because another writer has changed its host meanwhile. */
+/** The maximum number of attempts for a fragment whose host other writers keep changing. */
 const attemptsMax = 8;
 
-/** What becomes of the fragments of a write, by place. */
+/** The admission state of one write. A place is the index of a fragment in the array that was passed to `write`. */
 interface Admissions {
-  /** The fragments to store: those given, or what is left of them. */
+  /** The fragments to store, without the samples that the series limit has refused. */
   readonly admitted: Fragment[];
   readonly fates: WriteFate[];
-  /** Places of those to be looked at again. */
+  /** Places of fragments to retry after their host has been loaded again. */
   readonly doubtful: number[];
-  /** Places of those whose hosts have something under way. */
+  /** Places of fragments that must wait, because their host has a write in flight. */
   readonly waiting: number[];
-  /** Places of those that can be admitted only when the ended series of their host have been read. */
+  /** Places of fragments that can be admitted only after the ended series of their host have been read. */
   readonly deferred: Map<WriterHost, number[]>;
-  /** Whether hosts may have only so many series. */
+  /** Whether the series limits are enforced. */
   readonly isLimited: boolean;
 }
 
-/** Writes fragments: grouped, encoded into one buffer, sent, and each reply read. */
+/**
+ * Writes fragments with optimistic concurrency, so that brokers need no locks.
+ *
+ * The writer caches each host's version and series. It checks the series limits against that cache, groups the fragments by host
+ * and bucket, and sends all groups in one pipeline. If a reply shows that the cache was stale, it reloads the host and writes the
+ * affected fragments again, which is safe because writes are idempotent.
+ */
 export class Writer {
   readonly #deps: WriterDeps;
   limits: SeriesLimits;
@@ -71,7 +76,7 @@ export class Writer {
   /**
    * Writes fragments, and returns a result for each.
    *
-   * @param isLimited - whether hosts may have only so many series
+   * @param isLimited - whether the series limits are enforced
    */
   async write(fragments: readonly Fragment[], isLimited: boolean): Promise<readonly WriteFate[]> {
     const { writerHosts, backlog } = this.#deps;
@@ -141,7 +146,7 @@ export class Writer {
     return (await Promise.all(reads)).flat();
   }
 
-  /** Admits fragments and puts them into groups; updates what is known of their hosts as if all were stored. */
+  /** Admits fragments and groups them. It updates the cached state of their hosts optimistically, before anything is stored. */
   #group(
     fragments: readonly Fragment[],
     places: readonly number[],
@@ -182,7 +187,7 @@ export class Writer {
         newSeries = writerHost.series.missing(seriesList);
         if (isLimited && this.#exceeds(writerHost, newSeries)) {
           if (nowMs - writerHost.loadedAtMs > limitAgeMsMax) {
-            // Others may have trimmed it since: look again before anything is refused.
+            // Another process may have removed series since the host was loaded, so reload it before refusing any.
             writerHosts.forget(writerHost);
             doubtful.push(place);
             continue;
@@ -220,7 +225,7 @@ export class Writer {
       if (newSeries !== undefined) group.newSeries = group.newSeries.concat(newSeries);
       addTo(group, place, layout, admitted);
     }
-    // Those of a host one after another: a transaction takes them all.
+    // The groups of each host must be adjacent, so that one transaction can hold them all.
     return groups.length === heads.size
       ? groups
       : [...Map.groupBy(groups, ({ writerHost }) => writerHost).values()].flat();
@@ -232,7 +237,7 @@ export class Writer {
     return newSeries.some(({ id, hasInstance }) => !writerHost.series.has(id) && !room.take(hasInstance));
   }
 
-  /** Places of samples for whose series a host has no room. */
+  /** Returns the indexes of the samples whose series would exceed the host's limit. */
   #refused(writerHost: WriterHost, seriesList: KnownSeriesList): number[] {
     const room = new SeriesRoom(writerHost.series, this.limits, writerHost.ended);
     const refused: number[] = [];
@@ -243,7 +248,7 @@ export class Writer {
     return refused;
   }
 
-  /** @returns places that have to be written again, because their host has changed */
+  /** Sends groups, and returns the places of the fragments that must be written again because their host has changed. */
   async #send(
     groups: readonly Group[],
     admitted: readonly Fragment[],
@@ -288,7 +293,7 @@ export class Writer {
     const answer = answerTo(unit, outcome.replies);
     if (answer.kind !== "stored") {
       writerHosts.forget(writerHost);
-      // Plain commands do not look for the keys: what they have stored since these went may not be found any more.
+      // Plain commands do not check the host's other keys, so data written since the loss may be missing from the indexes.
       if (answer.kind === "lost" && writerHost.pointerWriter !== undefined)
         writerHosts.lost.add(writerHost.hostId);
       if (answer.kind === "mistaken" || answer.kind === "lost") return true;
@@ -299,7 +304,7 @@ export class Writer {
     writerHost.storedVersion = unit.version;
     // The script stores all fragments of closed blocks, and the first one of an open block.
     if (unit.way === "script") this.#addToBacklog(groups[0]!, pointerWriter === undefined);
-    // The script sets all that leads to a bucket of a closed block each time.
+    // The lost-keys check prefers an open bucket, because for a closed block the script rewrites all index entries each time.
     if (pointerWriter !== undefined || !writerHosts.written.has(writerHost))
       writerHosts.written.set(writerHost, groups.at(-1)!.bucketStartMs);
     if (answer.hostFields !== undefined) {
@@ -308,7 +313,7 @@ export class Writer {
     }
     if (writerHost.fields > writerHost.fieldsMax) writerHosts.condense(writerHost);
     if (pointerWriter !== undefined) {
-      // What was done on another link than it was meant for says nothing of this one (R14).
+      // If another link executed the unit, the pointer writer's cached state cannot be trusted for its own link (R14).
       if (outcome.incarnation !== pointerWriter.incarnation) writerHost.leave(pointerWriter);
       pointerWriter.bucketStartMs = groups.at(-1)!.bucketStartMs;
     }
@@ -327,7 +332,9 @@ export class Writer {
     });
   }
 
-  /** The server would have dropped fragments at once. That is final only if this clock, too, says that they are too old. */
+  /**
+   * Handles fragments that are expired by the server's clock. They are rejected if the local clock agrees, and otherwise retried.
+   */
   #refuseExpired({ groups }: Unit, admitted: readonly Fragment[], fates: WriteFate[]): void {
     const { now, options } = this.#deps;
     for (const { writerHost, places } of groups) {
@@ -367,7 +374,7 @@ const contended: WriteFate = {
   retryDelayMs: 100,
 };
 
-/** The times that a `Date` can hold, in milliseconds to either side of the epoch. */
+/** The largest absolute timestamp that a `Date` can hold, in milliseconds. */
 const timeMsMax = 8.64e15;
 
 function refusalOf({ hostId, timestampMs }: Fragment): string | undefined {
@@ -378,7 +385,7 @@ function refusalOf({ hostId, timestampMs }: Fragment): string | undefined {
   return undefined;
 }
 
-/** A fragment without the samples at some places. */
+/** Returns a copy of a fragment without the samples at the given indexes. */
 function without({ hostId, timestampMs, bytes }: Fragment, places: readonly number[]): Fragment {
   const refused = new Set(places);
   const rest = decodeSamples(bytes).filter((_, place) => !refused.has(place));
