@@ -1,4 +1,4 @@
 import { definePackage } from "../../tools/build/define-package.ts";
 
-// The thread that encodes begins with a file of its own, beside the index.
+// The encoder thread needs its own entry point, next to the index.
 export default definePackage(["src/index.ts", "src/encoder-worker.ts"]);

@@ -1,13 +1,13 @@
 import { type Fragment, fragmentFromSamples, type Sample } from "@mon/store";
 import { Layout } from "@mon/store/driver";
 
-/** How far the reports of a host are apart. */
+/** The interval between the reports of a host. */
 export const intervalMs = 10_000;
 
-/** Values that come round again; each sets all metrics of a report. */
+/** The number of distinct sets of values, which the reports cycle through. */
 const variantCount = 240;
 
-/** Reports of some metrics each from hosts that take turns; the same for every run. */
+/** Deterministic reports for a number of hosts that report in turn. */
 export class Corpus {
   readonly hosts: readonly string[];
   readonly startMs: number;
@@ -25,12 +25,12 @@ export class Corpus {
     return this.#variants[0]!.bytes.length;
   }
 
-  /** One report of each host of a range, of one round. */
+  /** Returns one round's report for each host in a range. */
   round(round: number, firstHost: number, count: number): Fragment[] {
     return Array.from({ length: count }, (_, i) => this.report((firstHost + i) % this.hosts.length, round));
   }
 
-  /** Some reports of each host of a range, as one that was cut off sends them. */
+  /** Returns several consecutive reports for each host in a range, as an agent sends them after an outage. */
   catchUp(round: number, rounds: number, firstHost: number, hosts: number): Fragment[] {
     return Array.from({ length: hosts * rounds }, (_, i) =>
       this.report((firstHost + Math.floor(i / rounds)) % this.hosts.length, round + (i % rounds)),
@@ -47,7 +47,7 @@ export class Corpus {
   }
 }
 
-/** A third each of counters, percentages and measurements of many digits, as machines have them. */
+/** Makes a report with equal shares of counters, percentages and high-precision gauges, like those of real machines. */
 function makeReport(n: number, metrics: number): Fragment {
   const samples = Array.from({ length: metrics }, (_, i): Sample => {
     const labels = i % 5 === 0 ? [{ name: "cpu", value: String(i) }] : [];

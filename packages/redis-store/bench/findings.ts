@@ -1,6 +1,6 @@
 import type { Goal } from "../../../tools/bench/goal.ts";
 
-/** What a part of the benchmark found. */
+/** The results of one part of the benchmark. */
 export interface Findings {
   readonly table: string;
   readonly goals: readonly Goal[];

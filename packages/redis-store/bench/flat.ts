@@ -5,13 +5,13 @@ import { type Extent, interleaved, median, spread } from "./rounds.ts";
 import type { BenchServer } from "./server.ts";
 import { Stock } from "./stock.ts";
 
-/** How much more a report may cost where there are most: as much as a quiet machine varies. */
+/** The allowed ratio of a report's cost in the largest store to that in the smallest. It equals the noise of an idle machine. */
 const growthMax = 1.25;
 
-/** A round takes milliseconds: three of them for each of others. */
+/** This benchmark runs three times as many rounds as the others, because a round takes only milliseconds. */
 const roundsPerRound = 3;
 
-/** What a report costs to be written and read when there are few, and when there are many. */
+/** Measures whether the cost of writing and reading a report grows with the amount of stored data. */
 export async function benchFlat(_server: BenchServer, extent: Extent): Promise<Findings> {
   const counts = extent.isQuick ? [1_000, 10_000] : [1_000, 100_000, 1_000_000];
   const often = { ...extent, rounds: roundsPerRound * extent.rounds };
@@ -25,7 +25,7 @@ export async function benchFlat(_server: BenchServer, extent: Extent): Promise<F
   const read = await eachInTurn((stock) => stock.read());
   const names = [...stocks.keys()];
   const [fewest = "", most = ""] = [names[0], names.at(-1)];
-  // Rounds are compared with their own, not with those of another moment.
+  // Ratios are computed within each round, so that changes of the machine's load cancel out.
   const growthOf = (costs: Record<string, number[]>): number =>
     median(costs[most]!.map((cost, round) => cost / costs[fewest]![round]!));
   return {

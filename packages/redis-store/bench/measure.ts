@@ -1,11 +1,11 @@
 import { readFileSync } from "node:fs";
 
-/** What some work took. */
+/** The elapsed time and CPU time of some work. */
 export interface Cost {
   readonly seconds: number;
-  /** Of this process, all threads. */
+  /** The CPU time of all threads of this process. */
   readonly clientCpuUs: number;
-  /** Of the server. */
+  /** The CPU time of the Redis server. */
   readonly serverCpuUs: number;
 }
 
@@ -28,7 +28,7 @@ function cpuUsOf(pid: number): number {
   return (Number(fields[11]) + Number(fields[12])) * 10_000;
 }
 
-/** Rows of one table, columns aligned. */
+/** Formats rows as a table with aligned columns. */
 export function table(head: readonly string[], rows: readonly (readonly string[])[]): string {
   const all = [head, ...rows];
   const widths = head.map((_, column) => Math.max(...all.map((row) => row[column]!.length)));

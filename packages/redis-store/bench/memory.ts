@@ -10,20 +10,20 @@ import { assertStored, type BenchServer } from "./server.ts";
 /** Bytes that a packed report of ten metrics may take. */
 const packedBytesMax = 35;
 
-/** Bytes that a report of a real machine takes at rest, in the store's layouts, before it is packed and after. */
+/** Measures the Redis memory for a report of a real machine, for both bucket lengths, before and after packing. */
 export async function benchMemory(server: BenchServer, { isQuick }: Extent): Promise<Findings> {
   const hosts = Array.from({ length: isQuick ? 2 : 4 }, (_, i) => `host-${i}.example.com`);
   const hours = isQuick ? 3 : 24;
   const reports = hosts.length * hours * reportsPerBlock;
   const rows: string[][] = [];
   const goals: Goal[] = [];
-  // Reports come while their hour lasts.
+  // The store's clock follows the reports, so that they are written to open blocks.
   let nowMs = 0;
   for (const metrics of [10, 100] as const) {
     const recorded = new RecordedReports(metrics);
     const sinceMs = Date.now() - (2 + hours) * blockMs;
     for (const [bucket, bucketMs] of Object.entries({ hour: blockMs, instant: 1 })) {
-      // A store for each step: buffers of connections count as used memory too.
+      // Each step opens and closes its own store, because connection buffers count as used memory.
       const withStore = async (work: (store: RedisStore) => Promise<unknown>): Promise<number> => {
         const store = await server.open({ bucketMs }, () => nowMs);
         await work(store);
@@ -40,7 +40,7 @@ export async function benchMemory(server: BenchServer, { isQuick }: Extent): Pro
         nowMs = Date.now();
       };
       const pack = (store: RedisStore): Promise<unknown> => store.pack(Date.now());
-      // Scripts, and the room that a server keeps for their arguments, are no data.
+      // Warm up first, so that scripts and their argument buffers are not counted as data.
       await withStore((store) => write(store, hosts.slice(0, 1)));
       await withStore(pack);
       await server.empty();

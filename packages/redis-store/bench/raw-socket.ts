@@ -1,13 +1,13 @@
 import { createConnection, type Socket } from "node:net";
 import { ReplyParser } from "../src/wire/reply-parser.ts";
 
-/** Commands that were encoded before. */
+/** Commands that were encoded in advance. */
 export interface RawBatch {
   readonly commands: Uint8Array;
   readonly count: number;
 }
 
-/** What one can do at best from Node: bytes into a socket, and replies counted as they come. */
+/** The fastest possible client in Node: it writes prepared bytes to a socket and only counts the replies. */
 export class RawSocket implements AsyncDisposable {
   readonly #socket: Socket;
 
@@ -22,7 +22,7 @@ export class RawSocket implements AsyncDisposable {
     return new RawSocket(socket);
   }
 
-  /** Sends batches, so many at once, and waits for all replies. */
+  /** Sends batches with `atOnce` in flight, and waits for all replies. */
   async replay(batches: readonly RawBatch[], atOnce: number): Promise<void> {
     const parser = new ReplyParser({ bulkBytesMax: 1 << 26, elementsMax: 1 << 22 });
     const { promise, resolve } = Promise.withResolvers<void>();

@@ -11,7 +11,7 @@ const metrics = 10;
 const dayReports = (24 * blockMs) / intervalMs;
 const latestHosts = 10_000;
 
-/** A day of one host, packed and not, against the same commands in one pipeline whose replies are only parsed. */
+/** Measures reading a day of one host, packed and unpacked. The baseline sends the same commands and only parses the replies. */
 export async function benchReads(server: BenchServer, extent: Extent): Promise<Findings> {
   await server.empty();
   const reads = extent.isQuick ? 2 : 10;
@@ -45,7 +45,7 @@ export async function benchReads(server: BenchServer, extent: Extent): Promise<F
     lanes[`${state}: RedisStore`] = timed(store);
     if (state === "packed") lanes["packed: RedisStore, read before"] = timed(await open(32 << 20));
   }
-  // Once for each, so that what is cached is cached.
+  // A warm-up round fills the caches.
   await interleaved({ ...extent, rounds: 1 }, lanes);
   const costs = await interleaved(extent, lanes);
   for (const store of stores) await store.close();
@@ -64,7 +64,7 @@ export async function benchReads(server: BenchServer, extent: Extent): Promise<F
   return { table: table(head, rows), goals: [] };
 }
 
-/** The newest values of many hosts in one call, against one pipeline of as many HGETALL whose replies are only parsed. */
+/** Measures reading the newest values of many hosts. The baseline sends the same commands and only parses the replies. */
 export async function benchLatest(server: BenchServer, extent: Extent): Promise<Findings> {
   await server.empty();
   const store = await server.open();
@@ -104,7 +104,7 @@ async function readAll(store: RedisStore, request: Parameters<RedisStore["read"]
     throw new Error(`expected ${dayReports * metrics} samples, got ${samples}`);
 }
 
-/** What the store asks for a read, or for the newest values of some hosts. */
+/** Records the commands that the store sends for a read, or for the newest values of hosts. */
 async function record(
   store: RedisStore,
   what: Parameters<RedisStore["read"]>[0] | readonly string[],
@@ -119,7 +119,7 @@ async function record(
   if ("hostId" in what) await readAll(store, what);
   else {
     await store.latest(what);
-    // The first call has learnt the hosts' series, too.
+    // Discard the first call, which also loaded the hosts' series.
     batches.length = 0;
     await store.latest(what);
   }

@@ -8,14 +8,14 @@ interface Recording {
   readonly series: readonly (Series & { readonly values: readonly number[] })[];
 }
 
-/** Reports of a host in a block: as many as an hour has of one every 15 seconds. */
+/** The number of reports of a host in a block: one every 15 seconds for an hour. */
 export const reportsPerBlock = 240;
 
-/** The recording has readings of 26 minutes, a second apart: every sixth makes a block, and blocks begin at others. */
+/** The recording has one reading a second for 26 minutes. A block uses every sixth, starting at one of several offsets. */
 const stride = 6;
 const beginnings = [0, 20, 40, 60, 80, 100];
 
-/** What one would look at first; all of it moves. */
+/** The ten metrics that an operator would look at first. All of them change over time. */
 const firstLook = new Set([
   "system_cpu_load_average_1m",
   'system_cpu_utilization_ratio{cpu_mode="system"}',
@@ -29,13 +29,13 @@ const firstLook = new Set([
   'system_process_count{process_state="sleeping"}',
 ]);
 
-/** A report, and how long after the first of its block. */
+/** A report, and its offset from the first report of its block. */
 interface Reading {
   readonly afterMs: number;
   readonly fragment: Fragment;
 }
 
-/** Reports of what a real machine said, of 10 metrics or 100. */
+/** Reports that were recorded on a real machine, with 10 or 100 metrics. */
 export class RecordedReports {
   readonly reportBytes: number;
   readonly #blocks: readonly (readonly Reading[])[];
@@ -59,7 +59,7 @@ export class RecordedReports {
     this.reportBytes = this.#blocks[0]![0]!.fragment.bytes.length;
   }
 
-  /** The reports of a host in the block of its own that an instant is in, and in those that follow. */
+  /** Yields a host's reports block by block, starting with the block that contains `sinceMs`. */
   *of(hostId: string, sinceMs: number, blocks: number): Generator<Fragment[]> {
     const firstMs = blockStart(hostId, sinceMs);
     for (let block = 0; block < blocks; block++) {

@@ -1,11 +1,11 @@
 /**
- * Writes, reads, newest values and memory of the store on a server of its own, against the same commands without a store and
- * against plain pipelines of ioredis: `npm run bench:goals -w packages/redis-store`.
+ * Measures the store's writes, reads, newest values and memory on its own server, and compares them with a replay of the same
+ * commands and with plain pipelines of ioredis: `npm run bench:goals -w packages/redis-store`.
  *
- *     -- --only writes   what contains that: writes, reads, latest, flat, memory
- *     -- --rounds 5      so often, in turns with what it is compared with
- *     -- --quick         only tries out whether it runs
- *     -- --write         the figures go to docs/benchmarks, named by the server's major version
+ *     -- --only writes   runs the parts whose name contains this: writes, reads, latest, flat, memory
+ *     -- --rounds 5      sets the number of interleaved rounds
+ *     -- --quick         runs a smoke test
+ *     -- --write         writes the figures to docs/benchmarks, named by the server's major version
  *
  * The server is the `redis-server` that is found in PATH.
  */

@@ -1,16 +1,15 @@
 /** How much is measured. */
 export interface Extent {
-  /** Each measurement is made so often, taking turns with those that it is compared with. */
+  /** The number of times that each measurement is repeated, interleaved with those that it is compared with. */
   readonly rounds: number;
-  /** For trying out whether it runs: the figures mean nothing. */
+  /** Makes it a smoke test, whose figures are meaningless. */
   readonly isQuick: boolean;
 }
 
 /**
- * Runs lanes one after another, round by round, each round beginning with another one, so that whatever else the machine
- * does falls on all of them.
+ * Runs several cases in interleaved rounds, and rotates their order, so that background load affects them all equally.
  *
- * @returns what each round of each lane gave, by name
+ * @returns the result of each round, by the name of the case
  */
 export async function interleaved<T>(
   { rounds }: Extent,
@@ -27,7 +26,7 @@ export async function interleaved<T>(
   return results;
 }
 
-/** The value that so much of all is not above: 0.5 is the median. */
+/** Returns a quantile of the values; 0.5 is the median. */
 export function quantile(values: readonly number[], part: number): number {
   const sorted = values.toSorted((a, b) => a - b);
   return sorted[Math.min(sorted.length - 1, Math.floor(part * sorted.length))]!;
@@ -37,7 +36,7 @@ export function median(values: readonly number[]): number {
   return quantile(values, 0.5);
 }
 
-/** A median and what it varied between. */
+/** Formats the median and the range of the values. */
 export function spread(values: readonly number[], digits = 1): string {
   const of = (value: number): string => value.toFixed(digits);
   return `${of(median(values))} (${of(Math.min(...values))} to ${of(Math.max(...values))})`;

@@ -3,7 +3,7 @@ import { Redis } from "ioredis";
 import { type RedisDeployment, startDeployment } from "../../../tools/harness/redis/deployment.ts";
 import { RedisStore, type RedisStoreOptions } from "../src/index.ts";
 
-/** The server that is measured, and a connection to look at it. */
+/** The server under test, and a connection for inspecting it. */
 export class BenchServer implements AsyncDisposable {
   readonly #deployment: RedisDeployment;
   readonly redis: Redis;
@@ -25,7 +25,7 @@ export class BenchServer implements AsyncDisposable {
     return this.#deployment.servers[0]!.pid;
   }
 
-  /** Opens a store on it; data of any time stays. */
+  /** Opens a store on the server, with a retention that covers all benchmark data. */
   async open(options: RedisStoreOptions = {}, now: () => number = Date.now): Promise<RedisStore> {
     const store = new RedisStore({
       servers: { url: this.url },
@@ -40,7 +40,7 @@ export class BenchServer implements AsyncDisposable {
     await this.redis.flushall("SYNC");
   }
 
-  /** Memory in use once the server has let go of clients that hung up, whose buffers count too, and of what was deleted. */
+  /** Returns the used memory, after the server has freed the buffers of disconnected clients and all deleted keys. */
   async usedBytes(): Promise<number> {
     for (let attempt = 0; attempt < 500; attempt++) {
       const info = await this.redis.info();
@@ -58,7 +58,7 @@ export class BenchServer implements AsyncDisposable {
   }
 }
 
-/** Demands that all was stored. */
+/** Throws unless every fragment was stored. */
 export function assertStored(fates: readonly { readonly status: string }[]): void {
   for (const { status } of fates) if (status !== "stored") throw new Error(`expected stored, got ${status}`);
 }

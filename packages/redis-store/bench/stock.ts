@@ -10,13 +10,13 @@ const reportsPerFlush = 5;
 /** Reports of each host that are read. */
 const newestReports = 10;
 
-/** A server with a store that holds about so many reports. */
+/** A server with a store that holds approximately a given number of reports. */
 export class Stock implements AsyncDisposable {
   readonly #server: BenchServer;
   readonly #count: number;
   #store: RedisStore;
   #corpus: Corpus;
-  /** Reports of each host. */
+  /** The number of reports written for each host. */
   #rounds = 0;
 
   private constructor(server: BenchServer, store: RedisStore, count: number) {
@@ -33,7 +33,7 @@ export class Stock implements AsyncDisposable {
     return stock;
   }
 
-  /** Writes some flushes more. @returns microseconds a report */
+  /** Writes more flushes, and returns the microseconds per report. */
   async write(flushes: number): Promise<number> {
     if (this.#rounds * hosts > 2 * this.#count) await this.#begin();
     const all = Array.from({ length: flushes }, () => this.#next(reportsPerFlush));
@@ -63,7 +63,7 @@ export class Stock implements AsyncDisposable {
     await this.#server[Symbol.asyncDispose]();
   }
 
-  /** Empties the server, and begins again. */
+  /** Empties the server and fills it again. */
   async #begin(): Promise<void> {
     await this.#store.close();
     await this.#server.empty();
@@ -85,7 +85,7 @@ export class Stock implements AsyncDisposable {
   }
 }
 
-/** Reports up to now. */
+/** Returns a corpus whose last reports are at the current time. */
 function corpusFor(count: number): Corpus {
   return new Corpus(hosts, metrics, Date.now() - (count / hosts) * intervalMs);
 }

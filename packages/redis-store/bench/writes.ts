@@ -18,10 +18,10 @@ const reportsPerFlush = 500;
 const flushesAtOnce = 2;
 const hosts = 5_000;
 const catchUpReports = 10;
-/** What a server holds that is called full. */
+/** The number of reports on the server in the "full" scenario. */
 const stockReports = 3_000_000;
 
-/** What is written in one flush, as the n-th of a load. */
+/** Returns the fragments of a workload's n-th flush. */
 type Load = (corpus: Corpus, flush: number) => Fragment[];
 
 const loads = {
@@ -37,10 +37,10 @@ const loads = {
   },
 };
 
-/** What is written, and on which servers. */
+/** A workload and the initial state of the server. */
 interface Scene {
   readonly load: Load;
-  /** Whether there are millions of reports; else each way to write begins on an empty server. */
+  /** Whether the server already holds millions of reports. Otherwise each case starts on an empty server. */
   readonly isFull: boolean;
 }
 
@@ -56,11 +56,11 @@ const ours = "RedisStore";
 const instants = "RedisStore, a key for each instant";
 const rival = "ioredis, a key for each instant";
 
-/** How much of the floor's rate the store is to reach, and how many times that of ioredis. */
+/** The goals: the store's rate as a fraction of the floor's rate, and as a multiple of the rate of ioredis. */
 const shareMin = 0.6;
 const timesMin = 4;
 
-/** Writes by the store, the same commands as bytes made before, and what one would write with ioredis. */
+/** Compares the store's writes with a replay of the same commands, and with a straightforward use of ioredis. */
 export async function benchWrites(server: BenchServer, extent: Extent): Promise<Findings> {
   const rows: string[][] = [];
   const goals: Goal[] = [];
@@ -86,7 +86,7 @@ export async function benchWrites(server: BenchServer, extent: Extent): Promise<
     if (isFull) await fill(socket, corpus, extent.isQuick ? 10_000 : stockReports);
     const write = (store: RedisStore, all: readonly Fragment[][]): Promise<void> =>
       inParallel(all.length, async (i) => assertStored(await store.write(all[i]!)));
-    /** Makes ready what is measured then. */
+    /** Each function prepares a case, and returns the work to be timed. */
     const works: Record<string, (all: readonly Fragment[][]) => Promise<() => Promise<void>>> = {
       [least]: async (all) => {
         const bare = all.map((fragments) => fragmentsAlone("least", fragments));
@@ -101,10 +101,10 @@ export async function benchWrites(server: BenchServer, extent: Extent): Promise<
       [rival]: async (all) => () => inParallel(all.length, (i) => redis.write(all[i]!)),
     };
     const measured = async (lane: string): Promise<Cost> => {
-      // What one case has written would slow down the next.
+      // Data from the previous case would slow down this one.
       if (!isFull) await server.empty();
       const store = stores[lane];
-      // Each host once, so that what is known of it is known.
+      // Write to each host once, so that the store has cached it.
       if (store !== undefined) await write(store, traffic[lane]!.once());
       const work = await works[lane]!(traffic[lane]!.next(flushes));
       return await measure(server.pid, work);
@@ -115,7 +115,7 @@ export async function benchWrites(server: BenchServer, extent: Extent): Promise<
     );
     for (const store of Object.values(stores)) await store.close();
     const rates = (lane: string): number[] => costs[lane]!.map(({ seconds }) => reports / seconds);
-    // Rounds are compared with their own, not with those of another minute.
+    // Ratios are computed within each round, so that changes of the machine's load cancel out.
     const shareOf = (lane: string, other: string): number =>
       median(rates(lane).map((rate, round) => rate / rates(other)[round]!));
     for (const lane of Object.keys(costs)) {
@@ -140,7 +140,7 @@ export async function benchWrites(server: BenchServer, extent: Extent): Promise<
   return { table: table(head, rows), goals };
 }
 
-/** What one of those that are compared writes, at the pace of its own clock: hosts stay in their hours for as long as they do. */
+/** The reports of one case. Each case has its own clock, so hosts cross block boundaries at a realistic rate. */
 class Traffic {
   readonly #corpus: Corpus;
   readonly #load: Load;
@@ -160,7 +160,7 @@ class Traffic {
     return all;
   }
 
-  /** A report of each host, made just before the next. */
+  /** Returns one report for each host, just before the next flush. */
   once(): Fragment[][] {
     const timestampMs = this.#load(this.#corpus, this.#flush)[0]!.timestampMs - 1;
     return Array.from({ length: hosts / reportsPerFlush }, (_, i) =>
@@ -169,7 +169,7 @@ class Traffic {
   }
 }
 
-/** Has a server hold about so many reports. */
+/** Fills a server with approximately the given number of reports. */
 async function fill(socket: RawSocket, corpus: Corpus, reports: number): Promise<void> {
   for (let round = 0; round * hosts < reports; round++) {
     const flushes = Array.from({ length: hosts / reportsPerFlush }, (_, i) =>
@@ -198,7 +198,7 @@ function fragmentsAlone(prefix: string, fragments: readonly Fragment[]): RawBatc
 
 const field = Buffer.alloc(fragmentFieldBytes);
 
-/** The commands of flushes, which are not sent: the replies are made up. */
+/** Records the commands of flushes without sending them. The store gets fabricated replies. */
 async function record(store: RedisStore, flushes: readonly Fragment[][]): Promise<SlotBatch[]> {
   const servers = store.servers!;
   const { send } = servers;
@@ -216,7 +216,7 @@ async function record(store: RedisStore, flushes: readonly Fragment[][]): Promis
   return batches;
 }
 
-/** What a server says to writes of hosts that it knows: nothing is new, in a transaction neither. */
+/** Returns the replies of a server that already knows the hosts and their pointers. */
 function repliesTo({ count }: CommandUnit): Reply[] {
   return count === 1 ? [1] : [...new Array<string>(count - 1).fill("QUEUED"), new Array(count - 2).fill(0)];
 }

@@ -66,7 +66,7 @@ export class EncoderThread {
       this.#pending.clear();
     };
     worker.on("error", (error) => end(error instanceof Error ? error.message : String(error)));
-    worker.on("exit", (code) => end(`an end with code ${code}`));
+    worker.on("exit", (code) => end(`it exited with code ${code}`));
     return worker;
   }
 

@@ -223,9 +223,9 @@ export class RedisStore implements MetricStore {
     const { writer, watch } = this.#usable();
     const written = writer.write(fragments, isLimited);
     this.#writes.add(written);
-    const done = (fates: readonly WriteFate[]): void => {
+    const done = (results: readonly WriteFate[]): void => {
       this.#writes.delete(written);
-      if (fates.some(({ status }) => status === "stored")) watch.written();
+      if (results.some(({ status }) => status === "stored")) watch.written();
     };
     written.then(done, () => done([]));
     return written;
@@ -349,7 +349,7 @@ export class RedisStore implements MetricStore {
   }
 
   forgetSeries(): void {
-    this.#parts?.writerHosts.doubtLimits();
+    this.#parts?.writerHosts.reloadBeforeRefusing();
   }
 
   /**

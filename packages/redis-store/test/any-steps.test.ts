@@ -12,7 +12,7 @@ const seed = Number(process.env.SEED ?? 1);
 const runs = process.env.MON_TEST === "full" ? 500 : 10;
 const steps = 40;
 
-/** Values so that of two the one that stays is behind the other (R4). */
+/** Values in the order of the fold (R4): of any two, the later one wins. */
 const values = [Number.NaN, -1.5, -0, 0, 1, 2.5, 3];
 const rankOf = (value: number): number => values.findIndex((one) => Object.is(one, value));
 
@@ -21,11 +21,11 @@ const lists = [["a"], ["a", "b"], ["b", "c"], [..."abcdefghi"], []];
 
 const server = useStandalone();
 
-/** What was said of a host, by series and instant. */
+/** The samples that were sent for a host, by series and timestamp. */
 class Said {
   /** The greatest rank that was acknowledged. */
   acknowledged = new Map<string, number>();
-  /** All ranks that anybody has sent. */
+  /** All ranks that any writer has sent. */
   readonly sent = new Map<string, Set<number>>();
 
   send(key: string, rank: number): void {
@@ -51,7 +51,7 @@ it("has all that was acknowledged, and nothing that was never sent, whatever hap
       await store.open();
       return store;
     };
-    // To some of them the block is over, now and then or always.
+    // Some writers' clocks put the block in the past, sometimes or always.
     const isUnsteady = choose(3) === 0;
     const clock = (aheadMs: number) => () => openMs + (isUnsteady && choose(4) === 0 ? blockMs + 1 : aheadMs);
     const bucketMs = (): number => [blockMs, blockMs, 600_000, 1][choose(4)]!;
@@ -87,7 +87,7 @@ it("has all that was acknowledged, and nothing that was never sent, whatever hap
 
     const check = async (): Promise<void> => {
       const before = new Map(said.acknowledged);
-      // One that has seen no list of series before, or one that has.
+      // The reader either starts with an empty cache of series lists, or has a warm one.
       const isNew = choose(2) === 0;
       const reader = isNew ? await open(blockMs, () => openMs) : packer;
       const found = new Map<string, number>();

@@ -46,7 +46,7 @@ describe.each(["standalone", "cluster"] as const)("cleaning, %s", (kind: Deploym
     onTestFinished(() => store.close());
     return store;
   };
-  /** Runs a command on each primary that has the key's slot, whichever that is. */
+  /** Runs a command on the primary that owns the key's slot. */
   const command = async (...parts: string[]): Promise<unknown> => {
     for (const server of deployment.servers.slice(0, kind === "cluster" ? 3 : 1)) {
       try {
@@ -81,7 +81,7 @@ describe.each(["standalone", "cluster"] as const)("cleaning, %s", (kind: Deploym
     const nowMs = Date.now();
     const old = nowMs - 10 * day;
     await store.write(
-      // As many as are worth a segment, in one block whatever the host's offset.
+      // Enough reports for a segment, all in one block whatever the host's offset.
       ["a", "b", "long"].flatMap((hostId) => [
         ...Array.from({ length: 30 }, (_, i) => fragment(hostId, blockStart(hostId, old) + i * 10_000)),
         fragment(hostId, nowMs),
@@ -92,7 +92,7 @@ describe.each(["standalone", "cluster"] as const)("cleaning, %s", (kind: Deploym
     expect(await store.clean()).toEqual(nothing);
 
     keptMs = 7 * day;
-    // Of a and b the two keys of a segment, and of a the late fragment. What is left has other expiries now.
+    // Five keys go: the two segment keys of a and of b, and a's late fragment. The remaining keys get new expiries.
     const removed = { ...nothing, keysRemoved: 5, blocksRemoved: 2, expiriesSet: 2 };
     expect(await store.clean({ isDry: true })).toEqual(removed);
     expect(await store.clean()).toEqual(removed);
@@ -113,7 +113,7 @@ describe.each(["standalone", "cluster"] as const)("cleaning, %s", (kind: Deploym
     const store = await open({ prefix, retentionMs: () => keptMs, hostRetentionMs: () => keptMs });
     await store.write([fragment("a", Date.now() - 2 * day)]);
     keptMs = 90 * day;
-    // The bucket's, and the host's.
+    // The expiries of the bucket and of the host are corrected.
     expect(await store.clean()).toEqual({ ...nothing, expiriesSet: 2 });
     for (const name of ["hosts", "series", "index:metrics", "unpacked"])
       expect(await command("PTTL", `${prefix}:${name}:{a}`)).toBeGreaterThan(87 * day);
@@ -143,7 +143,7 @@ describe.each(["standalone", "cluster"] as const)("cleaning, %s", (kind: Deploym
     await before.write([fragment("a", nowMs - 35 * day), fragment("b", nowMs - 35 * day, "old")]);
     await before.write([fragment("b", nowMs - 15 * day, "new"), fragment("c", nowMs)]);
     const store = await open({ prefix });
-    // What has expired by now, all of c and the data of the others.
+    // Delete what would have expired by now: all keys of c, and the data of the others.
     for (const name of await keysOf(prefix))
       if (name.includes("{c}") || name.includes(":metrics:{")) await command("UNLINK", name);
     expect(await store.clean()).toEqual({ ...nothing, seriesRemoved: 2, hostsRemoved: 2 });
@@ -170,7 +170,7 @@ describe.each(["standalone", "cluster"] as const)("cleaning, %s", (kind: Deploym
     });
     expect(await keysOf(prefix)).toEqual(expect.arrayContaining(before));
     expect(await command("ZCARD", `${prefix}:index:metrics:{a}`)).toBe(2);
-    // It need not be wrong from the beginning.
+    // The clock may also go wrong during a clean.
     aheadMs = 0;
     const cleaning = other.clean({ onProgress: () => (aheadMs = 8 * day) });
     await expect(cleaning).rejects.toThrow("nothing is cleaned until they agree within 30 s");
@@ -183,11 +183,11 @@ describe.each(["standalone", "cluster"] as const)("cleaning, %s", (kind: Deploym
     const prefix = `c${prefixes++}`;
     const store = await open({ prefix });
     await store.write([fragment("a", Date.now()), fragment("b", Date.now())]);
-    // It would notice by itself.
+    // Close the store, because its lost-keys check would repair the damage first.
     await store.close();
     for (const name of await keysOf(prefix))
       if (/hosts:(index|log)/.test(name)) await command("UNLINK", name);
-    // One that has seen neither of them.
+    // This store has seen neither host.
     const other = await open({ prefix });
     expect(await other.hosts({ limit: 9 })).toEqual([]);
     expect(await other.clean()).toEqual({ ...nothing, hostsFound: 2 });
@@ -214,7 +214,7 @@ describe.each(["standalone", "cluster"] as const)("cleaning, %s", (kind: Deploym
     let keptMs = 7 * day;
     const kept = (): number => keptMs;
     const store = await open({ prefix, bucketMs: 60_000, retentionMs: kept, hostRetentionMs: kept });
-    // Late, so that the first bucket of its block has nothing.
+    // The report is late in its block, so that the block's first bucket is empty.
     await store.write([fragment("a", blockStart("a", Date.now() - 2 * day) + 90_000)]);
     keptMs = day;
     expect(await store.clean()).toMatchObject({ keysRemoved: 1, blocksRemoved: 1, hostsRemoved: 1 });

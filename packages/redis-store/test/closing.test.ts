@@ -23,7 +23,7 @@ test("closed servers leave no socket open, though one hangs that was being asked
   await nextTurn();
   await servers.close();
   await expect(facts).rejects.toMatchObject({ code: "STORE_UNAVAILABLE" });
-  // By itself it would go after two seconds.
+  // The deadline is below the two seconds after which the socket would close anyway.
   await until("no socket", () => sockets() <= before, 1_500);
 });
 
@@ -55,6 +55,6 @@ test("closed links leave no socket open that was being made ready", async () => 
   );
   await until("a link that is being made ready", () => asked === 1);
   links.close();
-  // By itself it would come after five seconds.
+  // The deadline is below the five seconds after which it would time out anyway.
   await until("its end", () => ended === 1, 3_000);
 });

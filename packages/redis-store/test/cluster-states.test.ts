@@ -36,7 +36,7 @@ function bytesOf(text: string): Uint8Array {
   return new TextEncoder().encode(text);
 }
 
-/** Servers that look at the topology only when there is an occasion, and a slot to be moved away from its primary. */
+/** Opens servers that refresh the topology only on a hint, and prepares the migration of one slot. */
 async function openWithMigration(tag: string, scripts: readonly Script[] = [], redirectionsMax = 8) {
   const servers = await open(deployment, { redirectionsMax, refreshIntervalMs: 3_600_000 }, { scripts });
   return { servers, slot: slotOf(tag), migration: migrationOf(deployment, servers, tag) };
@@ -96,7 +96,7 @@ test("every primary gets a mark of the same store, which goes where its slot goe
   await migration.finish();
   const source = `127.0.0.1:${migration.source.port}`;
   const firstTag = () => servers.primaries().find(({ name }) => name === source)?.tag;
-  // Asking for what has moved leads to asking who serves what.
+  // A command for the moved slot triggers a refresh of the topology.
   await send(servers, tag!, [`SET x:{${tag}} 1`]);
   await until("the new topology", () => firstTag() !== tag);
   expect(await all[0]!.look()).toEqual({ store, emptied: [], marked: [source] });
@@ -144,7 +144,7 @@ test("ASK: what has left the slot's old server is done at the new one, the rest 
     copies: 2,
     incarnation: 0,
   });
-  // Nothing was made at the new server that the old one has yet, so that the rest can follow.
+  // No key exists on both servers, so the migration can finish.
   await migration.finish();
   expect(await send(servers, "ask", ["GET stays:{ask}", "GET moves:{ask}"])).toMatchObject({
     replies: [bytesOf("2"), bytesOf("4")],
@@ -186,7 +186,7 @@ test("TRYAGAIN: a transaction over keys on both sides waits until the slot is wh
 test("the newest value of a host whose slot is moving stays, also with several writers", async () => {
   const { migration } = await openWithMigration("h", [], 16);
   const blockStartMs = blockStart("h", Date.now());
-  // Buckets of a minute: tips lie in a bucket of their own.
+  // With one-minute buckets, the latest pointers are in another bucket than their fragments.
   const store = new RedisStore({
     servers: optionsOf(deployment),
     now: () => blockStartMs + 1,
@@ -233,7 +233,7 @@ test("a block is packed while an earlier one of its host is on its way: the newe
   };
   await write(firstMs, "early", 7);
   nowMs = firstMs + blockMs;
-  // So many that the chunk has columns of their own: else a key is missing, and the script waits.
+  // Enough samples for the chunk to have separate columns. Otherwise a key is missing, and the script has to wait.
   for (let i = 0; i < 1_000; i++) await write(nowMs + i, "late", Math.sin(i) * i);
   const packer = await openStore();
   const servers = packer.servers!;

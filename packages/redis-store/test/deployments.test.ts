@@ -236,7 +236,9 @@ test("over TLS the name of the host is said, for what stands before servers may 
   const tls = { ca: authority.certificate };
   const limits = { connectTimeoutMs: 5000, replyTimeoutMs: 5000, bulkBytesMax: 1024 };
   for (const host of ["localhost", "127.0.0.1"]) {
-    await expect(Link.open({ host, port }, { name: "test", tls, ...limits })).rejects.toThrow("hung up");
+    await expect(Link.open({ host, port }, { name: "test", tls, ...limits })).rejects.toThrow(
+      "the server closed the connection",
+    );
     await expect(openServers({ url: `rediss://${host}:${port}`, tls })).rejects.toThrow("closed");
   }
   expect(names).toEqual(["localhost", "localhost", false, false]);

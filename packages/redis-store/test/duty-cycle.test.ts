@@ -1,7 +1,7 @@
 import { expect, it } from "vitest";
 import { DutyCycle, type DutyCycleClock } from "../src/upkeep/duty-cycle.ts";
 
-/** A clock that only work and rests move on; rests may take longer than they should. */
+/** A clock that only work and pauses advance. Pauses can be made to overrun. */
 class WorkClock implements DutyCycleClock {
   #nowMs = 0;
   readonly rests: number[] = [];

@@ -109,7 +109,7 @@ it("answers the same whether hosts are in memory or not, with other writers on t
   await fc.assert(
     fc.asyncProperty(fc.array(step, { minLength: 2, maxLength: 10 }), async (steps) => {
       const common = { prefix: `e${prefixes++}`, retentionMs: Number.POSITIVE_INFINITY, maxSeriesPerHost: 6 };
-      // One that has all in memory, one that has what reported lately, and one that has next to nothing.
+      // The first store keeps all hosts in memory, the second only recent ones, and the third almost none.
       const stores = await Promise.all([
         open({ ...common, ...whole }),
         open({ ...common, hostIdleMs: 6 * blockMs }),
@@ -164,7 +164,7 @@ it("keeps as many hosts in memory as it may, and reads the others for each answe
   expect([hosts, hostsInMemory > 0 && hostsInMemory < 15]).toEqual([50, true]);
   expect(await reader.latest(ids)).toEqual(await writer.latest(ids));
   expect(await collect(reader.series({}))).toHaveLength(50);
-  // The registry says nothing of reports that bring no new series.
+  // Reports without new series do not change the registry.
   const range = { startMs: nowMs + 1, endMs: nowMs + 2 };
   expect(await collect(reader.series({ range }))).toEqual([]);
   await writer.write(reports(nowMs + 1));

@@ -20,7 +20,7 @@ const samples = fc.uniqueArray(sample, {
     JSON.stringify([name, labels.map((label) => [label.name, label.value]).sort()]),
 });
 
-/** The same series at another instant. */
+/** Returns the same series with other values. */
 function atAnother(all: readonly Sample[], values: readonly number[]): Sample[] {
   return all.map((one, i) => ({ ...one, value: values[i % values.length]! }));
 }

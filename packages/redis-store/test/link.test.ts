@@ -103,7 +103,7 @@ test("a server that has too many clients is quoted, though it hangs up before it
 test("a link that the server cuts fails what is under way and what comes after", async () => {
   const link = await open();
   const other = await open();
-  // Which of the two hears of it first is up to the sockets.
+  // Either side may notice it first.
   await Promise.all([
     expect(link.send(...commands("BLPOP nothing-here 0"))).rejects.toMatchObject({ code: "LINK_CLOSED" }),
     other.send(...commands("CLIENT KILL TYPE normal SKIPME yes")),
@@ -134,7 +134,7 @@ test("a process that stood still for longer than a server may be silent reads fi
 
 test("a server that answers one after the other in time is not, however long the last has waited", async () => {
   const link = await open({ replyTimeoutMs: 1000 });
-  // As WAIT does it, each holds up the next.
+  // Each command blocks the next, as WAIT does.
   const batches = Array.from({ length: 4 }, () => link.send(...commands("BLPOP nothing-here 0.3")));
   expect(await Promise.all(batches)).toEqual([[null], [null], [null], [null]]);
   link.close();

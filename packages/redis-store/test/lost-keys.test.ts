@@ -86,7 +86,7 @@ it("finds what is acknowledged before a writer notices that its host has lost al
   const openMs = blockStart("h", Date.now());
   for (let i = 0; i < 3; i++) await stored(writer, report("h", openMs + i, "a"));
   await server.redis.del(`${prefix}:series:{h}`, `${prefix}:hosts:{h}`);
-  // By a plain command, which does not look for it, and by a script, which does.
+  // Write with a plain command, which does not check for the lost key, and with the script, which does.
   await stored(writer, report("h", openMs + 3, "a"));
   await stored(writer, report("h", openMs - 1, "b"));
   await expect

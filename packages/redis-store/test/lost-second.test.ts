@@ -12,7 +12,7 @@ test("series that are new after a server has lost its last second are known to r
   const reader = await openStore(deployment);
   const servers = reader.servers!;
   const incarnation = servers.incarnation.bind(servers);
-  // Of several links to a server those that are idle may hear late that it is gone.
+  // Idle links to a server may notice only later that it is gone.
   const asked = slotOf("0");
   servers.incarnation = (slot, purpose) => (slot === asked ? incarnation(slot, purpose) : 1);
   let timestampMs = blockStart("h", Date.now());

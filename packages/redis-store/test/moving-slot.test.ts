@@ -19,7 +19,7 @@ beforeAll(async () => {
 });
 afterAll(() => deployment?.stop());
 
-/** A store with buckets of a minute, so that most tips lead from one key to another. */
+/** Opens a store with one-minute buckets, so that most latest pointers refer to another key. */
 async function openStore(prefix: string, now: () => number): Promise<RedisStore> {
   const store = new RedisStore({
     servers: optionsOf(deployment),
@@ -46,7 +46,7 @@ async function instantsOf(store: RedisStore, hostId: string, startMs: number): P
   return instants.sort((a, b) => a - b);
 }
 
-/** Does it, or learns that it has to wait until the slot has moved. A script that fails halfway is an error of another kind. */
+/** Runs the work, and tolerates a refusal because the slot is migrating. A script that fails halfway is still an error. */
 async function attempt(work: () => Promise<unknown>): Promise<void> {
   try {
     await work();
@@ -59,7 +59,7 @@ test("a block whose last bucket moves while it is packed keeps the newest values
   const hostId = "packed";
   const startMs = blockStart(hostId, Date.now()) - blockMs;
   const store = await openStore("packed", () => startMs);
-  // So many that a script is called for some buckets and then for the others.
+  // Enough fragments that the script is called twice, for different buckets.
   const late = Array.from({ length: 2_400 }, (_, i) => report(hostId, startMs + 10 + i * 80, "late"));
   const reports = [report(hostId, startMs, "early"), ...late];
   for (const fate of await store.write(reports)) expect(fate).toMatchObject({ status: "stored" });

@@ -42,7 +42,7 @@ function report(offsetMs: number, values: Record<string, number>): Fragment {
   return fragmentFromSamples(hostId, openMs + offsetMs, samples);
 }
 
-/** An instant and a value as one number: of two, the greater is the newer. */
+/** A timestamp and a value encoded as one number, so that the newer sample is the greater. */
 type Point = number;
 const pointOf = (offsetMs: number, value: number): Point => offsetMs * 1_000 + value;
 
@@ -68,7 +68,7 @@ async function commandCount(name: string): Promise<number> {
   return Number(new RegExp(`^cmdstat_${name}:calls=(\\d+)`, "m").exec(stats)?.[1] ?? 0);
 }
 
-/** Has the first batches that contain a text be cut off before anything of them is done. */
+/** Makes the first batches that contain a string fail as if the link broke before they were executed. */
 function cutOnce(store: RedisStore, way: "send" | "read", text: string): void {
   const servers = store.servers!;
   const pass = servers[way].bind(servers) as Servers["send"];
@@ -134,7 +134,7 @@ it("never goes back, whatever links are cut and commands are late, beside other 
             { servers: reader.servers!, keys: new KeySpace(prefix), seriesLists: new KnownSeriesLists() },
             hostId,
           );
-        // The writers' clocks are behind: their block is over for who packs it.
+        // The writers' clocks are behind, so the packer sees their open block as closed.
         if (choose(16) === 0) await reader.pack(openMs + blockMs);
         await expectForward();
       }
@@ -143,7 +143,7 @@ it("never goes back, whatever links are cut and commands are late, beside other 
       for await (const { columns } of reader.read({ hostId, startMs: 0, endMs: 8e15 }))
         for (const { timestampsMs } of columns) for (const instant of timestampsMs) found.add(instant);
       expect([...read].filter((instant) => !found.has(instant))).toEqual([]);
-      // Three shapes, two writers; what came late; others of one instant.
+      // The bound allows for three series lists, two writers, late reports, and conflicting reports of one timestamp.
       expect(await server.redis.hlen(`${prefix}:hosts:{${hostId}}`)).toBeLessThan(60);
     } catch (cause) {
       throw new Error(`with seed ${seed + run}`, { cause });
@@ -178,7 +178,7 @@ it.each([blockMs, 1])(
     expect(keys.length).toBe(bucketMs === 1 ? 21 : 1);
     expect(await server.redis.zcard(`${prefix}:index:metrics:{${hostId}}`)).toBe(keys.length);
     const expiries = await Promise.all(keys.map((key) => server.redis.pexpiretime(key)));
-    // The first bucket has what says which is the newest, for as long as the block lasts.
+    // The first bucket holds the latest pointers, so it lasts as long as the block.
     expect(Math.max(...expiries)).toBe(openMs + blockMs + 7 * 24 * 3_600_000);
     expect(Math.min(...expiries)).toBeGreaterThan(openMs + 7 * 24 * 3_600_000);
   },
@@ -242,7 +242,7 @@ it("keeps few fields for each series list, however often a store is opened again
     await store.write([report(2 * i + 1, { a: i }), report(2 * i + 1, { b: i })]);
     await store.close();
   }
-  // The version, and for each of two shapes what four others and the last one wrote.
+  // The hash has the version and, for each of two series lists, the pointers of the last writer and four others.
   expect(await server.redis.hlen(`${prefix}:hosts:{${hostId}}`)).toBeLessThanOrEqual(1 + 2 * 5);
 });
 
@@ -271,7 +271,7 @@ it.each([blockMs, 1])(
         ]),
       );
     };
-    // One report makes no chunk that is smaller; a hundred do.
+    // A chunk of one report is no smaller than the report, but a chunk of a hundred is.
     for (const [count, isPacked] of [
       [1, false],
       [100, true],
@@ -296,7 +296,7 @@ it("has the newest value of each of very many lists of series, which take the se
   expect((await store.latest([hostId]))[0]?.samples).toHaveLength(300);
   const before = await commandCount("hkeys");
   await store.pack(openMs + blockMs);
-  // Not once for each.
+  // HKEYS must not be called once for each report.
   expect((await commandCount("hkeys")) - before).toBeLessThan(10);
   expect((await store.latest([hostId]))[0]?.samples).toHaveLength(300);
 });
@@ -334,7 +334,7 @@ it("takes and answers at once what a host sends as a report for each series", as
   expect(fates.every(({ status }) => status === "stored")).toBe(true);
   for (const _look of [1, 2]) expect((await newestOf(store)).size).toBe(count + 1);
   const { user, system } = process.cpuUsage(before);
-  // A second or two of processor time; minutes if each report cost what all others are.
+  // This takes a second or two of CPU time. It would take minutes if the cost were quadratic in the number of reports.
   expect(user + system).toBeLessThan(15_000_000);
 });
 

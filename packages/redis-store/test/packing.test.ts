@@ -90,7 +90,7 @@ it.each([3_600_000, 1])(
       const random = createRandom(seed + run);
       const choose = (count: number): number => Math.floor(random() * count);
       const prefix = `m${prefixes++}`;
-      // To a writer whose clock is behind the block is still open: it writes values alone.
+      // A writer whose clock is behind sees the block as open, so it writes values-only fragments.
       const isBehind = choose(2) === 0;
       await using store = await openStore(
         { bucketMs, prefix },
@@ -249,7 +249,7 @@ it("reads again when a server takes over that has not heard of the packing (R15)
   const bucket = keys.metrics(hostId, start);
   const before = await server.redis.dumpBuffer(bucket);
   expect((await store.pack(closedMs)).blocks).toBe(1);
-  // After the fragments were listed, of which there are none, the server has what it had before the packing.
+  // After the empty listing of fragments, the server reverts to its state before the packing.
   let reads = 0;
   let incarnation = 1;
   const takenOver = new Proxy(servers, {

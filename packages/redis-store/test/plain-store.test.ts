@@ -57,7 +57,7 @@ describe("the keys", () => {
       { name: "cpu", labels: { mode: "user" }, value: 0.5, kind: "counter", flags: 1 },
     ];
     await store.write([fragmentFromSamples("web-1", t, samples)]);
-    // A late report moves nothing back (R18, R19).
+    // A late report does not shorten expiries or replace newer values (R18, R19).
     await store.write([report(t - dayMs)]);
     const { redis } = server;
     expect(await redis.hgetall(dataKey(t))).toEqual({

@@ -85,7 +85,7 @@ function bytesOf(reply: Reply): number {
   return reply instanceof Uint8Array ? reply.length : 8;
 }
 
-/** Counts what the store is answered when it reads. */
+/** Measures the replies that the store receives for its reads. */
 function metered(store: RedisStore): { total: number; most: number; underWay: number; underWayMost: number } {
   const servers = store.servers!;
   const { read } = servers;
@@ -211,7 +211,7 @@ it("reads from a replica where the answer may be so old, says how old it is, and
   expect(slice).toEqual({ ...newest[0], ageMs: expect.any(Number) });
   expect(slice!.ageMs).toBeGreaterThanOrEqual(1);
   expect(slice!.ageMs).toBeLessThanOrEqual(60_000);
-  // No replica is taken for younger than a millisecond.
+  // A replica's lag counts as at least one millisecond.
   expect(await slicesOf(store, { ageMsMax: 0.5 })).toEqual(newest);
 });
 

@@ -98,7 +98,7 @@ it("writes to the keys that the documentation names", async () => {
     field!.length === 16 ? "" : String.fromCharCode(field![0]!),
     value!.length,
   ]);
-  // The fragment, which one is the newest, and the series of its kind with values of 0.
+  // The bucket holds the fragment, the latest pointer, and the series list.
   expect(kinds.sort()).toEqual([
     ["", fragment.bytes.length],
     ["s", fragment.bytes.length - 9],
@@ -303,7 +303,7 @@ it("bounds the newest fragments of a host with ever new series lists, and loses 
   const store = await open({ prefix });
   const nowMs = Date.now();
   for (let i = 0; i < 300; i++) {
-    // Each report lists another choice of some series.
+    // Each report has a different subset of the series.
     const names = [0, 1, 2, 3, 4, 5, 6, 7, 8, 9].filter((bit) => ((i * 7 + 1) >> bit) & 1);
     await stored(store, report("h", nowMs + i, Object.fromEntries(names.map((name) => [`m${name}`, i]))));
   }
@@ -371,7 +371,7 @@ it("exports what can be read of a damaged chunk, then names what is missing; a b
     [200, 201].map((offset) => report(hostId, startOf(hostId) + offset, { a: offset })),
   );
   await stored(store, ...late);
-  /** Has the first field of a host's hash hold something else. */
+  /** Overwrites the value of the first field of a host's hash. */
   const alter = async (hash: string, change: (value: Buffer) => Buffer): Promise<void> => {
     const [key] = await server.redis.keys(`${prefix}:${hash}:*`);
     // The field of a series list has 9 bytes.
@@ -411,7 +411,7 @@ it("exports what can be read of a damaged chunk, then names what is missing; a b
   });
   const backup = createBackup(store, { createdAtMs: 0, monVersion: "" });
   expect(await verifyBackup(backup)).toMatchObject({ partitions: 5, partitionsDamaged: 4, fragments: 207 });
-  // They stay as they are, and hold up no others.
+  // The damaged blocks stay as they are, and do not block the packing of others.
   await stored(store, ...hundred("whole", 300));
   expect((await store.pack(Date.now())).blocks).toBe(1);
 });

@@ -18,7 +18,7 @@ afterAll(async () => {
 });
 
 test("a replica that hangs holds up one read, and not those after it", async () => {
-  // A client that waited for a connection to it would wait until the test has failed.
+  // The timeouts are so long that the test fails if the client waits for a connection to that server.
   const times = {
     commandTimeoutMs: 500,
     waitTimeoutMs: 100,
@@ -57,7 +57,7 @@ test("a replica's age is that of its data, though it hears from its primary all 
   await send(servers, "a", ["SET lag:{a} old"], { copies: 3 });
   const { replica: name } = await read();
   const [lagging, current] = deployment.servers.slice(1).sort((a) => (name?.endsWith(`:${a.port}`) ? -1 : 1));
-  // It goes on answering, and takes what its primary sends, but does none of it.
+  // The replica still serves reads and receives the replication stream, but does not apply it.
   await admin(lagging!, "CLIENT", "PAUSE", "600000", "WRITE");
   try {
     await send(servers, "a", ["SET lag:{a} new"], { copies: 2 });
@@ -95,7 +95,7 @@ test("a new host is acknowledged when all copies know of it: else it would be mi
   const send = servers.send.bind(servers);
   servers.send = async (batches, options) => {
     if (Buffer.from(batches[0]!.commands).includes(registerScript.sha)) {
-      // The fragment is everywhere by now; what comes next stays at the primary.
+      // All servers have the fragment now. Later writes reach only the primary.
       for (const replica of replicas) replica.signal("SIGSTOP");
       await admin(primary!, "CLIENT", "KILL", "TYPE", "replica");
     }

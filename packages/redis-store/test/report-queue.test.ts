@@ -148,7 +148,7 @@ describe("a queue of reports", () => {
 
   it("puts back all that has rested, however many goes it is", async () => {
     const queue = await queueOf({ postponeMs: 1 });
-    // As while a server is gone: what comes rests by itself.
+    // As during an outage, each new report is postponed in a taking of its own.
     for (let i = 0; i < 40; i++) {
       await queue.offer(reports(64, 64 * i));
       for (const taken of await takeFrom(queue)) await queue.postpone(taken, taken.fragments);
@@ -171,7 +171,7 @@ describe("a queue of reports", () => {
     }
     expect(refused).toBe("the queue is full");
     expect((await queue.stats()).bytes).toBeLessThanOrEqual(16 * 2_000);
-    // What is taken counts until it is done with.
+    // Taken reports count against the limit until they are finished.
     const taken = await takeFrom(queue);
     expect((await queue.offer(reports(16, 5_000))).map(({ status }) => status)).toContain("retry");
     for (const one of taken) await queue.finish(one);
@@ -269,7 +269,7 @@ describe("a queue of reports", () => {
         { stdio: ["ignore", "pipe", "inherit"] },
       );
       const lines = createInterface(child.stdout!);
-      // It says what it has, and is killed before it can let go of that.
+      // The child prints what it has taken, and is killed before it can finish that.
       const [line] = (await once(lines, "line")) as [string];
       expect(JSON.parse(line)).not.toEqual([]);
       child.kill("SIGKILL");

@@ -143,7 +143,7 @@ async function isolate({ port }: RedisServer): Promise<{ heal(): Promise<void> }
 }
 
 test("a primary cut off from all but its writer: that has nothing with all copies acknowledged, and goes on at the next (P3)", async () => {
-  // Patient sentinels, which do not vote beside the one that is told to fail over.
+  // The sentinels have a long down-after time, so they start no failover of their own.
   await using own = await startDeployment("sentinel", { downAfterMs: 60_000 });
   const [sentinel] = own.sentinels;
   await using relay = await Relay.start(sentinel!.port);
@@ -182,7 +182,7 @@ test("negative control: one copy, replicas that do not follow, and the death of 
   const old = primaryOf(servers);
   const replicas = deployment.servers.filter((server) => server !== old);
   for (const replica of replicas) replica.signal("SIGSTOP");
-  // More than sockets hold, or the kernel would bring it to them later.
+  // The value exceeds the socket buffers. Otherwise the kernel would deliver it to the replicas later.
   const value = "x".repeat(1024 * 1024);
   const keys = Array.from({ length: 48 }, (_, i) => `big${i}:{a}`);
   const acknowledged: string[] = [];
@@ -204,7 +204,7 @@ test("sentinels that are set up again restart their epochs, and the next primary
   await using own = await startDeployment("sentinel", { downAfterMs: 1000 });
   const servers = await open(own);
   const primary = (): RedisServer => serverAt(own, servers.primaries()[0]!.address);
-  // Two changes of the primary, or the first of the new count would not be below them.
+  // Fail over twice, so that the epoch of the rebuilt sentinels is lower than the known one.
   for (let changes = 0; changes < 2; changes++) {
     const before = primary();
     await failOver(own.sentinels[0]!);

@@ -27,7 +27,7 @@ class OneServer {
 it("one question without an answer is no problem of a server, two in a row are", async () => {
   const server = new OneServer();
   const keys = new KeySpace("monitor:");
-  const watch = new ServerHealthWatch({ servers: server.servers, keys, copies: 1, patienceMs: 5 });
+  const watch = new ServerHealthWatch({ servers: server.servers, keys, copies: 1, timeoutMs: 5 });
   const problem = async (): Promise<string | undefined> => {
     vi.advanceTimersByTime(1_000);
     return (await watch.look())[0]!.problem;

@@ -20,7 +20,7 @@ beforeAll(async () => {
     dir: folder,
     "enable-debug-command": "local",
     "busy-reply-threshold": 1,
-    // What is asked while it loads is answered this often.
+    // While it loads, the server answers commands after each 1,024 bytes.
     "loading-process-events-interval-bytes": 1024,
   };
   [deployment, other] = await Promise.all([
@@ -132,7 +132,7 @@ test("MISCONF: a server that cannot save refuses writes, and answers reads", asy
   const outcome = await send(servers, "a", ["SET x:{a} 1"]);
   expect(outcome.error).toMatchObject({ fault: "cannot-persist", isRetryable: true, isInDoubt: false });
   expect(await servers.read([batch("a", "EXISTS x:{a}")])).toMatchObject([{ replies: [0] }]);
-  // Asked to end, it would refuse for what it cannot save.
+  // Kill the server, because it refuses to shut down while it cannot save.
   await lost.servers[0]!.kill();
 });
 

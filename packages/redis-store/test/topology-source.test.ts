@@ -13,13 +13,13 @@ import type { ServerAddress } from "../src/wire/link.ts";
 import { type Answer, bulk, startScripted } from "./support/scripted-server.ts";
 import { admin, persist, textOf } from "./support/servers.ts";
 
-/** What a node of a cluster says of it. */
+/** A fake node's view of its cluster. */
 interface View {
   readonly state: "ok" | "fail";
   readonly epoch: number;
   /** The reply to CLUSTER NODES. */
   readonly nodes: () => string;
-  /** What it answers after; by default nothing. */
+  /** The node delays its replies until this resolves. */
   readonly after?: Promise<void>;
   /** Called when the client closes the connection. */
   readonly left?: () => void;
@@ -51,7 +51,7 @@ test("a node that is cut off from the others and answers first does not hide who
     epoch,
     nodes: () => `id${port} 127.0.0.1:${port}@1 master - 0 0 1 connected 0-16383\n`,
   });
-  // A replica that asks for votes and gets none counts on.
+  // A replica that keeps losing elections keeps raising its epoch.
   for (const epoch of [6, 8]) {
     const { promise: after, resolve: left } = Promise.withResolvers<void>();
     const cutOff = await startNode({ ...view("fail", epoch, 7001), left });
@@ -108,7 +108,7 @@ test("nodes of a cluster that are to be called by name are: their addresses may 
 const subscribed = `*3\r\n${bulk("subscribe")}${bulk("+switch-master")}:1\r\n`;
 const switched = `*3\r\n${bulk("message")}${bulk("+switch-master")}${bulk("mon 127.0.0.1 1 127.0.0.1 2")}`;
 
-/** Listens to a sentinel until the test ends. @returns how often it was heard that the primary is another, or may be */
+/** Subscribes to a sentinel until the test ends. Returns a function that counts the possible switches of the primary. */
 function listen(address: ServerAddress): () => number {
   const options = resolveServersOptions({
     sentinels: [`127.0.0.1:${address.port}`],

@@ -39,11 +39,11 @@ test("CLUSTER NODES gives primaries by slots, with replicas that can be reached"
 
 test("a node that has no name is called by its address, one that tells no host by the one that was asked", () => {
   const slots = [
-    [0, 1, ["?", 1, "nameless"]],
+    [0, 1, ["?", 1, "withoutSeries"]],
     [2, 3, [null, 2, "silent"]],
     [4, 5, ["name", 3, "named"]],
   ];
-  const nodes = ["nameless", "silent", "named"].map(
+  const nodes = ["withoutSeries", "silent", "named"].map(
     (id, i) => `${id} 10.0.0.1:${i + 1}@9 master - 0 0 1 connected ${2 * i}-${2 * i + 1}`,
   );
   const shards = shardsFromNodes(nodes.join("\n"), "asked", hostsFromSlots(slots, "asked"));
@@ -163,7 +163,7 @@ test("epochs that restarted are accepted when they are steady, agreed on, and no
   expect(await primaryAfter(await open(60_000), viewOf("b", 1))).toBe("a");
   expect(await primaryAfter(keeper, viewOf("b", 1))).toBe("b");
   expect(await primaryAfter(keeper, viewOf("a", 2))).toBe("a");
-  // The same primary under another count: what follows is compared with that.
+  // The primary is the same but the epochs were reset. Later views are compared with the new epoch.
   primaries.add("a");
   await primaryAfter(keeper, viewOf("a", 0));
   expect(await primaryAfter(keeper, viewOf("b", 1))).toBe("b");

@@ -29,7 +29,7 @@ function report(offsetMs: number, value: number): Fragment {
 
 const upTo = (count: number): number[] => Array.from({ length: count }, (_, i) => i);
 
-/** Seventy reports of a block, by a store whose clock is behind: all but the first are there by their values. */
+/** Writes seventy reports to a block with a store whose clock is behind, so all but the first are stored as values only. */
 async function seventy(): Promise<{ prefix: string; behind: RedisStore }> {
   const prefix = `v${prefixes++}`;
   const behind = await open(prefix, () => start + 60_000);
@@ -41,7 +41,7 @@ async function bucketFields(prefix: string): Promise<number> {
   return server.redis.hlen(new KeySpace(prefix).metrics(hostId, start));
 }
 
-/** Instants of what a block has, as a store sees it that has seen nothing before. */
+/** Returns the timestamps in a block, as exported by a store with empty caches. */
 async function exported(prefix: string): Promise<number[]> {
   const store = await open(prefix);
   const offsets: number[] = [];

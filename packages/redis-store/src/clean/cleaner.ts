@@ -79,7 +79,7 @@ export class Cleaner {
    * from the local one by more than {@link clockSkewMsMax}; completed work is kept
    */
   async clean(options: CleanOptions = {}): Promise<CleanResult> {
-    if (this.#isRunning) throw new StoreError("STORE_UNAVAILABLE", "another cleaning is under way");
+    if (this.#isRunning) throw new StoreError("STORE_UNAVAILABLE", "another cleaning is already running");
     this.#isRunning = true;
     try {
       return await this.#clean(options);
@@ -124,7 +124,7 @@ export class Cleaner {
       } while (cursor !== "0");
     }
     if (!isDry)
-      for (const hostId of restorer.nameless)
+      for (const hostId of restorer.withoutSeries)
         await finish(restoreSeries(this.#deps, hostId), dutyCycle, signal);
     const nowMs = await this.#agreedTime();
     await trimmer.trim({
@@ -186,12 +186,12 @@ export class Cleaner {
       return hostKey === undefined ? [] : [{ key, hostKey }];
     });
     counts.keys += found.length;
-    await restorer.restore(await this.#mend(found, await this.#timeOf(primary), counts, isDry));
+    await restorer.restore(await this.#repair(found, await this.#timeOf(primary), counts, isDry));
     return textOf(next) ?? "0";
   }
 
   /** Removes keys that are past retention or orphaned, and corrects expiries. Returns the keys that are within retention. */
-  async #mend(
+  async #repair(
     found: readonly { readonly key: string; readonly hostKey: HostKey }[],
     nowMs: number,
     counts: Counts,
@@ -212,7 +212,7 @@ export class Cleaner {
       })),
     );
     const changes = found.flatMap(({ key, hostKey }, i): Change[] => {
-      const [ttl, besides] = replies[i]!;
+      const [ttl, related] = replies[i]!;
       const ttlMs = numberOf(ttl);
       // The key no longer exists.
       if (ttlMs === -2) return [];
@@ -224,14 +224,14 @@ export class Cleaner {
           { slot, counts: "keysRemoved", encode: (commands) => commands.begin(2).text("UNLINK").text(key) },
         ];
       kept.push(hostKey);
-      if (hostKey.kind === "columns" && besides === 0) {
+      if (hostKey.kind === "columns" && related === 0) {
         const chunksKey = keys.chunks(hostId, hostKey.startMs);
         const encode = (commands: CommandWriter): unknown =>
           commands.begin(5).text("EVALSHA").text(unlinkOrphanScript.sha).text("2").text(chunksKey).text(key);
         return [{ slot, counts: "keysRemoved", encode }];
       }
       if (hostKey.kind === "series" && ttlMs >= 0) {
-        const atMs = this.#hostExpiryOf(hostId, lastSeenOf(readHostRecord(bytesOf(besides), seriesLists)));
+        const atMs = this.#hostExpiryOf(hostId, lastSeenOf(readHostRecord(bytesOf(related), seriesLists)));
         if (atMs - nowMs - ttlMs <= expiryToleranceMs) return [];
         return [
           { slot, counts: "expiriesSet", encode: (commands) => this.#keepHost(commands, hostId, atMs) },

@@ -10,21 +10,24 @@ export interface LostKeysCheckDeps extends RestorerDeps, RestoreSeriesDeps {
   readonly writerHosts: WriterHosts;
 }
 
-/** Hosts whose series are restored at once. */
+/** The number of hosts whose series are restored concurrently. */
 const restoredAtOnce = 16;
 /** How often hosts are checked, in milliseconds. */
 const intervalMs = 1_000;
-/** Hosts checked at a time, at least: a thousandth of a server's time. Of many each is checked once a minute. */
+/**
+ * The minimum number of hosts in a check, which costs the server about a millisecond. With many hosts the batch grows, so that
+ * each is checked once a minute.
+ */
 const hostsMin = 250;
 const checksPerRound = 60;
 
 /**
- * Looks whether what leads to data is still there for hosts that are being written to: a writer sets it once for many reports, and does
- * not notice when the server evicts a key or a client deletes one (R14). What is lost is restored.
+ * Checks that the index, registry entry and series of recently written hosts still exist, and restores them if not. A writer sets
+ * these once for many reports, so it does not notice when the server evicts a key or a client deletes one (R14).
  */
 export class LostKeysCheck {
   readonly #deps: LostKeysCheckDeps;
-  /** Hosts whose older series are yet to be restored: at most as many as a writer remembers. */
+  /** Hosts whose older series still have to be restored. The writer's host cache bounds their number. */
   readonly #unfinished = new Map<string, AsyncGenerator<void>>();
   readonly #closed = new AbortController();
   #timer: NodeJS.Timeout | undefined;
@@ -43,7 +46,7 @@ export class LostKeysCheck {
     }, intervalMs).unref();
   }
 
-  /** Ends what is under way. */
+  /** Stops the checks, and waits for the running one. */
   async close(): Promise<void> {
     this.#closed.abort();
     clearTimeout(this.#timer);
@@ -63,14 +66,14 @@ export class LostKeysCheck {
     try {
       await this.#find(written);
     } catch {
-      // As while a server is away: they are due again.
+      // The check failed, usually because a server is unreachable. Queue the hosts again.
       for (const [writerHost, startMs] of written)
         if (!writerHosts.written.has(writerHost)) writerHosts.written.set(writerHost, startMs);
     }
     await this.#restore([...writerHosts.lost].slice(0, hostsMin));
   }
 
-  /** Restores what leads to the data of hosts, and notes those that have lost their series. */
+  /** Restores the index and registry entries of hosts, and records those that have lost their series. */
   async #find(written: readonly (readonly [writerHost: WriterHost, startMs: number])[]): Promise<void> {
     const replies = await ask(
       this.#deps.servers,
@@ -85,17 +88,17 @@ export class LostKeysCheck {
     const keys = written.flatMap(([{ hostId }, startMs], i): HostKey[] => {
       const [bucket, index] = replies[i]!;
       if (bucket === 1) return [{ kind: "metrics", hostId, startMs, endMs: startMs + blockMs }];
-      // Other buckets may have been written since, and the registry has to lead to them.
+      // The bucket is gone, but other buckets may have been written since, so the host must still be in the registry.
       return index === 1 ? [{ kind: "index", hostId }] : [];
     });
     const restorer = new Restorer(this.#deps, [], false);
     await restorer.restore(keys);
-    for (const hostId of restorer.nameless) this.#deps.writerHosts.lost.add(hostId);
+    for (const hostId of restorer.withoutSeries) this.#deps.writerHosts.lost.add(hostId);
   }
 
-  /** Restores the series in use of hosts, and has the older ones follow. */
+  /** Restores the series in each host's newest block now, and schedules those of older blocks for the background. */
   async #restore(hostIds: readonly string[]): Promise<void> {
-    // Those that lose keys meanwhile are noted again.
+    // Remove them first, so that a host that loses keys again meanwhile is recorded again.
     for (const hostId of hostIds) this.#deps.writerHosts.lost.delete(hostId);
     for (let begin = 0; begin < hostIds.length; begin += restoredAtOnce)
       await Promise.all(
@@ -108,7 +111,7 @@ export class LostKeysCheck {
     if (this.#unfinished.size > 0) this.#finishing ??= this.#finish();
   }
 
-  /** Does some of the work for a host that has lost its series. When that fails, all of it is due again. */
+  /** Runs a step of a host's restoration. If it fails, the whole restoration is queued again. */
   async #attempt<T>(hostId: string, work: () => Promise<T>): Promise<T | undefined> {
     try {
       return await work();

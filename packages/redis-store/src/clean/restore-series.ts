@@ -18,27 +18,26 @@ import type { Servers } from "../servers/servers.ts";
 import { DutyCycle } from "../upkeep/duty-cycle.ts";
 import type { WriterHosts } from "../write/writer-hosts.ts";
 
-/** What restoring series needs. */
 export interface RestoreSeriesDeps {
   readonly servers: Servers;
   readonly keys: KeySpace;
   readonly seriesLists: KnownSeriesLists;
   readonly writerHosts: Pick<WriterHosts, "drop">;
-  /** Writes fragments, whatever the host's limit of series. */
+  /** Writes fragments without enforcing the host's series limit. */
   readonly write: (fragments: readonly Fragment[]) => Promise<readonly WriteFate[]>;
 }
 
-/** The times that a `Date` can hold, in milliseconds to either side of the epoch. */
+/** The largest absolute timestamp that a `Date` can hold, in milliseconds. */
 const timeMsMax = 8.64e15;
 
-/** Background work takes a fifth of a server's time at most. */
+/** Returns a throttle that limits background work to a fifth of the time. */
 export function createCleaningDutyCycle(): DutyCycle {
   return new DutyCycle({ restsPerWork: 4, restMsMax: 2_000 });
 }
 
 /**
- * Restores the series of a host that has lost them, from its data: the newest sample of each is written once more, and all that a
- * writer sets comes with it. One block at a step, the newest first, with which the series come that are in use.
+ * Rebuilds the lost series of a host from its data. It writes the newest sample of each series again, and the writer then
+ * recreates all related keys. Each step handles one block, newest first, so the series in current use are restored first.
  *
  * @throws {StoreError} STORE_UNAVAILABLE
  */
@@ -46,17 +45,21 @@ export async function* restoreSeries(deps: RestoreSeriesDeps, hostId: string): A
   const buckets = new HostBuckets(hostId, 1);
   const starts = await listBuckets(new HostLink(deps, hostId), -timeMsMax, timeMsMax);
   const known = new Set<string>();
-  // Writers assume that what is lost is still there.
+  // The writer's cache still has the lost series, so it would not store them again.
   deps.writerHosts.drop(hostId);
   for (const blockStartMs of new Set(starts.map((start) => buckets.blockOf(start)).reverse())) {
     const contents = await readBlock(deps, { hostId, blockStartMs });
-    for (const fate of await deps.write(newestSamples(hostId, contents, known)))
-      if (fate.status === "retry") throw new StoreError("STORE_UNAVAILABLE", fate.reason);
+    for (const result of await deps.write(newestSamples(hostId, contents, known)))
+      if (result.status === "retry") throw new StoreError("STORE_UNAVAILABLE", result.reason);
     yield;
   }
 }
 
-/** Goes through steps, resting after each. @throws what a step throws, or the signal's reason when it aborts */
+/**
+ * Runs all remaining steps, with a pause after each.
+ *
+ * @throws the error of a step, or the signal's reason
+ */
 export async function finish(
   steps: AsyncGenerator<void>,
   dutyCycle: DutyCycle,
@@ -66,7 +69,11 @@ export async function finish(
   while (!isDone) isDone = (await dutyCycle.step(() => steps.next(), signal)).done;
 }
 
-/** @param known - series that newer blocks have; those of this one are added */
+/**
+ * Returns the newest sample of each series in a block, as fragments.
+ *
+ * @param known - series to skip because newer blocks have them; this block's series are added to it
+ */
 function newestSamples(hostId: string, contents: BlockContents, known: Set<string>): Fragment[] {
   const newest = new Map<number, Sample[]>();
   for (const { series, timestampsMs, values, flags } of seriesOf(contents)) {
@@ -81,14 +88,14 @@ function newestSamples(hostId: string, contents: BlockContents, known: Set<strin
   return Array.from(newest, ([timestampMs, samples]) => fragmentFromSamples(hostId, timestampMs, samples));
 }
 
-/** All of a block that can be read, one column for each series. */
+/** Returns all readable samples of a block, with one column for each series. */
 function seriesOf(contents: BlockContents): readonly SeriesColumn[] {
   const ofFragments = new ColumnBuilder(() => true);
   for (const { timestampMs, bytes } of contents.fragments) {
     try {
       ofFragments.add(timestampMs, bytes);
     } catch (error) {
-      // Reads of its time say that it is damaged.
+      // Skip a damaged fragment. Range reads that cover it report the damage.
       if (!(error instanceof StoreError)) throw error;
     }
   }

@@ -19,7 +19,7 @@ export interface RestorerDeps {
   readonly hostRetentionMs: (hostId: string) => number;
 }
 
-/** Members that a sorted set of a host must have, for its data to be found or packed. */
+/** The members that one of a host's sorted sets must have, so that its data can be found or packed. */
 interface Expected {
   readonly hostId: string;
   readonly isIndex: boolean;
@@ -27,17 +27,17 @@ interface Expected {
 }
 
 /**
- * Makes data findable again whose host has lost its index or its place in the registry: by eviction, by hand, or with a server; and
- * says which hosts have lost their series. It is shown keys of data that are there.
+ * Given data keys that exist, restores the index and registry entries that refer to them, and reports hosts that have lost their
+ * series. Such entries can be lost through eviction, a manual delete, or the loss of a server.
  */
 export class Restorer {
   readonly #deps: RestorerDeps;
   readonly #isDry: boolean;
-  /** Hosts whose place in the registry is known, or has been looked for. */
+  /** Hosts that are known to be in the registry, or have already been checked. */
   readonly #registered: Set<string>;
   readonly #withData = new Set<string>();
-  /** Hosts whose series are lost, or what else their hash says: to be given to {@link restoreSeries}. */
-  readonly nameless: Set<string> = new Set();
+  /** Hosts that have lost their series or their hash. The caller passes them to {@link restoreSeries}. */
+  readonly withoutSeries: Set<string> = new Set();
   readonly #found = new Set<string>();
   #blocks = 0;
 
@@ -48,26 +48,30 @@ export class Restorer {
     this.#isDry = isDry;
   }
 
-  /** Places of data that indexes had lost. */
+  /** The number of missing index entries found. */
   get blocks(): number {
     return this.#blocks;
   }
 
-  /** Hosts that the registry did not know, or whose series were lost. */
+  /** The number of hosts that were missing from the registry, or had lost their series. */
   get hosts(): number {
     return this.#found.size;
   }
 
-  /** Whether a host has data, as far as keys were shown. */
+  /** Whether any key passed to {@link restore} held data of a host. */
   hasData(hostId: string): boolean {
     return this.#withData.has(hostId);
   }
 
-  /** Restores what leads to the data of some keys. @throws {StoreError} STORE_UNAVAILABLE */
+  /**
+   * Restores the index and registry entries for existing keys.
+   *
+   * @throws {StoreError} STORE_UNAVAILABLE
+   */
   async restore(shown: readonly HostKey[]): Promise<void> {
     await this.#restoreIndexes(await this.#expectedFor(shown));
     await this.#restoreRegistry(shown);
-    await this.#findNameless(shown);
+    await this.#findLostSeries(shown);
   }
 
   async #restoreIndexes(expected: ReadonlyMap<string, Expected>): Promise<void> {
@@ -110,7 +114,7 @@ export class Restorer {
     for (const { error } of outcomes) if (error !== undefined) throw error;
   }
 
-  /** By key, what sorted sets must have for some data. */
+  /** Returns the members that the given data keys require, by the key of the sorted set. */
   async #expectedFor(shown: readonly HostKey[]): Promise<Map<string, Expected>> {
     const { servers, keys } = this.#deps;
     const expected = new Map<string, Expected>();
@@ -160,7 +164,7 @@ export class Restorer {
     if (!this.#isDry && missing.length > 0) await registry.registerHosts(missing);
   }
 
-  async #findNameless(shown: readonly HostKey[]): Promise<void> {
+  async #findLostSeries(shown: readonly HostKey[]): Promise<void> {
     const { servers, keys } = this.#deps;
     const timed = shown.filter(({ kind }) => kind === "metrics" || kind === "chunks");
     const hostIds = newIn(timed, this.#withData);
@@ -174,13 +178,13 @@ export class Restorer {
     );
     for (const [i, hostId] of hostIds.entries()) {
       if (replies[i]![0] === 2) continue;
-      this.nameless.add(hostId);
+      this.withoutSeries.add(hostId);
       this.#found.add(hostId);
     }
   }
 }
 
-/** Hosts of keys that a set does not have yet; they are added. */
+/** Adds the hosts of keys to `known`, and returns those that were new to it. */
 function newIn(shown: readonly HostKey[], known: Set<string>): string[] {
   const added: string[] = [];
   for (const { hostId } of shown) {

@@ -22,7 +22,7 @@ import { resolvePointers } from "../write/resolve-pointers.ts";
 import { cutFragmentsScript, cutPackedScript } from "./scripts.ts";
 
 export interface DataCutterDeps extends PackingDeps {
-  /** The version of the chunks that replace others. */
+  /** Returns the format version for rewritten chunks. */
   readonly chunkVersion: () => ChunkVersion;
 }
 
@@ -46,9 +46,9 @@ export class DataCutter {
   readonly #deps: DataCutterDeps;
   readonly #filter: DeletionFilter;
   readonly #link: HostLink;
-  /** The fields of chunks and segments that need no further look. */
+  /** The fields of the chunks and segments that have nothing left to delete. */
   readonly #done = new Set<string | undefined>();
-  /** By id of a series list: the ids of its series that match. */
+  /** The ids of the matching series, by series list id. */
   readonly #matching = new Map<string, readonly string[]>();
 
   constructor(deps: DataCutterDeps, hostId: string, filter: DeletionFilter) {
@@ -64,7 +64,7 @@ export class DataCutter {
     const buckets = await listBuckets(link, blockStart(link.hostId, range.startMs), range.endMs);
     for (let begin = 0; begin < buckets.length; begin += bucketsPerPage) {
       const places = await listFragments(link, buckets.slice(begin, begin + bucketsPerPage), range);
-      // The newest of these fragments also has the last values of series that are not deleted.
+      // Save the newest fragments in the host's hash first, because they also hold the last values of series that are kept.
       if (places.length > 0) await resolvePointers(this.#deps, link.hostId);
       for (let at = 0; at < places.length; at += fragmentsPerPage)
         await this.#cutFragments(places.slice(at, at + fragmentsPerPage));
@@ -119,7 +119,7 @@ export class DataCutter {
     throw new StoreError("STORE_UNAVAILABLE", reason);
   }
 
-  /** @returns whether it has stayed as it was listed */
+  /** Removes the deleted samples from a chunk. Returns false if the chunk was replaced, so the day must be listed again. */
   async #cutChunk(place: ChunkPlace): Promise<boolean> {
     const { range } = this.#filter;
     const what = `the chunk at ${place.blockStartMs}`;
@@ -139,7 +139,7 @@ export class DataCutter {
     return await this.#replace(place, fields, chunk && valuesOfChunk(place.blockStartMs, chunk));
   }
 
-  /** @returns whether it has stayed as it was listed */
+  /** Removes the deleted samples from a segment. Returns false if the segment was replaced, so the day must be listed again. */
   async #cutSegment(place: SegmentPlace): Promise<boolean> {
     const seriesIds = await this.#matchingIn(place);
     if (seriesIds === undefined) return false;

@@ -5,7 +5,7 @@ import { isHostId } from "../keys/key-space.ts";
 /** The hosts that are deleted from at the same time. Each holds one segment in memory. */
 const hostsAtOnce = 8;
 
-/** Runs a delete for each host that it may change. When one fails, no further ones begin, and none is under way once this rejects. */
+/** Runs a delete for each host that it may affect. After a failure it starts no more hosts, and waits for the running ones. */
 export async function deleteByHost(
   store: Pick<MetricStore, "series">,
   given: Deletion,

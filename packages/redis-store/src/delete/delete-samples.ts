@@ -32,7 +32,7 @@ export interface DeleteDeps extends DataCutterDeps {
   readonly registry: Registry;
   readonly writerHosts: WriterHosts;
   readonly now: () => number;
-  /** Writes fragments, whatever their hosts' limits of series. */
+  /** Writes fragments without enforcing the series limits of their hosts. */
   readonly write: (fragments: readonly Fragment[]) => Promise<readonly WriteFate[]>;
 }
 
@@ -94,7 +94,7 @@ async function updateHost(deps: DeleteDeps, hostId: string, filter: DeletionFilt
   await restoreWritten(deps, hostId, removed, filter);
 }
 
-/** Returns the newest fragments that have some series, and the other samples of each. */
+/** Returns the newest fragments that contain any of `series`, and the remaining samples of each. */
 function withoutSeries(
   latestFragments: readonly LatestFragment[],
   series: readonly Series[],
@@ -102,7 +102,7 @@ function withoutSeries(
   const keys = new Set(series.map(seriesKey));
   const gone: LatestFragment[] = [];
   const rest: LatestSample[][] = [];
-  // A pointer leads to a fragment that was written after the samples were cut.
+  // Skip pointers: all earlier ones were resolved, so these refer to fragments that were written after the delete.
   for (const latest of latestFragments.filter(({ isPointer }) => !isPointer)) {
     const samples = samplesOf(latest) ?? [];
     const kept = samples.filter((sample) => !keys.has(seriesKey(sample)));
@@ -113,7 +113,7 @@ function withoutSeries(
   return { gone, rest };
 }
 
-/** A series may have got a sample just before it was removed. Writing that sample again lists the series again. */
+/** Rewrites any sample that arrived just before its series was removed, which adds the series to the host again. */
 async function restoreWritten(
   { store, write }: DeleteDeps,
   hostId: string,
@@ -125,6 +125,6 @@ async function restoreWritten(
     Map.groupBy(samples, ({ timestampMs }) => timestampMs),
     ([timestampMs, own]) => fragmentFromSamples(hostId, timestampMs, own),
   );
-  for (const fate of await write(fragments))
-    if (fate.status === "retry") throw new StoreError("STORE_UNAVAILABLE", fate.reason);
+  for (const result of await write(fragments))
+    if (result.status === "retry") throw new StoreError("STORE_UNAVAILABLE", result.reason);
 }

@@ -1,14 +1,16 @@
 import { evenWhenFull, Script } from "../servers/script.ts";
 
-/** Changes the delete token of the host, KEYS[1], to ARGV[1]. Packers that have read the host's data before cannot publish it then. */
+/** Sets the host's delete token, KEYS[1], to ARGV[1]. Packers that read the host's data earlier can then no longer publish it. */
 const changeToken = `
 ${evenWhenFull("KEYS[2]")}
 redis.call('SET', KEYS[1], ARGV[1], 'PX', 86400000)
 `;
 
 /**
- * Replaces fragments that still exist by what is left of them. KEYS: delete token, bucket. ARGV: the new token, then for each fragment
- * its field, and the field and bytes of the rest, which are empty if nothing is left. A bucket that has only series lists left is removed.
+ * Replaces fragments that still exist with their remaining samples. A bucket that is left with only series lists is removed.
+ *
+ * KEYS: delete token, bucket. ARGV: the new token, then for each fragment its field, and the field and bytes of its replacement,
+ * which are empty if no samples remain.
  */
 export const cutFragmentsScript: Script = new Script(`${changeToken}
 local bucket = KEYS[2]
@@ -26,9 +28,10 @@ return 1
 `);
 
 /**
- * Replaces a chunk or segment by what is left of it. KEYS: delete token, chunks, columns. ARGV: the new token, the field of the old
- * one, the number of its columns, their fields; then, unless nothing is left, field and header of the new one, and field and value
- * of each of its columns. Returns 0, and replaces nothing, if the old one is gone.
+ * Replaces a chunk or segment with its remaining samples. Returns 0, and replaces nothing, if the old one is gone.
+ *
+ * KEYS: delete token, chunks, columns. ARGV: the new token, the old field, the number of old columns and their fields. If samples
+ * remain, these are followed by the new field and header, and the field and value of each new column.
  */
 export const cutPackedScript: Script = new Script(`${changeToken}
 local chunks, columns = KEYS[2], KEYS[3]
@@ -44,9 +47,11 @@ return 1
 `);
 
 /**
- * Replaces newest fragments of a host, removes series, and gives the host another version. KEYS: host, series. ARGV: the new version,
- * unless the host's is as high; whether the host goes if it has no series left (1), or not (empty); how many newest fragments go,
- * field and instant of each; how many come, field and value of each; then the ids of the series that go.
+ * Replaces newest fragments of a host, removes series, and raises the host's version.
+ *
+ * KEYS: host, series. ARGV: the new version (raised above the stored one if necessary); `1` to remove the host if no series
+ * remain, or empty; the number of newest fragments to remove, then the field and timestamp of each; the number to add, then the
+ * field and value of each; finally the ids of the series to remove.
  */
 export const forgetScript: Script = new Script(`
 local host, series = KEYS[1], KEYS[2]

@@ -21,7 +21,7 @@ import {
 } from "./pipeline-runner.ts";
 import { closeOnSilence } from "./silence-timeout.ts";
 
-/** What is known of the connection to one primary. */
+/** A primary, and the statistics of the connection to it. */
 interface Node {
   readonly primary: PrimarySlots;
   readonly use: {
@@ -156,7 +156,7 @@ export class Connection {
     if (client instanceof Cluster) {
       if (known?.isStale ?? !isReply) client.refreshSlotsCache();
     } else if (known?.fault === "read-only" && use.failure === undefined) {
-      // The address may lead to the new primary by now.
+      // Reconnect, because the server's name may now resolve to the new primary.
       this.#reconnect(client, demotedReason);
     }
     if (error instanceof TooFewCopies)
@@ -260,7 +260,7 @@ export class Connection {
     this.#onChanged();
   }
 
-  /** The delay doubles, and varies by half so that brokers do not all reconnect at once. */
+  /** Returns an exponential backoff with jitter, so that brokers do not all reconnect at once. */
   #nextRetryDelayMs(): number {
     const { reconnectDelayMsMin, reconnectDelayMsMax } = this.#options;
     const fullMs = backoffMs(this.#failures++, reconnectDelayMsMin, reconnectDelayMsMax);

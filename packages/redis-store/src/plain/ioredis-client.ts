@@ -5,7 +5,7 @@ import { tlsOptionsTo } from "../wire/tls-options.ts";
 
 /** How long to wait for a sentinel before the next one is asked, in milliseconds. */
 const sentinelTimeoutMs = 1_000;
-/** How often a cluster is asked for its slots without a failure that prompts it, in milliseconds. */
+/** The interval of the periodic refresh of a cluster's slots, in milliseconds. */
 const slotsRefreshIntervalMs = 2_000;
 
 /**
@@ -32,7 +32,7 @@ export function createClient(
     protocol: 2,
     lazyConnect: true,
     disableClientInfo: true,
-    // The check holds commands back while a server loads its data. With Sentinel it also finds a sentinel that is out of date.
+    // The ready check delays commands while a server loads its data. With Sentinel it also detects a stale primary address.
     enableReadyCheck: endpoint.deployment === "sentinel",
     autoResendUnfulfilledCommands: false,
     maxRetriesPerRequest: 0,
@@ -73,7 +73,7 @@ export function createClient(
           redisOptions: common,
           lazyConnect: true,
           enableOfflineQueue: false,
-          // The slots that are served stay usable while others are not.
+          // Without the ready check, the available slots stay usable while other slots are down.
           enableReadyCheck: false,
           clusterRetryStrategy: retryDelayMs,
           slotsRefreshInterval: slotsRefreshIntervalMs,

@@ -93,7 +93,7 @@ export class PlainCleaner {
     if (await this.#hasKeys(hostId)) await this.#change(keys.hostList, [["ZADD", keys.hostList, 0, hostId]]);
   }
 
-  /** Removes the oldest index entries, with their keys, up to the first one that is not too old and whose key exists. */
+  /** Removes the oldest index entries and their keys, and stops at the first entry that is within retention and has its key. */
   async #trimIndex(hostId: string, beforeMs: number): Promise<void> {
     const { servers, keys } = this.#context;
     const range = { startMs: Number.NEGATIVE_INFINITY, endMs: Number.POSITIVE_INFINITY };

@@ -54,7 +54,7 @@ async function cutReports(context: PlainContext, hostId: string, filter: Deletio
   }
 }
 
-/** Returns the JSON of a report without some series; an empty string if it has no others. Reads leave out a malformed report. */
+/** Returns a report's JSON without the deleted series, or an empty string if none remain. Malformed JSON is returned as it is. */
 function restOf(json: string, isDeleted: (series: Series) => boolean): string {
   let samples: { readonly json: SampleJson; readonly series: Series }[];
   try {
@@ -106,7 +106,7 @@ async function updateLastValues(
       ];
     }),
   );
-  // A series may have got an older sample just before it was removed.
+  // An older sample may have arrived just before its series was removed. If so, add the series again.
   const written = await read(stale.filter(({ sample }) => !lastValues.has(seriesKey(sample))));
   if (written.length === 0) return;
   const expireAtMs = expiryOf(newestMsOf(written), options.hostRetentionMs(hostId));

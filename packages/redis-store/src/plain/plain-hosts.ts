@@ -67,7 +67,7 @@ export async function readLatest(context: PlainContext, hostId: string): Promise
   return samples.length === 0 ? undefined : { hostId, lastSeenMs: Math.max(0, Number(lastSeen)), samples };
 }
 
-/** Reads the series of every host that the selector may mean, and filters them. */
+/** Reads the series of every host that the selector may match, and filters them. */
 export async function* selectSeries(
   context: PlainContext,
   selector: SeriesSelector,

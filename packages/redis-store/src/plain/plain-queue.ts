@@ -13,7 +13,7 @@ import type { PlainContext } from "./context.ts";
 import { retryAfter } from "./plain-writer.ts";
 import { type SampleJson, sampleFromJson, sampleToJson } from "./sample-json.ts";
 
-/** The options of the packed layout's queue that apply here. The one list has the room of all 16 partitions. */
+/** The options of the packed layout's queue that apply here. The single list has the capacity of all 16 partitions. */
 export type PlainQueueOptions = Pick<ReportQueueOptions, "partitionBytesMax" | "ageMsMax" | "ttlMs">;
 
 /** One element of the list. */
@@ -33,9 +33,9 @@ interface TakenReports extends QueuedReports {
 
 /** Reports that are taken at a time. */
 const takeItemsMax = 64;
-/** How long the other brokers leave the queue to one that has taken reports, in milliseconds. */
+/** How long a broker that has taken reports holds the queue's lease, in milliseconds. */
 const leaseMs = 10_000;
-/** How long the queue rests when the store has refused all reports that were taken, in milliseconds. */
+/** How long draining pauses when the store has refused all reports that were taken, in milliseconds. */
 const postponeMs = 1_000;
 
 /** Returns when the report of an element was first queued, or infinity when the element is malformed. */
@@ -61,8 +61,8 @@ export class PlainQueue {
   /** Appends reports, unless the queue is full or is not being drained. */
   async offer(fragments: readonly Fragment[]): Promise<readonly WriteFate[]> {
     const items = fragments.map((fragment) => this.#encode(fragment));
-    const fate = await this.#offer(items.filter((item) => typeof item === "string")).catch(retryAfter);
-    return items.map((item) => (typeof item === "string" ? fate : item));
+    const result = await this.#offer(items.filter((item) => typeof item === "string")).catch(retryAfter);
+    return items.map((item) => (typeof item === "string" ? result : item));
   }
 
   async #offer(items: readonly string[]): Promise<WriteFate> {
@@ -77,8 +77,8 @@ export class PlainQueue {
   }
 
   /**
-   * Returns the oldest reports, which stay in the list until {@link finish} or {@link postpone}. Returns undefined when there are
-   * none, or another broker is at work.
+   * Returns the oldest reports, which stay in the list until {@link finish} or {@link postpone}. Returns undefined if there are
+   * none, or if another broker holds the lease.
    *
    * @param partition - all reports are in partition 0
    */

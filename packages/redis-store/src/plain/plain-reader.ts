@@ -27,7 +27,7 @@ export interface StoredReports {
 const batchBytes = 1 << 20;
 const firstBatchKeys = 8;
 const batchKeysMax = 512;
-/** The most problems that one slice names. */
+/** The number of problems after which a slice lists no more. */
 const missingMax = 10;
 
 /** Reads the data keys of a range in order of time: ZRANGEBYSCORE on the index, then one pipeline for a batch of keys. */
@@ -72,7 +72,11 @@ export async function* readReports(
   }
 }
 
-/** Reads a range as columns. Reports that share a timestamp are folded (R4). @param losses - are added to the first slice */
+/**
+ * Reads a range as columns. Reports that share a timestamp are folded (R4).
+ *
+ * @param losses - descriptions of lost data, which are added to the first slice
+ */
 export async function* readSlices(
   context: PlainContext,
   request: ReadRequest,
@@ -109,7 +113,7 @@ export async function readIndex(
   { startMs, endMs }: TimeRange,
   limit: number,
 ): Promise<number[]> {
-  // The ends may be NaN.
+  // The negated comparison also catches NaN bounds.
   if (!isHostId(hostId) || !(startMs <= endMs)) return [];
   const [entries] = await servers.read(hostId, [
     ["ZRANGEBYSCORE", keys.index(hostId), startMs, endMs, "WITHSCORES", "LIMIT", 0, limit],

@@ -56,7 +56,7 @@ export type PlainRedisStoreOptions = Omit<
 
 /** Collaborators and options of a plain store. */
 export interface PlainRedisStoreDeps extends ServerWatchDeps {
-  /** Which servers, and how to talk to them. `connectionsPerNode`, `bulkBytesMax` and the breaker's options do not apply. */
+  /** The servers and connection settings. `connectionsPerNode`, `bulkBytesMax` and the circuit breaker's options do not apply. */
   readonly servers: ServersOptions;
   readonly options?: PlainRedisStoreOptions;
   readonly queue?: PlainQueueOptions;
@@ -72,9 +72,9 @@ const countMsMax = 1_000;
 export class PlainRedisStore implements MetricStore {
   readonly kind = "redis";
   readonly durability = "process";
-  /** The queue of reports beside the store. */
+  /** The report queue, which is kept on the same servers. */
   readonly queue: PlainQueue;
-  /** Where brokers record the retention that they use this store with. */
+  /** The records in which each broker publishes its retention settings. */
   readonly retentionRecords: RetentionRecords;
   readonly #context: PlainContext;
   readonly #watch: ServerWatch;
@@ -169,9 +169,9 @@ export class PlainRedisStore implements MetricStore {
     this.#assertOpen();
     const written = this.#writer.write(fragments, isLimited);
     this.#writes.add(written);
-    const fates = await written.finally(() => this.#writes.delete(written));
-    if (fates.some(({ status }) => status === "stored")) this.#watch.written();
-    return fates;
+    const results = await written.finally(() => this.#writes.delete(written));
+    if (results.some(({ status }) => status === "stored")) this.#watch.written();
+    return results;
   }
 
   /** Always reads from the primary, whatever `ageMsMax` allows. */
@@ -239,7 +239,7 @@ export class PlainRedisStore implements MetricStore {
       .finally(() => this.forgetSeries());
   }
 
-  /** Rewrites the reports that have such samples, one by one. */
+  /** Rewrites the reports that have matching samples, one by one. */
   async deleteSamples(deletion: Deletion): Promise<void> {
     this.#assertOpen();
     await deletePlainSamples(this.#context, this, deletion).finally(() => this.forgetSeries());
@@ -249,7 +249,7 @@ export class PlainRedisStore implements MetricStore {
   /** Runs `PlainCleaner`. @throws {StoreError} STORE_UNAVAILABLE when it is running already, or a server fails */
   async clean(options: CleanOptions = {}): Promise<CleanResult> {
     this.#assertOpen();
-    if (this.#isCleaning) throw new StoreError("STORE_UNAVAILABLE", "another cleaning is under way");
+    if (this.#isCleaning) throw new StoreError("STORE_UNAVAILABLE", "another cleaning is already running");
     this.#isCleaning = true;
     const signal = AbortSignal.any([this.#closed.signal, ...(options.signal ? [options.signal] : [])]);
     try {

@@ -5,7 +5,7 @@ import { readLastValues, selectSeries } from "./plain-hosts.ts";
 import { readIndex, readReports } from "./plain-reader.ts";
 import { sampleToJson } from "./sample-json.ts";
 
-/** What is read of a day: its newest keys, and at least this much time. */
+/** The minimum sample of a day: its newest 8 keys, extended to cover at least two minutes. */
 const probeMin = { keys: 8, ms: 120_000 } as const;
 /** Entries of the index that are fetched in one command. */
 const keysPerPage = 5_000;
@@ -15,15 +15,15 @@ const dayMs = 86_400_000;
 interface Probe {
   /** By series key: the timestamps at which it has a sample. */
   readonly found: ReadonlyMap<string, readonly number[]>;
-  /** How many keys of the period each of these stands for. */
+  /** The number of keys in the period for each key that was read. It scales the sample to the whole period. */
   readonly weight: number;
 }
 
 const noProbe: Probe = { found: new Map(), weight: 0 };
 
 /**
- * Implements `MetricStore.usage`. The plain layout has an index of each host's timestamps, but none of the series at each. A few reports
- * of today, of yesterday and of the host's first day therefore stand for all others.
+ * Implements `MetricStore.usage`. The plain layout indexes each host's timestamps, but not the series at each timestamp. Usage is
+ * therefore extrapolated from a few reports of today, of yesterday and of the host's first day.
  */
 export async function* listUsage(context: PlainContext, selector: UsageSelector): AsyncGenerator<HostUsage> {
   const { all, today, yesterday, recent } = usagePeriods(selector.atMs);

@@ -11,7 +11,7 @@ import {
 import { isHostId } from "../keys/key-space.ts";
 import type { Command } from "../servers/server-commands.ts";
 import { ServerError } from "../servers/server-error.ts";
-import { clocksDiffer, olderThanRetention } from "../write/fates.ts";
+import { clocksDiffer, olderThanRetention } from "../write/write-results.ts";
 import type { PlainContext } from "./context.ts";
 import { expiryOf } from "./expiry.ts";
 import { lastValueCommands } from "./last-values.ts";
@@ -44,7 +44,7 @@ export class PlainWriter {
 
   /** @param isLimited - whether the hosts' limits of series apply */
   async write(fragments: readonly Fragment[], isLimited: boolean): Promise<WriteFate[]> {
-    const fates = new Array<WriteFate>(fragments.length);
+    const results = new Array<WriteFate>(fragments.length);
     const byHost = Map.groupBy(fragments.keys(), (place) => fragments[place]!.hostId);
     await Promise.all(
       Array.from(byHost, async ([hostId, places]) => {
@@ -53,18 +53,18 @@ export class PlainWriter {
           const reports: Report[] = [];
           for (const place of places) {
             const result = admit(fragments[place]!, place);
-            if ("status" in result) fates[place] = result;
+            if ("status" in result) results[place] = result;
             else reports.push(result);
           }
           if (reports.length === 0) return;
-          for (const [i, fate] of (await this.#store(hostId, reports)).entries())
-            fates[reports[i]!.place] = fate;
+          for (const [i, result] of (await this.#store(hostId, reports)).entries())
+            results[reports[i]!.place] = result;
         } catch (error) {
-          for (const place of places) fates[place] ??= retryAfter(error);
+          for (const place of places) results[place] ??= retryAfter(error);
         }
       }),
     );
-    return fates;
+    return results;
   }
 
   /** Returns a function that decides what is stored of each fragment of a host. */
@@ -139,8 +139,8 @@ export class PlainWriter {
   }
 
   /**
-   * Adds a host to the list of hosts. It is added with every write, which restores a list that was lost. Only the first time
-   * has to succeed: in a cluster the list is on one server, and hosts on the others can report while that one is away.
+   * Adds a host to the list of hosts. Every write does this, which restores a list that was lost. Only the first call has to
+   * succeed: in a cluster the list is on one server, and hosts on the others must be able to report while it is down.
    */
   async list(hostId: string): Promise<void> {
     const { servers, keys, options } = this.#context;
@@ -156,7 +156,7 @@ export class PlainWriter {
   }
 }
 
-/** Returns the result of a write that Redis has failed. Rethrows any other error. */
+/** Converts a failed write's StoreError to a `retry` result. Rethrows any other error. */
 export function retryAfter(error: unknown): WriteFate {
   if (!(error instanceof StoreError)) throw error;
   return {

@@ -61,7 +61,7 @@ function valueFromJson(json: number | string): Pick<Sample, "value" | "nan"> {
 function kindFromJson(json: string | number): Series["kind"] {
   const kind = typeof json === "number" ? json : kindNames.indexOf(json);
   if (kind < 0) throw new TypeError(`expected kind to be gauge or counter, got ${JSON.stringify(json)}`);
-  // A number is a kind of a newer protocol, which is kept as it is.
+  // A numeric kind comes from a newer protocol version, and is kept unchanged.
   return kind as Series["kind"];
 }
 

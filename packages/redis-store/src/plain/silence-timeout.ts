@@ -1,6 +1,6 @@
 import type { Redis } from "ioredis";
 
-/** Checks that must find a server silent in a row. */
+/** The timeout is measured as this many consecutive checks in which no data arrived. */
 const checksMax = 5;
 
 /**

@@ -1,12 +1,12 @@
 import { type Fragment, StoreError } from "@mon/store";
 import { murmur3 } from "@mon/store/driver";
 
-/** Version of an item. */
+/** The format version of an item. */
 const itemVersion = 1;
-/** When it came, put before it by the server. */
+/** The size of the arrival time, which the server prepends to each item. */
 const prefixBytes = 8;
 const headBytes = 1;
-/** Size of a fragment in an item without its host's id and its bytes: length of the id, instant, length of the bytes. */
+/** The size of a fragment's fixed fields in an item: the length of the host id, the timestamp, and the length of the bytes. */
 const fragmentHeadBytes = 1 + 8 + 4;
 
 const latin1 = new TextDecoder("latin1");
@@ -35,7 +35,7 @@ export function encodeItem(fragments: readonly Fragment[]): Uint8Array {
 }
 
 /**
- * Decodes an item as the server gives it. The fragments are views of it.
+ * Decodes an item as the server returns it, with its arrival time. The fragments are views of the input.
  *
  * @throws {StoreError} STORE_CORRUPT, STORE_VERSION_UNKNOWN
  */
@@ -63,7 +63,7 @@ export function decodeItem(prefixed: Uint8Array): Fragment[] {
       fragments.push({ hostId, timestampMs, idHigh: high, idLow: low, bytes });
     }
   } catch (cause) {
-    // Reading past the end is a RangeError of the view.
+    // DataView throws a RangeError if the item is truncated.
     throw new StoreError("STORE_CORRUPT", "an item of the queue is damaged", { cause });
   }
   return fragments;

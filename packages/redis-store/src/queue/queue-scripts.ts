@@ -1,6 +1,9 @@
 import { Script } from "../servers/script.ts";
 
-/** The server's clock, so that those of brokers need not agree. An item begins with when it came. */
+// A taking is one `take` call of a consumer. It has a unique name, a list with the items that it took, and a lease. Each item
+// begins with its arrival time.
+
+/** Defines `now` from the server's clock, so that the brokers' clocks need not agree. */
 const clock = `
 local time = redis.call('TIME')
 local now = time[1] * 1000 + math.floor(time[2] / 1000)
@@ -21,9 +24,11 @@ end
 `;
 
 /**
- * Adds an item. KEYS: queue, leases, state. ARGV: the most bytes that the partition may hold, the greatest age of its oldest
- * item, how long all of it is kept (both in milliseconds), the item. Returns 1, or 0 when it is full, or the age of the
- * oldest item, negative, when that is too old: nothing has been added then.
+ * Appends an item. Returns 1 if it was added, 0 if the partition is full, or the negated age of the oldest item if that is too
+ * old.
+ *
+ * KEYS: queue, leases, state. ARGV: the partition's byte limit, the maximum age of its oldest item, the TTL of the keys (both in
+ * milliseconds), the item.
  */
 export const offerScript: Script = new Script(`${clock}
 local queue, leases, state = KEYS[1], KEYS[2], KEYS[3]
@@ -47,9 +52,10 @@ return 1
 `);
 
 /**
- * Takes items out for one go of a consumer; the same again when it has taken some in this go. KEYS: queue, leases, state,
- * taken. ARGV: the go, how long it is the consumer's, how long all of it is kept (both in milliseconds), how many items and
- * bytes at most; the last item may exceed them. Returns the items.
+ * Moves items to a taking's list, and returns them. If the call is repeated for the same taking, it returns the same items.
+ *
+ * KEYS: queue, leases, state, taken. ARGV: the taking, the duration of its lease, the TTL of the keys (both in milliseconds), the
+ * maximum number of items, and the byte limit, which the last item may exceed.
  */
 export const takeScript: Script = new Script(`${clock}
 local queue, leases, state, taken = KEYS[1], KEYS[2], KEYS[3], KEYS[4]
@@ -69,7 +75,7 @@ for i = 1, 4 do redis.call('PEXPIRE', KEYS[i], ARGV[3]) end
 return items
 `);
 
-/** Forgets what was taken in a go, all of it. KEYS: leases, state, taken. ARGV: the go. */
+/** Deletes all items of a taking, and its lease. KEYS: leases, state, taken. ARGV: the taking. */
 export const finishScript: Script = new Script(`
 local size = 0
 for _, item in ipairs(redis.call('LRANGE', KEYS[3], 0, -1)) do size = size + #item end
@@ -80,10 +86,11 @@ return size
 `);
 
 /**
- * Keeps of what was taken in a go only some, for later. KEYS: queue, leases, state, taken. ARGV: the go, how long they rest,
- * how long all of it is kept (both in milliseconds), their items. They count as having come now: the age of the oldest item
- * is the time since the partition was last drained, not since a server was reachable. Returns how many items, or 0 when
- * others have taken over.
+ * Replaces the items of a taking with those that must be retried later. They get the current time as their arrival time, so that
+ * the age of the oldest item measures whether the queue is drained, not how long a server has been down. Returns the number of
+ * items, or 0 if the taking has already been reclaimed.
+ *
+ * KEYS: queue, leases, state, taken. ARGV: the taking, the retry delay, the TTL of the keys (both in milliseconds), the items.
  */
 export const postponeScript: Script = new Script(`${clock}${remember}
 local state, taken = KEYS[3], KEYS[4]
@@ -96,7 +103,7 @@ for i = 4, #ARGV do
   redis.call('RPUSH', taken, struct.pack('>d', now) .. ARGV[i])
   size = size + #ARGV[i] + 8
 end
--- After the others: the server that a slot is moving away from refuses to touch a key once the script has emptied it.
+-- Remove the old items last: during a slot migration, the server refuses any access to a key that the script has emptied.
 redis.call('LTRIM', taken, before, -1)
 redis.call('HINCRBY', state, 'bytes', size)
 redis.call('ZADD', KEYS[2], now + tonumber(ARGV[2]), ARGV[1])
@@ -104,14 +111,14 @@ for i = 1, 4 do redis.call('PEXPIRE', KEYS[i], ARGV[3]) end
 return #ARGV - 3
 `);
 
-/** Names goes that others may take over. KEYS: leases. ARGV: how many at most. */
+/** Returns the takings whose lease has expired. KEYS: leases. ARGV: the maximum number to return. */
 export const overdueScript: Script = new Script(`${clock}
 return redis.call('ZRANGEBYSCORE', KEYS[1], '-inf', now, 'LIMIT', 0, ARGV[1])
 `);
 
 /**
- * Puts what was taken in a go back to where it was taken from, if it is time. KEYS: queue, leases, state, taken.
- * ARGV: the go. Returns how many items.
+ * Moves the items of a taking back to the front of the queue if its lease has expired, and returns their number. KEYS: queue,
+ * leases, state, taken. ARGV: the taking.
  */
 export const reclaimScript: Script = new Script(`${clock}${remember}
 local lease = redis.call('ZSCORE', KEYS[2], ARGV[1])

@@ -13,24 +13,26 @@ import * as scripts from "./queue-scripts.ts";
 
 /** Bounds of a queue. */
 export interface ReportQueueOptions {
-  /** Bytes that each of the 16 partitions may hold, 16 MiB; beyond, reports are refused. */
+  /** The size limit of each of the 16 partitions. Default 16 MiB. Further reports are refused. */
   readonly partitionBytesMax?: number;
-  /** Age of the oldest report from which on more are refused, 900,000 ms (15 minutes): the queue is not being drained. */
+  /**
+   * New reports are refused once the oldest is this old, because the queue is not being drained. Default 900,000 ms (15 minutes).
+   */
   readonly ageMsMax?: number;
   /**
-   * How long an unused partition is kept, 3,600,000 ms (an hour), after the last report was added or a consumer was at work. A
-   * function is called each time.
+   * How long a partition is kept after the last report was added or taken. Default 3,600,000 ms (an hour). A function is called
+   * for each use.
    */
   readonly ttlMs?: number | (() => number);
-  /** How long a consumer may need for what it has taken before others get it, 30,000 ms. */
+  /** How long a consumer has to finish the reports that it took, before others may take them. Default 30,000 ms. */
   readonly leaseMs?: number;
-  /** How long reports rest that the store has refused for now, 10,000 ms. */
+  /** The delay before reports that the store has temporarily refused are retried. Default 10,000 ms. */
   readonly postponeMs?: number;
-  /** Bytes of an item, 128 KiB: reports that are queued, taken and finished together. */
+  /** The size limit of an item, which is a group of reports that are queued, taken and finished together. Default 128 KiB. */
   readonly itemBytesMax?: number;
-  /** Bytes that a consumer takes from a partition at a time, 512 KiB. */
+  /** The number of bytes that a consumer takes from a partition at a time. Default 512 KiB. */
   readonly takeBytesMax?: number;
-  /** Servers that must have a report before it is acknowledged, the primary among them, 1. */
+  /** The number of servers, primary included, that must have a report before it is acknowledged. Default 1. */
   readonly copies?: number;
 }
 
@@ -45,18 +47,18 @@ export const queueDefaults: Required<ReportQueueOptions> = Object.freeze({
   copies: 1,
 });
 
-/** Items that a consumer takes from a partition at a time, were they small. */
+/** The maximum number of items that a consumer takes from a partition at a time. */
 const takeItemsMax = 256;
-/** Goes that are asked for at a time, to be put back. */
+/** The number of expired takings that are fetched in one call. */
 const overdueMax = 16;
 
-/** Reports that a consumer has taken out of a partition, in one go. */
+/** The reports that a consumer has taken from a partition in one call, which is called a taking. */
 export interface QueuedReports {
   readonly fragments: readonly Fragment[];
-  /** Items that are none, and why: a consumer can only let them go. */
+  /** The reason for each malformed item. A consumer can only discard such items. */
   readonly damage: readonly string[];
   readonly partition: number;
-  /** Names the go; used once. */
+  /** The unique name of this taking. */
   readonly taking: string;
 }
 
@@ -64,32 +66,32 @@ export interface QueuedReports {
 export interface QueueStats {
   /** Items that no consumer has taken. */
   readonly items: number;
-  /** Bytes of all items, those that are taken among them. */
+  /** The size of all items in bytes, including taken ones. */
   readonly bytes: number;
-  /** The most that it may hold. */
+  /** The size limit of all partitions together. */
   readonly bytesMax: number;
   /** Age of the oldest item not taken, in milliseconds; 0 when there is none. */
   readonly ageMs: number;
-  /** Goes of consumers that are not finished, and those whose reports rest. */
+  /** The number of takings that are unfinished or postponed. */
   readonly takings: number;
-  /** Partitions that could not be asked: the numbers are of the others. */
+  /** The number of partitions that did not respond. The other figures leave them out. */
   readonly partitionsUnreachable: number;
 }
 
 export interface ReportQueueDeps {
   readonly servers: Servers;
   readonly keys: KeySpace;
-  /** A name that no other consumer has, or had. */
+  /** A unique name for this consumer, which must never be reused. */
   readonly consumer: string;
 }
 
 /**
- * Reports on their way to the store, in lists on all primaries. Items that a consumer takes move to a separate list until it
- * finishes them; when its lease ends before, another consumer gets them. So each report is delivered at least once; writing a
- * fragment twice changes nothing.
+ * A queue of reports that wait to be stored, kept in lists on all primaries. Items that a consumer takes move to a separate list
+ * until it finishes them. If its lease expires first, another consumer gets them. Each report is therefore delivered at least
+ * once, which is safe because writes are idempotent.
  *
- * A partition holds reports of hosts of all slots. Each is drained separately: when a server fails, only its partitions stop,
- * and reports that the store refuses for its hosts are postponed while the others go on.
+ * A partition holds reports of hosts from all slots, and is drained independently. When a server fails, only its partitions stop.
+ * In the others, reports for that server's hosts are postponed while the rest are stored.
  */
 export class ReportQueue {
   readonly #deps: ReportQueueDeps;
@@ -100,7 +102,7 @@ export class ReportQueue {
   constructor(deps: ReportQueueDeps, options: ReportQueueOptions = {}) {
     this.#deps = deps;
     this.#options = { ...queueDefaults, ...given(options) };
-    // Brokers begin at different partitions, or all would add to the same.
+    // Each broker starts at a different partition, to spread the load.
     this.#nextPartition = slotOf(deps.consumer) % queuePartitions;
   }
 
@@ -109,22 +111,22 @@ export class ReportQueue {
     return typeof ttlMs === "number" ? ttlMs : ttlMs();
   }
 
-  /** Adds reports, and returns a result for each: queued, to be sent again when there is no room, or rejected. */
+  /** Adds reports, and returns a result for each: queued, retry if there is no room, or rejected. */
   async offer(fragments: readonly Fragment[]): Promise<readonly WriteFate[]> {
     const { servers } = this.#deps;
     const { copies, partitionBytesMax, ageMsMax, itemBytesMax } = this.#options;
-    const fates = new Array<WriteFate>(fragments.length);
+    const results = new Array<WriteFate>(fragments.length);
     const served: number[] = [];
     const unserved: number[] = [];
     for (const [place, { hostId }] of fragments.entries()) {
-      if (!isHostId(hostId)) fates[place] = { status: "rejected", reason: "the host id is not valid" };
+      if (!isHostId(hostId)) results[place] = { status: "rejected", reason: "the host id is not valid" };
       else if (servers.incarnation(slotOf(hostId)) === 0) unserved.push(place);
       else served.push(place);
     }
     const sizeOf = (place: number): number => queuedBytesOf(fragments[place]!);
     const itemsOf = (places: readonly number[], bytesMax: number) =>
       split(places, sizeOf, itemBytesMax).map((item) => ({ places: item, bytesMax }));
-    // Reports that cannot be stored while a server is gone leave half of the room to those that can.
+    // Reports for an unreachable server may fill only half of a partition, which leaves room for the others.
     const items = [
       ...itemsOf(served, partitionBytesMax),
       ...itemsOf(unserved, Math.floor(partitionBytesMax / 2)),
@@ -142,18 +144,18 @@ export class ReportQueue {
       }),
     );
     for (const [i, { places }] of items.entries()) {
-      const fate = this.#fateOf(outcomes[i]!);
-      for (const place of places) fates[place] = fate;
+      const result = this.#resultOf(outcomes[i]!);
+      for (const place of places) results[place] = result;
     }
-    return fates;
+    return results;
   }
 
   /**
-   * Takes some of what a partition has; undefined when that is nothing. What is taken is this consumer's for `leaseMs`, to be
-   * given to {@link finish} or {@link postpone}.
+   * Takes reports from a partition, or returns undefined if it is empty. They are leased to this consumer for `leaseMs`, and must
+   * be passed to {@link finish} or {@link postpone}.
    *
    * @param partition - from 0 to {@link queuePartitions} − 1
-   * @throws {StoreError} when it could not be asked; what was taken all the same is put back in time
+   * @throws {StoreError} if the server does not respond; any reports that it did hand out are reclaimed when the lease expires
    */
   async take(partition: number): Promise<QueuedReports | undefined> {
     const { leaseMs, takeBytesMax } = this.#options;
@@ -168,7 +170,11 @@ export class ReportQueue {
     return items.length === 0 ? undefined : { partition, taking, ...contentOf(items) };
   }
 
-  /** Removes what it took: all of it is stored, or never will be. @throws {StoreError} */
+  /**
+   * Deletes taken reports from the queue, once each is stored or permanently rejected.
+   *
+   * @throws {StoreError}
+   */
   async finish({ partition, taking }: QueuedReports): Promise<void> {
     const [, leases, state, taken] = this.#keysOf(partition, taking);
     const commands = this.#begin(scripts.finishScript, [leases!, state!, taken!], 1).text(taking);
@@ -176,10 +182,10 @@ export class ReportQueue {
   }
 
   /**
-   * Finishes what was taken, except for reports that the store refuses for now: these wait for `postponeMs`, in separate items,
-   * before {@link reclaim} puts them back. Does nothing when the lease has ended and another consumer has the items.
+   * Finishes a taking, except for the reports that the store has temporarily refused. Those wait for `postponeMs`, and then
+   * {@link reclaim} puts them back. It does nothing if the lease has expired and the items were already reclaimed.
    *
-   * @param refused - some of what was taken, at least one
+   * @param refused - at least one of the taken reports
    * @throws {StoreError}
    */
   async postpone({ partition, taking }: QueuedReports, refused: readonly Fragment[]): Promise<void> {
@@ -194,9 +200,9 @@ export class ReportQueue {
   }
 
   /**
-   * Puts back into a partition, to the front, what silent consumers have taken out of it, and what has rested.
+   * Moves items back to the front of a partition if their lease has expired or their postponement is over.
    *
-   * @returns how many items
+   * @returns the number of items
    * @throws {StoreError}
    */
   async reclaim(partition: number): Promise<number> {
@@ -204,7 +210,7 @@ export class ReportQueue {
     const leases = keys.queueLeases(partition);
     let items = 0;
     let overdue: readonly Uint8Array[];
-    // All of them: while a server is gone there are more by the second, and each would expire by itself.
+    // Reclaim all of them: during an outage, postponed takings pile up every second, and their keys would eventually expire.
     do {
       const question = this.#begin(scripts.overdueScript, [leases], 1).integer(overdueMax);
       overdue = bytesOf(await this.#ask(partition, question));
@@ -269,7 +275,7 @@ export class ReportQueue {
     return [...before, ...taken.flat(), ...(await agesIn(queue))];
   }
 
-  /** The next one in turn that can be asked; the next one when none can. */
+  /** Returns the next reachable partition in round-robin order, or simply the next one if none is reachable. */
   #choosePartition(): number {
     const { servers } = this.#deps;
     const next = this.#nextPartition;
@@ -311,7 +317,7 @@ export class ReportQueue {
     return reply;
   }
 
-  #fateOf(outcome: SlotOutcome): WriteFate {
+  #resultOf(outcome: SlotOutcome): WriteFate {
     const reply = replyOf(outcome);
     if (reply instanceof StoreError) {
       const retryDelayMs = reply instanceof ServerError ? Math.max(reply.retryDelayMs, 1) : 1_000;
@@ -327,7 +333,7 @@ export class ReportQueue {
   }
 }
 
-/** The reply to one call, or why there is none. */
+/** Returns the reply to a single command, or its error. */
 function replyOf(outcome: SlotOutcome): Reply | StoreError {
   if (outcome.error !== undefined) return outcome.error;
   const [reply] = outcome.replies;
@@ -336,7 +342,7 @@ function replyOf(outcome: SlotOutcome): Reply | StoreError {
   return reply!;
 }
 
-/** What items hold. */
+/** Decodes items into fragments, and collects the errors of damaged ones. */
 function contentOf(items: readonly Uint8Array[]): Pick<QueuedReports, "fragments" | "damage"> {
   const fragments: Fragment[] = [];
   const damage: string[] = [];
@@ -351,7 +357,7 @@ function contentOf(items: readonly Uint8Array[]): Pick<QueuedReports, "fragments
   return { fragments, damage };
 }
 
-/** Splits a list, in order, into parts of so many bytes at most; one that is larger by itself makes a part. */
+/** Splits a list, in order, into parts of at most `bytesMax` bytes. A larger element forms a part by itself. */
 function split<T>(all: readonly T[], sizeOf: (one: T) => number, bytesMax: number): T[][] {
   const parts: T[][] = [];
   let bytes = 0;

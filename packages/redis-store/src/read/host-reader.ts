@@ -69,8 +69,8 @@ export async function* readStretches(
     const incarnation = deps.servers.incarnation(link.slot, "read");
     for (const stretch of stretchesOf(await listFragments(link, buckets, range, isUnwanted), blocks, range)) {
       let { fragments } = stretch;
-      const fetch = async (isElsewhere: boolean): Promise<FetchedStretch | undefined> => {
-        if (isElsewhere) fragments = await listFragments(link, buckets, stretch, isUnwanted);
+      const fetch = async (hasLinkChanged: boolean): Promise<FetchedStretch | undefined> => {
+        if (hasLinkChanged) fragments = await listFragments(link, buckets, stretch, isUnwanted);
         return await fetchStretch(deps, link, stretch, fragments, wanted);
       };
       const fetched = await stableRead(deps.servers, link.slot, fetch, incarnation);

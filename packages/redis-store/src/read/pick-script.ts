@@ -34,7 +34,7 @@ local known, starts, size
 for i = 3, #ARGV do
   local row = redis.call('HGET', KEYS[1], ARGV[i])
   if row then
-    -- Most fragments leave out the same values as the one before.
+    -- Most fragments have the same presence bitmap as the previous one, so its offsets are reused.
     local bits = string.sub(row, 1, bit_bytes)
     if bits ~= known then known, starts, size = bits, locate(bits) end
     if #row == size then

@@ -16,15 +16,15 @@ const attemptsMax = 8;
 export async function stableRead<T>(
   servers: ReadServers,
   slot: number,
-  read: (isElsewhere: boolean) => Promise<T | undefined>,
+  read: (hasLinkChanged: boolean) => Promise<T | undefined>,
   begun: number = servers.incarnation(slot, "read"),
 ): Promise<T> {
   let incarnation = begun;
   for (let attempt = 0; attempt < attemptsMax; attempt++) {
     const now = servers.incarnation(slot, "read");
-    const isElsewhere = now !== incarnation;
+    const hasLinkChanged = now !== incarnation;
     incarnation = now;
-    const found = await read(isElsewhere);
+    const found = await read(hasLinkChanged);
     if (found !== undefined && servers.incarnation(slot, "read") === incarnation) return found;
   }
   throw new StoreError(

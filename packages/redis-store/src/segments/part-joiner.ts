@@ -31,12 +31,12 @@ interface JoinedTimestamps {
 /** The most combinations of time sets that are remembered. */
 const recentMax = 8;
 /** The maximum size of the shared buffer, in samples. From 256 KiB on, glibc maps new pages for each allocation. */
-const slabSamplesMax = 16_000;
+const bufferSamplesMax = 16_000;
 
 /** Joins the parts of a series, and folds them where they overlap (R4). Series with the same time sets share their timestamps. */
 export class PartJoiner {
   readonly #recent: JoinedTimestamps[] = [];
-  #slab = new Float64Array(0);
+  #buffer = new Float64Array(0);
   #used = 0;
 
   /**
@@ -98,13 +98,13 @@ export class PartJoiner {
 
   /** Returns a view of a shared buffer. An allocation for each series would cost more than decoding a short one. */
   #allocate(length: number): Float64Array {
-    if (this.#used + length > this.#slab.length) {
-      const grown = Math.min(4 * Math.max(this.#slab.length, length), slabSamplesMax);
-      this.#slab = new Float64Array(Math.max(length, grown));
+    if (this.#used + length > this.#buffer.length) {
+      const grown = Math.min(4 * Math.max(this.#buffer.length, length), bufferSamplesMax);
+      this.#buffer = new Float64Array(Math.max(length, grown));
       this.#used = 0;
     }
     this.#used += length;
-    return this.#slab.subarray(this.#used - length, this.#used);
+    return this.#buffer.subarray(this.#used - length, this.#used);
   }
 }
 

@@ -8,7 +8,7 @@ export function instantOfTime([seconds, microseconds]: readonly unknown[]): numb
 
 /**
  * Returns how far a server's clock is ahead of the local clock, in milliseconds; negative if it is behind. A server time within
- * the request's round trip counts as no skew, so a slow response is not mistaken for a wrong clock.
+ * the request's round trip counts as no skew, so a slow response is not stale for a wrong clock.
  *
  * @param beganMs - the local time at which the request was sent
  * @param endedMs - the local time at which the response arrived

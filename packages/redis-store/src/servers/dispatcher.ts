@@ -107,7 +107,7 @@ export class Dispatcher {
     const { replies, incarnation } = exchange;
     const reached = copies > 1 ? copiesFrom(replies.at(-1)!) : 1;
     let at = 0;
-    const pursuits: Promise<void>[] = [];
+    const redirects: Promise<void>[] = [];
     for (const [nth, i] of indices.entries()) {
       const batch = members[nth]!;
       const end = at + batch.count;
@@ -118,13 +118,13 @@ export class Dispatcher {
         outcomes[i] = this.#answer(batch, own, reached, incarnation, server);
         continue;
       }
-      pursuits.push(
-        this.#pursue(batch, own, reached, server, found).then((outcome) => {
+      redirects.push(
+        this.#redirect(batch, own, reached, server, found).then((outcome) => {
           outcomes[i] = outcome;
         }),
       );
     }
-    await Promise.all(pursuits);
+    await Promise.all(redirects);
   }
 
   #answer(
@@ -156,7 +156,7 @@ export class Dispatcher {
    * the old server of a migrating slot were resent, it would create its key on the new server too, and the migration of that key
    * would conflict.
    */
-  async #pursue(
+  async #redirect(
     batch: SlotBatch,
     firstReplies: readonly Reply[],
     firstReached: number | ReplyError,

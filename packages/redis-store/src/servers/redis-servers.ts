@@ -392,7 +392,7 @@ class RedisServers implements Servers {
     const aborted = (isInDoubt: boolean): { error: ServerError }[] => {
       const facts = { fault: "aborted", isRetryable: true, isInDoubt } as const;
       const cause = { cause: signal?.reason };
-      const error = new ServerError("STORE_UNAVAILABLE", "the caller gave up", facts, cause);
+      const error = new ServerError("STORE_UNAVAILABLE", "the request was aborted", facts, cause);
       return batches.map(() => ({ error }));
     };
     if (this.#isClosed) {

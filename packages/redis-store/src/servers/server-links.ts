@@ -104,7 +104,7 @@ export class ServerLinks {
     const bytes = commands.length;
     // A batch that exceeds the limit by itself is allowed when nothing else is in flight. Otherwise it could never be sent.
     if (this.#inFlightBytes > 0 && this.#inFlightBytes + bytes > inFlightBytesMax)
-      throw this.#refusal("congested", `has ${this.#inFlightBytes} bytes under way`, 50);
+      throw this.#refusal("congested", `has ${this.#inFlightBytes} bytes in flight`, 50);
     const nowMs = performance.now();
     if (!this.#breaker.allows(nowMs))
       throw this.#refusal("broken-circuit", "has failed too often", this.#breaker.waitMs(nowMs));

@@ -56,7 +56,7 @@ const segmentsVersion = 3;
 const renameScript = "if redis.call('GET', KEYS[1]) == ARGV[1] then redis.call('SET', KEYS[1], ARGV[2]) end";
 
 /** The delay of a check after links have changed, and the delay before a failed check is retried. */
-const lookDelayMs = 100;
+const checkDelayMs = 100;
 const retryDelayMs = 1000;
 /**
  * How long after a mark was missing it is checked again, before it is reported. While sentinels promote a replica, the old
@@ -78,7 +78,7 @@ export class StoreMarks {
   /** The ids of the missing marks, by tag. If such a mark reappears, its data is back as well. */
   readonly #missed = new Map<string, string>();
   /** A loss that the last check found. It is reported if the next check confirms it. */
-  #doubted: StoreMarksReport | undefined;
+  #unconfirmed: StoreMarksReport | undefined;
   #store: string | undefined;
   /** The version to which all marks must be raised, and the highest version found in any mark. */
   #wantedVersion: number;
@@ -86,7 +86,7 @@ export class StoreMarks {
   #timer: NodeJS.Timeout | undefined;
   #look: Promise<StoreMarksReport> | undefined;
   #isClosed = false;
-  readonly #onChanged = (): void => this.#plan(lookDelayMs);
+  readonly #onChanged = (): void => this.#schedule(checkDelayMs);
 
   constructor(deps: StoreMarksDeps) {
     this.#deps = deps;
@@ -103,7 +103,7 @@ export class StoreMarks {
   async start(): Promise<StoreMarksReport> {
     const report = await this.look().catch((error: unknown) => {
       if (this.#store === undefined || !(error instanceof ServerError)) throw error;
-      this.#plan(retryDelayMs);
+      this.#schedule(retryDelayMs);
       return { store: this.#store, emptied: [], marked: [] };
     });
     this.#deps.servers.on("changed", this.#onChanged);
@@ -150,25 +150,25 @@ export class StoreMarks {
     clearTimeout(this.#timer);
   }
 
-  #plan(afterMs: number): void {
+  #schedule(afterMs: number): void {
     if (this.#isClosed || this.#timer !== undefined) return;
     this.#timer = setTimeout(() => {
       this.#timer = undefined;
       this.look().then(
-        (report) => this.#weigh(report),
+        (report) => this.#confirmLoss(report),
         // Retry until the server responds.
-        () => this.#plan(retryDelayMs),
+        () => this.#schedule(retryDelayMs),
       );
     }, afterMs).unref();
   }
 
-  #weigh(report: StoreMarksReport): void {
-    if (this.#doubted !== undefined && this.#missed.size > 0) {
+  #confirmLoss(report: StoreMarksReport): void {
+    if (this.#unconfirmed !== undefined && this.#missed.size > 0) {
       this.#missed.clear();
-      this.#deps.onEmptied(this.#doubted);
+      this.#deps.onEmptied(this.#unconfirmed);
     }
-    this.#doubted = report.emptied.length > 0 ? report : undefined;
-    if (this.#doubted !== undefined) this.#plan(confirmDelayMs);
+    this.#unconfirmed = report.emptied.length > 0 ? report : undefined;
+    if (this.#unconfirmed !== undefined) this.#schedule(confirmDelayMs);
   }
 
   async #find(): Promise<StoreMarksReport> {

@@ -56,14 +56,14 @@ export class TopologyKeeper {
   async start(): Promise<void> {
     this.#take(await this.#source.discover());
     this.#isAsking = false;
-    this.#plan(this.#isHinted ? this.#options.hintGapMs : this.#options.refreshIntervalMs);
+    this.#schedule(this.#isHinted ? this.#options.hintGapMs : this.#options.refreshIntervalMs);
   }
 
   /** Requests an early refresh, because the topology may have changed. */
   hint(): void {
     if (this.#isHinted || this.#isClosed) return;
     this.#isHinted = true;
-    if (!this.#isAsking) this.#plan(this.#askedAtMs + this.#options.hintGapMs - performance.now());
+    if (!this.#isAsking) this.#schedule(this.#askedAtMs + this.#options.hintGapMs - performance.now());
   }
 
   close(): void {
@@ -72,7 +72,7 @@ export class TopologyKeeper {
     this.#source.close();
   }
 
-  #plan(afterMs: number): void {
+  #schedule(afterMs: number): void {
     clearTimeout(this.#timer);
     this.#timer = setTimeout(() => void this.#ask(), Math.max(0, afterMs)).unref();
   }
@@ -89,7 +89,7 @@ export class TopologyKeeper {
     this.#isAsking = false;
     if (this.#isClosed) return;
     const { hintGapMs, refreshIntervalMs } = this.#options;
-    this.#plan(this.#isHinted || !isKnown ? hintGapMs : refreshIntervalMs);
+    this.#schedule(this.#isHinted || !isKnown ? hintGapMs : refreshIntervalMs);
   }
 
   /** Reads the topology once. Returns false if the request should be retried soon. */

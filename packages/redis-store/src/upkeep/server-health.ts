@@ -22,18 +22,18 @@ export interface ServerHealthDeps {
   /** Servers that must have a write before it is acknowledged. */
   readonly copies: number;
   /** The timeout of a check, in milliseconds. Default 1,000. */
-  readonly patienceMs?: number;
+  readonly timeoutMs?: number;
 }
 
 /** The result of checking one primary. */
-interface Look extends ServerHealth {
+interface HealthCheck extends ServerHealth {
   /** Whether this check timed out after a healthy one. The other fields are then those of the previous check. */
   readonly isLate: boolean;
 }
 
 /** How long a result is cached while all primaries are healthy, and while one is not. */
 const ageMsMax = 1_000;
-const worryAgeMsMax = 200;
+const unhealthyAgeMsMax = 200;
 /** The time to live of the probe key. */
 const probeMs = 60_000;
 
@@ -44,7 +44,7 @@ const probeMs = 60_000;
  */
 export class ServerHealthWatch {
   readonly #deps: ServerHealthDeps;
-  #known: readonly Look[] = [];
+  #known: readonly HealthCheck[] = [];
   #lookedAtMs = Number.NEGATIVE_INFINITY;
   #look: Promise<readonly ServerHealth[]> | undefined;
 
@@ -54,9 +54,9 @@ export class ServerHealthWatch {
 
   /** Returns the health of each primary. It returns within the timeout even if servers hang, and never rejects. */
   look(): Promise<readonly ServerHealth[]> {
-    const isWell = this.#known.every(({ problem, isLate }) => problem === undefined && !isLate);
+    const isHealthy = this.#known.every(({ problem, isLate }) => problem === undefined && !isLate);
     const ageMs = performance.now() - this.#lookedAtMs;
-    if (ageMs < (isWell ? ageMsMax : worryAgeMsMax)) return Promise.resolve(this.#known);
+    if (ageMs < (isHealthy ? ageMsMax : unhealthyAgeMsMax)) return Promise.resolve(this.#known);
     this.#look ??= this.#lookAtAll().finally(() => {
       this.#look = undefined;
     });
@@ -72,10 +72,10 @@ export class ServerHealthWatch {
     return this.#known;
   }
 
-  async #lookAt({ name, tag }: PrimarySlots, before: Look | undefined): Promise<Look> {
-    const { servers, keys, patienceMs = 1_000 } = this.#deps;
+  async #lookAt({ name, tag }: PrimarySlots, before: HealthCheck | undefined): Promise<HealthCheck> {
+    const { servers, keys, timeoutMs = 1_000 } = this.#deps;
     const { usedBytes = 0, fragmentation = 0, replicas = 0 } = before ?? {};
-    const signal = AbortSignal.timeout(patienceMs);
+    const signal = AbortSignal.timeout(timeoutMs);
     try {
       const [, sections] = await Promise.all([
         servers.send(tag, [["SET", keys.probe(tag), "", "PX", probeMs]], { signal }),
@@ -100,7 +100,7 @@ export class ServerHealthWatch {
     } catch (error) {
       if (signal.aborted && before?.isLate === false && before.problem === undefined)
         return { ...before, isLate: true };
-      const why = signal.aborted ? `no answer within ${patienceMs} ms` : messageOf(error);
+      const why = signal.aborted ? `no answer within ${timeoutMs} ms` : messageOf(error);
       return { name, problem: named(name, why), usedBytes, fragmentation, replicas, isLate: false };
     }
   }

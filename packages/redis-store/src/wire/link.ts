@@ -60,7 +60,7 @@ export class LinkError extends Error {
 }
 
 /** A batch that has been sent and is waiting for its replies. */
-interface Flight {
+interface PendingBatch {
   readonly replies: Reply[];
   readonly count: number;
   readonly isTransient: boolean;
@@ -82,7 +82,7 @@ const elementsMax = 10_000_000;
 const keepAliveInitialDelay = 30_000;
 
 /** Errors that a server returns to every command for a while; they do not mean that the login failed. */
-const passingStates: ReadonlySet<string> = new Set(["LOADING", "BUSY", "MASTERDOWN"]);
+const transientErrors: ReadonlySet<string> = new Set(["LOADING", "BUSY", "MASTERDOWN"]);
 
 /**
  * One connection to one server. A link never reconnects, so code that depends on earlier commands of the connection (R10) only
@@ -97,13 +97,13 @@ export class Link {
   readonly #socket: Socket;
   readonly #options: LinkOptions;
   readonly #parser: ReplyParser;
-  readonly #flights: Flight[] = [];
+  readonly #pending: PendingBatch[] = [];
   #head = 0;
   #end: LinkError | undefined;
   #resolveEnded: (error: LinkError) => void = () => {};
   #timer: NodeJS.Timeout | undefined;
   /** When data last arrived from the server. */
-  #heardAtMs = 0;
+  #receivedAtMs = 0;
 
   private constructor(socket: Socket, address: ServerAddress, options: LinkOptions) {
     this.#socket = socket;
@@ -111,14 +111,14 @@ export class Link {
     this.#options = options;
     this.#parser = new ReplyParser(
       { bulkBytesMax: options.bulkBytesMax, elementsMax },
-      () => this.#flights[this.#head]?.isTransient === true,
+      () => this.#pending[this.#head]?.isTransient === true,
     );
     this.ended = new Promise((resolve) => {
       this.#resolveEnded = resolve;
     });
     socket.on("data", (piece: Buffer) => this.#read(piece));
-    socket.once("error", (cause) => this.#cut("LINK_CLOSED", reasonOf(cause), cause));
-    socket.once("close", () => this.#cut("LINK_CLOSED", "the server hung up"));
+    socket.once("error", (cause) => this.#fail("LINK_CLOSED", reasonOf(cause), cause));
+    socket.once("close", () => this.#fail("LINK_CLOSED", "the server closed the connection"));
   }
 
   /**
@@ -138,7 +138,7 @@ export class Link {
             .setKeepAlive(true, keepAliveInitialDelay);
     const link = new Link(socket, address, options);
     const timer = setTimeout(() => {
-      link.#cut("LINK_TIMEOUT", `no connection within ${options.connectTimeoutMs} ms`);
+      link.#fail("LINK_TIMEOUT", `no connection within ${options.connectTimeoutMs} ms`);
     }, options.connectTimeoutMs);
     const abort = (): void => link.close();
     signal?.addEventListener("abort", abort, { once: true });
@@ -161,7 +161,7 @@ export class Link {
 
   /** The number of batches that are waiting for replies. */
   get inFlight(): number {
-    return this.#flights.length - this.#head;
+    return this.#pending.length - this.#head;
   }
 
   /**
@@ -175,15 +175,15 @@ export class Link {
   send(commands: Uint8Array, count: number, isTransient = false): Promise<readonly Reply[]> {
     if (this.#end !== undefined) return Promise.reject(this.#end);
     return new Promise((resolve, reject) => {
-      this.#flights.push({ replies: [], count, isTransient, sentAtMs: performance.now(), resolve, reject });
+      this.#pending.push({ replies: [], count, isTransient, sentAtMs: performance.now(), resolve, reject });
       this.#socket.write(commands);
       this.#timer ??= this.#watch(this.#options.replyTimeoutMs);
     });
   }
 
   /** Closes the connection. The outcome of unanswered commands is unknown. Idempotent. */
-  close(reason = "it was closed on this side"): void {
-    this.#cut("LINK_CLOSED", reason);
+  close(reason = "the client closed the connection"): void {
+    this.#fail("LINK_CLOSED", reason);
   }
 
   async #logIn(): Promise<void> {
@@ -203,39 +203,39 @@ export class Link {
     const replies = await this.send(writer.take(), count);
     for (const [i, reply] of replies.entries()) {
       if (!(reply instanceof ReplyError)) continue;
-      const isPassing = passingStates.has(reply.code);
+      const isTransientError = transientErrors.has(reply.code);
       // A failed CLIENT SETNAME is harmless. If any other command failed, the link would not be set up as configured.
-      if (isPassing && i === count - 1) continue;
-      throw new LinkError(isPassing ? "LINK_CLOSED" : "LINK_REFUSED", this.address, reply.message);
+      if (isTransientError && i === count - 1) continue;
+      throw new LinkError(isTransientError ? "LINK_CLOSED" : "LINK_REFUSED", this.address, reply.message);
     }
   }
 
   #read(piece: Buffer): void {
-    this.#heardAtMs = performance.now();
+    this.#receivedAtMs = performance.now();
     try {
       this.#parser.push(piece, (reply) => this.#take(reply));
     } catch (cause) {
-      this.#cut("LINK_CLOSED", reasonOf(cause), cause);
+      this.#fail("LINK_CLOSED", reasonOf(cause), cause);
     }
   }
 
   #take(reply: Reply): void {
-    const flight = this.#flights[this.#head];
-    if (flight === undefined) {
-      this.#cut("LINK_CLOSED", "it sent a reply to no command");
+    const batch = this.#pending[this.#head];
+    if (batch === undefined) {
+      this.#fail("LINK_CLOSED", "the server sent an unsolicited reply");
       return;
     }
-    flight.replies.push(reply);
-    if (flight.replies.length < flight.count) return;
+    batch.replies.push(reply);
+    if (batch.replies.length < batch.count) return;
     this.#head++;
-    if (this.#head === this.#flights.length) {
-      this.#flights.length = 0;
+    if (this.#head === this.#pending.length) {
+      this.#pending.length = 0;
       this.#head = 0;
     } else if (this.#head === 64) {
-      this.#flights.splice(0, 64);
+      this.#pending.splice(0, 64);
       this.#head = 0;
     }
-    flight.resolve(flight.replies);
+    batch.resolve(batch.replies);
   }
 
   #watch(afterMs: number): NodeJS.Timeout {
@@ -246,24 +246,24 @@ export class Link {
 
   #checkTime(): void {
     const { replyTimeoutMs } = this.#options;
-    const oldest = this.#flights[this.#head];
+    const oldest = this.#pending[this.#head];
     this.#timer = undefined;
     if (oldest === undefined) return;
-    const leftMs = Math.max(oldest.sentAtMs, this.#heardAtMs) + replyTimeoutMs - performance.now();
+    const leftMs = Math.max(oldest.sentAtMs, this.#receivedAtMs) + replyTimeoutMs - performance.now();
     if (leftMs > 0) this.#timer = this.#watch(Math.ceil(leftMs));
-    else this.#cut("LINK_TIMEOUT", `no reply within ${replyTimeoutMs} ms`);
+    else this.#fail("LINK_TIMEOUT", `no reply within ${replyTimeoutMs} ms`);
   }
 
-  #cut(code: LinkErrorCode, reason: string, cause?: unknown): void {
+  #fail(code: LinkErrorCode, reason: string, cause?: unknown): void {
     if (this.#end !== undefined) return;
     // A server with too many clients answers the first command with an error, and closes the connection.
-    const said = this.#flights[this.#head]?.replies.find((reply) => reply instanceof ReplyError);
-    const last = said === undefined ? "" : `, having said: ${said.message}`;
+    const said = this.#pending[this.#head]?.replies.find((reply) => reply instanceof ReplyError);
+    const last = said === undefined ? "" : `; its last error was: ${said.message}`;
     const error = new LinkError(code, this.address, `${reason}${last}`, { cause });
     this.#end = error;
     clearTimeout(this.#timer);
     this.#socket.destroy();
-    for (const { reject } of this.#flights.splice(this.#head)) reject(error);
+    for (const { reject } of this.#pending.splice(this.#head)) reject(error);
     this.#resolveEnded(error);
   }
 }

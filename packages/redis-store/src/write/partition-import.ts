@@ -1,5 +1,5 @@
 import { blockStart, type Fragment, type Partition, StoreError, type WriteFate } from "@mon/store";
-import { isOlderThanRetention } from "./fates.ts";
+import { isOlderThanRetention } from "./write-results.ts";
 
 /** The maximum number of fragments, and of bytes, in one write of an import. */
 const importFragments = 500;
@@ -40,11 +40,11 @@ function assertBelongs(fragment: Fragment, { hostId, blockStartMs }: Partition):
   );
 }
 
-function assertStored(fates: readonly WriteFate[]): void {
-  for (const fate of fates) {
+function assertStored(results: readonly WriteFate[]): void {
+  for (const result of results) {
     // A fragment that is older than the retention would expire immediately, so skipping it loses nothing.
-    if (fate.status === "stored" || isOlderThanRetention(fate)) continue;
-    const code = fate.status === "retry" ? "STORE_UNAVAILABLE" : "STORE_FRAGMENT_INVALID";
-    throw new StoreError(code, `the partition could not be stored: ${fate.reason}`);
+    if (result.status === "stored" || isOlderThanRetention(result)) continue;
+    const code = result.status === "retry" ? "STORE_UNAVAILABLE" : "STORE_FRAGMENT_INVALID";
+    throw new StoreError(code, `the partition could not be stored: ${result.reason}`);
   }
 }

@@ -62,11 +62,11 @@ export class PointerWriter {
     return this.#pointers.size >= seriesListsMax;
   }
 
-  /** Whether this writer has a pointer for each series list of a group, and none of them conflicts (see {@link hasRivalIn}). */
+  /** Whether this writer has a pointer for each series list of a group, and none of them conflicts (see {@link hasConflictIn}). */
   covers({ newest, layouts, places }: GroupFragments, admitted: readonly Fragment[]): boolean {
     for (const position of newest) {
       const pointer = this.#pointerOf(layouts[position]!.seriesList);
-      if (pointer === undefined || isRival(pointer, admitted[places[position]!]!)) return false;
+      if (pointer === undefined || conflictsWith(pointer, admitted[places[position]!]!)) return false;
     }
     return true;
   }
@@ -75,10 +75,10 @@ export class PointerWriter {
    * Whether a group has a fragment with the same timestamp as a pointer's fragment, but different content. Readers need both
    * (R4), so they cannot share a pointer.
    */
-  hasRivalIn({ newest, layouts, places }: GroupFragments, admitted: readonly Fragment[]): boolean {
+  hasConflictIn({ newest, layouts, places }: GroupFragments, admitted: readonly Fragment[]): boolean {
     return newest.some((position) => {
       const pointer = this.#pointerOf(layouts[position]!.seriesList);
-      return pointer !== undefined && isRival(pointer, admitted[places[position]!]!);
+      return pointer !== undefined && conflictsWith(pointer, admitted[places[position]!]!);
     });
   }
 
@@ -136,7 +136,7 @@ export function encodePointer(commands: CommandWriter, pointer: SentPointer): vo
   }
 }
 
-function isRival(pointer: SentPointer, { timestampMs, idHigh, idLow }: Fragment): boolean {
+function conflictsWith(pointer: SentPointer, { timestampMs, idHigh, idLow }: Fragment): boolean {
   return pointer.timestampMs === timestampMs && (pointer.idHigh !== idHigh || pointer.idLow !== idLow);
 }
 

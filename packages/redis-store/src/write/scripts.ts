@@ -125,7 +125,7 @@ local function resolve(host, from, first_block, last_block)
     if pointer.bytes and (not known or instant_of(known) < instant_of(pointer.fragment)) then fragments[list] = pointer.fragment end
   end
   if not next(fragments) then return end
-  -- No pointer of the last block is left that its first bucket would have to be asked for.
+  -- All pointers of the last block are gone, so supersede does not need its first bucket.
   local newer = supersede(host, nil, last_block, fragments, '', {})
   for _, pointer in ipairs(pointers) do
     local list = string.sub(pointer.name, 1, 8)
@@ -175,7 +175,7 @@ end
 local lists = tonumber(ARGV[at])
 local block = tonumber(ARGV[4])
 redis.call('HSET', bucket, unpack(ARGV, at + lists + 1))
--- The writer's own pointers first: while a slot is on its way, a bucket that was empty for a moment could not be written again.
+-- Set this writer's pointers before removing others: during a slot migration, an emptied bucket cannot be written again.
 local fragments, own, no_pointer = {}, {}, string.rep('\\0', 8)
 for i = 1, lists do
   local list, name = string.sub(ARGV[at + i], 1, 8), string.sub(ARGV[at + i], 9, 16)
@@ -371,8 +371,8 @@ delete_listed(KEYS[2])
 delete_listed(KEYS[3])
 for i = 7, #KEYS do delete_listed(KEYS[i]) end
 if ARGV[3] == '' then return 1 end
--- Series lists stay for as long as there are values. Values without one, and pointers that nothing leads to any more, came from a link
--- that was cut.
+-- Keep a series list while values-only fragments use it. Fragments without their list, and unreferenced pointers, arrived late
+-- from a broken link, and are deleted.
 local first = KEYS[6]
 local fields, is_there, is_used, unused = {}, {}, {}, {}
 if lengths[first] ~= 0 then fields = redis.call('HKEYS', first) end

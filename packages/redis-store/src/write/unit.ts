@@ -20,7 +20,7 @@ export type Answer =
   /** The unit was stored. The script also returns the number of fields in the host's hash. */
   | { readonly kind: "stored"; readonly hostFields?: number }
   /** The writer's cached state of the host is out of date, so the unit must be written again. */
-  | { readonly kind: "mistaken" }
+  | { readonly kind: "stale" }
   /** Keys of the host have disappeared. The unit must be written again, and earlier writes may be missing from the indexes. */
   | { readonly kind: "lost" }
   /** The bucket is past its retention, so nothing was written. */
@@ -42,26 +42,26 @@ export function answerTo({ way, replyIndex }: Unit, replies: readonly Reply[]): 
   switch (way) {
     case "script":
       // The script returns the host's version if it differs from the expected one.
-      if (reply instanceof Uint8Array) return mistaken;
+      if (reply instanceof Uint8Array) return stale;
       if (reply === lostStatus) return { kind: "lost" };
       if (reply === expiredStatus) return { kind: "expired" };
       return typeof reply === "number" ? { kind: "stored", hostFields: reply } : failed(reply);
     case "command":
       // HSET counts new fields. The fragment's field is new and the pointer must already exist, so the count must be 1.
       if (typeof reply !== "number") return failed(reply);
-      return reply === 1 ? stored : mistaken;
+      return reply === 1 ? stored : stale;
     case "transaction": {
       if (!Array.isArray(reply)) return failed(reply);
       const wrong = reply.find((result) => typeof result !== "number");
       if (wrong !== undefined) return failed(wrong);
       // The last command sets the pointers. They must all exist already, so its count of new fields must be 0.
-      return reply.at(-1) === 0 ? stored : mistaken;
+      return reply.at(-1) === 0 ? stored : stale;
     }
   }
 }
 
 const stored: Answer = { kind: "stored" };
-const mistaken: Answer = { kind: "mistaken" };
+const stale: Answer = { kind: "stale" };
 
 function failed(reply: Reply): Answer {
   const got = reply instanceof ReplyError ? reply.message : String(reply);

@@ -128,7 +128,7 @@ export class WriterHost {
       known?.incarnation === incarnation &&
       known.blockStartMs === blockStartMs &&
       !known.isFull &&
-      !known.hasRivalIn(group, admitted);
+      !known.hasConflictIn(group, admitted);
     if (fits) return known;
     this.pointerWriter = new PointerWriter(incarnation, blockStartMs, known?.id ?? "");
     return this.pointerWriter;

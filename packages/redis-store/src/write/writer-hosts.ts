@@ -59,7 +59,7 @@ export class WriterHosts {
   }
 
   /** Forces a reload of each host before its next series is refused, because another process may have deleted series. */
-  doubtLimits(): void {
+  reloadBeforeRefusing(): void {
     for (const writerHost of this.#writerHosts.values()) writerHost.loadedAtMs = Number.NEGATIVE_INFINITY;
   }
 

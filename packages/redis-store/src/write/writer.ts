@@ -16,11 +16,11 @@ import { ServerError } from "../servers/server-error.ts";
 import type { Servers, SlotOutcome } from "../servers/servers.ts";
 import type { Backlog } from "../upkeep/backlog.ts";
 import { readEndedSeries } from "./ended-series-ids.ts";
-import { clocksDiffer, olderThanRetention } from "./fates.ts";
 import { addTo, emptyGroup, type Group, hasRoom } from "./group.ts";
 import { GroupEncoder, type WriterOptions } from "./group-encoder.ts";
 import type { Registry } from "./registry.ts";
 import { answerTo, type Unit } from "./unit.ts";
+import { clocksDiffer, olderThanRetention } from "./write-results.ts";
 import type { WriterHost } from "./writer-host.ts";
 import type { WriterHosts } from "./writer-hosts.ts";
 
@@ -44,7 +44,7 @@ const attemptsMax = 8;
 interface Admissions {
   /** The fragments to store, without the samples that the series limit has refused. */
   readonly admitted: Fragment[];
-  readonly fates: WriteFate[];
+  readonly results: WriteFate[];
   /** Places of fragments to retry after their host has been loaded again. */
   readonly doubtful: number[];
   /** Places of fragments that must wait, because their host has a write in flight. */
@@ -82,13 +82,13 @@ export class Writer {
     const { writerHosts, backlog } = this.#deps;
     const room = backlog.roomFor(fragments);
     if (room !== undefined) await room;
-    const fates: WriteFate[] = new Array(fragments.length);
+    const results: WriteFate[] = new Array(fragments.length);
     const admitted: Fragment[] = fragments.slice();
     let places: number[] = [];
     for (let place = 0; place < fragments.length; place++) {
       const reason = refusalOf(fragments[place]!);
       if (reason === undefined) places.push(place);
-      else fates[place] = { status: "rejected", reason };
+      else results[place] = { status: "rejected", reason };
     }
     for (let attempts = 0; places.length > 0; ) {
       const unknown = writerHosts.unknownOf(fragments, places);
@@ -97,7 +97,7 @@ export class Writer {
         if (failures.size > 0) {
           places = places.filter((place) => {
             const failure = failures.get(fragments[place]!.hostId);
-            if (failure !== undefined) fates[place] = retryAfter(failure);
+            if (failure !== undefined) results[place] = retryAfter(failure);
             return failure === undefined;
           });
         }
@@ -107,30 +107,30 @@ export class Writer {
       const deferred = new Map<WriterHost, number[]>();
       const groups = this.#group(fragments, places, {
         admitted,
-        fates,
+        results,
         doubtful,
         waiting,
         deferred,
         isLimited,
       });
       const settled = waiting.map((place) => writerHosts.get(fragments[place]!.hostId)!.settled);
-      const [again] = await Promise.all([this.#send(groups, admitted, fates), ...settled]);
+      const [again] = await Promise.all([this.#send(groups, admitted, results), ...settled]);
       places = doubtful.concat(again);
       if (places.length > 0 && ++attempts === attemptsMax) {
-        for (const place of places) fates[place] = contended;
+        for (const place of places) results[place] = contended;
         places = [];
       }
       places = places.concat(waiting);
-      if (deferred.size > 0) places = places.concat(await this.#readEnded(deferred, fragments, fates));
+      if (deferred.size > 0) places = places.concat(await this.#readEnded(deferred, fragments, results));
     }
-    return fates;
+    return results;
   }
 
   /** Reads the ended series of hosts, as of the first deferred fragment of each. @returns the places to admit again */
   async #readEnded(
     deferred: Admissions["deferred"],
     fragments: readonly Fragment[],
-    fates: WriteFate[],
+    results: WriteFate[],
   ): Promise<number[]> {
     const reads = Array.from(deferred, async ([writerHost, places]) => {
       try {
@@ -139,7 +139,7 @@ export class Writer {
         return places;
       } catch (error) {
         if (!(error instanceof StoreError)) throw error;
-        for (const place of places) fates[place] = retryAfter(error);
+        for (const place of places) results[place] = retryAfter(error);
         return [];
       }
     });
@@ -150,7 +150,7 @@ export class Writer {
   #group(
     fragments: readonly Fragment[],
     places: readonly number[],
-    { admitted, fates, doubtful, waiting, deferred, isLimited }: Admissions,
+    { admitted, results, doubtful, waiting, deferred, isLimited }: Admissions,
   ): Group[] {
     const { writerHosts, now } = this.#deps;
     const heads = new Map<WriterHost, Group>();
@@ -177,12 +177,12 @@ export class Writer {
         layout = this.#deps.seriesLists.of(fragment);
       } catch (error) {
         if (!(error instanceof StoreError)) throw error;
-        fates[place] = { status: "rejected", reason: error.message };
+        results[place] = { status: "rejected", reason: error.message };
         continue;
       }
       let { seriesList } = layout;
       let newSeries: SeriesEntry[] | undefined;
-      fates[place] = stored;
+      results[place] = stored;
       if (!writerHost.series.covers(seriesList)) {
         newSeries = writerHost.series.missing(seriesList);
         if (isLimited && this.#exceeds(writerHost, newSeries)) {
@@ -199,7 +199,7 @@ export class Writer {
           writerHost.ended.resume(seriesList.entries);
           const refusedSamples = this.#refused(writerHost, seriesList);
           if (refusedSamples.length === seriesList.frame.length) {
-            fates[place] = { status: "rejected", reason: limitReason(this.limits), refusedSamples };
+            results[place] = { status: "rejected", reason: limitReason(this.limits), refusedSamples };
             continue;
           }
           if (refusedSamples.length > 0) {
@@ -207,7 +207,7 @@ export class Writer {
             layout = this.#deps.seriesLists.of(fragment);
             ({ seriesList } = layout);
             newSeries = writerHost.series.missing(seriesList);
-            fates[place] = { ...stored, refusedSamples };
+            results[place] = { ...stored, refusedSamples };
           }
         }
         writerHost.series = writerHost.series.with(seriesList);
@@ -252,7 +252,7 @@ export class Writer {
   async #send(
     groups: readonly Group[],
     admitted: readonly Fragment[],
-    fates: WriteFate[],
+    results: WriteFate[],
   ): Promise<number[]> {
     if (groups.length === 0) return [];
     const batches = this.#encoder.encode(groups, admitted);
@@ -270,24 +270,24 @@ export class Writer {
       const outcome = outcomes[index]!;
       for (const unit of units) {
         const { writerHost } = unit.groups[0]!;
-        if (this.#settle(unit, outcome, admitted, fates))
+        if (this.#settle(unit, outcome, admitted, results))
           for (const { places } of unit.groups) again.push(...places);
         else if (writerHost.storedVersion !== "" && writerHost.storedVersion !== writerHost.registeredVersion)
           unregistered.add(writerHost);
       }
     }
-    if (unregistered.size > 0) await this.#register(groups, unregistered, fates);
+    if (unregistered.size > 0) await this.#register(groups, unregistered, results);
     return again;
   }
 
   /** Applies the result of a unit. @returns whether it has to be written again */
-  #settle(unit: Unit, outcome: SlotOutcome, admitted: readonly Fragment[], fates: WriteFate[]): boolean {
+  #settle(unit: Unit, outcome: SlotOutcome, admitted: readonly Fragment[], results: WriteFate[]): boolean {
     const { writerHosts } = this.#deps;
     const { groups, pointerWriter } = unit;
     const [{ writerHost }] = groups as [Group, ...Group[]];
     if (outcome.error !== undefined) {
       writerHosts.forget(writerHost);
-      this.#fail(unit, fates, retryAfter(outcome.error));
+      this.#fail(unit, results, retryAfter(outcome.error));
       return false;
     }
     const answer = answerTo(unit, outcome.replies);
@@ -296,9 +296,9 @@ export class Writer {
       // Plain commands do not check the host's other keys, so data written since the loss may be missing from the indexes.
       if (answer.kind === "lost" && writerHost.pointerWriter !== undefined)
         writerHosts.lost.add(writerHost.hostId);
-      if (answer.kind === "mistaken" || answer.kind === "lost") return true;
-      if (answer.kind === "expired") this.#refuseExpired(unit, admitted, fates);
-      else this.#fail(unit, fates, { status: "retry", reason: answer.reason, retryDelayMs: 1_000 });
+      if (answer.kind === "stale" || answer.kind === "lost") return true;
+      if (answer.kind === "expired") this.#refuseExpired(unit, admitted, results);
+      else this.#fail(unit, results, { status: "retry", reason: answer.reason, retryDelayMs: 1_000 });
       return false;
     }
     writerHost.storedVersion = unit.version;
@@ -318,7 +318,8 @@ export class Writer {
       pointerWriter.bucketStartMs = groups.at(-1)!.bucketStartMs;
     }
     if (outcome.copies > 1)
-      for (const { places } of groups) for (const place of places) raiseCopies(fates, place, outcome.copies);
+      for (const { places } of groups)
+        for (const place of places) raiseCopies(results, place, outcome.copies);
     return false;
   }
 
@@ -335,33 +336,34 @@ export class Writer {
   /**
    * Handles fragments that are expired by the server's clock. They are rejected if the local clock agrees, and otherwise retried.
    */
-  #refuseExpired({ groups }: Unit, admitted: readonly Fragment[], fates: WriteFate[]): void {
+  #refuseExpired({ groups }: Unit, admitted: readonly Fragment[], results: WriteFate[]): void {
     const { now, options } = this.#deps;
     for (const { writerHost, places } of groups) {
       const keepFromMs = now() - options.retentionMs(writerHost.hostId);
       for (const place of places) {
         const { timestampMs } = admitted[place]!;
-        fates[place] = timestampMs < keepFromMs ? olderThanRetention(timestampMs, keepFromMs) : clocksDiffer;
+        results[place] =
+          timestampMs < keepFromMs ? olderThanRetention(timestampMs, keepFromMs) : clocksDiffer;
       }
     }
   }
 
-  #fail({ groups }: Unit, fates: WriteFate[], fate: WriteFate): void {
+  #fail({ groups }: Unit, results: WriteFate[], result: WriteFate): void {
     for (const { places } of groups)
-      for (const place of places) if (isStored(fates[place])) fates[place] = fate;
+      for (const place of places) if (isStored(results[place])) results[place] = result;
   }
 
   async #register(
     groups: readonly Group[],
     writerHosts: ReadonlySet<WriterHost>,
-    fates: WriteFate[],
+    results: WriteFate[],
   ): Promise<void> {
     const failures = await this.#deps.registry.register([...writerHosts]);
     if (failures.size === 0) return;
     for (const { writerHost, places } of groups) {
       const failure = failures.get(writerHost);
       if (failure === undefined) continue;
-      for (const place of places) if (isStored(fates[place])) fates[place] = retryAfter(failure);
+      for (const place of places) if (isStored(results[place])) results[place] = retryAfter(failure);
     }
   }
 }
@@ -392,13 +394,13 @@ function without({ hostId, timestampMs, bytes }: Fragment, places: readonly numb
   return fragmentFromSamples(hostId, timestampMs, rest);
 }
 
-function isStored(fate: WriteFate | undefined): boolean {
-  return fate?.status === "stored";
+function isStored(result: WriteFate | undefined): boolean {
+  return result?.status === "stored";
 }
 
-function raiseCopies(fates: WriteFate[], place: number, copies: number): void {
-  const fate = fates[place];
-  if (fate?.status === "stored") fates[place] = { ...fate, copies };
+function raiseCopies(results: WriteFate[], place: number, copies: number): void {
+  const result = results[place];
+  if (result?.status === "stored") results[place] = { ...result, copies };
 }
 
 /** The result for a fragment that a server has not accepted. */

@@ -11,11 +11,11 @@ import type { ServerProgram } from "../../../../tools/harness/redis/redis-server
 import { PlainRedisStore, type RedisLayout, RedisStore, type RedisStoreOptions } from "../../src/index.ts";
 import { optionsOf } from "./servers.ts";
 
-/** What a store was made with, for it to be opened again. */
+/** The options of each store, so that it can be reopened. */
 const origins = new WeakMap<MetricStore, { options: RedisStoreOptions; deployment: RedisDeployment }>();
 let prefixes = 0;
 
-/** A store to be judged, and what it lies on. */
+/** A store under test, and the deployment that it runs on. */
 export interface ConformingStore {
   readonly kind: DeploymentKind;
   readonly name: string;
@@ -24,9 +24,9 @@ export interface ConformingStore {
   /** Logs in as a user with only the permissions that docs/redis.md lists. */
   readonly hasLeastAcl?: boolean;
   readonly options?: RedisStoreOptions;
-  /** Random histories that it lives through. */
+  /** The number of random histories to run. */
   readonly histories: number;
-  /** The same in the full run; default 100. */
+  /** The number of random histories in the full run. Default 100. */
   readonly fullHistories?: number;
 }
 

@@ -4,15 +4,15 @@ import type { Servers, SlotBatch, SlotOutcome } from "../../src/servers/servers.
 import { commandUnits } from "../../src/wire/command-units.ts";
 
 /**
- * Does to what a store writes what networks and moving slots do: batches are held up beside later ones, and links are cut,
- * with what was under way done, done much later, or never.
+ * Injects the faults of networks and slot migrations into a store's writes. Batches are delayed past later ones, and links break,
+ * after which the commands in flight are executed at once, much later, or never.
  */
 export class FickleLink {
   readonly #send: Servers["send"];
   readonly #random: () => number;
   readonly #late: (readonly SlotBatch[])[] = [];
   #cuts = 0;
-  /** Units of plain commands that were done: no calls of a script. */
+  /** The number of executed units that were plain commands, not script calls. */
   plainUnits = 0;
 
   constructor(servers: Servers, random: () => number) {
@@ -23,7 +23,7 @@ export class FickleLink {
     servers.send = (batches) => this.#pass(batches);
   }
 
-  /** Has a server do something that a link held that was cut since. @returns whether there was any */
+  /** Executes one delayed batch from a link that has since broken. Returns whether there was one. */
   async deliverOne(): Promise<boolean> {
     const [late] = this.#late.splice(Math.floor(this.#random() * this.#late.length), 1);
     if (late === undefined) return false;
@@ -58,7 +58,7 @@ export class FickleLink {
   }
 }
 
-/** What a caller hears whose link was cut. */
+/** Returns the error that a caller gets when its link breaks. */
 export function cut(): ServerError {
   const facts = { fault: "cut", isRetryable: true, isInDoubt: true, retryDelayMs: 1 } as const;
   return new ServerError("STORE_UNAVAILABLE", "the link was cut", facts);

@@ -36,7 +36,7 @@ export class Gate {
   /**
    * Lets calls through until all actors have settled or crashed.
    *
-   * @param choose - which of some actors goes next, by place
+   * @param choose - returns the index of the actor that goes next
    * @param crashes - steps after which an actor is let through no more
    */
   async run(

@@ -6,7 +6,7 @@
  * chunks is a number with a bit for each such set.
  */
 
-/** What a rule would be without: each must be found out. */
+/** Deliberate violations of the rules. The model checker must detect each of them. */
 export type Mistake =
   | "deletes before it writes"
   | "deletes what it has not read"
@@ -16,7 +16,7 @@ export type Mistake =
   | "takes a chunk that is gone for nothing"
   | "reads on at another server";
 
-/** What is done, and by whom. */
+/** The actors and faults of one exploration. */
 export interface Plan {
   readonly packers: number;
   /** Fragments that are there from the beginning, and those that come late, one by one. */
@@ -25,7 +25,7 @@ export interface Plan {
   readonly hasReader: boolean;
   /** Whether the early ones are in a chunk already. */
   readonly isPacked: boolean;
-  /** Whether a replica takes over, at any time; acknowledged writes are on it, other things as far as it had heard. */
+  /** Whether a replica may take over at any time. It has all acknowledged writes, and a prefix of the other changes. */
   readonly failsOver: boolean;
   readonly mistake?: Mistake;
 }
@@ -49,9 +49,9 @@ interface Actor {
   readonly listed: number;
   readonly fetched: number;
   readonly chunks: number;
-  /** The reader's: what was acknowledged before it began. */
+  /** For the reader: the fragments that were acknowledged before it began. */
   readonly required: number;
-  /** Where it has listed. */
+  /** The server on which the actor made its listing. */
   readonly server: number;
 }
 
@@ -110,7 +110,7 @@ export function explore(plan: Plan): Exploration {
   return { states: before.size, violation: undefined };
 }
 
-/** What a server answers of all that was written, if it is asked at one instant. */
+/** Returns the fragments that an atomic read of a server would find. */
 function held({ fragments, chunks }: Server): number {
   let all = fragments;
   for (const set of chunksOf(chunks)) all |= set;
@@ -123,7 +123,7 @@ function violationOf({ acknowledged, primary, written }: State): string | undefi
   return (all & ~written) === 0 ? undefined : "there is what was never written";
 }
 
-/** All steps that can be taken, and where each leads; a text when it shows what must not be. */
+/** Yields each possible step with the resulting state, or with a description if the step violates an invariant. */
 function* stepsFrom(state: State, plan: Plan): Generator<readonly [string, State | string]> {
   const { acknowledged, actors, primary, replica, written } = state;
   const all = 2 ** (plan.early + plan.late) - 1;
@@ -165,7 +165,7 @@ interface Taken {
   readonly primary?: Server;
 }
 
-/** The next round trip of who reads a block, to pack it or for a query. */
+/** Performs the next round trip of a packer or reader that reads a block. */
 function lookStep(actor: Actor, { acknowledged, primary, server }: State, after: Step): Actor {
   const { fragments, chunks } = primary;
   switch (actor.at) {
@@ -176,7 +176,7 @@ function lookStep(actor: Actor, { acknowledged, primary, server }: State, after:
     case "list chunks":
       return { ...actor, at: "fetch chunks", chunks };
     default:
-      // Gone by now: all is read again.
+      // If a listed chunk is gone, the read starts again.
       return (actor.chunks & ~chunks) === 0 ? { ...actor, at: after } : { ...actor, at: "list" };
   }
 }
@@ -252,7 +252,7 @@ function* chunksOf(chunks: number): Generator<number> {
   for (let set = 0; 2 ** set <= chunks; set++) if (Math.floor(chunks / 2 ** set) % 2 === 1) yield set;
 }
 
-/** Of a state and what a step adds to it, the state. */
+/** Returns only the state's fields, without those that a step added. */
 function stateOf({ primary, replica, server, written, acknowledged, actors }: State): State {
   return { primary, replica, server, written, acknowledged, actors };
 }

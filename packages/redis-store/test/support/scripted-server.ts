@@ -3,10 +3,10 @@ import { onTestFinished } from "vitest";
 import type { ServerAddress } from "../../src/wire/link.ts";
 import { ReplyParser } from "../../src/wire/reply-parser.ts";
 
-/** Answers a command, in RESP; undefined says nothing. */
+/** Returns the RESP reply to a command, or undefined to send none. */
 export type Answer = (command: readonly string[], socket: Socket) => string | undefined;
 
-/** A peer that says what no real server can be brought to say at the right moment. It listens until the test ends. */
+/** Starts a fake server for replies that a real one cannot be made to send on cue. It listens until the test ends. */
 export async function startScripted(answer: Answer): Promise<ServerAddress> {
   const sockets = new Set<Socket>();
   const server = createServer((socket) => {

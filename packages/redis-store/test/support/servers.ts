@@ -65,7 +65,11 @@ export async function send(
   return outcome!;
 }
 
-/** Asks a server past everything that is tested. @throws on an error reply */
+/**
+ * Sends a command directly to a server, bypassing the code under test.
+ *
+ * @throws on an error reply
+ */
 export async function admin(server: Pick<RedisServer, "port">, ...parts: string[]): Promise<Reply> {
   const link = await Link.open(
     { host: "127.0.0.1", port: server.port },
@@ -88,7 +92,7 @@ export function textOf(reply: Reply): string {
   return Buffer.from(reply).toString();
 }
 
-/** Sends a batch again, as told, until it is done. */
+/** Retries a batch, with the delays that the errors specify, until it succeeds. */
 export async function persist(
   servers: Servers,
   tag: string,

@@ -4,7 +4,7 @@ import type { Servers } from "../../src/servers/servers.ts";
 import { slotOf } from "../../src/servers/slot.ts";
 import { admin, serverAt, textOf } from "./servers.ts";
 
-/** A slot on its way from one primary to another, step by step as an operator's tool does it. */
+/** Migrates a slot from one primary to another step by step, as `redis-cli --cluster` does. */
 export class Migration {
   readonly source: RedisServer;
   readonly target: RedisServer;

@@ -7,7 +7,7 @@ import { optionsOf } from "./servers.ts";
 /** A server for the tests of one file. */
 export interface Standalone {
   readonly options: ServersOptions;
-  /** A connection past everything that is tested. */
+  /** A direct connection that bypasses the code under test. */
   readonly redis: Redis;
 }
 

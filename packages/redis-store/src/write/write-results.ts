@@ -4,7 +4,7 @@ import type { WriteFate } from "@mon/store";
 export const clocksDiffer: WriteFate = {
   status: "retry",
   reason:
-    "the clock of redis is ahead of this one: by it the report is older than retention; set the clocks right",
+    "the clock of redis is ahead of this one, so the report would expire at once: synchronize the clocks",
   retryDelayMs: 10_000,
 };
 
@@ -13,12 +13,12 @@ const tooOld = new WeakSet<WriteFate>();
 export function olderThanRetention(timestampMs: number, keepFromMs: number): WriteFate {
   const [got, from] = [timestampMs, keepFromMs].map((ms) => new Date(ms).toISOString());
   const reason = `older than retention: ${got} is before ${from}`;
-  const fate: WriteFate = { status: "rejected", reason };
-  tooOld.add(fate);
-  return fate;
+  const result: WriteFate = { status: "rejected", reason };
+  tooOld.add(result);
+  return result;
 }
 
 /** Whether a fragment was rejected because it is older than the retention. */
-export function isOlderThanRetention(fate: WriteFate): boolean {
-  return tooOld.has(fate);
+export function isOlderThanRetention(result: WriteFate): boolean {
+  return tooOld.has(result);
 }
