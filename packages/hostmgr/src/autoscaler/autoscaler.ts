@@ -3,7 +3,7 @@ import { latencyProposalOf, type Proposal, proposalOf } from "./proposal.ts";
 import type { ScalingDecision, ScalingObservation, ScalingReason } from "./scaling-decision.ts";
 import { resolveScalingOptions, type ScalingOptions } from "./scaling-options.ts";
 
-/** A recommended number of brokers at an instant. */
+/** The number of brokers that was recommended at one time. */
 interface Recommendation {
   readonly atMs: number;
   readonly brokers: number;
@@ -21,7 +21,7 @@ interface Recommendation {
  */
 export class Autoscaler {
   #options: ScalingOptions;
-  /** Those of the longer window, in order of time. */
+  /** The recommendations within the longer of the two windows, oldest first. */
   #recommendations: Recommendation[] = [];
 
   /** @throws {RangeError} naming the option that is out of range */
@@ -30,7 +30,8 @@ export class Autoscaler {
   }
 
   /**
-   * Replaces the options, and keeps the recommendations. A window that is longer than those has to fill before it allows a change.
+   * Replaces the options, and keeps the recorded recommendations. If a window now exceeds that history, it allows no change until
+   * enough has been recorded.
    *
    * @throws {RangeError} naming the option that is out of range; then the old options stay
    */
@@ -39,9 +40,9 @@ export class Autoscaler {
   }
 
   /**
-   * O(brokers + remembered recommendations).
+   * Returns the decision for an observation. O(brokers + recorded recommendations).
    *
-   * @param observation - a `nowMs` before the last one counts as equal to it
+   * @param observation - if its `nowMs` is earlier than that of the previous call, the previous time is used
    */
   decide(observation: ScalingObservation): ScalingDecision {
     const { loads, creating, nowMs, manual, replicationFactor, voters } = observation;
@@ -80,8 +81,8 @@ export class Autoscaler {
   }
 
   /**
-   * The recommendation, limited to the maximum when there are more brokers than that: it was lowered, or brokers were started
-   * manually.
+   * Caps the recommendation at the maximum if the cluster already exceeds it, which happens when the maximum was lowered or
+   * brokers were started manually.
    */
   #allowed(
     wanted: number,
@@ -91,7 +92,7 @@ export class Autoscaler {
   ): number {
     const { maxBrokers } = this.#options;
     if (current <= maxBrokers || wanted <= maxBrokers) return wanted;
-    if (!isBlind(proposals)) return because("AboveMax", maxBrokers, reasons);
+    if (!hasUnknownLoad(proposals)) return because("AboveMax", maxBrokers, reasons);
     if (!reasons.includes("NoMetrics") && !reasons.includes("MissingMetrics")) reasons.push("MissingMetrics");
     return current;
   }
@@ -100,12 +101,12 @@ export class Autoscaler {
     this.#recommendations.push(recommendation);
     const { outWindowMs, inWindowMs } = this.#options;
     const oldestMs = recommendation.atMs - Math.max(outWindowMs, inWindowMs);
-    // The last one before the window was valid when the window began.
+    // Keep the last recommendation before the window, because it was in effect when the window began.
     const first = this.#recommendations.findLastIndex(({ atMs }) => atMs <= oldestMs);
     if (first > 0) this.#recommendations = this.#recommendations.slice(first);
   }
 
-  /** The number that was recommended throughout a window. */
+  /** Applies the stabilization windows: the number changes only as far as every recommendation in the window supports. */
   #stabilised(wanted: number, current: number, nowMs: number, reasons: ScalingReason[]): number {
     const { outWindowMs, inWindowMs } = this.#options;
     const rememberedMs = nowMs - this.#recommendations[0]!.atMs;
@@ -129,7 +130,7 @@ export class Autoscaler {
     return this.#recommendations.slice(Math.max(first, 0)).map(({ brokers }) => brokers);
   }
 
-  /** Applies the limits for each period, and waits for running changes. */
+  /** Applies the rate limits, and holds the number while a conflicting action is running. */
   #limited(
     desired: number,
     { loads, creating, removing, changes, nowMs }: ScalingObservation,
@@ -165,7 +166,7 @@ export class Autoscaler {
     const current = loads.length + creating;
     if (desired > current && desired > maxBrokers) return because("AtMax", maxBrokers, reasons);
     const quorum = Math.max(replicationFactor, voters);
-    // The quorum stops a removal, and never starts one. The minimum applies at once, without a window.
+    // The quorum can block a removal, but never causes an addition. The minimum applies at once, without a window.
     if (desired < quorum && desired < current)
       desired = because("QuorumGuard", Math.min(quorum, current), reasons);
     return desired < minBrokers ? because("AtMin", minBrokers, reasons) : desired;
@@ -182,18 +183,18 @@ function wantedBy(proposals: readonly Proposal[], current: number, reasons: Scal
   const numbers = proposals.map(({ brokers }) => brokers).filter((brokers) => brokers !== undefined);
   if (numbers.length === 0) return because("NoMetrics", current, reasons);
   const wanted = Math.max(...numbers);
-  if (wanted < current && isBlind(proposals)) return because("MissingMetrics", current, reasons);
+  if (wanted < current && hasUnknownLoad(proposals)) return because("MissingMetrics", current, reasons);
   return because(wanted === current ? "WithinTolerance" : "AsWanted", wanted, reasons);
 }
 
-/** Whether the load of some broker is unknown. The latency of acks does not tell it. */
-function isBlind(proposals: readonly Proposal[]): boolean {
+/** Whether the load of any broker is unknown. Ack latency is ignored, because it does not measure load. */
+function hasUnknownLoad(proposals: readonly Proposal[]): boolean {
   return proposals.some(
     ({ signal, value, missing }) => signal !== "ackP95Ms" && (value === undefined || missing > 0),
   );
 }
 
-/** Brokers added since an instant, or with `sign` −1 those removed, as a negative number. */
+/** Returns the number of brokers added since `sinceMs` or, with `sign` −1, the negated number of those removed. */
 function sumOf(changes: ScalingObservation["changes"], sinceMs: number, sign: 1 | -1): number {
   let sum = 0;
   for (const { atMs, brokers } of changes) if (atMs > sinceMs && brokers * sign > 0) sum += brokers;

@@ -1,11 +1,11 @@
 /** The load that a broker reports, averaged over the last minute. An absent value is unknown, not zero. */
 export interface BrokerLoad {
   readonly nodeId: string;
-  /** When it became active, in milliseconds since the Unix epoch. */
+  /** When the broker became active, in milliseconds since the Unix epoch. */
   readonly activeSinceMs: number;
-  /** Share of its processor time, 0 to 1. */
+  /** CPU utilization, from 0 to 1. */
   readonly cpu?: number | undefined;
-  /** Share of its memory, 0 to 1. */
+  /** Memory utilization, from 0 to 1. */
   readonly memory?: number | undefined;
   readonly agentConnections?: number | undefined;
   /** 95th percentile of the time from a report's arrival to its ack, in milliseconds. */

@@ -1,7 +1,7 @@
 /** A request to create or delete a broker. */
 export interface BrokerRequest {
   readonly nodeId: string;
-  /** An idempotency key: the same for repeated requests, another one for a new attempt. */
+  /** An idempotency key. Retries of a request use the same key, and a new attempt uses a new one. */
   readonly key: string;
 }
 
@@ -22,11 +22,12 @@ export interface ProviderCallOptions {
 }
 
 /**
- * Creates and deletes brokers: processes, pods, virtual machines. All calls are idempotent, and the provider has no state of a
- * leader, so a new leader can continue the work of the last one. Calls may overlap, also from several leaders.
+ * Creates and deletes brokers, such as processes, pods or virtual machines. All calls are idempotent, and a provider keeps no
+ * state in the leader's memory, so a new leader can continue the previous one's work. Calls may overlap, even from several
+ * leaders.
  *
- * Every call rejects with {@link ProviderError}, or with its signal's reason; `providerConformance` of
- * `@mon/hostmgr/conformance` checks the rules.
+ * A call rejects only with {@link ProviderError} or with its signal's reason. `providerConformance` of `@mon/hostmgr/conformance`
+ * tests these rules.
  */
 export interface BrokerProvider {
   /**
@@ -35,7 +36,7 @@ export interface BrokerProvider {
    */
   create(request: BrokerRequest, options: ProviderCallOptions): Promise<void>;
   /**
-   * Requests the end of a broker. Does nothing for a broker that does not exist. Resolves when the provider has accepted the
+   * Requests the deletion of a broker. Does nothing if the broker does not exist. Resolves when the provider has accepted the
    * request.
    */
   delete(request: BrokerRequest, options: ProviderCallOptions): Promise<void>;
@@ -43,7 +44,7 @@ export interface BrokerProvider {
   look(nodeId: string, options: ProviderCallOptions): Promise<InstanceState>;
   /** The ids of all brokers that are not absent, in any order, without duplicates; `orphansOf` uses it. */
   list(options: ProviderCallOptions): Promise<readonly string[]>;
-  /** Only for providers that create and delete in a fixed order. */
+  /** Returns the next broker to create and to delete. Only providers with a fixed order, such as a StatefulSet, have it. */
   edge?(options: ProviderCallOptions): Promise<ProviderEdge>;
   /**
    * Calls `onChange` when a broker may have changed. It is only a hint that saves time: callers poll as well, so missing and

@@ -42,19 +42,19 @@ export interface ClusterScalerDeps {
   /** Replicates a command. Resolves when it is applied on this broker, rejects when it was refused or the outcome is unknown. */
   readonly propose: (command: ScalingCommand, options: ProviderCallOptions) => Promise<void>;
   /**
-   * The id of a new broker. It has to be unique among all clusters of the provider.
+   * Returns the id for a new broker. It has to be unique among all clusters of the provider.
    *
-   * @param begun - actions that were ever started
+   * @param begun - the total number of actions started so far
    */
   readonly nameOf: (begun: number) => string;
-  /** Transfers the leadership, when this broker is the only one that can be removed. */
+  /** Transfers leadership. It is called when the leader is the only broker that can be removed. */
   readonly stepDown: (options: ProviderCallOptions) => Promise<void>;
   /** Called with errors; the scaler tries again. Must not throw. */
   readonly onFault?: (error: unknown, action?: ScalingAction) => void;
 }
 
 export interface ClusterScalerOptions extends ScalingOptions, ScalingRunnerOptions {
-  /** The time between two decisions, 15,000 ms. */
+  /** The interval between decisions. Default 15,000 ms. */
   readonly everyMs: number;
 }
 
@@ -164,7 +164,7 @@ export class ClusterScaler {
       changes: actions.map(({ kind, begunMs }) => ({ atMs: begunMs, brokers: kind === "out" ? 1 : -1 })),
     });
     const added = decision.desired - decision.current;
-    const nodeIds = added > 0 ? await this.#newcomers(added, begun, busy) : [];
+    const nodeIds = added > 0 ? await this.#newBrokerIds(added, begun, busy) : [];
     if (added < 0) {
       const victim = await this.#victim(settled);
       if (victim?.isLeader) return await this.#within((call) => stepDown(call));
@@ -177,7 +177,7 @@ export class ClusterScaler {
     const begins = nodeIds.map(
       (nodeId, i): ScalingAction => ({
         ...first,
-        // The id is unique among all clusters, and so is the key.
+        // The key is derived from a broker id, so it is also unique among all clusters.
         key: `${this.#deps.nameOf(begun + i)}-${first.kind}`,
         nodeId,
         begunMs: nowMs,
@@ -190,10 +190,10 @@ export class ClusterScaler {
     if (begins.length > 0) this.#runner.hurry();
   }
 
-  async #newcomers(count: number, begun: number, busy: ReadonlySet<string>): Promise<string[]> {
+  async #newBrokerIds(count: number, begun: number, busy: ReadonlySet<string>): Promise<string[]> {
     const { provider, nameOf } = this.#deps;
     if (provider.edge === undefined) return Array.from({ length: count }, (_, i) => nameOf(begun + i));
-    // The id after it becomes known when this one exists.
+    // With a fixed order, brokers are added one at a time, because the next id is known only once this broker exists.
     const { next } = await this.#within((call) => provider.edge!(call));
     return busy.has(next) ? [] : [next];
   }

@@ -9,8 +9,8 @@ export interface KnownBrokers {
 }
 
 /**
- * Brokers that the provider has, but neither the cluster nor a running action knows. They cost money for nothing. They are not
- * deleted automatically, because a broker that starts for the first time looks the same.
+ * Returns the brokers that the provider has, but that neither the cluster nor a running action knows. They cost money and do no
+ * work. They are not deleted automatically, because a broker that is starting for the first time looks the same.
  *
  * @throws {ProviderError} when the provider does not answer; or the signal's reason
  */

@@ -3,10 +3,10 @@ import { type BrokerLoad, isReading, type LoadSignal } from "./broker-load.ts";
 /** The number of brokers that a signal proposes. */
 export interface Proposal {
   readonly signal: LoadSignal | "ackP95Ms";
-  /** The mean of the warm brokers that reported it, for `ackP95Ms` the highest value; undefined without reports. */
+  /** The mean over the warmed-up brokers that reported the signal (the maximum for `ackP95Ms`); undefined if none did. */
   readonly value: number | undefined;
   readonly target: number;
-  /** Brokers that did not report it. */
+  /** The number of brokers that did not report the signal. */
   readonly missing: number;
   /** The proposed number; undefined without reports. */
   readonly brokers: number | undefined;
@@ -14,7 +14,7 @@ export interface Proposal {
 
 export interface ProposalInput {
   readonly loads: readonly BrokerLoad[];
-  /** Brokers that are being created, and idle until they take their share. */
+  /** The number of brokers being created. They count as idle. */
   readonly inFlight: number;
   readonly target: number;
   readonly tolerance: number;
@@ -23,9 +23,11 @@ export interface ProposalInput {
 }
 
 /**
- * The number of brokers that brings a signal's mean to its target: brokers × mean / target, rounded up; within the tolerance the
- * current number. Brokers without a report, or not warm yet, favour no change: they count as being at the target for a removal,
- * and as idle for an addition. If that reverses the direction, the number stays.
+ * Returns the number of brokers that brings a signal's mean to its target: brokers × mean / target, rounded up. Within the
+ * tolerance it returns the current number.
+ *
+ * Missing data dampens the change. For a removal, brokers without a report count as being at the target. For an addition, they
+ * and brokers that are still warming up count as idle. If that cancels the change, the number stays.
  *
  * @see Kubernetes' Horizontal Pod Autoscaler, "Algorithm details". Unlike there, removal waits while anything is missing
  * ({@link Proposal.missing}).
@@ -59,11 +61,11 @@ export function proposalOf(signal: LoadSignal, input: ProposalInput): Proposal {
   }
   const tempered = (sum + missing * target) / (measured + missing) / target;
   if (tempered >= 1 - tolerance) return stay;
-  // Without brokers that are not warm yet: the others would have to take the current load.
+  // Brokers that are still warming up are not counted, because they carry none of the measured load.
   return { ...found, value, brokers: Math.min(current, Math.max(1, ceil(tempered * (measured + missing)))) };
 }
 
-/** One more broker while the slowest one exceeds its target, since latency is not proportional to the number of brokers. */
+/** Proposes one more broker while the slowest exceeds the target. Latency is not proportional to load, so no ratio is used. */
 export function latencyProposalOf({
   loads,
   inFlight,
@@ -73,7 +75,7 @@ export function latencyProposalOf({
   const found = { signal: "ackP95Ms", target, missing: loads.length - readings.length } as const;
   if (readings.length === 0) return { ...found, value: undefined, brokers: undefined };
   const value = Math.max(...readings);
-  // A broker that is being created may already solve it.
+  // Propose nothing while a broker is being created, because it may bring the latency down.
   const brokers = value > target && inFlight === 0 ? loads.length + 1 : undefined;
   return { ...found, value, brokers };
 }

@@ -3,33 +3,33 @@ import type { InstanceState } from "./broker-provider.ts";
 
 /** The progress of creating a broker. */
 export type ScaleOutState =
-  /** Decided; the provider has no request yet. */
+  /** The creation is decided, but the provider has not been asked yet. */
   | "planned"
   /** The request to the provider was sent, or is about to be. */
   | "creating"
   /** The broker exists, and has not contacted the cluster yet. */
   | "booting"
-  /** It is a member without a share of the ring. */
+  /** The broker is a member, but owns no part of the ring yet. */
   | "joining"
-  /** It has a share of the ring, and receives its data. */
+  /** The broker owns a part of the ring, and is receiving its data. */
   | "rebalancing"
   | "active"
-  /** It failed, and is deleted before the next attempt. */
+  /** The broker failed, and is being deleted before the next attempt. */
   | "discarding"
   | "failed";
 
 /** The progress of removing a broker. */
 export type ScaleInState =
-  /** Decided. */
+  /** The removal is decided, but the broker has not been asked to leave yet. */
   | "cordoned"
-  /** It was asked to leave, and hands over its data. */
+  /** The broker was asked to leave, and is handing over its data. */
   | "draining"
-  /** It has left the ring, and handed over its data. */
+  /** The broker has left the ring, and has handed over its data. */
   | "left"
   /** The request to delete it was sent to the provider, or is about to be. */
   | "deleting"
   | "gone"
-  /** It did not hand over its data in time, and stays. */
+  /** The broker did not hand over its data in time, so it stays in the cluster. */
   | "kept";
 
 /**
@@ -45,9 +45,9 @@ export type ScalingAction = {
   readonly begunMs: number;
   /** When the state was entered. */
   readonly sinceMs: number;
-  /** Counts changes of the state. A change has to have the next number; otherwise it is outdated, and refused. */
+  /** The number of state changes so far. An update must carry the next number, or it is refused as outdated. */
   readonly step: number;
-  /** How often its creation was started. */
+  /** The number of attempts to create the broker. */
   readonly attempts: number;
   /** The last failure. */
   readonly failure?: string;
@@ -58,7 +58,7 @@ export type ScalingAction = {
 
 /** The current situation of an action's broker. */
 export interface ScalingWorld {
-  /** The provider's answer; `unknown` without one. */
+  /** The broker's state at the provider; `unknown` if the provider did not respond. */
   readonly instance: InstanceState | "unknown";
   /** Why it failed, if the provider reports that. */
   readonly failure?: string;
@@ -70,13 +70,13 @@ export interface ScalingWorld {
 
 /** Timeouts and retries of actions. */
 export interface ScalingActionOptions {
-  /** From the request until the broker is an active member, 300,000 ms; use 900,000 for virtual machines. */
+  /** The timeout for each stage of creating a broker. Default 300,000 ms; use 900,000 for virtual machines. */
   readonly provisionTimeoutMs: number;
-  /** From the request to leave until the broker has left, 600,000 ms. */
+  /** The timeout for a broker to hand over its data and leave. Default 600,000 ms. */
   readonly drainTimeoutMs: number;
-  /** Attempts to create a broker, 3. */
+  /** The maximum number of attempts to create a broker. Default 3. */
   readonly attemptsMax: number;
-  /** The wait before the second attempt, 30,000 ms. It doubles each time. */
+  /** The delay before the second attempt, which doubles for each further one. Default 30,000 ms. */
   readonly retryDelayMs: number;
 }
 
@@ -189,7 +189,7 @@ function stepIn(
     case "draining":
       if (hasLeft) return to("left");
       if (nowMs - action.sinceMs >= drainTimeoutMs) {
-        // It returns to the ring first, since a broker without a share would do no work.
+        // Return the broker to the ring before giving up, because it would otherwise stay without any work.
         if (member === "leaving") return { do: "return" };
         return to("kept", `the broker did not hand over its data within ${drainTimeoutMs} ms`);
       }
@@ -207,7 +207,7 @@ function stepIn(
   }
 }
 
-/** Whether the cluster still lists the deleted broker as a member without a share. */
+/** Whether the cluster still lists the deleted broker as a member that owns no part of the ring. */
 function isLeftBehind(member: ScalingWorld["member"]): boolean {
   return member === "joining" || member === "left";
 }

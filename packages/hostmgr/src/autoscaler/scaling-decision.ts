@@ -27,7 +27,7 @@ export type ScalingReason =
   | "ProvisioningInFlight"
   | "AtMin"
   | "AtMax"
-  /** Copies of reports or voters need this many brokers. */
+  /** The replication factor or the number of Raft voters requires this many brokers. */
   | "QuorumGuard"
   /** No broker can be removed: the provider did not create them, or they are the last of their zones. */
   | "NoneRemovable"
@@ -54,7 +54,7 @@ export interface ScalingObservation {
   readonly removing: number;
   readonly replicationFactor: number;
   readonly voters: number;
-  /** The newest last; they have to cover {@link ScalingOptions.inAfterOutMs} and the periods. */
+  /** Recent changes, newest last. They have to cover {@link ScalingOptions.inAfterOutMs} and both rate limit periods. */
   readonly changes: readonly ScalingChange[];
   readonly pause: ScalingPause;
   /** A number that was set manually, and replaces the signals. */
@@ -68,9 +68,9 @@ export interface ScalingDecision {
   readonly current: number;
   /** The number of brokers that the cluster should have. */
   readonly desired: number;
-  /** The number before any limit: by the signals, or set manually. */
+  /** The number that the signals proposed or that was set manually, before any limit was applied. */
   readonly wanted: number;
-  /** Copies of each report; absent in decisions of older brokers, as are the voters. */
+  /** The number of copies of each report. Like `voters`, it is absent in decisions of older brokers. */
   readonly replicationFactor?: number;
   readonly voters?: number;
   readonly proposals: readonly Proposal[];

@@ -25,7 +25,7 @@ export interface ScalingState {
 /** The outcome of a command. */
 export type ScalingOutcome =
   | { readonly ok: true; readonly state: ScalingState }
-  /** Nothing has changed. */
+  /** The command was refused, and the state is unchanged. */
   | { readonly ok: false; readonly reason: string };
 
 const emptyScalingState: ScalingState = Object.freeze({
@@ -38,7 +38,7 @@ const emptyScalingState: ScalingState = Object.freeze({
 
 /** The version of snapshots that this code writes. */
 const snapshotVersion = 1;
-// These are no options, because members with different limits would diverge.
+// These limits are not configurable, because members with different values would diverge.
 const overMax = 100;
 const decisionsMax = 500;
 

@@ -1,37 +1,37 @@
 /** Targets and limits of an autoscaler. All fields have defaults, see {@link defaultScalingOptions}. */
 export interface ScalingOptions {
-  /** The minimum of brokers, 3. The replication factor and the number of voters can raise it. */
+  /** The minimum number of brokers. Default 3. Removals also stop at the replication factor and the number of voters. */
   readonly minBrokers: number;
-  /** The maximum of brokers, 9. */
+  /** The maximum number of brokers. Default 9. */
   readonly maxBrokers: number;
-  /** The target share of a broker's processor time, 0.7. A lower value costs idle machines, a higher one latency. */
+  /** The target CPU utilization of a broker. Default 0.7. A lower value wastes machines, and a higher one raises latency. */
   readonly targetCpu: number;
-  /** The target share of a broker's memory, 0.75. */
+  /** The target memory utilization of a broker. Default 0.75. */
   readonly targetMemory: number;
-  /** The target number of agent connections of a broker, 5,000. */
+  /** The target number of agent connections for each broker. Default 5,000. */
   readonly targetConnections: number;
-  /** The 95th percentile of the time to an ack above which one broker is added, 200 ms. It never removes a broker. */
+  /** One broker is added when the 95th percentile of ack latency exceeds this. Default 200 ms. It never causes a removal. */
   readonly ackP95MsMax: number;
-  /** How far a signal may be from its target without a change, as a share of the target, 0.1. */
+  /** How far a signal may deviate from its target without causing a change, as a fraction of the target. Default 0.1. */
   readonly tolerance: number;
   /**
-   * The time in which a new broker takes its share, 120,000 ms. Until then it counts as idle for additions, and not at all for
-   * removals.
+   * How long a new broker needs to take on its load. Default 120,000 ms. Until then it counts as idle for additions, and is
+   * ignored for removals.
    */
   readonly warmUpMs: number;
-  /** How long more brokers have to be needed before some are added, 30,000 ms. */
+  /** How long more brokers have to be needed before some are added. Default 30,000 ms. */
   readonly outWindowMs: number;
-  /** How long fewer brokers have to be enough before one is removed, 300,000 ms. */
+  /** How long fewer brokers have to be enough before one is removed. Default 300,000 ms. */
   readonly inWindowMs: number;
-  /** Brokers that can be added within {@link outPeriodMs}, 2, or ... */
+  /** The number of brokers that may be added within {@link outPeriodMs}. Default 2. */
   readonly outStepBrokers: number;
-  /** ... this share of the current ones if that is more, 0.5. */
+  /** The same limit as a fraction of the current brokers. The larger of the two applies. Default 0.5. */
   readonly outStepShare: number;
-  /** The period of {@link outStepBrokers}, 60,000 ms. */
+  /** The period to which {@link outStepBrokers} applies. Default 60,000 ms. */
   readonly outPeriodMs: number;
-  /** The time between two removals, 300,000 ms. */
+  /** The minimum time between two removals. Default 300,000 ms. */
   readonly inPeriodMs: number;
-  /** How long after an addition no broker is removed, 600,000 ms. */
+  /** How long after an addition no broker is removed. Default 600,000 ms. */
   readonly inAfterOutMs: number;
 }
 

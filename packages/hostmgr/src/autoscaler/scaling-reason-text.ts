@@ -1,6 +1,6 @@
 import type { ScalingReason } from "./scaling-decision.ts";
 
-/** The reasons of decisions for people, as parts of a sentence. */
+/** A human-readable clause for each reason of a decision. */
 export const scalingReasonText: Readonly<Record<ScalingReason, string>> = Object.freeze({
   WithinTolerance: "all signals are near their targets",
   AsWanted: "the load needs it",

@@ -12,13 +12,13 @@ import {
 
 /** The members of the cluster, and the changes that scaling needs. */
 export interface ScalingMembers {
-  /** A member, as this broker has applied it. */
+  /** Returns a member's state from this broker's copy of the replicated state. */
   of(nodeId: string): Pick<ScalingWorld, "member" | "isHandingOver">;
   /** Asks a member to hand over its data and leave. Idempotent. */
   leave(nodeId: string, options: { readonly signal: AbortSignal }): Promise<void>;
   /** Returns a leaving member to the ring. */
   return(nodeId: string, options: { readonly signal: AbortSignal }): Promise<void>;
-  /** Removes a member without a share whose broker was deleted. */
+  /** Removes a member that owns no part of the ring, after its broker was deleted. */
   forget(nodeId: string, options: { readonly signal: AbortSignal }): Promise<void>;
 }
 
@@ -26,20 +26,20 @@ export interface ScalingRunnerDeps {
   readonly clock: Clock;
   readonly provider: BrokerProvider;
   readonly members: ScalingMembers;
-  /** All actions, as this broker has applied them. */
+  /** Returns all actions from this broker's copy of the replicated state. */
   readonly actions: () => Iterable<ScalingAction>;
-  /** Replicates the next state of an action. Resolves when it is applied on this broker, rejects when that is not certain. */
+  /** Replicates an action's next state. Resolves once it is applied on this broker, and rejects if the outcome is unknown. */
   readonly propose: (action: ScalingAction, options: { readonly signal: AbortSignal }) => Promise<void>;
   /** Called when an action fails; the runner tries again. Must not throw. */
   readonly onFault?: (action: ScalingAction, error: unknown) => void;
 }
 
 export interface ScalingRunnerOptions extends ScalingActionOptions {
-  /** The time between two rounds, 5,000 ms. */
+  /** The pause between rounds. Default 5,000 ms. */
   readonly pauseMs: number;
-  /** The timeout of calls to the provider and the cluster, 30,000 ms. */
+  /** The timeout of calls to the provider and the cluster. Default 30,000 ms. */
   readonly callTimeoutMs: number;
-  /** Actions that are processed at a time, 4. */
+  /** The number of actions that are processed concurrently. Default 4. */
   readonly concurrency: number;
 }
 
@@ -50,7 +50,7 @@ export const defaultScalingRunnerOptions: ScalingRunnerOptions = Object.freeze({
   concurrency: 4,
 });
 
-/** The time from a change that the provider reports to the next round, so that one round covers several changes. */
+/** The delay of the next round after the provider reports a change. It lets one round handle several changes. */
 const changesMs = 250;
 
 /**

@@ -11,9 +11,9 @@ export interface Candidate {
 }
 
 /**
- * The broker to remove: first an unhealthy one, then one of the largest zone, then the newest, then the one with the fewest
- * connections, then by id. Never the leader, a protected broker, or the last one of its zone while another zone has several. O(n
- * log n).
+ * Chooses the broker to remove. It prefers an unhealthy one, then one of the largest zone, then the newest, then the one with the
+ * fewest connections, then the lowest id. It never chooses the leader, a protected broker, or the last broker of a zone while
+ * another zone has several. O(n log n).
  *
  * @param removable - the only broker that the provider can remove, see {@link ProviderEdge.last}. Default: any
  * @returns undefined when none may be removed

@@ -6,7 +6,7 @@ import type { GrpcReading, HttpReading, Probes, ScriptReading } from "./probes.t
 /** The outcome of one run of a check. */
 export interface CheckOutcome {
   readonly status: CheckStatus;
-  /** For people, at most 4 KB. It never has parts of an HTTP body: a check must not let its author read internal pages. */
+  /** A human-readable result of at most 4 KB. It never includes an HTTP body, so checks cannot be used to read internal pages. */
   readonly output: string;
 }
 

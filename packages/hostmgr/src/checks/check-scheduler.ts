@@ -15,7 +15,6 @@ export interface ScheduledCheck {
   run(signal: AbortSignal): Promise<CheckOutcome>;
 }
 
-/** What a scheduler works with. */
 export interface CheckSchedulerDeps {
   readonly clock: Clock;
   /** Called with each result. Must not throw. */
@@ -25,9 +24,9 @@ export interface CheckSchedulerDeps {
 }
 
 export interface CheckSchedulerOptions {
-  /** Runs at a time, 256. Others wait, and start late. */
+  /** The maximum number of concurrent runs. Default 256. Further runs wait, and start late. */
   readonly concurrency: number;
-  /** The limit of checks, 200,000; beyond, `set` throws. */
+  /** The maximum number of checks. Default 200,000. Beyond it, `set` throws. */
   readonly checksMax: number;
 }
 
@@ -60,7 +59,7 @@ interface Entry extends Due {
   abort: AbortController | undefined;
 }
 
-/** The longest timer, so that a clock that was set back is noticed. */
+/** The scheduler wakes at least this often, so that it notices when the clock was set back. */
 const sleepMsMax = 1_000;
 /** A stretched timeout takes at most this share of the interval. */
 const stretchShareMax = 0.9;
@@ -229,7 +228,7 @@ export class CheckScheduler {
   #wake(): void {
     this.#timer = undefined;
     const now = this.#deps.clock.now();
-    // The clock was set back: without new times the checks would pause for that long.
+    // The clock was set back. Reschedule all checks, or they would pause until it has caught up.
     if (now < this.#lastMs) for (const entry of this.#queue.takeAll()) this.#enqueue(entry);
     this.#lastMs = now;
     for (;;) {

@@ -4,9 +4,9 @@ import { RE2JS } from "re2js";
 interface CheckBase {
   /** Unique among a host's checks; 1 to 128 characters of `A-Za-z0-9._-`. */
   readonly checkId: string;
-  /** The time between two runs, 30,000 ms; at least 1,000. */
+  /** The interval between runs, at least 1,000 ms. Default 30,000 ms. */
   readonly intervalMs: number;
-  /** The timeout of a run: 5,000 ms, for a script 10,000. Less than the interval. */
+  /** The timeout of a run, which must be less than the interval. Default 5,000 ms, or 10,000 ms for a script. */
   readonly timeoutMs: number;
 }
 
@@ -17,7 +17,7 @@ export interface TcpCheck extends CheckBase {
   readonly port: number;
 }
 
-/** Passes by the answer to a GET. Redirects are not followed, so a 3xx is the answer. */
+/** Evaluates the response to a GET. Redirects are not followed, so a 3xx status is evaluated as it is. */
 export interface HttpCheck extends CheckBase {
   readonly kind: "http";
   readonly url: string;
@@ -25,7 +25,7 @@ export interface HttpCheck extends CheckBase {
   readonly statuses: readonly (readonly [from: number, to: number])[];
   /** An RE2 expression that has to match in the first 4,096 bytes of the body. RE2 takes linear time for any expression. */
   readonly bodyMatch?: RE2JS;
-  /** A slower answer is a warning. */
+  /** A slower response results in a warning. */
   readonly latencyMsMax?: number;
 }
 
@@ -50,7 +50,7 @@ export interface ScriptCheck extends CheckBase {
   readonly args: readonly string[];
 }
 
-/** A check of a host. Heartbeats are no checks: hosts send them, and {@link verdictOn} evaluates them. */
+/** A check of a host. Heartbeats are not checks: hosts send them, and {@link verdictOn} evaluates them. */
 export type CheckSpec = TcpCheck | HttpCheck | GrpcCheck | ScriptCheck;
 
 /** A check as it is configured, without the fields that have defaults. */

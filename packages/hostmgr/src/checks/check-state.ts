@@ -8,15 +8,15 @@ export interface CheckResult {
   /** The start of the run, in milliseconds since the Unix epoch. */
   readonly atMs: number;
   readonly durationMs: number;
-  /** For people, at most 4 KB. */
+  /** A human-readable result of at most 4 KB. */
   readonly output: string;
 }
 
 /** How many results in a row change a check's status. */
 export interface CheckThresholds {
-  /** Results that are not critical after which a critical check recovers, 2. */
+  /** The number of consecutive non-critical results after which a critical check recovers. Default 2. */
   readonly successes: number;
-  /** Critical results after which a check is critical, 3. This also applies to the first status. */
+  /** The number of consecutive critical results after which a check is critical, even a new one. Default 3. */
   readonly failures: number;
 }
 
@@ -63,7 +63,7 @@ export function afterResult(
 
 const order: readonly CheckStatus[] = ["passing", "warning", "critical"];
 
-/** The worst status; undefined when none has one. */
+/** Returns the worst status of the checks; undefined if none has a status yet. */
 export function worstStatus(checks: Iterable<CheckState>): CheckStatus | undefined {
   let worst = -1;
   for (const { status } of checks) if (status !== undefined) worst = Math.max(worst, order.indexOf(status));

@@ -10,7 +10,7 @@ export class DueQueue<Item extends Due> {
     return this.#heap.length;
   }
 
-  /** The first item that is due. */
+  /** Returns the item with the earliest due time, without removing it. */
   peek(): Item | undefined {
     return this.#heap[0];
   }

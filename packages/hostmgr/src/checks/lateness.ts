@@ -23,7 +23,7 @@ export class Lateness {
     return this.#maxMs;
   }
 
-  /** An upper bound of a quantile: that of its bucket, or the maximum if that is less. 0 without any delays. */
+  /** Returns an upper bound of a quantile: the bound of its bucket, or the maximum delay if that is less. It is 0 when empty. */
   quantileMs(share: number): number {
     let seen = 0;
     for (const [i, boundMs] of boundsMs.entries()) {

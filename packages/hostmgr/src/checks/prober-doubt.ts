@@ -1,14 +1,14 @@
 /** When a prober does not trust its own results. */
 export interface ProberDoubtOptions {
-  /** The length of a round, in which each host is checked once, 30,000 ms. */
+  /** The length of a round, in which each host is checked once. Default 30,000 ms. */
   readonly roundMs: number;
-  /** The share of failing hosts in a round above which the prober is the likelier cause, 0.5. */
+  /** If more than this fraction of hosts fails in a round, the prober itself is the likelier cause. Default 0.5. */
   readonly failingShareMax: number;
-  /** Failing hosts that a round needs for this, 5. */
+  /** The minimum number of failing hosts for `failingShareMax` to apply. Default 5. */
   readonly failingMin: number;
-  /** The delay of the event loop above which timeouts may be caused by this process, 200 ms. */
+  /** Above this event loop delay, timeouts may be caused by this process itself. Default 200 ms. */
   readonly loopLagMsMax: number;
-  /** The highest score, 7. Timeouts are multiplied by the score plus 1, so by 8 at most. */
+  /** The maximum score. Default 7. Timeouts are multiplied by the score plus 1. */
   readonly scoreMax: number;
 }
 
@@ -45,7 +45,7 @@ export class ProberDoubt {
   #reason = "";
   #cutOffMs = Number.NEGATIVE_INFINITY;
   #roundBeganMs: number;
-  /** Whether any check of a host failed in this round. */
+  /** For each host checked in this round, whether any of its checks failed. */
   readonly #hosts = new Map<string, boolean>();
   #failing = 0;
   #isBadRound = false;
@@ -95,7 +95,9 @@ export class ProberDoubt {
     return this.#score + 1;
   }
 
-  /** Raises the score once a round, and at once: at the end of the round, hosts would already be marked as down. */
+  /**
+   * Raises the score, at most once a round. It does so immediately, because by the end of the round hosts would be marked down.
+   */
   #bad(reason: string, nowMs: number): void {
     this.#reason = reason;
     if (this.#isBadRound) return;

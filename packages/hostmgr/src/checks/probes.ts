@@ -1,11 +1,11 @@
-/** The answer to a GET. */
+/** The response to a GET. */
 export interface HttpReading {
   readonly status: number;
   /** The beginning of the body, at most {@link bodyBytesMax}. */
   readonly body: Uint8Array;
 }
 
-/** The answer to `grpc.health.v1.Health/Check`. */
+/** The response to `grpc.health.v1.Health/Check`. */
 export interface GrpcReading {
   /** The gRPC status; 0 for OK. */
   readonly code: number;
@@ -30,9 +30,9 @@ export interface ProbeOptions {
 }
 
 /**
- * The connections and programs of checks. Each promise rejects with an error for people when there is no answer, and settles soon
- * after its signal aborts. An address that may not be connected to is such an error. The implementation checks the address that
- * it connects to, since a second DNS lookup could return another one.
+ * The I/O that checks need. Each call rejects with a human-readable error if there is no response or the address is not allowed,
+ * and settles soon after its signal aborts. An implementation must validate the very address that it connects to, because a
+ * second DNS lookup could return another one.
  */
 export interface Probes {
   /** Resolves when a connection is accepted; it is closed at once. */
@@ -48,7 +48,7 @@ export interface Probes {
     },
     options: ProbeOptions,
   ): Promise<GrpcReading>;
-  /** Runs a program without a shell and with a minimal environment, and kills the processes that it leaves. */
+  /** Runs a program without a shell and with a minimal environment, and kills any child processes that it leaves behind. */
   run(
     script: { readonly path: string; readonly args: readonly string[] },
     options: ProbeOptions,

@@ -1,15 +1,17 @@
 /** Asks other brokers about a host. */
 export interface Confirmer {
-  /** Has other brokers check a host now. Rejects, or resolves to `unknown`, when none was able to. */
+  /** Asks other brokers to check a host now. If none can, it rejects or resolves to `unknown`. */
   confirm(hostKey: string, signal: AbortSignal): Promise<"down" | "up" | "unknown">;
 }
 
 export interface SecondOpinionOptions {
-  /** Requests at a time, 32. */
+  /** The maximum number of concurrent requests. Default 32. */
   readonly concurrency: number;
-  /** Hosts with an opinion or a pending request, 20,000. Beyond, no request is sent until others expire. */
+  /**
+   * The limit on hosts with an opinion or a pending request. Default 20,000. Beyond it, no request is sent until others expire.
+   */
   readonly hostsMax: number;
-  /** How long an opinion is valid, 60,000 ms. */
+  /** How long an opinion is valid. Default 60,000 ms. */
   readonly validMs: number;
 }
 

@@ -16,7 +16,7 @@ export interface AddressSpaceOptions {
 
 /** The limit of addresses unless {@link AddressSpaceOptions.allowLarge} is set. */
 export const addressesMax = 65_536;
-/** The limit of addresses in any case. */
+/** The limit of addresses even with `allowLarge`. */
 const addressesLimit = 2 ** 24;
 
 /**
@@ -65,7 +65,7 @@ export class AddressSpace {
   }
 }
 
-/** Without the network and broadcast addresses of an IPv4 range, which no host has, except in the smallest ranges. */
+/** Removes the network and broadcast addresses from an IPv4 range, except from a /31 or /32, where hosts use them. */
 function withoutEnds({ family, first, last }: IpRange): IpRange {
   const isNetwork = family === 4 && last - first >= 3n;
   return isNetwork ? { family, first: first + 1n, last: last - 1n } : { family, first, last };
@@ -79,7 +79,7 @@ function merged(ranges: readonly IpRange[]): IpRange[] {
   const kept: IpRange[] = [];
   for (const range of sorted) {
     const last = kept.at(-1);
-    // Ranges with a prefix are nested or disjoint.
+    // CIDR ranges are either nested or disjoint, so they never overlap partly.
     if (last?.family === range.family && range.last <= last.last) continue;
     kept.push(range);
   }

@@ -24,9 +24,9 @@ export interface ProtocolRange {
 export interface IdentityExpectation {
   /** The cluster's id; empty for a standalone broker. */
   readonly clusterId: string;
-  /** The protocol versions that the cluster supports, 1 to 1. */
+  /** The protocol versions that the cluster supports. Default: only version 1. */
   readonly protocol?: ProtocolRange | undefined;
-  /** The oldest accepted version, 0.1.0. */
+  /** The oldest accepted version. Default 0.1.0. */
   readonly versionMin?: string | undefined;
   /** The first version that is too new. Default: none. */
   readonly versionBelow?: string | undefined;
@@ -35,7 +35,7 @@ export interface IdentityExpectation {
 /** Whether a cluster accepts an agent, and why not. */
 export type IdentityVerdict = "accepted" | "incompatible" | "foreign cluster" | "not an agent";
 
-/** A verdict, with the reason for people. */
+/** A verdict with a human-readable reason. */
 export interface JudgedIdentity {
   readonly verdict: IdentityVerdict;
   readonly reason: string;
@@ -44,7 +44,7 @@ export interface JudgedIdentity {
 const namePattern = /^[\w.-]{1,64}$/;
 const clusterIdPattern = /^[\w.-]{0,128}$/;
 
-/** Parses an agent's answer, JSON in UTF-8. Undefined for an invalid one. */
+/** Parses an agent's response, which is JSON in UTF-8. Returns undefined if it is invalid. */
 export function identityOf(body: Uint8Array): AgentIdentity | undefined {
   let answer: unknown;
   try {

@@ -1,10 +1,9 @@
 import type { Clock, Timer } from "@mon/base";
 import { type Beacon, type BeaconKey, encodeBeacon } from "./beacon.ts";
 
-/** What a sender works with. */
 export interface BeaconSenderDeps {
   readonly clock: Clock;
-  /** From 0 to below 1. */
+  /** Returns a random number in [0, 1). */
   readonly random: () => number;
   /** 12 bytes from a cryptographic random generator. */
   readonly nonce: () => Uint8Array;

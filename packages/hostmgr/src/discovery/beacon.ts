@@ -2,24 +2,24 @@ import { createHmac, hkdfSync, timingSafeEqual } from "node:crypto";
 
 /**
  * An announcement of an agent or a broker on the local network. It is only a hint: the receiver verifies the sender before it
- * does more.
+ * acts on it.
  */
 export interface Beacon {
   readonly role: "agent" | "broker";
   /** The host id or broker id. */
   readonly id: string;
-  /** Empty while it knows none. */
+  /** The id of the sender's cluster; empty if it does not know one yet. */
   readonly clusterId: string;
-  /** The port where it can be verified, on the address that the beacon comes from. */
+  /** The port at which the sender can be verified, on the beacon's source address. */
   readonly port: number;
-  /** As semver. */
+  /** The sender's version, as semver. */
   readonly version: string;
 }
 
-/** What signs a beacon. */
+/** The inputs for signing a beacon. */
 export interface BeaconSeal {
   readonly key: BeaconKey;
-  /** 12 bytes that are used once. */
+  /** Twelve random bytes, which must not be reused. */
   readonly nonce: Uint8Array;
   readonly atMs: number;
 }
@@ -41,7 +41,7 @@ export type BeaconFault =
   | "stale"
   /** Received before. */
   | "replayed"
-  /** Too many beacons to recognize replays. */
+  /** The table of nonces is full, so a replay could not be detected. */
   | "crowded";
 
 /** The largest beacon: it fits into one packet of any network. */
@@ -84,9 +84,9 @@ export function encodeBeacon(beacon: Beacon, { key, nonce, atMs }: BeaconSeal): 
 }
 
 export interface BeaconReaderOptions {
-  /** How much clocks may differ, and how long a nonce is remembered, 30,000 ms. */
+  /** The tolerated clock difference, which is also how long a nonce is remembered. Default 30,000 ms. */
   readonly windowMs?: number | undefined;
-  /** Nonces that are remembered, 8,192. Beyond, beacons are dropped. */
+  /** The maximum number of remembered nonces. Default 8,192. Beyond it, beacons are dropped. */
   readonly noncesMax?: number | undefined;
 }
 
@@ -99,7 +99,7 @@ export class BeaconReader {
   readonly #key: BeaconKey;
   readonly #windowMs: number;
   readonly #noncesMax: number;
-  /** When each nonce expires, roughly in order: the clocks of senders differ. */
+  /** The expiry time of each nonce. The entries are only roughly in that order, because the senders' clocks differ. */
   readonly #nonces = new Map<string, number>();
   readonly #dropped: Record<BeaconFault, number> = {
     oversized: 0,
@@ -133,7 +133,7 @@ export class BeaconReader {
     const isBeacon = bytes.length > headBytes + sealBytes && bytes.subarray(0, magic.length).equals(magic);
     if (!isBeacon) return drop("malformed");
     const body = bytes.subarray(0, -sealBytes);
-    // The signature comes first: nothing else of an unknown sender is parsed.
+    // Verify the signature first, so that no unauthenticated data is parsed.
     if (!timingSafeEqual(sealOf(body, this.#key), bytes.subarray(-sealBytes))) return drop("forged");
     const atMs = Number(body.readBigUInt64BE(magic.length));
     if (Math.abs(nowMs - atMs) > this.#windowMs) return drop("stale");
@@ -141,13 +141,13 @@ export class BeaconReader {
     if (this.#nonces.has(nonce)) return drop("replayed");
     this.#forget(nowMs);
     if (this.#nonces.size >= this.#noncesMax) return drop("crowded");
-    // After that a replay is stale, and the nonce is not needed.
+    // After this time a replay is dropped as stale, so the nonce is no longer needed.
     this.#nonces.set(nonce, atMs + this.#windowMs);
     const beacon = beaconOf(jsonOf(body.subarray(headBytes)));
     return beacon === undefined ? drop("malformed") : { is: "beacon", beacon };
   }
 
-  /** Deletes expired nonces: those at the beginning, and at the limit all of them, since the order is not exact. */
+  /** Deletes expired nonces from the front of the map. When the map is full it scans all of it, since the order is not exact. */
   #forget(nowMs: number): void {
     const isFull = this.#nonces.size >= this.#noncesMax;
     for (const [nonce, untilMs] of this.#nonces) {
@@ -169,7 +169,7 @@ function jsonOf(bytes: Buffer): unknown {
   try {
     return JSON.parse(bytes.toString());
   } catch {
-    // Signed by the group, but not JSON: a newer version.
+    // The signature is valid but the body is not JSON, so it probably comes from a newer version.
     return undefined;
   }
 }

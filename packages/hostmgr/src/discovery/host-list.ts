@@ -17,7 +17,7 @@ const problemsMax = 100;
 
 /** An invalid part of a list of hosts. */
 export interface HostListProblem {
-  /** The path in the list, such as `[2, "targets", 0]`; empty when the value is no list. */
+  /** The path in the list, such as `[2, "targets", 0]`; empty if the whole value is not a list. */
   readonly path: readonly (string | number)[];
   readonly expected: string;
   /** The invalid value, cut to a readable length. */
@@ -33,10 +33,9 @@ export interface HostListReading {
 }
 
 /**
- * Reads a list of hosts. An entry is `{ hostId, address, labels }`, with at least a hostId or an address, or `{ targets, labels
- * }` with addresses, as in the file_sd files of Prometheus. Only the invalid part is skipped: a label, a target or an entry.
- *
- * Never throws.
+ * Reads a list of hosts. An entry is either `{ hostId, address, labels }` with at least a hostId or an address, or `{ targets,
+ * labels }` as in the file_sd files of Prometheus. Only the invalid part is skipped: a label, a target or an entry. It never
+ * throws.
  *
  * @param value - the parsed file, with numbers and booleans as strings
  * @param refusalOf - refuses addresses that may not be connected to; they are skipped, too
@@ -130,7 +129,7 @@ class Reader {
       this.#refuse([...path, "address"], "host:port", shown(address));
     else if (isAbsent(address) || this.#mayConnect(address, [...path, "address"]))
       this.#name({ hostId: hostId || undefined, address: address || undefined, labels }, path);
-    // Without the address the host is still known by its id, and may report.
+    // The address is not allowed, but the host can still report under its id.
     else if (!isAbsent(hostId)) this.#name({ hostId, address: undefined, labels }, path);
   }
 
@@ -221,7 +220,7 @@ export class HostList {
   /**
    * Replaces the list. O(hosts of both).
    *
-   * @param isWhole - false for a list with problems: hosts that it lacks may be in an invalid entry, and are kept
+   * @param isWhole - false if the list had problems; missing hosts are then kept, because they may be in an invalid entry
    */
   replace(hosts: readonly ListedHost[], atMs: number, isWhole = true): ListChange {
     const before = this.#hosts;

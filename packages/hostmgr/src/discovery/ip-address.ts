@@ -14,7 +14,7 @@ export function parseAddress(text: string): IpAddress | undefined {
   return { family: address.kind() === "ipv4" ? 4 : 6, value };
 }
 
-/** The usual text of an address (RFC 5952 for IPv6). */
+/** Formats an address in its canonical form (RFC 5952 for IPv6). */
 export function formatAddress({ family, value }: IpAddress): string {
   const bytes: number[] = [];
   for (let shift = family === 4 ? 24n : 120n; shift >= 0n; shift -= 8n)

@@ -111,7 +111,7 @@ export function rangeRefusalOf(range: IpRange, named?: readonly IpRange[]): stri
     : undefined;
 }
 
-/** The usual text of a range: `address/bits`. */
+/** Formats a range in CIDR notation. */
 export function formatRange({ family, first, last }: IpRange): string {
   const bits = (family === 4 ? 32 : 128) - (last - first + 1n).toString(2).length + 1;
   return `${formatAddress({ family, value: first })}/${bits}`;

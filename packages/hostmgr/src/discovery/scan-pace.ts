@@ -1,14 +1,14 @@
 /** Limits for the rate of a scan. */
 export interface ScanPaceOptions {
-  /** Probes a second, 500: the connection attempts that the network sees. */
+  /** The maximum number of probes, and so of connection attempts, each second. Default 500. */
   readonly ratePerSecond: number;
-  /** Probes at a time, 128. The scan halves this when the machine or network is overloaded, and raises it again slowly. */
+  /** The maximum number of concurrent probes. Default 128. The scan halves it under overload, and raises it again slowly. */
   readonly concurrency: number;
-  /** The first timeout, 500 ms. Later ones follow the time that answers take, ... */
+  /** The initial timeout. Default 500 ms. Later timeouts adapt to the measured response times. */
   readonly timeoutMs: number;
-  /** ... with a minimum of 100 ms, ... */
+  /** The lower bound of the adaptive timeout. Default 100 ms. */
   readonly timeoutMsMin: number;
-  /** ... and a maximum of 1,250 ms. */
+  /** The upper bound of the adaptive timeout. Default 1,250 ms. */
   readonly timeoutMsMax: number;
 }
 
@@ -34,9 +34,9 @@ export type ProbeOutcome =
 
 /** How often the share of silent probes is evaluated. */
 const roundMs = 1_000;
-/** Probes that an evaluation needs. */
+/** The minimum number of probes for an evaluation. */
 const roundProbes = 16;
-/** So many times the usual share of silent probes is a sign of overload. */
+/** A share of silent probes that exceeds the usual share by this factor indicates overload. */
 const overloadFactor = 2;
 /** The pause after sockets ran out, in which some may become free. */
 const pauseMs = 250;
@@ -61,7 +61,7 @@ export class ScanPace {
   #silent = 0;
   /** The usual share of silent probes; undefined before the first evaluation. */
   #usual: number | undefined;
-  /** Probes that were running when sockets ran out: if they fail for the same reason, this does not count again. */
+  /** The number of probes that were already running when sockets ran out. Their failures do not halve the window again. */
   #stale = 0;
   #pausedUntilMs = Number.NEGATIVE_INFINITY;
 
@@ -120,7 +120,7 @@ export class ScanPace {
   }
 
   /**
-   * Tokens that are saved while this process is late: those of a tenth of a second, so that a pause is not followed by a burst.
+   * The capacity of the token bucket. It holds a tenth of a second's probes, so that a stall is not followed by a large burst.
    */
   get #burst(): number {
     return Math.max(1, Math.min(this.#options.concurrency, this.#options.ratePerSecond / 10));

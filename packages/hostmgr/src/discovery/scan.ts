@@ -16,9 +16,9 @@ export interface ScanOptions extends AddressSpaceOptions {
   /** The agents that the cluster accepts. */
   readonly expected: IdentityExpectation;
   readonly pace?: Partial<ScanPaceOptions> | undefined;
-  /** Identifications at a time, 64. At the limit no port is probed. */
+  /** The maximum number of concurrent identifications. Default 64. Probing pauses at this limit. */
   readonly identificationsMax?: number | undefined;
-  /** The timeout of an identification, 2,000 ms. */
+  /** The timeout of an identification. Default 2,000 ms. */
   readonly identifyTimeoutMs?: number | undefined;
 }
 
@@ -27,8 +27,8 @@ export interface ScanDialer {
   /** Connects, and closes the connection. Rejects only with the signal's reason. */
   probe(address: string, port: number, options: DialOptions): Promise<ProbeOutcome>;
   /**
-   * Requests the identity of the agent at an address, and returns up to some kilobytes of the answer. Rejects without a valid
-   * answer.
+   * Requests the identity of the agent at an address, and returns the first few kilobytes of the response. Rejects if there is no
+   * valid response.
    */
   identify(address: string, port: number, options: DialOptions): Promise<Uint8Array>;
 }
@@ -43,13 +43,12 @@ export interface ScanFinding {
   /** address:port, with brackets around IPv6. */
   readonly address: string;
   readonly verdict: IdentityVerdict;
-  /** For people. */
+  /** A human-readable reason for the verdict. */
   readonly reason: string;
-  /** Undefined for what is not an agent. */
+  /** Undefined if the program is not an agent. */
   readonly identity: AgentIdentity | undefined;
 }
 
-/** What a scan works with. */
 export interface ScanDeps {
   readonly clock: Clock;
   readonly dialer: ScanDialer;
@@ -85,7 +84,7 @@ export interface ScanProgress {
 /** How often a probe is repeated when the machine has no free sockets. */
 const exhaustionsMax = 8;
 const rejectedMax = 100;
-/** Excluded addresses that are skipped in a row before the event loop continues. */
+/** The number of consecutive excluded addresses after which the scan yields to the event loop. */
 const skipsMax = 4_096;
 
 interface Target {
@@ -96,9 +95,10 @@ interface Target {
 
 /**
  * Scans ranges for agents: it probes a port at each address, and identifies what listens there. A silent address is probed twice,
- * because within a second Linux sends only one packet. Memory depends on the concurrency, not on the size of the ranges.
+ * because Linux does not retransmit a lost SYN within the first second. Memory use depends on the concurrency, not on the size of
+ * the ranges.
  *
- *     ready ──run──▶ scanning ──▶ done | cancelled | failed
+ * The state goes from `ready` to `scanning`, and then to `done`, `cancelled` or `failed`.
  */
 export class Scan {
   readonly #options: ScanOptions;
@@ -167,7 +167,7 @@ export class Scan {
    *
    * @returns the final progress, when all probes have ended
    * @throws the signal's reason, with progress `cancelled`
-   * @throws {TypeError} when it has run
+   * @throws {TypeError} if the scan has already been run
    */
   async run(signal: AbortSignal = new AbortController().signal): Promise<ScanProgress> {
     if (this.#state !== "ready") throw new TypeError(`a scan runs only once, and this one is ${this.#state}`);

@@ -8,7 +8,6 @@ import { type GuardAlarm, MassFailureGuard } from "./mass-failure-guard.ts";
 import type { MonitorClock } from "./monitor-clock.ts";
 import { verdictOn } from "./verdict.ts";
 
-/** What a {@link DownGate} works with. */
 export interface DownGateDeps {
   readonly clock: MonitorClock;
   readonly registry: HostRegistry;
@@ -28,9 +27,9 @@ export class DownGate {
   readonly #opinions: SecondOpinions | undefined;
   /** Hosts that are failing, and are not marked as down yet. */
   readonly #failing = new Set<string>();
-  /** The same for hosts that were never up. They are no evidence of a problem of this broker. */
+  /** Failing hosts that were never up. They are kept apart, because they say nothing about this broker's health. */
   readonly #neverUp = new Set<string>();
-  /** Watched hosts that are not down. */
+  /** The number of watched hosts that are not down. */
   #standing = 0;
 
   constructor(
@@ -63,7 +62,7 @@ export class DownGate {
     return this.#guard.isForced(this.#clock.monotonicNow());
   }
 
-  /** Lets all failing hosts pass for one window of the guard. */
+  /** Overrides the guard for one window, so that all failing hosts can be marked as down. */
   force(): void {
     this.#guard.force(this.#clock.monotonicNow());
   }
@@ -117,8 +116,8 @@ export class DownGate {
   }
 
   /**
-   * Whether a host that never answered may be marked as down. Neither the guard nor the doubt notices a broker that was cut off from its
-   * hosts from the start, so the other brokers are always asked. The host is down unless one of them reaches it.
+   * Whether a host that never responded may be marked as down. If a broker was cut off from its hosts from the start, neither the
+   * guard nor the doubt score notices it, so other brokers are always asked. The host is down unless one of them reaches it.
    */
   #mayFallUnseen(key: string, isDoubtful: boolean): boolean {
     const opinion = this.#opinions === undefined ? "unknown" : this.#opinions.opinionOf(key);
@@ -144,7 +143,9 @@ export class DownGate {
     }
   }
 
-  /** The silence of a host is judged by itself: the guard counts failed checks and missing heartbeats. */
+  /**
+   * Whether a host has stopped reporting. Silence is evaluated separately: the guard counts only failed checks and heartbeats.
+   */
   #isSilent(key: string): boolean {
     return this.#registry.host(key)?.reporting?.is === "silent";
   }
@@ -157,12 +158,12 @@ export class DownGate {
 /** Whether a host was ever up, as this broker or a previous owner found. */
 function wasUp({ lastReportMs, lastHeartbeatMs, state, transitions }: Host): boolean {
   if (lastReportMs !== undefined || lastHeartbeatMs !== undefined) return true;
-  // The host may be suspect only because this broker did not trust itself at the first evaluation.
+  // The host may be suspect only because this broker doubted itself at the first evaluation, so use the state before that.
   const before = state === "suspect" ? transitions.at(-1)?.from : state;
   return before === undefined || isHealth(before);
 }
 
-/** Whether a host's health matters: a host that a scan found, and nothing else, may disappear. */
+/** Whether a host's health is tracked. A host that is known only from a scan may disappear without being reported as down. */
 function isWatched({ state }: Host): boolean {
   return state !== "discovered" && state !== "identified";
 }

@@ -1,12 +1,12 @@
 /** When a host counts as flapping, so that its changes of state are no longer replicated one by one. */
 export interface FlapDampingOptions {
-  /** The half-life of a penalty, 300,000 ms. */
+  /** The half-life of a penalty. Default 300,000 ms. */
   readonly halfLifeMs: number;
-  /** The penalty at which a host counts as flapping, 4. A restart takes three changes. */
+  /** The penalty at which a host counts as flapping. Default 4, because a single restart causes three changes. */
   readonly flappingFrom: number;
-  /** The penalty below which flapping ends, 1. */
+  /** The penalty below which flapping ends. Default 1. */
   readonly calmBelow: number;
-  /** The highest penalty, 12: flapping ends at most about four half-lives after the last change. */
+  /** The maximum penalty. Default 12, so that flapping ends at most about four half-lives after the last change. */
   readonly penaltyMax: number;
 }
 

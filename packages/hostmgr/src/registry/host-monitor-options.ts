@@ -15,7 +15,6 @@ import type { HostsCommand } from "./hosts-command.ts";
 import type { MassFailureGuardOptions } from "./mass-failure-guard.ts";
 import type { HostHandover } from "./takeover.ts";
 
-/** What a monitor works with. */
 export interface HostMonitorDeps {
   readonly clock: Clock;
   readonly probes: Probes;
@@ -26,19 +25,19 @@ export interface HostMonitorDeps {
   readonly checksOf: (host: Host) => readonly CheckSpec[];
   /** The replicated records of hosts. */
   readonly agreed: { record(key: string): HostRecord | undefined; records(): Iterable<HostRecord> };
-  /** Replicates a command. Resolves when it is applied on this broker, rejects when that is not certain. */
+  /** Replicates a command. Resolves once it is applied on this broker, and rejects if the outcome is unknown. */
   readonly propose: (command: HostsCommand) => Promise<void>;
   /** Asks other brokers about a host. Without it, a monitor whose own network seems broken marks no host as down. */
   readonly confirmer?: Confirmer | undefined;
   /** The longest delay of the event loop since the last call, in milliseconds. */
   readonly loopLagMs?: (() => number) | undefined;
-  /** Whether this broker reaches all others that hosts may report to. Without it, it does. */
+  /** Whether this broker can reach all other brokers that hosts may report to. By default, it is assumed to. */
   readonly canHear?: (() => boolean) | undefined;
-  /** A host's rhythm from before this broker's restart, see {@link HostMonitor.rhythms}. */
+  /** Returns a host's reporting pattern as saved before this broker restarted; see {@link HostMonitor.rhythms}. */
   readonly formerRhythm?: ((key: string) => FormerRhythm | undefined) | undefined;
   /** Called with each result of a check. Must not throw. */
   readonly checked?: ((key: string, result: CheckResult) => void) | undefined;
-  /** Sends what is known of a host to the broker that watches it from now on. Must not throw. */
+  /** Sends a host's state to the broker that watches it from now on. Must not throw. */
   readonly handOver?: ((to: string, key: string, handover: HostHandover) => void) | undefined;
 }
 

@@ -30,27 +30,27 @@ export interface HostMonitorStats {
   readonly feed: FeedStats;
 }
 
-/** Handovers that are kept until this broker learns of the change of the ring; without one, the replicated record is used. */
+/** The limit on handovers that are kept until this broker sees the ring change. Beyond it, the replicated record is used. */
 const earlyMax = 20_000;
-/** How long records of a deleted host are ignored, in milliseconds: they may have been proposed before. */
+/** How long records of a deleted host are ignored, in milliseconds, because they may have been proposed before the deletion. */
 const goneMs = 60_000;
-/** Hosts that have been silent for this long can be replaced by new ones at the limit; how often such hosts are searched. */
+/** At the host limit, hosts that have been silent this long may be evicted. A search that finds none is repeated after 10 s. */
 const spareSilentMs = 600_000;
 const spareEveryMs = 10_000;
-/** How long a host counts as mixed after several machines were found, in milliseconds. It is renewed after half of this time. */
+/** How long a host stays flagged as mixed (several machines report under its id), in milliseconds. It is renewed halfway. */
 const mixedMs = 1_800_000;
-/** How often hosts with news are evaluated. */
+/** The interval at which updated hosts are evaluated. */
 const tickMs = 1_000;
-/** Every so many ticks all hosts are evaluated, to find those that are silent. */
+/** All hosts are evaluated once in this many ticks, which finds overdue heartbeats and expired leases. */
 const ticksPerSweep = 5;
 
 /**
- * Watches a broker's share of the hosts: runs their checks, decides their states, publishes changes, and replicates the records
- * that all brokers need. When its own network may be the cause of failures, it marks no host as down. Of other brokers' hosts it
- * knows the replicated records.
+ * Watches a broker's share of the hosts: it runs their checks, decides their states, publishes changes, and replicates the
+ * records that all brokers need. When its own network may be the cause of failures, it marks no host as down without
+ * confirmation. For the hosts of other brokers, it has only the replicated records.
  *
- * The {@link HostRegistry} holds the hosts, the `ReportTracker` finds those that are silent, the `DownGate` decides which
- * failing hosts may be marked as down, and the {@link HostWriter} replicates their records.
+ * The {@link HostRegistry} holds the hosts, the `ReportTracker` finds those that are silent, the `DownGate` decides which failing
+ * hosts may be marked as down, and the {@link HostWriter} replicates their records.
  *
  * created → running → stopped.
  */
@@ -66,13 +66,13 @@ export class HostMonitor {
   readonly #writer: HostWriter;
   readonly #evidence = new SeriesEvidence();
   readonly #feed = new TransitionFeed();
-  /** Hosts with news since they were last evaluated. */
+  /** Hosts that were updated since their last evaluation. */
   readonly #updated = new Set<string>();
   /** Deleted hosts that may still have a replicated record, with the time of the deletion. */
   readonly #gone = new Map<string, number>();
   /** Handovers from brokers that learned of a change of the ring before this one. */
   readonly #early = new Map<string, HostHandover>();
-  /** When silent hosts are searched again, by the monotonic clock. */
+  /** The earliest monotonic time of the next search for hosts to evict. */
   #nextSpareMs = Number.NEGATIVE_INFINITY;
   #ticks = 0;
   #timer: Timer | undefined;
@@ -136,8 +136,8 @@ export class HostMonitor {
   }
 
   /**
-   * Cancels running checks and requests, and ends all subscriptions. Idempotent. The next owner finds out changes that were not
-   * replicated.
+   * Cancels running checks and requests, and ends all subscriptions. Changes that were not replicated yet are dropped; the next
+   * owner detects them itself. Idempotent.
    */
   async stop(): Promise<void> {
     this.#state = "stopped";
@@ -179,7 +179,7 @@ export class HostMonitor {
     const owner = this.#share.ownerOf(key);
     if (owner !== this.#deps.self && owner !== undefined) return owner;
     const known = this.#registry.host(key);
-    // Old and derived samples say nothing about a host that is known otherwise.
+    // Old or derived samples are ignored for a host that is already known from another source or from live reports.
     if (kind === "history" && known !== undefined && !isHistoryOnly(known)) return known;
     const before = address === undefined ? undefined : this.#registry.keyAt(address);
     this.#followClock();
@@ -211,10 +211,10 @@ export class HostMonitor {
   }
 
   /**
-   * Removes a source of a host. A host without sources is deleted without being marked as down. One that is unregistered and
-   * still reports may stop: it is deleted then.
+   * Removes a source of a host. A host without sources is deleted without being marked as down. A host that is unregistered while
+   * it still reports is expected to stop, and is deleted when it does.
    *
-   * @returns whether this broker watches the host, and the source named it; for a registration also whether the host reports
+   * @returns true if this broker watches the host and either it had this source or, for `api`, it still reports
    */
   unsee(key: string, source: HostSource): boolean {
     const sources = this.isMine(key) ? this.host(key)?.sources : undefined;
@@ -238,7 +238,7 @@ export class HostMonitor {
   /**
    * Records that a report of a host arrived, here or at another broker. O(1).
    *
-   * @param report - its time is that of the clock, and not of the monotonic one
+   * @param report - its `atMs` is wall-clock time, not monotonic time
    * @returns whether this broker watches the host
    */
   reported(key: string, report: HeardReport): boolean {
@@ -287,7 +287,7 @@ export class HostMonitor {
     return true;
   }
 
-  /** Changes two options while it runs; see {@link HostRegistry.setHeartbeatMs} and `SilenceDetectorOptions.shortLivedMs`. */
+  /** Changes two options at run time; see {@link HostRegistry.setHeartbeatMs} and `SilenceDetectorOptions.shortLivedMs`. */
   configure({
     heartbeatMs,
     shortLivedMs,
@@ -322,28 +322,33 @@ export class HostMonitor {
     }
     for (const key of gained) this.#takeOver(key, this.#early.get(key));
     this.#early.clear();
-    // This broker ignored the records of its own hosts, and the next owner does not write a record again that is correct.
+    // Reload the records of released hosts. They were ignored while this broker owned them, and the new owner does not rewrite a
+    // record that is still correct.
     const released = [...lost.map(({ hostKey }) => hostKey), ...this.#gone.keys()];
     this.agreedOn(released.filter((key) => this.#deps.agreed.record(key) !== undefined));
   }
 
   /**
-   * Takes what the previous owner knows of a host. It does not replace newer results. A handover that arrives before the change
-   * of the ring is kept until then, for 20,000 hosts at most.
+   * Accepts a host's state from its previous owner, without replacing newer results. A handover that arrives before the ring
+   * change is kept until then, for at most 20,000 hosts.
    */
   handedOver(key: string, handover: HostHandover): void {
     if (this.isMine(key)) this.#takeOver(key, handover);
     else if (this.#early.size < earlyMax) this.#early.set(key, handover);
   }
 
-  /** Follows the replicated records. @param keys - the changed ones; undefined for all */
+  /**
+   * Applies changes of the replicated records.
+   *
+   * @param keys - the hosts whose records changed; undefined for all
+   */
   agreedOn(keys: readonly string[] | undefined): void {
     const { agreed } = this.#deps;
     const transitions: RegistryTransition[] = [];
     const all = keys === undefined ? [...agreed.records()].map(({ key }) => key) : keys;
     for (const key of all) {
       if (this.isMine(key)) {
-        // A broker with an older ring may have written it.
+        // This broker owns the host, but a broker with an older ring may have overwritten its record. Compare it again.
         this.#writer.touched(key);
         continue;
       }
@@ -366,10 +371,10 @@ export class HostMonitor {
   }
 
   /**
-   * Runs a host's checks once, for another broker that finds the host down.
+   * Runs a host's checks once, as a second opinion for another broker that suspects it is down.
    *
-   * @param signal - ends the checks; those that have not passed by then fail
-   * @returns whether any check passes; undefined when this broker does not know the host, or most of its own checks fail
+   * @param signal - aborts the checks; those that have not passed by then fail
+   * @returns whether any check passes; undefined if this broker does not know the host, or most of its own checks are failing
    */
   async look(key: string, signal: AbortSignal): Promise<boolean | undefined> {
     const { probes, checksOf } = this.#deps;
@@ -391,7 +396,7 @@ export class HostMonitor {
     return this.#registry.hosts;
   }
 
-  /** The rhythms of the hosts that this broker watches, to keep for its next start. Their times are those of the clock. */
+  /** Yields the reporting pattern of each watched host, with wall-clock times, so that it can be saved for the next start. */
   rhythms(): Generator<readonly [key: string, rhythm: KeptRhythm]> {
     return this.#reports.rhythms();
   }
@@ -424,7 +429,7 @@ export class HostMonitor {
     };
   }
 
-  /** Since when nearly no host has reported, and none is called silent because this broker may be cut off; else undefined. */
+  /** When nearly all hosts stopped reporting, if they have. None is then marked silent, because this broker may be cut off. */
   get cutOffSinceMs(): number | undefined {
     const { cutOff } = this.#reports;
     return cutOff && this.#clock.toWall(cutOff.sinceMs);
@@ -510,7 +515,7 @@ export class HostMonitor {
     return fallen.length;
   }
 
-  /** After the clock was set, shifts the times of all hosts, so that none seems late or early. */
+  /** After a step of the wall clock, shifts the times of all hosts by the same amount, so that none appears late or early. */
   #followClock(): void {
     const byMs = this.#clock.takeStep();
     if (byMs === undefined) return;

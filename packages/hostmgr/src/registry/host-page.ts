@@ -5,19 +5,19 @@ export type HostOrder = "key" | "state" | "since" | "lastReport" | "lastHeartbea
 
 /** Which hosts to list, and in which order. */
 export interface HostQuery {
-  /** In any of these states. Default: all. */
+  /** Selects hosts in any of these states. Default: all states. */
   readonly states?: readonly HostState[];
-  /** Named by any of these sources. */
+  /** Selects hosts that are known from any of these sources. */
   readonly sources?: readonly HostSource[];
-  /** With all of these labels. */
+  /** Selects hosts that have all of these labels. */
   readonly labels?: ReadonlyMap<string, string>;
-  /** Text in the key or an address, ignoring case. */
+  /** Selects hosts whose key or address contains this string, ignoring case. */
   readonly text?: string;
   readonly isInMaintenance?: boolean;
   /** Default: by key. */
   readonly order?: HostOrder;
   readonly isDescending?: boolean;
-  /** Hosts a page, 50; 1 to 1,000. */
+  /** The page size, from 1 to 1,000. Default 50. */
   readonly limit?: number;
   /** {@link HostPage.next} of the previous page; undefined for the first page. */
   readonly after?: string;
@@ -29,7 +29,7 @@ export interface HostPage {
   readonly total: number;
   /** The number of matching hosts by state, without states that have none. */
   readonly byState: ReadonlyMap<HostState, number>;
-  /** For the next page; undefined on the last one. */
+  /** The token for the next page; undefined on the last page. */
   readonly next: string | undefined;
 }
 
@@ -109,7 +109,7 @@ function encodePlace(order: HostOrder, [value, key]: Place): string {
 
 function decodePlace(text: string, order: HostOrder): Place {
   const place = parsed(text);
-  // The value has the type of its order, and values of different types cannot be compared.
+  // The token must be for the same order, because the sort values of different orders are not comparable.
   const isOfOrder =
     Array.isArray(place) &&
     place[0] === order &&

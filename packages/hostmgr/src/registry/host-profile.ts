@@ -11,7 +11,7 @@ const profileLabel = "__profile__";
 const labelsMax = 64;
 const labelValueLengthMax = 2_048;
 
-/** The kind of a host whose reports have shown both of these. */
+/** Returns the kind that takes precedence when a host's reports have indicated both. */
 export function strongerKind(a: HostKind, b: HostKind): HostKind {
   return hostKinds.indexOf(b) > hostKinds.indexOf(a) ? b : a;
 }
@@ -20,7 +20,7 @@ export function strongerKind(a: HostKind, b: HostKind): HostKind {
 export function profileAfter(host: Host, shown: HostKind, atMs: number, shortLivedMs: number): HostProfile {
   const before = host.profile ?? {
     kind: shown,
-    // An older broker kept no profile, but it recorded since when the host is healthy.
+    // Older brokers stored no profile. The time since which the host is healthy approximates its first report.
     firstReportMs: host.state === "healthy" ? host.sinceMs : undefined,
     labelNames: [],
     mixedUntilMs: undefined,
@@ -34,7 +34,7 @@ export function profileAfter(host: Host, shown: HostKind, atMs: number, shortLiv
 }
 
 /**
- * Whether a host has ended when its reports stop, as jobs and pods do. Otherwise it is a machine, and is down.
+ * Whether a host is expected to end, as jobs and pods are, so that it is not marked as down when its reports stop.
  *
  * @param lastMs - the time of its last report
  * @returns undefined for a host without a profile
@@ -51,7 +51,7 @@ export function isHistoryOnly(host: Host): boolean {
   return host.profile?.kind === "history" && !isExpected(host);
 }
 
-/** Whether a host is listed, is registered or runs an agent. */
+/** Whether a host is expected to stay up: it is in the host file, is registered, or runs an agent. */
 function isExpected({ sources, agentVersion, lastHeartbeatMs }: Host): boolean {
   return (
     sources.has("file") || sources.has("api") || agentVersion !== undefined || lastHeartbeatMs !== undefined
@@ -59,9 +59,10 @@ function isExpected({ sources, agentVersion, lastHeartbeatMs }: Host): boolean {
 }
 
 /**
- * A host with other labels. Those that a list or a registration gives take precedence over those that its series share.
+ * Returns a copy of a host with new labels. Labels from the host file or a registration (`given`) take precedence over those that
+ * all its series have in common (`shared`).
  *
- * @param labels - a part that is absent stays as it is
+ * @param labels - an omitted part stays unchanged
  */
 export function withLabels(host: Host, labels: { readonly given?: Labels; readonly shared?: Labels }): Host {
   const { profile } = host;

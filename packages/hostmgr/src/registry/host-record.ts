@@ -9,8 +9,8 @@ export interface HostRecord {
   /** Includes the profile of the host as a reserved label. */
   readonly labels: ReadonlyMap<string, string>;
   /**
-   * The sources that name it, sorted, with the length of their leases. Only the owner knows the start of a lease, so renewals
-   * write nothing.
+   * The host's sources, sorted, with the duration of their leases. Only the owner knows when a lease began, so a renewal needs no
+   * Raft write.
    */
   readonly sources: readonly { readonly source: HostSource; readonly leaseMs: number | undefined }[];
   readonly agentVersion: string | undefined;
@@ -18,7 +18,7 @@ export interface HostRecord {
   readonly sinceMs: number;
   /** Why the host is in this state. */
   readonly reason: string;
-  /** Whether it sends heartbeats, so that missing ones count. */
+  /** Whether the host sends heartbeats. Only then do missing heartbeats count as a failure. */
   readonly isBeating: boolean;
   /** Whether its state changes too often to be replicated, see {@link FlapDamping}. */
   readonly isFlapping: boolean;
@@ -40,7 +40,7 @@ export function recordOf(host: Host, isFlapping = false): HostRecord {
 /** Longer reasons are cut. */
 const reasonMax = 200;
 
-/** A record as a JSON array, which is short: there may be 100,000 records. */
+/** A record as a JSON array. This form is compact, which matters with up to 100,000 records. */
 export type RecordRow = readonly [
   key: string,
   hostId: string | null,
@@ -57,7 +57,7 @@ export type RecordRow = readonly [
   maintenance: readonly [untilMs: number | null, by: string, reason: string] | null,
 ];
 
-/** Equal records give equal rows. */
+/** Encodes a record as a row. The encoding is canonical: equal records give equal rows. */
 export function rowOf(record: HostRecord): RecordRow {
   const { key, hostId, addresses, labels, sources, agentVersion, maintenance } = record;
   const { state, sinceMs, reason, isBeating, isFlapping } = record;

@@ -25,13 +25,13 @@ import { type HostHandover, type Takeover, takenOver } from "./takeover.ts";
 import { defaultVerdictOptions, type VerdictOptions, verdictOn } from "./verdict.ts";
 
 export interface HostRegistryOptions extends Partial<VerdictOptions>, Partial<CheckThresholds> {
-  /** Hosts at most, 100,000. Beyond, a new host needs another one to be removed: see {@link HostRegistry.spare}. */
+  /** The maximum number of hosts. Default 100,000. At the limit, a host must be removed first: see {@link HostRegistry.spare}. */
   readonly hostsMax?: number;
 }
 
-/** A 64th of the hosts is removed at a time, so that not each new host starts a search. */
+/** One eviction frees up to 1/64 of the limit, so that not every new host triggers a search. */
 const spareParts = 64;
-/** Heartbeats that are at most so many intervals apart follow the interval. */
+/** A host has adopted the new heartbeat interval once two heartbeats are at most this many intervals apart. */
 const followingIntervals = 1.25;
 
 /** A transition, with the host. */
@@ -71,8 +71,9 @@ export class HostRegistry {
   }
 
   /**
-   * Changes how often hosts send heartbeats. An agent learns the interval when it registers, so a known host is judged by a longer
-   * former interval until its heartbeats follow the new one. A host that is down stays so until its next heartbeat. O(hosts).
+   * Changes the expected heartbeat interval. An agent learns the interval only when it registers, so if the old interval was
+   * longer, it still applies to each known host until its heartbeats match the new one. A host that is down stays down until its
+   * next heartbeat. O(hosts).
    */
   setHeartbeatMs(heartbeatMs: number): void {
     const beforeMs = this.#verdictOptions.heartbeatMs;
@@ -118,8 +119,8 @@ export class HostRegistry {
   }
 
   /**
-   * Hosts that can be removed to make room: those known only by their reports, without one since `beforeMs`. Returns a part of
-   * them, beginning with the longest silence. O(hosts · log hosts).
+   * Returns candidates for eviction: hosts that are known only from their reports, and have sent none since `beforeMs`. It
+   * returns a limited number, longest silence first. O(hosts · log hosts).
    */
   spare(beforeMs: number): readonly string[] {
     const silent = [...this.#hosts.values()].filter(
@@ -179,7 +180,10 @@ export class HostRegistry {
     if (host !== undefined) this.#drop(host);
   }
 
-  /** Ends the watch of a host. Its checks and heartbeats are cleared, so that they do not count as current later. */
+  /**
+   * Stops watching a host, and returns its state for the next owner. Its checks and heartbeats are cleared here, so that they are
+   * not mistaken for current ones later.
+   */
   handOver(key: string): HostHandover | undefined {
     const host = this.#hosts.get(key);
     const none = { checks: new Map(), lastHeartbeatMs: undefined, reporting: undefined };
@@ -187,7 +191,7 @@ export class HostRegistry {
     return host;
   }
 
-  /** Begins the watch of a host that another broker watched; see `takenOver`. */
+  /** Starts watching a host that another broker watched; see `takenOver`. */
   takeOver(key: string, takeover: Takeover): void {
     this.#change(key, (host) => takenOver(host, takeover, this.#verdictOptions));
   }
@@ -206,7 +210,7 @@ export class HostRegistry {
     });
   }
 
-  /** Records whether the reports of a host come as usual. */
+  /** Records whether a host is reporting normally, is late or is silent. */
   report(key: string, reporting: Reporting | undefined): void {
     this.#change(key, (host) => {
       const lastReportMs = Math.max(host.lastReportMs ?? 0, reporting?.lastMs ?? 0) || undefined;
@@ -214,7 +218,7 @@ export class HostRegistry {
     });
   }
 
-  /** Shifts all times of a host after the clock was set, so that they are as long ago as before. */
+  /** Shifts all times of a host after a step of the wall clock, so that their ages stay the same. */
   clockSet(key: string, byMs: number): void {
     const moved = (ms: number | undefined): number | undefined => (ms === undefined ? undefined : ms + byMs);
     this.#change(key, (host) => ({
@@ -244,7 +248,7 @@ export class HostRegistry {
     });
   }
 
-  /** Deletes the results of other checks. */
+  /** Deletes the results of all checks that are not in `checkIds`. */
   keepChecks(key: string, checkIds: ReadonlySet<string>): void {
     this.#change(key, (host) => {
       const checks = new Map([...host.checks].filter(([checkId]) => checkIds.has(checkId)));
@@ -312,7 +316,7 @@ export class HostRegistry {
     const byId = hostId === undefined ? undefined : this.#hosts.get(hostId);
     if (byId !== undefined || address === undefined) return byId;
     const there = this.#hosts.get(this.#byAddress.get(address) ?? "");
-    // The address was another host's, and now belongs to the one that answers there.
+    // If a host with another id had this address, this is a different host that has taken the address over.
     return hostId !== undefined && there?.hostId !== undefined ? undefined : there;
   }
 
@@ -374,7 +378,7 @@ function isOverdue({ seenMs, leaseMs }: HostSourceState, nowMs: number): boolean
   return leaseMs !== undefined && nowMs >= seenMs + leaseMs;
 }
 
-/** Shared by all new hosts to save memory: there may be 100,000, most with few data. Replaced, never changed. */
+/** Empty collections that all new hosts share, to save memory. They are replaced, never modified. */
 const empty = {
   addresses: [],
   labels: new Map(),

@@ -5,18 +5,17 @@ import type { HostsCommand } from "./hosts-command.ts";
 
 /** Limits for the replication of hosts. */
 export interface HostWriterOptions extends Partial<FlapDampingOptions> {
-  /** Commands a minute, 6. Changes wait, and share a command. */
+  /** The maximum rate of commands each minute. Default 6. Changes wait, and are batched into one command. */
   readonly writesPerMinute?: number;
-  /** Unused commands that are saved, 6: so many can follow each other when much changes after a quiet time. */
+  /** The number of commands that may be sent back to back after a quiet period. Default 6. */
   readonly burst?: number;
-  /** Hosts a command, 500. */
+  /** The maximum number of hosts in a command. Default 500. */
   readonly hostsPerWrite?: number;
 }
 
 /** Hosts that are compared with their records at a time, which takes about 10 ms. */
 const comparedMax = 2_000;
 
-/** What a writer works with. */
 export interface HostWriterDeps {
   /** Whether this broker watches a host, and so writes its record. */
   readonly isOwn: (key: string) => boolean;
@@ -24,7 +23,7 @@ export interface HostWriterDeps {
   readonly host: (key: string) => Host | undefined;
   /** The replicated record of a host. */
   readonly agreed: (key: string) => HostRecord | undefined;
-  /** Replicates a command. Resolves when it is applied on this broker, rejects when that is not certain. */
+  /** Replicates a command. Resolves once it is applied on this broker, and rejects if the outcome is unknown. */
   readonly propose: (command: HostsCommand) => Promise<void>;
 }
 
@@ -40,8 +39,8 @@ export interface HostWriterStats {
  * Replicates the records of the hosts that this broker watches, with a limited number of commands a minute. It writes only
  * records that differ. A flapping host is written once, with its previous state and a flag, and again when it stops flapping.
  *
- * The queue has only the keys of hosts whose records may be out of date, so a host that changes often is written once, as it is
- * then.
+ * The queue holds only the keys of hosts whose records may be out of date, so several changes of a host result in one write of
+ * its latest state.
  */
 export class HostWriter {
   readonly #deps: HostWriterDeps;
@@ -70,18 +69,18 @@ export class HostWriter {
     this.#filledMs = nowMs;
   }
 
-  /** A host may differ from its record. */
+  /** Queues a host whose record may be out of date. */
   touched(key: string): void {
     this.#behind.add(key);
   }
 
-  /** A host has changed its state. */
+  /** Queues a host whose state has changed, and counts the change for flap damping. */
   changed(key: string, nowMs: number): void {
     this.#damping.changed(key, nowMs);
     this.#behind.add(key);
   }
 
-  /** Another broker watches the host now, and writes its record. A host without a record is still written once. */
+  /** Records that another broker watches the host now. If the host has no record yet, this writer still writes the first one. */
   leave(key: string): void {
     this.#damping.forget(key);
   }
@@ -110,7 +109,8 @@ export class HostWriter {
       this.#failures++;
     } finally {
       this.#isWriting = false;
-      // Compare again: the command had no effect on records that a broker with a clock ahead had written with a later time.
+      // Compare these hosts again. Even a successful command has no effect on a record that has a later time, which a broker with
+      // a fast clock may have written.
       for (const { key } of command.put) this.#behind.add(key);
       for (const key of command.forget) this.#behind.add(key);
     }
@@ -139,7 +139,7 @@ export class HostWriter {
       if (put.length + forget.length >= this.#hostsPerWrite || compared++ >= comparedMax) break;
       this.#behind.delete(key);
       const agreed = this.#deps.agreed(key);
-      // The host's new owner writes its record, but it only learns of the host from the first record.
+      // Skip other brokers' hosts, unless they have no record yet: the new owner learns of a host only from its first record.
       if (agreed !== undefined && !this.#deps.isOwn(key)) continue;
       const host = this.#deps.host(key);
       if (host === undefined) {

@@ -1,7 +1,7 @@
 import type { CheckState, CheckStatus } from "../checks/check-state.ts";
 import type { Reporting } from "../silence/silence-detector.ts";
 
-/** What names a host: a scan, a multicast beacon, the host file, a registration, or its own reports. */
+/** How a host became known: from a scan, a multicast beacon, the host file, a registration, or its own reports. */
 export type HostSource = "scan" | "multicast" | "file" | "api" | "report";
 
 /** The state of a host. Maintenance is independent of it. */
@@ -21,15 +21,15 @@ export type HostState =
   /** It was down for so long that it is deleted. */
   | "forgotten";
 
-/** What the reports of a host show it to be. */
+/** The kind of a host, as inferred from its reports. */
 export type HostKind =
-  /** It has only old or derived samples. */
+  /** The host has only old or derived samples. */
   | "history"
-  /** It sends fresh samples, and becomes a machine when it has done so for long enough. */
+  /** The host sends fresh samples. It becomes a `machine` once it has done so for long enough. */
   | "sender"
   /** A pod, or a process with a `service.instance.id`. It never becomes a machine by age. */
   | "instance"
-  /** It is down when its reports stop. */
+  /** A long-lived host, which is marked as down when its reports stop. */
   | "machine";
 
 /** What brokers have learned from the reports of a host. */
@@ -43,32 +43,32 @@ export interface HostProfile {
   readonly mixedUntilMs: number | undefined;
 }
 
-/** What a source knows of a host. */
+/** One observation of a host by one source. */
 export interface HostSighting {
   readonly source: HostSource;
   /** host:port of its agent; absent for a host that only reports. */
   readonly address?: string | undefined;
-  /** Absent until the agent was asked. */
+  /** Absent until the agent has been identified. */
   readonly hostId?: string | undefined;
   readonly labels?: ReadonlyMap<string, string> | undefined;
   readonly agentVersion?: string | undefined;
-  /** What the reports show; absent for other sources. */
+  /** The kind that the host's reports indicate; absent for other sources. */
   readonly kind?: HostKind | undefined;
   /** How long the sighting is valid. Default: until the source removes it. */
   readonly leaseMs?: number | undefined;
   readonly atMs: number;
 }
 
-/** When a source last named a host, and its lease. */
+/** When a source last saw a host, and its lease. */
 export interface HostSourceState {
   readonly seenMs: number;
-  /** Begins at {@link seenMs}; undefined when it lasts until the source removes the host. */
+  /** The duration of the lease, counted from {@link seenMs}; undefined if it lasts until the source removes the host. */
   readonly leaseMs: number | undefined;
 }
 
-/** A time in which a host causes no alerts. */
+/** A maintenance window, during which a host causes no alerts. */
 export interface Maintenance {
-  /** When it ends; undefined when someone has to end it. */
+  /** When the maintenance ends; undefined if it has to be ended manually. */
   readonly untilMs: number | undefined;
   readonly by: string;
   readonly reason: string;
@@ -76,7 +76,7 @@ export interface Maintenance {
 
 /** A change of a host's state. */
 export interface HostTransition {
-  /** Counts a host's transitions. */
+  /** The sequence number among the host's transitions. */
   readonly seq: number;
   readonly from: HostState | undefined;
   readonly to: HostState;
@@ -92,7 +92,7 @@ export interface Host {
   /** Its id; until that is known, its address in brackets. */
   readonly key: string;
   readonly hostId: string | undefined;
-  /** host:port, the one seen last at the end. */
+  /** The agent's addresses as host:port, the most recently seen last. */
   readonly addresses: readonly string[];
   readonly labels: ReadonlyMap<string, string>;
   readonly sources: ReadonlyMap<HostSource, HostSourceState>;
@@ -101,18 +101,18 @@ export interface Host {
   readonly sinceMs: number;
   readonly maintenance: Maintenance | undefined;
   readonly lastReportMs: number | undefined;
-  /** Undefined for a host without heartbeats, whose silence does not count. */
+  /** Undefined for a host that sends no heartbeats, so that their absence is not a failure. */
   readonly lastHeartbeatMs: number | undefined;
-  /** The interval of its heartbeats from before a change of the setting, until it follows the new one. */
+  /** The previous heartbeat interval. After the setting has changed, it applies until the host adopts the new one. */
   readonly formerHeartbeatMs?: number | undefined;
-  /** Whether its reports come as usual. Only its owner knows this; undefined while the usual interval is not known. */
+  /** Whether the host is reporting normally. Only its owner knows this. Undefined until its usual interval is known. */
   readonly reporting?: Reporting | undefined;
   /** Undefined until a broker of this version has received a report of the host. */
   readonly profile?: HostProfile | undefined;
   readonly checks: ReadonlyMap<string, CheckState>;
   /** The last results of its checks, the newest at the end; at most `stripMax`. */
   readonly strip: readonly { readonly atMs: number; readonly status: CheckStatus }[];
-  /** The newest at the end; at most `transitionsMax`. */
+  /** The most recent changes of state, newest last; at most `transitionsMax`. */
   readonly transitions: readonly HostTransition[];
 }
 

@@ -1,8 +1,8 @@
 import { type HostRecord, recordOfRow, rowOf } from "./host-record.ts";
 
-/** Changes of replicated records. One command has many, since each entry of the Raft log costs an fsync. */
+/** A batch of changes to replicated records. They are batched because each entry of the Raft log costs an fsync. */
 export interface HostsCommand {
-  /** The proposer's time. Of two commands about a host the one with the later time wins, in any order. */
+  /** The proposer's time. If two commands change the same host, the later time wins, whichever is applied first. */
   readonly atMs: number;
   readonly put: readonly HostRecord[];
   /** Keys of deleted hosts. */
@@ -13,7 +13,7 @@ export interface HostsCommand {
 export const hostsCommandVersion = 1;
 export const hostsPerCommandMax = 1_000;
 
-/** The bytes of a command: JSON, one list a host. */
+/** Encodes a command as JSON, with one array for each host. */
 export function encodeHostsCommand({ atMs, put, forget }: HostsCommand): Uint8Array {
   return Buffer.from(JSON.stringify([hostsCommandVersion, atMs, put.map(rowOf), forget]));
 }

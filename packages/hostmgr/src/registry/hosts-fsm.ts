@@ -8,9 +8,9 @@ export type HostsOutcome =
   | {
       readonly ok: true;
       readonly changed: number;
-      /** Changes that a command with a later time had overtaken. */
+      /** The number of changes that were ignored because the host's record has a later time. */
       readonly stale: number;
-      /** Hosts beyond the limit. */
+      /** The number of new hosts that were ignored because the limit was reached. */
       readonly full: number;
     }
   | { readonly ok: false; readonly reason: string };
@@ -28,7 +28,7 @@ interface Agreed {
 const snapshotVersion = 1;
 const snapshotHeader = Buffer.from(`${JSON.stringify({ version: snapshotVersion })}\n`);
 const linesPerChunk = 500;
-/** The limit of replicated hosts. It is no option, because members with different limits would diverge. */
+/** The limit of replicated hosts. It is not configurable, because members with different limits would diverge. */
 const hostsMax = 100_000;
 
 /**
@@ -73,7 +73,7 @@ export class HostsFsm implements FSM<HostsOutcome> {
   }
 
   /**
-   * A snapshot without chunks is older than this state machine, and has no hosts.
+   * Restores a snapshot. One without chunks predates this state machine, and is treated as having no hosts.
    *
    * @throws {RangeError} for a snapshot of a newer version, or an invalid one; then nothing has changed
    */

@@ -1,12 +1,12 @@
-/** When so many failures at once are suspicious. */
+/** The thresholds at which simultaneous failures are treated as suspicious. */
 export interface MassFailureGuardOptions {
-  /** The share of hosts that may go down within a window, 0.15. When more fail, none is marked as down. */
+  /** The fraction of hosts that may go down within a window. Default 0.15. When more fail, none is marked as down. */
   readonly shareMax: number;
-  /** Length of the window, 120,000 ms. */
+  /** The length of the window. Default 120,000 ms. */
   readonly windowMs: number;
-  /** With fewer hosts the guard is off, 5: a single host of four is a quarter. */
+  /** The guard is off with fewer hosts than this, where a single failure is already a large fraction. Default 5. */
   readonly hostsMin: number;
-  /** Windows in a row without too many failures that end an alarm, 2. */
+  /** The number of consecutive windows without too many failures that ends an alarm. Default 2. */
   readonly goodWindows: number;
 }
 
@@ -22,7 +22,7 @@ export interface GuardRound {
   readonly nowMs: number;
   /** Watched hosts that are not down; hosts that were removed on purpose do not count. */
   readonly standing: number;
-  /** How many of those are failing. */
+  /** How many of the `standing` hosts are failing. */
   readonly looking: number;
 }
 

@@ -1,9 +1,9 @@
 import { type Clock, monotonicNow } from "@mon/base";
 
-/** A larger change against the monotonic clock means that the wall clock was set, in milliseconds. */
+/** A drift of at least this many milliseconds from the monotonic clock counts as a step of the wall clock. */
 const stepMsMin = 1_000;
 
-/** Converts between the wall clock, whose times hosts and callers have, and the monotonic clock, which measures all durations. */
+/** Converts between wall-clock time, which hosts and callers use, and monotonic time, which measures all durations. */
 export class MonitorClock {
   readonly #clock: Clock;
   /** The wall clock minus the monotonic clock, as of the last step. */
@@ -33,7 +33,7 @@ export class MonitorClock {
     return this.monotonicNow() - agoMs;
   }
 
-  /** Returns by how much the wall clock was set since the last step, or undefined if it was not. */
+  /** Returns the size of the wall clock's step since the last one that was returned, or undefined if there was none. */
   takeStep(): number | undefined {
     const offsetMs = this.now() - this.monotonicNow();
     const byMs = offsetMs - this.#offsetMs;

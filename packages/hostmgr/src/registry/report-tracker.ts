@@ -16,7 +16,6 @@ import { reportReasons } from "./verdict.ts";
 /** How long a host that was unregistered may take to stop, in milliseconds. */
 const stoppingMs = 3_600_000;
 
-/** What a {@link ReportTracker} works with. */
 export interface ReportTrackerDeps extends Pick<HostMonitorDeps, "canHear" | "formerRhythm"> {
   readonly clock: MonitorClock;
   readonly registry: HostRegistry;
@@ -29,7 +28,7 @@ export interface ReportTrackerDeps extends Pick<HostMonitorDeps, "canHear" | "fo
 
 /** Feeds the reports of watched hosts to a {@link SilenceDetector}, and writes what it finds to the registry. */
 export class ReportTracker {
-  /** How often {@link scan} is to be called, in milliseconds. */
+  /** The interval at which the caller must call {@link scan}, in milliseconds. */
   readonly scanMs: number;
   readonly #deps: ReportTrackerDeps;
   readonly #silence: SilenceDetector;
@@ -56,7 +55,7 @@ export class ReportTracker {
     this.#silence.setShortLivedMs(shortLivedMs);
   }
 
-  /** Set while nearly no host reports, with a monotonic time. */
+  /** Set while nearly all hosts are silent. Its time is monotonic. */
   get cutOff(): SilenceDetector["cutOff"] {
     return this.#silence.cutOff;
   }
@@ -110,7 +109,7 @@ export class ReportTracker {
     this.#silence.forget(key);
   }
 
-  /** Handles a host that stopped before its interval was known. An instance has ended; the age of a sender begins again. */
+  /** Handles a host that stopped before its interval was known. An instance is ended, and a sender's age is reset. */
   #lapse(key: string): void {
     const { registry, writer, ended } = this.#deps;
     const profile = registry.host(key)?.profile;

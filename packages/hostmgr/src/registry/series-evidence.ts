@@ -1,6 +1,6 @@
 type Labels = ReadonlyMap<string, string>;
 
-/** A series that a machine has once. Two that differ at the same time come from two machines. */
+/** A series that identifies a machine. Two different ones at the same time mean that two machines share a host id. */
 export interface MachineIdentity {
   /** The metric with its `job` and `instance`. Only identities with the same source are compared. */
   readonly source: string;
@@ -10,9 +10,9 @@ export interface MachineIdentity {
   readonly bootMs: number;
 }
 
-/** Each program of a host shows its labels within this time, in milliseconds. */
+/** Every program of a host is expected to report its labels within this many milliseconds. */
 const periodMs = 360_000;
-/** Start times that differ by less are those of one machine, in milliseconds. */
+/** Boot times that differ by less than this many milliseconds belong to the same machine. */
 const bootToleranceMs = 60_000;
 /** The number of identities that are kept for a host. */
 const identitiesMax = 256;
@@ -24,10 +24,10 @@ interface SharedLabels {
   readonly previous: Labels | undefined;
 }
 
-/** Combines what the reports of a host show. They come from several programs, and in a cluster through several brokers. */
+/** Infers a host's labels and identity from its reports, which come from several programs and through several brokers. */
 export class SeriesEvidence {
   readonly #labels = new Map<string, SharedLabels>();
-  /** By host, the most recent last. */
+  /** The identities of each host, the most recent last. */
   readonly #identities = new Map<string, MachineIdentity[]>();
 
   /** Adds the labels that the series of one report share. @returns those that all recent reports of the host share */
@@ -42,9 +42,9 @@ export class SeriesEvidence {
   }
 
   /**
-   * Adds an identity. A reboot or a new label replaces an identity once, but those of several machines alternate.
+   * Adds an identity. A reboot or a new label changes the identity once, whereas the identities of several machines alternate.
    *
-   * @returns whether the identity has returned after another one
+   * @returns whether the identity has reappeared after a different one, which indicates several machines
    */
   addIdentity(key: string, identity: MachineIdentity): boolean {
     const known = this.#identities.get(key) ?? [];

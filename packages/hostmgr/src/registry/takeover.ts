@@ -3,7 +3,7 @@ import type { Host, HostState } from "./host.ts";
 import type { HostRecord } from "./host-record.ts";
 import type { VerdictOptions } from "./verdict.ts";
 
-/** What only the owner of a host knows, and sends to the next owner. */
+/** The part of a host's state that is not replicated. Its owner sends it to the next owner. */
 export type HostHandover = Pick<
   Host,
   "checks" | "strip" | "transitions" | "sources" | "lastReportMs" | "lastHeartbeatMs"
@@ -13,7 +13,7 @@ export type HostHandover = Pick<
 export interface Takeover {
   /** The replicated record. */
   readonly record?: HostRecord | undefined;
-  /** From the previous owner, if it was able to send it. */
+  /** The handover from the previous owner, if that broker was able to send it. */
   readonly handedOver?: HostHandover | undefined;
   /** The checks that the host has; results of others are dropped. */
   readonly checkIds: Iterable<string>;
@@ -36,7 +36,7 @@ export function takenOver(
       return [checkId, newer(here, there) ?? { ...newCheck, status }];
     }),
   );
-  // A host that went down by missing heartbeats had sent none for this long.
+  // For a host that is already down, backdate the last heartbeat by this much, so that it stays down.
   const overdueMs = (host.formerHeartbeatMs ?? heartbeatMs) * heartbeatsMissedMax;
   const expectedMs = host.state === "down" ? host.sinceMs - overdueMs : nowMs;
   const lastHeartbeatMs =
@@ -49,7 +49,7 @@ export function takenOver(
   );
   const strip = handedOver !== undefined && host.strip.length === 0 ? handedOver.strip : host.strip;
   const lastReportMs = latest(host.lastReportMs, handedOver?.lastReportMs);
-  // The longer history continues.
+  // Keep whichever history of transitions is longer.
   const theirs = handedOver?.transitions ?? [];
   const isTheirs = (theirs.at(-1)?.seq ?? 0) > (host.transitions.at(-1)?.seq ?? 0);
   const transitions = isTheirs ? theirs : host.transitions;

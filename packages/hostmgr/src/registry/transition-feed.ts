@@ -2,15 +2,15 @@ import type { RegistryTransition } from "./host-registry.ts";
 
 export type FeedItem =
   | { readonly is: "transition"; readonly transition: RegistryTransition }
-  /** The watcher was too slow for this many transitions, and has to read the whole list again. */
+  /** The watcher fell behind and missed `count` transitions. It has to read the whole list of hosts again. */
   | { readonly is: "missed"; readonly count: number };
 
 export interface WatchOptions {
   /** Ends the iteration, without an error. */
   readonly signal?: AbortSignal;
-  /** Transitions in its buffer, 1,024. Beyond, the oldest are dropped, and reported as missed. */
+  /** The number of transitions that are buffered for the watcher. Default 1,024. Beyond it, the oldest are reported as missed. */
   readonly bufferMax?: number;
-  /** Default: all transitions. */
+  /** Selects the transitions to receive. Default: all. */
   readonly filter?: (transition: RegistryTransition) => boolean;
 }
 
@@ -37,12 +37,12 @@ export class TransitionFeed {
   #published = 0;
   #missed = 0;
 
-  /** @param watchersMax - the limit of watchers, 1,000 */
+  /** @param watchersMax - the maximum number of watchers. Default 1,000 */
   constructor(watchersMax = 1_000) {
     this.#watchersMax = watchersMax;
   }
 
-  /** Never waits. */
+  /** Adds transitions to each watcher's buffer. It never blocks. */
   publish(transitions: readonly RegistryTransition[]): void {
     this.#published += transitions.length;
     for (const watcher of this.#watchers) {
@@ -58,8 +58,8 @@ export class TransitionFeed {
   }
 
   /**
-   * Subscribes, beginning with this call and not only with the first `next`. Transitions come in the order in which they were
-   * published. Ends with the signal, with the feed, or when the iteration is left. Call `next` one at a time.
+   * Subscribes to transitions, starting at this call and not at the first `next`. They arrive in the order of publication. The
+   * iteration ends when the signal aborts, the feed closes, or the caller leaves the loop. Calls of `next` must not overlap.
    *
    * @throws {RangeError} when there are too many watchers
    */

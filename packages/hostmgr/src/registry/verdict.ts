@@ -2,11 +2,11 @@ import { worstStatus } from "../checks/check-state.ts";
 import type { Host, HostState } from "./host.ts";
 
 export interface VerdictOptions {
-  /** How often hosts send heartbeats, 30,000 ms. */
+  /** The interval at which hosts send heartbeats. Default 30,000 ms. */
   readonly heartbeatMs: number;
-  /** Missing heartbeats after which a host is down, 3. From the first on it is suspect. */
+  /** The number of missed heartbeats after which a host is down. Default 3. It is suspect after the first. */
   readonly heartbeatsMissedMax: number;
-  /** How long a host is down before it is forgotten, 86,400,000 ms. Listed and registered hosts are never forgotten. */
+  /** How long a host is down before it is forgotten. Default 86,400,000 ms. Listed and registered hosts are never forgotten. */
   readonly forgetAfterMs: number;
 }
 
@@ -21,7 +21,7 @@ export interface Verdict {
   readonly state: HostState;
   readonly reason: string;
   readonly evidence: string;
-  /** When the state began; absent for now. */
+  /** When the state began. If absent, it begins now. */
   readonly sinceMs?: number;
 }
 
@@ -29,7 +29,7 @@ export interface Verdict {
 const lateAfterIntervals = 1.5;
 
 /**
- * The state of a host by its reports, checks and heartbeats; the worst one decides. Pure.
+ * Returns the state of a host from its reports, checks and heartbeats. The worst of them decides. It is a pure function.
  *
  * @param mayFall - whether the host may be marked as down by checks and heartbeats; otherwise it is suspect, because the broker
  *   does not trust its own checks, or too many hosts are failing at once
@@ -40,7 +40,7 @@ export function verdictOn(
   mayFall: boolean,
   options: VerdictOptions = defaultVerdictOptions,
 ): Verdict {
-  // Found by a scan or a beacon, and not watched.
+  // The host was only found by a scan or a beacon, so its health is not tracked.
   if (!isRegistered(host)) {
     return host.hostId === undefined
       ? { state: "discovered", reason: "an address answers", evidence: host.addresses.at(-1) ?? "" }
@@ -56,7 +56,7 @@ export function verdictOn(
     return { state: "suspect", reason: `${worst.reason}; not confirmed`, evidence: worst.evidence };
   }
   const isExpected = host.sources.has("file") || host.sources.has("api");
-  // A new owner may know only a much earlier report of a silent host.
+  // Count from the transition, because `sinceMs` of a silent host is its last known report, which may be much earlier.
   const downMs = isSilent ? (host.transitions.at(-1)?.atMs ?? host.sinceMs) : host.sinceMs;
   if (host.state === "down" && !isExpected && nowMs - downMs >= options.forgetAfterMs) {
     return { state: "forgotten", reason: "down for long", evidence: worst.evidence };
@@ -75,12 +75,12 @@ function worseOf(a: Verdict | undefined, b: Verdict | undefined): Verdict | unde
 const allPass: Verdict = Object.freeze({ state: "healthy", reason: "all checks pass", evidence: "" });
 const beats: Verdict = Object.freeze({ state: "healthy", reason: "its heartbeat comes", evidence: "" });
 
-/** Reasons for states that reports decide. */
+/** The reasons for states that reports decide. They are stored in replicated records and compared, so they must not change. */
 export const reportReasons = {
   regular: "its reports come",
   late: "its reports are late",
   silent: "its reports stopped",
-  /** Its agent is alive, and sends none. */
+  /** The host's agent is alive, but sends no reports. */
   missing: "it sends heartbeats, but no reports",
 } as const;
 
@@ -91,7 +91,7 @@ function byReports({ reporting, lastHeartbeatMs = 0 }: Host): Verdict | undefine
   const usual = intervalMs === undefined ? "" : `, usually every ${secondsOf(intervalMs)} s`;
   const evidence = `no report since ${new Date(lastMs).toISOString()}${usual}`;
   if (is === "late") return { state: "suspect", reason: reportReasons.late, evidence };
-  // A heartbeat after the time of the next report shows that the host is alive.
+  // A heartbeat that arrived after the next report was due shows that the host is alive.
   if (lastHeartbeatMs > lastMs + (intervalMs ?? 0))
     return { state: "degraded", reason: reportReasons.missing, evidence };
   return { state: "down", reason: reportReasons.silent, evidence, sinceMs: lastMs };

@@ -1,9 +1,9 @@
 export interface CutOffOptions {
-  /** With fewer hosts that fall silent at once each is called silent, 5. */
+  /** The minimum number of hosts that must fall silent together before a cut-off is suspected. Default 5. */
   readonly silentHostsMin: number;
-  /** The share of hosts that may fall silent at once, 0.75. Beyond, this broker is the likelier cause. */
+  /** The fraction of hosts that may fall silent at once. Default 0.75. Beyond it, this broker is the likelier cause. */
   readonly silentShareMax: number;
-  /** Hosts on this broker's machine, none. That they are heard says nothing of its network. */
+  /** The hosts on this broker's machine. Default: none. They are ignored, because their reports do not cross the network. */
   readonly localHosts: readonly string[];
 }
 
@@ -13,13 +13,13 @@ export const defaultCutOffOptions: CutOffOptions = Object.freeze({
   localHosts: Object.freeze([]),
 });
 
-/** Nearly all hosts are silent, so that this broker may be cut off from them. */
+/** A suspected cut-off: nearly all hosts are silent, so this broker may have lost its network. */
 export interface CutOff {
   /** When the last host reported. */
   readonly sinceMs: number;
-  /** Silent hosts when it began. */
+  /** The number of silent hosts when the cut-off began. */
   readonly failing: number;
-  /** All hosts that reported until then. */
+  /** The total number of hosts that were reporting until then. */
   readonly of: number;
 }
 
@@ -29,16 +29,17 @@ interface HeardHost {
   readonly lastMs: number;
 }
 
-/** Reports that should have come from other hosts before their absence means something. */
+/** The number of reports that must have been due from other hosts before their absence is significant. */
 const expectedMin = 3;
 
 /**
- * Whether so many hosts are silent at once that the broker itself may be cut off. The first ones to be overdue are those with the
- * shortest intervals. The others may be alive and have had no time to show it, so their share is estimated by those that should
- * have reported since. O(hosts), and O(1) while none is overdue. Pure.
+ * Decides whether so many hosts are silent at once that the broker itself may be cut off.
  *
- * @param overdue - hosts that are to be called silent
- * @param before - the result of the last call
+ * Hosts with short intervals become overdue first. The others may be alive but not due yet, so the number of live hosts is
+ * estimated from the ratio of received to expected reports. It is a pure function: O(hosts), and O(1) while none is overdue.
+ *
+ * @param overdue - the hosts that would be marked as silent
+ * @param before - the result of the previous call
  * @param mayEnd - whether a host is a job or a pod, whose absence says nothing about the network
  */
 export function cutOffOf(
@@ -50,7 +51,7 @@ export function cutOffOf(
   mayEnd: (key: string, lastMs: number) => boolean | undefined,
 ): CutOff | undefined {
   if (overdue.length === 0) return undefined;
-  // Since then none of them has reported, although each should have.
+  // `dueMs` is the time by which every overdue host should have reported again.
   let dueMs = Number.NEGATIVE_INFINITY;
   let sinceMs = Number.NEGATIVE_INFINITY;
   for (const key of overdue) {

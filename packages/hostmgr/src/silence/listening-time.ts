@@ -1,27 +1,27 @@
-/** A scan that is later than this was delayed by the event loop, in milliseconds. */
+/** A scan that is more than this many milliseconds late indicates a stall of the event loop. */
 const toleranceMs = 250;
-/** A longer delay may have closed connections, in milliseconds. */
+/** A stall longer than this many milliseconds may have made senders close their connections. */
 const closingMs = 2_000;
-/** Senders wait longer, the longer they could not connect: about as long again, and this at most, in milliseconds. */
+/** The maximum time allowed for senders to reconnect, in milliseconds. Their backoff is about as long as the outage was. */
 const returnMsMax = 120_000;
 
-/** How long senders may take to connect again after a broker was away. */
+/** Returns how long senders may take to reconnect after a broker was unreachable for `awayMs`. */
 export function returnTimeMs(awayMs: number): number {
   return Math.min(awayMs, returnMsMax);
 }
 
 /**
- * A clock that runs only while a broker can hear its hosts. It stands still while the event loop does, while other brokers that
- * hosts report to cannot be reached, and afterwards until senders have had time to return. A silence that is measured by it is one
- * of the host, and not of the broker.
+ * A clock that advances only while this broker is able to receive reports. It pauses while the event loop is stalled, while other
+ * brokers that hosts report to are unreachable, and afterwards until senders have had time to reconnect. Silence that is measured
+ * with it is therefore caused by the host, not by the broker.
  */
 export class ListeningTime {
   readonly #scanMs: number;
-  /** What the clock is behind the monotonic one. */
+  /** How far this clock is behind the monotonic clock. */
   #lostMs = 0;
   #scannedMs: number;
-  /** Since when the broker hears nothing. */
-  #deafSinceMs: number | undefined;
+  /** Since when the broker has been unable to receive reports; undefined while it can. */
+  #unreachableSinceMs: number | undefined;
   #returnedMs = Number.NEGATIVE_INFINITY;
 
   /** @param scanMs - how often {@link advance} is called */
@@ -30,17 +30,17 @@ export class ListeningTime {
     this.#scanMs = scanMs;
   }
 
-  /** The time of the last {@link advance}. */
+  /** The listening time at the last {@link advance}. */
   get now(): number {
     return this.#scannedMs - this.#lostMs;
   }
 
-  /** Whether it ran until the last {@link advance}. */
+  /** Whether the clock was running at the last {@link advance}. */
   get isRunning(): boolean {
-    return this.#deafSinceMs === undefined && this.#scannedMs >= this.#returnedMs;
+    return this.#unreachableSinceMs === undefined && this.#scannedMs >= this.#returnedMs;
   }
 
-  /** The time at an instant of the monotonic clock. */
+  /** Converts a monotonic time to listening time. */
   at(atMs: number): number {
     return atMs - this.#lostMs;
   }
@@ -50,10 +50,10 @@ export class ListeningTime {
     const passedMs = nowMs - this.#scannedMs;
     const stalledMs = passedMs - this.#scanMs;
     if (stalledMs > closingMs) this.#returnAfter(nowMs, stalledMs);
-    if (!canHear) this.#deafSinceMs ??= this.#scannedMs;
-    else if (this.#deafSinceMs !== undefined) {
-      this.#returnAfter(nowMs, nowMs - this.#deafSinceMs);
-      this.#deafSinceMs = undefined;
+    if (!canHear) this.#unreachableSinceMs ??= this.#scannedMs;
+    else if (this.#unreachableSinceMs !== undefined) {
+      this.#returnAfter(nowMs, nowMs - this.#unreachableSinceMs);
+      this.#unreachableSinceMs = undefined;
     }
     if (!canHear || nowMs < this.#returnedMs) this.#lostMs += passedMs;
     else if (stalledMs > toleranceMs) this.#lostMs += stalledMs;

@@ -7,19 +7,19 @@ export interface Outage {
   readonly sinceMs: number;
   /** Their keys, sorted. */
   readonly hosts: readonly string[];
-  /** What they have in common, and most others have not: `rack=r12`, `10.2.3.0/24` or `db-*`; empty when there is nothing. */
+  /** A trait that these hosts share and most others lack, such as `rack=r12`, `10.2.3.0/24` or `db-*`; empty if there is none. */
   readonly common: string;
 }
 
-/** Hosts whose last reports are not further apart fell silent together, in milliseconds. */
+/** Hosts whose last reports are at most this many milliseconds apart belong to the same outage. */
 const togetherMs = 60_000;
-/** A trait that more than this share of the hosts has explains nothing. */
+/** A trait is ignored if more than this fraction of all hosts has it, because it would not explain the outage. */
 const traitShareMax = 0.5;
-/** Events whose hosts are searched for a common trait: each search goes through all hosts. */
+/** The number of outages for which a common trait is searched. It is limited because each search visits all hosts. */
 const explainedMax = 3;
 
 /**
- * The hosts that are down because their reports stopped, as events, the largest first, and the latest first of equal ones. Those in
+ * Groups the hosts that are down because their reports stopped into outages, sorted by size and then by recency. Hosts in
  * maintenance are left out. O(hosts).
  */
 export function outagesOf(hosts: Iterable<Host>): readonly Outage[] {
@@ -41,7 +41,7 @@ export function outagesOf(hosts: Iterable<Host>): readonly Outage[] {
   }));
 }
 
-/** Whether a host is down because its reports stopped, as its owner found, and is not in maintenance. */
+/** Whether a host's owner has marked it as down because its reports stopped, and it is not in maintenance. */
 function isSilent({ state, transitions, maintenance }: Host): boolean {
   return state === "down" && maintenance === undefined && transitions.at(-1)?.reason === reportReasons.silent;
 }
@@ -60,7 +60,7 @@ function commonTrait([first, ...others]: readonly Host[], all: readonly Host[]):
   return rarest;
 }
 
-/** What a host may share with others: the beginnings of its name, its networks, and its labels. */
+/** Yields the traits that a host may share with others: the prefixes of its name, its networks, and its labels. */
 function* traitsOf({
   key,
   labels,

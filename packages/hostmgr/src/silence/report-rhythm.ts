@@ -1,38 +1,43 @@
-/** Gaps that are needed before an interval is known, and for how many intervals the host has to have reported. */
+/** The interval counts as known after 3 gaps between reports, once the host has also reported for 2 intervals. */
 const gapsMin = 3;
 const knownIntervals = 2;
-/** Weight of the past against a gap of one interval: so many intervals are averaged. */
+/** The approximate number of past intervals that the moving average covers. */
 const memory = 20;
-/** Shorter intervals count as this one, in milliseconds. */
+/** The minimum interval in milliseconds. Shorter ones are rounded up to it. */
 const intervalMsMin = 500;
 /**
- * How long a host may be silent, in intervals: one report may be lost. With longer intervals it may be silent for nearly three, less
- * the time that a scan takes: Prometheus announces after 2.1 that it no longer scrapes a host, and may send that some seconds later.
+ * How long a host may go without a report, in intervals. The minimum tolerates one lost report. Hosts with longer intervals get
+ * up to the maximum, less the time of a scan, because Prometheus writes staleness markers 2.1 intervals after it stops scraping a
+ * target, and may send them some seconds later.
  */
 const silentIntervalsMin = 2.3;
 const silentIntervalsMax = 2.75;
 const scanMs = 250;
-/** More deviation than this, as a part of the interval, is no rhythm; then a host may be silent for many intervals. */
+/** A host whose gaps deviate by more than this fraction of its interval is irregular, and may be silent for 10 intervals. */
 const deviationMax = 0.35;
 const irregularIntervals = 10;
-/** With less deviation a host is regular: a gap of more than so many intervals is a lost report, and no longer interval. */
+/** A host with less deviation is regular. A gap of over 1.5 intervals then counts as a lost report, not as a longer interval. */
 const regularDeviation = 0.2;
 const lostIntervals = 1.5;
-/** Gaps that differ by less than this factor are alike. */
+/** Gaps that differ by less than this factor count as similar. */
 const alikeFactor = 1.4;
-/** So many gaps that are alike, and last for so many intervals together, are a new rhythm. */
+/** A run of at least 6 similar gaps that together last at least 2 intervals replaces the learned interval. */
 const runGapsMin = 6;
 const runIntervalsMin = 2;
-/** How long a host may be silent while its interval is unknown, in milliseconds: three times the longest usual one. */
+/**
+ * How long a host may be silent while its interval is unknown, in milliseconds. It is three times the longest common interval.
+ */
 const unknownSilentMs = 900_000;
-/** A report that is this much older than usual belongs to a backlog, in milliseconds, beside two intervals. */
+/** A report is part of a backlog if its delay exceeds the usual one by two intervals plus this many milliseconds. */
 const backlogMs = 5_000;
-/** Timestamps that advance faster than time by more than this belong to a backlog, in milliseconds. */
+/**
+ * A report is also part of a backlog if its timestamp advanced by more than twice the elapsed time plus this many milliseconds.
+ */
 const catchingUpMs = 500;
-/** How fast a longer delay becomes the usual one, as a part of the time in which the host reports. */
+/** The rate at which the usual delay may grow, as a fraction of the elapsed time. */
 const delayDrift = 0.1;
 
-/** What a broker has learned of a host, for another broker. */
+/** The interval that one broker has learned for a host, as it passes it to another broker. */
 export interface KnownRhythm {
   readonly intervalMs: number;
   /** For how long the host has reported. */
@@ -40,33 +45,32 @@ export interface KnownRhythm {
 }
 
 /**
- * How often a host reports, learned from the timestamps of its reports. O(1) for each report, and a few numbers in memory.
+ * Learns how often a host reports. It takes O(1) time for each report, and a few numbers of memory.
  *
- * The interval is a mean of the gaps between timestamps, weighted by their length. Where a sender holds reports back, so that they
- * arrive at very different gaps, those gaps count instead.
- * Reports that arrive together, in a batch or after
- * an outage, take next to no time, and so hardly count. The mean is that of logarithms, so that one long gap changes little.
- * Several gaps in a row that are alike, and unlike the mean, replace it at once.
+ * The interval is a moving average of the gaps between timestamps. If a sender buffers reports, so that their arrival gaps differ
+ * widely from those, the arrival gaps are used instead. Gaps are weighted by their length, so reports that arrive together, in a
+ * batch or after an outage, hardly count. The average is geometric, so one long gap changes it little. A run of similar gaps that
+ * differ from the average replaces it at once.
  */
 export class ReportRhythm {
   #firstMs = 0;
   #lastMs = 0;
-  /** 0 while there is none. */
+  /** The learned interval; 0 before the first gap. */
   #intervalMs = 0;
   #deviation = 0;
   #weight = 0;
   #gaps = 0;
-  /** The last gaps, while they are alike and unlike the interval: how many, and their sum. */
+  /** The count and total length of the current run of gaps that are similar to each other but not to the interval. */
   #runGaps = 0;
   #runMs = 0;
-  /** The last gap for which the host was silent, and when it ended. */
+  /** The length of the last gap that counted as silence, and when it ended. */
   #silentGapMs = 0;
   #returnedMs = Number.NEGATIVE_INFINITY;
-  /** The usual time from a report's timestamp to its arrival. Contains the difference of the clocks. */
+  /** The usual time from a report's timestamp to its arrival. It includes the clock offset between host and broker. */
   #delayMs: number;
   #lastDelayMs: number;
 
-  /** @param known - as another broker has learned it */
+  /** @param known - the interval that another broker has learned */
   constructor(atMs: number, delayMs = 0, known?: KnownRhythm) {
     this.#firstMs = atMs - (known?.ageMs ?? 0);
     this.#lastMs = atMs;
@@ -93,21 +97,25 @@ export class ReportRhythm {
     return this.#isKnown ? this.#intervalMs : undefined;
   }
 
-  /** Reports that arrive at once say nothing yet. */
+  /** Whether the interval is known. That needs elapsed time as well as gaps, because a burst of reports reveals no interval. */
   get #isKnown(): boolean {
     return this.#gaps >= gapsMin && this.ageMs >= knownIntervals * Math.max(this.#intervalMs, intervalMsMin);
   }
 
-  /** For how long the host may be silent. */
+  /** How long the host may go without a report before it counts as silent. */
   get silentAfterMs(): number {
     if (!this.#isKnown) return unknownSilentMs;
     const intervalMs = Math.max(this.#intervalMs, intervalMsMin);
     if (this.#deviation > deviationMax) return intervalMs * irregularIntervals;
     const usualMs = intervalMs * Math.max(silentIntervalsMin, 2 + 3 * this.#deviation);
-    // After a long gap the host may have become slower: the next gap shows it.
+    // After a long gap, allow another one like it, because the host may have switched to a longer interval.
     const hasJustReturned = this.#lastMs === this.#returnedMs;
-    const patienceMs = hasJustReturned ? this.#silentGapMs * silentIntervalsMin : 0;
-    return Math.max(usualMs, intervalMs * silentIntervalsMax - scanMs, Math.min(unknownSilentMs, patienceMs));
+    const allowanceMs = hasJustReturned ? this.#silentGapMs * silentIntervalsMin : 0;
+    return Math.max(
+      usualMs,
+      intervalMs * silentIntervalsMax - scanMs,
+      Math.min(unknownSilentMs, allowanceMs),
+    );
   }
 
   /** Counts a report whose gap is not known, and learns nothing from it. */
@@ -133,13 +141,13 @@ export class ReportRhythm {
     const advanceMs = gapMs + this.#lastDelayMs - delayMs;
     this.#lastMs = atMs;
     this.#lastDelayMs = delayMs;
-    // The first reports of a host may be a backlog, too: it is known by its timestamps.
+    // The first reports have no usual delay to compare with, so a backlog is also detected by its fast-advancing timestamps.
     const isCatchingUp = advanceMs > 2 * gapMs + catchingUpMs;
     if (isBacklog || isCatchingUp || gapMs === 0 || advanceMs <= 0) return;
     if (wasSilent) {
       this.#silentGapMs = gapMs;
       this.#returnedMs = atMs;
-      // An outage says nothing of the rhythm, and two of them with only a short time between them are a new one.
+      // A single outage is ignored. Two in close succession indicate a longer interval, so learning starts again.
       if (!isRepeated) return;
       this.#weight = 0;
       this.#gaps = 0;
@@ -149,7 +157,10 @@ export class ReportRhythm {
     this.#followRun(stepMs);
   }
 
-  /** Replaces the interval by that of a run of gaps. The run has to outlast the interval, which a burst of reports does not. */
+  /**
+   * Tracks runs of similar gaps, and adopts a run's mean as the interval. The run must outlast the interval, which excludes
+   * bursts.
+   */
   #followRun(gapMs: number): void {
     const continues = this.#runGaps > 0 && areAlike(gapMs, this.#runMs / this.#runGaps);
     if (!continues) {
@@ -169,7 +180,7 @@ export class ReportRhythm {
   #learn(gapMs: number): void {
     this.#gaps = Math.min(this.#gaps + 1, gapsMin);
     const weight = gapMs / this.#intervalMs;
-    // A gap that is longer than all that was heard before says more than that: it began with a backlog.
+    // If one gap is much longer than all earlier ones together, those came from a backlog. Start again from this gap.
     if (this.#weight === 0 || weight > 2 * this.#weight) {
       this.#intervalMs = gapMs;
       this.#deviation = 0;

@@ -1,12 +1,12 @@
-/** Instances of a kind that have to end early, and stay away, before the next ones are expected to. */
+/** A kind counts as short-lived once this many of its hosts have stopped early and not returned. */
 const endedMin = 3;
-/** Kinds that are remembered; beyond, the one that was found first is forgotten. */
+/** The maximum number of remembered kinds. Beyond it, the oldest is evicted. */
 const kindsMax = 10_000;
 
 /**
- * Kinds of hosts that live for minutes, such as jobs and instances that a platform replaces. A kind is a name without its numbers
- * and random parts: `job-17` and `job-18` are of one. This applies only to hosts without a profile, such as those that report to a
- * broker of an older version.
+ * Learns which kinds of hosts live only for minutes, such as jobs and instances that a platform replaces. A kind is a host name
+ * without its numbers and random parts, so `job-17` and `job-18` are of the same kind. This applies only to hosts without a
+ * profile, such as those that report to a broker of an older version.
  */
 export class ShortLivedKinds {
   readonly #kinds = new Set<string>();
@@ -16,9 +16,9 @@ export class ShortLivedKinds {
   }
 
   /**
-   * Learns from hosts that ended early and stayed away.
+   * Learns from hosts that stopped early and did not return.
    *
-   * @returns those whose kind is short-lived
+   * @returns the hosts among them whose kind is short-lived
    */
   learn(keys: readonly string[]): readonly string[] {
     const byKind = Map.groupBy(keys, kindOf);
@@ -31,13 +31,13 @@ export class ShortLivedKinds {
   }
 }
 
-/** Undefined for a name without such parts. */
+/** Replaces the random parts of a name with `*`. Returns undefined if it has none. */
 function kindOf(key: string): string | undefined {
   const parts = key.split(/([-._])/).map((part) => (isRandom(part) ? "*" : part));
   return parts.includes("*") ? parts.join("") : undefined;
 }
 
-/** Whether a part has a digit, or is a suffix of Kubernetes, which has five letters and no vowel. */
+/** Whether a part of a name has a digit, or looks like a generated Kubernetes suffix of five consonants. */
 function isRandom(part: string): boolean {
   return /\d|^[b-df-hj-np-tv-z]{5}$/.test(part);
 }

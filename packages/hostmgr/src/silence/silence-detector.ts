@@ -3,13 +3,13 @@ import { ListeningTime, returnTimeMs } from "./listening-time.ts";
 import { type KnownRhythm, ReportRhythm } from "./report-rhythm.ts";
 import { ShortLivedKinds } from "./short-lived.ts";
 
-/** Whether the reports of a host come as usual. */
+/** Whether a host is reporting normally. */
 export interface Reporting {
   readonly is:
     | "regular"
     /** The next report is late. */
     | "late"
-    /** At least two reports are missing, and no broker has heard from the host. */
+    /** At least two reports are missing, and no broker has received one since. */
     | "silent";
   /** When its last report arrived. */
   readonly lastMs: number;
@@ -21,15 +21,15 @@ export interface Reporting {
 export interface HeardReport {
   /** When it arrived, by the monotonic clock. */
   readonly atMs: number;
-  /** The time since its timestamp. */
+  /** The time from the report's timestamp to its arrival. */
   readonly delayMs?: number | undefined;
-  /** What the broker that received it has learned of the host. */
+  /** The host's interval, as learned by the broker that received the report. */
   readonly known?: KnownRhythm | undefined;
   /** Whether its sender announces that no more will follow. */
   readonly isLast?: boolean | undefined;
 }
 
-/** What a broker keeps of a host's rhythm for its next start. */
+/** A host's reporting pattern, which a broker saves for its next start. */
 export interface KeptRhythm {
   readonly intervalMs: number;
   readonly silentAfterMs: number;
@@ -37,19 +37,19 @@ export interface KeptRhythm {
   readonly lastMs: number;
 }
 
-/** A rhythm from before a restart. */
+/** A reporting pattern that was saved before a restart. */
 export interface FormerRhythm extends KeptRhythm {
-  /** For how long the broker was away, at most. */
+  /** An upper bound on how long the broker was down. */
   readonly awayMs: number;
 }
 
 export interface SilenceDetectorOptions extends CutOffOptions {
-  /** How often {@link SilenceDetector.scan} is called, 250 ms. */
+  /** The interval at which {@link SilenceDetector.scan} is called. Default 250 ms. */
   readonly scanMs: number;
-  /** How long a report may take from the broker that receives it to this one, 0 ms. */
+  /** How long it may take until this broker learns of a report that another broker received. Default 0 ms. */
   readonly newsDelayMs: number;
   /**
-   * A host that reported for less than this may be short-lived, as jobs and replaced instances are, 600,000 ms. Where
+   * A host that has reported for less than this may be short-lived, like a job or a replaced instance. Default 600,000 ms. If
    * {@link MayEnd} does not know a host, its name decides: see `ShortLivedKinds`.
    */
   readonly shortLivedMs: number;
@@ -63,7 +63,7 @@ export const defaultSilenceDetectorOptions: SilenceDetectorOptions = Object.free
 });
 
 /**
- * Whether a host has ended when its reports stop, and is not silent; undefined when this is not known.
+ * Whether a host counts as ended instead of silent when its reports stop; undefined if that is unknown.
  *
  * @param lastMs - when its last report arrived, by the monotonic clock
  */
@@ -79,33 +79,33 @@ export interface SilenceScan {
   readonly lapsed?: readonly string[];
 }
 
-/** Older samples are no sign of life, in milliseconds. This is the time that a PromQL query looks back. */
+/** Samples older than this many milliseconds do not show that a host is alive. It equals the lookback of PromQL. */
 export const freshMs = 300_000;
 
-/** A host is late after this part of the time after which it is silent, but not within seconds: a busy machine may need them. */
+/** A host is late after 70% of its silence timeout, but not before 5 s, because a busy machine may pause that long. */
 const lateShare = 0.7;
 const lateMsMin = 5_000;
 /** After this time a host that stopped early is not expected to return, in milliseconds. */
 const awayMs = 3_600_000;
-/** A sender that can connect again reports within so many intervals. */
+/** After reconnecting, a sender is expected to report within this many intervals. */
 const returnedIntervals = 1.5;
-/** A gap between reports says nothing of the rhythm when the listening time ran for less than this share of it. */
+/** A gap between reports is not learned from if the broker was able to receive reports for less than this fraction of it. */
 const listenedShareMin = 0.75;
 
 /**
- * Finds hosts that have stopped reporting, each by its own interval. Pure: it is given all times, by a monotonic clock.
+ * Finds hosts that have stopped reporting, each by its own interval. It does no I/O, and the caller supplies monotonic times.
  *
- * Only time in which this broker can hear hosts counts as silence, see `ListeningTime`. When nearly all hosts fall silent at
- * once, the network of this broker is the likelier cause, and none is called silent; see `cutOffOf`.
+ * Only time in which this broker can receive reports counts as silence; see `ListeningTime`. When nearly all hosts fall silent at
+ * once, this broker's network is the likelier cause, and none is marked as silent; see `cutOffOf`.
  */
 export class SilenceDetector {
   #options: SilenceDetectorOptions;
   readonly #time: ListeningTime;
-  readonly #hosts = new Map<string, Listened>();
+  readonly #hosts = new Map<string, TrackedHost>();
   readonly #shortLived = new ShortLivedKinds();
   readonly #mayEnd: MayEnd;
   #cutOff: CutOff | undefined;
-  /** Before this listening time a scan finds nothing. */
+  /** The earliest listening time at which any host can change its state. Earlier scans return at once. */
   #dueMs = Number.NEGATIVE_INFINITY;
 
   constructor(
@@ -123,17 +123,17 @@ export class SilenceDetector {
     this.#options = { ...this.#options, shortLivedMs };
   }
 
-  /** Hosts that are listened for. */
+  /** The number of tracked hosts. */
   get size(): number {
     return this.#hosts.size;
   }
 
-  /** Set while nearly all hosts are silent, and none is called so. */
+  /** Set while nearly all hosts have stopped reporting. None is marked as silent meanwhile. */
   get cutOff(): CutOff | undefined {
     return this.#cutOff;
   }
 
-  /** Undefined for a host that has not reported, or too few times to know how often it does. */
+  /** Returns a host's reporting state; undefined if it has not reported often enough for its interval to be known. */
   reporting(key: string): Reporting | undefined {
     const host = this.#hosts.get(key);
     return host?.isKnown === true
@@ -152,19 +152,19 @@ export class SilenceDetector {
     const host = this.#hosts.get(key);
     const timestampMs = atMs - delayMs;
     if (isLast) {
-      // The history of a host may contain ends from long ago.
+      // Imported history may contain end markers from long ago, which must not end a host that is reporting now.
       if (host !== undefined && (delayMs <= freshMs || timestampMs > host.timestampMs))
         host.endMs = timestampMs;
       this.#dueMs = Number.NEGATIVE_INFINITY;
       return false;
     }
-    // An old report counts only as a backlog: it continues the reports of a host that is not silent yet.
+    // An old report counts only as part of a backlog, that is, if it continues the reports of a host that is not silent yet.
     const isBacklog = host !== undefined && host.is !== "silent" && timestampMs > host.timestampMs;
     if (delayMs > freshMs && !isBacklog) return false;
     const listenedMs = this.#time.at(atMs);
     if (host === undefined) {
       const rhythm = new ReportRhythm(listenedMs, delayMs, known);
-      const heard = new Listened(rhythm, atMs, false);
+      const heard = new TrackedHost(rhythm, atMs, false);
       heard.timestampMs = timestampMs;
       this.#hosts.set(key, heard);
       this.#dueMs = Math.min(this.#dueMs, heard.lateMs);
@@ -174,7 +174,7 @@ export class SilenceDetector {
     if (host.is === "silent" && timestampMs <= host.timestampMs) return false;
     host.timestampMs = timestampMs;
     const wasKnown = host.isKnown;
-    // The host has another rhythm than before the restart.
+    // The host was wrongly taken for silent, so the interval that was saved before the restart no longer applies.
     if (host.is === "silent" && !host.isExpected) host.former = undefined;
     if (host.isExpected || (known !== undefined && host.rhythm.intervalMs === undefined))
       host.rhythm = new ReportRhythm(listenedMs, delayMs, known);
@@ -184,19 +184,20 @@ export class SilenceDetector {
     if (atMs > host.lastMs) host.lastMs = atMs;
     if (timestampMs > host.endMs) host.endMs = Number.POSITIVE_INFINITY;
     host.isExpected = false;
-    host.judgeAgain();
+    host.updateDeadlines();
     this.#dueMs = Math.min(this.#dueMs, host.lateMs);
-    // News of a report from before the silence does not end it.
+    // A delayed notification of an old report does not make a late or silent host regular again.
     if (host.is === "regular" || this.#time.now >= host.lateMs) return host.isKnown !== wasKnown;
     host.is = "regular";
     return true;
   }
 
   /**
-   * Listens for a host that reported before this broker began to.
+   * Starts tracking a host that was reporting before this broker began to watch it.
    *
-   * @param isSilent - whether it was silent already
-   * @param former - applies until the rhythm is learned again. Without it the host may be silent for 15 minutes
+   * @param isSilent - whether the host was already silent
+   * @param former - its saved pattern, which applies until the interval is learned again. Without it the host may be silent for
+   * 15 minutes
    */
   expect(key: string, lastMs: number, isSilent: boolean, former?: FormerRhythm): void {
     const known = this.#hosts.get(key);
@@ -204,11 +205,11 @@ export class SilenceDetector {
       known.isSettled = true;
       return;
     }
-    const host = new Listened(new ReportRhythm(this.#time.now), lastMs, true);
+    const host = new TrackedHost(new ReportRhythm(this.#time.now), lastMs, true);
     if (isSilent) host.is = "silent";
     host.isExpected = true;
     host.former = former;
-    host.judgeAgain();
+    host.updateDeadlines();
     this.#dueMs = Math.min(this.#dueMs, host.lateMs);
     this.#hosts.set(key, host);
   }
@@ -220,8 +221,8 @@ export class SilenceDetector {
   /**
    * Finds the hosts that are late or silent now. O(hosts), and O(1) until the first of them can be late.
    *
-   * @param canHear - whether all that hosts report to other brokers reaches this one
-   * @param isForced - whether to call hosts silent however many they are
+   * @param canHear - whether this broker learns of all reports that other brokers receive
+   * @param isForced - whether to mark hosts as silent even if a cut-off is suspected
    */
   scan(nowMs: number, canHear = true, isForced = false): SilenceScan {
     this.#time.advance(nowMs, canHear && this.#cutOff === undefined);
@@ -237,12 +238,12 @@ export class SilenceDetector {
       this.#dueMs = Math.min(this.#dueMs, host.dueMs);
       if (listenedMs < host.lateMs) continue;
       if (host.is === "silent") {
-        // The announcement may come late.
+        // The end marker may arrive after the host was already marked as silent.
         if (host.hasEnded) ended.push(key);
         else if (!host.isSettled && listenedMs >= host.silentMs + awayMs) away.push(key);
       } else if (listenedMs >= host.silentMs) {
-        const fate = this.#fateOf(key, host);
-        (fate === "ended" ? ended : fate === "lapsed" ? lapsed : overdue).push(key);
+        const outcome = this.#classify(key, host);
+        (outcome === "ended" ? ended : outcome === "lapsed" ? lapsed : overdue).push(key);
       } else if (host.is === "regular" && !host.hasEnded && this.#mayEnd(key, host.lastMs) !== true) {
         host.is = "late";
         changed.push(key);
@@ -250,7 +251,7 @@ export class SilenceDetector {
     }
     if (away.length > 0) ended.push(...this.#shortLived.learn(away));
     for (const key of [...ended, ...lapsed]) this.#hosts.delete(key);
-    // A broker that is cut off has to notice when hosts return, and its listening time stands still.
+    // Keep scanning while hosts are overdue. During a cut-off the listening time is paused, so `#dueMs` would never be reached.
     if (overdue.length > 0) this.#dueMs = Number.NEGATIVE_INFINITY;
     this.#cutOff = isForced
       ? undefined
@@ -265,7 +266,7 @@ export class SilenceDetector {
   }
 
   /** Decides on a host whose reports have stopped. */
-  #fateOf(key: string, host: Listened): "ended" | "lapsed" | "overdue" {
+  #classify(key: string, host: TrackedHost): "ended" | "lapsed" | "overdue" {
     if (host.hasEnded) return "ended";
     const mayEnd = this.#mayEnd(key, host.lastMs);
     if (mayEnd === undefined) {
@@ -278,19 +279,19 @@ export class SilenceDetector {
   }
 }
 
-/** A host that reports. */
-class Listened {
+/** The tracking state of one reporting host. */
+class TrackedHost {
   is: Reporting["is"] = "regular";
   rhythm: ReportRhythm;
-  /** When its last report arrived, by the monotonic clock; the other times are listening time. */
+  /** When its last report arrived, by the monotonic clock. `lateMs` and `silentMs` are in listening time. */
   lastMs: number;
   /** The timestamp of its last report, by the monotonic clock. */
   timestampMs: number;
-  /** Whether it has reported for so long that it is no short-lived instance. */
+  /** Whether the host has reported for long enough not to count as short-lived. */
   isSettled: boolean;
   /** The timestamp of the report that announced the end; infinite while there is none. */
   endMs: number = Number.POSITIVE_INFINITY;
-  /** Whether it is known from before this broker listened, and has not reported since. */
+  /** Whether the host was taken over by `expect`, and has not reported since. */
   isExpected = false;
   former: FormerRhythm | undefined;
   lateMs = 0;
@@ -301,10 +302,10 @@ class Listened {
     this.lastMs = lastMs;
     this.timestampMs = lastMs;
     this.isSettled = isSettled;
-    this.judgeAgain();
+    this.updateDeadlines();
   }
 
-  /** Whether it is known how often it reports, or that it did before this broker listened. */
+  /** Whether the host's interval is known, or the host is already known to be long-lived. */
   get isKnown(): boolean {
     return this.isSettled || this.rhythm.intervalMs !== undefined;
   }
@@ -318,7 +319,7 @@ class Listened {
     return (rhythm.intervalMs === undefined ? (former ?? rhythm) : rhythm).silentAfterMs;
   }
 
-  /** From when on a scan may find something new about it. */
+  /** The earliest listening time at which a scan can change the host's state. */
   get dueMs(): number {
     if (this.is !== "silent" || this.hasEnded) return this.is === "late" ? this.silentMs : this.lateMs;
     return this.isSettled ? Number.POSITIVE_INFINITY : this.silentMs + awayMs;
@@ -328,8 +329,8 @@ class Listened {
     return this.endMs !== Number.POSITIVE_INFINITY;
   }
 
-  /** Follows the rhythm after a report. */
-  judgeAgain(): void {
+  /** Recomputes when the host becomes late and silent. */
+  updateDeadlines(): void {
     const { lastMs } = this.rhythm;
     const former = this.isExpected ? this.former : undefined;
     const returnedMs = former ? returnTimeMs(former.awayMs) + returnedIntervals * former.intervalMs : 0;

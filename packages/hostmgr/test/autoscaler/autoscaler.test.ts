@@ -36,7 +36,7 @@ function observation(nowMs: number, more: Partial<ScalingObservation> = {}): Sca
   };
 }
 
-/** Looks every 15 s at the same thing. @returns the last decision */
+/** Decides every 15 s on the same observation, and returns the last decision. */
 function watch(scaler: Autoscaler, forMs: number, more: Partial<ScalingObservation>, fromMs = 0) {
   let last = scaler.decide(observation(fromMs, more));
   for (let ms = fromMs + 15_000; ms <= fromMs + forMs; ms += 15_000)
@@ -225,13 +225,13 @@ describe("more brokers than the maximum", () => {
 
 describe("over a day of any load", () => {
   const reading = fc.option(fc.double({ min: 0, max: 3, noNaN: true }), { nil: undefined, freq: 12 });
-  /** Loads that last: what changes with every look is never wanted for long enough. */
+  /** Each load lasts for a while, because one that changed with every decision would never pass the stabilization window. */
   const weather = fc.record({
     looks: fc.integer({ min: 1, max: 240 }),
     cpu: reading,
     memory: reading,
     ackP95Ms: fc.option(fc.nat(1_000), { nil: undefined }),
-    /** Whether the first broker says nothing. */
+    /** Whether the first broker reports no load. */
     isOneMute: fc.boolean(),
   });
   const cluster = fc.record({

@@ -12,7 +12,7 @@ import { ScaledTestCluster, type TestLead } from "../support/scaling.ts";
 
 const signal = new AbortController().signal;
 
-/** A broker like others. */
+/** Returns a broker with default values. */
 const brokerOf = (nodeId: string, more: Partial<ScaledBroker> = {}): ScaledBroker => ({
   nodeId,
   activeSinceMs: -3_600_000,
@@ -54,7 +54,7 @@ function scalerOf(
   );
 }
 
-/** Resolves when a cluster has had so much time. */
+/** Runs a cluster for `forMs` of virtual time. */
 async function live(cluster: ScaledTestCluster, forMs: number): Promise<void> {
   await settle();
   for (let ms = 0; ms < forMs; ms += 5_000) {

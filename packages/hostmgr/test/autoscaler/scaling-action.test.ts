@@ -24,7 +24,7 @@ const scaleIn: ScalingAction = {
 };
 const absent: ScalingWorld = { instance: "absent", member: undefined, isHandingOver: false };
 
-/** A provider and a cluster that do what they are told, a while later, each with its own pace. */
+/** A fake provider and cluster that carry out requests after individual delays. */
 class World implements ScalingWorld {
   instance: ScalingWorld["instance"];
   member: ScalingWorld["member"];
@@ -38,7 +38,7 @@ class World implements ScalingWorld {
     this.member = member;
   }
 
-  /** Asking twice for one key is asking once. */
+  /** Requests are idempotent by key. */
   do(effect: "create" | "delete" | "leave" | "return" | "forget" | "wait"): void {
     if (effect === "forget") this.member = undefined;
     else if (effect !== "wait") this.#asked = effect;
@@ -92,7 +92,7 @@ describe("an action", () => {
           let committed: ScalingAction = kind === "out" ? out : scaleIn;
           for (let i = 0; i < 400 && !isOver(committed); i++) {
             const step = stepOf(committed, world, i * 1_000);
-            // 1: the leader dies before it does anything; 2: after it did, before it could say so.
+            // 1: the leader dies before the step; 2: it dies after the step, before committing it.
             const fate = fates[i] ?? 0;
             if (step.do === "commit") {
               if (fate === 0) committed = step.action;

@@ -26,7 +26,7 @@ function setUp(options: Partial<CheckSchedulerOptions> = {}, stretch: () => numb
   return { clock, told, scheduler };
 }
 
-/** A check that takes as long as it is told, and ends when it is told to. */
+/** A check that takes a given time, and stops when it is aborted. */
 function check(
   clock: VirtualClock,
   tookMs: () => number,
@@ -125,7 +125,7 @@ describe("a scheduler", () => {
     expect(scheduler.stats().skipped).toBeGreaterThanOrEqual(3);
     end();
     await settle();
-    // What came too late is not told: the time was over.
+    // A result that arrives after the timeout is not reported.
     expect(told).toHaveLength(1);
     await clock.advance(30_000);
     expect(begun).toBe(2);
@@ -194,7 +194,7 @@ describe("a scheduler", () => {
     clock.set(clock.now() + 7_200_000);
     const then = told.length;
     await clock.advance(60_000);
-    // Once for the turn that was missed, not once for each.
+    // The check runs once to catch up, not once for each missed interval.
     expect(told.length - then).toBeLessThanOrEqual(61);
   });
 

@@ -93,7 +93,7 @@ describe("nothing is sent to", () => {
       expect(refusalOf(address, [parseRange("::/0")])).toContain("is loopback");
       expect(refusalOf(address, [parseRange("127.0.0.1")])).toBeUndefined();
     }
-    // By DNS64 all of the IPv4 Internet has such addresses.
+    // With DNS64 every IPv4 host has such an address, so these must be allowed.
     expect(refusalOf(parseAddress("64:ff9b::10.0.0.1")!)).toBeUndefined();
     expect(refusalOf(parseAddress("64:ff9b::10.0.0.1")!, [parseRange("10.0.0.0/8")])).toBeUndefined();
     expect(refusalOf(parseAddress("::1")!, [parseRange("::1")])).toBeUndefined();
@@ -140,7 +140,7 @@ describe("a range", () => {
 
 describe("two ranges", () => {
   it("overlap when there is an address in both", () => {
-    // Small enough to go through, and near enough to meet: sixteen addresses of either family.
+    // Ranges within sixteen addresses of either family: small enough to enumerate, and likely to overlap.
     const small = fc
       .tuple(fc.constantFrom<4 | 6>(4, 6), fc.nat(15), fc.nat(4))
       .map(([family, value, fewer]) =>

@@ -15,7 +15,7 @@ it("thousands of hosts that three brokers watch, 1 % flapping, cost 18 writes a 
   for (let m = 0; m < 20; m++) {
     const before = world.writes;
     for (let beat = 0; beat < 2; beat++) {
-      // Each hundredth is silent for two minutes of four, and goes down by that.
+      // Every hundredth host is silent for two minutes out of four, which marks it as down.
       for (const [i, host] of hosts.entries())
         if (i % 100 !== 0 || (m + i / 100) % 4 < 2)
           world.broker(ownerOf(host)).monitor.heartbeat(host, world.clock.now());
@@ -23,7 +23,7 @@ it("thousands of hosts that three brokers watch, 1 % flapping, cost 18 writes a 
     }
     perMinute.push(world.writes - before);
   }
-  // What was saved up before there was a host goes at once.
+  // The first minute may also use the burst allowance.
   expect(perMinute[0]).toBeLessThanOrEqual(3 * (6 + 6));
   expect(Math.max(...perMinute.slice(1))).toBeLessThanOrEqual(3 * 6);
   expect(perMinute.slice(-5)).toEqual([0, 0, 0, 0, 0]);

@@ -19,7 +19,7 @@ function states(monitor: HostMonitor): Record<string, number> {
   return Object.fromEntries(monitor.page().byState);
 }
 
-/** What a feed has told so far, in short. */
+/** Returns a summary of the transitions that a feed has published so far. */
 function told(monitor: HostMonitor): string[] {
   const lines: string[] = [];
   const line = (item: FeedItem): string =>
@@ -348,7 +348,7 @@ describe("brokers", () => {
     expect(lines).toEqual([]);
     await world.clock.advance(round + 1_000);
     expect(lines).toEqual(["web: healthy → down, a check fails"]);
-    // Back to the first, which must not take it for healthy before two successes.
+    // The host returns to the first broker, which must not mark it as healthy before two successes.
     await world.clock.advance(20_000);
     expect(back).toEqual(["web: healthy → down, a check fails"]);
     world.dead.clear();
@@ -476,7 +476,7 @@ describe("a broker that does not trust its results", () => {
     expect(states(monitor)).toEqual({ healthy: 5, suspect: 15 });
     expect(monitor.doubt?.reason).toMatch(/^\d+ of \d+ hosts failed within a round$/);
     expect(monitor.host("host-0")?.transitions.at(-1)?.reason).toBe("a check fails; not confirmed");
-    // One of them is dead indeed.
+    // One of the hosts really is dead.
     world.dead.add("host-3");
     await world.clock.advance(4 * round);
     expect(states(monitor)).toEqual({ healthy: 5, suspect: 14, down: 1 });
@@ -512,7 +512,7 @@ describe("when many hosts fail at once", () => {
     expect(monitor.alarm!.failing / monitor.alarm!.of).toBeGreaterThan(0.15);
     expect(monitor.force()).toBe(5);
     expect([states(monitor), monitor.alarm]).toEqual([{ healthy: 12, down: 8 }, undefined]);
-    // For two minutes that holds for others, too.
+    // The override also applies to hosts that fail in the next two minutes.
     for (const id of hostIds(16)) world.dead.add(id);
     await world.clock.advance(3 * round + 6_000);
     expect(states(monitor)).toEqual({ healthy: 4, down: 16 });
@@ -576,7 +576,7 @@ describe("when many hosts fail at once", () => {
     for (const id of hostIds(15)) monitor.unsee(id, "report");
     world.dead.add("host-19");
     await world.clock.advance(4 * round);
-    // One of five is more than 15 %, though; the guard says what it has entered with.
+    // One of five is more than 15%. The alarm reports the figures from when it began.
     expect(monitor.alarm).toMatchObject({ failing: 1, of: 5 });
     monitor.unsee("host-18", "report");
     await world.clock.advance(300_000);

@@ -12,7 +12,7 @@ import {
 
 const minute = 60_000;
 
-/** A registry, what is agreed on, and a writer between the two. */
+/** Sets up a registry, the replicated records, and a writer between the two. */
 function setUp(options: HostWriterOptions = {}) {
   const registry = new HostRegistry();
   const fsm = new HostsFsm();
@@ -33,7 +33,7 @@ function setUp(options: HostWriterOptions = {}) {
     0,
     options,
   );
-  /** Makes a host fail its check, or pass it, until it shows. */
+  /** Makes a host fail or pass its check until its state changes. */
   const turn = (key: string, isDown: boolean, nowMs: number): void => {
     for (let run = 0; run < 3; run++)
       registry.checked(key, {
@@ -207,7 +207,7 @@ it("10,000 hosts, of which 1 % flap, cost at most six writes a minute, and soon 
     }
     perMinute.push(writes.length - before);
   }
-  // What is saved up may go at once, in any one minute.
+  // Any single minute may also use the burst allowance.
   expect(Math.max(...perMinute)).toBeLessThanOrEqual(12);
   expect(perMinute.slice(10).reduce((sum, each) => sum + each, 0)).toBeLessThanOrEqual(5);
   expect(writer.stats().flapping).toBe(100);

@@ -111,7 +111,7 @@ describe("the replicated hosts", () => {
         expect([other.hash(), copy.hash()]).toEqual([one.hash(), one.hash()]);
         const sorted = (fsm: HostsFsm) => [...fsm.records()].sort((a, b) => (a.key < b.key ? -1 : 1));
         expect(sorted(copy)).toEqual(sorted(one));
-        // What follows is the same, too: the times of words are in the image.
+        // Later commands have the same effect too, because the snapshot includes the time of each record.
         const next: HostsCommand = { atMs: 10, put: [record("a")], forget: ["b"] };
         expect(apply(copy, next)).toEqual(apply(one, next));
         expect(copy.hash()).toBe(one.hash());

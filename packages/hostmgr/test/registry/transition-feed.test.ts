@@ -13,7 +13,7 @@ const transition = (seq: number, key = "a"): RegistryTransition => ({
 });
 const many = (count: number) => Array.from({ length: count }, (_, i) => transition(i));
 
-/** What waits for a watcher, in short. */
+/** Returns a summary of the next items of a watcher. */
 async function take(items: AsyncIterator<FeedItem>, count: number): Promise<(number | string)[]> {
   const taken: (number | string)[] = [];
   for (let i = 0; i < count; i++) {

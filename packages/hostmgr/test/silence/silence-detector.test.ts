@@ -105,7 +105,7 @@ it("calls no host silent when nearly all are at once, since this broker is cut o
   expect(found).toHaveLength(10);
   expect(found).not.toContainEqual(expect.stringContaining("silent"));
   expect(hosts.detector.cutOff).toMatchObject({ of: 10 });
-  // All return but one, which is named.
+  // All hosts but one return, and that one is reported as silent.
   expect(hosts.pass(5 * minute, [...names(9), "here"])).toEqual(["web-10 silent"]);
   expect(hosts.detector.cutOff).toBeUndefined();
 });

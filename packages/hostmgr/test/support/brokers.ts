@@ -28,11 +28,11 @@ export interface Broker {
 export class Brokers {
   readonly clock: VirtualClock = new VirtualClock();
   readonly brokers: Broker[] = [];
-  /** Hosts that do not answer, `host` to everybody, `broker>host` to one. */
+  /** Unreachable hosts: `host` for all brokers, or `broker>host` for one. */
   readonly dead: Set<string> = new Set();
   /** By how much each broker's event loop is late. */
   readonly lagMs: Map<string, number> = new Map();
-  /** Whether a broker that gives up a host says what it knows. */
+  /** Whether a broker sends a handover when it loses a host. */
   handsOver = true;
   writes = 0;
   ownerOf: OwnerOf;
@@ -67,7 +67,7 @@ export class Brokers {
     monitor.see({ source: "report", hostId, atMs: this.clock.now() });
   }
 
-  /** Changes who watches what; each broker hears of it so much later than the one before. */
+  /** Changes the ownership of hosts. Each broker learns of it `apartMs` after the previous one. */
   async reshare(ownerOf: OwnerOf, apartMs = 0): Promise<void> {
     this.ownerOf = ownerOf;
     for (const { monitor } of this.brokers) {
@@ -113,7 +113,7 @@ export class Brokers {
         loopLagMs: () => this.lagMs.get(id) ?? 0,
         handOver: (to: string, key: string, handover: HostHandover) => {
           if (!this.handsOver) return;
-          // As it is after a wire: nothing is shared.
+          // Cloned, as if it had been sent over the network.
           const sent = structuredClone({ ...handover });
           this.clock.setTimeout(() => this.broker(to).monitor.handedOver(key, sent), 10);
         },

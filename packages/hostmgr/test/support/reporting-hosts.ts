@@ -12,21 +12,21 @@ export interface SimulationOutcome {
   readonly deaths: number;
   readonly stops: number;
   readonly restarts: number;
-  /** Deaths that were named late or not at all, and hosts that were called silent although they were not. */
+  /** Deaths that were detected late or not at all, and live hosts that were marked as silent. */
   readonly mistakes: readonly string[];
-  /** The longest time from the last report to the naming of a death, in intervals. */
+  /** The longest time from a host's last report to the detection of its death, in intervals. */
   readonly slowestIntervals: number;
 }
 
 interface SimulatedHost {
   readonly key: string;
   readonly intervalMs: number;
-  /** By which part of the interval its reports are early or late at most. */
+  /** The maximum jitter of its reports, as a fraction of the interval. */
   readonly jitter: number;
   /** Reports that it sends together: an interval is the time between two of these batches. */
   readonly batch: number;
   fate: "reports" | "dead" | "stopped";
-  /** Where it is in the calendar. */
+  /** The time for which the host is scheduled in the calendar. */
   nextMs: number;
   heardMs: number;
   /** When it last died, was stopped or returned. */
@@ -41,12 +41,12 @@ const hour = 60 * minute;
 const scanMs = 250;
 /** Hosts report for this long before something happens to them. */
 const quietMs = hour;
-/** The broker is cut off so often a day, and for up to so long. */
+/** The number of times a day that the broker is cut off, and the longest duration. */
 const cutOffsPerDay = 4;
 const cutOffMsMax = 10 * minute;
-/** So often a day a tenth of all hosts dies at once. */
+/** The number of times a day that a tenth of all hosts dies at once. */
 const racksPerDay = 8;
-/** Deaths that the broker could not notice at once are named later than others. */
+/** The extra time allowed for detecting deaths that the broker could not notice at once. */
 const excusedMs = 30 * minute;
 /** Reports of a backlog that arrive between two scans. */
 const backlogPerScan = 10;
@@ -129,7 +129,7 @@ export function simulateHosts({ hosts: count, lengthMs, seed }: SimulationOption
   const perScan = (count * Math.max(1, (3 * lengthMs) / (24 * hour)) * scanMs) / lengthMs;
   for (let nowMs = scanMs; nowMs <= lengthMs; nowMs += scanMs) {
     const scan = nowMs / scanMs;
-    // Others have got another time since.
+    // Skip hosts that have been rescheduled since.
     for (const host of calendar.get(scan) ?? [])
       if (Math.ceil(host.nextMs / scanMs) === scan) report(host, nowMs);
     calendar.delete(scan);

@@ -27,7 +27,7 @@ export interface TestLead {
   readonly isDead: () => boolean;
 }
 
-/** A cluster of three whose members come and go as their processes do, and what it has agreed on. */
+/** A fake cluster of three, whose members follow their processes, with its replicated state. */
 export class ScaledTestCluster {
   readonly clock: VirtualClock = new VirtualClock(0);
   readonly provider: MemoryProvider = new MemoryProvider(["b1", "b2", "b3"]);
@@ -37,7 +37,7 @@ export class ScaledTestCluster {
     ["b2", "active"],
     ["b3", "active"],
   ]);
-  /** Brokers that the provider has got round to: one that was asked for is not there yet. */
+  /** The brokers that the provider has started. A requested broker does not exist immediately. */
   readonly #begun = new Set(["b1", "b2", "b3"]);
   /** Things that leaders have done or asked for. */
   steps = 0;
@@ -72,7 +72,7 @@ export class ScaledTestCluster {
     if (!outcome!.ok) throw new Error(outcome!.reason);
   }
 
-  /** What happens by itself: who is there joins, who leaves hands over. */
+  /** Advances the cluster: started brokers join, and leaving ones hand over their data. */
   async pass(): Promise<void> {
     const there = await this.provider.list({ signal: new AbortController().signal });
     for (const nodeId of there) {
@@ -84,7 +84,9 @@ export class ScaledTestCluster {
     }
   }
 
-  /** @param fate - asked before and after each thing that a leader does: whether it dies there; the dead get no answers */
+  /**
+   * @param fate - called before and after each step of a leader; if it returns true, the leader dies and gets no more responses
+   */
   lead(fate: () => boolean = () => false): TestLead {
     let isDead = false;
     const never = new Promise<never>(() => {});
@@ -123,7 +125,7 @@ export class ScaledTestCluster {
   /**
    * Runs leaders one after the other, until all is done.
    *
-   * @param deaths - after so many chances to die each of them does
+   * @param deaths - for each leader, the number of calls of `fate` after which it dies
    * @param begin - makes what a leader runs
    */
   async outlive(
