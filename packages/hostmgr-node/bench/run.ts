@@ -8,7 +8,7 @@ import { createNodeProbes } from "../src/index.ts";
 const host = "127.0.0.1";
 await using server = createServer((_, response) => response.end("ok"));
 await once(server.listen(0, host), "listening");
-// A TCP server's address is never a pipe's.
+// A TCP server's address is an object. Only a pipe's is a string.
 const { port } = server.address() as AddressInfo;
 const probes = createNodeProbes({ ranges: [host] });
 

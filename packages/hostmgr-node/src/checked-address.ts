@@ -12,8 +12,8 @@ export const systemResolver: Resolver = async (name) =>
 /** Which addresses may be connected to. */
 export interface AddressPolicy {
   /**
-   * The only ranges that are allowed; loopback is allowed if one of them has it. Without ranges all addresses are, except
-   * loopback, link-local and other special ones.
+   * The only ranges that are allowed. Loopback is allowed only if one of them contains it. Without ranges, all addresses are
+   * allowed except loopback, link-local and other special ones.
    */
   readonly ranges?: readonly string[] | undefined;
   /** Default: {@link systemResolver}. */
@@ -35,7 +35,7 @@ export class AddressChooser {
   }
 
   /**
-   * Why a host is refused without a DNS lookup: it is an address that is not allowed, or a malformed one.
+   * Returns the reason if a host can be refused without a DNS lookup, because it is a forbidden or malformed address.
    *
    * @param host - a name, or an address with or without brackets
    * @returns undefined for an address that is allowed, and for a name, whose addresses are checked at each connection
@@ -92,7 +92,7 @@ function withoutBrackets(host: string): string {
   return host.startsWith("[") && host.endsWith("]") ? host.slice(1, -1) : host;
 }
 
-/** A host with a colon, or whose last part is a number, is no name: it is a valid address or is refused, without a DNS lookup. */
+/** Whether a host is a DNS name. One with a colon or a numeric last part is treated as an address, and never looked up. */
 function isName(host: string): boolean {
   return parseAddress(host) === undefined && !host.includes(":") && !/(^|\.)(\d+|0x[\da-f]*)\.?$/i.test(host);
 }

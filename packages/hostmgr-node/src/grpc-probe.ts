@@ -6,7 +6,7 @@ import { HostIoError } from "./errors.ts";
 
 /** The service to check. */
 export interface GrpcTarget {
-  /** As configured: the authority of the request, and the name in the certificate. */
+  /** The configured host, which is used as the request's authority and to verify the certificate. */
   readonly host: string;
   readonly port: number;
   /** Empty for the whole server. */
@@ -14,7 +14,7 @@ export interface GrpcTarget {
   readonly isTls: boolean;
 }
 
-/** Ample: a health response has two bytes. */
+/** The size limit of a response. A valid health response has only two bytes. */
 const messageBytesMax = 4_096;
 
 /**
@@ -96,7 +96,7 @@ export function grpcHealthOnce(
   });
 }
 
-/** HealthCheckRequest { string service = 1 }, in gRPC's frame. */
+/** Encodes `HealthCheckRequest { string service = 1 }` as a gRPC frame. */
 function requestOf(service: string): Uint8Array {
   const text = Buffer.from(service);
   const message =
@@ -129,7 +129,7 @@ function readingOf(
   return { code, message, serving: code === 0 ? servingOf(body) : undefined };
 }
 
-/** HealthCheckResponse { ServingStatus status = 1 }, from gRPC's frame; 0 when the field is absent, as in Protobuf. */
+/** Decodes `HealthCheckResponse { ServingStatus status = 1 }` from a gRPC frame. An absent field is 0, as in Protobuf. */
 function servingOf(body: Buffer): number {
   const frames = new FrameReader({ messageBytesMax, errorOf: badResponse });
   const messages: Uint8Array[] = [];

@@ -5,7 +5,7 @@ import { type Document, isNode, isSeq, LineCounter, type SchemaOptions } from "y
 
 /** An invalid part of a file of hosts. */
 export interface HostFileProblem extends HostListProblem {
-  /** Undefined in JSON of more than 1 MiB. */
+  /** The line of the problem; undefined for JSON files larger than 1 MiB. */
   readonly line: number | undefined;
 }
 
@@ -18,14 +18,14 @@ export interface HostFileReading {
   readonly problemCount: number;
 }
 
-/** Parsing YAML blocks the event loop, by some tenths of a second a megabyte. */
+/** The size limit for YAML, whose parsing blocks the event loop for several hundred milliseconds per megabyte. */
 const yamlBytesMax = 1_048_576;
-/** Scalars are strings, even if they look like numbers, or null. */
+/** YAML options that parse every scalar as a string, even if it looks like a number. Only null is recognised. */
 const texts = { schema: "failsafe", customTags: ["null"], merge: true } satisfies SchemaOptions;
 
 /**
  * Reads a file of hosts in JSON or YAML. Numbers and booleans are read as strings. Invalid labels, targets and entries are
- * skipped; if the file is no list, it has no hosts.
+ * skipped. If the file is not a list, the result has no hosts.
  *
  * @param refusalOf - as in {@link readHostList}
  * @throws {EncodingError} for an encoding other than UTF-8
@@ -54,7 +54,7 @@ function readJson(text: string, refusalOf: AddressRefusal | undefined): HostFile
   }
 }
 
-/** JSON with its numbers and booleans as strings. */
+/** Puts quotes around the numbers and booleans in JSON. */
 function withTexts(json: string): string {
   const parts: string[] = [];
   let end = 0;
@@ -100,7 +100,7 @@ function readYaml(text: string, refusalOf: AddressRefusal | undefined): HostFile
   };
 }
 
-/** The entries of a list with a duplicate key: it is not clear which of the two values is meant. O(entries + errors). */
+/** Returns the indexes of the entries with a duplicate key, whose meaning is ambiguous. O(entries + errors). */
 function ambiguousEntries({ contents, errors }: Document.Parsed): number[] {
   if (!isSeq(contents)) return [];
   const ends = contents.items.map((entry) => (isNode(entry) ? (entry.range?.[2] ?? 0) : 0));
@@ -114,7 +114,7 @@ function ambiguousEntries({ contents, errors }: Document.Parsed): number[] {
   return [...indexes];
 }
 
-/** The position of the deepest node of a path that the text has. */
+/** Returns the offset in the text of the deepest node along a path that exists. */
 function offsetOf(document: Document, path: HostListProblem["path"]): number {
   for (let length = path.length; length > 0; length--) {
     const node = document.getIn(path.slice(0, length), true);

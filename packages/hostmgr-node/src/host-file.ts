@@ -8,31 +8,33 @@ import { type HostFileReading, hostFileProblemText, readHostFile } from "./host-
 
 /** The file, and the callbacks. */
 export interface HostFileOptions {
-  /** JSON of at most 16 MiB, or YAML of at most 1 MiB, whose reading takes longer; see {@link readHostFile}. */
+  /**
+   * The path of the file: JSON of at most 16 MiB, or YAML, which is slower to parse, of at most 1 MiB. See {@link readHostFile}.
+   */
   readonly file: string;
   /** Refuses addresses that may not be connected to; their hosts are skipped. */
   readonly refusalOf?: AddressRefusal | undefined;
-  /** How often the file is checked, 2,000 ms, since not all file systems report all changes. */
+  /** The polling interval, for file systems that do not report every change. Default 2,000 ms. */
   readonly pollMs?: number | undefined;
   /**
-   * Called for each new content of the file, with the problems in it. An empty list counts, a file with nothing but invalid
-   * entries does not. Must not throw.
+   * Called for each new content of the file, with its problems. It is called for an empty list, but not for a file that has only
+   * invalid entries. Must not throw.
    */
   readonly onHosts: (hosts: readonly ListedHost[], reading: HostFileReading) => void;
-  /** Called when the last valid list stays in use, once for each reason. Must not throw. */
+  /** Called when the file cannot be used, so the last valid list stays. It is called once for each reason. Must not throw. */
   readonly onFault: (error: HostIoError) => void;
 }
 
 const fileBytesMax = 16_777_216;
-/** A file that is written in place changes in pieces: it is read after this long without a change, in milliseconds. */
+/** The debounce delay in milliseconds, because a file that is written in place changes in several steps. */
 const quietMs = 50;
 
 /**
- * A list of hosts in a file, read again when it changes. The folder is watched, not the file: so it notices a file that is
- * renamed into place, and a link that changes its target, as Kubernetes does. A check every two seconds finds what the watch
- * misses. When the file is deleted, empty or invalid, the last valid list stays in use.
+ * Watches a file with a list of hosts, and reads it again when it changes. It watches the folder instead of the file, so it
+ * notices a file that is renamed into place, and a symlink that gets a new target, as in a Kubernetes ConfigMap. Polling every
+ * two seconds finds what the watch misses. If the file is deleted, empty or invalid, the last valid list stays in use.
  *
- *     created ──start──▶ watching ──stop──▶ stopped
+ * The state goes from `created` to `watching` to `stopped`.
  */
 export class HostFile {
   readonly #options: HostFileOptions;
@@ -90,7 +92,7 @@ export class HostFile {
     return this.stop();
   }
 
-  /** Checks the file for a change; a running check is repeated. Never rejects. */
+  /** Checks the file for a change. If a check is already running, another one follows it. Never rejects. */
   async #check(): Promise<void> {
     this.#isDue = true;
     this.#reading ??= this.#readAll();
@@ -132,7 +134,7 @@ export class HostFile {
     this.#isChanged = false;
     const handle = await open(this.#options.file, "r");
     try {
-      // Taken before the read, so that the next check notices a write during the read.
+      // Read the metadata first, so that the next check notices a write during the read.
       const { dev, ino, size, mtimeNs, ctimeNs } = await handle.stat({ bigint: true });
       const mark = [dev, ino, size, mtimeNs, ctimeNs].join(" ");
       if (mark === this.#mark && !isChanged) return undefined;
@@ -172,7 +174,8 @@ export class HostFile {
     if (folder === "") return;
     try {
       const watcher = watch(this.#folder, { persistent: false }, (_, name) => {
-        // A change of another file in the folder may change the target of a link: then the usual check decides.
+        // An event for another file also triggers a check, since it may have changed a symlink's target. Only an event for the
+        // file itself forces a read.
         if (name === this.#name) this.#isChanged = true;
         clearTimeout(this.#soon);
         this.#soon = setTimeout(() => void this.#check(), quietMs);
@@ -184,7 +187,7 @@ export class HostFile {
         if (this.#watcher === watcher) this.#watcher = undefined;
       });
     } catch {
-      // The machine has no watches left: the regular check is enough.
+      // The system's limit on watches is reached. Polling still detects changes.
     }
   }
 }

@@ -19,7 +19,7 @@ export interface MulticastSocketOptions {
 
 /** How often the list of network interfaces is refreshed. */
 const refreshEveryMs = 30_000;
-/** Packets stay in the local network. */
+/** A TTL of 1 keeps packets in the local network. */
 const hops = 1;
 
 /**

@@ -11,7 +11,7 @@ export interface NodeProbesOptions extends AddressPolicy {
   readonly scriptFolders?: readonly string[] | undefined;
   /** The user that programs run as. Default: the user of this process; only root can choose another. */
   readonly scriptUser?: ScriptUser | undefined;
-  /** Programs that run at a time, 4. The time that others wait counts towards their timeouts. */
+  /** The maximum number of concurrent programs. Default 4. The time that others wait counts towards their timeouts. */
   readonly scriptsMax?: number | undefined;
 }
 

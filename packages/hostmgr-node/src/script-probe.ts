@@ -6,7 +6,7 @@ import { HostIoError } from "./errors.ts";
 
 /** A program to run. */
 export interface Script {
-  /** Absolute. */
+  /** The absolute path of the program. */
   readonly path: string;
   readonly args: readonly string[];
 }
@@ -100,7 +100,7 @@ function run(
     signal.addEventListener("abort", abort, { once: true });
     for (const stream of [child.stdout, child.stderr]) {
       stream.on("data", (chunk: Buffer) => output.add(chunk));
-      // The exit code tells enough about a broken pipe.
+      // Pipe errors are ignored, because the exit code decides the result.
       stream.on("error", () => {});
     }
     child.once("error", (error) => {

@@ -11,7 +11,7 @@ beforeEach(async () => {
 });
 afterEach(() => rm(folder, { recursive: true }));
 
-/** What a file was said to hold, and to be wrong with, in order; each is waited for once. */
+/** The lists and faults that a host file has reported, in order. Each is consumed once. */
 class Told {
   readonly #lines: string[] = [];
   readonly #expectsNothing: boolean;
@@ -30,7 +30,7 @@ class Told {
     return this.#lines.length;
   }
 
-  /** Who writes in place may be seen halfway, with nothing in the file yet. */
+  /** Returns the next report. A file that is written in place may be read while it is still empty. */
   async next(): Promise<string> {
     for (;;) {
       while (this.#lines.length === 0) await once(this.#events, "told");
@@ -40,7 +40,7 @@ class Told {
   }
 }
 
-/** A minute between looks: what is noticed is what the watch told. */
+/** Polls only once a minute, so any change that the test sees was found by the watch. */
 async function watched(
   file: string,
   { pollMs = 60_000, expectsNothing = false } = {},
@@ -183,7 +183,7 @@ describe("a file of hosts", () => {
   });
 });
 
-/** Aliases that stand for a billion of entries. */
+/** Returns YAML whose aliases expand to a billion entries. */
 function bomb(): string {
   const lines = ["a0: &a0 [x, x, x, x, x, x, x, x, x, x]"];
   for (let i = 1; i < 10; i++)

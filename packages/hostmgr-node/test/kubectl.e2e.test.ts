@@ -4,7 +4,7 @@ import { promisify } from "node:util";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { KubernetesApi } from "../../../tools/harness/kubernetes-api.ts";
 
-/** Checks the API server of the provider's tests with `kubectl`, which knows neither. */
+/** Validates the fake API server of the provider's tests with `kubectl`, an independent client. */
 describe.runIf(process.env.MON_TEST === "full")("the API server of the tests", () => {
   let api: KubernetesApi;
   let flags: string[];
@@ -14,7 +14,11 @@ describe.runIf(process.env.MON_TEST === "full")("the API server of the tests", (
   });
   afterEach(() => api[Symbol.asyncDispose]());
 
-  /** @throws when it fails, with what it says; when it is not there, what to install */
+  /**
+   * Runs kubectl.
+   *
+   * @throws with its output if it fails, or with installation advice if it is missing
+   */
   async function kubectl(...args: string[]): Promise<string> {
     try {
       const { stdout } = await promisify(execFile)("kubectl", [...flags, ...args]);
@@ -45,7 +49,7 @@ describe.runIf(process.env.MON_TEST === "full")("the API server of the tests", (
       if (request.startsWith("PUT") && others++ === 0) api.scale(3);
       return undefined;
     };
-    // It updates what it has read only when it is to be what it expects; after a conflict it reads again.
+    // With a precondition, kubectl updates the version that it has read, and reads again after a conflict.
     await kubectl(...scale, "--current-replicas=3");
     expect(api.log.filter((line) => line.startsWith("PUT")).map((line) => line.slice(-3))).toEqual([
       "409",

@@ -12,15 +12,15 @@ import { grpcServer, httpServer, rawServer, type TestServer } from "./support/se
 
 const rounds = 10_000;
 const roundsAtOnce = 25;
-/** Each script runs once in so many. */
+/** Each script runs once in this many rounds. */
 const roundsAScript = 50;
-/** After so many it is looked at what is held. */
+/** Resource usage is sampled once in this many rounds. */
 const roundsALook = 500;
 const MiB = 2 ** 20;
 /** Bytes that the heap may grow by: 25 for each check. */
 const growthMax = 2 * MiB;
 
-/** A check, how it has to end, and the time that it has. */
+/** The expected status of a check, the check, and its timeout. */
 type Fault = readonly [status: string, check: CheckInput, timeoutMs?: number];
 
 const frame = (status: number): Buffer => Buffer.of(0, 0, 0, 0, 2, 8, status);
@@ -52,7 +52,7 @@ async function faultyServers(): Promise<{ servers: TestServer[]; faults: Fault[]
   const large = "x".repeat(MiB);
   const faults: Fault[] = [
     ["passing", tcp(silent)],
-    // Not one that a connection may come from: in 10,000 tries one would find itself there.
+    // The port is outside the ephemeral range. Otherwise one of 10,000 attempts would connect to itself.
     ["critical", tcp(1)],
     ["critical", web(silent), 5],
     ["critical", web(rude)],
@@ -86,7 +86,7 @@ async function faultyScripts(folder: string): Promise<Fault[]> {
   );
 }
 
-/** By how much the last quarter is more than the first, by their medians; 0 when it is less. */
+/** Returns how far the median of the last quarter exceeds that of the first, or 0 if it does not. */
 function growthOf(values: readonly number[]): number {
   const quarter = values.length / 4;
   const middle = (part: readonly number[]): number => part.toSorted((a, b) => a - b)[part.length >> 1]!;
@@ -122,7 +122,7 @@ it.runIf(process.env.MON_TEST === "full" && process.platform === "linux")(
       if (round % roundsAScript === 0) all.push(...scripts);
       await Promise.all(all.map(check));
       if ((round + roundsAtOnce) % roundsALook !== 0) continue;
-      // Handles go some turns of the event loop after their check, and what they held is free after the second collection.
+      // Handles close a few event loop turns after their check, and their memory is freed by the second garbage collection.
       for (let turn = 0; turn < 100; turn++) await new Promise((resolve) => setImmediate(resolve));
       collect();
       await new Promise((resolve) => setImmediate(resolve));

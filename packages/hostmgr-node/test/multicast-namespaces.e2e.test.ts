@@ -20,7 +20,7 @@ function sealed(id: string, by = secret): Buffer {
   );
 }
 
-/** A process with a socket, in a network namespace that has no name, and is gone when the process is. */
+/** A process with a socket, in an anonymous network namespace that ends with the process. */
 class Member {
   readonly #process: ChildProcess;
   readonly #events: AsyncIterator<unknown[]>;
@@ -70,7 +70,7 @@ class Member {
   }
 }
 
-/** Joins two by a wire of their own, a network of which they are the first and the second. */
+/** Connects two members with their own veth pair, on which they get the first and second address. */
 async function join(one: Member, other: Member, subnet: string, name: string): Promise<void> {
   await one.run(`ip link add ${name} type veth peer name ${name} netns ${other.pid}`);
   for (const [i, member] of [one, other].entries()) {
@@ -90,7 +90,7 @@ describe.runIf(process.env.MON_TEST === "full" && isPossible)("between network n
     // The first that is there is the first that is sent to.
     await join(agent, far, "10.77.2", "far");
     await join(agent, near, "10.77.1", "near");
-    // As behind a router: what may go no further than to the next does not arrive.
+    // Simulates a router: packets with a TTL of 1 do not arrive.
     const lastHop = "match ip src 10.77.2.1/32 match u8 0 0xfe at 8";
     await far.run("ip link add hole type bridge");
     await far.run("tc qdisc add dev far ingress");

@@ -8,7 +8,7 @@ import { grpcServer, httpServer, rawServer, type TestServer } from "./support/se
 
 const probes = createNodeProbes({ ranges: ["127.0.0.0/8", "::1"] });
 
-/** Runs a check with a time that is short, and says how it went. */
+/** Runs a check with a short timeout, and describes its outcome. */
 async function run(input: CheckInput, timeoutMs = 250): Promise<string> {
   const { status, output } = await runCheck(resolveCheck(input), probes, timeoutMs);
   return `${status}: ${output}`;
@@ -28,7 +28,7 @@ const health = (port: number, service = ""): CheckInput => ({
   service,
 });
 
-/** Waits for a number to come down, some turns of the event loop: handles of ours go a turn after theirs. */
+/** Waits a few event loop turns for a count to drop, because the client's handles close a turn after the server's. */
 async function settles(read: () => number, to: number): Promise<number> {
   for (let turn = 0; turn < 100 && read() > to; turn++) await new Promise((resolve) => setImmediate(resolve));
   return read();

@@ -52,7 +52,7 @@ describe("a scan of loopback", () => {
     expect(found.map(({ identity }) => identity?.hostId).sort()).toEqual(
       all.map((each) => `host-${each}`).sort(),
     );
-    // A probe, and a question, each.
+    // Each agent gets two connections: a probe and an identification.
     expect(agents.accepted).toBe(2 * all.length);
   });
 

@@ -29,7 +29,7 @@ async function run(file: string, args: readonly string[] = [], timeoutMs = 5_000
   return `${outcome.status}: ${outcome.output}`;
 }
 
-/** Resolves when a process is gone, or has ended and is only waiting to be noticed. */
+/** Resolves when a process is gone or is a zombie. */
 async function gone(pid: number): Promise<void> {
   for (;;) {
     const state = await readFile(`/proc/${pid}/stat`, "utf8").catch(() => undefined);

@@ -8,7 +8,7 @@ import {
 import { ProviderError } from "@mon/hostmgr/scaling";
 import type { ServiceAnswer } from "./retrying-service.ts";
 
-/** The answer of a Kubernetes API server. */
+/** A response of a Kubernetes API server. */
 export interface ClientAnswer<Content> extends ServiceAnswer {
   /** Absent when the server refused the request. */
   readonly content?: Content;
@@ -39,7 +39,7 @@ export async function answerOf<Content>(
   } catch (error) {
     if (error instanceof ApiException)
       return { status: error.code, headers: error.headers, refusal: error.body };
-    // The message of version 2 of the client is only `fetch failed`; the cause has the reason.
+    // Version 2 of the client reports only `fetch failed`. The actual reason is in the error's cause.
     throw error instanceof TypeError && error.cause !== undefined ? error.cause : error;
   }
 }

@@ -31,15 +31,15 @@ export interface KubernetesProviderOptions extends RetryOptions {
 const conflictsMax = 10;
 /** The server ends a watch after this time. */
 const watchSeconds = 240;
-/** The client ends a watch that the server did not end. */
+/** The client's timeout for a watch, in case the server does not end it. */
 const watchTimeoutMs = 300_000;
 /** The pause between two watches. */
 const watchPauseMs = 5_000;
 
 /**
- * Scales a StatefulSet. Its pods are the brokers, and the names of the pods are their ids: `mon-0` to `mon-3`. A StatefulSet adds
- * and removes only the last pod ({@link edge}), and restarts pods that exit, so no broker counts as failed. A change applies only
- * to the number of replicas that was read: after a change by someone else the provider reads it again.
+ * Scales a StatefulSet. Its pods are the brokers, and the pod names, such as `mon-0`, are their ids. A StatefulSet adds and
+ * removes only the last pod ({@link edge}), and restarts pods that exit, so no broker counts as failed. Updates use optimistic
+ * concurrency: after a conflicting change, the provider reads the number of replicas again and retries.
  */
 export class KubernetesProvider implements BrokerProvider {
   readonly #name: string;
@@ -115,15 +115,15 @@ export class KubernetesProvider implements BrokerProvider {
       try {
         await this.#follow(selectorOf(await this.#scale(signal)), onChange, signal);
       } catch {
-        // The caller polls, too: a lost watch only delays it.
+        // The caller also polls, so a failed watch only delays the detection of changes.
       }
       await sleep(this.#options.clock ?? systemClock, watchPauseMs, signal).catch(() => {});
     }
   }
 
   /**
-   * Watches pods until the server ends the watch. Each watch begins with all current pods instead of the version at which the
-   * last one ended, so that version cannot be too old.
+   * Watches pods until the server ends the watch. Each watch starts from the current state instead of resuming at the last
+   * resource version, so it cannot fail because that version has expired.
    */
   async #follow(selector: object, onChange: () => void, signal: AbortSignal): Promise<void> {
     const { promise: ended, resolve: end, reject } = Promise.withResolvers<void>();

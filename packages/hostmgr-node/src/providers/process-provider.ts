@@ -18,11 +18,11 @@ export interface ProcessProviderOptions {
    * discarded, so it has to write its own log file.
    */
   readonly command: readonly [string, ...string[]];
-  /** Has the records of the processes; created if it is missing. Anyone who can write there can have processes killed. */
+  /** The folder for the process records, which is created if missing. Anyone who can write to it can get processes killed. */
   readonly stateFolder: string;
   /** The brokers' environment. Default: the environment of this process. */
   readonly env?: Readonly<Record<string, string>> | undefined;
-  /** How long a broker may take to exit after SIGTERM, 60,000 ms. A second `delete` after that kills it. */
+  /** How long a broker may take to exit after SIGTERM. Default 60,000 ms. A further `delete` after that time sends SIGKILL. */
   readonly killAfterMs?: number | undefined;
 }
 
@@ -39,18 +39,18 @@ interface BrokerProcess {
 const nodeIdPattern = /^[A-Za-z0-9][A-Za-z0-9._-]{0,127}$/;
 /** Marks the record of a process that got SIGTERM. */
 const stoppedSuffix = "@told";
-/** How long the record of a stopped process is kept. A repeated request to create it starts nothing until then. */
+/** How long the record of a stopped process is kept. Until then, a repeat of the request that created it starts nothing. */
 const keepMs = 3_600_000;
 
 /**
- * Runs brokers as processes of this machine, which outlive the process that started them. Its state is in a folder, so another
- * process, such as the next leader, can continue. A process is identified by its id and start time, so another process that gets
- * the same id later is never signalled. Only Linux tells the start time of a process.
+ * Runs brokers as local processes, which outlive the process that started them. The provider keeps its state in a folder, so
+ * another process, such as the next leader, can continue. A process is identified by its pid and start time, so one that reuses
+ * the pid is never signalled. The start time comes from /proc, so this works only on Linux.
  */
 export class ProcessProvider implements BrokerProvider {
   readonly #options: ProcessProviderOptions;
   readonly #killAfterMs: number;
-  /** When this provider first saw that a broker was stopped, by file and monotonic clock. */
+  /** The monotonic time at which this provider was first asked to delete each process, by the file of its record. */
   readonly #stoppedAt = new Map<string, number>();
 
   /** @throws {RangeError} on systems other than Linux */
@@ -87,7 +87,7 @@ export class ProcessProvider implements BrokerProvider {
       const stoppedAt = this.#stoppedAt.get(file) ?? performance.now();
       this.#stoppedAt.set(file, stoppedAt);
       if (stoppedMs === undefined) {
-        // The mark comes before the signal, so that only one SIGTERM is sent: many programs exit at once after a second one.
+        // Create the marker first, so that only one SIGTERM is sent. Many programs skip their graceful shutdown on a second one.
         if ((await createdMark(`${file}${stoppedSuffix}`)) && runs) send("SIGTERM", pid);
       } else if (runs && performance.now() - stoppedAt >= this.#killAfterMs) send("SIGKILL", -pid);
     }

@@ -2,9 +2,9 @@ import { readFile } from "node:fs/promises";
 import { ProviderError } from "@mon/hostmgr/scaling";
 
 /**
- * Starts a broker, unless another process has: the shell records its own process id, under a name that only one process can link,
- * and then executes the program. So the record exists exactly if the process was started, even when the caller is killed in
- * between.
+ * A shell script that starts a broker at most once. The shell writes its own pid to a record and hard-links it to a name, which
+ * only one process can do. It then executes the program. The record therefore exists exactly if the process was started, even if
+ * the caller is killed meanwhile.
  *
  * Arguments: the folder and name of the record, then the program and its arguments.
  */
@@ -27,7 +27,7 @@ export interface ProcessRecord {
   readonly mark: string;
 }
 
-/** @returns undefined when there is none */
+/** Reads a process record. Returns undefined if the file is missing or malformed. */
 export async function readRecord(file: string): Promise<ProcessRecord | undefined> {
   const text = await contentOf(file);
   const [, pid, mark] = /^(\d+) (\S+ \d+)\n$/.exec(text ?? "") ?? [];

@@ -5,31 +5,31 @@ import { HostIoError } from "../errors.ts";
 
 /** Timeouts and retries of requests to a service. */
 export interface RetryOptions {
-  /** The timeout of an attempt, 10,000 ms. */
+  /** The timeout of an attempt. Default 10,000 ms. */
   readonly timeoutMs?: number | undefined;
-  /** Attempts for a request, 4. */
+  /** The maximum number of attempts for a request. Default 4. */
   readonly attemptsMax?: number | undefined;
   /** Default: the system's clock. */
   readonly clock?: Clock | undefined;
 }
 
-/** The parts of an answer that decide about a retry. */
+/** The parts of a response that decide whether to retry. */
 export interface ServiceAnswer {
   readonly status: number;
-  /** With names in lower case. */
+  /** The response headers, with lower-case names. */
   readonly headers: { readonly "retry-after"?: string | undefined };
 }
 
 /** The pause after the first failure; it doubles with each attempt. Without jitter, because only the leader sends requests. */
 const firstPauseMs = 500;
-/** For a longer pause requests do not wait: they fail until the pause is over. */
+/** The longest pause that a request waits for. While more than this remains, requests fail immediately. */
 const pauseMsMax = 10_000;
 /** The longest pause that a service can ask for. */
 const retryAfterMsMax = 600_000;
 
 /**
- * Sends requests to an HTTP service. Retries after no answer, 429 and 5xx, with growing pauses or those that Retry-After asks
- * for.
+ * Sends requests to an HTTP service. It retries on network errors, timeouts, 429 and 5xx, with exponential backoff or after the
+ * delay in Retry-After.
  */
 export class RetryingService {
   readonly #timeoutMs: number;
@@ -45,7 +45,7 @@ export class RetryingService {
 
   /**
    * @param send - sends the request once; called for each attempt
-   * @returns an answer with any other status
+   * @returns the first response whose status is neither 429 nor 5xx
    * @throws {ProviderError} or the signal's reason
    */
   async ask<Answer extends ServiceAnswer>(
@@ -93,7 +93,7 @@ export class RetryingService {
     await sleep(this.#clock, leftMs, signal);
   }
 
-  /** The header has seconds or a date. */
+  /** Parses a Retry-After header, which holds either seconds or a date. */
   #retryAfterMs(text: string | undefined): number | undefined {
     if (text === undefined) return undefined;
     const ms = /^\d+$/.test(text) ? Number(text) * 1_000 : Date.parse(text) - this.#clock.now();

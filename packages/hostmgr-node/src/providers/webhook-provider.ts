@@ -31,8 +31,8 @@ const answerBytesMax = 1_048_576;
 const states: readonly unknown[] = ["absent", "present", "failed"] satisfies InstanceState[];
 
 /**
- * Creates and deletes brokers through another service: each request is a signed POST to one URL. The package's README says what
- * that service has to do.
+ * Creates and deletes brokers through another service. Each request is a signed POST to one URL. `docs/formats/broker-webhook.md`
+ * specifies the requests.
  */
 export class WebhookProvider implements BrokerProvider {
   readonly #url: URL;
@@ -112,7 +112,7 @@ function fieldsOf(body: Buffer): Readonly<Record<string, unknown>> {
     throw new ProviderError("PROVIDER_UNAVAILABLE", "the answer is not JSON", { cause: error });
   }
   if (typeof value !== "object" || value === null) throw badAnswer("expected an object", value);
-  // Any object has fields of unknown value.
+  // The cast is safe, because the field values stay `unknown`.
   return value as Record<string, unknown>;
 }
 

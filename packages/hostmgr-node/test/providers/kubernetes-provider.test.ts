@@ -9,7 +9,7 @@ import { HastyClock } from "../support/hasty-clock.ts";
 
 const options = { signal: new AbortController().signal };
 
-/** As in a pod, which finds its server in its environment, and who it is in its files. */
+/** Creates a provider as in a pod, which finds the API server in its environment and its credentials in files. */
 function providerOf(
   { port, podFolder }: Pick<KubernetesApi, "port" | "podFolder">,
   options: PatienceOptions = {},

@@ -26,7 +26,7 @@ async function endAll(): Promise<void> {
   await rm(folder, { recursive: true });
 }
 
-/** Processes that were started for this test, and have become what they were to be. */
+/** Returns the processes that this test started and that have executed their program. */
 async function processes(): Promise<number[]> {
   const found = await processesWith(folder);
   return found.filter(({ command }) => !command.includes("boot_id")).map(({ pid }) => pid);
@@ -81,7 +81,7 @@ describe("a broker that is a process", () => {
     await expect.poll(() => readFile(ready, "utf8").catch(() => undefined), poll).toBe("");
     await provider().delete(request, options);
     expect(await deaf.look("b4", options)).toBe("present");
-    // One who gives it more time.
+    // This provider allows a longer time before SIGKILL.
     await provider().delete(request, options);
     expect(await deaf.look("b4", options)).toBe("present");
     await deaf.delete(request, options);

@@ -21,7 +21,7 @@ providerConformance("WebhookProvider", async () => {
   };
 });
 
-/** Has a provider ask for a broker while the other side does as it is told, and gives what was seen. */
+/** Requests a broker from a receiver with the given behaviour, and returns what was observed. */
 async function createWhile(
   interfere: (response: ServerResponse, count: number) => boolean,
   more: Partial<WebhookProviderOptions> = {},

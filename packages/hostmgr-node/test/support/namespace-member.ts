@@ -1,8 +1,8 @@
-/** Sends and hears beacons for who has started it, in whose network namespace it is not; ends with it. */
+/** Sends and receives beacons for its parent process from another network namespace, and exits with the parent. */
 import { BeaconReader, beaconKeyOf } from "@mon/hostmgr/hosts";
 import { MulticastSocket } from "../../src/index.ts";
 
-/** What it tells: that it is there, that its socket is open, or what it has heard. */
+/** The events for the parent: the process has started, its socket is open, or it has received a packet. */
 export type MemberEvent =
   | { readonly is: "there" }
   | { readonly is: "open"; readonly interfaces: readonly string[] }
@@ -19,7 +19,7 @@ const socket = new MulticastSocket({
     throw error;
   },
 });
-/** What is to be sent, in base64; nothing opens the socket. */
+/** Each message is a packet to send, in base64. An empty message opens the socket. */
 process.on("message", async (bytes: string) => {
   if (bytes !== "") {
     socket.send(Buffer.from(bytes, "base64"));

@@ -1,4 +1,4 @@
-/** Scans with more probes at once than this process may have files, and prints what became of it. */
+/** Scans with more concurrent probes than this process has file descriptors, and prints the result. */
 import { Scan } from "@mon/hostmgr/hosts";
 import { LoopClock } from "../../../../tools/harness/loop-clock.ts";
 import { createScanDialer } from "../../src/index.ts";

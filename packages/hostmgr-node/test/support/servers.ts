@@ -3,14 +3,14 @@ import http from "node:http";
 import http2 from "node:http2";
 import net, { type AddressInfo } from "node:net";
 
-/** A server on a port of loopback that the system picks; everything it has accepted ends with it. */
+/** A server on an ephemeral loopback port. Closing it also closes all its connections. */
 export interface TestServer extends AsyncDisposable {
   readonly port: number;
   /** Connections that are open. */
   readonly open: number;
   /** Connections that were ever accepted. */
   readonly accepted: number;
-  /** Resolves when none is. */
+  /** Resolves when no connection is open. */
   allClosed(): Promise<void>;
 }
 
@@ -49,7 +49,7 @@ async function listening(server: net.Server, at = 0): Promise<TestServer> {
   };
 }
 
-/** One that does with each connection what it is told, and reads on: without reading it would not see the end. */
+/** A TCP server that passes each connection to `serve`. It keeps reading, because it would otherwise not notice the close. */
 export function rawServer(serve: (socket: net.Socket) => void, port = 0): Promise<TestServer> {
   return listening(
     net.createServer((socket) => {
@@ -64,7 +64,7 @@ export function httpServer(answer: http.RequestListener): Promise<TestServer> {
   return listening(http.createServer(answer));
 }
 
-/** A gRPC server that answers each call by bytes, status and headers as it is told. */
+/** A gRPC server that responds to each call with the given bytes, status and headers. */
 export function grpcServer(answer: {
   readonly body?: Uint8Array;
   readonly trailers: Readonly<Record<string, string>>;
