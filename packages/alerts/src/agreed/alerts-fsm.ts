@@ -55,6 +55,14 @@ export class AlertsFsm implements FSM<AlertsOutcome> {
     return JSON.stringify({ version: snapshotVersion, silences, rules } satisfies Snapshot);
   }
 
+  /** Returns an independent copy without a listener, on which a command can be tried. */
+  clone(): AlertsFsm {
+    const copy = new AlertsFsm();
+    copy.#silences = new Map(this.#silences);
+    copy.#rules = new Map(this.#rules);
+    return copy;
+  }
+
   snapshot(): FsmSnapshot {
     const bytes = Buffer.from(this.text);
     return {

@@ -47,9 +47,12 @@ export class OwnAgreement implements AlertAgreement {
 
   async propose(change: AlertsChange): Promise<void> {
     const data = encodeAlertsCommand({ atMs: this.#now(), change });
-    const [outcome] = this.machine.apply([{ data }]);
+    // The change takes effect only once it is on disk.
+    const next = this.machine.clone();
+    const [outcome] = next.apply([{ data }]);
     if (outcome?.ok === false) throw new RangeError(outcome.reason);
-    if (this.#file !== undefined) writeDurably(this.#file, this.machine.text);
+    if (this.#file !== undefined) writeDurably(this.#file, next.text);
+    this.machine.apply([{ data }]);
   }
 
   subscribe(listener: () => void): void {
