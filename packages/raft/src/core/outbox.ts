@@ -28,14 +28,6 @@ export class Outbox {
     this.#claims.push(message);
   }
 
-  /** Whether {@link take} would return something. */
-  ready(termDurable: boolean, writeUnderWay: boolean, dirty: boolean): boolean {
-    if (this.#released.length > 0 || (termDurable && this.#free.length > 0)) {
-      return true;
-    }
-    return !writeUnderWay && !dirty && this.#claims.length + this.#free.length > 0;
-  }
-
   /** Assigns waiting responses to the write that starts now, which includes the current state. */
   beginWrite(termDurable: boolean): void {
     this.#writing = this.#claims;
