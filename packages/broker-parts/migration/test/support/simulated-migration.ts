@@ -21,6 +21,12 @@ import {
 const nowMs: number = Date.UTC(2026, 0, 10);
 const hosts = ["web-1", "web-2", "db"];
 
+/**
+ * The target recovers after this many refusals. A migration is only bound to finish once failures end: while more partitions fail
+ * during each verification than the mirror can record (three in this simulation), it verifies everything again.
+ */
+const refusalsMax = 500;
+
 /** Pseudo-random numbers of a seed (mulberry32). */
 export function randomOf(seed: number): () => number {
   let state = seed | 0;
@@ -207,7 +213,8 @@ export class SimulatedMigration {
   /** A store as a process reaches it. */
   #through(process: Process, inner: MemoryStore, failures: number): MetricStore {
     const random = this.#random;
-    const refused = (): boolean => random() < failures;
+    let refusals = 0;
+    const refused = (): boolean => random() < failures && refusals++ < refusalsMax;
     const step = <T>(work: () => Promise<T>): Promise<T> =>
       process.step(() => {
         if (refused()) throw new StoreError("STORE_UNAVAILABLE", "expected an answer, got none");
