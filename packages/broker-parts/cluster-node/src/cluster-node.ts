@@ -58,7 +58,7 @@ import { PeerServer } from "./peers/peer-server.ts";
 import type { PeerTls } from "./peers/peer-tls.ts";
 import { forwardTo } from "./shared-store/forwarding.ts";
 
-/** What a member of a cluster is made of. */
+/** The dependencies of a {@link ClusterNode}. */
 export interface ClusterNodeDeps {
   readonly config: BrokerConfig;
   readonly identity: IdentityFile;
@@ -69,19 +69,19 @@ export interface ClusterNodeDeps {
   readonly tls: PeerTls | undefined;
   readonly logger: Logger;
   readonly audit: Pick<AuditLog, "refused">;
-  /** Why this clock is too far from the store's, when it is: what counts while there is no peer to compare it with (R11). */
+  /** Returns a message if this clock is too far from the store's. It is used while there is no peer to compare with (R11). */
   readonly storeClockProblem: () => string | undefined;
-  /** What this broker's configuration says of the ring, which counted when it joined. */
+  /** The ring settings in this broker's configuration, which applied only when it joined. */
   readonly configuredRing?: ConfiguredRing;
   /** What the members agree on in addition to the cluster; by default all replicated parts. */
   readonly parts?: readonly AnyPart[];
-  /** Called when the broker cannot continue as a member, once it runs. */
+  /** Called after the start if the broker cannot continue as a member. */
   readonly fatal: (error: Error) => void;
 }
 
 /**
- * How long a start waits until it is known who may call this broker, in milliseconds. A new member learns it from those that have just
- * admitted it; any other cannot while there is no majority.
+ * How long startup waits for the cluster's tokens, in milliseconds. A new member gets them from the members that have just
+ * admitted it. An existing member waits only briefly, because there may be no majority.
  */
 const learnTokensMs = { newMember: 30_000, member: 3_000 } as const;
 
@@ -101,13 +101,13 @@ export class ClusterNode {
   readonly #stopped = new AbortController();
   /** Resolves when {@link knowsTokens}. */
   readonly #tokensKnown = Promise.withResolvers<void>();
-  /** Those whose connections were ended. */
+  /** The removed brokers whose connections have already been closed. */
   #removed: ClusterState["removed"];
-  /** Of which some keys can change. */
+  /** The current `cluster` settings, some of which can change at run time. */
   #options: BrokerConfig["cluster"];
   #services: MemberServices | undefined;
   #peerPort: number | undefined;
-  /** From when the peer port is open. */
+  /** Set once the peer port is open. */
   #participation: Participation | undefined;
 
   constructor(deps: ClusterNodeDeps) {
@@ -141,7 +141,7 @@ export class ClusterNode {
     return this.#deps.config.nodeId;
   }
 
-  /** The name of its cluster, also before its state is known; empty while it is in none. */
+  /** The id of the cluster, which is known before its state is. It is empty until the broker has joined or formed one. */
   get clusterId(): string {
     return this.#deps.identity.identity.clusterId;
   }
@@ -151,17 +151,17 @@ export class ClusterNode {
     return this.#peerPort;
   }
 
-  /** Why it is in no cluster yet, for people, while it looks for one. */
+  /** A human-readable reason why the broker has not joined a cluster yet, while it is searching for one. */
   get waitsFor(): string | undefined {
     return this.#participation?.waitsFor;
   }
 
   /**
-   * Opens the port for other brokers, and becomes a member if it is none yet, however long that takes. A member waits for the
-   * others only for a moment: until then it would have to refuse callers.
+   * Opens the peer port and, unless the broker is a member already, joins or forms a cluster, however long that takes. It then
+   * waits a limited time for the cluster's tokens, without which it would have to refuse callers.
    *
    * @returns the port for other brokers
-   * @throws {ClusterStartError} when it is refused; RaftError when its log cannot be used; what `listen` says
+   * @throws {ClusterStartError} if the cluster refuses it; RaftError if its log cannot be used; the error of `listen`
    */
   async start(services: MemberServices): Promise<number> {
     this.#services = services;
@@ -197,12 +197,12 @@ export class ClusterNode {
     return this.#participation?.hasFormed === true || this.state.members.size === 1;
   }
 
-  /** Uses the new content of the certificates from the next connection on, of either side. */
+  /** Uses the renewed certificates for all further incoming and outgoing connections. */
   renewTls(): void {
     if (this.#deps.tls !== undefined) this.#server.renewTls(this.#deps.tls);
   }
 
-  /** Hands the leadership over first if it leads. It remains a member. */
+  /** Stops the node, after transferring the leadership if it leads. The broker remains a member. */
   async stop(): Promise<void> {
     this.#stopped.abort();
     await this.#participation?.stop();
@@ -211,7 +211,7 @@ export class ClusterNode {
     await this.#server.close();
   }
 
-  /** What this member knows; others may be ahead. It stays while the log cannot be used, and while it is replayed. */
+  /** The local state, which may lag behind that of other members. It stays available while the log is down or being replayed. */
   get state(): ClusterState {
     return this.#log.known.cluster.state;
   }
@@ -226,27 +226,27 @@ export class ClusterNode {
     return agreedDirectoryFormat(this.state);
   }
 
-  /** The state that all members agree on, as of now. @throws {RaftError} while there is no majority */
+  /** Reads the cluster's state linearizably. @throws {RaftError} while there is no majority */
   async read(options?: CallOptions): Promise<ClusterState> {
     return await this.#log.read(options);
   }
 
-  /** The cluster's state and all replicated parts in one piece, as {@link state}. */
+  /** Returns a snapshot of the cluster's state and all replicated parts. Like {@link state}, it may lag. */
   snapshot(): Promise<Uint8Array> {
     return this.#log.snapshot();
   }
 
   /**
-   * Has a command agreed on. Works on every member.
+   * Proposes a command, and waits until it is applied. Any member may call this.
    *
-   * @returns the state after it, and perhaps after others
+   * @returns the state after the command, which may include later commands
    * @throws {ClusterRefusal} when it is refused, and has changed nothing
-   * @throws {RaftError} when it was not agreed on, or may have been; RangeError for a value that no command takes
+   * @throws {RaftError} if it was not committed, or the outcome is unknown; RangeError for an invalid value
    */
   async propose(command: ClusterCommand, options?: CallOptions): Promise<ClusterState> {
     assertAgreed(this.state, command);
     const result = await this.#log.proposeToCluster(command, options);
-    // Not the command's own state: others that were agreed on at once have been applied, too, and followed.
+    // The current state is returned rather than the command's, because later commands of the same batch have been applied too.
     if (result.ok) return this.state;
     throw new ClusterRefusal(result.code, result.reason);
   }
@@ -258,17 +258,17 @@ export class ClusterNode {
     return this.#log.part(part);
   }
 
-  /** The hosts that the members watch together, as {@link state}. */
+  /** The replicated host records. Like {@link state}, they may lag. */
   get hosts(): HostsFsm {
     return this.part(replicatedParts.hosts).machine;
   }
 
-  /** Has a change of the {@link hosts} agreed on. @throws as `AgreedPart.propose` */
+  /** Proposes a change of the {@link hosts}. @throws as `AgreedPart.propose` */
   async proposeHosts(command: HostsCommand, options?: CallOptions): Promise<void> {
     await this.part(replicatedParts.hosts).propose(command, options);
   }
 
-  /** How it takes part in Raft; undefined while its log cannot be used. */
+  /** Returns this member's Raft status, or undefined while its log cannot be used. */
   raftStatus(): Status | undefined {
     return this.#log.status;
   }
@@ -278,12 +278,12 @@ export class ClusterNode {
     return this.#log.divergences;
   }
 
-  /** A fingerprint of the state. Equal on members that have applied the same. */
+  /** Returns a hash of the replicated state. It is equal on members that have applied the same entries. */
   stateHash(): string {
     return this.#log.stateHash;
   }
 
-  /** Hands the leadership over, to the fittest member unless one is named. @throws {RaftError} as `RaftNode.transferLeadership` */
+  /** Transfers the leadership to `to`, or to the best candidate. @throws {RaftError} as `RaftNode.transferLeadership` */
   async transferLeadership(to?: string, options?: CallOptions): Promise<void> {
     await this.#log.transferLeadership(to, options);
   }
@@ -294,20 +294,20 @@ export class ClusterNode {
   }
 
   /**
-   * Whether it knows enough to say who may call. After a start it reads its log first, and what it has read by then may be from
-   * before there were tokens.
+   * Whether the broker knows enough of the cluster's tokens to authorise callers. While it replays its log after a start, its
+   * state may still predate the first token.
    */
   get knowsTokens(): boolean {
     const { clusterId, isGuarded } = this.state;
     return clusterId !== "" && (isGuarded || this.#deps.identity.identity.isGuarded !== true);
   }
 
-  /** Which broker reports belong to, for agents. */
+  /** The ring in the form that agents use to send each report to its owner. */
   get reportRing(): MessageInitShape<typeof ReportRingSchema> {
     return reportRingOf(this.state);
   }
 
-  /** Where agents reach the brokers that have a share, by id. */
+  /** The agent addresses of the brokers in the ring, sorted by node id. */
   get agentAddresses(): readonly string[] {
     const { members, ring } = this.state;
     return ring.members.flatMap(({ id }) => members.get(id)?.agentAddress ?? []);
@@ -324,52 +324,52 @@ export class ClusterNode {
     throw new ConnectError(`${nodeId} does not answer heartbeats`, Code.Unavailable);
   }
 
-  /** Where a member receives events about hosts. @throws {ConnectError} as {@link peer} */
+  /** Returns the client for sending host events to a member. @throws {ConnectError} as {@link peer} */
   hostPeerOf(nodeId: string): Client<typeof HostPeerService> {
     return this.peer(nodeId).client(HostPeerService);
   }
 
-  /** The silences and rules that the members agree on, as {@link state}. */
+  /** The replicated silences and rules. Like {@link state}, they may lag. */
   get alerts(): AgreedAlerts {
     return agreedAlerts(this.#log);
   }
 
-  /** Where a member says which alerts it has. @throws {ConnectError} as {@link peer} */
+  /** Returns the client for fetching a member's alerts. @throws {ConnectError} as {@link peer} */
   alertPeerOf(nodeId: string): Client<typeof AlertPeerService> {
     return this.peer(nodeId).client(AlertPeerService);
   }
 
-  /** The boards of the console, as {@link state}. */
+  /** The replicated boards of the console. Like {@link state}, they may lag. */
   get boards(): AgreedBoards {
     return agreedBoards(this.#log, this.#stopped.signal);
   }
 
-  /** The versions of the configuration, as {@link state}. */
+  /** The replicated configuration versions. Like {@link state}, they may lag. */
   get configVersions(): AgreedVersions {
     return agreedVersions(this.#log, this.#stopped.signal);
   }
 
-  /** Where a member validates configurations. @throws {ConnectError} as {@link peer} */
+  /** Returns the client for validating a configuration on a member. @throws {ConnectError} as {@link peer} */
   configPeerOf(nodeId: string): Client<typeof ConfigPeerService> {
     return this.peer(nodeId).client(ConfigPeerService);
   }
 
-  /** Where a member takes part in scans. @throws {ConnectError} as {@link peer} */
+  /** Returns the client for coordinating scans with a member. @throws {ConnectError} as {@link peer} */
   scanPeerOf(nodeId: string): Client<typeof ScanPeerService> {
     return this.peer(nodeId).client(ScanPeerService);
   }
 
   /**
-   * Has another member store fragments.
+   * Forwards fragments to another member, which stores them.
    *
-   * @returns their fates, in their order
+   * @returns one result for each fragment, in order
    * @throws {ConnectError} RESOURCE_EXHAUSTED when it has no room; any other when it is not known whether it stored them
    */
   async forward(nodeId: string, fragments: readonly Fragment[]): Promise<readonly WriteFate[]> {
     return await forwardTo(this.#connectionTo(nodeId).flushes, this, fragments);
   }
 
-  /** Its health by the failure detector; undefined for this broker, and for one that is no member. */
+  /** Returns a member's health according to the failure detector, or undefined for this broker and for non-members. */
   healthOf(nodeId: string): PeerHealth | undefined {
     return this.#heartbeats?.healthOf(nodeId);
   }
@@ -384,36 +384,36 @@ export class ClusterNode {
     return reportedState(this, this.state, nodeId);
   }
 
-  /** Signs that the cluster was split; undefined before it has met another member. */
+  /** Counters of network partitions and second leaders. It is undefined until heartbeats have started. */
   get splits(): SplitWatch | undefined {
     return this.#heartbeats?.splits;
   }
 
-  /** Whether a member is expected to store what it is sent, this one too. */
+  /** Whether a member, which may be this broker, is expected to accept writes. */
   takesReports(nodeId: string): boolean {
     if (nodeId !== this.nodeId) return this.#heartbeats?.takesReports(nodeId) ?? false;
     const { replicas, takesReports } = this.#services ?? {};
     return !(replicas?.refusesCopies ?? takesReports?.() === false);
   }
 
-  /** How far a member's copying is, while the ring changes, as it reported last. */
+  /** Returns the copy progress that a member last reported during a ring change. */
   copyingOf(nodeId: string): MessageInitShape<typeof CopyProgressSchema> | undefined {
     if (nodeId === this.nodeId) return this.#services?.replicas?.copying;
     return this.#heartbeats?.answerOf(nodeId)?.copying;
   }
 
-  /** How busy a member is, as it reported within the last moments; undefined when it did not. */
+  /** Returns a member's load, or undefined if it has not reported it recently. */
   loadOf(nodeId: string): MessageInitShape<typeof BrokerLoadSchema> | undefined {
     if (nodeId === this.nodeId) return this.#services?.load?.();
     return this.#heartbeats?.answerOf(nodeId)?.load;
   }
 
-  /** Why the other brokers refuse this one, as they say when it was removed; undefined while they do not. */
+  /** The reason that the other brokers give for refusing this one, as after its removal. It is undefined while they accept it. */
   get exclusion(): string | undefined {
     return this.#heartbeats?.exclusion;
   }
 
-  /** Why nothing may be acknowledged now: it was removed, its process stalled, or its clock is off (R11). Undefined when it may. */
+  /** The reason why no write may be acknowledged now: the broker was removed, has stalled, or has a wrong clock (R11). */
   get refusal(): string | undefined {
     if (this.exclusion !== undefined) return "the other brokers refuse this one";
     if (this.#heartbeats?.isDoubtful === true)
@@ -421,7 +421,7 @@ export class ClusterNode {
     return this.clockProblem;
   }
 
-  /** Why this clock is too far from the median of the others', or without others from the store's, when it is. */
+  /** A message if this clock is too far from the median of the peers' clocks or, without peers, from the store's clock. */
   get clockProblem(): string | undefined {
     if (this.#heartbeats?.hasComparedClocks !== true) return this.#deps.storeClockProblem();
     const { skewMs } = this;
@@ -440,7 +440,7 @@ export class ClusterNode {
 
   #connectionTo(nodeId: string): PeerConnection {
     const address = this.state.members.get(nodeId)?.peerAddress;
-    if (address === undefined) throw new ConnectError(`${nodeId} is no member`, Code.Unavailable);
+    if (address === undefined) throw new ConnectError(`${nodeId} is not a member`, Code.Unavailable);
     return this.#clients.of(nodeId, address);
   }
 
@@ -468,7 +468,7 @@ export class ClusterNode {
     if (this.knowsTokens) this.#tokensKnown.resolve();
   }
 
-  /** Lets the other parts act on the state, once all that the log had when it was opened is applied. */
+  /** Ends the replay once the log has caught up, so that the other services start acting on the state. */
   #endReplayIfCaughtUp(): void {
     if (!this.#log.isReplaying || !this.#log.isCaughtUp || this.state.clusterId === "") return;
     for (const { key, configured, agreed, command } of this.idleSettings)

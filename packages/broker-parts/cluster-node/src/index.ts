@@ -1,5 +1,5 @@
 /**
- * What every broker needs to know of clusters, also one that is alone. `@mon/cluster-node/member` has what only members run.
+ * The cluster code that every broker loads, even a standalone one. `@mon/cluster-node/member` has the code that only members run.
  *
  * @packageDocumentation
  */

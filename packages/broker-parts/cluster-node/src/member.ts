@@ -1,5 +1,5 @@
 /**
- * What only a member of a cluster runs: Raft, the port for brokers, copies, scaling. A broker that is alone does not load it.
+ * The code that only cluster members run: Raft, the peer port, replication and scaling. A standalone broker does not load it.
  *
  * @packageDocumentation
  */

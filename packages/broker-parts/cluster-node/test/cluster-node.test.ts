@@ -16,7 +16,7 @@ function idsOnRing(cluster: TestCluster, nodeId: string): string[] {
   return cluster.nodes.get(nodeId)!.state.ring.members.map(({ id }) => id);
 }
 
-/** This process does nothing else, as in a long collection of garbage. */
+/** Blocks the event loop, as a long garbage collection does. */
 function standStill(durationMs: number): void {
   const endMs = performance.now() + durationMs;
   while (performance.now() < endMs);
@@ -77,7 +77,7 @@ describe.concurrent("members that share a store", { timeout }, () => {
     const a = await cluster.start("a");
     const token = { role: "agent", hostPattern: "*", secretHash: "00".repeat(32), note: "" } as const;
     const ids = ["a", "b", "c"].map((digit) => digit.repeat(16));
-    // They are agreed on at once.
+    // The commands are committed in one batch.
     const states = await Promise.all(
       ids.map((id) => a.propose({ kind: "addToken", id, ...token, atMs: Date.now() })),
     );
@@ -147,7 +147,7 @@ describe.concurrent("between brokers with certificates", { timeout }, () => {
       });
       const outcome = await new Promise((resolve) => {
         socket.once("error", () => resolve("refused")).once("close", () => resolve("refused"));
-        // A server of HTTP/2 speaks first.
+        // An HTTP/2 server sends first.
         socket.once("data", () => resolve("answered"));
       });
       socket.destroy();
@@ -167,7 +167,7 @@ describe.concurrent("between brokers with certificates", { timeout }, () => {
     for (const call of [
       clients.once(cluster.seed, (client) => client.join({ clusterId, member })),
       clients.once(cluster.seed, (client) => client.ping(ping)),
-      // Who it says it is, but no member.
+      // The caller's identity is genuine, but it is not a member.
       clients.once(cluster.seed, (client) => client.ping({ ...ping, nodeId: "b" })),
     ]) {
       await expect(call).rejects.toMatchObject({ code: Code.PermissionDenied });
@@ -190,7 +190,7 @@ describe.concurrent("a member that comes back", { timeout }, () => {
     await cluster.start("b", { version: "0.2.0" });
     const known = () => softwareVersion(a.state.members.get("b")!.version);
     await vi.waitFor(() => expect(known()).toBe("0.2.0"), waiting);
-    // What a process before this one said of itself.
+    // The facts that an earlier process of this broker reported.
     const member = {
       ...a.state.members.get("b")!,
       version: announcedVersion("0.1.0", new Agreement().knownVersion),

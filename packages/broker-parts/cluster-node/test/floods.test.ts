@@ -12,12 +12,12 @@ import type { ClusterNode } from "../src/cluster-node.ts";
 import { Replication } from "../src/copies/replication.ts";
 
 const waiting = { timeout: 60_000, interval: 25 };
-/** Reports that a broker writes at once at most: what was on its way when all stood still would count as well. */
+/** Maximum reports that a broker writes at once. Reports that were in flight during a deadlock would be counted too. */
 const underWayMax = defaultBatcherOptions.flushesInFlightMax * defaultBatcherOptions.batchReportsMax;
 const startMs = Date.now() - 60_000;
 const hosts = Array.from({ length: 60 }, (_, i) => `web-${i}`);
 
-/** A store that takes a moment, so that flushes meet at it. */
+/** A slow store, so that flushes overlap. */
 class SlowStore extends MemoryStore {
   override async write(fragments: readonly Fragment[]) {
     await delay(2);

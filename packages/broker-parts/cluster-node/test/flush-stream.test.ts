@@ -29,7 +29,7 @@ class Held {
     this.#answers.get(hops)!(error);
   }
 
-  /** Resolves when so many flushes have come. */
+  /** Resolves when `count` flushes have arrived. */
   async came(count: number): Promise<void> {
     while (this.taken.length < count) {
       await new Promise<void>((resolve) => {

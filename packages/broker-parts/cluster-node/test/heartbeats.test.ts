@@ -5,7 +5,7 @@ import { beforeEach, describe, expect, it } from "vitest";
 import { Heartbeats } from "../src/members/heartbeats.ts";
 
 const heartbeatMs = 500;
-/** After which silence a member is down, and how long it has to be heard then to be alive again. */
+/** The silence after which a member is down, and how long it must then respond to be alive again. */
 const downAfterMs = 10_500;
 const steadyMs = 5_000;
 

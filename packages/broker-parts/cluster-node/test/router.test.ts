@@ -16,11 +16,11 @@ const timeout = 300_000;
 const waiting = { timeout: 60_000, interval: 25 };
 const startMs = Date.now() - 60_000;
 
-/** One store, and brokers that see it: who wrote what is noted. */
+/** A store that brokers share, which records which broker wrote what. */
 class SharedStore implements AsyncDisposable {
   readonly memory = new MemoryStore();
   readonly writers = new Map<string, string[]>();
-  /** Brokers whose writes wait until they are let go on. */
+  /** Brokers whose writes block until they are released. */
   readonly held = new Map<string, Promise<void>>();
 
   async write(nodeId: string, fragments: readonly Fragment[]): Promise<readonly WriteFate[]> {
@@ -190,7 +190,8 @@ it.concurrent("what a broker on an old ring sends to former owners is stored onc
   expect(new Set(moved.map((host) => former[hosts.indexOf(host)]))).toEqual(new Set(["a", "b", "c"]));
   expect(await brokers.report("a", hosts)).toMatchObject({ reportsStored: 300, refusals: [] });
   expect(hosts.map((host) => brokers.store.writers.get(host))).toEqual(former.map((id) => [id]));
-  // An agent that did not hear of it sends all of it again, to one that knows better; and the first broker learns at last.
+  // An agent that got no acknowledgement resends everything to a broker with the new ring, and the first broker finally learns of
+  // it.
   expect(await brokers.report("d", hosts)).toMatchObject({ reportsStored: 300, refusals: [] });
   brokers.staleRings.clear();
   expect(await brokers.report("a", hosts)).toMatchObject({ reportsStored: 300, refusals: [] });
@@ -238,7 +239,7 @@ it.concurrent("while an owner cannot write to the store the next of the list doe
     expect(await brokers.report(nodeId, theirs, i)).toMatchObject({ reportsStored: theirs.length });
     expect(theirs.map((host) => brokers.store.writers.get(host))).toEqual(nexts.map((id) => [id]));
   }
-  // So it is with the upkeep of the store as a whole.
+  // The same applies to store-wide upkeep.
   const caretakers = () => [...brokers.routers].flatMap(([id, { isCaretaker }]) => (isCaretaker ? [id] : []));
   brokers.refusing.clear();
   const [caretaker, ...others] = caretakers();
@@ -275,7 +276,7 @@ it.concurrent("a broker without room for another's reports refuses them, and the
   const theirs = hosts.filter((_, i) => brokers.owners(hosts)[i] === "b");
   const gate = Promise.withResolvers<void>();
   brokers.store.held.set("b", gate.promise);
-  // What is larger than all room passes when nothing else is under way.
+  // A flush larger than the whole budget is sent when nothing else is in flight.
   const first = brokers.report("a", theirs.slice(0, 1));
   const second = await brokers.report("a", theirs.slice(1, 2));
   expect(second).toMatchObject({
@@ -310,14 +311,14 @@ it.concurrent("brokers that flood each other beyond all room keep moving (P6)", 
   expect,
 }) => {
   await using brokers = await Brokers.start(["a", "b"], 1);
-  // A store that takes a moment, so that flushes meet at it.
+  // A slow store, so that flushes overlap.
   const write = brokers.store.write.bind(brokers.store);
   brokers.store.write = async (...flush) => {
     await delay(2);
     return await write(...flush);
   };
   const enough = new AbortController();
-  /** Each sends as much as it can, all of it the other's. */
+  /** Each broker sends as much as it can, all of it owned by the other. */
   const totals = [
     ["a", "b"],
     ["b", "a"],

@@ -17,7 +17,7 @@ import { memberOf } from "../members/cluster-service.ts";
 
 /** What enrolment works with. */
 export interface EnrolmentDeps {
-  /** Undefined for a broker that is alone, which certifies no others. */
+  /** Undefined for a standalone broker, which issues no certificates. */
   readonly cluster: ClusterNode | undefined;
   /** Undefined where this broker does not have the authority's key. */
   readonly authority: Authority | undefined;
@@ -35,21 +35,21 @@ export interface Signer {
   readonly certificate: string;
 }
 
-/** What a machine gets. */
+/** The response to a successful enrolment. */
 type Certified = Pick<EnrollResponse, "certificate" | "authority" | "peers">;
 
-/** How long the certificate of a broker holds, in milliseconds: a year. */
+/** The validity of a broker's certificate, in milliseconds: one year. */
 const validityMs = 365 * 86_400_000;
 const hostsMax = 16;
 const operation = "mon.v1.EnrollService/Enroll";
-/** How long another broker may take to say whether it signs, and to sign; milliseconds. */
+/** The timeouts for asking another broker whether it can sign, and for the signing, in milliseconds. */
 const findTimeoutMs = 2_000;
 const signTimeoutMs = 10_000;
 
 /**
- * Gives new brokers their certificates. A broker with the authority's key signs them; any other has one with the key sign, so that
- * a machine can ask any broker. Both check the join token: the first, so that callers without one do not reach the others;
- * the second, so that no broker gets the certificate of another by itself.
+ * Issues certificates to new brokers. A broker with the authority's key signs them, and any other forwards the request to one
+ * that has it, so a new machine can ask any broker. Both check the join token. The first check keeps callers without a token away
+ * from the signer, and the second keeps a member from obtaining another broker's certificate on its own.
  */
 export class Enrolment {
   readonly #deps: EnrolmentDeps;
@@ -64,11 +64,14 @@ export class Enrolment {
     return this.#deps.authority?.certificate;
   }
 
-  /** This broker if it signs, or else the first by id that does. @throws {ConnectError} FAILED_PRECONDITION when none answers */
+  /**
+   * Returns this broker if it can sign, and otherwise the first by id that can. @throws {ConnectError} FAILED_PRECONDITION if
+   * there is none
+   */
   async findSigner(): Promise<Signer> {
     const node = memberOf(this.#deps.cluster);
     const { members } = node.state;
-    const others = [...members.values()].filter(isThere).map(({ nodeId }) => nodeId);
+    const others = [...members.values()].filter(hasNotLeft).map(({ nodeId }) => nodeId);
     const asked =
       this.ownAuthority === undefined ? others.filter((id) => id !== node.nodeId).sort() : [node.nodeId];
     const answers = await Promise.all(
@@ -86,13 +89,13 @@ export class Enrolment {
   }
 
   /**
-   * Gives a machine that asks this broker a certificate, here or from another broker.
+   * Issues a certificate to a machine, locally or through a broker that can sign.
    *
    * @param address - where the machine is, without port
    * @throws {ConnectError} as `mon.v1.EnrollService` says
    */
   async enrol(request: EnrollRequest, address: string): Promise<Certified> {
-    const tokenId = await this.#entitled(request, address);
+    const tokenId = await this.#validate(request, address);
     const { authority } = this.#deps;
     if (authority !== undefined) return await this.#sign(authority, request, { tokenId, address });
     const node = memberOf(this.#deps.cluster);
@@ -101,7 +104,7 @@ export class Enrolment {
     const { response } = await signer
       .enrollFor(asked, { timeoutMs: signTimeoutMs })
       .catch((error: unknown) => {
-        // Without the headers of that answer, which are not this one's.
+        // The error is rebuilt so that the headers of the signer's response are not passed on to the caller.
         const { rawMessage, code } = ConnectError.from(error);
         throw new ConnectError(rawMessage, code);
       });
@@ -113,11 +116,11 @@ export class Enrolment {
     const { authority } = this.#deps;
     if (authority === undefined)
       throw new ConnectError("this broker does not have the authority's key", Code.FailedPrecondition);
-    const tokenId = await this.#entitled(request, address);
+    const tokenId = await this.#validate(request, address);
     return await this.#sign(authority, request, { tokenId, address });
   }
 
-  /** The authority of a broker, empty for none; undefined when it does not answer. */
+  /** Returns the certificate of a broker's authority, "" if it cannot sign, or undefined if it does not respond. */
   async #authorityOf(nodeId: string): Promise<string | undefined> {
     const node = memberOf(this.#deps.cluster);
     if (nodeId === node.nodeId) return this.ownAuthority;
@@ -133,11 +136,11 @@ export class Enrolment {
   }
 
   /**
-   * The id of the join token that a machine shows.
+   * Validates an enrolment request, and returns the id of its join token.
    *
-   * @throws {ConnectError} when it is none for the broker that it names, or the machine does not have the key that it names
+   * @throws {ConnectError} if the token is not valid for the node id, or the proof does not match the public key
    */
-  async #entitled(request: EnrollRequest, address: string): Promise<string> {
+  async #validate(request: EnrollRequest, address: string): Promise<string> {
     const { joinToken, nodeId, hosts, publicKey, proof } = request;
     const node = memberOf(this.#deps.cluster);
     if (hosts.length === 0 || hosts.length > hostsMax)
@@ -166,7 +169,8 @@ export class Enrolment {
   ): Promise<Certified> {
     const node = memberOf(this.#deps.cluster);
     const nowMs = this.#deps.now();
-    // Signed before the token is used up: a certificate that cannot be signed costs none. It is not sent before.
+    // Signing comes first, so that a failure does not consume the token. The certificate is sent only after the token is
+    // consumed.
     const certificate = issued(authority, {
       publicKey,
       nodeId,
@@ -176,7 +180,7 @@ export class Enrolment {
     });
     const use = () => node.propose({ kind: "useJoinToken", id, nodeId, atMs: nowMs });
     const { members } = await answered(use).catch((error: unknown) => {
-      // Another machine was quicker.
+      // Another machine used the token first.
       throw ConnectError.from(error).code === Code.NotFound ? this.#unusable(nodeId, address, false) : error;
     });
     const who = { who: `join-token:${id}`, role: undefined, address, operation };
@@ -184,7 +188,7 @@ export class Enrolment {
     return {
       certificate: `${certificate}${authority.certificate}`,
       authority: authority.certificate,
-      peers: [...members.values()].filter(isThere).map(({ peerAddress }) => peerAddress),
+      peers: [...members.values()].filter(hasNotLeft).map(({ peerAddress }) => peerAddress),
     };
   }
 
@@ -201,9 +205,9 @@ interface Subject extends Pick<EnrollRequest, "publicKey" | "nodeId" | "hosts"> 
   readonly removal: RemovedBroker | undefined;
 }
 
-/** @throws {ConnectError} INVALID_ARGUMENT for a key or host that is none */
+/** Issues the certificate. @throws {ConnectError} INVALID_ARGUMENT for an invalid key or host */
 function issued(authority: Authority, { publicKey, nodeId, hosts, nowMs, removal }: Subject): string {
-  // Those of before a removal are refused: this one begins in the second after it.
+  // Certificates from before a removal are refused, so this one becomes valid one second after the removal.
   const notBeforeMs = removal && removal.atMs + 1_000;
   try {
     const uri = uriOf({ role: "peer", name: nodeId });
@@ -214,6 +218,6 @@ function issued(authority: Authority, { publicKey, nodeId, hosts, nowMs, removal
   }
 }
 
-function isThere({ state }: Member): boolean {
+function hasNotLeft({ state }: Member): boolean {
   return state !== "left";
 }

@@ -27,7 +27,8 @@ export class TokenBackup {
   }
 
   /**
-   * Adds the saved tokens that the broker lacks, but only on request: they close an open broker, and some may have been revoked since.
+   * Adds the saved tokens that the broker lacks, but only on request: they turn authentication on, and some may have been revoked
+   * since.
    *
    * @returns the number of tokens that were added, or would be in a dry run
    */

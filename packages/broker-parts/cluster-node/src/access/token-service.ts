@@ -28,7 +28,7 @@ type TokenService = Pick<
 export interface TokenServiceDeps {
   /** Undefined for a standalone broker. */
   readonly cluster: ClusterNode | undefined;
-  /** Has the tokens when there is no cluster. Without both, all calls are refused. */
+  /** Holds the tokens of a standalone broker. If there is neither this nor a cluster, all calls are refused. */
   readonly standalone?: StandaloneTokens;
   /** Returns when this broker last accepted a token, in milliseconds since the Unix epoch. */
   readonly lastUseOf?: (tokenId: string) => number | undefined;
@@ -56,11 +56,11 @@ const roleMessages: Readonly<Record<AccessToken["role"], AccessRole>> = {
 
 /** How long a join token is valid at most; milliseconds. */
 const joinTtlMsMax = 7 * 86_400_000;
-/** The longest that a token holds, but for those without end: a century, milliseconds. */
+/** The maximum lifetime of an expiring token, in milliseconds: a century. */
 const ttlMsMax = 36_500 * 86_400_000;
 const noteLengthMax = 200;
 
-/** The tokens of callers and of brokers that are to join. */
+/** Creates the service that manages access tokens and join tokens. */
 export function createTokenService({
   cluster,
   standalone,

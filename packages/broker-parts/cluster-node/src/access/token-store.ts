@@ -9,7 +9,7 @@ export interface TokenStore {
   propose(command: TokenCommand): Promise<unknown>;
 }
 
-/** Returns the cluster, or the tokens of a broker that is in none. @throws {ConnectError} FAILED_PRECONDITION without both */
+/** Returns the cluster, or the token store of a standalone broker. @throws {ConnectError} FAILED_PRECONDITION if there is neither */
 export function tokenStoreOf(
   cluster: ClusterNode | undefined,
   standalone: StandaloneTokens | undefined,

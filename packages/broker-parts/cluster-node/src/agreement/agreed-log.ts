@@ -14,7 +14,7 @@ import { namesBroker, type PeerTls } from "../peers/peer-tls.ts";
 import { Agreement } from "./agreement.ts";
 import type { AnyPart, PartOutcome, ReplicatedPart } from "./replicated-parts.ts";
 
-/** What a member's log is made of. */
+/** The dependencies of an {@link AgreedLog}. */
 export interface AgreedLogDeps {
   readonly identity: () => ClusterIdentity;
   readonly dataDir: string;
@@ -22,30 +22,30 @@ export interface AgreedLogDeps {
   readonly logger: Logger;
   /** The address of another member's peer port; undefined when it is unknown. */
   readonly addressOf: (nodeId: string) => string | undefined;
-  /** Serves the log to other members. Called each time it is opened. */
+  /** Serves the Raft transport to other members. It is called each time the log is opened. */
   readonly serve: (transport: ConnectTransport) => void;
-  /** What is agreed on in addition to the cluster. */
+  /** The replicated state machines, other than that of the cluster itself. */
   readonly parts: readonly AnyPart[];
   /** Called with each new state of the cluster, also while the log is replayed. Must not throw. */
   readonly clusterChanged: (state: ClusterState) => void;
-  /** Called when the log cannot be used, and is not opened again. */
+  /** Called when the log has failed and will not be reopened. */
   readonly onGivenUp: (error: Error) => void;
 }
 
-/** A part of what is agreed on, as one member has it. */
+/** One member's handle on a replicated part. */
 export interface AgreedPart<Machine, Command, Change> {
-  /** What this member knows; others may be ahead. Another one after the log was opened again. */
+  /** The local state machine, which may lag behind those of other members. It is replaced when the log is reopened. */
   readonly machine: Machine;
   /**
-   * Has a command agreed on. Works on every member.
+   * Proposes a command, and waits until it is committed. Any member may call this.
    *
-   * @throws {ClusterRefusal} CLUSTER_VERSION_MISMATCH until all members know the part; RangeError with the reason for a command that is
-   *   refused; RaftError when it was not agreed on, or may have been
+   * @throws {ClusterRefusal} CLUSTER_VERSION_MISMATCH until all members support the part; RangeError if the command is refused;
+   * RaftError if it was not committed, or the outcome is unknown
    */
   propose(command: Command, options?: CallOptions): Promise<void>;
   /**
-   * Has a listener called with each change. First, and each time the log was opened again, it is called with undefined: all may have
-   * changed. It must not throw.
+   * Registers a listener for changes. It is called with undefined, meaning that anything may have changed, at first and each time
+   * the log has been reopened. It must not throw.
    */
   subscribe(listener: (change: Change | undefined) => void): void;
 }
@@ -53,8 +53,8 @@ export interface AgreedPart<Machine, Command, Change> {
 const random = { next: Math.random };
 
 /**
- * The log of a cluster as one member has it: what all have agreed on, and how they agree on more. When it fails it is opened again, and
- * what was known stays until then.
+ * One member's Raft node and state machines. After a failure the log is reopened, and the last known state stays readable until
+ * the replay has caught up.
  */
 export class AgreedLog {
   readonly #deps: AgreedLogDeps;
@@ -63,7 +63,7 @@ export class AgreedLog {
   #agreement: Agreement;
   #isReplaying = true;
   #divergences = 0;
-  /** What was known before the log failed, until its state machine is there again. */
+  /** The state from before the log failed, kept until the new state machine has caught up. */
   #lastKnown: Agreement | undefined;
   #supervisor: RaftSupervisor<PartOutcome> | undefined;
 
@@ -72,13 +72,13 @@ export class AgreedLog {
     this.#agreement = new Agreement(deps.parts);
   }
 
-  /** What this member knows; others may be ahead. It stays while the log cannot be used, and while it is read again. */
+  /** The local state, which may lag behind that of other members. It stays available while the log is down or being replayed. */
   get known(): Agreement {
     if (this.#lastKnown !== undefined && this.isCaughtUp) this.#lastKnown = undefined;
     return this.#lastKnown ?? this.#agreement;
   }
 
-  /** Whether the state machine has all that the log had when it was opened. */
+  /** Whether a leader is known, and the state machine has applied every entry that is known to be committed. */
   get isCaughtUp(): boolean {
     const { status } = this;
     return status?.leaderId !== undefined && status.applied >= status.committed;
@@ -94,17 +94,17 @@ export class AgreedLog {
     return this.#agreement.knownVersion;
   }
 
-  /** A fingerprint of what was agreed on. Equal on members that have applied the same. */
+  /** A hash of the replicated state. It is equal on members that have applied the same entries. */
   get stateHash(): string {
     return this.#agreement.hash();
   }
 
-  /** Whether what changes may be from before the log was opened. Subscribers of parts are not called until {@link endReplay}. */
+  /** Whether the entries being applied may predate the opening of the log. Subscribers are not called until {@link endReplay}. */
   get isReplaying(): boolean {
     return this.#isReplaying;
   }
 
-  /** Calls subscribers of parts for all that is agreed on, and from now on for each change. */
+  /** Notifies all subscribers that anything may have changed, and from now on notifies them of each change. */
   endReplay(): void {
     this.#isReplaying = false;
     for (const listener of [...this.#subscribers.values()].flat()) listener(undefined);
@@ -115,7 +115,7 @@ export class AgreedLog {
     return this.#supervisor?.node;
   }
 
-  /** How this member takes part in Raft; undefined while the log cannot be used. */
+  /** This member's Raft status, or undefined while the log cannot be used. */
   get status(): Status | undefined {
     return this.node?.status();
   }
@@ -125,7 +125,7 @@ export class AgreedLog {
     return this.#leaderKnown.promise;
   }
 
-  /** Whether this member is all that a decision needs. */
+  /** Whether this member is the only voter. */
   get decidesAlone(): boolean {
     const { status } = this;
     if (status === undefined) return false;
@@ -133,7 +133,7 @@ export class AgreedLog {
     return [...voters, ...votersOutgoing].every((id) => id === this.#deps.identity().nodeId);
   }
 
-  /** @throws {RaftError} when the log cannot be used and will not be */
+  /** Opens the log. @throws {RaftError} for a failure that reopening cannot fix */
   async start(): Promise<void> {
     const { logger, onGivenUp } = this.#deps;
     this.#supervisor = new RaftSupervisor({ create: () => this.#open(), clock: systemClock });
@@ -157,7 +157,7 @@ export class AgreedLog {
     await this.#supervisor?.stop();
   }
 
-  /** One of the parts that the log was made with. */
+  /** Returns the handle for one of the parts that the log was created with. */
   part<Machine extends FSM<PartOutcome>, Command, Change>(
     part: ReplicatedPart<Machine, Command, Change>,
   ): AgreedPart<Machine, Command, Change> {
@@ -173,7 +173,7 @@ export class AgreedLog {
       },
       subscribe: (listener) => {
         const { number } = part;
-        // Changes of this part are what it describes them as.
+        // The cast below is safe, because a listener receives only the changes of its own part.
         const known = this.#subscribers.get(number) ?? [];
         this.#subscribers.set(number, [...known, listener as (change: unknown) => void]);
         if (!this.#isReplaying) listener(undefined);
@@ -182,17 +182,17 @@ export class AgreedLog {
   }
 
   /**
-   * Has a command of the cluster agreed on.
+   * Proposes a command to the cluster's own state machine.
    *
-   * @returns what became of it
-   * @throws {RaftError} when it was not agreed on, or may have been
+   * @returns the outcome of applying it
+   * @throws {RaftError} if it was not committed, or the outcome is unknown
    */
   async proposeToCluster(command: ClusterCommand, options?: CallOptions): Promise<ClusterOutcome> {
-    // Each state machine answers its own commands.
+    // The cast is safe, because the outcome comes from the state machine that the command was for.
     return (await this.#propose(0, encodeCommand(command), options)) as ClusterOutcome;
   }
 
-  /** The state that all members agree on, as of now. @throws {RaftError} while there is no majority */
+  /** Reads the cluster's state linearizably. @throws {RaftError} while there is no majority */
   async read(options?: CallOptions): Promise<ClusterState> {
     return await this.#running().read(() => this.known.cluster.state, options);
   }
@@ -202,7 +202,7 @@ export class AgreedLog {
     return this.known.toBytes();
   }
 
-  /** Hands the leadership over, to the fittest member unless one is named. @throws {RaftError} as `RaftNode.transferLeadership` */
+  /** Transfers the leadership to `to`, or to the best candidate. @throws {RaftError} as `RaftNode.transferLeadership` */
   async transferLeadership(to?: string, options?: CallOptions): Promise<void> {
     await this.#running().transferLeadership(to, options);
   }

@@ -10,15 +10,15 @@ import { type Entry, type FSM, FsmParts, type FsmSnapshot } from "@mon/raft";
 import type { ChunkVersion } from "@mon/store";
 import { type AnyPart, everyPart, type PartOutcome, type ReplicatedPart } from "./replicated-parts.ts";
 
-/** The version of commands whose brokers read chunks of version 2. It has no commands of its own. */
+/** The command version from which brokers read chunks of version 2. It has no commands of its own. */
 const chunkVersion2Since = 5;
 
-/** The newest version of chunks that all members read: they copy each other's, or share them in Redis. */
+/** Returns the newest chunk version that all members read. Members copy each other's chunks, or share them in Redis. */
 export function agreedChunkVersion(state: ClusterState): ChunkVersion {
   return agreedCommandVersion(state) >= chunkVersion2Since ? 2 : 1;
 }
 
-/** The version of commands whose brokers open store directories of format 3. It has no commands of its own. */
+/** The command version from which brokers open store directories of format 3. It has no commands of its own. */
 const directoryFormat3Since = 6;
 
 /** The newest format of store directories that all members open. Until all do, an upgraded broker can go back to its old release. */
@@ -33,13 +33,13 @@ export interface AgreementListeners {
   readonly part?: (part: AnyPart, change: unknown) => void;
 }
 
-/** What the members of a cluster agree on: the cluster itself, and all replicated parts. One log has all of it. */
+/** The combined state machine of a cluster: its own state and all replicated parts, which share one Raft log. */
 export class Agreement implements FSM<PartOutcome> {
   readonly cluster: ClusterFsm;
   /** The newest version of commands that a member with these parts knows. */
   readonly knownVersion: number;
   readonly #parts: readonly AnyPart[];
-  /** By number. */
+  /** The state machines, indexed by part number. */
   readonly #machines: readonly FSM<PartOutcome>[];
 
   /** @throws {RangeError} when the numbers of the parts are not 1, 2, 3 and so on */
@@ -53,18 +53,18 @@ export class Agreement implements FSM<PartOutcome> {
     this.#machines = [this.cluster, ...machines];
   }
 
-  /** The bytes to propose for a command. @param number - of its part; 0 for the cluster's own */
+  /** Encodes a command for the log. @param number - the number of its part, or 0 for the cluster's own state machine */
   static command(number: number, data: Uint8Array): Uint8Array {
     return FsmParts.command(number, data);
   }
 
   /** The state machine of a part. */
   machineOf<Machine extends FSM<PartOutcome>>({ number }: ReplicatedPart<Machine, never, unknown>): Machine {
-    // The part has made it.
+    // The cast is safe, because this part created the machine.
     return this.#machines[number] as Machine;
   }
 
-  /** Has another state of the cluster, with the other parts as they are. */
+  /** Replaces the cluster's own state, and leaves the other parts unchanged. */
   async replaceCluster(state: ClusterState): Promise<void> {
     await this.cluster.restore(once(encodeState(state)));
   }
@@ -102,7 +102,10 @@ export class Agreement implements FSM<PartOutcome> {
     return this.#agreedParts.hash();
   }
 
-  /** Those that all members know. The others are empty: snapshots and hashes have to be as members make them that do not know them. */
+  /**
+   * The parts that all members support. The others are still empty, and are left out so that snapshots and hashes match those of
+   * older members.
+   */
   get #agreedParts(): FsmParts<PartOutcome> {
     const agreed = agreedCommandVersion(this.cluster.state);
     const known = this.#parts.filter(({ since }) => since <= agreed);

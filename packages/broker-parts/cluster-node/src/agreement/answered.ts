@@ -2,22 +2,22 @@ import { Code, ConnectError } from "@connectrpc/connect";
 import { ClusterRefusal, type RefusalCode } from "@mon/cluster";
 import { RaftError, type RaftErrorCode } from "@mon/raft/storage";
 
-/** Codes of what asking again, here or elsewhere, does not change. All else passes: an election, a majority that is away, a disk. */
-const lastingCodes: Partial<Record<RaftErrorCode, Code>> = {
+/** The gRPC codes of permanent Raft errors. All others, such as an election, a lost majority or a disk failure, are retryable. */
+const permanentCodes: Partial<Record<RaftErrorCode, Code>> = {
   RAFT_TRANSFER_REFUSED: Code.Aborted,
   RAFT_CHANGE_REFUSED: Code.Aborted,
   RAFT_PROPOSAL_TOO_LARGE: Code.InvalidArgument,
   RAFT_NOT_MEMBER: Code.FailedPrecondition,
 };
 
-/** Codes of refusals that are not about the state that something is in. */
+/** The gRPC codes of refusals. Those not listed conflict with the current state, and become ABORTED. */
 const refusalCodes: Partial<Record<RefusalCode, Code>> = {
   CLUSTER_UNKNOWN_MEMBER: Code.NotFound,
   CLUSTER_TOKEN_INVALID: Code.NotFound,
   CLUSTER_MALFORMED: Code.InvalidArgument,
 };
 
-/** Asks the cluster something. @throws {ConnectError} for its refusals; UNAVAILABLE while it does not answer */
+/** Runs a cluster call, and converts its errors for the caller. @throws {ConnectError} UNAVAILABLE if the call may be retried */
 export async function answered<Answer>(ask: () => Promise<Answer>): Promise<Answer> {
   try {
     return await ask();
@@ -26,7 +26,10 @@ export async function answered<Answer>(ask: () => Promise<Answer>): Promise<Answ
       throw new ConnectError(error.message, refusalCodes[error.code] ?? Code.Aborted);
     }
     if (error instanceof RaftError) {
-      throw new ConnectError(`${error.code}: ${error.message}`, lastingCodes[error.code] ?? Code.Unavailable);
+      throw new ConnectError(
+        `${error.code}: ${error.message}`,
+        permanentCodes[error.code] ?? Code.Unavailable,
+      );
     }
     if (error instanceof RangeError) throw new ConnectError(error.message, Code.InvalidArgument);
     throw error;

@@ -5,23 +5,24 @@ import { encodeHostsCommand, type HostsCommand, HostsFsm } from "@mon/hostmgr/ho
 import { encodeScalingCommand, type ScalingCommand, ScalingFsm } from "@mon/hostmgr/scaling";
 import type { FSM } from "@mon/raft";
 
-/** What became of a command. One that is refused has changed nothing. */
+/** The outcome of a command. A refused command changes nothing. */
 export type PartOutcome = { readonly ok: true } | { readonly ok: false; readonly reason: string };
 
 /**
- * A part of what the members of a cluster agree on. It has commands and a state machine of its own, and shares the log, its snapshots
- * and its majority with the others.
+ * A part of the replicated state. It has its own commands and state machine, and shares the Raft log and snapshots with the other
+ * parts.
  */
 export interface ReplicatedPart<Machine extends FSM<PartOutcome>, Command, Change = never> {
   /** Stored with each command and in snapshots: it never changes, and no other part gets it. */
   readonly number: number;
   /**
-   * The version of commands that brought this part, see `commandVersion` of `@mon/cluster`; not lower than that of the number before.
-   * Nothing of the part is written until the members have agreed on that version, which they do once all of them know it.
+   * The command version that introduced this part (see `commandVersion` of `@mon/cluster`). It may not be lower than that of the
+   * previous part. Nothing of the part is written until all members support that version and have agreed on it.
    */
   readonly since: number;
   /**
-   * Makes the state machine, empty. One that restores a snapshot without chunks is empty again: the snapshot is older than the part.
+   * Creates an empty state machine. Restoring a snapshot without chunks must empty it again, because such a snapshot predates the
+   * part.
    *
    * @param changed - to be called after each change, with what has changed, or with undefined when all may have
    */
@@ -31,8 +32,8 @@ export interface ReplicatedPart<Machine extends FSM<PartOutcome>, Command, Chang
 }
 
 /**
- * What members agree on in addition to the cluster itself, which has number 0: its state says which versions they know. A new part is a
- * new entry, with the next number and the next version of commands, which is 9. A part that is no longer used keeps its entry.
+ * The replicated parts. Number 0 is the cluster itself, whose state records the agreed command version. A new part gets a new
+ * entry, with the next number and the next command version, which is 9. A part that is no longer used keeps its entry.
  */
 export const replicatedParts: {
   readonly hosts: ReplicatedPart<HostsFsm, HostsCommand, readonly string[]>;
@@ -73,7 +74,7 @@ export const replicatedParts: {
   },
 };
 
-/** Any part, for what does not depend on its commands. */
+/** Any part, for code that does not depend on its command type. */
 export type AnyPart = ReplicatedPart<FSM<PartOutcome>, never, unknown>;
 
 /** {@link replicatedParts} by number. */

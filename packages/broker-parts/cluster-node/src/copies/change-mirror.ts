@@ -1,25 +1,25 @@
 import { randomUUID } from "node:crypto";
 import { ChangeLog } from "@mon/store";
 
-/** A place in a member's log of changes. */
+/** A position in a member's change log. */
 export interface ChangeMark {
-  /** Another one after each start, and after its store was opened again. */
+  /** Identifies the log. It changes when the member restarts or reopens its store. */
   readonly logId: string;
   readonly change: number;
 }
 
 /** What has changed at a member since a mark. */
 export interface Changes extends ChangeMark {
-  /** Whether anything may have. */
+  /** Whether any data may have changed. */
   readonly isAll: boolean;
-  /** Otherwise an instant of each stretch of time that has. */
+  /** If not `isAll`, one timestamp in each time range that has changed. */
   readonly timestampsMs: readonly number[];
 }
 
 const noMark: ChangeMark = { logId: "", change: 0 };
 const logIds = new WeakMap<ChangeLog, string>();
 
-/** What a member answers when it is asked for its changes. @param log - undefined when its store keeps none */
+/** Returns a member's changes since a mark. @param log - undefined if its store keeps no change log */
 export function changesSince(log: ChangeLog | undefined, mark: ChangeMark): Changes {
   if (log === undefined) return { ...noMark, isAll: true, timestampsMs: [] };
   const logId = logIds.get(log) ?? randomUUID();
@@ -28,16 +28,16 @@ export function changesSince(log: ChangeLog | undefined, mark: ChangeMark): Chan
   return { logId, change: log.last, isAll: timestampsMs === undefined, timestampsMs: timestampsMs ?? [] };
 }
 
-/** The changes of all members' stores in one log, so that results of queries over their union can be used again. */
+/** Combines the change logs of all members into one, so that cached results of cluster queries can be validated. */
 export class ChangeMirror {
   readonly #log = new ChangeLog();
   #marks = new Map<string, ChangeMark>();
   #epoch = 0;
 
   /**
-   * Asks all members that hold data.
+   * Fetches the changes of all members that hold data.
    *
-   * @returns a log with all that was acknowledged before the call; undefined when a member does not answer
+   * @returns a log of all writes that were acknowledged before the call, or undefined if a member does not respond
    */
   async refresh(
     { epoch, nodeIds }: { readonly epoch: number; readonly nodeIds: readonly string[] },
@@ -46,7 +46,7 @@ export class ChangeMirror {
     const asked = nodeIds.map(async (nodeId) => await ask(nodeId, this.#marks.get(nodeId) ?? noMark));
     const answers = await Promise.all(asked).catch(() => undefined);
     if (answers === undefined) return undefined;
-    // Data may have gone with a member.
+    // After a ring change everything counts as changed, because data may have been lost with a member.
     const isOtherRing = epoch !== this.#epoch || nodeIds.length !== this.#marks.size;
     if (isOtherRing || answers.some(({ isAll }) => isAll)) this.#log.noteAll();
     else

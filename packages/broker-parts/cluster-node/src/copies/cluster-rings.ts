@@ -3,10 +3,10 @@ import { RaftError } from "@mon/raft";
 import { ReplicationError, type Rings, RingView } from "@mon/replication";
 import { type Logger, pause } from "@mon/runtime";
 
-/** What the rings are read from, and changed by. */
+/** The cluster, as the source of the rings and the target of proposals. */
 export interface RingSource {
   propose(command: ClusterCommand, options: { signal: AbortSignal }): Promise<ClusterState>;
-  /** The state as of now. @throws {RaftError} while there is no majority */
+  /** Reads the state linearizably. @throws {RaftError} while there is no majority */
   read(options: { signal: AbortSignal }): Promise<ClusterState>;
 }
 
@@ -26,8 +26,8 @@ const proposeTimeoutMs = 5_000;
 const catchUpDelayMs = 250;
 
 /**
- * The rings as this broker knows them. After a start it asks the cluster for them: what it knows from before it stopped may be long
- * over.
+ * Keeps this broker's view of the rings up to date. After a start it reads them from the cluster, because the rings from before
+ * the restart may be long outdated.
  */
 export class ClusterRings {
   readonly view: RingView = new RingView(emptyClusterState);
@@ -39,7 +39,7 @@ export class ClusterRings {
     this.#deps = deps;
   }
 
-  /** Whether the cluster has been asked since the start. */
+  /** Whether the rings have been read from the cluster since the start. */
   get isCurrent(): boolean {
     return this.#isCurrent;
   }
@@ -51,7 +51,7 @@ export class ClusterRings {
     if (this.view.rings !== before) this.#deps.changed(before);
   }
 
-  /** Resolves when {@link isCurrent}, or after so long. */
+  /** Resolves when {@link isCurrent} becomes true, or after `timeoutMs`. */
   async untilCurrent(timeoutMs: number): Promise<void> {
     if (this.#isCurrent) return;
     await Promise.race([this.#current.promise, pause(timeoutMs, this.#deps.stopped)]);
@@ -73,7 +73,7 @@ export class ClusterRings {
     if (this.#isCurrent) this.#current.resolve();
   }
 
-  /** Has the cluster agree on a step. @throws {ReplicationError} REPLICATION_NOT_COMMITTED when it did not, or may not have */
+  /** Proposes a step of a hand-over. @throws {ReplicationError} REPLICATION_NOT_COMMITTED if it failed, or the outcome is unknown */
   async propose(command: ClusterCommand): Promise<void> {
     try {
       this.follow(await this.#deps.cluster.propose(command, { signal: this.#timeout() }));

@@ -26,29 +26,29 @@ export interface CopyUpkeepDeps {
   /** Whether a member is expected to store what it is sent. */
   readonly takesReports: (nodeId: string) => boolean;
   readonly retentionMs: () => number;
-  /** The time as the cluster has it, which this broker's clock may not have. */
+  /** Returns the cluster's time, which may differ from this broker's clock. */
   readonly knownNow: () => number;
-  /** What copying may take in a second, in bytes. */
+  /** The rate limit for copying. */
   readonly copyBytesPerSecondMax: number;
   readonly logger: Logger;
 }
 
 const handOverPeriodMs = 1_000;
 const sweepPeriodMs = 60_000;
-/** How often missing copies are made whose owners are back, in milliseconds. */
+/** How often missing copies are sent to owners that have returned, in milliseconds. */
 const sharePeriodMs = 5_000;
 const repairPeriodMs = 21_600_000;
 /** How often the store is asked for damage that it has found, in milliseconds. */
 const damagePeriodMs = 5_000;
 /** How long after its end a block counts as closed, and is compared with others'; milliseconds. */
 const repairClosedAfterMs = 600_000;
-/** Comparing reads all that is stored: it works for so long, and then rests for so long; milliseconds. */
+/** Repair reads all stored data, so it alternates between working and resting for these times, in milliseconds. */
 const repairWorkMs = 10;
 const repairRestMs = 30;
 
 /**
- * Brings copies to where they belong: copies what becomes this broker's when the ring changes, hands over what is no longer its own,
- * makes copies that are missing, and compares with the others what should be equal.
+ * Schedules the background work of replication: hand-overs after a ring change, handoff of partitions that this broker no longer
+ * owns, sending missing copies, and anti-entropy repair.
  */
 export class CopyUpkeep {
   readonly #deps: CopyUpkeepDeps;
@@ -87,12 +87,12 @@ export class CopyUpkeep {
     this.#repair = new Repair({ ...shared, breathe: breatheSlowly() }, repairOptions);
   }
 
-  /** How far copying for a change of the ring is, or was the last time. */
+  /** The progress of the current or most recent hand-over. */
   get progress(): HandOverProgress | undefined {
     return this.#handOver.progress;
   }
 
-  /** Copies at most so many bytes a second from now on. */
+  /** Changes the rate limit for copying. */
   setCopyRate(bytesPerSecond: number): void {
     this.#throttle.setRate(bytesPerSecond, steadyClock.now());
   }
@@ -102,17 +102,17 @@ export class CopyUpkeep {
     this.#underReplicated.note(fragment);
   }
 
-  /** Takes part in changes of the ring from now on. */
+  /** Triggers the next step of a hand-over, and keeps checking for further steps. */
   followRings(): void {
     this.#handingOver.wake();
   }
 
-  /** To be called when a change of the ring has come into force: what was given to others can go. */
+  /** Call this when a ring change has taken effect, so that the partitions that have moved away are removed. */
   ringInForce(): void {
     this.#sweeping.wake();
   }
 
-  /** Sends owners what they lack of partitions that this broker holds and does not own, for so long at most. */
+  /** Sends the partitions that this broker holds but does not own to their owners, for at most `timeoutMs`. */
   async offer(stopped: AbortSignal, timeoutMs: number): Promise<void> {
     const signal = AbortSignal.any([stopped, AbortSignal.timeout(timeoutMs)]);
     await this.#attempt("offer partitions to their owners", stopped, async () => {
@@ -120,7 +120,7 @@ export class CopyUpkeep {
     });
   }
 
-  /** Begins what is done all the time while this broker serves. */
+  /** Starts the periodic tasks that run while this broker serves. */
   async start(stopped: AbortSignal): Promise<void> {
     this.#sweeping.wake();
     this.#repairing.wake();
@@ -129,7 +129,7 @@ export class CopyUpkeep {
     this.#sharing.wake();
   }
 
-  /** Breaks off what is under way: stores and Raft have what is needed to continue. */
+  /** Aborts the running tasks. They can resume later from the state in the stores and in Raft. */
   async stop(): Promise<void> {
     const recurring = [this.#handingOver, this.#sweeping, this.#sharing, this.#repairing, this.#replacing];
     await Promise.all(recurring.map((each) => each.stop()));
@@ -155,7 +155,7 @@ export class CopyUpkeep {
     });
   }
 
-  /** What was written in too few copies before this broker started is in open partitions, or is found by repair. */
+  /** Marks all open partitions as under-replicated after a start, because that knowledge was lost. Repair covers the closed ones. */
   async #noteOpen(): Promise<void> {
     const { rings, knownNow, store } = this.#deps;
     const { copies, quorumMin } = rings.view.topology.inForce;
@@ -165,7 +165,7 @@ export class CopyUpkeep {
       if (partition.blockStartMs > openFromMs) this.#underReplicated.add(partition);
   }
 
-  /** Gives owners that are back what was written without them. */
+  /** Sends returning owners the data that was written while they were down. */
   async #share(signal: AbortSignal): Promise<void> {
     const { rings, takesReports, logger } = this.#deps;
     const { inForce } = rings.view.topology;
@@ -199,7 +199,7 @@ export class CopyUpkeep {
     });
   }
 
-  /** Does something that is done again later, whether it fails now or not. */
+  /** Runs a task, and logs its failure instead of throwing it. */
   async #attempt(what: string, signal: AbortSignal, work: () => Promise<void>): Promise<void> {
     const { logger } = this.#deps;
     try {
@@ -213,7 +213,7 @@ export class CopyUpkeep {
   }
 }
 
-/** Lets others run, and rests now and then. */
+/** Returns a function that yields to the event loop, and rests after each `repairWorkMs` of work. */
 function breatheSlowly(): () => Promise<void> {
   let sinceMs = performance.now();
   return async () => {

@@ -3,12 +3,12 @@ import { type Fragment, type ImportReceipt, type Partition, StoreError } from "@
 import type { RestoreTarget } from "@mon/store/backup";
 import type { Replication } from "./replication.ts";
 
-/** How often fragments are sent before a restore fails, with a second between: as long as a ring may take to settle. */
+/** Maximum attempts to send fragments, about a second apart, before a restore fails. This gives a ring change time to settle. */
 const triesMax = 30;
 
 /**
- * Restores a backup into a cluster whose brokers have stores of their own: every fragment goes to those whose it is now, as a new
- * report does. In the store of the broker that is asked readers would not look for most of it.
+ * Restores a backup into a cluster whose brokers have their own stores. Each fragment goes to its current owners, like a new
+ * report. If it stayed on the broker that received the backup, readers would not find most of the data.
  */
 export class OwnersTarget implements RestoreTarget {
   readonly durability = "fsync";
@@ -18,7 +18,7 @@ export class OwnersTarget implements RestoreTarget {
     this.#replication = replication;
   }
 
-  /** @throws {StoreError} STORE_UNAVAILABLE when too few brokers take them; STORE_UNUSABLE beyond a host's limit of series */
+  /** @throws {StoreError} STORE_UNAVAILABLE if too few brokers accept the fragments; STORE_UNUSABLE if a host exceeds its series limit */
   async importPartition(_: Partition, fragments: AsyncIterable<Fragment>): Promise<ImportReceipt> {
     let open: Fragment[] = [];
     for await (const fragment of fragments) open.push(fragment);

@@ -1,23 +1,26 @@
-/** `ReplicaPackedHosts`: the series of hosts without a message for each label, which would cost more than reading them. */
+/**
+ * Encodes and decodes `ReplicaPackedHosts`, a compact form of hosts' series. A Protobuf message for each label would cost more
+ * than reading the series from the store.
+ */
 import type { ReplicaPackedHosts } from "@mon/proto";
 import type { Label, Series, SeriesRun } from "@mon/store";
 import { ByteReader, ByteWriter } from "@mon/store/driver";
 
 export type PackedHosts = Pick<ReplicaPackedHosts, "texts" | "index" | "numbers">;
 
-/** What a message has of one host. */
+/** The runs of one host in a message. */
 export interface PackedHost {
   readonly hostId: string;
   readonly runs: SeriesRun[];
 }
 
-/** A message is full at this size. From 256 KiB on, each of its copies would be a new mapping of memory. */
+/** A message is full at this size. From 256 KiB on, each copy of it would need its own memory mapping. */
 const messageBytes = 196_608;
-/** A series counts as the bytes that take as long to encode. */
+/** The cost of encoding a series, expressed in bytes of samples. */
 const seriesBytes = 128;
 /** A longer series is sent in several runs. */
 const runSamplesMax = 65_536;
-/** The samples of a series in a list of series. */
+/** The empty array that stands for the samples of a series that is only listed. */
 const noNumbers = new Float64Array(0);
 
 /** Collects series for messages. */
@@ -43,7 +46,7 @@ export class HostPacker {
     }
   }
 
-  /** The same for series without samples. */
+  /** Like {@link addRuns}, for series without samples. */
   *addSeries(hostId: string, list: readonly Series[]): Generator<PackedHosts> {
     for (const series of list) {
       this.#add(hostId, series, noNumbers, noNumbers);

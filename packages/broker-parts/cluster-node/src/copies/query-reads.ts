@@ -5,14 +5,17 @@ import { ReadStream } from "./read-stream.ts";
 import { scanOf } from "./scans.ts";
 import { selectOf } from "./selections.ts";
 
-/** What one query reads of other brokers: single hosts on one call to each of them, a batch of hosts on a call of its own. */
+/**
+ * One query's reads from other brokers. Reads of single hosts share one stream to each broker, and each batch of hosts gets its
+ * own call.
+ */
 export class QueryReads {
   readonly #nodeId: string;
   readonly #replicasOf: (nodeId: string) => Client<typeof ReplicaService>;
   readonly #streams = new Map<string, ReadStream>();
 
   /**
-   * @param nodeId - who asks
+   * @param nodeId - the id of this broker
    * @param replicasOf - throws for a broker that does not answer
    */
   constructor(nodeId: string, replicasOf: (nodeId: string) => Client<typeof ReplicaService>) {
@@ -20,7 +23,7 @@ export class QueryReads {
     this.#replicasOf = replicasOf;
   }
 
-  /** Where a broker is read from. @throws what `replicasOf` does */
+  /** Returns the reader for a broker. @throws the error of `replicasOf` */
   of(nodeId: string): ReadPeer {
     const client = this.#replicasOf(nodeId);
     return {

@@ -7,22 +7,22 @@ import type { SeriesColumn } from "@mon/store";
 import { FlushQueue } from "../peers/flush-queue.ts";
 import { ColumnDecoder, replyOf } from "./replica-messages.ts";
 
-/** Reads of another broker on one call, which is open until {@link end}: answered one after another, in the order asked. */
+/** Pipelines reads from another broker over one stream, which stays open until {@link end}. Responses arrive in request order. */
 export class ReadStream implements ReadPeer {
   readonly #nodeId: string;
   readonly #requests = new FlushQueue<MessageInitShape<typeof ReadReplicasRequestSchema>>();
   readonly #responses: AsyncIterator<ReadReplicasResponse>;
-  /** Resolves when all that was asked has been answered, or failed. */
+  /** Resolves when all requests so far have been answered or have failed. */
   #answered: Promise<void> = Promise.resolve();
   #isBroken = false;
 
-  /** @param nodeId - who asks */
+  /** @param nodeId - the id of this broker */
   constructor(client: Client<typeof ReplicaService>, nodeId: string) {
     this.#nodeId = nodeId;
     this.#responses = client.readReplicas(this.#requests)[Symbol.asyncIterator]();
   }
 
-  /** Whether the call has failed: nothing that is asked is answered any more. */
+  /** Whether the stream has failed, so that no further request will be answered. */
   get isBroken(): boolean {
     return this.#isBroken;
   }
@@ -46,10 +46,10 @@ export class ReadStream implements ReadPeer {
     return reply;
   }
 
-  /** Ends the call when all that was asked has been answered. */
+  /** Ends the stream after all requests have been answered. */
   end(): void {
     this.#requests.end();
-    // Errors do not matter any more: nothing waits for it.
+    // Errors are ignored, because no caller is waiting any more.
     void this.#answered.then(() => this.#responses.next()).catch(() => {});
   }
 

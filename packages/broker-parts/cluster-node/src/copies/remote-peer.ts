@@ -44,16 +44,16 @@ import {
 
 /** How long a call may take, in milliseconds, also when its caller would wait longer. */
 const timeoutMs = 10_000;
-/** A list of series may be long. */
+/** The longer timeout for listing series, because the list may be large. */
 const listTimeoutMs = 60_000;
 
-/** Another broker as those see it that write and copy; queries read by a `ReadStream`. */
+/** The gRPC client for writing and copying to another broker, and for its catalogue. Queries read samples through a `ReadStream`. */
 export class RemotePeer implements Peer, CataloguePeer {
   readonly #client: Client<typeof ReplicaService>;
   readonly #flushes: PeerConnection["flushes"];
   readonly #nodeId: string;
 
-  /** @param nodeId - the broker that asks */
+  /** @param nodeId - the id of this broker */
   constructor(connection: Pick<PeerConnection, "client" | "flushes">, nodeId: string) {
     this.#client = connection.client(ReplicaService);
     this.#flushes = connection.flushes;

@@ -25,7 +25,7 @@ import type {
   SeriesRun,
 } from "@mon/store";
 
-/** Whether a request was answered, for the wire. */
+/** Converts the status of a reply to its wire form. */
 export function statusMessage(reply: PeerReply<unknown>): MessageInitShape<typeof ReplicaStatusSchema> {
   const epoch = BigInt(reply.epoch);
   switch (reply.status) {
@@ -41,7 +41,7 @@ export function statusMessage(reply: PeerReply<unknown>): MessageInitShape<typeo
 }
 
 /**
- * The reply that a status makes of a value.
+ * Builds a reply from a wire status. `value` is called only if the status is `ok`.
  *
  * @throws {RangeError} for rings that this code cannot read
  */
@@ -60,7 +60,7 @@ function encodeRings({ members, ring, change, past, deletes }: Rings): Uint8Arra
 
 const idBytes = 20;
 
-/** Content ids as on the wire. */
+/** Encodes content ids for the wire, in 20 bytes each. */
 export function encodeIds(ids: readonly ContentId[]): Uint8Array {
   const bytes = new Uint8Array(ids.length * idBytes);
   const view = new DataView(bytes.buffer);
@@ -74,7 +74,7 @@ export function encodeIds(ids: readonly ContentId[]): Uint8Array {
   return bytes;
 }
 
-/** @throws {RangeError} when they are cut off */
+/** Decodes content ids. @throws {RangeError} if the bytes are truncated */
 export function decodeIds(bytes: Uint8Array): ContentId[] {
   if (bytes.length % idBytes !== 0)
     throw new RangeError(`expected names of ${idBytes} bytes, got ${bytes.length} in all`);
@@ -113,7 +113,7 @@ export function partitionMessage({
   return { hostId, blockStartMs: BigInt(blockStartMs), checksum };
 }
 
-/** @throws {RangeError} when there is none */
+/** Converts a partition from its wire form. @throws {RangeError} if it is missing */
 export function partitionOf(message: ReplicaPartition | undefined): Partition {
   if (message === undefined) throw new RangeError("partition: missing");
   return { hostId: message.hostId, blockStartMs: Number(message.blockStartMs) };
@@ -132,16 +132,16 @@ function seriesMessage({ name, labels, kind }: Series): Omit<Series, "labels"> &
   return { name, labels: [...labels], kind };
 }
 
-/** Bytes of numbers, the least first, as every machine that Node runs on has them. */
+/** Returns the bytes of an array without copying. The wire is little-endian, and so is assumed of the machine. */
 function bytesOf({ buffer, byteOffset, byteLength }: Float64Array | Uint32Array): Uint8Array {
   return new Uint8Array(buffer, byteOffset, byteLength);
 }
 
-/** Columns for the wire, in their order: instants that are those of the column before do not travel. */
+/** Encodes consecutive columns for the wire. Timestamps that equal those of the previous column are omitted. */
 export class ColumnEncoder {
   #timestamps: Uint8Array = new Uint8Array(0);
 
-  /** A column in pieces of bounded size. They share its memory. */
+  /** Splits a column into messages of bounded size, which share its memory. */
   *encode(column: SeriesRun & Partial<SeriesColumn>): Generator<ColumnMessage> {
     const { series, timestampsMs, values, flags, skipped } = column;
     for (let start = 0; start < timestampsMs.length; start += samplesPerPiece) {
@@ -165,10 +165,10 @@ export class ColumnEncoder {
 export type ColumnMessage = Pick<ReplicaColumn, "timestampsMs" | "values" | "flags" | "skipped"> &
   ReturnType<typeof seriesMessage>;
 
-/** Of columns that go into one message, about. */
+/** The approximate size of the columns in one message, in bytes. */
 export const messageBytes = 262_144;
 
-/** What a column takes of a message, about; a label counts as the bytes that take as long to encode. */
+/** Estimates a column's share of a message. A label is weighted by the time that it takes to encode. */
 export function columnBytes({ name, labels, values }: ColumnMessage): number {
   let bytes = 128 + name.length + 2 * values.length;
   for (const label of labels) bytes += 64 + label.name.length + label.value.length;
@@ -176,14 +176,14 @@ export function columnBytes({ name, labels, values }: ColumnMessage): number {
 }
 
 /**
- * Columns of the wire, in their order.
+ * Decodes consecutive columns, in the order in which a {@link ColumnEncoder} encoded them.
  *
- * @throws {RangeError} when their lengths differ
+ * @throws {RangeError} if the arrays of a column differ in length
  */
 export class ColumnDecoder {
   #timestampsMs: Float64Array = new Float64Array(0);
 
-  /** With memory of its own. */
+  /** Decodes a column into arrays that share no memory with other columns. */
   decode(column: ReplicaColumn): SeriesColumn {
     const { series, timestampsMs, values } = this.decodeRun(column);
     const { flags } = column;
@@ -195,7 +195,7 @@ export class ColumnDecoder {
     };
   }
 
-  /** Without flags; runs share instants that came once. */
+  /** Decodes a column without its flags. Runs share their timestamps if these were sent only once. */
   decodeRun(column: ReplicaColumn): SeriesRun {
     const { timestampsMs, values, flags, skipped } = column;
     const timeBytes = timestampsMs.length > 0 ? timestampsMs.length : this.#timestampsMs.byteLength;
@@ -216,14 +216,14 @@ export class ColumnDecoder {
   }
 }
 
-/** Memory of its own, where numbers may stand. Bytes may be a `Buffer`, whose `slice` shares. */
+/** Copies bytes into a new, aligned buffer. `slice` would not do, because on a `Buffer` it shares the memory. */
 function copyOf(bytes: Uint8Array): ArrayBuffer {
   const copy = new Uint8Array(bytes.length);
   copy.set(bytes);
   return copy.buffer;
 }
 
-/** How far copying has come, for the wire. */
+/** Converts the progress of a hand-over to its wire form. */
 export function copyProgressMessage(
   nodeId: string,
   progress: HandOverProgress,
@@ -251,7 +251,7 @@ export function hostSeriesMessage({
   return { hostId, series: series.map(seriesMessage) };
 }
 
-/** A series of the wire. */
+/** Converts a series from its wire form. */
 export function seriesOf({ name, labels, kind }: ReplicaColumn): Series {
   return {
     name,
@@ -290,7 +290,7 @@ export function hostLatestMessage({
   };
 }
 
-/** A last value of the wire. @throws {RangeError} when it is cut off */
+/** Converts a latest value from its wire form. @throws {RangeError} if it is truncated */
 export function latestSampleOf(column: ReplicaColumn): LatestSample {
   const { timestampsMs, values, flags } = column;
   if (timestampsMs.length !== 8 || values.length !== 8 || flags.length !== 4)

@@ -47,13 +47,13 @@ export interface ReplicaServiceDeps extends WatchedDeps {
   readonly server: ReplicaServer;
   readonly catalogue: CatalogueServer;
   readonly store: Pick<MetricStore, "changes" | "setMetadata">;
-  /** For what other brokers send, apart from what agents do. */
+  /** The memory budget for data from other brokers, which is separate from that for agents. */
   readonly budget: ByteBudget;
 }
 
-/** Of pieces that go into one message at most, whatever is asked for. */
+/** Maximum bytes of pieces in one response, whatever the request asks for. */
 const answerBytesMax = 4_194_304;
-/** Series that go into one message, about. */
+/** The approximate number of series in one message. */
 const messageSeries = 1_000;
 
 /** `mon.v1.ReplicaService`. */
@@ -216,7 +216,7 @@ export function createReplicaService(deps: ReplicaServiceDeps): ServiceImpl<type
   };
 }
 
-/** What was read of a stretch, in messages of bounded size; the last has the status. */
+/** Splits the reply to a read into messages of bounded size. The last one has the status. */
 function* readMessages(
   reply: PeerReply<PeerColumns>,
 ): Generator<MessageInitShape<typeof ReadReplicasResponseSchema>> {
@@ -242,7 +242,7 @@ function* readMessages(
   yield { columns: batch, status, conflicts: BigInt(conflicts), missing: [...missing] };
 }
 
-/** What stores copies that other brokers send. */
+/** The dependencies for storing copies from other brokers. */
 export type CopyReceiver = Pick<ReplicaServiceDeps, "server" | "budget">;
 
 /**
@@ -261,7 +261,7 @@ export async function storeCopies(
   return { status: statusMessage(reply), ...(reply.status === "ok" && { fates: fateMessages(reply.value) }) };
 }
 
-/** The epoch by which a member asks. @throws {ConnectError} PERMISSION_DENIED unless it is one */
+/** Checks that the caller is a member, and returns the epoch of its request. @throws {ConnectError} PERMISSION_DENIED otherwise */
 function epochOf(
   caller: ReplicaCaller | undefined,
   gate: WatchedDeps["gate"],

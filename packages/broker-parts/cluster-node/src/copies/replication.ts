@@ -55,53 +55,53 @@ export interface ReplicationDeps {
   readonly cluster: ReplicatedCluster;
   readonly store: OwnStore;
   readonly watchHub: WatchHub;
-  /** Called with reports that were stored by way of this broker. */
+  /** Called with the reports whose write this broker has coordinated successfully. */
   readonly stored: (fragments: readonly Fragment[]) => void;
-  /** For what other brokers send, apart from what agents do. */
+  /** The memory budget for data from other brokers, which is separate from that for agents. */
   readonly budget: ByteBudget;
   readonly retentionMs: () => number;
-  /** The time as the cluster has it, which this broker's clock may not have. */
+  /** Returns the cluster's time, which may differ from this broker's clock. */
   readonly knownNow: () => number;
-  /** What copying may take in a second, in bytes. */
+  /** The rate limit for copying. */
   readonly copyBytesPerSecondMax: number;
-  /** Called when data goes elsewhere: what was seen before may be another's now (R9). */
+  /** Called when the epoch changes. Data may have new owners then, so the cache of recent writes is no longer valid (R9). */
   readonly epochChanged: () => void;
   /** Aborted when the broker stops. */
   readonly draining: AbortSignal;
   readonly logger: Logger;
 }
 
-/** How long a broker may take to store copies, in milliseconds: less than a flush may. */
+/** How long a broker may take to store copies, in milliseconds. It is shorter than the flush timeout. */
 const writeTimeoutMs = 2_000;
-/** How long reports wait for the cluster's state after a start, in milliseconds: less than a flush may take. */
+/** How long reports wait for the cluster's state after a start, in milliseconds. It is shorter than the flush timeout. */
 const learnTimeoutMs = 3_000;
-/** After so long without the changes of a member, a query does without earlier results. */
+/** How long a query waits for a member's change log, in milliseconds. After that it runs without cached results. */
 const changesTimeoutMs = 500;
-/** How long a query waits for a delete before it does without the brokers that are applying it, in milliseconds. */
+/** How long a query waits for a delete, in milliseconds. After that it runs without the brokers that are still applying it. */
 const deleteTimeoutMs = 20_000;
 /** How often it is checked whether the store can be written to, in milliseconds. */
 const storePeriodMs = 1_000;
-/** How long a broker that was away offers what is not its own before it serves all the same, in milliseconds. */
+/** How long a returning broker may spend handing off data that it does not own before it serves anyway, in milliseconds. */
 const offerTimeoutMs = 30_000;
 const retryDelayMs = 1_000;
 /** Samples of this age have usually reached all their owners, in milliseconds. Queries read newer ones from every copy. */
 const writeLagMs = 60_000;
-/** The lane of what too few brokers can store now. */
+/** The lane for fragments that too few brokers are available to store. */
 const nowhere = "?";
-/** Hosts whose reports stand for all: their places on the ring are spread evenly. */
+/** Made-up host ids that are spread evenly over the ring, for estimating the share of refused reports. */
 const sampleHosts = Array.from({ length: 64 }, (_, index) => `sample-${index}`);
 
 /**
- * This broker's part in the copies that brokers with stores of their own keep for each other: writes reports to their owners, and
- * answers queries from all. {@link CopyUpkeep} moves what has to be moved.
+ * Runs replication on a broker with its own store: it writes reports to their owners, and answers queries from all members.
+ * {@link CopyUpkeep} moves data in the background.
  *
- *     created ─▶ reading the cluster's state ─▶ offering what is not its own ─▶ serving ─▶ stopped
+ *     created ─▶ reading the cluster's state ─▶ handing off foreign data ─▶ serving ─▶ stopped
  */
 export class Replication implements IntakeRoutes, ReplicaServices, QuerySource {
-  /** Shows what any broker acknowledges. */
+  /** Streams the reports that any broker acknowledges to watchers. */
   readonly watches: WatchUnion;
   readonly receiver: CopyReceiver;
-  /** Fragments that were acknowledged, by way of this broker. */
+  /** The number of acknowledged fragments whose write this broker has coordinated. */
   replicated = 0;
   readonly #deps: ReplicationDeps;
   readonly #stopped = new AbortController();
@@ -113,7 +113,7 @@ export class Replication implements IntakeRoutes, ReplicaServices, QuerySource {
   readonly #catalogue: UnionCatalogue;
   readonly #upkeep: CopyUpkeep;
   readonly #deletes: DeleteApplier;
-  /** Deletes are applied one at a time, after this. */
+  /** The tail of the chain that applies deletes one at a time. */
   #deleting: Promise<unknown> = Promise.resolve();
   /** Whether a delete was being applied at the last check of the store. */
   #wasDeleting = false;
@@ -178,21 +178,21 @@ export class Replication implements IntakeRoutes, ReplicaServices, QuerySource {
     return !this.#server.isServing || this.#storeProblem !== undefined || this.#deps.draining.aborted;
   }
 
-  /** Why this broker takes no reports, for people; undefined when it does. */
+  /** A human-readable reason why this broker accepts no reports, or undefined if it does. */
   get problem(): string | undefined {
     if (!this.#rings.isCurrent) return "this broker waits for a majority of the cluster";
     if (!this.#server.isServing) return "this broker was away, and first hands over what it no longer owns";
     return this.refusedShare < 1 ? undefined : "too few brokers answer to store reports";
   }
 
-  /** The share of reports, from 0 to 1, that are refused now because too few brokers answer to store them; estimated. */
+  /** The estimated share of reports, from 0 to 1, that are refused because too few brokers are available to store them. */
   get refusedShare(): number {
     const timestampMs = this.#deps.knownNow();
     const refused = sampleHosts.filter((hostId) => this.laneOf({ hostId, timestampMs }) === nowhere);
     return refused.length / sampleHosts.length;
   }
 
-  /** Begins, in the background: the cluster's state may take a while to come. */
+  /** Starts in the background, because the cluster's state may take a while to arrive. */
   start(): void {
     this.#checkingStore.wake();
     this.#starting = this.#begin();
@@ -278,7 +278,7 @@ export class Replication implements IntakeRoutes, ReplicaServices, QuerySource {
     return { ...found, change: Number(found.change), timestampsMs: found.timestampsMs.map(Number) };
   }
 
-  /** The brokers that store a fragment, as one name: a slow broker delays what goes to it, and nothing else. */
+  /** Returns a fragment's lane: the ids of the brokers that store it. A slow broker then delays only the lanes that include it. */
   laneOf({ hostId, timestampMs }: Pick<Fragment, "hostId" | "timestampMs">): string {
     const isLive = (id: string): boolean => this.#deps.cluster.takesReports(id);
     const targets = this.#rings.view.topology.targets(hostId, timestampMs, isLive);
@@ -294,18 +294,18 @@ export class Replication implements IntakeRoutes, ReplicaServices, QuerySource {
     return fates;
   }
 
-  /** Has fragments stored by their owners, without showing them to those who watch reports. */
+  /** Writes fragments to their owners, without showing them to watchers. */
   async copy(fragments: readonly Fragment[]): Promise<readonly WriteFate[]> {
     await this.#rings.untilCurrent(learnTimeoutMs);
     if (!this.#rings.isCurrent) {
       const reason = this.problem ?? "the cluster is not known";
       return fragments.map(() => ({ status: "retry", reason, retryDelayMs }));
     }
-    // Some may still be on their way to a slow broker when the fates are known.
+    // The bytes are copied, because writes to a slow broker may still be in flight when the results are returned.
     return await this.#coordinator.write(copied(fragments));
   }
 
-  /** Sets the metadata of a host, here and, as far as they answer, at the other brokers, which may be asked for it. */
+  /** Sets a host's metadata on this broker and on all others that respond, because any of them may be queried for it. */
   async setMetadata(hostId: string, metadata: Readonly<Record<string, string>>): Promise<void> {
     const { store, logger } = this.#deps;
     const { view } = this.#rings;
@@ -335,7 +335,7 @@ export class Replication implements IntakeRoutes, ReplicaServices, QuerySource {
     return new RemotePeer(cluster.peer(nodeId), cluster.nodeId);
   }
 
-  /** Copies at most so many bytes a second from now on. */
+  /** Changes the rate limit for copying. */
   setCopyRate(bytesPerSecond: number): void {
     this.#upkeep.setCopyRate(bytesPerSecond);
   }
@@ -363,7 +363,7 @@ export class Replication implements IntakeRoutes, ReplicaServices, QuerySource {
     if (before.change !== undefined && view.rings.change === undefined) this.#upkeep.ringInForce();
   }
 
-  /** Other brokers are told when the store takes nothing for now. */
+  /** Checks whether the store accepts writes. Heartbeats report the result to the other brokers. */
   async #checkStore(): Promise<void> {
     try {
       const isDeleting = this.#server.isServing && !this.#rings.view.isInStep;
@@ -378,7 +378,7 @@ export class Replication implements IntakeRoutes, ReplicaServices, QuerySource {
   }
 }
 
-/** The same fragments in memory of their own, in one piece. */
+/** Copies fragments into one newly allocated buffer. */
 function copied(fragments: readonly Fragment[]): Fragment[] {
   const memory = new Uint8Array(fragments.reduce((sum, { bytes }) => sum + bytes.length, 0));
   let at = 0;

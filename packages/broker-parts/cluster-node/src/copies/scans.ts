@@ -1,4 +1,4 @@
-/** Both ends of `ScanReplicas`. */
+/** The client and server sides of `ScanReplicas`. */
 import type { MessageInitShape } from "@bufbuild/protobuf";
 import { type Client, Code, ConnectError } from "@connectrpc/connect";
 import type { ReplicaHostDigests, ReplicaService, ScanReplicasResponseSchema } from "@mon/proto";
@@ -11,9 +11,9 @@ import { replyOf, statusMessage } from "./replica-messages.ts";
 type Batch = PeerReply<PeerRuns | undefined>;
 
 /**
- * Reads what another broker has of a selector.
+ * Streams another broker's samples that match a selector.
  *
- * @param nodeId - who asks
+ * @param nodeId - the id of this broker
  */
 export async function* scanOf(
   client: Client<typeof ReplicaService>,
@@ -69,7 +69,7 @@ export async function* scanMessages(
   }
 }
 
-/** A host whose samples are all omitted has only digests. */
+/** Joins hosts with their digests. The digests drive the result, because a host whose samples are all omitted has no runs. */
 function withDigests(
   hosts: readonly PackedHost[],
   digests: readonly ReplicaHostDigests[],
@@ -96,7 +96,7 @@ function encodeDigests(blocks: readonly ReducedBlock[]): Uint8Array {
   return bytes;
 }
 
-/** @throws {RangeError} when they are cut off */
+/** Decodes the digests of a host's blocks. @throws {RangeError} if the bytes are truncated */
 function decodeDigests({ buffer, byteOffset, length }: Uint8Array): ReducedBlock[] {
   const view = new DataView(buffer, byteOffset, length);
   const blocks: ReducedBlock[] = [];

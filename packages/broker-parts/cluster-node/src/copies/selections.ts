@@ -23,7 +23,7 @@ import {
 /**
  * Reads many hosts of another broker, on a call of its own.
  *
- * @param nodeId - who asks
+ * @param nodeId - the id of this broker
  */
 export async function selectOf(
   client: Client<typeof ReplicaService>,
@@ -33,7 +33,7 @@ export async function selectOf(
   async function* request() {
     yield {
       caller: { nodeId, epoch: BigInt(epoch) },
-      // A broker of an older version reads one instant of this host, and answers without `selected`.
+      // An older broker ignores `selection`, reads one timestamp of this host, and responds without `selected`.
       hostId: hostIds[0] ?? "",
       matchers: matcherMessages(matchers),
       selection: {
@@ -68,7 +68,7 @@ export async function selectOf(
 }
 
 type BlockMessage = MessageInitShape<typeof ReplicaReducedBlockSchema>;
-/** What a reduced block takes of a message. */
+/** The approximate size of a reduced block in a message. */
 const blockBytes = 22;
 
 function reductionMessage({
@@ -88,7 +88,7 @@ export function reductionOf(message: ReplicaReduction | undefined): Reduction | 
   return usefulReduction({ keep, endMs: Number(endMs), stepMs: Number(stepMs), rangeMs: Number(rangeMs) });
 }
 
-/** What was read of many hosts, in messages of bounded size; the last has the status. */
+/** Splits the reply to a selection into messages of bounded size. The last one has the status. */
 export function* selectedMessages(
   reply: PeerReply<PeerRuns | undefined>,
 ): Generator<MessageInitShape<typeof ReadReplicasResponseSchema>> {

@@ -23,19 +23,19 @@ export interface UnionViewDeps {
   readonly catalogue: UnionCatalogue;
   /** The changes of all members' stores; undefined when one does not answer. */
   readonly changes: (signal: AbortSignal) => Promise<ChangeLog | undefined>;
-  /** Called when nothing more is read of the series that were asked for. */
+  /** Called when the query has finished reading the series that it listed. */
   readonly readAll: () => void;
   /** Waits a limited time for a delete that this broker is applying. The other members apply it at the same time. */
   readonly deleted: () => Promise<void>;
-  /** Why answers may be incomplete although members answer; undefined when they are not. @throws {StoreError} when there can be none */
+  /** Returns why results may be incomplete even if all members respond, or undefined. @throws {StoreError} if no query can be answered */
   readonly doubt: () => string | undefined;
 }
 
-/** What members have together, for one query. */
+/** One query's view of the merged data of all members. */
 export class UnionView implements QueryView {
   readonly missing: Set<string> = new Set<string>();
   readonly #deps: UnionViewDeps;
-  /** The conditions of the query, for members to apply when they are read. */
+  /** The matchers of the query, which are sent to the members with each read. */
   #matchers: readonly Matcher[] | undefined;
 
   constructor(deps: UnionViewDeps) {
@@ -68,7 +68,7 @@ export class UnionView implements QueryView {
     await this.#begin();
     try {
       yield* reader.scan(selector, catalogue, this.#complain, nextTurn);
-      this.#look();
+      this.#noteDoubt();
     } finally {
       readAll();
     }
@@ -88,7 +88,7 @@ export class UnionView implements QueryView {
     return this.#deps.catalogue.hosts(request, this.#complain);
   }
 
-  /** Counted from the series of all members, each once. */
+  /** Derives the metrics from the merged series of all members, so that each series is counted once. */
   async metrics(selector: SeriesSelector): Promise<readonly MetricEntry[]> {
     const counts = new Map<string, { kind: MetricEntry["kind"]; series: number; labelNames: Set<string> }>();
     for await (const { series } of this.series(selector)) {
@@ -108,10 +108,10 @@ export class UnionView implements QueryView {
 
   async #begin(): Promise<void> {
     await this.#deps.deleted();
-    this.#look();
+    this.#noteDoubt();
   }
 
-  #look(): void {
+  #noteDoubt(): void {
     const doubt = this.#deps.doubt();
     if (doubt !== undefined) this.missing.add(doubt);
   }

@@ -25,7 +25,7 @@ export interface ClusterDeletesDeps {
   readonly deleteFromStore: (deletion: Deletion) => Promise<void>;
   /** Called after a delete, by any member. It clears the caches, so that the same samples can be written again (R9). */
   readonly deleted: () => void;
-  /** The time as the cluster has it. */
+  /** Returns the cluster's time. */
   readonly now: () => number;
   readonly logger: Logger;
 }
@@ -33,15 +33,16 @@ export interface ClusterDeletesDeps {
 /** How long the cluster may take to agree, and how long a delete waits for members that answer but have not applied it. */
 const agreeTimeoutMs = 5_000;
 const applyTimeoutMs = 60_000;
-/** How often a failed step is repeated, and how often a delete looks for confirmations. */
+/** How often a failed step is retried, and how often a delete polls for confirmations. */
 const stepPeriodMs = 250;
 const checkPeriodMs = 20;
 
 /**
- * This broker's part in the deletes of its cluster: it proposes those that it is asked for, applies all, and confirms them.
+ * Runs this broker's part of cluster-wide deletes: it proposes those that it receives, and applies and confirms all committed
+ * ones.
  *
- * With stores of their own, all members apply an agreed delete. A shared store is deleted from once, by the broker that is asked, and
- * the agreed delete then only makes the members clear their caches.
+ * When brokers have their own stores, every member applies a committed delete. With a shared store, the broker that received the
+ * request deletes the data, and the committed delete only makes the members clear their caches.
  */
 export class ClusterDeletes {
   readonly #deps: ClusterDeletesDeps;
@@ -79,7 +80,7 @@ export class ClusterDeletes {
    * Deletes samples on all members.
    *
    * @param signal - ends the wait for the members
-   * @returns the members that have not applied it yet; they do before they use their store again
+   * @returns the members that have not applied it yet; they will before they use their store again
    * @throws {ConnectError} as {@link check}; StoreError when a shared store fails
    */
   async delete(deletion: Deletion, signal: AbortSignal): Promise<readonly string[]> {
@@ -95,11 +96,14 @@ export class ClusterDeletes {
       throw error;
     }
     await this.#agree(notice, signal);
-    // Members that are down have no caches.
+    // No member is pending, because those that are down have no caches to clear.
     return [];
   }
 
-  /** Enough silent members can acknowledge reports among themselves, under the old epoch. The delete must not reach their new samples. */
+  /**
+   * Limits a delete to the past if a quorum of members is unreachable. Those members can still acknowledge reports under the old
+   * epoch, and the delete must not remove these newer samples.
+   */
   #bounded(deletion: Deletion): Deletion {
     const { cluster, now } = this.#deps;
     const { nodeIds, quorum } = new Topology(cluster.state).allHolders();
@@ -172,7 +176,7 @@ export class ClusterDeletes {
   }
 }
 
-/** A call of Raft that has timed out rejects with the reason of its signal. */
+/** Converts a timed-out Raft call, which rejects with its signal's reason, to UNAVAILABLE. */
 function noMajority(error: unknown): never {
   if (!(error instanceof Error) || !["AbortError", "TimeoutError"].includes(error.name)) throw error;
   throw new ConnectError(

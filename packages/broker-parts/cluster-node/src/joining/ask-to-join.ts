@@ -6,13 +6,13 @@ import { refusalTrailer } from "../peers/refusal-trailer.ts";
 import { refusedStart } from "./cluster-start-error.ts";
 import type { Attempt } from "./retry.ts";
 
-/** How long one member may take. Asking again, or another, is safe. */
+/** The timeout for one member. It is safe to retry, with the same member or another. */
 const timeoutMs = 2_000;
 
 /** What {@link askToJoin} works with. */
 export interface JoinDeps {
   readonly clients: PeerClients;
-  /** Empty when it is in no cluster. */
+  /** Empty if the broker has not been in a cluster. */
   readonly clusterId: string;
   readonly member: MemberFacts;
   readonly isStoreShared: boolean;
@@ -22,7 +22,7 @@ export interface JoinDeps {
 /**
  * Asks members in turn to add this broker, or to update what the cluster knows of it, until one does.
  *
- * @throws {ClusterStartError} when it is refused, and asking again would not help; the signal's reason when it is called off
+ * @throws {ClusterStartError} for a permanent refusal; the signal's reason if it is aborted
  */
 export async function askToJoin(
   addresses: readonly string[],
@@ -41,7 +41,7 @@ export async function askToJoin(
   return { reason: failures.join("; ") };
 }
 
-/** Why a broker did not do what it was asked, for people. @throws {ClusterStartError} when it refuses the broker that asks */
+/** Returns a human-readable reason for a failed call. @throws {ClusterStartError} if the peer has refused this broker permanently */
 export function failureOf(error: unknown, { nodeId }: Pick<MemberFacts, "nodeId">): string {
   const { code, rawMessage, metadata } = ConnectError.from(error);
   const refusal = metadata.get(refusalTrailer);

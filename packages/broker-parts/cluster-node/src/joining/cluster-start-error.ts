@@ -1,7 +1,7 @@
 /** Why a broker cannot be a member of its cluster. The message says what to do. */
 export class ClusterStartError extends Error {
   override readonly name = "ClusterStartError";
-  /** `data`: what is in the data directory; `configuration`: its settings. */
+  /** Whether the problem is in the data directory or in the configuration. */
   readonly fault: "data" | "configuration";
 
   constructor(fault: "data" | "configuration", message: string, options: ErrorOptions = {}) {
@@ -9,7 +9,7 @@ export class ClusterStartError extends Error {
     this.fault = fault;
   }
 
-  /** An error of another copy of this package is known by its name: npm installs two where versions differ. */
+  /** Matches by name, so that `instanceof` also works when npm has installed two versions of this package. */
   static override [Symbol.hasInstance](error: unknown): boolean {
     return this === ClusterStartError
       ? error instanceof Error && error.name === "ClusterStartError"
@@ -17,7 +17,7 @@ export class ClusterStartError extends Error {
   }
 }
 
-/** The error that ends a broker which its cluster refuses. @param code - of the refusal */
+/** Returns the fatal error for a broker that its cluster refuses. @param code - the code of the refusal */
 export function refusedStart(nodeId: string, code: string, reason: string): ClusterStartError {
   const message = `the cluster refuses ${nodeId}: ${reason}`;
   if (code === "CLUSTER_OTHER_INCARNATION") return new ClusterStartError("data", message);

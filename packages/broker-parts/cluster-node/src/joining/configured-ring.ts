@@ -1,7 +1,7 @@
 import type { ConfiguredRing } from "@mon/cluster";
 import type { BrokerConfig, LoadedConfig } from "@mon/config";
 
-/** What a configuration says of the ring. Defaults do not count. */
+/** Returns the ring settings that a configuration sets explicitly. */
 export function configuredRing({ config, settings }: LoadedConfig<BrokerConfig>): ConfiguredRing {
   const { copies, weightPercent, zone } = config.cluster;
   const isSet = (name: string): boolean => settings.get(`cluster.${name}`)?.origin !== "default";

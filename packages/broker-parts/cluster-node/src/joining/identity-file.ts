@@ -8,7 +8,7 @@ import * as z from "zod";
 import { ClusterStartError } from "./cluster-start-error.ts";
 import { type PeerAddresses, readPeersFile, writePeersFile } from "./peers-file.ts";
 
-/** Who a broker is in its cluster. Kept in its data directory, and lost with it. */
+/** A broker's identity in its cluster. It is stored in the data directory, and lost with it. */
 export interface ClusterIdentity {
   readonly nodeId: string;
   /** Created with the data directory. A broker that lost its disk gets another. */
@@ -16,9 +16,9 @@ export interface ClusterIdentity {
   /** Empty until it is known. */
   readonly clusterId: string;
   /**
-   * - `forming`: it makes a cluster, and may have begun;
-   * - `joining`: it looks for a cluster to join, or to form when there is none, and may be a member of one;
-   * - `member`: it has a log of the cluster.
+   * - `forming`: the broker is creating a cluster, and may have started its log;
+   * - `joining`: it is searching for a cluster to join or form, and may already have been admitted;
+   * - `member`: it has a Raft log of the cluster.
    */
   readonly stage: "forming" | "joining" | "member";
   /** Peer ports of the members, by node id, as last known. */
@@ -40,7 +40,7 @@ const schema: z.ZodType<ClusterIdentity & { version: number }> = z.object({
 /** Where an identity is kept. */
 type IdentityPlace = Pick<BrokerConfig, "dataDir" | "cluster">;
 
-/** The file of an identity, replaced whole each time. */
+/** `identity.json`, which is replaced atomically on each change. */
 export class IdentityFile {
   readonly #path: string;
   readonly #peersFile: string | undefined;
@@ -56,7 +56,7 @@ export class IdentityFile {
    * Reads the identity of a broker, or creates one when it has to form or join a cluster, or was in one before its data directory was
    * lost.
    *
-   * @returns undefined for a broker that is alone
+   * @returns undefined for a standalone broker
    * @throws {ClusterStartError} when its settings contradict its identity
    */
   static open(config: BrokerConfig): IdentityFile | undefined {
@@ -69,7 +69,7 @@ export class IdentityFile {
     const peers = peersFile === undefined ? {} : readPeersFile(peersFile);
     const hasPeers = list !== undefined || Object.keys(peers).length > 0;
     if (!hasPeers && !bootstrap) return undefined;
-    // With others to ask it looks for a cluster first, and may come to form one.
+    // A broker that knows of peers first searches for their cluster, and may form one later.
     return IdentityFile.create(config, {
       incarnation: newIncarnation(),
       clusterId: hasPeers ? "" : randomUUID(),
@@ -126,7 +126,7 @@ export class IdentityFile {
     if (change.peers !== undefined) this.#keepPeers(change.peers);
   }
 
-  /** Keeps what a start has to know before the log is read: where the members are, and whether callers need tokens. */
+  /** Saves what a restart needs before the log is read: the members' addresses, and whether callers need tokens. */
   follow({ members, isGuarded }: ClusterState): void {
     if (isGuarded && this.#identity.isGuarded !== true) this.update({ isGuarded: true });
     const those = [...members.values()].filter((member) => member.state !== "left");
@@ -139,22 +139,22 @@ export class IdentityFile {
     try {
       writePeersFile(this.#peersFile, peers);
     } catch {
-      // It could be written when the broker started. What it has is of use still, and the next change replaces it.
+      // The file was writable at startup. Its old content is still useful, and the next change tries again.
     }
   }
 }
 
-/** A name for a data directory that is in a cluster from now on. */
+/** Returns a random id for a data directory that is entering a cluster. */
 export function newIncarnation(): string {
   return randomBytes(8).toString("hex");
 }
 
-/** Where a cluster's log is. One that was recovered has another than before, so that its id says which of them holds. */
+/** Returns the directory of a cluster's Raft log. A recovered cluster gets a new one, so the cluster id selects the valid log. */
 export function raftDirectory(dataDir: string, clusterId: string): string {
   return join(resolve(dataDir), `raft${clusterId.slice(originOf(clusterId).length)}`);
 }
 
-/** A log of some cluster, if there is one. */
+/** Returns the path of any Raft log in the data directory, or undefined if there is none. */
 function logIn(dataDir: string): string | undefined {
   if (!existsSync(dataDir)) return undefined;
   if (!statSync(dataDir).isDirectory())

@@ -3,7 +3,7 @@ import { formatHostAndPort } from "@mon/base/address";
 import { announcedVersion, type MemberFacts } from "@mon/cluster";
 import type { BrokerConfig } from "@mon/config";
 
-/** Where what a broker says of itself is from. */
+/** The inputs of {@link memberFacts}. */
 export interface MemberFactsSource {
   readonly config: Pick<BrokerConfig, "listen" | "cluster">;
   readonly identity: Pick<MemberFacts, "nodeId" | "incarnation">;
@@ -15,7 +15,7 @@ export interface MemberFactsSource {
   readonly knownVersion: number;
 }
 
-/** What a broker says of itself to its cluster. */
+/** Returns the facts that a broker reports about itself to its cluster. */
 export function memberFacts(source: MemberFactsSource): MemberFacts {
   const { config, identity, agentPort, peerPort, version } = source;
   const { advertisedHost, listenAddress, zone = "", weightPercent } = config.cluster;

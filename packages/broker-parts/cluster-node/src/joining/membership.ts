@@ -36,25 +36,25 @@ export interface MembershipDeps {
   readonly log: AgreedLog;
   readonly propose: (command: ClusterCommand, options?: CallOptions) => Promise<ClusterState>;
   readonly logger: Logger;
-  /** Ends all that is under way. */
+  /** Aborts all work in progress. */
   readonly signal: AbortSignal;
 }
 
-/** How often a member checks what the cluster knows of it, and how long a correction may take; milliseconds. */
+/** How often a member checks its record in the cluster, and the timeout for correcting it, in milliseconds. */
 const correctionMs = 1_000;
 const reportTimeoutMs = 3_000;
-/** Attempts of a member to find a leader before it logs that it waits, and asks others to let it in: about four seconds. */
+/** Attempts to find a leader before a member logs that it is waiting and asks to join again. They take about four seconds. */
 const quietAttempts = 4;
 
-/** How a broker becomes a member of its cluster, and reports to the others what has changed about it since. */
+/** Makes a broker a member of its cluster, and keeps its member record up to date. */
 export class Membership {
   readonly #deps: MembershipDeps;
   #waitsFor: string | undefined;
-  /** Whether it was a member when it stopped, by what it knew: the cluster may have given its share away since. */
+  /** Whether the broker considered itself a member when it last stopped. The cluster may have evicted it since. */
   readonly #wasMember: boolean;
   /**
-   * Whether it had a share, and a store of its own, when it last was a member. A broker that leaves on purpose hands its data over
-   * while it is `leaving`, so one that is gone without that state was evicted.
+   * Whether the broker had a share and its own store when it was last a member. A broker that leaves deliberately passes through
+   * `leaving`, so one that disappears without that state was evicted.
    */
   #isEvictable = false;
   #isStaying = false;
@@ -81,12 +81,12 @@ export class Membership {
     this.#waitsFor = undefined;
   }
 
-  /** Why it has not entered a cluster yet, for people; undefined once it has, and before it has tried. */
+  /** A human-readable reason why the broker has not joined yet. It is undefined before the first attempt, and after joining. */
   get waitsFor(): string | undefined {
     return this.#waitsFor;
   }
 
-  /** Makes the cluster, unless that was done before the broker stopped the last time. */
+  /** Forms the cluster, unless that was done before the last restart. */
   async form(): Promise<void> {
     const { config, identity, scope, facts, log, propose, logger } = this.#deps;
     const { copies: replicationFactor, shardBucketMs } = config.cluster;
@@ -108,7 +108,7 @@ export class Membership {
   }
 
   /**
-   * Finds the other members after a start, wherever they are now, until what they have agreed on is known.
+   * Finds the other members after a restart, even at new addresses, and waits until the cluster's current state is known.
    *
    * @throws {ClusterStartError} when the cluster refuses this broker, or went on without it; the signal's reason when it is cancelled
    */
@@ -131,8 +131,8 @@ export class Membership {
   }
 
   /**
-   * Keeps this broker a member until it stops. It joins again when the cluster has taken it for dead and given its share away, and it
-   * corrects what the cluster knows of it, because a report of an earlier process may be agreed on late.
+   * Keeps this broker a member until it stops. It joins again if the cluster has evicted it as dead. It also corrects its member
+   * record, because an update from an earlier process may be committed late.
    *
    * @throws {ClusterStartError} when the cluster refuses it; the signal's reason when it is cancelled
    */
@@ -147,7 +147,7 @@ export class Membership {
       if (own === undefined) {
         if (this.#isEvictable) await this.#enterAgain();
       } else if (log.isCaughtUp) {
-        // Zone and weight are reported at the start alone: the cluster may change them.
+        // Zone and weight are reported only at startup, because an operator may change them in the cluster.
         await this.#report({ ...facts, zone: own.zone, weight: own.weight });
       } else if (leaderless > quietAttempts && this.#isEvictable) {
         // No leader contacts a broker that was evicted while it was cut off. For a member the request changes nothing.
@@ -176,7 +176,7 @@ export class Membership {
     return this.#deps.log.known.cluster.state;
   }
 
-  /** What the cluster knows of this broker, while it is a member. */
+  /** This broker's member record, or undefined if it is not a member or has left. */
   get #ownRecord(): Member | undefined {
     const own = this.#state.members.get(this.#deps.identity.identity.nodeId);
     return own?.state === "left" ? undefined : own;
@@ -224,7 +224,7 @@ export class Membership {
     return { reason: reasons.filter(Boolean).join("; ") || "no other broker is known" };
   }
 
-  /** Decides whether to form a cluster. The others can see its claim before they are asked for the last time. */
+  /** Decides whether to form a cluster. The claim is visible to the others before they are asked for the last time. */
   async #nextFormationStep({ seeds }: FoundPeers): Promise<FormationStep> {
     const { search, identity } = this.#deps;
     const { incarnation } = identity.identity;
@@ -254,14 +254,14 @@ export class Membership {
     const hasJoinList = config.cluster.join !== undefined;
     if (hasJoinList && members.length === 0) {
       const isStranger = (id: string): boolean => id !== "" && originOf(id) !== originOf(clusterId);
-      // Their refusal ends this broker: --join names another cluster than its own.
+      // If --join names a different cluster, its refusal stops this broker with a clear error.
       await search.join(
         others.filter((other) => isStranger(other.clusterId)),
         [],
       );
     }
     if (log.status?.leaderId !== undefined) return await this.#catchUp();
-    // Others may look for it where it was before, or have given its share away while it was dead.
+    // The others may still have this broker's old address, or may have evicted it while it was down.
     const isMissed = attempt >= quietAttempts && (hasJoinList || this.#wasMember);
     const isSought = isMissed || peers[nodeId] !== facts.peerAddress;
     const answer = isSought ? await search.join(members, seeds) : undefined;

@@ -15,15 +15,15 @@ const knownMax = 64;
 export interface PeerSearchDeps {
   readonly config: Pick<BrokerConfig, "cluster">;
   readonly identity: IdentityFile;
-  /** What this broker reports of itself. */
+  /** The facts that this broker reports about itself. */
   readonly facts: MemberFacts;
   readonly isStoreShared: boolean;
   /** What the cluster has agreed on, as far as this broker knows. */
   readonly state: () => ClusterState;
   readonly clients: PeerClients;
-  /** Peer ports that beacons name, and why there are none. */
+  /** Returns the peer addresses from multicast beacons, and the reason if there are none. */
   readonly discovered: () => { readonly addresses: readonly Seed[]; readonly problem: string } | undefined;
-  /** Ends all that is under way. */
+  /** Aborts all work in progress. */
   readonly signal: AbortSignal;
 }
 
@@ -31,25 +31,25 @@ export interface PeerSearchDeps {
 export interface FoundPeers {
   /** The configured addresses in their order, then the known ones. */
   readonly seeds: readonly SurveyedSeed[];
-  /** All that answered but this broker, each once. */
+  /** The other brokers that responded, without duplicates. */
   readonly others: readonly FoundPeer[];
-  /** Why others did not. */
+  /** The reasons why the remaining addresses did not respond. */
   readonly failures: readonly string[];
 }
 
-/** Finds other brokers, and where members are that have moved. */
+/** Finds other brokers, and tracks members whose address has changed. */
 export class PeerSearch {
   /** Whether this broker answers that it is about to form a cluster. */
   isForming = false;
   readonly #deps: PeerSearchDeps;
-  /** Members that are elsewhere than the cluster knows, by id: where it takes them to be, and where they are. */
+  /** Members whose address differs from the cluster's record, by id, with the recorded and the actual address. */
   readonly #moved = new Map<string, { readonly from: string | undefined; readonly to: string }>();
 
   constructor(deps: PeerSearchDeps) {
     this.#deps = deps;
   }
 
-  /** Who this broker is, for others that ask. */
+  /** This broker's identity, as it reports it to others. */
   get self(): FoundPeer {
     const { identity, facts, state } = this.#deps;
     const { nodeId, incarnation, clusterId } = identity.identity;
@@ -66,14 +66,14 @@ export class PeerSearch {
     };
   }
 
-  /** Where a member is: as the cluster knows, or where it was found since. */
+  /** Returns a member's address: the recorded one, unless a search has since found it elsewhere. */
   addressOf(nodeId: string): string | undefined {
     const known = this.#knownAddressOf(nodeId);
     const moved = this.#moved.get(nodeId);
     return moved !== undefined && moved.from === known ? moved.to : known;
   }
 
-  /** Asks which brokers are at the configured addresses, and at those where members were. */
+  /** Identifies the brokers at the configured addresses, and at the last known addresses of members. */
   async find(): Promise<FoundPeers> {
     const { config, identity, clients, signal } = this.#deps;
     const { incarnation, clusterId, peers } = identity.identity;
@@ -99,8 +99,8 @@ export class PeerSearch {
   }
 
   /**
-   * Asks members to add this broker, or to update its address; also brokers of an earlier version, which do not say whether they are
-   * members.
+   * Asks members to add this broker, or to update its address. It also asks brokers of an earlier release, which cannot report
+   * whether they are members.
    *
    * @throws {ClusterStartError} when it is refused
    */

@@ -6,14 +6,14 @@ import type { PeerClients } from "../peers/peer-clients.ts";
 import { failureOf } from "./ask-to-join.ts";
 import type { ResolvedSeed } from "./seeds.ts";
 
-/** How long a broker may take to say who it is, in milliseconds. */
+/** The timeout of an `Identify` call, in milliseconds. */
 const timeoutMs = 2_000;
 
 /** A broker, and where it is. */
 export interface FoundPeer extends PeerIdentity {
   /** Where it answered. */
   readonly address: string;
-  /** Where it says that others reach it. */
+  /** The peer address that it advertises. */
   readonly peerAddress: string;
 }
 
@@ -22,22 +22,22 @@ export interface SurveyedSeed extends ListedPeer {
   readonly answers: readonly FoundPeer[];
   /** Addresses of brokers of an earlier version, which cannot say who they are. */
   readonly earlier: readonly string[];
-  /** Why there was no answer, for people. */
+  /** Human-readable reasons why addresses did not respond. */
   readonly failures: readonly string[];
 }
 
 /** What {@link surveyPeers} works with. */
 export interface SurveyDeps {
   readonly clients: PeerClients;
-  /** Who asks. It is not asked itself where it knows the address as its own. */
+  /** This broker. Its own address is answered locally, without a call. */
   readonly self: FoundPeer;
   readonly signal: AbortSignal;
 }
 
 /**
- * Asks all brokers of a list at once who they are.
+ * Asks all brokers of a list for their identity, in parallel.
  *
- * @throws {ClusterStartError} when one refuses to say, as this broker was removed; the signal's reason when it is called off
+ * @throws {ClusterStartError} if one refuses because this broker was removed; the signal's reason if it is aborted
  */
 export async function surveyPeers(seeds: readonly ResolvedSeed[], deps: SurveyDeps): Promise<SurveyedSeed[]> {
   return await Promise.all(
@@ -76,7 +76,10 @@ async function identify(address: string, { clients, self, signal }: SurveyDeps):
   }
 }
 
-/** Whether all brokers behind a name answered. It may have addresses of both families where its broker listens at one. */
+/**
+ * Whether all brokers behind a name responded. One IP family is enough, because a name may resolve to both while its broker
+ * listens on one.
+ */
 function isComplete(addresses: readonly string[], outcomes: readonly Outcome[]): boolean {
   const families = Map.groupBy(outcomes.keys(), (at) => isIP(parseHostAndPort(addresses[at]!)?.host ?? ""));
   return [...families.values()].some((family) => family.every((at) => "nodeId" in outcomes[at]!));

@@ -8,7 +8,7 @@ export type PeerAddresses = Readonly<Record<string, string>>;
 
 const schema: z.ZodType<PeerAddresses> = z.record(z.string(), z.string());
 
-/** Reads the brokers that were in the cluster, from a file outside of the data directory. @throws {ClusterStartError} for a damaged one */
+/** Reads the members' addresses from `cluster.peersFile`. @throws {ClusterStartError} if the file is damaged */
 export function readPeersFile(path: string): PeerAddresses {
   if (!existsSync(path)) return {};
   try {
@@ -19,7 +19,7 @@ export function readPeersFile(path: string): PeerAddresses {
   }
 }
 
-/** Replaces that file. @throws {ClusterStartError} when it cannot be written */
+/** Replaces `cluster.peersFile`. @throws {ClusterStartError} if it cannot be written */
 export function writePeersFile(path: string, peers: PeerAddresses): void {
   try {
     writeDurably(path, `${JSON.stringify(peers, undefined, 2)}\n`);

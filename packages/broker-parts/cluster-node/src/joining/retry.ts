@@ -4,7 +4,7 @@ import type { Logger } from "@mon/runtime";
 
 const backoffMsMin = 250;
 const backoffMsMax = 5_000;
-/** Attempts between two lines of the log that say the same: at first, and at most, ten minutes then. */
+/** The first and the largest number of attempts between two log lines with the same reason. The largest is about ten minutes. */
 const quietMin = 8;
 const quietMax = 128;
 
@@ -13,7 +13,7 @@ export type Attempt<Result> = { readonly result: Result } | { readonly reason: s
 
 /** How attempts are repeated. */
 export interface RetryOptions {
-  /** What is logged beside the reason. */
+  /** The log message, to which the reason is attached. */
   readonly message: string;
   /** Attempts that may fail without a line in the log. */
   readonly quietFirst?: number;
@@ -27,7 +27,7 @@ export interface RetryOptions {
  * Repeats an attempt at growing intervals until it has a result. Logs why it has none: when the reason changes, and at growing
  * intervals while it stays the same.
  *
- * @throws what the attempt throws; the signal's reason when it is called off
+ * @throws the attempt's error; the signal's reason if it is aborted
  */
 export async function retry<Result>(
   attempt: () => Promise<Attempt<Result>>,

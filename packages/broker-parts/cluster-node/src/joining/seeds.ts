@@ -5,17 +5,17 @@ import { formatHostAndPort, type HostAndPort, parseHostAndPort } from "@mon/base
 /** The peer port of a broker. */
 export type Seed = HostAndPort;
 
-/** What names are looked up with. */
+/** Resolves the names in a peer list. */
 export interface SeedResolver {
   /** The addresses of a host name. */
   addressesOf(host: string): Promise<readonly string[]>;
   /** The hosts and ports of a service, the best first. */
   servicesOf(name: string): Promise<readonly Seed[]>;
-  /** Those that beacons name. */
+  /** The peer addresses from multicast beacons. */
   discovered(): readonly Seed[];
 }
 
-/** Names as the machine knows them, and services as its DNS does. */
+/** Resolves host names with the system's resolver, and services with DNS SRV records. */
 export const systemResolver: Omit<SeedResolver, "discovered"> = {
   async addressesOf(host) {
     return (await lookup(host, { all: true })).map(({ address }) => address);
@@ -28,7 +28,7 @@ export const systemResolver: Omit<SeedResolver, "discovered"> = {
   },
 };
 
-/** Addresses that are asked; a name that has more is that of something else. */
+/** Maximum addresses that are used for one name. A name with more is unlikely to be that of a cluster. */
 const addressesMax = 64;
 
 /** An entry of a list, and the peer ports that it stands for now. */
@@ -38,9 +38,9 @@ export interface ResolvedSeed {
 }
 
 /**
- * The peer ports that a list means: `host:port` for every address that the host has, as the brokers behind one name may not
- * all be there, `srv:name` for those of a service, and `multicast` for those that beacons name. An unknown name stands for
- * itself, and fails when it is asked; it may be known later.
+ * Resolves a peer list to addresses. `host:port` gives every address of the host, because some brokers behind one name may be
+ * down. `srv:name` gives those of a service, and `multicast` those from beacons. A name that does not resolve is kept as it is,
+ * so calls to it fail until it does.
  */
 export async function resolveSeeds(list: string, resolver: SeedResolver): Promise<ResolvedSeed[]> {
   const names = list.split(",").map((seed) => seed.trim());
@@ -62,7 +62,7 @@ async function addressesOf({ host, port }: Seed, resolver: SeedResolver): Promis
 
 async function portsOf(seed: string, { servicesOf, discovered }: SeedResolver): Promise<readonly Seed[]> {
   if (seed === "multicast") return discovered();
-  // One that has no entries now may have some at the next try.
+  // A service that has no records now may have some at the next attempt.
   if (seed.startsWith("srv:")) return await servicesOf(seed.slice("srv:".length)).catch(() => []);
   const address = parseHostAndPort(seed);
   return address === undefined ? [] : [address];

@@ -9,7 +9,7 @@ import type { Router } from "../shared-store/router.ts";
 
 const memberStates: readonly MemberState[] = ["joining", "active", "leaving", "left", "down"];
 
-/** Adds what there is to say of a broker in a cluster. */
+/** Registers the metrics of a cluster member. */
 export function addClusterMetrics(
   registry: Registry,
   cluster: ClusterNode,
@@ -57,7 +57,7 @@ export function addClusterMetrics(
   );
   counter(
     "mon_cluster_partitions_total",
-    "Times that a member was silent and had run all the while: the network was cut, or it stood still.",
+    "Times that a member was silent without having restarted: the network was partitioned, or its process stalled.",
     () => cluster.splits?.partitions ?? 0,
   );
   counter(
@@ -69,14 +69,14 @@ export function addClusterMetrics(
     return cluster.raftStatus()?.committed ?? 0;
   });
   gauge("mon_raft_applied_index", "The last entry applied.", () => cluster.raftStatus()?.applied ?? 0);
-  counter("mon_forwarded_reports_total", "Reports that other brokers stored, their owners.", () => {
+  counter("mon_forwarded_reports_total", "Reports that were forwarded to their owners.", () => {
     return router.counters.forwarded;
   });
   counter("mon_stood_in_reports_total", "Reports stored here because their owner did not answer.", () => {
     return router.counters.stoodIn;
   });
   const scaling = cluster.part(replicatedParts.scaling);
-  gauge("mon_scaling_desired_brokers", "Brokers that there are to be; 0 while nothing is decided.", () => {
+  gauge("mon_scaling_desired_brokers", "The desired number of brokers; 0 while nothing is decided.", () => {
     return scaling.machine.state.decisions.at(-1)?.desired ?? 0;
   });
   gauge("mon_scaling_actions", "Brokers that are being added or removed.", () => {
@@ -85,12 +85,12 @@ export function addClusterMetrics(
   if (replication === undefined) return;
   const copies = (): CopyCount =>
     countCopies(cluster.state.ring, (id) => id === cluster.nodeId || cluster.healthOf(id) === "alive");
-  gauge("mon_copies_wanted", "Copies that all data is to have.", () => copies().wanted);
+  gauge("mon_copies_wanted", "Copies that all data should have.", () => copies().wanted);
   gauge("mon_copies_min", "Copies of the data that has the fewest.", () => copies().least);
   gauge("mon_copies_missing_ratio", "The share of the data that has fewer copies than wanted.", () => {
     return copies().missingShare;
   });
-  counter("mon_replicated_reports_total", "Reports acknowledged in copies, by way of this broker.", () => {
+  counter("mon_replicated_reports_total", "Replicated reports that this broker has coordinated.", () => {
     return replication.replicated;
   });
 }

@@ -42,7 +42,7 @@ const memberStates: Readonly<Record<State, MemberState>> = {
 
 const healths = { alive: PeerHealth.ALIVE, suspect: PeerHealth.SUSPECT, down: PeerHealth.DOWN } as const;
 
-/** This broker as a member. @throws {ConnectError} FAILED_PRECONDITION when it is alone */
+/** Returns the cluster node. @throws {ConnectError} FAILED_PRECONDITION on a standalone broker */
 export function memberOf(cluster: ClusterNode | undefined): ClusterNode {
   if (cluster !== undefined) return cluster;
   throw new ConnectError(
@@ -51,7 +51,7 @@ export function memberOf(cluster: ClusterNode | undefined): ClusterNode {
   );
 }
 
-/** @param cluster - undefined for a broker that is alone, which refuses all of it */
+/** @param cluster - undefined for a standalone broker, which refuses all these calls */
 export function createClusterService(cluster: ClusterNode | undefined): ClusterService {
   const member = (): ClusterNode => memberOf(cluster);
   const stateFor = (stale: boolean): Promise<ClusterState> =>
@@ -162,7 +162,7 @@ export function createClusterService(cluster: ClusterNode | undefined): ClusterS
       const { number, settings } = newestOf(member().configVersions.state);
       const snapshot = await member().snapshot();
       return {
-        // The snapshot has the settings too. Earlier releases read only these.
+        // The snapshot contains the settings too, but earlier releases read only the `settings` field.
         backup: encodeStateBackup({
           state,
           snapshot,

@@ -57,7 +57,7 @@ export async function admit(node: Admitter, join: CommandOf<"join">): Promise<Cl
   if (!isVacant || state.removed?.has(incarnation) || !inRaft(node, (conf) => isMember(conf, nodeId)))
     return await node.propose(join);
   const departure = departureOf(node, state, nodeId);
-  // A disk that was wiped before it had handed over the rest of its data never will.
+  // A wiped disk can never hand over its remaining data, so the cluster stops waiting for it.
   if (predecessor !== undefined && departure.isSilent) {
     for (const command of removalCommands(departure, { mayReturn: true, atMs: join.atMs }))
       await node.propose(command);

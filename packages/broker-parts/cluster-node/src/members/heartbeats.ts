@@ -11,18 +11,18 @@ import { type BrokerLoad, type CopyProgress, PeerService } from "@mon/proto";
 import type { PeerClients, PeerConnection } from "../peers/peer-clients.ts";
 import { type KnownLeader, SplitWatch } from "./split-watch.ts";
 
-/** The last answer of a member. */
+/** The last heartbeat response of a member. */
 export interface PeerAnswer {
   readonly incarnation: string;
   /** The epoch of its ring. */
   readonly epoch: number;
-  /** Whether it stores nothing for others now. */
+  /** Whether it is currently refusing writes from other brokers. */
   readonly refusesCopies: boolean;
-  /** How far its copying is, while the ring changes. */
+  /** Its copy progress during a ring change. */
   readonly copying: CopyProgress | undefined;
   /** How busy it was; undefined when it did not report that. */
   readonly load: BrokerLoad | undefined;
-  /** By the monotonic clock: when it answered, when it did so for the first time, and when its process started. */
+  /** The times of this response, of its first response, and of the start of its process, by the local monotonic clock. */
   readonly atMs: number;
   readonly firstMs: number;
   readonly startedMs: number;
@@ -36,21 +36,21 @@ export interface HeartbeatsDeps {
     of(nodeId: string, address: string): Pick<PeerConnection, "client">;
     retain: PeerClients["retain"];
   };
-  /** The epoch that this broker works by. */
+  /** Returns this broker's ring epoch. */
   readonly epoch: () => number;
   /** The leader that this broker follows. */
   readonly leader: () => KnownLeader;
-  /** Whether nothing can be agreed on without this broker: it is the only voter. */
+  /** Whether this broker is the only voter. */
   readonly decidesAlone: () => boolean;
-  /** A clock that only goes forward, and the wall's; milliseconds. */
+  /** A monotonic clock and the wall clock, in milliseconds. */
   readonly monotonicNow: () => number;
   readonly wallNow: () => number;
 }
 
-/** How long an answer may take, in milliseconds: as long as makes a peer suspect. */
+/** The timeout of a ping, in milliseconds. It equals the silence after which a peer is suspect. */
 const timeoutMs = defaultFailureDetectorOptions.heartbeatMs * defaultFailureDetectorOptions.missedMax;
 
-/** Silence after which an answer is overdue, in milliseconds: one heartbeat is missing, and the next has had time for its way. */
+/** Silence after which a member is overdue, in milliseconds: one heartbeat was missed, and the next should have arrived. */
 const overdueAfterMs = 2.2 * defaultFailureDetectorOptions.heartbeatMs;
 
 /** Whether a member may have stalled, although it still counts as alive. @param silentMs - since its last answer */
@@ -63,15 +63,15 @@ export function isOverdue(silentMs: number | undefined): boolean {
  * counts as silent.
  */
 export class Heartbeats {
-  /** What shows that the cluster was split. */
+  /** Counts signs of network partitions. */
   readonly splits: SplitWatch = new SplitWatch();
   readonly #deps: HeartbeatsDeps;
   readonly #detector: FailureDetector;
   readonly #answers = new Map<string, PeerAnswer>();
   readonly #silentSinceMs = new Map<string, number>();
-  /** Members that have not answered yet, and since when. */
+  /** The members with a ping in flight, and when it was sent. */
   readonly #asked = new Map<string, number>();
-  /** The last refusal of a member, unless one has answered since. */
+  /** The last PERMISSION_DENIED message from a member. Any successful ping clears it. */
   #denial: string | undefined;
   #judgedMs: number;
   #addresses = new Map<string, string>();
@@ -89,7 +89,7 @@ export class Heartbeats {
 
   /** Whether this process stalled, and no member has confirmed since that it is still one of them. */
   get isDoubtful(): boolean {
-    // The pause may have ended just now, before anybody was judged.
+    // A stall may have just ended, before `beat` could run and detect it.
     const sinceMs = this.#deps.monotonicNow() - this.#judgedMs;
     return this.#detector.isDoubtful || (this.#addresses.size > 0 && sinceMs > timeoutMs);
   }
@@ -99,12 +99,12 @@ export class Heartbeats {
     return this.#detector.skewMs !== undefined;
   }
 
-  /** This clock against the median of the peers', when it is too far from it. */
+  /** This clock minus the median of the peers' clocks, or undefined while that is within the limit. */
   get skewMs(): number | undefined {
     return this.#detector.isClockOff ? -this.#detector.skewMs! : undefined;
   }
 
-  /** Why the other members refuse this broker, as they say when it was removed; undefined while one of them answers. */
+  /** The reason that the other members give for refusing this broker, as after its removal. It is undefined while any of them responds. */
   get exclusion(): string | undefined {
     return [...this.#addresses.keys()].some((id) => this.isHeard(id)) ? undefined : this.#denial;
   }
@@ -119,20 +119,20 @@ export class Heartbeats {
     return this.#detector.silentMsOf(nodeId, this.#deps.monotonicNow());
   }
 
-  /** What a member that is alive said last, within the time that makes it suspect; undefined for others. */
+  /** Returns the last response of a member, if the member is alive and the response is recent. */
   answerOf(nodeId: string): PeerAnswer | undefined {
     return this.#detector.healthOf(nodeId) === "alive" ? this.#freshAnswerOf(nodeId) : undefined;
   }
 
-  /** Whether a member can be asked, however it is judged. */
+  /** Whether a member has responded recently, even if its health is still `down`. */
   isHeard(nodeId: string): boolean {
     return this.#detector.isHeard(nodeId, this.#deps.monotonicNow());
   }
 
   /**
-   * Whether a member is thought to store what it is sent; one that has yet to answer for the first time is. One that was silent is
-   * again as soon as it answers and knows the epoch: it may take a minute more until it counts as alive, and without it there may
-   * be too few to store anything.
+   * Whether a member is expected to accept writes. One that has not responded yet is. One that was silent is again as soon as it
+   * responds with the current epoch, because it may take another minute to count as alive, and without it there may be too few
+   * members to store anything.
    */
   takesReports(nodeId: string): boolean {
     if (this.#answers.get(nodeId)?.refusesCopies === true) return false;
@@ -163,7 +163,8 @@ export class Heartbeats {
     this.#judgedMs = nowMs;
     for (const [nodeId, address] of this.#addresses) void this.#ask(nodeId, address);
     const changes = this.#detector.judge(nowMs);
-    // The others cannot have continued without it. One that has just joined could not confirm it: it knows no members without the log.
+    // The only voter needs no confirmation after a stall, because nothing was committed without it. A member that has just joined
+    // could not confirm it anyway, because it knows no members until it has the log.
     if (this.#deps.decidesAlone()) this.#detector.confirmed();
     for (const { nodeId, to, silentMs } of changes) {
       const silentSinceMs = this.#silentSinceMs.get(nodeId);
@@ -184,7 +185,7 @@ export class Heartbeats {
   async #ask(nodeId: string, address: string): Promise<void> {
     const { clients, clusterId, nodeId: self, monotonicNow, wallNow, epoch, leader } = this.#deps;
     const sinceMs = monotonicNow();
-    // One that is under way for longer than it may take is not waited for.
+    // Only one ping is in flight to each member, unless that one has exceeded twice its timeout.
     if (sinceMs - (this.#asked.get(nodeId) ?? Number.NEGATIVE_INFINITY) < 2 * timeoutMs) return;
     this.#asked.set(nodeId, sinceMs);
     try {
@@ -207,7 +208,7 @@ export class Heartbeats {
       this.splits.answered(nodeId, Number(answer.leadsTerm), known);
       if (epoch() >= answeredEpoch) this.#detector.confirmed();
     } catch (error) {
-      // Silence is what the detector judges, whatever its cause.
+      // Any error counts as silence for the detector. Only a refusal is also recorded, for `exclusion`.
       const { code, rawMessage } = ConnectError.from(error);
       if (code === Code.PermissionDenied) this.#denial = rawMessage;
     } finally {

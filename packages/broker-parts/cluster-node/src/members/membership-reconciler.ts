@@ -16,7 +16,7 @@ type Raft = Pick<RaftNode, "status" | "transferLeadership" | "changeMembership">
 /** What {@link MembershipReconciler} works with. */
 export interface MembershipReconcilerDeps {
   readonly nodeId: string;
-  /** The member of Raft; undefined while its log cannot be used. */
+  /** Returns the Raft node, or undefined while its log cannot be used. */
   readonly raft: () => Raft | undefined;
   readonly state: () => ClusterState;
   readonly heartbeats: Heartbeats;
@@ -25,7 +25,7 @@ export interface MembershipReconcilerDeps {
   /** See `MembershipSituation.replaceAfterMs` and `VoterOptions.maxVoters`. Read for each check. */
   readonly options: () => { readonly replaceAfterMs: number; readonly votersMax: number };
   readonly propose: (command: ClusterCommand, options: CallOptions) => Promise<unknown>;
-  /** A clock that only goes forward, and the wall clock; milliseconds. */
+  /** A monotonic clock and the wall clock, in milliseconds. */
   readonly monotonicNow: () => number;
   readonly wallNow: () => number;
   readonly logger: Logger;
@@ -48,12 +48,12 @@ export class MembershipReconciler {
     this.#deps = deps;
   }
 
-  /** Makes the next change, if there is one, one at a time. To be called every heartbeat. */
+  /** Starts the next change, unless there is none or one is in progress. Call it on every heartbeat. */
   look(): void {
     if (this.#working !== undefined) return;
     const node = this.#deps.raft();
     const status = node?.status();
-    // A broker whose process stalled may be the one that the others miss (R11).
+    // A leader whose process has stalled makes no changes, because it may be the one that has failed (R11).
     if (node === undefined || status?.role !== "leader" || this.#deps.heartbeats.isDoubtful) return;
     this.#working = this.#work(node, status).finally(() => {
       this.#working = undefined;
@@ -71,7 +71,7 @@ export class MembershipReconciler {
     try {
       await this.#do(node, status, { signal });
     } catch (error) {
-      // The next look finds what is left to do, or another leads.
+      // The next check retries what is left, or another broker has become the leader.
       const isExpected = error instanceof RaftError || error instanceof ClusterRefusal || signal.aborted;
       if (!isExpected) throw error;
       logger.debug({ err: error }, "could not change the members");
@@ -97,7 +97,7 @@ export class MembershipReconciler {
       caughtUp,
       mayActivate,
       replaceAfterMs,
-      // By the clocks of the others: the state is theirs, too.
+      // If this clock is off, the command gets the peers' time, because it becomes part of the shared state.
       nowMs: wallNow() - (heartbeats.skewMs ?? 0),
     });
     if (change !== undefined) {
@@ -113,7 +113,8 @@ export class MembershipReconciler {
     const departed = status.progress
       .filter(({ id, recentlyActive }) => recentlyActive && heartbeats.healthOf(id) === undefined)
       .map(({ id }) => id);
-    // A member that died a moment ago still counts as answering. It must not be counted on for a change that was agreed on since.
+    // A member that has just died still counts as responding. So it counts as live only once it has replicated the log up to the
+    // latest change.
     const isNews = this.#seen?.state !== state || this.#seen.term !== status.term;
     if (isNews) this.#seen = { state, term: status.term, index: status.last.index };
     const { index } = this.#seen!;
@@ -124,7 +125,8 @@ export class MembershipReconciler {
     const situation = {
       members,
       voters: conf.voters,
-      // Not empty while a new voter is waited for; when it never comes, another takes its place.
+      // This is not empty during a joint configuration that waits for a new voter. If that voter never responds, another replaces
+      // it.
       votersOutgoing: conf.votersOutgoing,
       learners: [...conf.learners, ...conf.learnersNext],
       leaderId: nodeId,

@@ -2,7 +2,7 @@ import type { MessageInitShape } from "@bufbuild/protobuf";
 import type { ClusterState } from "@mon/cluster";
 import type { ReportRingSchema } from "@mon/proto";
 
-/** Which broker reports belong to, for agents. */
+/** Returns the ring in the form that agents use to send each report to its owner. */
 export function reportRingOf({ members, ring }: ClusterState): MessageInitShape<typeof ReportRingSchema> {
   const { shardBucketMs, ...parameters } = ring.parameters;
   return {

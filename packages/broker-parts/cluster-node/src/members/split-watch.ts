@@ -4,14 +4,14 @@ export interface KnownLeader {
   readonly term: number;
 }
 
-/** Counts what shows that a cluster was split, by what other members answer to heartbeats. */
+/** Counts signs of network partitions and of split brain, from the heartbeat responses of other members. */
 export class SplitWatch {
   #partitions = 0;
   #secondLeaders = 0;
   /** The last term that was counted. */
   #countedTerm = 0;
 
-  /** How often a member was silent although it ran: the network was cut, or its process stalled. */
+  /** How often a member was silent while it was running: the network was partitioned, or its process stalled. */
   get partitions(): number {
     return this.#partitions;
   }
@@ -22,7 +22,7 @@ export class SplitWatch {
   }
 
   /**
-   * A silent member answers. One that has just joined had never done so, and one that was restarted has another process.
+   * Records that a silent member responds again. It counts as a partition unless the member has only just joined or restarted.
    *
    * @param member - when it answered for the first time, and when its process started, by the same clock
    */
@@ -34,10 +34,10 @@ export class SplitWatch {
   }
 
   /**
-   * A member has answered.
+   * Records a heartbeat response, and counts a second leader if the member claims a term that has another.
    *
    * @param leadsTerm - the term that it claims to lead; 0 for none
-   * @param known - the leader of this member when it asked: an answer from before an election proves nothing
+   * @param known - this member's leader when the ping was sent, because a response from before an election proves nothing
    */
   answered(nodeId: string, leadsTerm: number, { leaderId, term }: KnownLeader): void {
     if (leaderId === undefined || leaderId === nodeId) return;

@@ -1,12 +1,12 @@
 import type { X509Certificate } from "node:crypto";
 import { type ContextKey, createContextKey } from "@connectrpc/connect";
 
-/** The certificate that a caller showed; undefined without TLS. */
+/** The certificate that the caller presented, or undefined without TLS. */
 export const certificateKey: ContextKey<X509Certificate | undefined> = createContextKey<
   X509Certificate | undefined
 >(undefined, { description: "the certificate of the calling broker" });
 
-/** Where a caller is, without port. */
+/** The caller's address, without port. */
 export const addressKey: ContextKey<string> = createContextKey("", {
   description: "the address of the calling broker",
 });

@@ -1,4 +1,4 @@
-/** What is put in comes out of the iteration, in order. Its user bounds what waits. */
+/** A FIFO queue that is consumed as an async iterable. It is unbounded, so its user must limit what it adds. */
 export class FlushQueue<Item> implements AsyncIterable<Item> {
   #items: Item[] = [];
   #hasEnded = false;
@@ -9,7 +9,7 @@ export class FlushQueue<Item> implements AsyncIterable<Item> {
     this.#wake?.();
   }
 
-  /** Ends the iteration once what was put in has come out. */
+  /** Ends the iteration after the queued items have been consumed. */
   end(): void {
     this.#hasEnded = true;
     this.#wake?.();

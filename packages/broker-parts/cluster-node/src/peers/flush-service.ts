@@ -11,7 +11,7 @@ import type {
 } from "@mon/proto";
 import { FlushQueue } from "./flush-queue.ts";
 
-/** What the service works with. @throws each, ConnectError RESOURCE_EXHAUSTED when there is no room for so many bytes */
+/** The handlers of the service. Each throws a `ConnectError` with RESOURCE_EXHAUSTED if its memory budget is full. */
 export interface FlushServiceDeps {
   readonly forward: (
     request: ForwardRequest,
@@ -29,8 +29,8 @@ export interface FlushServiceDeps {
 type Response = MessageInitShape<typeof CarryResponseSchema>;
 
 /**
- * `mon.v1.FlushService`. Flushes are taken as they come and answered as they are done: one that there is no room for is
- * answered so at once, and never left unread, so that no two brokers wait for each other.
+ * `mon.v1.FlushService`. Flushes are read as they arrive, and answered in order of completion. A flush that exceeds the budget is
+ * refused at once instead of being left unread, so that two brokers cannot deadlock waiting for each other.
  */
 export function createFlushService(deps: FlushServiceDeps): ServiceImpl<typeof FlushService> {
   const outcomeOf = async (

@@ -3,12 +3,15 @@ import { type Client, Code, ConnectError } from "@connectrpc/connect";
 import type { CarryRequestSchema, CarryResponse, FlushService } from "@mon/proto";
 import { FlushQueue } from "./flush-queue.ts";
 
-/** What is sent. */
+/** A batch of fragments for another broker: forwarded reports, or copies. */
 export type Flush = NonNullable<MessageInitShape<typeof CarryRequestSchema>["flush"]>;
-/** What became of it. */
+/** The response to a flush. */
 export type FlushOutcome = CarryResponse["outcome"];
 
-/** How long another broker may take to store reports, in milliseconds: less than a flush may, so that another can still store them. */
+/**
+ * How long another broker may take to store reports, in milliseconds. It is below the flush timeout, leaving time to try another
+ * broker.
+ */
 const timeoutMsDefault = 2_000;
 
 /** A flush that has yet to be answered. */
@@ -19,23 +22,23 @@ interface Pending {
   reject(error: ConnectError): void;
 }
 
-/** Flushes for another broker, on one stream that stays open. What is under way is bounded by bytes; what is beyond is refused. */
+/** Sends flushes to another broker over one long-lived stream. The bytes in flight are limited, and flushes beyond that are refused. */
 export class FlushStream {
   readonly #client: Client<typeof FlushService>;
   readonly #bytesMax: number;
   #queue: FlushQueue<MessageInitShape<typeof CarryRequestSchema>> | undefined;
-  /** Of the stream that is open. */
+  /** The unanswered flushes of the current stream, by sequence number. */
   #pending = new Map<number, Pending>();
   #sequence = 0;
   #bytes = 0;
 
-  /** @param bytesMax - under way at a time, in bytes; a single larger flush goes alone */
+  /** @param bytesMax - the maximum bytes in flight; a single larger flush is sent alone */
   constructor(client: Client<typeof FlushService>, bytesMax: number) {
     this.#client = client;
     this.#bytesMax = bytesMax;
   }
 
-  /** Bytes that are under way. */
+  /** The bytes in flight. */
   get bytesUnderWay(): number {
     return this.#bytes;
   }
@@ -43,19 +46,19 @@ export class FlushStream {
   /**
    * Sends a flush, and opens the stream if need be.
    *
-   * @param bytes - its size, about
-   * @throws {ConnectError} RESOURCE_EXHAUSTED when too much is under way, and nothing was sent; DEADLINE_EXCEEDED when no
-   *   answer came in time, others when the stream broke: then it is not known what became of it
+   * @param bytes - its approximate size
+   * @throws {ConnectError} RESOURCE_EXHAUSTED if too much is in flight, in which case nothing was sent; DEADLINE_EXCEEDED after a
+   * timeout, or another code if the stream broke, in which cases the outcome is unknown
    */
   send(flush: Flush, bytes: number, timeoutMs: number = timeoutMsDefault): Promise<FlushOutcome> {
     if (this.#bytes > 0 && this.#bytes + bytes > this.#bytesMax) {
-      const reason = `more than ${this.#bytesMax} bytes are under way to that broker already`;
+      const reason = `more than ${this.#bytesMax} bytes are in flight to that broker already`;
       return Promise.reject(new ConnectError(reason, Code.ResourceExhausted));
     }
     const queue = this.#queue ?? this.#open();
     const sequence = ++this.#sequence;
     return new Promise((resolve, reject) => {
-      // Its bytes count as under way until it is answered.
+      // After a timeout, the bytes still count as in flight until the response arrives.
       const late = (): void => {
         reject(new ConnectError(`no answer within ${timeoutMs} ms`, Code.DeadlineExceeded));
       };
@@ -65,7 +68,7 @@ export class FlushStream {
     });
   }
 
-  /** Ends the stream; what is under way is not waited for. */
+  /** Ends the stream, without waiting for the flushes in flight. */
   close(): void {
     this.#queue?.end();
   }
@@ -96,7 +99,7 @@ export class FlushStream {
     } catch (error) {
       failure = ConnectError.from(error, Code.Unavailable);
     }
-    // The next flush opens another.
+    // The next flush opens a new stream.
     if (this.#queue === queue) this.#queue = undefined;
     queue.end();
     for (const flush of pending.values()) {
@@ -111,7 +114,7 @@ export class FlushStream {
   }
 }
 
-/** What an outcome that is no answer says. */
+/** Converts a failed or unexpected outcome to an error. */
 export function refusalOf({ case: kind, value }: FlushOutcome): ConnectError {
   if (kind === "noRoom") return new ConnectError(value, Code.ResourceExhausted);
   return new ConnectError(

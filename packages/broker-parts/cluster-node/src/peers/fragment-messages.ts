@@ -9,24 +9,24 @@ import {
 import { durabilityMessage } from "@mon/rpc";
 import type { Fragment, Piece, Durability as StoreDurability, WriteFate } from "@mon/store";
 
-/** The bytes of what is sent, without what says whose it is. */
+/** Returns the total payload size of fragments or pieces, without their host ids and other headers. */
 export function sizeOf(sent: readonly Pick<Piece, "bytes">[]): number {
   return sent.reduce((sum, { bytes }) => sum + bytes.length, 0);
 }
 
-/** A fragment, for another broker. */
+/** Converts a fragment to its wire form. */
 export function fragmentMessage(fragment: Fragment): MessageInitShape<typeof ForwardedFragmentSchema> {
   const { hostId, timestampMs, idHigh, idLow, bytes } = fragment;
   return { hostId, timestampMs: BigInt(timestampMs), idHigh, idLow, samples: bytes };
 }
 
-/** A fragment of another broker, which has read and cleaned it. */
+/** Converts a fragment from its wire form. The sending broker has already validated it. */
 export function fragmentFromMessage(message: ForwardedFragment): Fragment {
   const { hostId, timestampMs, idHigh, idLow, samples } = message;
   return { hostId, timestampMs: Number(timestampMs), idHigh, idLow, bytes: samples };
 }
 
-/** Fates, for the broker that sent the fragments: one for all when it is the same. */
+/** Converts write results to their wire form. If all fragments were stored alike, a single result stands for all. */
 export function fateMessages(fates: readonly WriteFate[]): MessageInitShape<typeof ForwardedFateSchema>[] {
   const [first] = fates;
   const isSame =
@@ -56,7 +56,7 @@ function fateMessage(fate: WriteFate): MessageInitShape<typeof ForwardedFateSche
   }
 }
 
-/** The fates of `count` fragments that another broker was sent. @throws {RangeError} when it answered for more or fewer */
+/** Converts the wire results for `count` fragments. @throws {RangeError} unless there is one result, or one for each */
 export function fatesFromMessages(messages: readonly ForwardedFate[], count: number): WriteFate[] {
   if (messages.length !== count && messages.length !== 1)
     throw new RangeError(`the peer answered ${count} fragments with ${messages.length} results`);

@@ -7,11 +7,11 @@ import type { CopyReceiver } from "../copies/replica-service.ts";
 import type { Seed } from "../joining/seeds.ts";
 import type { PeerGate } from "./peer-gate.ts";
 
-/** What the rest of a broker does for the other members. What is undefined it does not do. */
+/** The services that the rest of the broker offers to other members. Undefined ones are not offered. */
 export interface MemberServices {
   /** The port for agents. */
   readonly agentPort: number;
-  /** Stores reports that other brokers have taken in, and does not forward them; undefined while there is no room for so many bytes. */
+  /** Stores reports that other brokers have forwarded, and never forwards them again. Returns undefined if the budget is full. */
   readonly take: (fragments: readonly Fragment[], bytes: number) => Promise<readonly WriteFate[]> | undefined;
   /** How busy this broker is. */
   readonly load?: (() => MessageInitShape<typeof BrokerLoadSchema>) | undefined;
@@ -20,7 +20,7 @@ export interface MemberServices {
   readonly deletes?: { follow(): void } | undefined;
   readonly hosts?: HostServices | undefined;
   readonly discovery?: DiscoveryServices | undefined;
-  /** Shows other brokers what this one stores, where all share a store. */
+  /** With a shared store, streams the reports that this broker stores to watchers on other brokers. */
   readonly watches?: PeerRoutes | undefined;
   /** Says which alerts this broker has. */
   readonly alerts?: PeerRoutes | undefined;
@@ -28,7 +28,7 @@ export interface MemberServices {
   readonly config?: PeerRoutes | undefined;
   /** Signs certificates of new brokers. */
   readonly certificates?: PeerRoutes | undefined;
-  /** Where all share a store: whether this broker can write to it now. */
+  /** With a shared store, returns whether this broker can currently write to it. */
   readonly takesReports?: (() => boolean) | undefined;
 }
 
@@ -40,26 +40,29 @@ export interface PeerRoutes {
 
 /** Copies of the cluster's data, where each broker has a store of its own. */
 export interface ReplicaServices extends PeerRoutes {
-  /** What stores copies that other brokers send. */
+  /** Stores the copies that other brokers send. */
   readonly receiver: CopyReceiver;
-  /** Whether it stores no copies for now. */
+  /** Whether this broker is currently refusing copies. */
   readonly refusesCopies: boolean;
-  /** How far its copying is, while the ring changes. */
+  /** This broker's copy progress during a ring change. */
   readonly copying: MessageInitShape<typeof CopyProgressSchema> | undefined;
   /** Called with each new state of the cluster. */
   follow(state: ClusterState): void;
 }
 
-/** The watching of a broker's share of the hosts. */
+/** The service that watches this broker's share of the hosts. */
 export interface HostServices extends PeerRoutes {
   /** Called with each new state of the cluster, from when the log has been replayed. */
   follow(state: ClusterState): void;
-  /** Called when what is agreed on changes for the hosts with these keys, or for all. After the first `follow`. */
+  /**
+   * Called when the replicated records of these hosts change, or with undefined for all hosts. It is called only after the first
+   * `follow`.
+   */
   agreedOn(keys: readonly string[] | undefined): void;
 }
 
 /** The discovery of hosts and brokers. */
 export interface DiscoveryServices extends PeerRoutes {
-  /** Peer ports that beacons of a cluster's brokers name, and why there are none. @param clusterId - empty for any */
+  /** Returns the peer addresses from a cluster's beacons, and the reason if there are none. @param clusterId - empty for any cluster */
   brokersOf(clusterId: string): { readonly addresses: readonly Seed[]; readonly problem: string };
 }

@@ -7,13 +7,13 @@ import { FlushStream } from "./flush-stream.ts";
 import { PeerSession } from "./peer-session.ts";
 import { checkAnyBroker, checkPeer, type PeerTls } from "./peer-tls.ts";
 
-/** Bytes of flushes that may be under way to one broker, which has room of its own for as many. */
+/** Maximum bytes of flushes in flight to one broker. The receiver also enforces its own budget. */
 const flushBytesMax = 8_388_608;
 
-/** The connection to another broker: one, whatever it is asked. */
+/** The single connection to another broker, which all its services share. */
 export class PeerConnection {
   readonly address: string;
-  /** Reports and copies on their way to it. */
+  /** The stream that carries reports and copies to the broker. */
   readonly flushes: FlushStream;
   readonly #session: PeerSession;
   readonly #transport: Transport;
@@ -38,11 +38,11 @@ export class PeerConnection {
     this.flushes = new FlushStream(this.client(FlushService), flushBytesMax);
   }
 
-  /** What one of its services is called with; the same each time. */
+  /** Returns the cached client for one of the broker's services. */
   client<Service extends DescService>(service: Service): Client<Service> {
     const known = this.#clients.get(service) ?? createClient(service, this.#transport);
     this.#clients.set(service, known);
-    // Made for this service.
+    // The cast is safe, because the client was created for this service.
     return known as Client<Service>;
   }
 
@@ -56,7 +56,7 @@ export class PeerClients {
   readonly #tls: PeerTls | undefined;
   readonly #connections = new Map<string, PeerConnection>();
 
-  /** @param tls - its content may change, and holds for new connections */
+  /** @param tls - its content may be renewed, which affects only new connections */
   constructor(tls: PeerTls | undefined) {
     this.#tls = tls;
   }

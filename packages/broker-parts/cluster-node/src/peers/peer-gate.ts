@@ -8,7 +8,7 @@ import { certificateRefusal, namesBroker } from "./peer-tls.ts";
 /** What a {@link PeerGate} works with. */
 export interface PeerGateDeps {
   readonly state: () => ClusterState;
-  /** Whether certificates are asked for. */
+  /** Whether callers must present certificates. */
   readonly isSecure: boolean;
   readonly audit: Pick<AuditLog, "refused">;
 }
@@ -44,7 +44,7 @@ export class PeerGate {
     return reason;
   }
 
-  /** @throws {ConnectError} PERMISSION_DENIED when the caller has shown the certificate of another */
+  /** @throws {ConnectError} PERMISSION_DENIED if the caller's certificate does not name `nodeId` */
   assertCaller(context: HandlerContext, nodeId: string): void {
     const { isSecure } = this.#deps;
     if (!isSecure || namesBroker(context.values.get(certificateKey)?.subjectAltName, nodeId)) return;
@@ -55,7 +55,7 @@ export class PeerGate {
   assertMember(context: HandlerContext, nodeId: string): void {
     this.assertCaller(context, nodeId);
     if (this.#deps.state().members.has(nodeId)) return;
-    this.#refuse(context, nodeId, `${nodeId} is no member of the cluster`);
+    this.#refuse(context, nodeId, `${nodeId} is not a member of the cluster`);
   }
 
   #refuse({ service, method, values }: HandlerContext, nodeId: string, reason: string): never {

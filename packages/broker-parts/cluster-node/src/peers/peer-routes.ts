@@ -13,7 +13,7 @@ export interface PeerRoutesDeps extends PeerServiceDeps {
   readonly services: MemberServices | undefined;
 }
 
-/** Adds all that a member answers other brokers to its peer port, but for the log. */
+/** Registers all of a member's services on the peer port, except Raft's. */
 export function addPeerRoutes(router: ConnectRouter, deps: PeerRoutesDeps): void {
   const { member, gate, services } = deps;
   const { replicas, hosts, discovery, watches, alerts, config, certificates } = services ?? {};

@@ -35,7 +35,10 @@ import type { PeerTls } from "./peer-tls.ts";
 
 /** Bytes that a peer may send ahead of the reader on one connection. */
 const sessionWindowBytes = 4_194_304;
-/** Of brokers, which are pinged as they ping; each has a few connections here: its calls, its log, snapshots. */
+/**
+ * The session limits for brokers, with the ping times of Raft's transport. Each broker has a few connections, for calls, log and
+ * snapshots.
+ */
 const peerLimits = {
   ...sessionLimits,
   pingIntervalMs: defaults.pingIntervalMs,
@@ -44,19 +47,19 @@ const peerLimits = {
 } as const;
 
 /**
- * What a message of a peer may take. A flush holds at most 100,000 reports; Raft's messages are as large as peers' may be, and
- * a little more with who sends them.
+ * The size limits of a peer's message. A flush holds at most 100,000 reports. A Raft message may reach the peer limit, plus a
+ * little for its envelope.
  */
 const messageLimits = { bytesMax: peerMessageBytesMax + 65_536, elementsMax: () => 131_072 } as const;
 
-/** Serves a call itself, or says that it is another's. */
+/** Handles a call without Connect, or returns false to leave it to the routes. */
 type Taker = (request: Http2ServerRequest, response: Http2ServerResponse) => boolean;
 
 /** What a {@link PeerServer} works with. */
 export interface PeerServerDeps {
-  /** Undefined for plain text. */
+  /** Undefined for plaintext. */
   readonly tls: PeerTls | undefined;
-  /** What is served first. */
+  /** The initial routes, until `serve` replaces them. */
   readonly routes: (router: ConnectRouter) => void;
   /** Asked before each call is read. */
   readonly gate: Pick<PeerGate, "refusalOf" | "isRemoved">;
@@ -64,8 +67,8 @@ export interface PeerServerDeps {
 }
 
 /**
- * The peer port, 7401, for brokers only: in plain text, or with certificates on both sides. What it serves can be replaced while it is
- * open, since the log is opened again after a failure of its disk.
+ * The server of the peer port, 7401, in plaintext or with mutual TLS. Its routes can be replaced while it is open, because the
+ * Raft log is reopened after a disk failure.
  */
 export class PeerServer {
   readonly #server: Http2Server;
@@ -97,35 +100,36 @@ export class PeerServer {
     );
     this.#server.on("session", (session) => {
       session.setLocalWindowSize(sessionWindowBytes);
-      // The authority signs for callers too, who have no business here; which broker it is, each call asks.
+      // The authority also signs client certificates, which are refused here. Each call checks which broker the certificate
+      // names.
       if (tls === undefined) return;
       const certificate = certificateOf(session);
       if (certifiedNameOf(certificate?.subjectAltName)?.role !== "peer") session.destroy();
     });
-    // Errors end their stream, and its reader gets them.
+    // A stream error ends the stream, and is reported to its reader.
     this.#server.on("stream", (stream: ServerHttp2Stream) => stream.on("error", () => {}));
     this.#guard = new SessionGuard(peerLimits, Math.random);
     this.#guard.guard(this.#server);
   }
 
-  /** Shows and trusts other certificates from the next connection on. */
+  /** Uses renewed certificates for all further connections. */
   renewTls(tls: PeerTls): void {
-    // Every secure server of Node, whatever it speaks, is one of TLS.
+    // The cast is safe, because Node's secure HTTP/2 server is a TLS server.
     (this.#server as unknown as Server).setSecureContext(contextOptions(tls));
   }
 
-  /** Serves something else from the next call on. @param take - asked first for each call */
+  /** Replaces the routes for all further calls. @param take - gets the first chance to handle each call */
   serve(routes: (router: ConnectRouter) => void, take: Taker): void {
     this.#handlers = handlersOf(routes);
     this.#take = take;
   }
 
-  /** Ends the connections of brokers that were removed, with what is open on them. */
+  /** Closes the connections of removed brokers, including their open calls. */
   endRemoved(): void {
     this.#guard.destroyWhere((session) => this.#gate.isRemoved(certificateOf(session)));
   }
 
-  /** @returns the port. @throws what `listen` says: EADDRINUSE and its like */
+  /** Starts listening. @returns the port @throws the error of `listen`, such as EADDRINUSE */
   async listen(address: string, port: number): Promise<number> {
     return await listen(this.#server, { address, port }, this.#logger);
   }
@@ -172,7 +176,7 @@ function handlersOf(routes: (router: ConnectRouter) => void): ReadonlyMap<string
   );
 }
 
-/** What the other side of a connection has shown; undefined without TLS, or when it has gone. */
+/** Returns the peer's certificate, or undefined without TLS or after the connection has closed. */
 function certificateOf(session: Http2Session | undefined): X509Certificate | undefined {
   if (session === undefined || session.destroyed || session.encrypted !== true) return undefined;
   return (session.socket as TLSSocket).getPeerX509Certificate();

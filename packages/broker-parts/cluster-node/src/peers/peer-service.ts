@@ -21,7 +21,7 @@ interface AnsweringMember extends Admitter {
 export interface PeerServiceDeps {
   readonly member: AnsweringMember;
   readonly identity: () => ClusterIdentity;
-  /** Who this broker is, for any that asks, also while it is in no cluster; undefined while it starts. */
+  /** Returns this broker's identity for `Identify`, even before it has a cluster. It is undefined while the broker starts. */
   readonly self: () => FoundPeer | undefined;
   readonly gate: PeerGate;
 }
@@ -97,7 +97,7 @@ export function createPeerService({
   };
 }
 
-/** A broker with another kind of store would hide reports that it gets, or would get none. */
+/** Refuses a broker whose store scope differs from the cluster's, because readers would not find the reports that it stores. */
 function assertSameStore({ clusterId, scope }: ClusterState, isShared: boolean): void {
   if (clusterId === "") throw new ConnectError("this broker is catching up", Code.Unavailable);
   if (isShared === (scope === "shared")) return;
@@ -111,13 +111,13 @@ function assertSameStore({ clusterId, scope }: ClusterState, isShared: boolean):
 
 function connectErrorOf(error: unknown): ConnectError {
   if (error instanceof ConnectError) return error;
-  // Passes by itself: the broker asks again.
+  // This refusal is temporary, so the joining broker is told to retry.
   if (error instanceof ClusterRefusal && error.code === "CLUSTER_NOT_YET")
     return new ConnectError(error.message, Code.Unavailable);
   if (error instanceof ClusterRefusal)
     return new ConnectError(error.message, Code.FailedPrecondition, { [refusalTrailer]: error.code });
   if (error instanceof RaftError) return new ConnectError(error.message, Code.Unavailable);
-  // A value that no command takes.
+  // The request has a value that is invalid in a command.
   if (error instanceof RangeError) return new ConnectError(error.message, Code.InvalidArgument);
   throw error;
 }

@@ -11,8 +11,8 @@ import { defaults, keepPinging } from "@mon/raft-connect";
 import { systemClock } from "@mon/runtime";
 
 /**
- * What the other broker may send before this one confirms it. With HTTP/2's default of 64 KiB each megabyte of an answer takes
- * 16 turns of both event loops, and the answers to heartbeats wait for the same window.
+ * The flow-control windows. With HTTP/2's default of 64 KiB, each megabyte of a response takes 16 turns of both event loops, and
+ * heartbeat responses wait for the same window.
  */
 const streamWindowBytes = 1024 * 1024;
 const sessionWindowBytes = 4 * streamWindowBytes;
@@ -20,24 +20,24 @@ const sessionWindowBytes = 4 * streamWindowBytes;
 type SessionManager = NonNullable<GrpcTransportOptions["sessionManager"]>;
 
 /**
- * The one HTTP/2 connection to another broker, opened at the first request and again after it was lost. It is pinged as the
- * log's connections are, so that a broker that was cut off is reached again as soon as it is back. Connect's own manager lets
- * go of a connection's errors before the connection is gone, and one that comes then ends the process.
+ * The HTTP/2 connection to another broker, opened on the first request and reopened after it is lost. It is pinged like Raft's
+ * connections, so that a partitioned broker is reached again as soon as it is back. Connect's own session manager is not used,
+ * because it removes its error listener before the connection has closed, and a late error would crash the process.
  *
  * Raft's `PeerConnection` does not fit here: it is never reopened, and it reports failures as Raft errors. Requests need the
  * socket's own error.
  */
 export class PeerSession implements SessionManager {
-  /** As Connect compares it: `http://host:port` in the form of URLs. */
+  /** The origin, `http://host:port`, normalised as a URL because Connect compares it in that form. */
   readonly authority: string;
-  /** What requests name. Node's own is without the brackets of an IPv6 address. */
+  /** The `:authority` of requests. Node's default would omit the brackets of an IPv6 address. */
   readonly #host: string;
   readonly #options: () => SecureClientSessionOptions;
   #session: ClientHttp2Session | undefined;
 
   /**
    * @param authority - `http://host:port` or `https://host:port`
-   * @param options - asked for each connection: certificates are renewed in between
+   * @param options - called for each new connection, because certificates may have been renewed
    */
   constructor(authority: string, options: () => SecureClientSessionOptions) {
     const { origin, host } = new URL(authority);
@@ -59,7 +59,7 @@ export class PeerSession implements SessionManager {
     );
   }
 
-  /** Nothing to do: pings go out at their interval whatever is read. */
+  /** Does nothing, because pings are sent at a fixed interval regardless of traffic. */
   notifyResponseByteRead(): void {}
 
   /** Ends the connection and what is open on it; the next request opens another. */
@@ -68,7 +68,7 @@ export class PeerSession implements SessionManager {
     this.#session = undefined;
   }
 
-  /** Resolves when the connection stands. @throws what connecting fails with */
+  /** Returns the session once it is connected. @throws the connection error */
   async #open(): Promise<ClientHttp2Session> {
     let session = this.#session;
     if (session === undefined || session.closed || session.destroyed) {
@@ -78,10 +78,10 @@ export class PeerSession implements SessionManager {
       });
       this.#session = session;
       session.once("connect", (connected) => {
-        // Node also reports the connection of a session that was destroyed meanwhile, and calls on that one throw.
+        // Node emits `connect` even for a session that was destroyed in the meantime, and calls on such a session throw.
         if (!connected.destroyed) connected.setLocalWindowSize(sessionWindowBytes);
       });
-      // Requests have the error; the session is replaced by the next.
+      // The requests receive the error, and the next request opens a new session.
       session.on("error", () => {});
       keepPinging(session, defaults, systemClock);
     }

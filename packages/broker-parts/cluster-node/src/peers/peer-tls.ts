@@ -4,14 +4,14 @@ import { type ClusterState, certifiedNameOf, removedCertificate, uriOf } from "@
 import type { BrokerConfig } from "@mon/config";
 import { assertUsable, readPem } from "@mon/runtime";
 
-/** Certificate, key and authorities of a broker among brokers, PEM. */
+/** A broker's certificate, key and trusted authorities for peer connections, in PEM. */
 export interface PeerTls {
   readonly cert: Buffer;
   readonly key: Buffer;
   readonly ca: Buffer;
 }
 
-/** What names a broker in its certificate, as a subject alternative name. */
+/** Returns the subject alternative name that identifies a broker in its certificate. */
 function nameOf(nodeId: string): string {
   return `URI:${uriOf({ role: "peer", name: nodeId })}`;
 }
@@ -22,7 +22,7 @@ export function namesBroker(subjectAltName: string | undefined, nodeId: string):
   return certified?.role === "peer" && certified.name === nodeId;
 }
 
-/** Why the certificate of a broker is refused that was removed from the cluster; undefined when it is not. */
+/** Returns the reason to refuse the certificate of a removed broker, or undefined if it is acceptable. */
 export function certificateRefusal(
   certificate: X509Certificate | undefined,
   state: Pick<ClusterState, "removed">,
@@ -36,7 +36,7 @@ export function certificateRefusal(
   });
 }
 
-/** Checks of a TLS server that it is the host, and the broker, that was meant; as the option of `tls.connect`. */
+/** Returns a `checkServerIdentity` for `tls.connect` that verifies both the host name and the broker's id. */
 export function checkPeer(nodeId: string) {
   return (host: string, certificate: PeerCertificate): Error | undefined => {
     const error = checkServerIdentity(host, certificate);
@@ -48,18 +48,18 @@ export function checkPeer(nodeId: string) {
 }
 
 /**
- * As {@link checkPeer} for a broker that is asked before it is known which it is: by any of the names that a service has. That
- * it is one is enough, as all of them let others in.
+ * Like {@link checkPeer}, for a broker whose id is not known yet, and which may be reached under any name of a service. Any
+ * broker's certificate is accepted, because every member can admit a new one.
  */
 export function checkAnyBroker(_host: string, { subjectaltname }: PeerCertificate): Error | undefined {
   if (certifiedNameOf(subjectaltname)?.role === "peer") return undefined;
-  return new Error(`the caller is no broker: it shows the certificate of ${subjectaltname}`);
+  return new Error(`the peer is not a broker: it shows the certificate of ${subjectaltname}`);
 }
 
 /**
- * Reads what a broker shows other brokers.
+ * Reads the TLS files for peer connections.
  *
- * @returns undefined when there is to be no TLS between brokers
+ * @returns undefined if TLS between brokers is not configured
  * @throws {ConfigError} that names the key whose file cannot be used
  */
 export function readPeerTls({

@@ -10,11 +10,11 @@ import { ClusterStartError } from "../joining/cluster-start-error.ts";
 /** What the brokers of a lost cluster had agreed on. */
 export interface RecoverableState {
   readonly agreement: Agreement;
-  /** Who votes. */
+  /** The Raft membership. */
   readonly conf: ConfState;
-  /** The last entry that counts; index 0 in a backup. */
+  /** The last applied entry. Its index is 0 for a backup. */
   readonly last: LogPosition;
-  /** As of when it is, in milliseconds since the Unix epoch; undefined where the log does not say. */
+  /** The time of the state, in milliseconds since the Unix epoch, or undefined if the log does not record it. */
   readonly atMs: number | undefined;
   /** False for a backup of an earlier release, which has only the cluster's state and its settings. */
   readonly hasAllParts: boolean;
@@ -24,10 +24,10 @@ export interface RecoverableState {
 const pieceBytes = 1_048_576;
 
 /**
- * Reads the log of a member that does not run. All of its entries count: no member is left that knows which of the last ones were agreed
- * on, and those that were must not be lost.
+ * Reads the log of a stopped member, and applies all its entries. No member is left that knows which of the last entries were
+ * committed, and those that were must not be lost.
  *
- * @throws {ClusterStartError} when its state cannot be gone by; RaftError when the log cannot be used
+ * @throws {ClusterStartError} if the state is empty or has diverged; RaftError if the log cannot be used
  */
 export async function readRecoverableState({
   directory,
@@ -60,7 +60,7 @@ export async function readRecoverableState({
   return { agreement, conf, last, atMs, hasAllParts: true };
 }
 
-/** Reads a backup of a cluster's state. @throws {ClusterStartError} when the file cannot be read, or is none */
+/** Reads a backup of a cluster's state. @throws {ClusterStartError} if the file is unreadable or is not such a backup */
 export async function readRecoverableStateIn(backup: string): Promise<RecoverableState> {
   try {
     const agreement = new Agreement();
@@ -80,7 +80,7 @@ export async function readRecoverableStateIn(backup: string): Promise<Recoverabl
   }
 }
 
-/** Makes the settings of a backup the first version: with a shorter retention of its own the broker would delete restored data. */
+/** Commits a backup's settings as the first version. Otherwise a shorter local retention would delete restored data. */
 function restoreSettings(agreement: Agreement, settings: Settings, atMs: number): void {
   const { config } = replicatedParts;
   const changes = Object.entries(settings).map(([key, after]) => ({ key, before: "", after }));

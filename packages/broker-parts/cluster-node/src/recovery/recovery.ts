@@ -20,30 +20,30 @@ import { type RecoverableState, readRecoverableState, readRecoverableStateIn } f
 export interface RecoveryDeps {
   readonly config: BrokerConfig;
   readonly tls: PeerTls | undefined;
-  /** Of the broker, as semver. */
+  /** The broker's version, as semver. */
   readonly version: string;
-  /** Takes text for people. */
+  /** Prints text for the operator. */
   readonly say: (text: string) => void;
 }
 
-/** What to do. */
+/** The options of a recovery. */
 export interface RecoveryRequest {
-  /** A backup of the cluster's state to begin with; undefined to continue with what the broker knows. */
+  /** The path of a backup of the cluster's state, or undefined to use the broker's own log. */
   readonly backup: string | undefined;
-  /** Whether to do it; else it only says what it would do. */
+  /** Whether the operator has confirmed the recovery. Otherwise it is only described. */
   readonly isAgreed: boolean;
 }
 
-/** How long another broker may take to say that it is there, in milliseconds. */
+/** The timeout for pinging another broker, in milliseconds. */
 const timeoutMs = 2_000;
 
 /**
- * Makes a broker that does not run the only member of a new cluster, with what the old one had agreed on, after a majority of the voters
- * was lost.
+ * Recovers from the loss of a majority of the voters. It makes a stopped broker the only member of a new cluster, which starts
+ * from the old cluster's state.
  *
- * Raft cannot do this: silent members may be alive, and agree on something else. So the broker gets a log, an incarnation and a
- * cluster id of its own, by which it and the others refuse each other until they join again. All of that takes effect at once, with
- * its identity; the log before stays where it is.
+ * Raft cannot do this safely, because the silent members may be alive and commit something else. So the broker gets a new log,
+ * incarnation and cluster id, and it and the old members refuse each other until they join again. Writing the identity file
+ * switches to all of these atomically. The old log is left in place.
  *
  * @throws {ClusterStartError} when there is no state to continue with, or a majority answers; RaftError when the log is in use or damaged
  */
@@ -62,7 +62,7 @@ export async function recoverCluster(
     const reason = `there is no member of a cluster in ${dataDir}: begin with a backup of the cluster's state`;
     throw new ClusterStartError("data", reason);
   }
-  // As long as it is open the broker cannot start.
+  // Holding the log open keeps the broker from starting during the recovery.
   await using storage = new LevelStorage({ directory: raftDirectory(dataDir, known.clusterId) });
   await continueAlone(deps, await readRecoverableState(storage), isAgreed);
 }
@@ -80,7 +80,7 @@ async function continueAlone(deps: RecoveryDeps, lost: RecoverableState, isAgree
   say(`\nDone. Start ${nodeId} as always; others join it.\n`);
 }
 
-/** Makes a log that begins with the state, and the broker its only member. */
+/** Creates a log that starts from the recovered state, with this broker as its only member. */
 async function createCluster(
   { config, version }: RecoveryDeps,
   { agreement, last }: RecoverableState,
@@ -92,7 +92,7 @@ async function createCluster(
     version,
     identity: { nodeId, incarnation },
     knownVersion: agreement.knownVersion,
-    // Ports that the system chooses are reported when it starts.
+    // If a port is 0, the broker reports the real one when it starts.
     agentPort: config.listen.grpcPort,
     peerPort: config.cluster.listenPort,
   });
@@ -136,14 +136,14 @@ async function assertLost(
   const clients = new PeerClients(tls);
   const answers = async (id: string): Promise<boolean> => {
     const address = state.members.get(id)?.peerAddress;
-    // With a backup this broker has no vote of its own.
+    // When it recovers from a backup, this broker does not count as a surviving voter.
     if (id === nodeId || address === undefined) return id === nodeId && last.index > 0;
     const ping = { nodeId, clusterId: state.clusterId, receiverNodeId: id };
     try {
       await clients.once(address, (client) => client.ping(ping, { timeoutMs }));
       return true;
     } catch (error) {
-      // It is there, and does not know this broker.
+      // A refusal means that the voter is alive, but does not know this broker.
       return ConnectError.from(error).code === Code.PermissionDenied;
     }
   };

@@ -13,11 +13,11 @@ import {
 } from "@mon/hostmgr/scaling";
 import { ProcessProvider } from "@mon/hostmgr-node";
 
-/** What new brokers are made from. */
+/** The options of {@link LocalBrokers}. */
 export interface LocalBrokersOptions {
-  /** This broker's own: new ones are configured as it is, but for what is one broker's alone. */
+  /** This broker's configuration. New brokers inherit it, except for the keys that are specific to one broker. */
   readonly config: BrokerConfig;
-  /** Where they, and what is written down of them, are. */
+  /** The directory for the new brokers' data, logs and process records. */
   readonly directory: string;
   /** Peer ports of the cluster's brokers. */
   readonly peers: () => readonly string[];
@@ -25,7 +25,7 @@ export interface LocalBrokersOptions {
   readonly authority: Authority | undefined;
 }
 
-/** What is one broker's alone. Backups are set for one broker where all share a store. */
+/** The keys that new brokers do not inherit. With a shared store, only one broker should make scheduled backups. */
 const ownKeys: ReadonlySet<string> = new Set([
   "nodeId",
   "dataDir",
@@ -42,14 +42,14 @@ const ownKeys: ReadonlySet<string> = new Set([
 const validityMs = 365 * 86_400_000;
 
 /**
- * Runs brokers on this machine, by the program that this one runs. Each has a directory below the given one, with its data, its log
- * and, where brokers show each other certificates, one that is signed for it.
+ * Runs new brokers on this machine, with the same program as this process. Each gets a subdirectory with its data, its log and,
+ * if brokers use TLS, a newly issued certificate.
  */
 export class LocalBrokers implements BrokerProvider {
   readonly #options: LocalBrokersOptions;
   readonly #directory: string;
 
-  /** @throws {RangeError} elsewhere than on Linux */
+  /** @throws {RangeError} on systems other than Linux */
   constructor(options: LocalBrokersOptions) {
     this.#options = options;
     this.#directory = resolve(options.directory);
@@ -59,7 +59,7 @@ export class LocalBrokers implements BrokerProvider {
   async create(request: BrokerRequest, options: ProviderCallOptions): Promise<void> {
     const { config } = this.#options;
     const { nodeId } = request;
-    // One that runs reads its files.
+    // A broker that already exists is left alone, because it is using its files.
     if ((await this.look(nodeId, options)) !== "absent") return;
     await mkdir(join(this.#directory, nodeId), { recursive: true, mode: 0o700 });
     const isSecured = config.cluster.tls.certFile !== undefined;
@@ -73,7 +73,7 @@ export class LocalBrokers implements BrokerProvider {
       ...[...set, ...certificate].flatMap((assignment) => ["--set", assignment]),
     ];
     const program = [process.execPath, ...process.execArgv, process.argv[1]!, ...args];
-    // What it prints is its log.
+    // The broker's output is appended to its log file.
     const log = join(this.#directory, nodeId, "log");
     const command = ["/bin/sh", "-c", 'exec "$@" >> "$0" 2>&1', log, ...program] as const;
     await this.#processes(command, { ...ownEnvironment(), ...env }).create(request, options);
@@ -91,7 +91,7 @@ export class LocalBrokers implements BrokerProvider {
     return this.#processes().list(options);
   }
 
-  /** All that is known of processes is in their folder. */
+  /** Creates a provider for one call. That is safe, because it keeps all its state in its folder. */
   #processes(
     command: readonly [string, ...string[]] = ["false"],
     env?: Record<string, string>,
@@ -99,7 +99,7 @@ export class LocalBrokers implements BrokerProvider {
     return new ProcessProvider({ command, stateFolder: join(this.#directory, "processes"), env });
   }
 
-  /** @returns settings of the new broker */
+  /** Issues a certificate for a new broker. @returns the `--set` values that name its files */
   async #certify(nodeId: string): Promise<string[]> {
     const { authority, peers } = this.#options;
     if (authority === undefined) {
@@ -108,7 +108,7 @@ export class LocalBrokers implements BrokerProvider {
       throw new ProviderError("PROVIDER_REFUSED", reason);
     }
     const { publicKey, privateKey } = createKeyPair();
-    // All are on this machine, and reached as this one is.
+    // New brokers run on this machine, so their certificates name the same hosts as the existing peers' addresses.
     const hosts = new Set(peers().flatMap((address) => parseHostAndPort(address)?.host ?? []));
     const uri = uriOf({ role: "peer", name: nodeId });
     const signed = authority.issue({
@@ -130,7 +130,7 @@ export class LocalBrokers implements BrokerProvider {
   }
 }
 
-/** This process's environment without settings: those in force are given as arguments. */
+/** Returns this process's environment without `MON_` variables, because the effective settings are passed explicitly. */
 function ownEnvironment(): Record<string, string> {
   const entries = Object.entries(process.env).filter(
     (entry): entry is [string, string] => entry[1] !== undefined && !entry[0].startsWith("MON_"),

@@ -4,7 +4,7 @@ import type { MessageInitShape } from "@bufbuild/protobuf";
 import type { BrokerLoadSchema } from "@mon/proto";
 import { memoryLimitBytes, type RollingLatency, RollingRate } from "@mon/runtime";
 
-/** What it works with. */
+/** The dependencies of {@link OwnLoad}. */
 export interface OwnLoadDeps {
   /** How long agents wait for their answers. */
   readonly ackLatency: Pick<RollingLatency, "summary">;
@@ -14,13 +14,13 @@ export interface OwnLoadDeps {
 
 const windowMs = 60_000;
 const readEveryMs = 1_000;
-/** Readings from which on a rate says something: the start of a broker is no load. */
+/** Readings that are needed before CPU use is reported, so that the work of starting up does not count as load. */
 const readingsMin = 5;
 
 /** How busy this broker is, over the last minute. */
 export class OwnLoad {
   readonly #deps: OwnLoadDeps;
-  /** Milliseconds of all threads, and those in which the main thread was busy. */
+  /** The CPU time of all threads, and the time for which the main thread was busy, in milliseconds. */
   readonly #processor = new RollingRate(windowMs);
   readonly #mainThread = new RollingRate(windowMs);
   #readings = 0;
@@ -31,7 +31,7 @@ export class OwnLoad {
   }
 
   start(): void {
-    // Readings keep no process alive.
+    // The timer must not keep the process alive.
     this.#timer = setInterval(() => this.#read(), readEveryMs).unref();
   }
 
@@ -39,7 +39,7 @@ export class OwnLoad {
     clearInterval(this.#timer);
   }
 
-  /** What is not known yet is left out. */
+  /** The load in its wire form. Values that are not known yet are omitted. */
   get message(): MessageInitShape<typeof BrokerLoadSchema> {
     const { ackLatency, connections } = this.#deps;
     const { count, p95Ms } = ackLatency.summary();
@@ -53,8 +53,8 @@ export class OwnLoad {
   }
 
   /**
-   * Share of the processor time that it can have: the main thread has one core, however many there are, and a broker whose main
-   * thread is busy all the time is at its end.
+   * CPU use from 0 to 1: the larger of the process's share of all cores and the main thread's utilisation. The main thread can
+   * use only one core, so a broker is saturated when that thread is always busy.
    */
   get cpu(): number | undefined {
     if (this.#readings < readingsMin) return undefined;

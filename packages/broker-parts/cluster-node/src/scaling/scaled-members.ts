@@ -3,10 +3,10 @@ import type { ScaledBroker, ScaledCluster, ScalingMembers } from "@mon/hostmgr/s
 import type { ClusterNode } from "../cluster-node.ts";
 import { departureOf } from "../members/departures.ts";
 
-/** Voters that outlive the loss of one. More of them go as brokers do. */
+/** Three voters tolerate one failure, so scaling in keeps that many. Additional voters may be removed like any other broker. */
 const votersMin = 3;
 
-/** The members of a cluster, as scaling sees them, and what it does with them. */
+/** Adapts the cluster's membership to the interface that the scaler uses. */
 export function scaledMembers(cluster: ClusterNode): ScalingMembers {
   const atMs = (): number => Date.now();
   return {
@@ -45,9 +45,9 @@ export function scaledMembers(cluster: ClusterNode): ScalingMembers {
 }
 
 /**
- * What there is to decide by.
+ * Returns the cluster's state and load, as input for scaling decisions.
  *
- * @param replaceAfterMs - a member that is down for longer is not counted; 0 for always
+ * @param replaceAfterMs - a member that has been down for longer is not counted; 0 counts it indefinitely
  */
 export function scaledCluster(cluster: ClusterNode, replaceAfterMs: number): ScaledCluster {
   const { members, ring } = cluster.state;
@@ -70,7 +70,7 @@ function brokerOf({ nodeId, zone, state, sinceMs }: Member, cluster: ClusterNode
     memory,
     agentConnections,
     ackP95Ms,
-    // One without a zone is one by itself, as on the ring.
+    // A broker without a zone is its own zone, as on the ring.
     zone: zone || nodeId,
     isHealthy: state === "active",
     isLeader: nodeId === cluster.nodeId,
@@ -78,7 +78,7 @@ function brokerOf({ nodeId, zone, state, sinceMs }: Member, cluster: ClusterNode
   };
 }
 
-/** Whether data is on its way to or from it, or it has some still that is others'. */
+/** Whether a ring change is waiting for a member, or the member still holds data of a past ring. */
 function isHandingOver({ change, past }: ClusterState, nodeId: string): boolean {
   const isAwaited = change !== undefined && [...change.undrained, ...change.uncopied].includes(nodeId);
   return isAwaited || past.some(({ uncleared }) => uncleared.includes(nodeId));

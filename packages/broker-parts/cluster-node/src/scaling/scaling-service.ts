@@ -24,7 +24,7 @@ import type { Scaling } from "./scaling.ts";
 /** What the service works with. */
 export interface ScalingServiceDeps {
   readonly config: BrokerConfig;
-  /** Undefined for a broker that is alone, which refuses all of it. */
+  /** Undefined for a standalone broker, which refuses all these calls. */
   readonly cluster: ClusterNode | undefined;
   readonly scaling: Scaling | undefined;
 }
@@ -36,7 +36,7 @@ const pauses = {
   all: ScalingPause.ALL,
 } as const;
 
-/** How long a provider may take to say what it has, milliseconds: the caller waits. */
+/** The timeout for listing the provider's brokers, in milliseconds. It is short because a caller is waiting. */
 const providerTimeoutMs = 3_000;
 const limitMax = 1_000;
 const limitDefault = 100;
@@ -98,7 +98,7 @@ export function createScalingService({
       const [pause] = Object.entries(pauses).find(([, value]) => value === wanted) ?? [];
       if (pause === undefined)
         throw new ConnectError(`pause: expected 0 to 3, got ${wanted}`, Code.InvalidArgument);
-      // Its names are those of `pauses`.
+      // The cast is safe, because `pause` is a key of `pauses`.
       await answered(() => scalingOf(member).propose({ kind: "pause", pause: pause as keyof typeof pauses }));
       return {};
     },
@@ -125,7 +125,7 @@ async function orphansIn(scaling: Scaling | undefined): Promise<{ orphans?: stri
     const signal = AbortSignal.timeout(providerTimeoutMs);
     return { orphans: [...((await scaling?.orphans({ signal })) ?? [])] };
   } catch (error) {
-    // The rest is known all the same.
+    // The rest of the status is still returned.
     return { problem: error instanceof Error ? error.message : String(error) };
   }
 }

@@ -14,7 +14,7 @@ import { replicatedParts } from "../agreement/replicated-parts.ts";
 import type { ClusterNode } from "../cluster-node.ts";
 import { scaledCluster, scaledMembers } from "./scaled-members.ts";
 
-/** What scales a cluster. */
+/** The dependencies of {@link Scaling}. */
 export interface ScalingDeps {
   readonly config: BrokerConfig;
   readonly cluster: ClusterNode;
@@ -24,10 +24,10 @@ export interface ScalingDeps {
 }
 
 /** How often it is checked whether this broker leads, milliseconds. */
-const lookEveryMs = 500;
+const checkEveryMs = 500;
 
 /**
- * Scales the cluster while this broker leads it, if it is set up by what. The others know all that it decides.
+ * Runs the scaler while this broker is the leader, if a provider is configured. Its decisions are replicated to all members.
  *
  * made → following ⇄ scaling → stopped
  */
@@ -39,7 +39,7 @@ export class Scaling {
   readonly #stopped = new AbortController();
   #config: BrokerConfig;
   #scaler: ClusterScaler | undefined;
-  /** That this broker scales in, or begins to. */
+  /** The Raft term in which this broker is scaling or starting to, or undefined while it does not lead. */
   #term: number | undefined;
   #turning: Promise<void> = Promise.resolve();
   #timer: NodeJS.Timeout | undefined;
@@ -63,15 +63,15 @@ export class Scaling {
   }
 
   /**
-   * Puts in force the numbers of `scaling` and `cluster.replaceAfterMs`; the provider stays. The history of the windows and running
-   * actions are kept. Does not throw for a configuration that the schema accepts.
+   * Applies new values of `scaling` and `cluster.replaceAfterMs`. The provider, the history of the windows and running actions
+   * are kept. It does not throw for a configuration that the schema accepts.
    */
   configure(config: BrokerConfig): void {
     this.#scaler?.configure(scalingOptionsOf(config.scaling));
     this.#config = config;
   }
 
-  /** Brokers that the provider has and the cluster does not know. @throws what the provider says instead */
+  /** Lists the brokers that the provider has but the cluster does not know. @throws the provider's error */
   async orphans(options: { readonly signal: AbortSignal }): Promise<readonly string[]> {
     if (this.#provider === undefined) return [];
     const { actions } = this.#agreed.machine.state;
@@ -79,10 +79,10 @@ export class Scaling {
   }
 
   start(): void {
-    if (this.#provider !== undefined) this.#timer = setInterval(() => this.#look(), lookEveryMs);
+    if (this.#provider !== undefined) this.#timer = setInterval(() => this.#checkLeadership(), checkEveryMs);
   }
 
-  /** Ends what is under way; the next leader continues it. Idempotent, and safe before the start. */
+  /** Stops scaling. The next leader continues any action in progress. It is idempotent, and safe to call before `start`. */
   async stop(): Promise<void> {
     this.#stopped.abort();
     clearInterval(this.#timer);
@@ -90,7 +90,7 @@ export class Scaling {
     await this.#scaler?.stop();
   }
 
-  #look(): void {
+  #checkLeadership(): void {
     const status = this.#deps.cluster.raftStatus();
     const term = status?.role === "leader" ? status.term : undefined;
     if (term === this.#term) return;
@@ -98,16 +98,16 @@ export class Scaling {
     this.#turning = this.#turning.then(() => this.#turn(term));
   }
 
-  /** Begins to scale in a term, or ends it. */
+  /** Stops the current scaler, and starts a new one if this broker leads in `term`. */
   async #turn(term: number | undefined): Promise<void> {
     await this.#scaler?.stop();
     this.#scaler = undefined;
     if (term === undefined || term !== this.#term) return;
     try {
-      // Answered once all entries of earlier terms are applied: before that an action may be further than it seems.
+      // The read completes once all entries of earlier terms are applied. Before that, the state of an action could be stale.
       await this.#deps.cluster.read({ signal: this.#stopped.signal });
     } catch {
-      // It leads no longer, or has no majority: the next look finds out.
+      // This broker has lost the leadership or its majority. The next check tries again.
       this.#term = undefined;
       return;
     }
@@ -128,13 +128,13 @@ export class Scaling {
           await this.#agreed.propose(command, options);
           if (command.kind === "advance") {
             const { nodeId, state, failure } = command.action;
-            logger.info({ nodeId, state, failure }, "a broker comes or goes");
+            logger.info({ nodeId, state, failure }, "scaling action advanced");
           } else if (command.kind === "decide") {
             const { current, desired, reasons } = command.decision;
-            logger.info({ current, desired, reasons }, "decided how many brokers there are to be");
+            logger.info({ current, desired, reasons }, "decided the desired number of brokers");
           }
         },
-        // A cluster that was recovered is another one, and may be on the same machines as what is left of the first.
+        // The name includes the cluster id, because a recovered cluster may share machines with what is left of the old one.
         nameOf: (begun) => `scaled-${hash("sha256", cluster.clusterId).slice(0, 6)}-${begun + 1}`,
         stepDown: (options) => cluster.transferLeadership(undefined, options),
         onFault: (error, action) =>

@@ -15,10 +15,10 @@ import type { MemberServices } from "../peers/member-services.ts";
 import type { PeerGate } from "../peers/peer-gate.ts";
 
 /**
- * Has another broker store fragments.
+ * Forwards fragments to another broker, which stores them.
  *
- * @param self - who sends them, and by which ring
- * @returns their fates, in their order
+ * @param self - this broker's id, and the state whose ring chose the receiver
+ * @returns one result for each fragment, in order
  * @throws {ConnectError} RESOURCE_EXHAUSTED when it has no room; any other when it is not known whether it stored them
  */
 export async function forwardTo(
@@ -38,19 +38,19 @@ interface ForwardingMember {
   readonly state: ClusterState;
 }
 
-/** What stores reports that other brokers forward. */
+/** The dependencies for storing forwarded reports. */
 export interface ForwardDeps {
   readonly member: Pick<ForwardingMember, "state">;
   readonly gate: PeerGate;
-  /** Stores fragments; undefined while there is no room for so many bytes. */
+  /** Stores fragments, or returns undefined if the memory budget is full. */
   readonly take: MemberServices["take"];
 }
 
 /**
  * Stores what another broker forwards.
  *
- * @throws {ConnectError} PERMISSION_DENIED unless a member calls, RESOURCE_EXHAUSTED without room, INVALID_ARGUMENT for what was
- *   forwarded before
+ * @throws {ConnectError} PERMISSION_DENIED unless the caller is a member, RESOURCE_EXHAUSTED if the budget is full, and
+ * INVALID_ARGUMENT for fragments that have been forwarded more than once
  */
 export async function takeForwarded(
   { member, gate, take }: ForwardDeps,

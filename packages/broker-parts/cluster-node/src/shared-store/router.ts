@@ -9,7 +9,7 @@ import { isOverdue } from "../members/heartbeats.ts";
 export interface RoutedCluster {
   readonly nodeId: string;
   readonly state: ClusterState;
-  /** Whether a broker, this one too, answers and can write to the store. */
+  /** Whether a broker, which may be this one, responds and can write to the store. */
   takesReports(nodeId: string): boolean;
   /** How long ago another broker answered last, in milliseconds. */
   silentMsOf(nodeId: string): number | undefined;
@@ -21,32 +21,35 @@ export interface RoutedCluster {
 export interface RouterDeps {
   readonly cluster: RoutedCluster;
   readonly store: Pick<MetricStore, "write">;
-  /** Called when another ring is in force: what was seen before may be another's now (R9). */
+  /** Called when the ring changes. Data may have new owners then, so the cache of recent writes is no longer valid (R9). */
   readonly ringChanged: () => void;
 }
 
-/** When to send again what another broker had no room for, in milliseconds. */
+/** The retry delay for reports that another broker had no room for, in milliseconds. */
 const retryDelayMs = 1_000;
 /** How often it checks whether a broker that it waits for has stalled, in milliseconds. */
 const checkMs = 100;
 
 /**
- * Says which broker stores a report, where all see one store: the owner of its bucket, or, while that does not answer or cannot
- * write to the store, the next of its preference list. Writes are blind (R27), so it does no harm when two brokers think themselves
- * the owner; and when the owner does not answer in time, or has stalled, this broker stores the report in its place.
+ * Chooses the broker that writes a report to a shared store. That is the owner of its bucket or, while the owner is unreachable
+ * or cannot write, the next broker of its preference list. If that broker times out or stalls, this broker writes the report
+ * itself. Writes are blind (R27), so it is harmless if two brokers both act as the owner.
  */
 export class Router implements IntakeRoutes {
   readonly #deps: RouterDeps;
   #ringState: RingState | undefined;
   #ring: HashRing | undefined;
-  /** Fragments that others have stored, and that this broker stored because an owner did not answer. */
+  /** The fragments that were forwarded, and those that this broker wrote itself because the owner did not respond. */
   readonly counters: { forwarded: number; stoodIn: number } = { forwarded: 0, stoodIn: 0 };
 
   constructor(deps: RouterDeps) {
     this.#deps = deps;
   }
 
-  /** O(1) while the owner takes reports, O(members) otherwise; when none does, the owner answers why. */
+  /**
+   * Returns the id of the broker that should write a fragment, or "" for this one. If no broker accepts reports, it is the owner,
+   * which then reports why. O(1) while the owner accepts reports, and O(members) otherwise.
+   */
   laneOf({ hostId, timestampMs }: Pick<Fragment, "hostId" | "timestampMs">): string {
     const { nodeId, state } = this.#deps.cluster;
     const ring = this.#ringFor(state);
@@ -59,12 +62,12 @@ export class Router implements IntakeRoutes {
     return keeper === nodeId ? "" : keeper;
   }
 
-  /** Whether the upkeep of a block is this broker's. */
+  /** Whether this broker is responsible for the upkeep of a block. */
   owns({ hostId, blockStartMs }: Partition): boolean {
     return this.laneOf({ hostId, timestampMs: blockStartMs }) === "";
   }
 
-  /** Whether the upkeep of the store as a whole is this broker's: it goes with a block that no host has. */
+  /** Whether this broker is responsible for store-wide upkeep. That falls to the owner of a fixed block of the empty host id. */
   get isCaretaker(): boolean {
     return this.owns({ hostId: "", blockStartMs: 0 });
   }

@@ -4,7 +4,7 @@ import { matcherMessages, matchersOf, type Sighting, type WatchHub } from "@mon/
 import type { Matcher } from "@mon/store";
 import type { PeerGate } from "../peers/peer-gate.ts";
 
-/** What others watch. */
+/** The dependencies for serving watches to other brokers. */
 export interface WatchedDeps {
   readonly watchHub: WatchHub;
   readonly gate: Pick<PeerGate, "assertMember">;
@@ -23,7 +23,7 @@ export function createWatchService({
       gate.assertMember(context, callerIdOf(caller));
       const signal = AbortSignal.any([context.signal, draining]);
       const { hosts = [], matchers = [] } = wanted ?? {};
-      // Says at once that it watches.
+      // An empty first message tells the caller at once that the watch is established.
       yield { reports: [], reportsMissed: 0 };
       const own = watchHub.watch(hosts.length > 0 ? hosts : undefined, matchersOf(matchers), signal);
       for await (const { reports, missed } of own) yield { reports, reportsMissed: missed };
@@ -31,13 +31,13 @@ export function createWatchService({
   };
 }
 
-/** The broker that calls by its request. @throws {ConnectError} INVALID_ARGUMENT when it does not say */
+/** Returns the node id of the caller. @throws {ConnectError} INVALID_ARGUMENT if the request has none */
 export function callerIdOf(caller: ReplicaCaller | undefined): string {
   if (caller !== undefined) return caller.nodeId;
   throw new ConnectError("caller: missing", Code.InvalidArgument);
 }
 
-/** Watches what another broker acknowledges. @param nodeId - the broker that asks */
+/** Streams the reports that another broker acknowledges. @param nodeId - the id of this broker */
 export async function* watchPeer(
   client: Client<typeof ReplicaService>,
   nodeId: string,

@@ -7,7 +7,7 @@ import type { PeerGate } from "../peers/peer-gate.ts";
 import { createWatchService, watchPeer } from "./peer-watch.ts";
 import { WatchUnion } from "./watch-union.ts";
 
-/** What watches work with where all brokers see one store. */
+/** The dependencies of {@link SharedWatches}. */
 export interface SharedWatchesDeps {
   readonly cluster: Pick<ClusterNode, "nodeId" | "state" | "peer">;
   /** What this broker stores. */
@@ -16,7 +16,7 @@ export interface SharedWatchesDeps {
   readonly draining: AbortSignal;
 }
 
-/** Shows reports as they are stored, whichever broker of those that share the store does so. */
+/** With a shared store, streams reports to watchers as they are stored, whichever broker stores them. */
 export class SharedWatches implements PeerRoutes {
   readonly union: WatchUnion;
   readonly #deps: SharedWatchesDeps;

@@ -18,16 +18,16 @@ export interface WatchUnionDeps {
   readonly peers: () => readonly string[];
 }
 
-/** How often new brokers are watched, and broken watches are begun again, in milliseconds. */
-const lookPeriodMs = 1_000;
-/** Reports that wait for a watcher; it misses what is beyond. */
+/** How often watches are opened to new brokers, and broken ones are reopened, in milliseconds. */
+const connectPeriodMs = 1_000;
+/** Maximum reports queued for a watcher. Further ones are counted as missed. */
 const waitingMax = 1_000;
-/** Reports a message. */
+/** Maximum reports in one message. */
 const reportsPerMessage = 100;
 
 /**
- * Shows reports as brokers acknowledge them, whichever of them does: each report once, by the broker that took it in. While
- * a broker is not reached what it takes in is not shown.
+ * Merges the watches of all brokers into one stream. Each report appears once, from the broker that acknowledged it. The reports
+ * of a broker are missed while it is unreachable.
  */
 export class WatchUnion implements Pick<WatchHub, "watch"> {
   readonly #deps: WatchUnionDeps;
@@ -58,13 +58,13 @@ export class WatchUnion implements Pick<WatchHub, "watch"> {
     const followPeer = async (nodeId: string): Promise<void> => {
       await follow(watchPeer(nodeId, hostIds, matchers, both));
     };
-    const look = (): void => {
+    const connectPeers = (): void => {
       for (const nodeId of peers()) {
         if (watched.has(nodeId)) continue;
         watched.add(nodeId);
         followPeer(nodeId).then(
           () => watched.delete(nodeId),
-          // It does not answer, or has left; the next look tries again.
+          // The broker does not respond or has left. The next check tries again.
           () => watched.delete(nodeId),
         );
       }
@@ -76,8 +76,8 @@ export class WatchUnion implements Pick<WatchHub, "watch"> {
         queue.wake();
       },
     );
-    look();
-    const timer = setInterval(look, lookPeriodMs);
+    connectPeers();
+    const timer = setInterval(connectPeers, connectPeriodMs);
     try {
       while (!signal.aborted && failure === undefined) {
         const sighting = queue.take();
@@ -92,7 +92,7 @@ export class WatchUnion implements Pick<WatchHub, "watch"> {
   }
 }
 
-/** What waits for a watcher. */
+/** The bounded queue of reports for one watcher. */
 class SightingQueue {
   #reports: Report[] = [];
   #missed = 0;

@@ -1,8 +1,8 @@
 import { Heartbeats } from "../../src/members/heartbeats.ts";
 
 /**
- * Loaded before brokers: who is silent has been so for 288 s more, where the voters are planned. So a lost one is replaced after
- * 12 s, when it has been called down, and not after five minutes.
+ * Preloaded into brokers. It adds 288 s to each member's silence in voter planning, so that a lost voter is replaced after 12 s,
+ * once it is marked down, instead of after five minutes.
  */
 const { get } = Object.getOwnPropertyDescriptor(Heartbeats.prototype, "silentSinceMs")!;
 
